@@ -1,7 +1,9 @@
 /**
  * ConfigSession: one client connection to a config server.
  *
- * Requests are answered one after the other, in order. While one waits for the leader, the next ones wait in a queue.
+ * Requests are answered in order. While one waits for the leader, the next ones wait in a queue, except that reads wait
+ * for the leader together. Otherwise the lease renewals of a follower would queue up while the leader is slow, and each
+ * would be answered later than the one before.
  * The commands that every RESP client sends first (HELLO, AUTH, PING, CLIENT, COMMAND, SELECT 0, QUIT) are supported,
  * so redis-cli, ioredis and node-redis can be used unchanged. Commands about the connection itself are carried out
  * here, all others by the control plane.
@@ -32,8 +34,18 @@ const VERSION_NONE = -1;
 /** Limit of requests that wait while another one is being answered. */
 const WAITING_MAX = 1024;
 
+/** Limit of reads of one client that wait for the leader together. */
+const READS_AT_ONCE_MAX = 16;
+
 /** A subscriber to events with more unsent bytes than this is disconnected: unlike views, no event may be skipped. */
 const EVENT_BYTES_UNSENT_MAX = 4 * 1024 * 1024;
+
+/** A request that was passed on to the leader. */
+interface PendingRequest {
+  readonly isRead: boolean;
+  /** Null until it has come. */
+  answer: ControlAnswer | null;
+}
 
 export class ConfigSession implements ConnectionHandler, Flushable, Follower {
   inTurn = false;
@@ -44,7 +56,7 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
   private readonly reply = new ReplyWriter(this.out);
   private readonly parser: CommandParser;
   private readonly waiting = new Denque<string[]>();
-  private isBusy = false;
+  private readonly pending = new Denque<PendingRequest>();
   private isAuthenticated: boolean;
   private isSubscribed = false;
   private isSubscribedToEvents = false;
@@ -144,24 +156,35 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
   }
 
   private processWaiting(): void {
-    while (!this.isBusy) {
-      const words = this.waiting.shift();
-      if (words === undefined) break;
+    for (;;) {
+      const words = this.waiting.peekFront();
+      if (words === undefined || !this.mayStart(words)) break;
+      this.waiting.shift();
       this.carryOut(words);
     }
     if (this.out.length > 0 || this.closing) this.node.turn.join(this);
   }
 
+  /** Whether a request may start now, although earlier ones may not be answered yet. */
+  private mayStart(words: readonly string[]): boolean {
+    const last = this.pending.peekBack();
+    if (last === undefined) return true;
+    const { place, isRead } = treatmentOf(words);
+    if (place === 'leader') return isRead && last.isRead && this.pending.length < READS_AT_ONCE_MAX;
+    // It has no reply that could come too early.
+    return perform(this.node.plane.state, words).kind === 'acknowledge';
+  }
+
   private carryOut(words: string[]): void {
     if (this.answerHandshake(words)) return;
     const { plane } = this.node;
-    if (treatmentOf(words).place === 'leader') {
-      this.isBusy = true;
+    const { place, isRead } = treatmentOf(words);
+    if (place === 'leader') {
+      const request: PendingRequest = { isRead, answer: null };
+      this.pending.push(request);
       plane.request(words, this.name, (answer) => {
-        this.isBusy = false;
-        if (this.closing) return;
-        this.answer(answer);
-        this.processWaiting();
+        request.answer = answer;
+        if (!this.closing) this.answerPending();
       });
       return;
     }
@@ -182,6 +205,15 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
       case 'acknowledge':
         this.version = answer.version;
     }
+  }
+
+  /** Sends the answers that have come, up to the first one that has not. */
+  private answerPending(): void {
+    for (let answer = this.pending.peekFront()?.answer; answer; answer = this.pending.peekFront()?.answer) {
+      this.pending.shift();
+      this.answer(answer);
+    }
+    this.processWaiting();
   }
 
   private answer(answer: ControlAnswer): void {

@@ -13,6 +13,10 @@
  * pauses grow to a quarter of a second. Silence is counted in ticks, not in time: a process that was paused finds its
  * answers waiting, and must not blame the server.
  *
+ * A silent server may only be waiting for a leader whose disk is slow, and then all servers are. So its connection is
+ * kept until a newer one has answered, and its late answers count. That is safe, because a lease counts from the
+ * sending of its renewal, and the leader from its answer.
+ *
  * Without a connection the follower continues with its last view, because a failure of the control plane must not
  * stop the data path. What the follower may still do then depends on its lease.
  */
@@ -72,6 +76,8 @@ export interface ViewFollower {
 
 export class ViewLink {
   private connection: ConfigConnection | null = null;
+  /** Connections to silent servers, which may still answer; the oldest first, at most one per config server. */
+  private silent: ConfigConnection[] = [];
   private isConnected = false;
   private isRegistered = false;
   private isStopped = false;
@@ -127,6 +133,7 @@ export class ViewLink {
       cancelWait();
       this.isConnected = false;
       connection?.close();
+      this.closeSilentBefore(null);
       done();
     };
     if (farewell === null || !this.isConnected) return end();
@@ -197,16 +204,26 @@ export class ViewLink {
     });
   }
 
-  /** Gives up this config server and connects to the next one after a pause. */
-  private switchServer(connection: ConfigConnection, reason: string): void {
+  /**
+   * Gives up this config server and connects to the next one after a pause.
+   * @param mayAnswer whether the server was only silent, so that its connection is kept for late answers
+   */
+  private switchServer(connection: ConfigConnection, reason: string, mayAnswer = false): void {
     if (connection !== this.connection || this.isStopped) return;
     this.log(connection, reason, this.failures > 0);
     this.connection = null;
     this.isConnected = false;
-    connection.close();
+    if (mayAnswer) this.silent.push(connection);
+    else connection.close();
+    if (this.silent.length > this.servers.length) this.silent.shift()!.close();
     this.next = (this.next + 1) % this.servers.length;
     this.cancelPause = this.world.timers.after(this.pauseMs(), () => this.dial());
     this.failures++;
+  }
+
+  /** Closes the silent connections that are older than this one; all of them if it is not silent. */
+  private closeSilentBefore(connection: ConfigConnection | null): void {
+    while (this.silent.length > 0 && this.silent[0] !== connection) this.silent.shift()!.close();
   }
 
   private pauseMs(): number {
@@ -223,7 +240,7 @@ export class ViewLink {
     this.ticks++;
     this.silentTicks++;
     if (this.silentTicks > SILENT_TICKS_MAX)
-      this.switchServer(connection, this.isConnected ? 'it does not answer' : 'no connection');
+      this.switchServer(connection, this.isConnected ? 'it does not answer' : 'no connection', this.isConnected);
     else if (this.isConnected && this.ticks % TICKS_PER_RENEWAL === 0) this.renew();
   }
 
@@ -234,9 +251,9 @@ export class ViewLink {
     const { clock } = this.world;
     const sentMs = clock.monotonicMs();
     connection.ask(['LEASE', 'RENEW', follower.kind, follower.runId, this.inForce], (answer) => {
-      if (connection !== this.connection) return;
-      this.silentTicks = 0;
+      if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
+      this.closeSilentBefore(connection);
       this.failures = 0;
       this.lastRefusal = '';
       if (Array.isArray(answer)) follower.renewed(sentMs, clock.monotonicMs(), answer);

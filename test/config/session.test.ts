@@ -5,7 +5,7 @@ import { createConnection } from 'node:net';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { realTimers, realWorld } from '../../src/base';
 import { ConfigNode, configSettings } from '../../src/config';
 import { Client, type Address } from '../../src/net';
@@ -114,6 +114,34 @@ test('subscribers get the newest view and every event', async () => {
   const events = pushed.filter(([kind]) => kind === 'event').map(([, event]) => event as Map<string, unknown>);
   expect(events.map((event) => event.get('text'))).toEqual(['GROUP CREATE 1', 'GROUP CREATE 2', 'GROUP CREATE 3']);
   expect(pushed.filter(([kind]) => kind === 'view').at(-1)?.[1]).toBe(3);
+});
+
+test('reads wait for the leader together, changes alone, and answers come in order', async () => {
+  const waiting = new Map<string, () => void>();
+  node.plane.request = (words, _by, done) => {
+    const line = words.join(' ');
+    waiting.set(line, () => {
+      waiting.delete(line);
+      done({ kind: 'value', value: `did ${line}` });
+    });
+  };
+  const [first, second, change, last] = ['LEASE RENEW PROXY x 1', 'SLOTS LIST', 'GROUP CREATE 1', 'STATUS'];
+  let text = '';
+  const socket = createConnection({ host: '127.0.0.1', port: (address as { port: number }).port });
+  socket.setEncoding('latin1').on('data', (chunk: string) => (text += chunk));
+  // VIEW ACK has no reply, so it need not wait.
+  socket.write(['AUTH secret', first, 'VIEW ACK 1', second, change, last, 'PING', ''].join('\r\n'));
+  const isWaiting = (...lines: string[]) => vi.waitFor(() => expect([...waiting.keys()]).toEqual(lines));
+  await isWaiting(first, second);
+  waiting.get(second)!();
+  waiting.get(first)!();
+  await isWaiting(change);
+  waiting.get(change)!();
+  await isWaiting(last);
+  waiting.get(last)!();
+  await vi.waitFor(() => expect(text).toContain('PONG'));
+  expect(text.match(/(?<=did ).*(?=\r)/g)).toEqual([first, second, change, last]);
+  socket.destroy();
 });
 
 test('a request with a request id is carried out once', async () => {

@@ -57,6 +57,11 @@ class TestSetup {
     return this.servers.find(({ address }) => `${address.host}:${address.port}` === this.link.connectedTo)!;
   }
 
+  /** Number of open connections to all config servers. */
+  get openSessions(): number {
+    return this.servers.flatMap(({ sessions }) => sessions.filter(({ isOpen }) => isOpen)).length;
+  }
+
   start(): this {
     this.link.start();
     this.time.pass(20);
@@ -185,18 +190,46 @@ test('it registers again only if the server does not know it', () => {
   expect(registrations()).toBeLessThanOrEqual(known + 1);
 });
 
-test('an answer that comes after the server was given up renews nothing', () => {
+test('the lease is held while every config server takes half a second to answer', () => {
+  for (let round = 0; round < 20; round++) {
+    const setup = new TestSetup();
+    for (let i = 0; i < round; i++) setup.time.world.random.fraction();
+    setup.start();
+    setup.time.pass(round * 7);
+    for (const server of setup.servers) server.replyDelayMs = 500;
+    expect(setup.gapMs(3000)).toBe(0);
+  }
+});
+
+test('a late answer counts from the sending of its renewal; a silent connection is closed when a newer one answers', () => {
   const setup = new TestSetup().start();
-  const { linked } = setup;
-  linked.delayMs = 400;
-  const renewed = setup.follower.answers.length;
-  setup.time.pass(320);
+  const { linked, time, follower } = setup;
+  time.pass(100);
+  for (const server of setup.servers) server.replyDelayMs = 400;
+  const heldUntilMs = follower.lease.untilMs;
+  time.pass(390);
   expect(setup.linked).not.toBe(linked);
-  const sent = setup.follower.answers.length;
-  linked.renewal = '*2\r\n:99999\r\n:1\r\n';
-  setup.time.pass(1000);
-  expect(setup.follower.answers.every(([leaseMs]) => leaseMs === LEASE_MS)).toBe(true);
-  expect(sent).toBeGreaterThanOrEqual(renewed);
+  expect(follower.lease.untilMs).toBeLessThanOrEqual(heldUntilMs + 100);
+  time.pass(110);
+  // The renewal was sent within the 100 ms after the delay began.
+  expect(follower.lease.untilMs).toBeGreaterThan(heldUntilMs);
+  expect(follower.lease.untilMs).toBeLessThanOrEqual(time.nowMs - 400 + LEASE_MS);
+  expect(linked.sessions[0].isOpen).toBe(true);
+  for (const server of setup.servers) server.replyDelayMs = 0;
+  time.pass(1000);
+  expect(setup.openSessions).toBe(1);
+});
+
+test('at most one silent connection is kept for each config server, and none after the end', () => {
+  const setup = new TestSetup().start();
+  for (const server of setup.servers) server.state = 'silent';
+  for (let i = 0; i < 100; i++) {
+    setup.time.pass(50);
+    expect(setup.openSessions).toBeLessThanOrEqual(4);
+  }
+  setup.link.stop(null, () => undefined);
+  setup.time.pass(10);
+  expect(setup.openSessions).toBe(0);
 });
 
 test('an invalid view is ignored; a config server that breaks the protocol is given up', () => {

@@ -70,6 +70,8 @@ export class FakeSession {
   isOpen = true;
   readonly connection: Connection;
   private readonly parser = new CommandParser(defaultProtocolLimits());
+  /** Messages to the client. They arrive in order. */
+  private readonly onTheWay: { readonly bytes: Buffer; isDue: boolean }[] = [];
 
   constructor(
     readonly server: FakeServer,
@@ -100,11 +102,16 @@ export class FakeSession {
     this.server.time.timers.after(0, () => this.client.closed(null));
   }
 
-  send(text: string): void {
+  send(text: string, extraDelayMs = 0): void {
     if (!this.isOpen) return;
-    const bytes = Buffer.from(text);
-    this.server.time.timers.after(this.server.delayMs, () => {
-      if (this.isOpen) this.client.received(bytes, 0, bytes.length);
+    const message = { bytes: Buffer.from(text), isDue: false };
+    this.onTheWay.push(message);
+    this.server.time.timers.after(this.server.delayMs + extraDelayMs, () => {
+      message.isDue = true;
+      while (this.isOpen && this.onTheWay[0]?.isDue) {
+        const { bytes } = this.onTheWay.shift()!;
+        this.client.received(bytes, 0, bytes.length);
+      }
     });
   }
 
@@ -123,7 +130,7 @@ export class FakeSession {
       );
       server.heard.push(words.join(' '));
       const answer = server.answer(words);
-      if (answer !== null) this.send(answer);
+      if (answer !== null) this.send(answer, words[0] === 'LEASE' ? server.replyDelayMs : 0);
     }
   }
 }
@@ -133,6 +140,8 @@ export class FakeServer {
   state: 'up' | 'silent' | 'refusing' | 'gone' = 'up';
   /** The delay in each direction. */
   delayMs = 1;
+  /** How much longer the reply to a renewal takes. Later replies wait for it. */
+  replyDelayMs = 0;
   readonly heard: string[] = [];
   readonly sessions: FakeSession[] = [];
   /** The reply to renewals. The replies to other commands are fixed. */

@@ -96,7 +96,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
   follow(peers: readonly FollowedPeer[], letsInUnknown = false): void {
     this.letsInUnknown = letsInUnknown;
     const others = peers.filter(({ id }) => id !== this.options.id);
-    for (const [id, { dialer: dialer }] of this.peers) {
+    for (const [id, { dialer }] of this.peers) {
       if (others.some((peer) => peer.id === id)) continue;
       this.peers.delete(id);
       dialer.stop('that node is no longer followed');
@@ -124,7 +124,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
   async close(): Promise<void> {
     this.isClosed = true;
     this.cancelBeat();
-    for (const { dialer: dialer } of this.peers.values()) dialer.stop('this node ends');
+    for (const { dialer } of this.peers.values()) dialer.stop('this node ends');
     // No farewell frame: this process ends, and its peers should notice that at once.
     for (const link of [...this.unproven, ...this.links.values()]) link.refuse('this node ends');
     await this.listener?.close();
@@ -170,7 +170,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
       this.linkLost(link, link.peer.node, ending);
       return;
     }
-    for (const { id, followed, dialer: dialer } of this.peers.values()) {
+    for (const { id, followed, dialer } of this.peers.values()) {
       if (dialer.attempt !== link) continue;
       if (this.links.has(id)) {
         dialer.attempt = null;
@@ -273,7 +273,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
   }
 }
 
-function dialPeer({ address, dialer: dialer }: Peer): void {
+function dialPeer({ address, dialer }: Peer): void {
   if (address !== null) dialer.begin();
 }
 

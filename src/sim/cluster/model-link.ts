@@ -4,7 +4,8 @@
  *
  * It keeps a connection to one config server and receives new views on it. It renews the lease every 100 ms, and when
  * the view in force changes. If the config server is disconnected, silent or without a leader, it connects to another
- * one. The lease is the real one of `src/views`.
+ * one. The connection to a silent one is kept until a newer one has answered, and its late answers count. The lease is
+ * the real one of `src/views`.
  */
 import type { Random } from '../../base';
 import type { ConfigState } from '../../config';
@@ -33,6 +34,8 @@ export class ModelLink {
   grantedSentMs = -Infinity;
   grantedForMs = 0;
   private socket: SimulatedSocket | null = null;
+  /** Connections to silent config servers, the oldest first. */
+  private silent: SimulatedSocket[] = [];
   private isOpen = false;
   private inForce = -1;
   private number = 0;
@@ -94,13 +97,12 @@ export class ModelLink {
   private dial(): void {
     const target = this.configs[this.random.below(this.configs.length)];
     this.silentTicks = 0;
-    this.waiting.clear();
     const socket = this.tcp.dial(this.host, target, {
       opened: () => {
         if (this.socket === socket) this.opened();
       },
       arrived: (payload) => {
-        if (this.socket === socket) this.arrived(payload as FollowerMessage);
+        if (this.socket === socket || this.silent.includes(socket)) this.arrived(payload as FollowerMessage, socket);
       },
       closed: () => {
         if (this.socket === socket) this.leave();
@@ -114,8 +116,10 @@ export class ModelLink {
     this.renew();
   }
 
-  private leave(): void {
-    this.socket?.close();
+  private leave(mayAnswer = false): void {
+    if (mayAnswer && this.socket !== null) this.silent.push(this.socket);
+    else this.socket?.close();
+    if (this.silent.length > this.configs.length) this.silent.shift()!.close();
     this.socket = null;
     this.isOpen = false;
     this.host.machine.timers.after(this.random.fraction() * PAUSE_MS_MAX, () => this.dial());
@@ -125,7 +129,7 @@ export class ModelLink {
     if (this.socket === null) return;
     this.ticks++;
     this.silentTicks++;
-    if (this.silentTicks > SILENT_TICKS_MAX) this.leave();
+    if (this.silentTicks > SILENT_TICKS_MAX) this.leave(this.isOpen);
     else if (this.ticks % TICKS_PER_RENEWAL === 0) this.renew();
   }
 
@@ -133,15 +137,18 @@ export class ModelLink {
     this.socket!.send({ number, words } satisfies FollowerRequest);
   }
 
-  private arrived(message: FollowerMessage): void {
+  private arrived(message: FollowerMessage, socket: SimulatedSocket): void {
     if (message.kind === 'view') return this.follower.view(message.state);
     const sent = this.waiting.get(message.number);
     this.waiting.delete(message.number);
     if (sent === undefined || sent === null) return;
-    this.silentTicks = 0;
-    if (message.error.startsWith('NOQUORUM')) return this.leave();
-    if (message.error.startsWith('UNREGISTERED')) return this.register();
-    if (message.error === '') this.follower.renewed(sent.sentMs, message.values);
+    const isCurrent = socket === this.socket;
+    if (isCurrent) this.silentTicks = 0;
+    if (isCurrent && message.error.startsWith('NOQUORUM')) return this.leave();
+    if (isCurrent && message.error.startsWith('UNREGISTERED')) return this.register();
+    if (message.error !== '') return;
+    while (this.silent.length > 0 && this.silent[0] !== socket) this.silent.shift()!.close();
+    this.follower.renewed(sent.sentMs, message.values);
   }
 
   private register(): void {
