@@ -5,6 +5,7 @@
  * replies at once.
  */
 import type Denque from 'denque';
+import type { Split } from './split';
 import { releaseTicket, type Ticket } from './ticket';
 
 /** Passes a reply on. `ticket.owed` must already be the number of replies that remain after it. */
@@ -14,9 +15,15 @@ export function deliver(ticket: Ticket, buffer: Uint8Array, start: number, end: 
     session?.take(ticket, buffer, start, end);
     return;
   }
+  if (split.isOver) return;
+  split.parent.session?.addBufferedBytes(end - start);
+  if (split.answered(ticket.part, buffer, start, end)) complete(split);
+}
+
+/** Sends the reply to a divided command, from the replies to its parts that have come. */
+export function complete(split: Split): void {
   const { parent } = split;
-  parent.session?.addBufferedBytes(end - start);
-  if (!split.answered(ticket.part, buffer, start, end)) return;
+  split.isOver = true;
   parent.owed = 0;
   if (parent.session === null) releaseTicket(parent);
   else parent.session.completed(parent, split);

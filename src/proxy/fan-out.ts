@@ -10,8 +10,18 @@ import type { SlotId } from '../slots';
 import type { Backend } from './backend';
 import type { ProxyNode } from './proxy-node';
 import type { Session } from './session';
+import { ALL_GROUPS, SPLIT } from './route';
 import { Division, Split } from './split';
 import { reencode } from './well-formed';
+
+/**
+ * Returns a server for which commands are parked, if the planned command needs that server; else null.
+ * @param decision of the route, but not FORWARD
+ */
+export function parkingServer({ route, backends }: ProxyNode, decision: number, protocol: 2 | 3): Backend | null {
+  if (decision === SPLIT) return backends.parkingAmong(route.slots, route.keys.count, protocol);
+  return decision === ALL_GROUPS || route.spec.name === 'SCAN' ? backends.parkingOwner(protocol) : null;
+}
 
 /** Divides the session's command among the owners of its keys. */
 export function divide(session: Session, { route, backends, noOwner }: ProxyNode): void {
@@ -51,7 +61,7 @@ export function askAll(session: Session, { route, backends }: ProxyNode): void {
 }
 
 /** Prepares all backends for their parts. If one of them takes no commands, sends an error reply and returns false. */
-function beginAll(session: Session, backends: readonly Backend[]): boolean {
+export function beginAll(session: Session, backends: readonly Backend[]): boolean {
   for (const backend of backends) {
     const refusal = backend.refusal();
     if (refusal === null) continue;

@@ -1,7 +1,7 @@
 /**
  * The sections of INFO of the proxy. Fields that Redis has too have the same names and order, so that tools find
- * them. Fields that do not apply to a proxy (data, their memory, replicas) are left out. The last section has the
- * fields that only a proxy has.
+ * them. Fields that do not apply to a proxy (memory of data, offsets) are left out. The last section has the fields
+ * that only a proxy has.
  */
 import { commands, replyName } from '../commands';
 import {
@@ -26,11 +26,15 @@ export const SECTIONS: Sections<ProxyNode> = {
   clients: { title: 'Clients', fields: clientFields },
   memory: { title: 'Memory', fields: memoryFields },
   stats: { title: 'Stats', fields: statisticsFields },
+  // What clients see behind the proxy is one master. Its replicas are not theirs to use.
+  replication: { title: 'Replication', fields: () => ({ role: 'master', connected_slaves: 0 }) },
   cpu: { title: 'CPU', fields: cpuFields },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: ({ statistics }) => errorFields(statistics.errors) },
   // To its clients the proxy is a single server, not a Redis Cluster.
   cluster: { title: 'Cluster', fields: () => ({ cluster_enabled: 0 }) },
+  // Replaced by what the servers say (keyspace-info.ts).
+  keyspace: { title: 'Keyspace', fields: () => ({}) },
   slotcache: { title: 'Slotcache', fields: slotcacheFields },
 };
 

@@ -16,7 +16,11 @@ import {
 } from '../commands';
 import { infoText } from '../metrics';
 import { SECTIONS } from './info';
+import { askKeyspace } from './keyspace-info';
 import type { LocalCall, LocalCommand } from './local-call';
+import type { ProxyNode } from './proxy-node';
+import { scan } from './scan';
+import type { Session } from './session';
 
 /** By name. Commands that are not here and have no key are refused. */
 export const localCommands: Readonly<Record<string, LocalCommand>> = {
@@ -54,6 +58,15 @@ export const localCommands: Readonly<Record<string, LocalCommand>> = {
     call.session.database = index;
     call.reply.ok();
   },
+};
+
+/**
+ * Commands without a key that the proxy answers with the help of servers. They return false if they leave the answer to
+ * `localCommands`.
+ */
+export const askingCommands: Readonly<Record<string, (session: Session, node: ProxyNode) => boolean>> = {
+  INFO: askKeyspace,
+  SCAN: scan,
 };
 
 function acceptOnOrOff(call: LocalCall): void {

@@ -34,7 +34,7 @@ import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
 import { ParkedSessions } from './parked-sessions';
 import type { Dial } from './link';
 import { LocalCall, type LocalCommand } from './local-call';
-import { localCommands } from './local-commands';
+import { askingCommands, localCommands } from './local-commands';
 import { Route } from './route';
 import { Session } from './session';
 import { staticView, type ProxySettings } from './settings';
@@ -54,7 +54,8 @@ const FIRST_VIEW_TIMEOUT_MS = 2000;
 
 /** The handlers of the commands that the proxy answers itself, by ID of the command. */
 const LOCAL_BY_ID: readonly (LocalCommand | null)[] = commands.all.map((spec) => localCommands[spec.name] ?? null);
-const LOCAL_NAMES: ReadonlySet<string> = new Set(Object.keys(localCommands));
+const ASKING_BY_ID = commands.all.map((spec) => askingCommands[spec.name] ?? null);
+const LOCAL_NAMES: ReadonlySet<string> = new Set([...Object.keys(localCommands), ...Object.keys(askingCommands)]);
 
 export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
   readonly statistics = new TrafficStatistics(commands.all.length);
@@ -258,6 +259,11 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
   answer(session: Session, spec: CommandSpec, args: CommandParser): void {
     this.localCall.begin(session, spec, args);
     LOCAL_BY_ID[spec.id]!(this.localCall);
+  }
+
+  /** Answers the session's command if the proxy needs servers for that; otherwise returns false. */
+  askServers(session: Session, spec: CommandSpec): boolean {
+    return ASKING_BY_ID[spec.id]?.(session, this) ?? false;
   }
 
   private startBackground(): void {

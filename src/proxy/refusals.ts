@@ -22,7 +22,6 @@ const REASONS: Readonly<Record<string, string>> = {
   'CONFIG REWRITE': 'change its configuration file instead',
   LOLWUT: 'ask a server',
   RANDOMKEY: 'only one group would answer',
-  SCAN: 'cursors over several servers are not supported yet; KEYS works on all of them',
   SHUTDOWN: 'stop its process instead',
   SWAPDB: 'the servers would not swap at the same time',
 };

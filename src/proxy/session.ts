@@ -18,7 +18,7 @@ import type { Connection, ConnectionHandler, Flushable } from '../net';
 import { COMMAND, CommandParser, NEED_MORE, ReplyWriter } from '../resp';
 import type { Backend } from './backend';
 import { HELD_TOO_MUCH } from './error-replies';
-import { askAll, divide } from './fan-out';
+import { askAll, divide, parkingServer } from './fan-out';
 import type { ProxyNode } from './proxy-node';
 import * as plan from './route';
 import { clientListLine } from './client-list-line';
@@ -137,18 +137,15 @@ export class Session implements ConnectionHandler, Flushable {
     if (decision === plan.FORWARD) {
       backend = backends.of(route.slot, protocol);
       if (backend !== null && backend.isParking) return this.parkCommand(backend);
-    } else if (decision !== plan.LOCAL) {
-      const isForAll = decision === plan.ALL_GROUPS;
-      const parking = isForAll
-        ? backends.parkingOwner(protocol)
-        : backends.parkingAmong(route.slots, route.keys.count, protocol);
+    } else {
+      const parking = parkingServer(node, decision, protocol);
       if (parking !== null) return this.parkCommand(parking);
     }
     node.statistics.ran(spec.id);
     if (decision === plan.FORWARD) this.forward(backend);
-    else if (decision === plan.LOCAL) this.answer(spec);
     else if (decision === plan.SPLIT) divide(this, node);
-    else askAll(this, node);
+    else if (decision === plan.ALL_GROUPS) askAll(this, node);
+    else if (!node.askServers(this, spec)) this.answer(spec);
   }
 
   /** Sends the command to a server as it is. */

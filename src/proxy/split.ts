@@ -21,10 +21,14 @@ const HEAD_BYTES_MAX = 16;
 const NO_OWNERS = new Int16Array(0);
 
 export class Split {
-  private readonly replies: Uint8Array[];
-  private waiting: number;
+  /** By number of part. */
+  protected readonly replies: Uint8Array[];
+  /** Number of parts whose reply has not come. */
+  protected waiting: number;
   /** Bytes of replies that are kept until the last one comes. */
   keptBytes = 0;
+  /** The client has its reply. Replies to parts that still come are dropped. */
+  isOver = false;
 
   constructor(
     /** The ticket in the client's queue, which gets the merged reply. */
@@ -53,6 +57,11 @@ export class Split {
     this.replies[part] = Buffer.from(buffer.subarray(start, end));
     this.keptBytes += end - start;
     return --this.waiting === 0;
+  }
+
+  /** A part gets no reply. The caller ends the split if it was the last one. */
+  protected skip(): void {
+    this.waiting--;
   }
 
   /** Writes the merged reply after the last part was answered. */

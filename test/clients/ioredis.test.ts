@@ -163,7 +163,7 @@ describe.each(cases)('ioredis in RESP$protocol with $target.name', ({ target, pr
     expect(await client.multi().decr('stock').exec()).toEqual([[null, 4]]);
   });
 
-  test.runIf(target.has.scan)('scanStream sees every key once', async () => {
+  test('scanStream sees every key once', async () => {
     const client = open();
     const keys = Array.from({ length: 1000 }, (_, i) => `scan:${i}`);
     await client.mset(Object.fromEntries(keys.map((key) => [key, 'v'])));

@@ -141,7 +141,7 @@ describe.each(cases)('node-redis in RESP$protocol with $target.name', ({ target,
     expect(await client.mGet(['lock', 'missing'])).toEqual(['d', null]);
   });
 
-  test.runIf(target.has.scan)('scanIterator sees every key once', async () => {
+  test('scanIterator sees every key once', async () => {
     const client = await open();
     const keys = Array.from({ length: 1000 }, (_, i) => `scan:${i}`);
     await client.mSet(keys.map((key) => [key, 'v'] as [string, string]));

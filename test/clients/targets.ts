@@ -23,12 +23,11 @@ export interface Target {
   readonly name: string;
   /**
    * databases: it has more than database 0; clientList: CLIENT LIST shows all clients of the target;
-   * scan: it supports SCAN; transactions: it supports MULTI; blocking: it supports blocking commands.
+   * transactions: it supports MULTI; blocking: it supports blocking commands.
    */
   readonly has: {
     readonly databases: boolean;
     readonly clientList: boolean;
-    readonly scan: boolean;
     readonly transactions: boolean;
     readonly blocking: boolean;
   };
@@ -38,12 +37,12 @@ export interface Target {
 export const targets: readonly Target[] = [
   {
     name: 'data node',
-    has: { databases: true, clientList: true, scan: true, transactions: true, blocking: true },
+    has: { databases: true, clientList: true, transactions: true, blocking: true },
     start: (settings = {}) => startServer(settings),
   },
   {
     name: 'proxy',
-    has: { databases: true, clientList: true, scan: false, transactions: false, blocking: false },
+    has: { databases: true, clientList: true, transactions: false, blocking: false },
     start: startBehindProxy,
   },
 ];

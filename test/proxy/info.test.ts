@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Client } from '../../src/net';
-import { keysByGroup, TestCluster } from './cluster';
+import { keysByGroup, settle, TestCluster } from './cluster';
 
 const [ONE, TWO] = keysByGroup();
 
@@ -36,6 +36,59 @@ test('fields that a data node has too are in the same order', async () => {
   expect(ours.filter((name) => !theirs.includes(name) && !name.startsWith('slotcache_'))).toEqual([]);
   expect(common.length).toBeGreaterThan(50);
   server.connection.end();
+});
+
+test('clients see a master without replicas', async () => {
+  expect(await info('replication')).toBe('# Replication\r\nrole:master\r\nconnected_slaves:0\r\n');
+});
+
+test('the section Keyspace has the sums over all groups, and servers are asked only for it', async () => {
+  for (const key of [ONE, TWO]) await client.command('SET', key, 'x', 'PX', 60_000);
+  await client.command('SET', `${ONE}:forever{${ONE}}`, 'x');
+  await client.command('SELECT', 3);
+  await client.command('SET', ONE, 'x');
+  const sent = (): number => [...cluster.proxy.backends.all].reduce((sum, { commands }) => sum + commands, 0);
+  const before = sent();
+  for (const section of ['replication', 'server', 'Clients', 'slotcache', 'nonsense']) await info(section);
+  expect(sent()).toBe(before);
+  const text = await info('KEYSPACE');
+  expect(sent()).toBe(before + 3);
+  expect(text).toMatch(/^# Keyspace\r\ndb0:keys=3,expires=2,avg_ttl=\d+\r\ndb3:keys=1,expires=0,avg_ttl=0\r\n$/);
+  expect(Number(/avg_ttl=(\d+)/.exec(text)![1])).toBeGreaterThan(30_000);
+  for (const other of [await info(), await (await cluster.client(3)).command('INFO', 'keyspace')]) {
+    expect(other).toContain('# Keyspace\r\ndb0:keys=3,expires=2,avg_ttl=');
+  }
+});
+
+test('a group that does not answer is named, at once if its server is known to be down', async () => {
+  await client.command('MSET', ONE, 'x', TWO, 'x');
+  cluster.ownerOf(ONE).isHeld = true;
+  const answers = Promise.all([info('keyspace'), client.command('PING')]);
+  expect(await answers).toEqual([
+    '# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\nslotcache_missing_groups:1\r\n',
+    'PONG',
+  ]);
+  cluster.ownerOf(ONE).release();
+  expect(await client.command('GET', ONE)).toBe('x');
+  expect(await info('keyspace')).toBe('# Keyspace\r\ndb0:keys=2,expires=0,avg_ttl=0\r\n');
+
+  cluster.ownerOf(ONE).isUp = false;
+  cluster.ownerOf(ONE).breakLinks();
+  await client.command('GET', ONE).catch(() => undefined);
+  expect(await info('keyspace')).toContain('keys=1,expires=0,avg_ttl=0\r\nslotcache_missing_groups:1\r\n');
+});
+
+test('a client that leaves before the servers answer harms nobody', async () => {
+  await client.command('MSET', ONE, 'x', TWO, 'x');
+  cluster.ownerOf(ONE).isHeld = true;
+  const other = cluster.raw();
+  other.send('INFO\r\nINFO keyspace\r\n');
+  await settle();
+  other.hangUp();
+  await settle();
+  cluster.ownerOf(ONE).release();
+  expect(await client.command('MGET', ONE, TWO)).toEqual(['x', 'x']);
+  expect(cluster.proxy.sessions.size).toBe(1);
 });
 
 test('it counts its clients, their commands and its own errors', async () => {

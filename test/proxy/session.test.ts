@@ -58,7 +58,7 @@ test('an error of one part becomes the whole reply', async () => {
 });
 
 test('unsupported commands are refused with their name and a reason', async () => {
-  expect(await refused('SCAN', '0')).toMatch(/^-ERR SCAN is not supported by cache-proxy: .+/);
+  expect(await refused('RANDOMKEY')).toMatch(/^-ERR RANDOMKEY is not supported by cache-proxy: .+/);
   expect(await refused('CLIENT', 'REPLY', 'OFF')).toMatch(/^-ERR CLIENT REPLY is not supported by cache-proxy: .+/);
   expect(await refused('SHUTDOWN')).toMatch(/^-ERR SHUTDOWN is not supported/);
   expect(await refused('DEBUG', 'OBJECT', 'k')).toMatch(/^-ERR DEBUG OBJECT is not supported/);
@@ -195,7 +195,7 @@ test('INFO, CONFIG and COMMAND are about the proxy', async () => {
   expect(await client.command('CONFIG', 'SET', 'timeout', '7')).toBe('OK');
   expect(cluster.proxy.settings.values['timeout']).toBe(7);
   expect(await client.command('COMMAND', 'GETKEYS', 'MSET', 'a', '1', 'b', '2')).toEqual(['a', 'b']);
-  expect(await client.command('COMMAND', 'LIST')).not.toContain('scan');
+  expect(await client.command('COMMAND', 'LIST')).not.toContain('randomkey');
   expect(((await client.command('COMMAND', 'INFO', 'get')) as unknown[][])[0].slice(0, 2)).toEqual(['get', 2]);
   expect(await client.command('PING', 'hello')).toBe('hello');
 });
