@@ -11,6 +11,7 @@ import { geo } from './geo';
 import { hash } from './hash';
 import { hyperloglog } from './hyperloglog';
 import { list } from './list';
+import { scripting } from './scripting';
 import { server } from './server';
 import { set } from './set';
 import { sortedSet } from './sorted-set';
@@ -35,6 +36,7 @@ export const families = [
   connection,
   server,
   transactions,
+  scripting,
 ] as const;
 
 /** All commands, compiled. */

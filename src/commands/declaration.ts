@@ -26,6 +26,7 @@ export type FamilyName =
   | 'generic'
   | 'cluster'
   | 'connection'
+  | 'scripting'
   | 'server'
   | 'transactions';
 

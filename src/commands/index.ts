@@ -104,6 +104,7 @@ export { commandsMarkdown } from './markdown';
 export { NAME_UNKNOWN, NameIndex } from './names';
 export { commandDocs, commandInfo, keyFlags, replyName, tipsOf, type ReplyPair, type ReplyTree } from './replies';
 export { writeReplyTree } from './reply-tree';
+export { scripting } from './scripting';
 export { server } from './server';
 export { set } from './set';
 export { sortedSet } from './sorted-set';

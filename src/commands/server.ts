@@ -317,6 +317,23 @@ export const server = family(
       since: '5.0.0',
       cost: 'O(1)',
     },
+    'MEMORY HELP': {
+      usage: '',
+      flags: 'loading stale',
+      reply: 'status[]',
+      does: 'Explains the subcommands of MEMORY.',
+      since: '4.0.0',
+      cost: 'O(1)',
+    },
+    'MEMORY USAGE': {
+      usage: 'key [SAMPLES count]',
+      flags: 'readonly',
+      keys: 'ro',
+      reply: 'integer | null',
+      does: 'Estimates how many bytes a key and its value use; SAMPLES 0 reads all elements.',
+      since: '4.0.0',
+      cost: 'O(N), N = samples, or nodes of a stream',
+    },
     SAVE: {
       usage: '',
       flags: 'admin noscript no_async_loading no_multi',
@@ -363,6 +380,7 @@ export const server = family(
       flags: 'admin noscript loading stale protected',
       hidesSubcommands: true,
     },
+    MEMORY: { does: 'Reports the use of memory.', since: '4.0.0' },
     SLOTCACHE: { does: 'Contains the commands of the control plane of a cluster.', since: '7.2.0' },
   },
 );

@@ -38,6 +38,7 @@ const FAMILY_CATEGORIES: Readonly<Record<FamilyName, string>> = {
   generic: 'keyspace',
   cluster: 'connection',
   connection: 'connection',
+  scripting: 'scripting',
   server: '',
   transactions: 'transaction',
 };

@@ -1,14 +1,21 @@
 /**
  * SCAN over all groups, one after the other in the order of their numbers.
  *
- * The last four digits of a cursor are the number of the group, and the digits before them are the cursor of that
- * group's server. So the proxy keeps no state, and a scan can continue through another proxy. If the group is gone, the
+ * The lower 42 bits of a cursor are the cursor of a server, and the upper ones are the number of its
+ * group. So the proxy keeps no state, and a scan can continue through another proxy. If the group is gone, the
  * scan continues with the next one. If the master of the group was replaced meanwhile, keys can be missed or come twice,
  * because cursors of different servers cannot be compared.
  */
-import type { CommandParser } from '../resp';
-import { AggregateHead, decodeReply, replyEnd, replyTypes, writeBulk, writeHead, type ReplyWriter } from '../resp';
-import { GROUP_ID_MAX } from '../slots';
+import {
+  AggregateHead,
+  decodeReply,
+  replyEnd,
+  replyTypes,
+  writeBulk,
+  writeHead,
+  type CommandParser,
+  type ReplyWriter,
+} from '../resp';
 import type { Backend } from './backend';
 import { complete } from './delivery';
 import { BAD_PART, INVALID_CURSOR } from './error-replies';
@@ -18,7 +25,11 @@ import type { Session } from './session';
 import { Split } from './split';
 import type { Ticket } from './ticket';
 
-const GROUPS = BigInt(GROUP_ID_MAX + 1);
+/**
+ * Cursors of our servers, and of any Redis outside a Redis Cluster, are below this. With group numbers below 2,048 the
+ * whole cursor fits into a double, in which node-redis 4 keeps it.
+ */
+const SERVER_CURSORS = 2n ** 42n;
 /** Clients read a cursor as an unsigned integer of 64 bits. */
 const CURSOR_MAX = 2n ** 64n - 1n;
 const STAR = 42;
@@ -33,7 +44,7 @@ export function scan(session: Session, node: ProxyNode): boolean {
     return true;
   }
   session.endRun();
-  const group = Number(cursor % GROUPS);
+  const group = Number(cursor / SERVER_CURSORS);
   const at = owners.findIndex((owner) => owner.group.id >= group);
   if (at < 0) {
     complete(new ScanStep(session.openParent(), null));
@@ -42,7 +53,7 @@ export function scan(session: Session, node: ProxyNode): boolean {
   const owner = owners[at];
   if (!beginAll(session, [owner])) return true;
   new ScanStep(session.openParent(), owner, owners[at + 1]).expectFrom([owner]);
-  write(command, owner, owner.group.id === group ? cursor / GROUPS : 0n);
+  write(command, owner, owner.group.id === group ? cursor % SERVER_CURSORS : 0n);
   return true;
 }
 
@@ -85,9 +96,9 @@ class ScanStep extends Split {
 
   /** Returns the client's next cursor; null if the server's is invalid, or too large to have a group added. */
   private cursorAfter(ofServer: string): string | null {
-    if (ofServer === '0') return String(this.next?.group.id ?? 0);
-    const cursor = /^\d{1,20}$/.test(ofServer) ? BigInt(ofServer) * GROUPS + BigInt(this.group) : -1n;
-    return cursor > 0n && cursor <= CURSOR_MAX ? String(cursor) : null;
+    if (ofServer === '0') return String(BigInt(this.next?.group.id ?? 0) * SERVER_CURSORS);
+    if (!/^\d{1,20}$/.test(ofServer) || BigInt(ofServer) >= SERVER_CURSORS) return null;
+    return String(BigInt(this.group) * SERVER_CURSORS + BigInt(ofServer));
   }
 }
 

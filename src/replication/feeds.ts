@@ -226,6 +226,7 @@ export class Feeds implements JournalSink {
     if (offset > feed.ackedOffset) feed.ackedOffset = Math.min(offset, position);
     if (diskOffset > feed.ackedDiskOffset) feed.ackedDiskOffset = Math.min(diskOffset, position);
     feed.ackedAtMs = this.world.clock.monotonicMs();
+    feed.hasAcknowledged = true;
     if (feed.state === 'received') this.putOnline(feed);
     this.onAcknowledged();
   }

@@ -9,6 +9,7 @@
  * other refusal ends the attempt. (Redis: replication.c of 7.0, syncWithMaster.)
  */
 import { isStreamId } from './history';
+import { SAME_VERSION } from './releases';
 
 /** What a replica tells its master about itself. */
 export interface Introduction {
@@ -89,7 +90,7 @@ function stepsOf({ user, password, port, address, version, place, handsOver }: I
   };
   sendConfig('listening-port', String(port));
   if (address !== '') sendConfig('ip-address', address);
-  sendConfig('capa', 'eof', 'capa', 'psync2');
+  sendConfig('capa', 'eof', 'capa', 'psync2', 'capa', SAME_VERSION);
   sendConfig('version', version);
   const from = place === null ? ['?', '-1'] : [place.id, String(place.offset + 1)];
   const psync = ['PSYNC', ...from, ...(handsOver ? ['FAILOVER'] : [])];

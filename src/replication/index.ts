@@ -10,6 +10,16 @@ export { History, isStreamId, NO_OFFSET, NO_STREAM } from './history';
 export { Handshake, type HandshakeEnd, type Introduction } from './handshake';
 export { type Connect } from './link-attempt';
 export { MasterLink, type LinkState, type LinkUser } from './master-link';
+export {
+  ANNOUNCED_VERSION,
+  NEWEST_RELEASE,
+  OLDEST_RELEASE,
+  probeRelease,
+  releaseOfVersion,
+  RELEASES,
+  SAME_VERSION,
+  type Release,
+} from './releases';
 export { Transfer } from './transfer';
 export { ReplicaFeed, type FeedState, type ReplicaConnection } from './replica-feed';
 export { SlotFeed, type SlotFeedPhase, type SlotFeedSink, type SlotFeedSource } from './slot-feed';

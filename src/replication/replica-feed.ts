@@ -18,6 +18,7 @@
 import type { ByteSink } from '../base';
 import type { Backlog } from './backlog';
 import type { FileTransfer } from './file-transfer';
+import type { Release } from './releases';
 
 /** The connection of a replica. */
 export interface ReplicaConnection extends ByteSink {
@@ -56,8 +57,15 @@ export class ReplicaFeed {
   wantsKeys = true;
   wantsFunctions = true;
   version = '';
+  /** What it can read; null while that is unknown. */
+  release: Release | null = null;
+  /** Whether its PSYNC waits until the master has found its release. */
+  isBeingProbed = false;
   /** It uses SYNC, does not know offsets, and may never acknowledge anything. */
   isOld = false;
+  /** Whether it has received a whole snapshot, and whether it has acknowledged anything. */
+  hasSnapshot = false;
+  hasAcknowledged = false;
   /** The acknowledged offsets: applied, and on disk. */
   ackedOffset = 0;
   ackedDiskOffset = 0;
@@ -105,7 +113,11 @@ export class ReplicaFeed {
 
   /** The host at which the replica can be reached. */
   get address(): string {
-    if (this.announcedAddress !== '') return this.announcedAddress;
+    return this.announcedAddress === '' ? this.remoteHost : this.announcedAddress;
+  }
+
+  /** The host from which it has connected. */
+  get remoteHost(): string {
     const { remoteAddress } = this.connection;
     return remoteAddress.slice(0, remoteAddress.lastIndexOf(':')).replace(/^\[(.*)\]$/, '$1');
   }

@@ -29,6 +29,7 @@ import {
 } from '../storage';
 import type { Blocking, BlockingSession, Parked, Wait } from './blocking';
 import { WRONG_TYPE } from './error-replies';
+import type { Libraries } from './function-libraries';
 import type { ServerSettings } from './settings';
 import { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';
 
@@ -49,6 +50,7 @@ export interface CallHost extends CallNode {
   readonly strings: Strings;
   readonly journal: Journal;
   readonly blocking: Blocking;
+  readonly persistence: { functions: Libraries };
   readonly statistics: CallNode['statistics'] & { keyspaceHits: number; keyspaceMisses: number };
   changes: number;
 }

@@ -32,6 +32,7 @@ import { Gate } from './gate';
 import { MemoryGauge } from './memory-gauge';
 import { Persistence } from './persistence/persistence';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
+import type { Downgrader } from './replication/downgrader';
 import type { WriteQuorum } from './replication/write-quorum';
 import { Replication } from './replication/replication';
 import { DiskHold } from './replies/disk-hold';
@@ -90,6 +91,8 @@ export class DataNode extends DeprecatedDataNode {
   readonly replication: Replication;
   /** Holds replies for `write-quorum`; null while that is 0. */
   quorum: WriteQuorum | null = null;
+  /** Rewrites what commands propagate for older replicas; null if there are none. */
+  downgrader: Downgrader | null = null;
   /** The connection to the config servers; null if the node has none. */
   readonly controlPlane: ControlPlaneClient | null;
   /** Prepares the end of the node. */

@@ -179,13 +179,14 @@ export class Dispatch {
     const { reply } = session;
     const errorsBefore = reply.errors;
     const changesBefore = node.changes;
-    const { journal, quorum } = node;
+    const { journal, downgrader, quorum } = node;
     const { isActive } = journal;
     const journalBefore = isActive ? journal.offset : 0;
     const { lastWriteOffset } = session;
     const repliesBefore = quorum === null ? 0 : session.repliedBytes;
     if (isActive) {
       journal.beginUnit();
+      downgrader?.begin(spec);
       this.call.propagatesItself = true;
     }
     this.call.begin(session, spec, args);
@@ -205,6 +206,7 @@ export class Dispatch {
     if (isActive) {
       const hasChanged = node.changes !== changesBefore && spec.effect !== 'never';
       if (hasChanged && this.call.propagatesItself) this.propagateUnchanged(session, spec, args);
+      downgrader?.end();
       const hasPropagated = journal.offset !== journalBefore && (spec.flags & FLAG_WRITE) !== 0;
       journal.endUnit();
       // EXEC is not a write by its own flags. A changed `lastWriteOffset` shows that one of its commands wrote.

@@ -21,6 +21,10 @@ import type { SessionHost } from './session-host';
 const UNREAD_BYTES_MAX = 8 * 1024;
 /** The session id of a replayer. No client has it. */
 const NO_CLIENT = 0;
+const UPPER_TO_LOWER = 32;
+/** XADD takes an option that it does not know for an ID. */
+const NOT_UNDERSTOOD =
+  /^ERR (unknown|syntax error|wrong number of arguments|DUMP payload|Bad data format|Invalid stream ID)/;
 
 /** A connection without a peer: nothing arrives, and written bytes are dropped. */
 export const NO_CONNECTION: Connection = {
@@ -83,6 +87,9 @@ export class Replayer {
    * error reply that a client would get ("ERR …"): then the journal does not fit the keyspace, or is not one of ours.
    */
   execute(command: ReceivedCommand): string | null {
+    if (changesNoData(command)) return null;
+    // Redis 6.2 can send the EXEC of a transaction that has propagated nothing else.
+    if (!this.isInTransaction && isNamed(command, 'exec')) return null;
     const { node, session } = this;
     const { dispatch, journal, keyspace } = node;
     const { isActive } = journal;
@@ -99,4 +106,30 @@ export class Replayer {
     if (node.blocking.isAnyReady) node.blocking.serve();
     return session.reply.lastError === '' ? null : session.reply.lastError;
   }
+}
+
+/** Whether an error of `execute` means that this version lacks a command, one of its options, or a kind of payload. */
+export function isNotUnderstood(error: string): boolean {
+  return NOT_UNDERSTOOD.test(error);
+}
+
+/** Redis propagates these commands too. Before version 7 it propagates SCRIPT LOAD, even if it sends only effects. */
+function changesNoData(command: ReceivedCommand): boolean {
+  return (
+    isNamed(command, 'ping') ||
+    isNamed(command, 'publish') ||
+    isNamed(command, 'spublish') ||
+    isNamed(command, 'script')
+  );
+}
+
+/** Whether a command has this name, which must be in lower case here. */
+export function isNamed({ buffer, starts, ends }: ReceivedCommand, name: string): boolean {
+  const start = starts[0];
+  if (ends[0] - start !== name.length) return false;
+  for (let i = 0; i < name.length; i++) {
+    const byte = buffer[start + i];
+    if ((byte | UPPER_TO_LOWER) !== name.charCodeAt(i)) return false;
+  }
+  return true;
 }

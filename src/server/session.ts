@@ -187,7 +187,7 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
 
   /** Whether this client has sent PSYNC or SYNC. */
   get isReplica(): boolean {
-    return this.feed !== null && this.feed.state !== 'greeting';
+    return this.feed !== null && (this.feed.state !== 'greeting' || this.feed.isBeingProbed);
   }
 
   /** The state of this client as a replica, created at the first call. */
@@ -235,8 +235,8 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
   }
 
   /** Whether a setting that limits a feature to some clients permits it to this one. */
-  isPermitted(who: 'no' | 'yes' | 'local'): boolean {
-    return who === 'yes' || (who === 'local' && this.connection.isLocal);
+  isPermitted(permission: 'no' | 'yes' | 'local'): boolean {
+    return permission === 'yes' || (permission === 'local' && this.connection.isLocal);
   }
 
   // ── transactions ─────────────────────────────────────────────────────────────────────────────────────────────

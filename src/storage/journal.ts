@@ -45,6 +45,15 @@ export interface StreamPosition {
   readonly database: number;
 }
 
+/** A position within a unit, to which `returnTo` goes back. */
+export interface UnitPosition {
+  readonly position: number;
+  readonly unitStart: number;
+  readonly entries: number;
+  /** The database that is selected there; −1 if none is. */
+  readonly database: number;
+}
+
 /** Initial size of the buffer for pending bytes. */
 const BUFFER_BYTES_MIN = 64 * 1024;
 /** A larger buffer is released after a commit. */
@@ -213,6 +222,25 @@ export class Journal implements RemovalListener {
     if (--this.depth > 0) return;
     if (this.entriesOfUnit > 1) this.wrapUnit();
     if (this.position > COMMIT_FROM_BYTES) this.commitEarly();
+  }
+
+  /** The end of the entries so far. Only within a unit. */
+  get unitPosition(): UnitPosition {
+    const { position, unitStart, entriesOfUnit: entries, databaseIndex: database } = this;
+    return { position, unitStart, entries, database };
+  }
+
+  /** Copies the entries of this unit that follow a position. */
+  copyFrom({ position }: UnitPosition): Uint8Array {
+    return new Uint8Array(this.buffer.subarray(position, this.position));
+  }
+
+  /** Drops the entries of this unit that follow a position. */
+  returnTo({ position, unitStart, entries, database }: UnitPosition): void {
+    this.position = position;
+    this.unitStart = unitStart;
+    this.entriesOfUnit = entries;
+    this.databaseIndex = database;
   }
 
   private dropEntry(): void {

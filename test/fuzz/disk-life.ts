@@ -230,7 +230,7 @@ export class DiskLife {
     this.context.source = source;
     this.hasEnded = true;
     const isWhole =
-      !this.hasFailed && !this.log.some((message) => /could not be written to its end|Fail to/.test(message));
+      !this.hasFailed && !this.log.some((message) => /could not be written completely|Fail to/.test(message));
     if (!this.isDead && isWhole && source === 'aof') this.context.durability.noteDurable(this.context.history.last);
   }
 

@@ -21,6 +21,8 @@ afterEach(() => cluster.stop());
 
 type Page = [cursor: string, keys: string[]];
 
+const cursorOf = (group: number, ofServer = 0): string => String(group * 2 ** 42 + ofServer);
+
 /** Scans to the end and returns all keys, sorted. */
 async function scanAll(from: string, ...options: string[]): Promise<string[]> {
   const found: string[] = [];
@@ -28,7 +30,8 @@ async function scanAll(from: string, ...options: string[]): Promise<string[]> {
     const [next, keys] = (await client.command('SCAN', cursor, ...options)) as Page;
     found.push(...keys);
     if (next === '0') return found.sort();
-    cursor = next;
+    // Some clients keep the cursor as a number.
+    cursor = String(Number(next));
   }
 }
 
@@ -55,14 +58,14 @@ test('it is in the order of the other replies, and in the selected database', as
     client.command('SCAN', '0', 'COUNT', '1000'),
     client.command('GET', TWO),
   ]);
-  expect(replies).toEqual(['OK', ['2', [ONE]], null]);
+  expect(replies).toEqual(['OK', [cursorOf(2), [ONE]], null]);
 });
 
 test('a scan continues if a group is gone, and ends after the last one', async () => {
   cluster.proxy.acceptView(viewOf([1, 3], 2));
   await client.command('FLUSHALL');
   await client.command('MSET', ONE, 'x', THREE, 'x');
-  expect(await scanAll('20002')).toEqual([THREE]);
-  expect(await scanAll('4')).toEqual([]);
+  expect(await scanAll(cursorOf(2, 2))).toEqual([THREE]);
+  expect(await scanAll(cursorOf(4))).toEqual([]);
   expect(await scanAll('18446744073709551615')).toEqual([]);
 });

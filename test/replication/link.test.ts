@@ -12,6 +12,7 @@ import {
   type HandshakeEnd,
   type Introduction,
   type LinkUser,
+  SAME_VERSION,
 } from '../../src/replication';
 
 const ID = '0123456789abcdef0123456789abcdef01234567';
@@ -43,7 +44,13 @@ const WELCOME = ['+PONG', '+OK', '+OK', '+OK'];
 describe('the handshake', () => {
   it('introduces the replica and requests the missing part of the stream', () => {
     expect(dialogue({}, [...WELCOME, `+FULLRESYNC ${ID} 17`])).toEqual([
-      ['PING', 'REPLCONF listening-port 7000', 'REPLCONF capa eof capa psync2', 'REPLCONF version 7.2.5', 'PSYNC ? -1'],
+      [
+        'PING',
+        'REPLCONF listening-port 7000',
+        `REPLCONF capa eof capa psync2 capa ${SAME_VERSION}`,
+        'REPLCONF version 7.2.5',
+        'PSYNC ? -1',
+      ],
       { kind: 'full', id: ID, offset: 17 },
     ]);
     const introduction = { user: 'u', password: 'p', address: 'h', place: { id: ID, offset: 9 }, handsOver: true };
@@ -53,7 +60,7 @@ describe('the handshake', () => {
         'AUTH u p',
         'REPLCONF listening-port 7000',
         'REPLCONF ip-address h',
-        'REPLCONF capa eof capa psync2',
+        `REPLCONF capa eof capa psync2 capa ${SAME_VERSION}`,
         'REPLCONF version 7.2.5',
         `PSYNC ${ID} 10 FAILOVER`,
       ],

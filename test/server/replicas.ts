@@ -40,7 +40,7 @@ export async function until(condition: () => boolean | Promise<boolean>, what = 
 
 /** The value of a field of INFO. */
 export async function infoOf(peer: Peer, field: string): Promise<string> {
-  const text = String(await peer.say('INFO', 'everything'));
+  const text = String(await peer.say('INFO', 'all'));
   return new RegExp(`^${field}:(.*?)\r?$`, 'm').exec(text)?.[1] ?? '';
 }
 
@@ -124,16 +124,19 @@ export class RedisPeer implements Peer {
     readonly port: number,
     readonly directory: string,
     private readonly server: ChildProcess,
-    private readonly client: Client,
+    private client: Client,
   ) {}
 
   static async start(
     settings: readonly string[] = [],
     port = randomPort(),
     directory = mkdtempSync(join(tmpdir(), 'slotcache-redis-')),
+    program = 'redis-server',
   ): Promise<RedisPeer> {
-    const own = `--port ${port} --bind ${HOST} --dir ${directory} --enable-debug-command yes --repl-diskless-sync-delay 0`;
-    const server = spawn('redis-server', [...own.split(' '), '--save', '', ...settings], {
+    const own = `--port ${port} --bind ${HOST} --dir ${directory} --repl-diskless-sync-delay 0`;
+    // The caller knows whether another version has this setting.
+    const debug = program === 'redis-server' ? ['--enable-debug-command', 'yes'] : [];
+    const server = spawn(program, [...own.split(' '), ...debug, '--save', '', ...settings], {
       stdio: ['ignore', 'pipe', 'ignore'],
     });
     await new Promise<void>((resolve, reject) => {
@@ -151,9 +154,15 @@ export class RedisPeer implements Peer {
     return this.client.command(...words);
   }
 
+  /** Connects again. A config server disconnects the clients of a stock server whose role it changes. */
+  async reconnect(): Promise<void> {
+    await this.client.close();
+    this.client = await Client.connect({ host: HOST, port: this.port }, realTimers);
+  }
+
   async stop(keepsDirectory = false, signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
     await this.client.close();
-    if (this.server.exitCode === null) {
+    if (this.server.exitCode === null && this.server.signalCode === null) {
       const exit = new Promise((resolve) => this.server.once('exit', resolve));
       this.server.kill(signal);
       await exit;

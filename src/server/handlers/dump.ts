@@ -4,9 +4,9 @@
  * RESTORE checks the whole payload before it touches the key, so a damaged or malicious payload changes nothing.
  * See storage/rdb/decode.ts for the checks.
  */
-import { parseInteger } from '../../base';
+import { Bytes, parseInteger } from '../../base';
 import type { generic, Handlers } from '../../commands';
-import { fixedWord, NO_EXPIRY } from '../../storage';
+import { fixedWord, NO_EXPIRY, payloadVersion, RDB_VERSION_PACKED_SETS, type Address } from '../../storage';
 import { WRONG, type Call, type Handler } from '../call';
 import { BAD_DATA, BAD_FREQUENCY, BAD_IDLE_TIME, BAD_PAYLOAD, BAD_TTL, KEY_EXISTS } from '../error-replies';
 import { propagateDeletion, writeTime } from './effects';
@@ -52,7 +52,7 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
       } else {
         const record = dumps.moveTo(database, key, expiryMs);
         keyspace.eviction.setUse(record, options.idleSeconds, options.frequency);
-        if (expiryMs !== NO_EXPIRY && !options.isAbsolute) propagateRestore(call, expiryMs);
+        if (call.isPropagating) propagateRestore(call, record, options.isAbsolute ? NO_EXPIRY : expiryMs);
         call.changed();
       }
       call.reply.ok();
@@ -62,15 +62,21 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
   },
 };
 
-/** Propagates the command with the absolute time of expiry instead of the time to live. */
-function propagateRestore(call: Call, expiryMs: number): void {
-  if (!call.isPropagating) return;
-  const entry = call.propagate(call.argc + 1);
+/**
+ * Propagates the command with `expiryMs`, if there is one, instead of the time to live. A payload of a version that only
+ * Redis or only Valkey reads is replaced by our own.
+ */
+function propagateRestore(call: Call, record: Address, expiryMs: number): void {
+  const isRelative = expiryMs !== NO_EXPIRY;
+  const isPortable = payloadVersion(call.arg(3)) <= RDB_VERSION_PACKED_SETS;
+  if (isPortable && !isRelative) return;
+  const payload = isPortable ? null : new Bytes(call.dumps.dump(call.database, record, false));
+  const entry = call.propagate(isRelative ? call.argc + 1 : call.argc);
   for (let i = 0; i < call.argc; i++) {
-    if (i === 2) writeTime(entry, expiryMs);
-    else entry.word(call.arg(i));
+    if (i === 2 && isRelative) writeTime(entry, expiryMs);
+    else entry.word(i === 3 && payload !== null ? payload : call.arg(i));
   }
-  entry.fixed(ABSTTL);
+  if (isRelative) entry.fixed(ABSTTL);
 }
 
 /** The options from the fourth argument on; null after the error reply. */

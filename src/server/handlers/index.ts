@@ -11,6 +11,7 @@ import { geoHandlers } from './geo';
 import { hashHandlers } from './hash';
 import { hyperloglogHandlers } from './hyperloglog';
 import { listHandlers } from './list';
+import { scriptingHandlers } from './scripting';
 import { serverHandlers } from './server';
 import { setHandlers } from './set';
 import { sortedSetHandlers } from './sorted-set';
@@ -33,4 +34,5 @@ export const handlers: Readonly<Record<string, NodeHandler | undefined>> = {
   ...connectionHandlers,
   ...serverHandlers,
   ...transactionHandlers,
+  ...scriptingHandlers,
 };

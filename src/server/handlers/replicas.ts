@@ -8,6 +8,7 @@
  */
 import { parseInt64, parseInteger } from '../../base';
 import { isPrintable, type Handlers, type server } from '../../commands';
+import { NEWEST_RELEASE, releaseOfVersion, SAME_VERSION } from '../../replication';
 import type { NodeCall, NodeHandler } from '../node-call';
 import {
   cannotFilterBy,
@@ -51,7 +52,12 @@ export const replicasHandlers: Pick<ServerHandlers, 'PSYNC' | 'REPLCONF' | 'ROLE
     if (!mayBecomeReplica(call)) return;
     const nextByte = call.int64(2);
     if (nextByte === null) return;
-    replication.syncs.acceptPsync(session, session.ensureFeed(), id, Number(nextByte) - 1);
+    const feed = session.ensureFeed();
+    replication.older.identify(feed, () => {
+      // The state of the node may have changed meanwhile. The replica will reconnect and get the error.
+      if (reasonAgainstSyncs(node) !== null) session.kill();
+      else replication.syncs.acceptPsync(session, feed, id, Number(nextByte) - 1);
+    });
   },
 
   REPLCONF(call) {
@@ -83,20 +89,23 @@ function sanitizedId(text: string): string {
     .toLowerCase();
 }
 
-/** Whether a client may become a replica now; false after the error reply. */
-function mayBecomeReplica({ node, reply, session }: NodeCall): boolean {
-  const { replication } = node;
-  const feed = session.ensureFeed();
-  let error: string | null = null;
-  if (replication.manualFailover.isUnderWay) error = NO_SYNC_IN_FAILOVER;
+/** Why the node accepts no replica at present; null if it does. */
+function reasonAgainstSyncs({ controlPlane, replication }: NodeCall['node']): string | null {
+  if (replication.manualFailover.isUnderWay) return NO_SYNC_IN_FAILOVER;
   // Replicas retry. A master that has lost its data must not be copied before the control plane has confirmed that
   // it is the master.
-  else if (node.controlPlane?.isPending === true) error = NO_MASTER_LINK;
-  else if (replication.isReplica && !replication.replicaRole.isConnected) error = NO_MASTER_LINK;
+  if (controlPlane?.isPending === true) return NO_MASTER_LINK;
+  return replication.isReplica && !replication.replicaRole.isConnected ? NO_MASTER_LINK : null;
+}
+
+/** Whether a client may become a replica now; false after the error reply. */
+function mayBecomeReplica({ node, reply, session }: NodeCall): boolean {
+  const feed = session.ensureFeed();
+  let error = reasonAgainstSyncs(node);
   // Replies that are still in our own output would follow the beginning of the replication stream. Those that the socket
   // has accepted leave before it, even if a TLS socket reports them as unsent.
-  else if (session.out.length > 0) error = SYNC_WITH_PENDING_OUTPUT;
-  else if (feed.wantsFiltered && !feed.knowsEndMark) error = FILTER_NEEDS_END_MARK;
+  if (session.out.length > 0) error ??= SYNC_WITH_PENDING_OUTPUT;
+  if (feed.wantsFiltered && !feed.knowsEndMark) error ??= FILTER_NEEDS_END_MARK;
   if (error === null) {
     node.world.log('notice', `Replica ${feed.name} asks for synchronization`);
     return true;
@@ -135,8 +144,10 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     // Other capabilities, of later Redis versions, are ignored.
     if (call.is(value, 'eof')) feed.knowsEndMark = true;
     else if (call.is(value, 'psync2')) feed.knowsPsync2 = true;
+    else if (call.is(value, SAME_VERSION)) feed.release = NEWEST_RELEASE;
   } else if (call.is(i, 'version')) {
     feed.version = call.text(value);
+    feed.release ??= releaseOfVersion(feed.version);
   } else if (call.is(i, 'rdb-only')) {
     const flag = parseInt64(call.arg(value));
     if (flag !== 0n && flag !== 1n) return refuse(call, 'ERR value is out of range, must between 0 and 1');

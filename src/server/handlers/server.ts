@@ -11,6 +11,7 @@ import { configHandlers } from './config';
 import { controlHandlers } from './control';
 import { debugHandlers } from './debug';
 import { databaseHandlers } from './keyspace-wide';
+import { memoryHandlers } from './memory';
 import { persistenceHandlers } from './persistence';
 import { replicasHandlers } from './replicas';
 import { rolesHandlers } from './roles';
@@ -25,6 +26,7 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...controlHandlers,
   ...databaseHandlers,
   ...debugHandlers,
+  ...memoryHandlers,
   ...persistenceHandlers,
   ...replicasHandlers,
   ...rolesHandlers,

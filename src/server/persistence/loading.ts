@@ -12,7 +12,8 @@ import { CacheError, type ReadableFile } from '../../base';
 import { isStreamId } from '../../replication';
 import { AofLoader, RdbLoader, type AofPart, type Keyspace, type StreamPosition } from '../../storage';
 import type { ReceivedCommand } from '../../resp';
-import { Replayer, type ReplayHost } from '../replay';
+import type { Libraries } from '../function-libraries';
+import { isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import type { ServerSettings } from '../settings';
 import { fileNameOf } from './paths';
 
@@ -24,7 +25,6 @@ interface Step {
 const BYTES_PER_MEGABYTE = 1024 * 1024;
 /** Data that were written under larger limits are loaded too. */
 const BULK_BYTES_MAX = 2 ** 32 - 1;
-const UNKNOWN_COMMAND = 'ERR unknown command';
 
 /** Progress of loading, for INFO. */
 export interface LoadingProgress {
@@ -41,6 +41,7 @@ export interface LoadingProgress {
 /** What loading uses of the node. */
 export interface LoadingHost extends ReplayHost {
   readonly settings: ServerSettings;
+  readonly persistence: { functions: Libraries };
 }
 
 export class Loading implements LoadingProgress {
@@ -50,7 +51,6 @@ export class Loading implements LoadingProgress {
   rdbUsedBytes = 0;
   keysLoaded = 0;
   keysExpired = 0;
-  readonly functions: Uint8Array[] = [];
   /** The position of the loaded data in a replication stream; null if the files do not contain one. */
   streamPosition: StreamPosition | null = null;
   /** Whether the last file ends with a complete batch of this server, so that it can be continued. */
@@ -182,13 +182,13 @@ export class Loading implements LoadingProgress {
   }
 
   /**
-   * An unknown command means that another kind of server wrote the file, so the node does not start. A command that
-   * fails is logged, as in Redis.
+   * If a command, an option or a payload is unknown, another kind of server wrote the file. The node does not start,
+   * because data would be missing. A command that fails for another reason is logged, as in Redis.
    */
   private execute({ path }: AofPart, command: ReceivedCommand): void {
     const error = this.replayer.execute(command);
     if (error === null) return;
-    if (error.startsWith(UNKNOWN_COMMAND)) {
+    if (isNotUnderstood(error)) {
       throw new CacheError('BAD_AOF', `${path}: ${error.slice('ERR '.length)} (reading the append only file)`);
     }
     this.node.world.log('warning', `${path}: a command fails that succeeded when it was written: ${error}`);
@@ -235,7 +235,7 @@ export class Loading implements LoadingProgress {
   private noteRdb(loader: RdbLoader): void {
     this.keysLoaded += loader.keysLoaded;
     this.keysExpired += loader.keysExpired;
-    this.functions.push(...loader.functions);
+    this.node.persistence.functions = loader.functions;
     this.streamPosition = positionOf(loader.aux);
     this.log(`Done loading RDB, keys loaded: ${loader.keysLoaded}, keys expired: ${loader.keysExpired}.`);
   }

@@ -35,7 +35,7 @@ export class Persistence {
   /** Numbers of the last RDB that was loaded. */
   lastKeysLoaded = 0;
   lastKeysExpired = 0;
-  /** Function libraries from the loaded RDB. This server does not run them, and writes them into the next file. */
+  /** The libraries of functions that snapshots contain; see function-libraries.ts. */
   functions: readonly Uint8Array[] = [];
   /** How long it took to begin the last snapshot, and the number of snapshots since the start. */
   lastBeginMicroseconds = 0;
@@ -219,7 +219,6 @@ export class Persistence {
   private noteLoaded(loading: Loading): void {
     this.lastKeysLoaded = loading.keysLoaded;
     this.lastKeysExpired = loading.keysExpired;
-    this.functions = loading.functions;
     this.loading = null;
   }
 

@@ -16,7 +16,14 @@
  * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
 import { clientTls, connect, type Flushable } from '../../net';
-import { MasterLink, type Connect, type Introduction, type LinkState, type LinkUser } from '../../replication';
+import {
+  ANNOUNCED_VERSION,
+  MasterLink,
+  type Connect,
+  type Introduction,
+  type LinkState,
+  type LinkUser,
+} from '../../replication';
 import type { StreamPosition } from '../../storage';
 import type { DataNode } from '../data-node';
 import { StreamApplier } from './stream-applier';
@@ -65,7 +72,10 @@ export class ReplicaRole implements Flushable {
     this.connect = (address, handler, opened) =>
       connect(address, handler, opened, settings.values['tls-replication'] ? clientTls(settings.values) : null);
     this.applier = new StreamApplier(node, {
-      relay: (buffer, start, end) => replication.feeds.relay(buffer, start, end),
+      relay: (buffer, start, end) => {
+        replication.older.checkRelayed(buffer, start, end);
+        replication.feeds.relay(buffer, start, end);
+      },
       acknowledgementRequested: () => this.acknowledgeSoon(),
     });
     this.link = new MasterLink(world, this.linkUser(), () => this.connect);
@@ -213,7 +223,7 @@ export class ReplicaRole implements Flushable {
       password: values['masterauth'],
       port: values['replica-announce-port'] === 0 ? ownPort : values['replica-announce-port'],
       address: values['replica-announce-ip'],
-      version: values['redis-version'],
+      version: ANNOUNCED_VERSION,
       place: position,
       handsOver: isFailover,
     };

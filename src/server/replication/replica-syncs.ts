@@ -53,8 +53,8 @@ export class ReplicaSyncs {
    */
   acceptPsync(session: Session, feed: ReplicaFeed, id: string, offset: number): void {
     const { node } = this;
-    const { feeds, history } = this.replication;
-    if (feeds.canContinue(id, offset)) {
+    const { feeds, history, older } = this.replication;
+    if (feeds.canContinue(id, offset) && older.knowsStreamFrom(feed, offset)) {
       node.statistics.partialSyncs++;
       this.sessions.set(feed, session);
       session.connection.write(Buffer.from(feed.knowsPsync2 ? `+CONTINUE ${history.id}\r\n` : '+CONTINUE\r\n'));
@@ -98,12 +98,13 @@ export class ReplicaSyncs {
     if (!history.covers(id, offset)) {
       return `Requested offset for second ID was ${offset + 1}, but I can reply up to ${history.formerEnd + 1}`;
     }
+    if (feeds.canContinue(id, offset)) return 'the backlog may contain commands that the replica does not know';
     return `for lack of backlog (Replica request was: ${offset + 1}, it has ${feeds.backlog?.start ?? 0} to ${feeds.backlog?.end ?? 0})`;
   }
 
   /** The connection of a replica was closed. */
   disconnected(feed: ReplicaFeed): void {
-    this.sessions.delete(feed);
+    if (this.sessions.delete(feed)) this.replication.older.left(feed);
     this.replication.feeds.remove(feed);
     this.abandonIfUnused();
     if (this.sessions.size === 0) this.onAllGone();
@@ -168,10 +169,11 @@ export class ReplicaSyncs {
 
   /** The replicas that wait for the same kind of snapshot and need not wait longer; empty if there are none. */
   private dueGroup(): readonly ReplicaFeed[] {
-    const waiting = this.replication.feeds.all.filter(({ state }) => state === 'waiting');
+    const { feeds, older } = this.replication;
+    const waiting = feeds.all.filter((feed) => feed.state === 'waiting' && older.mayBegin(feed));
     for (const first of waiting) {
       const isStreamed = this.isStreamed(first);
-      const group = waiting.filter((feed) => this.isStreamed(feed) === isStreamed && wantSame(feed, first));
+      const group = waiting.filter((feed) => this.isStreamed(feed) === isStreamed && this.wantSame(feed, first));
       if (!isStreamed || this.hasGathered(group)) return group;
     }
     return [];
@@ -222,7 +224,8 @@ export class ReplicaSyncs {
     const { wantsFunctions, wantsKeys } = group[0];
     const general = rdbOptions(node, 'rdb', false);
     const functions = wantsFunctions ? general.functions : [];
-    const options = { ...general, functions, isWithoutKeys: !wantsKeys };
+    const version = this.replication.older.rdbVersionFor(group[0]);
+    const options = { ...general, functions, isWithoutKeys: !wantsKeys, version };
     const mark = world.random.identifier();
     this.announceSnapshot(group, position);
     for (const feed of group) feed.state = 'receiving';
@@ -245,6 +248,7 @@ export class ReplicaSyncs {
     broadcast.end();
     feeds.sentBytes += broadcast.sentBytes;
     for (const feed of present) {
+      feed.hasSnapshot = true;
       if (this.endsWithSnapshot(feed)) continue;
       feed.state = 'received';
       feed.ackedAtMs = this.node.world.clock.monotonicMs();
@@ -270,7 +274,8 @@ export class ReplicaSyncs {
     const { keyspace, persistence, world } = node;
     persistence.lockDirectory();
     const path = persistence.saves.temporaryPath();
-    const options = rdbOptions(node, 'rdb', false);
+    const version = this.replication.older.rdbVersionFor(group[0]);
+    const options = { ...rdbOptions(node, 'rdb', false), version };
     this.run = new SnapshotRun(
       node,
       (done) => new SnapshotFile(keyspace, world.files, path, options, done),
@@ -301,6 +306,7 @@ export class ReplicaSyncs {
     feed.state = 'fetching';
     feed.transfer = new FileTransfer(file, feed.connection, (error) => {
       feed.transfer = null;
+      feed.hasSnapshot = true;
       feeds.sentBytes += file.size;
       if (error !== null) {
         this.log(`Failed sending the RDB to replica ${feed.name}: ${reasonOf(error)}`, 'warning');
@@ -313,6 +319,16 @@ export class ReplicaSyncs {
     feeds.drained(feed);
   }
 
+  /** Whether two replicas can share a snapshot. */
+  private wantSame(one: ReplicaFeed, other: ReplicaFeed): boolean {
+    const { older } = this.replication;
+    return (
+      one.wantsKeys === other.wantsKeys &&
+      one.wantsFunctions === other.wantsFunctions &&
+      older.rdbVersionFor(one) === older.rdbVersionFor(other)
+    );
+  }
+
   private dropGroup(group: readonly ReplicaFeed[]): void {
     for (const feed of group) this.replication.feeds.drop(feed);
   }
@@ -320,8 +336,4 @@ export class ReplicaSyncs {
   private log(message: string, level: 'notice' | 'warning' = 'notice'): void {
     this.node.world.log(level, message);
   }
-}
-
-function wantSame(one: ReplicaFeed, other: ReplicaFeed): boolean {
-  return one.wantsKeys === other.wantsKeys && one.wantsFunctions === other.wantsFunctions;
 }

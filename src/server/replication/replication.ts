@@ -24,6 +24,7 @@ import { ManualFailover } from './manual-failover';
 import { WriteQuorum } from './write-quorum';
 import { AcknowledgementWaits } from './acknowledgement-waits';
 import { ReplicaSyncs } from './replica-syncs';
+import { OlderReplicas } from './older-replicas';
 
 const TICK_MS = 100;
 
@@ -39,6 +40,8 @@ export class Replication {
   readonly feeds: Feeds;
   /** Synchronizes replicas that connect. */
   readonly syncs: ReplicaSyncs;
+  /** Serves replicas that cannot read everything. */
+  readonly older: OlderReplicas;
   /** The work of this node as a replica. */
   readonly replicaRole: ReplicaRole;
   /** The command FAILOVER. */
@@ -57,6 +60,7 @@ export class Replication {
     this.history = new History(world.random);
     this.feeds = new Feeds(node.journal, this.history, world, settings.values, () => this.commitPending());
     this.syncs = new ReplicaSyncs(node, this);
+    this.older = new OlderReplicas(node, this);
     this.replicaRole = new ReplicaRole(node, this);
     this.manualFailover = new ManualFailover(node, this);
     this.waits = new AcknowledgementWaits(this.feeds, settings, node.persistence.appendOnly);
@@ -92,6 +96,7 @@ export class Replication {
     this.replicaRole.disconnect();
     this.feeds.stopReading();
     this.quorum.stop();
+    this.older.stop();
     return this.syncs.disconnectAll();
   }
 
@@ -278,6 +283,7 @@ export class Replication {
     this.quorum.require(isReplica ? 0 : values['write-quorum']);
     states.quorumRefusal = this.quorum.refusal;
     states.lacksReplicas = replicasNeeded > 0 && feeds.countGood(values['min-replicas-max-lag']) < replicasNeeded;
+    this.older.update();
     // A writable replica deletes the expired keys that its clients find.
     keyspace.expiredKeyPolicy = states.isReadOnly || node.isKeyspaceFrozen ? 'hide' : 'delete';
     node.statesChanged();

@@ -9,25 +9,15 @@
  *
  * A master sends only arrays, and every byte counts. If the bytes are neither a command nor the beginning of one, the
  * replica is at a wrong position in the stream: `received` returns false, and only a full sync helps. If a command
- * fails, the error is logged and the stream continues, as in Redis. The exception is SELECT: after it, the next
- * commands would change keys in the wrong database.
+ * fails, `received` returns false too (`failure`), because the data would have a gap otherwise.
  */
 import { asBuffer, EMPTY_BUFFER } from '../../base';
-import { COMMAND, CommandParser, NEED_MORE, type ProtocolLimits, type ReceivedCommand } from '../../resp';
-import { Replayer, type ReplayHost } from '../replay';
+import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../resp';
+import { isNamed, isNotUnderstood, Replayer, type ReplayHost } from '../replay';
+import { STREAM_LIMITS } from './stream-reader';
 
-/** The limits for clients do not apply to the master. */
-const LIMITS: ProtocolLimits = {
-  bulkBytesMax: 2 ** 32 - 1,
-  argumentsMax: 2 ** 31 - 1,
-  inlineBytesMax: 64 * 1024,
-  queryBytesMax: Infinity,
-};
 /** So many bytes of a failed command are logged. */
 const SHOWN_BYTES = 128;
-/** Errors of commands that this version does not have, or not with these arguments. */
-const NOT_UNDERSTOOD = /^ERR (unknown|syntax error|wrong number of arguments)/;
-const UPPER_TO_LOWER = 32;
 /** Value of `relayEnd` if there is nothing to relay. */
 const NOTHING_TO_RELAY = -1;
 const CR = 13;
@@ -62,7 +52,7 @@ export class StreamApplier {
   /** The stream offset up to which bytes were received. */
   readOffset = 0;
 
-  private parser = new CommandParser(LIMITS);
+  private parser = new CommandParser(STREAM_LIMITS);
   private readonly replayer: Replayer;
   /** The stream offset after the last parsed command. */
   private parsedOffset = 0;
@@ -94,7 +84,7 @@ export class StreamApplier {
   /** The next bytes are the stream from this offset on. An incomplete unit is dropped. */
   resumeAt(offset: number): void {
     this.offset = this.readOffset = this.parsedOffset = offset;
-    this.parser = new CommandParser(LIMITS);
+    this.parser = new CommandParser(STREAM_LIMITS);
     this.replayer.dropTransaction();
     this.dropUnit();
   }
@@ -185,8 +175,6 @@ export class StreamApplier {
    * master's from now on.
    */
   private run(command: ReceivedCommand): boolean {
-    // These commands change no data.
-    if (isNamed(command, 'ping') || isNamed(command, 'publish') || isNamed(command, 'spublish')) return true;
     if (isNamed(command, 'replconf')) {
       this.listener.acknowledgementRequested();
       return true;
@@ -197,7 +185,7 @@ export class StreamApplier {
     const shown = asBuffer(buffer).toString('latin1', commandStart, Math.min(commandEnd, commandStart + SHOWN_BYTES));
     this.failure = {
       reason: `'${error}' after the command ${JSON.stringify(shown)}`,
-      needsFullSync: isNamed(command, 'exec') || !NOT_UNDERSTOOD.test(error),
+      needsFullSync: isNamed(command, 'exec') || !isNotUnderstood(error),
     };
     return false;
   }
@@ -218,15 +206,4 @@ export class StreamApplier {
     this.unit = EMPTY_BUFFER;
     this.unitBytes = 0;
   }
-}
-
-/** Whether a command has this name, which must be in lower case here. */
-function isNamed({ buffer, starts, ends }: ReceivedCommand, name: string): boolean {
-  const start = starts[0];
-  if (ends[0] - start !== name.length) return false;
-  for (let i = 0; i < name.length; i++) {
-    const byte = buffer[start + i];
-    if ((byte | UPPER_TO_LOWER) !== name.charCodeAt(i)) return false;
-  }
-  return true;
 }

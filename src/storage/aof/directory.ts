@@ -22,6 +22,8 @@
  * append-only file of an older Redis is adopted as Redis does it.
  */
 import { assert, CacheError, EMPTY_BUFFER, type Files, type Log } from '../../base';
+import { RDB_HEADER_BYTES } from '../rdb/format';
+import { hasRdbMagic } from '../rdb/versions';
 import {
   runNow,
   FileTaskQueue,
@@ -71,8 +73,6 @@ interface Rewrite {
   /** The temporary name of the increment until the rewrite ends; null if the manifest names it from the start. */
   readonly temporaryIncrement: string | null;
 }
-
-const RDB_SIGNATURE = Buffer.from('REDIS');
 
 export class AofDirectory {
   private manifest: Manifest = EMPTY_MANIFEST;
@@ -429,7 +429,7 @@ export class AofDirectory {
   }
 
   private beginsAsRdb(path: string): boolean {
-    return this.read(path, RDB_SIGNATURE.length).equals(RDB_SIGNATURE);
+    return hasRdbMagic(this.read(path, RDB_HEADER_BYTES).toString('latin1'));
   }
 
   /** Reads a file, or only its first bytes. */

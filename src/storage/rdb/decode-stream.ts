@@ -1,7 +1,9 @@
 /**
  * StreamDecoder: reads streams from untrusted RDB bytes. It accepts the format that encode-stream.ts writes
- * and two others. That of Redis 5 and 6 lacks the first id, the largest deleted id, the number of entries
- * added and the number of entries read. That of Redis 7.2 adds the time when a consumer was last active.
+ * and four others. That of Redis 5 and 6 lacks the first id, the largest deleted id, the number of entries
+ * added and the number of entries read. That of Redis 7.2 adds the time when a consumer was last active. Redis 8.6
+ * adds the ids of idempotent producers (XADD IDMP), and 8.8 the entries that XNACK has released. Our streams have
+ * neither, so a stream that has some is refused.
  *
  * Values that an older format lacks are estimated as Redis does it. Inconsistent data is refused: invalid
  * nodes (see stream-check.ts), counts that do not match, and entries that are pending for two consumers or
@@ -13,7 +15,7 @@ import { Int64 } from '../int64';
 import type { Stream } from '../stream';
 import { UNKNOWN } from '../stream-groups';
 import { STREAM_ID_BYTES, StreamId } from '../stream-id';
-import { RDB_STREAM_LISTPACKS, RDB_STREAM_LISTPACKS_3 } from './format';
+import { RDB_STREAM_LISTPACKS, RDB_STREAM_LISTPACKS_3, RDB_STREAM_LISTPACKS_4, RDB_STREAM_LISTPACKS_5 } from './format';
 import type { RdbReader } from './reader';
 import { StreamCheck } from './stream-check';
 
@@ -45,6 +47,17 @@ export class StreamDecoder {
       stream.entriesAdded = this.readNumber(reader);
     }
     for (let left = reader.length(); left > 0 && !reader.isFailed; left--) this.readGroup(stream, type, reader);
+    if (type >= RDB_STREAM_LISTPACKS_4) this.readProducers(reader);
+  }
+
+  /** Two limits, the idempotent producers, and two counters. Limits and counters mean nothing without producers. */
+  private readProducers(reader: RdbReader): void {
+    this.readNumber(reader);
+    this.readNumber(reader);
+    if (reader.length() > 0)
+      return reader.fail('the stream has idempotent producers (XADD IDMP), which are not supported');
+    this.readNumber(reader);
+    this.readNumber(reader);
   }
 
   private readNodes(stream: Stream, reader: RdbReader): void {
@@ -80,6 +93,9 @@ export class StreamDecoder {
     for (let left = reader.length(); left > 0 && !reader.isFailed; left--) {
       assigned += this.readConsumer(stream, group, type, reader);
     }
+    if (type >= RDB_STREAM_LISTPACKS_5 && reader.length() > 0) {
+      return reader.fail('a group has entries that XNACK has released, which is not supported');
+    }
     if (assigned !== pending) reader.fail();
   }
 
@@ -88,7 +104,7 @@ export class StreamDecoder {
     const { groups } = stream;
     const name = reader.string(this.text);
     const seenMs = this.readTime(reader);
-    const activeMs = type === RDB_STREAM_LISTPACKS_3 ? this.readTime(reader) : seenMs;
+    const activeMs = type >= RDB_STREAM_LISTPACKS_3 ? this.readTime(reader) : seenMs;
     if (reader.isFailed || groups.findConsumer(group, name) !== 0) {
       reader.fail();
       return 0;

@@ -21,7 +21,7 @@ import { Int64 } from '../int64';
 import { Intset, isValidIntset } from '../intset';
 import type { Keyspace } from '../keyspace';
 import { List } from '../list';
-import { Listpack, LISTPACK_EMPTY_BYTES, NO_POSITION } from '../listpack';
+import { Listpack, NO_POSITION } from '../listpack';
 import {
   ENCODING_INTSET,
   ENCODING_LISTPACK,
@@ -37,10 +37,9 @@ import { ADDED, SortedSet } from '../sorted-set';
 import { Stream } from '../stream';
 import { Strings } from '../strings';
 import { areSortedByScore, countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED } from './checks';
+import { decodeList } from './decode-list';
 import { StreamDecoder } from './decode-stream';
 import {
-  NODE_PACKED,
-  NODE_PLAIN,
   RDB_HASH,
   RDB_HASH_LISTPACK,
   RDB_HASH_LISTPACK_METADATA,
@@ -63,7 +62,10 @@ import {
   RDB_STREAM_LISTPACKS,
   RDB_STREAM_LISTPACKS_2,
   RDB_STREAM_LISTPACKS_3,
+  RDB_STREAM_LISTPACKS_4,
+  RDB_STREAM_LISTPACKS_5,
   RDB_STRING,
+  RDB_VALKEY_HASH_2,
   SCORE_INFINITE,
   SCORE_MINUS_INFINITE,
   SCORE_NAN,
@@ -77,7 +79,6 @@ import {
   withoutExpiries,
 } from './field-expiries';
 import { listpackOfZiplist, listpackOfZipmap } from './legacy';
-import { ListpackBuilder } from './listpack-builder';
 import type { RdbReader } from './reader';
 
 const KEY = new Bytes();
@@ -190,8 +191,9 @@ export class ValueDecoder {
         return this.takeHash(reader, listpackOfZipmap(reader.string(text)));
       case RDB_HASH_METADATA:
       case RDB_HASH_METADATA_EARLY:
+      case RDB_VALKEY_HASH_2:
         this.hash.open(this.target, this.key, 0);
-        if (readExpiringFields(this.hash, reader, type === RDB_HASH_METADATA) === 0) this.isEmpty = true;
+        if (readExpiringFields(this.hash, reader, type) === 0) this.isEmpty = true;
         return;
       case RDB_HASH_LISTPACK_METADATA:
       case RDB_HASH_LISTPACK_METADATA_EARLY:
@@ -211,15 +213,17 @@ export class ValueDecoder {
       case RDB_SORTED_SET_ZIPLIST:
         return this.takeSortedSet(reader, listpackOfZiplist(reader.string(text)));
       case RDB_LIST:
-        return this.readList(reader);
       case RDB_LIST_ZIPLIST:
-        return this.takeList(reader, listpackOfZiplist(reader.string(text)));
       case RDB_LIST_QUICKLIST:
       case RDB_LIST_QUICKLIST_2:
-        return this.readNodes(reader, type === RDB_LIST_QUICKLIST_2);
+        this.list.open(this.target, this.key, 0);
+        this.isEmpty = !decodeList(this.list, type, reader);
+        return;
       case RDB_STREAM_LISTPACKS:
       case RDB_STREAM_LISTPACKS_2:
       case RDB_STREAM_LISTPACKS_3:
+      case RDB_STREAM_LISTPACKS_4:
+      case RDB_STREAM_LISTPACKS_5:
         this.stream.open(this.target, this.key, 0);
         return this.streams.decode(this.stream, type, reader);
       default:
@@ -368,53 +372,6 @@ export class ValueDecoder {
     }
   }
 
-  // ── lists ───────────────────────────────────────────────────────────────────────────────────────────────────
-
-  private readList(reader: RdbReader): void {
-    const { list } = this;
-    list.open(this.target, this.key, 0);
-    list.expect(MANY, MANY);
-    for (let left = this.lengthOf(reader); left > 0; left--) {
-      const element = reader.string(this.text);
-      if (reader.isFailed) return;
-      list.pushTail(element);
-    }
-    this.finishList(reader);
-  }
-
-  /** Reads a list that consists of one listpack. It is stored packed if the limits allow it. */
-  private takeList(reader: RdbReader, bytes: Bytes | null): void {
-    this.list.open(this.target, this.key, 0);
-    this.appendNode(reader, bytes);
-    this.finishList(reader);
-  }
-
-  private readNodes(reader: RdbReader, hasKinds: boolean): void {
-    this.list.open(this.target, this.key, 0);
-    for (let left = this.lengthOf(reader); left > 0; left--) {
-      const kind = hasKinds ? reader.length() : NODE_PACKED;
-      const bytes = reader.string(this.text);
-      if (reader.isFailed) return;
-      if (kind === NODE_PACKED) this.appendNode(reader, hasKinds ? bytes : listpackOfZiplist(bytes));
-      else if (kind === NODE_PLAIN) this.appendNode(reader, listpackOf(bytes));
-      else return reader.fail('a node of a list has an unknown kind');
-    }
-    this.finishList(reader);
-  }
-
-  /** Appends a node, unless it has no elements. */
-  private appendNode(reader: RdbReader, bytes: Bytes | null): void {
-    const count = bytes === null ? NO_LISTPACK : countElements(bytes);
-    if (bytes === null || count === NO_LISTPACK) return reader.fail(NOT_PACKED);
-    if (count > 0) this.list.appendNode(bytes, count);
-  }
-
-  private finishList(reader: RdbReader): void {
-    if (reader.isFailed) return;
-    if (this.list.length > 0) this.list.repack(false);
-    else this.isEmpty = true;
-  }
-
   // ── packed values ───────────────────────────────────────────────────────────────────────────────────────────
 
   /** Stores a listpack unchanged as the value, unless one of its `count` names occurs twice. */
@@ -439,10 +396,4 @@ export class ValueDecoder {
       this.target.noteFieldExpiry(Infinity, this.keyspace.soonestFieldExpiry(this.placedRecord));
     }
   }
-}
-
-function listpackOf(element: Bytes): Bytes {
-  const builder = new ListpackBuilder(LISTPACK_EMPTY_BYTES + element.length);
-  builder.append(element);
-  return builder.finish();
 }

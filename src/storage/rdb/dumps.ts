@@ -16,8 +16,9 @@ import type { Keyspace } from '../keyspace';
 import { ValueDecoder } from './decode';
 import { ValueEncoder } from './encode';
 import { RDB_VERSION } from './format';
-import { openPayload, sealPayload } from './payload';
+import { openPayload, payloadVersion, sealPayload } from './payload';
 import { RdbReader } from './reader';
+import { typeIn } from './versions';
 import { RdbWriter } from './writer';
 
 export class Dumps {
@@ -27,6 +28,7 @@ export class Dumps {
   private readonly encoder: ValueEncoder;
   private readonly decoder: ValueDecoder;
   private readonly body = new Bytes();
+  private bodyVersion = 0;
 
   constructor(keyspace: Keyspace) {
     this.encoder = new ValueEncoder(keyspace);
@@ -63,6 +65,7 @@ export class Dumps {
    * its CRC is wrong.
    */
   open(payload: Bytes): boolean {
+    this.bodyVersion = payloadVersion(payload);
     return openPayload(payload, this.body);
   }
 
@@ -73,7 +76,7 @@ export class Dumps {
   restore(stringBytesMax: number): boolean {
     const { reader, decoder } = this;
     reader.stringBytesMax = stringBytesMax;
-    const type = reader.over(this.body).byte();
+    const type = typeIn(this.bodyVersion, reader.over(this.body).byte());
     return decoder.decode(type, reader) && reader.left === 0;
   }
 

@@ -31,7 +31,7 @@ import { MemberSet } from '../set';
 import { SortedSet } from '../sorted-set';
 import { Stream } from '../stream';
 import { StreamEncoder } from './encode-stream';
-import { withoutExpiries, writeExpiringFields } from './field-expiries';
+import { expiringHashType, withoutExpiries, writeExpiringFields } from './field-expiries';
 import {
   NODE_PACKED,
   RDB_HASH,
@@ -49,8 +49,10 @@ import {
   RDB_STREAM_LISTPACKS_2,
   RDB_STREAM_LISTPACKS_3,
   RDB_STRING,
+  RDB_VALKEY_HASH_2,
   RDB_VERSION,
   RDB_VERSION_PACKED_SETS,
+  RDB_VERSION_VALKEY,
 } from './format';
 import { olderTypeOf, ziplistOfListpack } from './older-forms';
 import type { RdbWriter } from './writer';
@@ -94,7 +96,8 @@ export class ValueEncoder {
         return encoding === ENCODING_LISTPACK ? RDB_SORTED_SET_LISTPACK : RDB_SORTED_SET_2;
       case TYPE_HASH:
         if (this.hasExpiringFields(record)) {
-          return encoding === ENCODING_LISTPACK_EX ? RDB_HASH_LISTPACK_METADATA : RDB_HASH_METADATA;
+          const isPacked = encoding === ENCODING_LISTPACK_EX && version !== RDB_VERSION_VALKEY;
+          return isPacked ? RDB_HASH_LISTPACK_METADATA : expiringHashType(version);
         }
         return this.records.root(record) === 0 ? RDB_HASH_LISTPACK : RDB_HASH;
       default:
@@ -114,6 +117,7 @@ export class ValueEncoder {
         this.hash.open(database, key, record);
         return this.writeHash(writer);
       case RDB_HASH_METADATA:
+      case RDB_VALKEY_HASH_2:
         this.hash.open(database, key, record);
         return writeExpiringFields(this.hash, writer);
       case RDB_HASH_LISTPACK_METADATA:

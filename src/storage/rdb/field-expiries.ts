@@ -5,18 +5,22 @@
  * same in memory. A large one has a number before each name: 0 if the field has no expiry; else the milliseconds after
  * the earliest expiry of the hash, plus 1. Both begin with this earliest expiry. In the release candidates of Redis 7.4
  * they did not, and the numbers were the expiries themselves.
+ *
+ * Valkey 9 has one form for all sizes: name, value, and the expiry in 64 bits (−1 for none).
  */
 import { Bytes, copyBytes, widen } from '../../base';
 import type { Hash } from '../hash';
 import { Int64, INT64_SPELLING_BYTES } from '../int64';
 import { Listpack, NO_POSITION } from '../listpack';
 import { NO_EXPIRY } from '../records';
+import { RDB_HASH_METADATA, RDB_VALKEY_HASH_2, RDB_VERSION_VALKEY } from './format';
 import { ListpackBuilder } from './listpack-builder';
 import type { RdbReader } from './reader';
 import type { RdbWriter } from './writer';
 
 /** Expiries are below this: a member of a hash has 48 bits for one. */
 const EXPIRY_LIMIT = 2 ** 48;
+const VALKEY_NO_EXPIRY = -1;
 /** Number of elements for each field in a listpack: name, value, expiry. */
 export const EXPIRING_STEP = 3;
 
@@ -28,45 +32,77 @@ const wide = new Int64();
 const name = new Bytes();
 const value = new Bytes();
 
-/** Writes a large hash, which is open with all its fields visible. */
+/** The type of a hash with expiries that is written field by field. */
+export function expiringHashType(version: number): number {
+  return version === RDB_VERSION_VALKEY ? RDB_VALKEY_HASH_2 : RDB_HASH_METADATA;
+}
+
+/** Writes a hash field by field. It is open with all its fields visible. */
 export function writeExpiringFields(hash: Hash, writer: RdbWriter): void {
   const { soonestExpiry } = hash;
-  writer.int64(wide.setClamped(soonestExpiry));
+  writeSoonestExpiry(writer, soonestExpiry);
   writer.length(hash.length);
   for (hash.start(); hash.next();) {
-    writer.length(relativeExpiry(hash.expiry, soonestExpiry));
-    writer.string(hash.name(name));
-    writer.string(hash.value(value));
+    writeExpiringField(writer, hash.name(name), hash.value(value), hash.expiry, soonestExpiry);
   }
 }
 
-/** The number before the name of a field. */
-export function relativeExpiry(expiryAtMs: number, soonestMs: number): number {
-  return expiryAtMs === NO_EXPIRY ? 0 : expiryAtMs - soonestMs + 1;
+/** Writes what precedes the number of fields. */
+export function writeSoonestExpiry(writer: RdbWriter, soonestMs: number): void {
+  if (writer.version !== RDB_VERSION_VALKEY) writer.int64(wide.setClamped(soonestMs));
+}
+
+export function writeExpiringField(
+  writer: RdbWriter,
+  field: Bytes,
+  text: Bytes,
+  expiryAtMs: number,
+  soonestMs: number,
+): void {
+  const isValkey = writer.version === RDB_VERSION_VALKEY;
+  if (!isValkey) writer.length(expiryAtMs === NO_EXPIRY ? 0 : expiryAtMs - soonestMs + 1);
+  writer.string(field);
+  writer.string(text);
+  if (isValkey) writer.int64(wide.setClamped(expiryAtMs === NO_EXPIRY ? VALKEY_NO_EXPIRY : expiryAtMs));
 }
 
 /**
- * Reads a large hash into `hash`, which is open and empty. `isRelative`: the expiries are relative to the earliest one,
- * which comes first. Returns the number of fields; the reader fails if they are invalid.
+ * Reads a hash that was written field by field into `hash`, which is open and empty. Returns the number of fields; the
+ * reader fails if they are invalid.
  */
-export function readExpiringFields(hash: Hash, reader: RdbReader, isRelative: boolean): number {
-  let soonest = 1;
-  if (isRelative) {
-    reader.int64(wide);
-    soonest = wide.number;
-  }
+export function readExpiringFields(hash: Hash, reader: RdbReader, type: number): number {
+  const isValkey = type === RDB_VALKEY_HASH_2;
+  const soonest = type === RDB_HASH_METADATA ? readTime(reader) : 1;
   const length = reader.length();
   for (let left = length; left > 0; left--) {
-    const number = reader.length();
+    let expiry = isValkey ? NO_EXPIRY : readRelativeExpiry(reader, soonest);
     const field = reader.string(name);
+    // A long value and the expiry after it may both refill the reader, and then the name would be overwritten.
+    if (isValkey) field.set(field.copy(), 0, field.length);
     const text = reader.string(value);
+    if (isValkey) expiry = readValkeyExpiry(reader);
     if (reader.isFailed) return length;
-    const expiry = number === 0 ? NO_EXPIRY : number + soonest - 1;
     if (!isExpiry(expiry)) reader.fail(BAD_EXPIRY);
     else if (!hash.set(field, text)) reader.fail(DUPLICATE_FIELD);
     else if (expiry !== NO_EXPIRY) hash.setExpiry(field, expiry);
   }
   return length;
+}
+
+function readRelativeExpiry(reader: RdbReader, soonestMs: number): number {
+  const number = reader.length();
+  return number === 0 ? NO_EXPIRY : number + soonestMs - 1;
+}
+
+function readValkeyExpiry(reader: RdbReader): number {
+  const timeMs = readTime(reader);
+  // The time 0 would mean NO_EXPIRY here.
+  return timeMs === VALKEY_NO_EXPIRY ? NO_EXPIRY : timeMs === 0 ? 1 : timeMs;
+}
+
+function readTime(reader: RdbReader): number {
+  reader.int64(wide);
+  return wide.number;
 }
 
 /** What a listpack with expiries contains. */

@@ -14,7 +14,7 @@
  * collections are strings that contain a listpack, an intset or an older packed format, exactly as in memory.
  * Other collections are a length followed by that many strings.
  *
- * A file is "REDIS" and its version in four digits, followed by opcodes and keys. A key is the type of its
+ * A file is a header with its version (versions.ts), followed by opcodes and keys. A key is the type of its
  * value, its name as a string, and the value. An opcode applies to the next key or to all that follow (see
  * loader.ts).
  *
@@ -57,11 +57,23 @@ export const RDB_HASH_LISTPACK_METADATA_EARLY = 23;
 export const RDB_HASH_METADATA = 24;
 export const RDB_HASH_LISTPACK_METADATA = 25;
 
+/** Streams of Redis 8.6 (version 13) and 8.8 (version 14). They are only read. */
+export const RDB_STREAM_LISTPACKS_4 = 26;
+export const RDB_STREAM_LISTPACKS_5 = 27;
+
+/**
+ * From 22 on, Valkey and Redis use the same numbers for different types. In this module Valkey's types have this bit
+ * added (`typeIn` of versions.ts). It is not written, because a type has one byte.
+ */
+export const VALKEY_TYPE = 0x100;
+/** A hash of Valkey 9 whose fields have expiries. */
+export const RDB_VALKEY_HASH_2 = VALKEY_TYPE | 22;
+
 /** Types that are recognized and refused: values of modules, and those of the release candidates of Redis 4. */
 export const RDB_MODULE_EARLY = 6;
 export const RDB_MODULE = 7;
 
-/** Length of the file header: "REDIS" and the version. */
+/** Length of the file header. */
 export const RDB_HEADER_BYTES = 9;
 
 /** Opcodes, which occur in files in place of a type. */
@@ -83,10 +95,14 @@ export const OPCODE_END = 0xff;
 export const RDB_VERSION_MIN = 9;
 /** The default version for writing. Every Redis 7 can read it. */
 export const RDB_VERSION = 10;
-/** The newest version that can be written. It has packed sets and the streams of Redis 7.2. */
+/** The version with packed sets and the streams of Redis 7.2. It is the last one that Redis and Valkey share. */
 export const RDB_VERSION_PACKED_SETS = 11;
-/** The newest version that can be read. It is written if a hash has fields with expiries. */
-export const RDB_VERSION_MAX = 12;
+/** The version of Redis 7.4. It is written if a hash has fields with expiries. */
+export const RDB_VERSION_FIELD_EXPIRIES = 12;
+/** The newest version of Redis that can be read, that of 8.8. */
+export const RDB_VERSION_MAX = 14;
+/** The version of Valkey 9: version 11 and RDB_VALKEY_HASH_2. It is read, and written for replicas that are Valkey 9. */
+export const RDB_VERSION_VALKEY = 80;
 /** The first version whose files end with a CRC-64. */
 export const RDB_VERSION_CHECKSUM = 5;
 

@@ -25,6 +25,7 @@ import {
   LENGTH_KIND_SHIFT,
   RDB_HEADER_BYTES,
   RDB_STRING,
+  RDB_VERSION,
   SCORE_NAN,
 } from './format';
 import { HEADER_LAYOUT, layoutsOf } from './layouts';
@@ -41,7 +42,7 @@ export class ItemScanner {
   /** Longer strings are invalid. */
   stringBytesMax = Infinity;
 
-  private layouts = layoutsOf(true);
+  private layouts = layoutsOf(RDB_VERSION);
   private layout = HEADER_LAYOUT;
   /** The index of the next part of the layout, and the number of bytes of the item before this part. */
   private part = 0;
@@ -58,9 +59,9 @@ export class ItemScanner {
   /** The position after the last length that was read. */
   private after = 0;
 
-  /** Sets whether the RDB ends with a checksum. This depends on the version in the header. */
-  expectChecksum(hasChecksum: boolean): void {
-    this.layouts = layoutsOf(hasChecksum);
+  /** Sets the version that the header has named. */
+  expectVersion(version: number): void {
+    this.layouts = layoutsOf(version);
   }
 
   /**

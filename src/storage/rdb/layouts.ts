@@ -46,8 +46,13 @@ import {
   RDB_STREAM_LISTPACKS,
   RDB_STREAM_LISTPACKS_2,
   RDB_STREAM_LISTPACKS_3,
+  RDB_STREAM_LISTPACKS_4,
+  RDB_STREAM_LISTPACKS_5,
   RDB_STRING,
+  RDB_VALKEY_HASH_2,
+  RDB_VERSION_CHECKSUM,
 } from './format';
+import { typeIn } from './versions';
 
 /** The layout of the file header. */
 export const HEADER_LAYOUT = 'H';
@@ -67,12 +72,9 @@ const OF_ONE_STRING = [
   RDB_SORTED_SET_LISTPACK,
 ];
 
-/**
- * The layouts of all types and opcodes, by number. `hasChecksum`: whether an RDB of this version ends with a
- * checksum.
- */
-export function layoutsOf(hasChecksum: boolean): string[] {
-  const layouts = Array.from({ length: TYPES }, () => 'S');
+/** The layouts of all types and opcodes of a version, by their first byte. */
+export function layoutsOf(version: number): string[] {
+  const layouts: Record<number, string> = {};
   for (const type of OF_ONE_STRING) layouts[type] = 'SS';
   layouts[RDB_LIST] = layouts[RDB_SET] = layouts[RDB_LIST_QUICKLIST] = 'S(S)';
   layouts[RDB_LIST_QUICKLIST_2] = 'S(LS)';
@@ -85,6 +87,9 @@ export function layoutsOf(hasChecksum: boolean): string[] {
   layouts[RDB_STREAM_LISTPACKS] = 'S(SS)LLL(SLL(I8L)(S8(I)))';
   layouts[RDB_STREAM_LISTPACKS_2] = 'S(SS)LLLLLLLL(SLLL(I8L)(S8(I)))';
   layouts[RDB_STREAM_LISTPACKS_3] = 'S(SS)LLLLLLLL(SLLL(I8L)(S88(I)))';
+  layouts[RDB_STREAM_LISTPACKS_4] = 'S(SS)LLLLLLLL(SLLL(I8L)(S88(I)))LL(S(SLL))LL';
+  layouts[RDB_STREAM_LISTPACKS_5] = 'S(SS)LLLLLLLL(SLLL(I8L)(S88(I))(I))LL(S(SLL))LL';
+  layouts[RDB_VALKEY_HASH_2] = 'S(SS8)';
   layouts[RDB_MODULE] = layouts[RDB_MODULE_EARLY] = 'SL';
   layouts[OPCODE_FUNCTION] = 'S';
   layouts[OPCODE_FUNCTION_EARLY] = '';
@@ -95,6 +100,9 @@ export function layoutsOf(hasChecksum: boolean): string[] {
   layouts[OPCODE_FREQUENCY] = '1';
   layouts[OPCODE_EXPIRY_SECONDS] = '4';
   layouts[OPCODE_EXPIRY_MS] = '8';
-  layouts[OPCODE_END] = hasChecksum ? '8' : '';
-  return layouts;
+  layouts[OPCODE_END] = version >= RDB_VERSION_CHECKSUM ? '8' : '';
+  return Array.from(
+    { length: TYPES },
+    (_, byte) => layouts[byte < OPCODE_SLOT_INFO ? typeIn(version, byte) : byte] ?? 'S',
+  );
 }

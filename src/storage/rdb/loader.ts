@@ -1,8 +1,8 @@
 /**
- * RdbLoader: loads an RDB of any version from 1 to 12 into a keyspace, in steps. The source is a file, or a
+ * RdbLoader: loads an RDB of any version (versions.ts) into a keyspace, in steps. The source is a file, or a
  * feed that is still arriving (feed.ts).
  *
- *   "REDIS" and four digits of version | opcodes and keys | 0xFF | CRC-64 of everything before it (from version 5 on)
+ *   header | opcodes and keys | 0xFF | CRC-64 of everything before it (from version 5 on)
  *
  * It refuses everything that Redis refuses: corrupt values, duplicate keys, databases that the server does
  * not have, and data of modules. Expired keys and empty collections are skipped.
@@ -45,13 +45,13 @@ import {
   RDB_MODULE_EARLY,
   RDB_STRING,
   RDB_VERSION_CHECKSUM,
-  RDB_VERSION_MAX,
 } from './format';
 import { ItemScanner } from './item-scanner';
 import { moduleName } from './module-name';
 import { RdbReader } from './reader';
 import { RdbSource } from './source';
 import { StringBatch } from './string-batch';
+import { parseHeader, typeIn } from './versions';
 
 /** The clock is checked after this many keys or bytes. */
 const KEYS_PER_CLOCK_CHECK = 64;
@@ -63,7 +63,6 @@ const KEY_BYTES_KEPT = 4096;
 /** Error messages show at most this many bytes of a key. */
 const KEY_BYTES_SHOWN = 64;
 
-const MAGIC = 'REDIS';
 const HALF = 2 ** 32;
 /** An opcode for the next key that was not present. */
 const NOT_GIVEN = -1;
@@ -221,16 +220,10 @@ export class RdbLoader {
 
   private readHeader(): void {
     const { reader, text } = this;
-    const header = reader.raw(RDB_HEADER_BYTES, text).toLatin1();
-    if (reader.isFailed || !header.startsWith(MAGIC)) this.refuse('this is not an RDB file');
-    const version = Number(/^\d+$/.exec(header.slice(MAGIC.length))?.[0] ?? 0);
-    if (version < 1 || version > RDB_VERSION_MAX) {
-      this.refuse(
-        `RDB version '${header.slice(MAGIC.length)}' is unknown: versions 1 to ${RDB_VERSION_MAX} can be read`,
-      );
-    }
+    const version = parseHeader(reader.raw(RDB_HEADER_BYTES, text).toLatin1());
+    if (typeof version === 'string') this.refuse(version);
     this.version = version;
-    this.scanner.expectChecksum(version >= RDB_VERSION_CHECKSUM);
+    this.scanner.expectVersion(version);
   }
 
   /** Reads a key, or an opcode with its data. */
@@ -239,7 +232,7 @@ export class RdbLoader {
     const type = reader.byte();
     if (type < OPCODE_SLOT_INFO) {
       if (type === RDB_STRING) this.readString();
-      else this.readValue(type);
+      else this.readValue(typeIn(this.version, type));
     } else {
       this.readOpcode(type);
     }
@@ -290,7 +283,7 @@ export class RdbLoader {
     }
     if (reader.isFailed) {
       this.refuse(
-        `the value of key ${shown(key)} in database ${this.databaseIndex}, of RDB type ${type}, cannot be read`,
+        `the value of key ${shown(key)} in database ${this.databaseIndex}, of RDB type ${type & 0xff}, cannot be read`,
       );
     }
     this.clearKeyOptions();

@@ -8,7 +8,8 @@
 import { Bytes, type Output } from '../../base';
 import { readInt32, writeInt32 } from '../int64';
 import { crc64 } from './crc64';
-import { RDB_HASH_METADATA_EARLY, RDB_VERSION, RDB_VERSION_MAX } from './format';
+import { RDB_HASH_METADATA_EARLY, RDB_VERSION } from './format';
+import { isReadableVersion, versionWithFieldExpiries } from './versions';
 
 const VERSION_BYTES = 2;
 const CRC_BYTES = 8;
@@ -22,7 +23,7 @@ const footer = new Uint8Array(FOOTER_BYTES);
  * the one in which the value was written, or the oldest one that has this type.
  */
 export function sealPayload(out: Output, type: number, writtenVersion = RDB_VERSION): Uint8Array {
-  const version = type >= RDB_HASH_METADATA_EARLY ? RDB_VERSION_MAX : writtenVersion;
+  const version = type >= RDB_HASH_METADATA_EARLY ? versionWithFieldExpiries(writtenVersion) : writtenVersion;
   footer[0] = version;
   footer[1] = version >>> 8;
   out.constant(footer);
@@ -34,17 +35,21 @@ export function sealPayload(out: Output, type: number, writtenVersion = RDB_VERS
   return payload;
 }
 
+/** The RDB version of a payload; Infinity if it is too short to have one. */
+export function payloadVersion({ buffer, start, end }: Bytes): number {
+  const at = end - FOOTER_BYTES;
+  return at < start ? Infinity : buffer[at] | (buffer[at + 1] << 8);
+}
+
 /** Sets `body` to the type and value of a payload. Returns false if its version is too new or its CRC is wrong. */
-export function openPayload({ buffer, start, end }: Bytes, body: Bytes): boolean {
-  const bodyEnd = end - FOOTER_BYTES;
-  if (bodyEnd < start) return false;
-  const version = buffer[bodyEnd] | (buffer[bodyEnd + 1] << 8);
-  if (version > RDB_VERSION_MAX) return false;
+export function openPayload(payload: Bytes, body: Bytes): boolean {
+  if (!isReadableVersion(payloadVersion(payload))) return false;
+  const { buffer, start, end } = payload;
   const crcAt = end - CRC_BYTES;
   takeCrc(buffer, start, crcAt);
   if (readInt32(buffer, crcAt) >>> 0 !== remainder[0] || readInt32(buffer, crcAt + 4) >>> 0 !== remainder[1])
     return false;
-  body.set(buffer, start, bodyEnd);
+  body.set(buffer, start, end - FOOTER_BYTES);
   return true;
 }
 

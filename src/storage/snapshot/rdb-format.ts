@@ -1,7 +1,7 @@
 /**
  * RdbFormat: writes a snapshot as an RDB file (see rdb/format.ts for its parts):
  *
- *   "REDIS" and four digits of version | auxiliary fields | function libraries
+ *   header | auxiliary fields | function libraries
  *   for each database: its number and sizes; for each key: expiry, usage, type, key, value
  *   end marker | CRC-64 of everything before it (added by the writer of the file: see file.ts)
  *
@@ -25,25 +25,22 @@ import {
   OPCODE_IDLE,
   OPCODE_RESIZE,
   RDB_HASH,
-  RDB_HASH_METADATA,
   RDB_LIST_QUICKLIST_2,
   RDB_SET,
   RDB_SORTED_SET_2,
   RDB_STREAM_LISTPACKS_2,
   RDB_STREAM_LISTPACKS_3,
   RDB_VERSION,
-  RDB_VERSION_MAX,
   RDB_VERSION_PACKED_SETS,
 } from '../rdb/format';
-import { relativeExpiry } from '../rdb/field-expiries';
+import { expiringHashType, writeExpiringField, writeSoonestExpiry } from '../rdb/field-expiries';
 import { olderTypeOf } from '../rdb/older-forms';
+import { headerOf, versionWithFieldExpiries } from '../rdb/versions';
 import { RdbWriter } from '../rdb/writer';
 import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../records';
 import type { Stream } from '../stream';
 import type { StreamId } from '../stream-id';
 import type { LargeValue, SnapshotFormat } from './format';
-
-const VERSION_DIGITS = 4;
 
 export interface RdbFormatOptions {
   /** Whether strings are compressed (`rdbcompression`). */
@@ -77,8 +74,8 @@ export class RdbFormat implements SnapshotFormat {
   begin(out: Output): void {
     const writer = this.over(out);
     const { aux, functions } = this.options;
-    const version = this.keyspace.hasFieldExpiries ? RDB_VERSION_MAX : this.options.version;
-    writer.raw(Bytes.of(`REDIS${String(version).padStart(VERSION_DIGITS, '0')}`));
+    const version = this.keyspace.hasFieldExpiries ? versionWithFieldExpiries(writer.version) : writer.version;
+    writer.raw(Bytes.of(headerOf(version)));
     for (const [name, value] of aux) {
       writer.byte(OPCODE_AUX);
       writer.string(Bytes.of(name));
@@ -113,16 +110,16 @@ export class RdbFormat implements SnapshotFormat {
   open(out: Output, value: LargeValue): void {
     const writer = this.over(out);
     const soonest = value.soonestFieldExpiry ?? Infinity;
-    const type = soonest === Infinity ? largeTypeOf(value.type, writer.version) : RDB_HASH_METADATA;
+    const type = soonest === Infinity ? largeTypeOf(value.type, writer.version) : expiringHashType(writer.version);
     this.head(type, value.key, value.expiryAtMs, value.access);
-    if (soonest !== Infinity) writer.int64(this.expiry.setClamped(soonest));
+    if (soonest !== Infinity) writeSoonestExpiry(writer, soonest);
     writer.length(value.length);
   }
 
   field(out: Output, value: LargeValue, name: Bytes, text: Bytes, expiryAtMs = NO_EXPIRY): void {
     const writer = this.over(out);
     const soonest = value.soonestFieldExpiry ?? Infinity;
-    if (soonest !== Infinity) writer.length(relativeExpiry(expiryAtMs, soonest));
+    if (soonest !== Infinity) return writeExpiringField(writer, name, text, expiryAtMs, soonest);
     writer.string(name);
     writer.string(text);
   }

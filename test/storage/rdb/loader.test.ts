@@ -262,7 +262,7 @@ describe('hashes of version 12', () => {
     const expiries = [];
     for (hash.start(); hash.next();) expiries.push([hash.name(new Bytes()).toLatin1(), hash.expiry]);
     // In type 24 the expiry follows the earliest one of the hash, which is 0 here.
-    expect(expiries.sort()).toEqual([
+    expect(expiries.sort((a, b) => String(a).localeCompare(String(b)))).toEqual([
       ['f', type === 24 ? 8 : 9],
       ['g', NO_EXPIRY],
     ]);
@@ -277,7 +277,9 @@ describe('refused is', () => {
     ['an empty file', Buffer.alloc(0), 'not an RDB file'],
     ['a file of another format', Buffer.from('{"version":1,"keys":[]}'), 'not an RDB file'],
     ['version 0', rdbFile(0), "version '0000'"],
-    ['version 13', rdbFile(13), "version '0013'"],
+    ['version 15', rdbFile(15), "version '0015'"],
+    ["Valkey's version under Redis' name", rdbFile(80), "version '0080'"],
+    ['a later version of Valkey', Buffer.from('VALKEY081'), "version '081'"],
     ['no version', Buffer.from('REDISxxxx'), "version 'xxxx'"],
     ['an unknown type', rdbFile(12, [99], text('k'), text('v')), 'key "k" in database 0, of RDB type 99'],
     ["a module's value", rdbFile(10, [7], text('m'), moduleId), "key \"m\" is of a module's type, 'ABCDEFGHI'"],

@@ -1,0 +1,316 @@
+/**
+ * Downgrader: rewrites changes into commands that the oldest connected replica knows.
+ *
+ * The journal is one stream for the append-only file and all replicas, with one offset. So while an older replica is
+ * connected, all of them get the older commands, which every version knows. After each command this class reads what the
+ * command has propagated. If the oldest release does not know an entry, all entries of the command are written again:
+ *
+ *   - with older commands that have the same effect: the table REWRITERS
+ *   - else with the new values of the keys that the entry writes, as RESTORE. This costs O(N), as most of these commands
+ *     do themselves (COPY, ZRANGESTORE, GEOSEARCHSTORE)
+ *
+ * The fields of a hash cannot expire in older releases. Such an entry stays as it is, and the older replicas are
+ * disconnected (`disconnect`). Nothing may commit the journal between a command and its translation.
+ */
+import { Bytes } from '../../base';
+import { commands, findKeys, KeyPositions, resolve, type CommandArguments, type CommandSpec } from '../../commands';
+import type { Release } from '../../replication';
+import { doubleText } from '../../resp';
+import {
+  Dumps,
+  List,
+  NO_EXPIRY,
+  payloadVersion,
+  SortedSet,
+  Stream,
+  StreamId,
+  type Database,
+  type Journal,
+  type Keyspace,
+  type UnitPosition,
+} from '../../storage';
+import { writeTime } from '../handlers/effects';
+import { argumentAt, endOfOptions, isKnownTo, knowsAllForms, optionAt } from './known-commands';
+import { StreamReader } from './stream-reader';
+
+type Word = Bytes | string | number;
+
+/** A command of the stream, and the database for which it is. */
+interface Entry {
+  readonly database: Database;
+  readonly words: readonly Word[];
+}
+
+/** A stream entry that no stream has. */
+const NO_ENTRY = `${2n ** 64n - 1n}-${2n ** 64n - 1n}`;
+
+/**
+ * Before Redis 7, XCLAIM keeps entries pending that the stream does not have any more. Geo searches refuse units in
+ * capitals, and may keep their destination if the source is missing.
+ */
+const DIFFERENT_BEFORE_7: ReadonlySet<string> = new Set(['XCLAIM', 'GEORADIUS', 'GEORADIUSBYMEMBER', 'GEOSEARCHSTORE']);
+
+export class Downgrader {
+  /** For each command: whether it may propagate something that the release does not know. */
+  private readonly concerned: Uint8Array;
+  private readonly keys = new KeyPositions();
+  private readonly list: List;
+  private readonly sortedSet: SortedSet;
+  private readonly stream: Stream;
+  private readonly dumps: Dumps;
+  private before: UnitPosition | null = null;
+
+  constructor(
+    private readonly node: { readonly journal: Journal; readonly keyspace: Keyspace },
+    readonly release: Release,
+    /** Disconnects the replicas that do not know this command. */
+    private readonly disconnect: (args: CommandArguments) => void,
+  ) {
+    const { keyspace } = node;
+    this.concerned = Uint8Array.from(commands.all, (spec) => (mayNotKnow(release, spec) ? 1 : 0));
+    this.list = new List(keyspace);
+    this.sortedSet = new SortedSet(keyspace);
+    this.stream = new Stream(keyspace);
+    this.dumps = new Dumps(keyspace);
+  }
+
+  /** Must be called before a command runs, within its unit. */
+  begin(spec: CommandSpec): void {
+    this.before = this.concerned[spec.id] === 1 ? this.node.journal.unitPosition : null;
+  }
+
+  /** Must be called after the command has run, within its unit. */
+  end(): void {
+    const { before, node } = this;
+    const { journal, keyspace } = node;
+    this.before = null;
+    if (before === null || journal.unitPosition.position === before.position) return;
+    const bytes = journal.copyFrom(before);
+    if (new StreamReader().read(bytes, 0, bytes.length, (args) => this.isKnown(args))) return;
+    const { expiredKeyPolicy } = keyspace;
+    // A key that has expired during the command is deleted later.
+    keyspace.expiredKeyPolicy = 'keep';
+    const entries = this.translate(bytes, before.database);
+    keyspace.expiredKeyPolicy = expiredKeyPolicy;
+    if (entries === null) return;
+    journal.returnTo(before);
+    for (const { database, words } of entries) {
+      journal.begin(database.index, words.length);
+      for (const word of words) {
+        if (typeof word === 'number') writeTime(journal, word);
+        else journal.word(typeof word === 'string' ? Bytes.of(word) : word);
+      }
+    }
+  }
+
+  private isKnown(args: CommandArguments): boolean {
+    if (isBeforeRedis7(this.release) && DIFFERENT_BEFORE_7.has(optionAt(args, 0))) return false;
+    return isKnownTo(this.release, args);
+  }
+
+  /** Returns null if the release cannot have the same data. Then the replicas have been disconnected. */
+  private translate(bytes: Uint8Array, databaseIndex: number): Entry[] | null {
+    const entries: Entry[] = [];
+    let database = this.node.keyspace.database(Math.max(0, databaseIndex));
+    const isPossible = new StreamReader().read(bytes, 0, bytes.length, (args) => {
+      if (optionAt(args, 0) === 'SELECT') {
+        database = this.node.keyspace.database(Number(optionAt(args, 1)));
+        return true;
+      }
+      const older = this.isKnown(args) ? [{ database, words: wordsOf(args) }] : this.rewrite(args, database);
+      if (older === null) this.disconnect(args);
+      else entries.push(...older);
+      return older !== null;
+    });
+    return isPossible ? entries : null;
+  }
+
+  private rewrite(args: CommandArguments, database: Database): readonly Entry[] | null {
+    const spec = resolve(commands, args)!;
+    // Otherwise each such command would cost a dump of its hash while an older replica waits.
+    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST') return null;
+    const lines = REWRITERS[spec.name]?.(args, this, database);
+    return lines?.map((words) => ({ database, words })) ?? this.valuesOf(spec, args, database);
+  }
+
+  // ── the new values of keys ───────────────────────────────────────────────────────────────────────────────────
+
+  /** Returns the keys that a command has written, with their new values; null if the release has no such values. */
+  private valuesOf(spec: CommandSpec, args: CommandArguments, database: Database): Entry[] | null {
+    const { keys } = this;
+    const entries: Entry[] = [];
+    findKeys(spec, args, keys);
+    for (let i = 0; i < keys.count; i++) {
+      if (spec.keyLayout.specs[keys.specs[i]].flags[0] === 'RO') continue;
+      const target = spec.name === 'COPY' && i === 1 ? this.targetOfCopy(args, database) : database;
+      const words = this.valueOf(target, argumentAt(args, keys.positions[i]));
+      if (words === null) return null;
+      entries.push({ database: target, words });
+    }
+    return entries;
+  }
+
+  private valueOf(database: Database, key: Bytes): readonly Word[] | null {
+    const { records } = this.node.keyspace;
+    const record = database.peek(key);
+    if (record === 0) return ['DEL', key];
+    const payload = new Bytes(this.dumps.dump(database, record, false, this.release.rdbVersion));
+    if (payloadVersion(payload) > this.release.rdbVersion) return null;
+    const expiryMs = records.expiry(record);
+    return ['RESTORE', key, expiryMs === NO_EXPIRY ? 0 : expiryMs, payload, 'REPLACE', 'ABSTTL'];
+  }
+
+  private targetOfCopy(args: CommandArguments, database: Database): Database {
+    for (let i = 3; i + 1 < args.argc; i++) {
+      if (optionAt(args, i) === 'DB') return this.node.keyspace.database(Number(optionAt(args, i + 1)));
+    }
+    return database;
+  }
+
+  // ── what the rewriters need of the keyspace ──────────────────────────────────────────────────────────────────
+
+  /** The time at which a key expires; NO_EXPIRY for never. */
+  expiryOf(database: Database, key: Bytes): number {
+    const record = database.peek(key);
+    return record === 0 ? NO_EXPIRY : this.node.keyspace.records.expiry(record);
+  }
+
+  /** Returns the score of a member as text, or null if there is none. */
+  scoreOf(database: Database, key: Bytes, member: Bytes): string | null {
+    this.sortedSet.open(database, key, database.peek(key));
+    const score = this.sortedSet.scoreOf(member);
+    return Number.isNaN(score) ? null : doubleText(score);
+  }
+
+  /** Returns the element at one end of a list, which must exist, and whether it is the only one. */
+  endOfList(database: Database, key: Bytes, atHead: boolean): { element: Bytes; isOnly: boolean } {
+    this.list.open(database, key, database.peek(key));
+    if (atHead) this.list.first();
+    else this.list.last();
+    return { element: new Bytes(this.list.read(new Bytes()).copy()), isOnly: this.list.length === 1 };
+  }
+
+  lengthOfStream(database: Database, key: Bytes): number {
+    this.stream.open(database, key, database.peek(key));
+    return this.stream.length;
+  }
+
+  hasStreamEntry(database: Database, key: Bytes, id: Bytes): boolean {
+    const wanted = new StreamId();
+    this.stream.open(database, key, database.peek(key));
+    return wanted.parse(id) && this.stream.has(wanted);
+  }
+}
+
+/**
+ * Whether a command may propagate something that the release does not know. Redis 5 and 6 do not know many of the
+ * options with which old commands are propagated.
+ */
+function mayNotKnow(release: Release, { isWrite, name }: CommandSpec): boolean {
+  return isWrite && (isBeforeRedis7(release) || !knowsAllForms(release, name));
+}
+
+function isBeforeRedis7({ since }: Release): boolean {
+  return since < '7.0.0';
+}
+
+// ── older commands with the same effect ────────────────────────────────────────────────────────────────────────────
+
+/** Returns commands of Redis 5 that have the same effect as `args`, which has just been carried out. */
+type Rewriter = (args: CommandArguments, keyspace: Downgrader, database: Database) => readonly (readonly Word[])[];
+
+const firstThree: Rewriter = (args) => [wordsOf(args).slice(0, 3)];
+const withoutArguments: Rewriter = (args) => [wordsOf(args).slice(0, 1)];
+
+const REWRITERS: Readonly<Record<string, Rewriter>> = {
+  EXPIRE: firstThree,
+  EXPIREAT: firstThree,
+  PEXPIRE: firstThree,
+  PEXPIREAT: firstThree,
+  XSETID: firstThree,
+  FLUSHALL: withoutArguments,
+  FLUSHDB: withoutArguments,
+
+  LMOVE(args, keyspace, database) {
+    const [, source, destination] = wordsOf(args) as Bytes[];
+    const [fromHead, toHead] = [3, 4].map((i) => optionAt(args, i) === 'LEFT');
+    if (!fromHead && toHead) return [['RPOPLPUSH', source, destination]];
+    const { element, isOnly } = keyspace.endOfList(database, destination, toHead);
+    // A key whose only element is removed loses its time to live.
+    if (isOnly && source.equals(destination)) return [];
+    return [
+      [fromHead ? 'LPOP' : 'RPOP', source],
+      [toHead ? 'LPUSH' : 'RPUSH', destination, element],
+    ];
+  },
+
+  LPOP(args) {
+    return [['LTRIM', argumentAt(args, 1), argumentAt(args, 2), '-1']];
+  },
+
+  RPOP(args) {
+    const count = Math.min(Number.MAX_SAFE_INTEGER - 1, Number(argumentAt(args, 2).toString()));
+    return [['LTRIM', argumentAt(args, 1), '0', -1 - count]];
+  },
+
+  SET(args, keyspace, database) {
+    const [, key, value] = wordsOf(args);
+    const expiryMs = keyspace.expiryOf(database, key as Bytes);
+    const set = ['SET', key, value];
+    return expiryMs === NO_EXPIRY ? [set] : [set, ['PEXPIREAT', key, expiryMs]];
+  },
+
+  XADD(args, keyspace, database) {
+    const key = argumentAt(args, 1);
+    let idAt = endOfOptions(args, 2, { NOMKSTREAM: 0 });
+    const isTrimmed = ['MAXLEN', 'MINID'].includes(optionAt(args, idAt));
+    if (isTrimmed) idAt = endOfOptions(args, endOfOptions(args, idAt + 1, { '=': 0, '~': 0 }) + 1, { LIMIT: 1 });
+    const trim = isTrimmed ? ['MAXLEN', '=', keyspace.lengthOfStream(database, key)] : [];
+    return [['XADD', key, ...trim, ...wordsOf(args).slice(idAt)]];
+  },
+
+  XTRIM(args, keyspace, database) {
+    const key = argumentAt(args, 1);
+    return [['XTRIM', key, 'MAXLEN', '=', keyspace.lengthOfStream(database, key)]];
+  },
+
+  XCLAIM(args, keyspace, database) {
+    const [, key, group, , , id] = wordsOf(args) as Bytes[];
+    const claim = wordsOf(args);
+    return keyspace.hasStreamEntry(database, key, id) ? [claim] : [claim, ['XACK', key, group, id]];
+  },
+
+  'XGROUP CREATE': (args) => [withoutEntriesRead(args)],
+  'XGROUP SETID': (args) => [withoutEntriesRead(args)],
+
+  /** XCLAIM creates the consumer, together with a pending entry. */
+  'XGROUP CREATECONSUMER'(args) {
+    const [, , key, group, consumer] = wordsOf(args);
+    return [
+      ['XCLAIM', key, group, consumer, '0', NO_ENTRY, 'FORCE', 'JUSTID'],
+      ['XACK', key, group, NO_ENTRY],
+    ];
+  },
+
+  ZADD(args, keyspace, database) {
+    const key = argumentAt(args, 1);
+    const words: Word[] = ['ZADD', key];
+    const pairsAt = endOfOptions(args, 2, { CH: 0, GT: 0, INCR: 0, LT: 0, NX: 0, XX: 0 });
+    for (let i = pairsAt + 1; i < args.argc; i += 2) {
+      const member = argumentAt(args, i);
+      const score = keyspace.scoreOf(database, key, member);
+      if (score !== null) words.push(score, member);
+    }
+    return [words];
+  },
+};
+
+function withoutEntriesRead(args: CommandArguments): Word[] {
+  const words = wordsOf(args);
+  for (let i = 5; i < args.argc; i++) if (optionAt(args, i) === 'ENTRIESREAD') words.splice(i, 2);
+  return words;
+}
+
+function wordsOf(args: CommandArguments): Word[] {
+  return Array.from({ length: args.argc }, (_, i) => argumentAt(args, i));
+}

@@ -1,0 +1,49 @@
+/**
+ * The versions of the RDB format, and the file headers that name them.
+ *
+ * Redis and Valkey share the versions up to 11. Redis continues with 12 ("REDIS0012"). Valkey continues with 80
+ * ("VALKEY080"), and neither reads the new versions of the other. This module reads both.
+ */
+import {
+  RDB_HASH_METADATA_EARLY,
+  RDB_HEADER_BYTES,
+  RDB_VERSION_FIELD_EXPIRIES,
+  RDB_VERSION_MAX,
+  RDB_VERSION_VALKEY,
+  VALKEY_TYPE,
+} from './format';
+
+const MAGIC = /^(REDIS|VALKEY)/;
+
+/** Whether the first bytes of a file, as latin1, are those of an RDB of any version. */
+export function hasRdbMagic(header: string): boolean {
+  return MAGIC.test(header);
+}
+
+export function headerOf(version: number): string {
+  const magic = version === RDB_VERSION_VALKEY ? 'VALKEY' : 'REDIS';
+  return magic + String(version).padStart(RDB_HEADER_BYTES - magic.length, '0');
+}
+
+/** Returns the version that a header names, or a text that says why the file cannot be read. */
+export function parseHeader(header: string): number | string {
+  if (!hasRdbMagic(header)) return 'this is not an RDB file';
+  const digits = header.replace(MAGIC, '');
+  const version = Number.parseInt(digits, 10);
+  if (version >= 1 && isReadableVersion(version) && header === headerOf(version)) return version;
+  return `RDB version '${digits}' is unknown: versions 1 to ${RDB_VERSION_MAX} and Valkey's ${RDB_VERSION_VALKEY} can be read`;
+}
+
+export function isReadableVersion(version: number): boolean {
+  return version <= RDB_VERSION_MAX || version === RDB_VERSION_VALKEY;
+}
+
+/** The version to write if `wanted` was requested and fields of hashes have expiries. */
+export function versionWithFieldExpiries(wanted: number): number {
+  return Math.max(wanted, RDB_VERSION_FIELD_EXPIRIES);
+}
+
+/** The type (RDB_…) that the first byte of a value means in this version. */
+export function typeIn(version: number, byte: number): number {
+  return version === RDB_VERSION_VALKEY && byte >= RDB_HASH_METADATA_EARLY ? byte | VALKEY_TYPE : byte;
+}
