@@ -5,6 +5,8 @@
  * `World`. The real one is `realWorld()`. The simulator creates its own, in which the same classes run unchanged.
  */
 import { randomBytes } from 'node:crypto';
+import { performance } from 'node:perf_hooks';
+import nodeTimers from 'node:timers';
 import type { Files } from './files';
 import { Random } from './random';
 import { RealFiles } from './real-files';
@@ -48,9 +50,9 @@ export interface World {
 
 /**
  * The functions as they were when this file was loaded. Test runners can replace the global ones by fakes that stand still, and
- * an embedded server must go on all the same.
+ * an embedded server must go on all the same. Those of the modules are real even if Jest has faked the globals before.
  */
-const { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval } = globalThis;
+const { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval } = nodeTimers;
 const wallMs = Date.now;
 const monotonicMs = performance.now.bind(performance);
 
