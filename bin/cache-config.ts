@@ -10,7 +10,7 @@ import { runDaemon } from './daemon';
 await runDaemon({
   name: 'cache-config',
   description:
-    'The control plane: holds the view of the cluster and pushes it to proxies. Speaks RESP: redis-cli -p 6390 HELP.',
+    'The control plane: holds the view of the cluster and pushes it to proxies. Speaks RESP; cachectl raw HELP lists the commands.',
   version: `cache-config v=${VERSION}`,
   settings: configSettings(),
   hasServers: true,

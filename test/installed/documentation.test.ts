@@ -1,0 +1,71 @@
+/**
+ * The commands and programs of README.md and docs/ run as they are printed, with the installed package. PRODUCTION.md has
+ * a test of its own, and so has `npm start`.
+ */
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import manifest from '../../package.json';
+import { ROOT } from '../bin/daemon';
+import { hasMachines, Machine } from './machine';
+import { blocksOf, inlineCode, PAGES, textOf } from './pages';
+import { emptyProject, install, pack, run } from './project';
+
+/** The pages with shell commands, and the last line that these must print. */
+const LAST_LINES: Readonly<Record<string, RegExp>> = {
+  'README.md': /^OK$/,
+  'docs/CONTROL.md': /^OK$/,
+  'docs/REPLICATION.md': /^master$/,
+};
+
+const project = emptyProject();
+
+beforeAll(async () => install(project, await pack(project), `redis@${manifest.devDependencies.redis}`));
+afterAll(() => rmSync(project, { recursive: true }));
+
+test('no block of commands is left out', () => {
+  const withCommands = PAGES.filter((page) => blocksOf(textOf(page), 'sh').length > 0);
+  expect(withCommands.sort()).toEqual([...Object.keys(LAST_LINES), 'docs/PRODUCTION.md'].sort());
+  const unmarked = PAGES.flatMap((page) => blocksOf(textOf(page), ''));
+  expect(unmarked.filter((block) => /^(npx|cache|redis-)/m.test(block))).toEqual([]);
+});
+
+test.each(PAGES.flatMap((page) => blocksOf(textOf(page), 'ts').map((code) => [page, code])))(
+  'a program of %s',
+  async (_, code) => {
+    writeFileSync(join(project, 'program.mjs'), code);
+    await expect(run(project, 'node', 'program.mjs')).resolves.toBe('');
+  },
+);
+
+// These programs run for minutes or hours.
+test.each(inlineCode(/^npm (run \w+|start) -- /))('%s has only arguments that its usage names', async (line) => {
+  const [command, args] = line.split(' -- ');
+  const usage = await run(ROOT, 'node', 'scripts/run.mjs', command.split(' ').at(-1)!, '--help');
+  for (const word of args.match(/[a-z-]+/g)!) expect(usage).toContain(word);
+});
+
+describe.skipIf(!hasMachines)('on a machine', () => {
+  async function follow(page: string): Promise<Machine> {
+    const machine = new Machine('local', project);
+    onTestFinished(() => machine.stop());
+    // The README uses npx in a project. The other pages assume a global installation.
+    if (page !== 'README.md') await machine.run('npm install --global slotcache\ncd "$(mktemp -d)"');
+    const output = await machine.run(blocksOf(textOf(page), 'sh').join(''));
+    expect(output.split('\n').at(-1)).toMatch(LAST_LINES[page]);
+    return machine;
+  }
+
+  test.each(['README.md', 'docs/REPLICATION.md'])('the commands of %s', async (page) => void (await follow(page)));
+
+  test('the commands of docs/CONTROL.md, and then every cachectl in the text of a page', async () => {
+    const machine = await follow('docs/CONTROL.md');
+    const lines = inlineCode(/^cachectl /);
+    expect(lines.length).toBeGreaterThan(10);
+    for (const line of lines) {
+      // A change of master is refused until the replica is in sync. Exit code 2 would be a wrong usage.
+      if (/groups (switch|failover)/.test(line)) await machine.run(`until ${line}; do test $? = 1; sleep 1; done`);
+      else await machine.run(line.includes('--follow') ? `timeout 2 ${line} || test $? = 124` : line);
+    }
+  });
+});
