@@ -13,6 +13,7 @@ import { benchLarge } from './large';
 import { benchMemory } from './memory';
 import { BenchError, stopAll } from './processes';
 import { benchProxy } from './proxy';
+import { benchReclaim } from './reclaim';
 import { benchReplication } from './replication';
 import { benchServer } from './server';
 import { benchSnapshot } from './snapshot';
@@ -26,6 +27,7 @@ Questions
   server       CPU per operation: cache-server and redis-server
   proxy        CPU per operation: cache-proxy and twemproxy
   memory       bytes per key, V8 heap, pauses while loading: cache-server and redis-server
+  reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
   large        memory and pauses of collections of millions of elements: cache-server and redis-server
   snapshot     saving under load, loading, the append-only file: cache-server and redis-server
@@ -44,6 +46,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['server', benchServer],
   ['proxy', benchProxy],
   ['memory', benchMemory],
+  ['reclaim', benchReclaim],
   ['collections', benchCollections],
   ['large', benchLarge],
   ['snapshot', benchSnapshot],

@@ -107,13 +107,13 @@ export class LeaseManager implements LeaseManagerPart {
       this.servers.grant(member.id, settings['lease-ms'], this.nowMs);
       return this.answer('serve', group, { leaseMs: settings['lease-ms'] });
     }
-    const parting = partings.get(id);
+    const fork = partings.get(id);
     const { host, port } = master!;
     return this.answer('follow', group, {
       host,
       port,
-      forkStream: parting?.stream ?? '',
-      forkOffset: parting?.offset ?? -1,
+      forkStream: fork?.stream ?? '',
+      forkOffset: fork?.offset ?? -1,
     });
   }
 

@@ -124,7 +124,7 @@ export function announcementOf(words: readonly string[], from: NodeId): ConfigMe
 
 /**
  * The state that founders begin with. It must be the same on all of them, so it has only their numbers. A single
- * founder has nobody to agree with and enters all its data.
+ * founder needs no agreement and enters all its data.
  * @param initial the state to begin with
  */
 export function foundingState(self: ControlIdentity, initial: ConfigState, random: Random): ConfigState {

@@ -132,7 +132,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (isSettled || isFailpointOn('view-acked-before-drained')) this.link.viewInForce(version);
   }
 
-  // ── who it is ────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── identity ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   password(): string {
     return this.host.settings.values['config-password'];

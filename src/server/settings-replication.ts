@@ -46,7 +46,7 @@ export const REPLICATION_SETTINGS = {
   }),
   'replica-priority': integer(100, {
     alias: 'slave-priority',
-    does: 'Who becomes master: the least; 0 for never.',
+    does: 'The replica with the lowest priority is promoted first; 0 for never.',
   }),
   'replica-announced': yesNo(true, { does: 'Is shown to sentinels.' }),
   'replica-announce-ip': text('', { alias: 'slave-announce-ip', does: 'Address that the master is told.' }),

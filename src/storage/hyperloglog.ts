@@ -50,7 +50,7 @@ const GROWTH_MAX = 3;
 /** How many runs are checked for a merge after a change, starting with the run before it. */
 const MERGE_SCAN_RUNS = 5;
 /** A larger buffer for copies is released after use. */
-const ROOM_KEPT_BYTES = 64 * 1024;
+const SCRATCH_KEPT_BYTES = 64 * 1024;
 
 const TWO_TO_32 = 2 ** 32;
 /** The upper half of the first number that is not a safe integer. */
@@ -82,7 +82,7 @@ export class Sketch {
   length = 0;
   /** Whether the bytes are a copy that must be stored, instead of the opened string. */
   isOwn = false;
-  private room = new Uint8Array(DENSE_BYTES);
+  private scratch = new Uint8Array(DENSE_BYTES);
   private readonly runs = new Uint8Array(2 + 1 + 2);
 
   /** Opens a string for which `isHyperLogLog` is true. It is borrowed as long as the sketch is in use. */
@@ -91,16 +91,16 @@ export class Sketch {
     this.start = start;
     this.length = end - start;
     this.isOwn = false;
-    if (this.room.length > ROOM_KEPT_BYTES) this.room = new Uint8Array(DENSE_BYTES);
+    if (this.scratch.length > SCRATCH_KEPT_BYTES) this.scratch = new Uint8Array(DENSE_BYTES);
   }
 
   /** Creates an empty, sparse HyperLogLog. */
   create(): void {
-    const { room } = this;
-    room.fill(0, 0, HEADER_BYTES);
-    room.set(MAGIC);
-    room[ENCODING_AT] = SPARSE;
-    this.moveTo(room, HEADER_BYTES + writeZeros(room, HEADER_BYTES, REGISTER_COUNT));
+    const { scratch } = this;
+    scratch.fill(0, 0, HEADER_BYTES);
+    scratch.set(MAGIC);
+    scratch[ENCODING_AT] = SPARSE;
+    this.moveTo(scratch, HEADER_BYTES + writeZeros(scratch, HEADER_BYTES, REGISTER_COUNT));
   }
 
   get isSparse(): boolean {
@@ -154,17 +154,17 @@ export class Sketch {
     if (!this.isSparse) return true;
     workRegisters.fill(0);
     if (!this.mergeInto(workRegisters)) return false;
-    const { room } = this;
-    if (!this.isOwn) copyBytes(this.buffer, this.start, this.start + HEADER_BYTES, room, 0);
-    room[ENCODING_AT] = DENSE;
+    const { scratch } = this;
+    if (!this.isOwn) copyBytes(this.buffer, this.start, this.start + HEADER_BYTES, scratch, 0);
+    scratch[ENCODING_AT] = DENSE;
     for (let i = 0, at = HEADER_BYTES; i < REGISTER_COUNT; i += 4) {
       const four =
         workRegisters[i] | (workRegisters[i + 1] << 6) | (workRegisters[i + 2] << 12) | (workRegisters[i + 3] << 18);
-      room[at++] = four;
-      room[at++] = four >>> 8;
-      room[at++] = four >>> 16;
+      scratch[at++] = four;
+      scratch[at++] = four >>> 8;
+      scratch[at++] = four >>> 16;
     }
-    this.moveTo(room, DENSE_BYTES);
+    this.moveTo(scratch, DENSE_BYTES);
     return true;
   }
 
@@ -356,14 +356,14 @@ export class Sketch {
   /** Replaces borrowed bytes by a copy, and makes sure that the copy can grow by `growth` bytes. */
   private ensureOwnCopy(growth: number): void {
     const needed = this.length + growth;
-    if (this.isOwn && needed <= this.room.length) return;
-    if (needed > this.room.length) this.room = new Uint8Array(needed * 2);
-    copyBytes(this.buffer, this.start, this.start + this.length, this.room, 0);
-    this.moveTo(this.room, this.length);
+    if (this.isOwn && needed <= this.scratch.length) return;
+    if (needed > this.scratch.length) this.scratch = new Uint8Array(needed * 2);
+    copyBytes(this.buffer, this.start, this.start + this.length, this.scratch, 0);
+    this.moveTo(this.scratch, this.length);
   }
 
-  private moveTo(room: Uint8Array, length: number): void {
-    this.buffer = room;
+  private moveTo(scratch: Uint8Array, length: number): void {
+    this.buffer = scratch;
     this.start = 0;
     this.length = length;
     this.isOwn = true;

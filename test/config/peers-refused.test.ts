@@ -75,8 +75,8 @@ describe('clients that are not peers', () => {
     ['a sum that is wrong', Buffer.concat([PREFACE, encodeFrame('hello', Buffer.alloc(44)).fill(1, 20)]), 'checksum'],
   ])('%s gets no reply', (_, bytes, reason) => {
     const cluster = listeningAlone();
-    const stranger = new UnknownClient(cluster).say(bytes);
-    expect([stranger.isClosed, stranger.answered]).toEqual([true, []]);
+    const newClient = new UnknownClient(cluster).say(bytes);
+    expect([newClient.isClosed, newClient.answered]).toEqual([true, []]);
     expectRefused(cluster, reason);
   });
 
@@ -85,13 +85,13 @@ describe('clients that are not peers', () => {
     const { hello } = new DialerHandshake(identity, 1, () => null);
     hello.writeUInt16BE(2, FRAME_HEAD_BYTES);
     hello.writeUInt16BE(4, FRAME_HEAD_BYTES + 2);
-    const stranger = new UnknownClient(cluster).say(
+    const newClient = new UnknownClient(cluster).say(
       Buffer.concat([PREFACE, encodeFrame('hello', hello.subarray(FRAME_HEAD_BYTES))]),
     );
-    expect(stranger.frames.map(([kind, payload]) => [kind, payload.toString()])).toEqual([
+    expect(newClient.frames.map(([kind, payload]) => [kind, payload.toString()])).toEqual([
       ['farewell', 'this node supports versions 1 to 1'],
     ]);
-    expect(stranger.isClosed).toBe(true);
+    expect(newClient.isClosed).toBe(true);
     expectRefused(cluster, 'it supports versions 2 to 4');
   });
 
@@ -104,12 +104,12 @@ describe('clients that are not peers', () => {
   ])('%s are refused after their proof, not before', (_, wrong, wanted, reason) => {
     const cluster = listeningAlone();
     const handshake = new DialerHandshake({ ...identity, ...wrong }, wanted, () => null);
-    const stranger = new UnknownClient(cluster).say(Buffer.concat([PREFACE, handshake.hello]));
-    expect(stranger.frames.map(([kind]) => kind)).toEqual(['challenge']);
-    const verdict = handshake.step('challenge', stranger.frames[0][1]);
-    stranger.say((verdict as { send: Buffer }).send).say(encodeFrame('raft', raft));
-    expect(stranger.frames.slice(1).map(([kind]) => kind)).toEqual(['farewell']);
-    expect(stranger.isClosed).toBe(true);
+    const newClient = new UnknownClient(cluster).say(Buffer.concat([PREFACE, handshake.hello]));
+    expect(newClient.frames.map(([kind]) => kind)).toEqual(['challenge']);
+    const verdict = handshake.step('challenge', newClient.frames[0][1]);
+    newClient.say((verdict as { send: Buffer }).send).say(encodeFrame('raft', raft));
+    expect(newClient.frames.slice(1).map(([kind]) => kind)).toEqual(['farewell']);
+    expect(newClient.isClosed).toBe(true);
     expectRefused(cluster, reason);
   });
 

@@ -115,8 +115,9 @@ async function main(): Promise<void> {
   const names = positionals.length > 0 ? positionals : Object.keys(DRILLS);
   const unknown = names.find((name) => !(name in DRILLS));
   if (unknown !== undefined) failUsage(USAGE, `no such drill: ${unknown}`);
-  const chosen = names.flatMap((name) => DRILLS[name].variants).filter(isWanted);
-  if (chosen.length === 0) failUsage(USAGE, `none of these drills has the policy ${values.policy?.join(' or ')}`);
+  const variants = names.flatMap((name) => DRILLS[name].variants);
+  const missing = values.policy?.flatMap((each) => each.split(',')).find((policy) => !variants.includes(policy));
+  if (missing !== undefined) failUsage(USAGE, `none of these drills has the policy ${missing}`);
   const target = values.peer ? PEER : ourTarget(values.server);
   for (const name of names) await drill(target, name, DRILLS[name]);
 }

@@ -140,12 +140,12 @@ export class DiskLife {
   }
 
   /** Sends a command from one of the clients. Connects the client again if necessary. */
-  say(who: number, words: Sentence): void {
+  say(clientIndex: number, words: Sentence): void {
     const { history, durability } = this.context;
     this.attempt(() => {
       const { recorder } = this;
       if (recorder === null) return;
-      this.client(who).say(words, () => {
+      this.client(clientIndex).say(words, () => {
         if (ON_STREAMS.test(words[0] ?? '')) recorder.touchStreams();
         this.note();
         return history.last;
@@ -155,17 +155,17 @@ export class DiskLife {
   }
 
   /** Sends a command and completes the turn. Returns the reply, or '' if there is none. */
-  ask(who: number, words: Sentence): string {
+  ask(clientIndex: number, words: Sentence): string {
     this.lastReply = '';
-    this.say(who, words);
+    this.say(clientIndex, words);
     this.turn();
     return this.lastReply;
   }
 
-  private client(who: number): DiskClient {
-    const present = this.clients[who % CLIENTS] as DiskClient | undefined;
+  private client(clientIndex: number): DiskClient {
+    const present = this.clients[clientIndex % CLIENTS] as DiskClient | undefined;
     if (present?.isClosed === false) return present;
-    return (this.clients[who % CLIENTS] = new DiskClient(
+    return (this.clients[clientIndex % CLIENTS] = new DiskClient(
       this.node,
       this.nextClientId++,
       this.context.time.timers,

@@ -52,10 +52,10 @@ test.each([
 });
 
 test('an ACK of a client that is not a replica, or without a valid offset, has no effect', async () => {
-  const stranger = new RawReplica(master);
-  stranger.say('REPLCONF ACK 5');
-  stranger.say('REPLCONF GETACK *');
-  expect(await stranger.ask('PING')).toBe('+PONG\r\n');
+  const newClient = new RawReplica(master);
+  newClient.say('REPLCONF ACK 5');
+  newClient.say('REPLCONF GETACK *');
+  expect(await newClient.ask('PING')).toBe('+PONG\r\n');
   const replica = new RawReplica(master);
   await replica.join();
   for (const offset of ['abc', '-1', '9223372036854775808', '""']) replica.say(`REPLCONF ACK ${offset} FACK ${offset}`);

@@ -116,10 +116,10 @@ describe('sequences that once failed', () => {
 
   test.each(['append', 'syncDirectory'] as const)(
     'a rewrite whose first disk operations fail (%s) leaves files that load',
-    async (deed) => {
+    async (operation) => {
       await runAndRestart('aof', 'everysec', 'power', (life) => {
         for (let i = 0; i < 20; i++) {
-          life.disk.failNext(deed, 'EMFILE');
+          life.disk.failNext(operation, 'EMFILE');
           life.ask(0, ['BGREWRITEAOF']);
           life.settle(300);
           life.ask(0, ['SET', 'k', String(i)]);

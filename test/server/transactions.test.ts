@@ -68,10 +68,10 @@ test('a failed transaction does not store further commands', async () => {
 
 test('an unauthenticated client cannot begin a transaction', async () => {
   await say('CONFIG SET requirepass secret');
-  const stranger = server.client();
-  await expect(stranger('MULTI')).rejects.toThrow(/^NOAUTH /);
-  await expect(stranger('WATCH k')).rejects.toThrow(/^NOAUTH /);
-  await expect(stranger('EXEC')).rejects.toThrow('EXECABORT Transaction discarded because of: NOAUTH Authentication');
+  const newClient = server.client();
+  await expect(newClient('MULTI')).rejects.toThrow(/^NOAUTH /);
+  await expect(newClient('WATCH k')).rejects.toThrow(/^NOAUTH /);
+  await expect(newClient('EXEC')).rejects.toThrow('EXECABORT Transaction discarded because of: NOAUTH Authentication');
 });
 
 test('a pause of writes holds back an EXEC that writes, and no other', async () => {

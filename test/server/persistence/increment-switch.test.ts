@@ -171,11 +171,11 @@ test('always: the directory cannot be synced, so no write is acknowledged any mo
 test.each([
   ['rename', 'OK'],
   ['syncDirectory', 'OK'],
-] as const)('the %s fails: what was held is kept', async (deed, value) => {
+] as const)('the %s fails: what was held is kept', async (operation, value) => {
   const stage = await beginSwitch();
   const reply = stage.say('SET', 'a', '1');
   await turn();
-  stage.disk.failNext(deed, 'EIO');
+  stage.disk.failNext(operation, 'EIO');
   await settle(stage);
   expect(reply.value).toBe(value);
   expect(await after(stage.disk, 'process', 'GET', 'a')).toBe('1');

@@ -168,7 +168,7 @@ describe('while another thread renames the file of a BGSAVE', () => {
     await node.say('SET a new');
     await node.say('BGSAVE');
     // The snapshot, the write of its only block, and the sync.
-    for (let deeds = 0; deeds < 2; deeds++) {
+    for (let operations = 0; operations < 2; operations++) {
       while (disk.pendingOperations === 0) await new Promise((resolve) => setTimeout(resolve, 1));
       disk.runPending(1);
     }
@@ -190,9 +190,9 @@ describe('while another thread renames the file of a BGSAVE', () => {
     expect(await found(disk)).toBe('new');
   });
 
-  test.each(['rename', 'syncDirectory'] as const)('the %s fails, and the save with it', async (deed) => {
+  test.each(['rename', 'syncDirectory'] as const)('the %s fails, and the save with it', async (operation) => {
     const { disk, node } = await placing();
-    disk.failNext(deed, 'EIO');
+    disk.failNext(operation, 'EIO');
     disk.runPending();
     expect(await node.info('rdb_last_bgsave_status')).toBe('err');
     expect(disk.list('/data')).toEqual(['dump.rdb']);
