@@ -9,7 +9,7 @@
  * not export. This file takes the class from the first ordinary write of the process. If Node's internals
  * differ from what this code expects, it takes nothing, and connections continue to use `socket.write`.
  */
-import type net from 'node:net';
+import type * as net from 'node:net';
 
 /** The parts of libuv's stream handle, as Node wraps it, that are used here. */
 interface StreamHandle {

@@ -4,7 +4,7 @@
  *
  * All sockets of the process read into one buffer. Its content is valid only until the handler returns.
  */
-import type net from 'node:net';
+import type * as net from 'node:net';
 import { CacheError, widen } from '../base';
 import { addressText, type Address, type Connection, type ConnectionHandler } from './connection';
 

@@ -5,7 +5,7 @@
  * serves all writes of a connection, and only writes that had to wait are remembered.
  */
 import Denque from 'denque';
-import type net from 'node:net';
+import type * as net from 'node:net';
 
 interface WaitingWrite {
   readonly number: number;

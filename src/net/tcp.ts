@@ -8,7 +8,7 @@
  * `onconnection` is replaced by a function that creates the socket with the shared buffer. If the
  * internals differ from what this code expects, 'data' events are used instead.
  */
-import net from 'node:net';
+import * as net from 'node:net';
 import { chmodSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import { asBuffer } from '../base';

@@ -6,7 +6,7 @@
  * session tickets of the former context are not accepted. A socket becomes a connection only after its
  * handshake. Until then it is limited in time and number, and closing the gate closes it.
  */
-import net from 'node:net';
+import * as net from 'node:net';
 import tls from 'node:tls';
 import { asBuffer } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';

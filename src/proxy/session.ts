@@ -23,7 +23,7 @@ import type { ProxyNode } from './proxy-node';
 import * as plan from './route';
 import { clientListLine } from './client-list-line';
 import type { Split } from './split';
-import { releaseTicket, takeTicket, type Ticket } from './ticket';
+import { releaseTicket, takeTicket, type Ticket, type TicketQueue } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
 import { reasonFor } from './plan-errors';
 
@@ -51,7 +51,7 @@ export class Session implements ConnectionHandler, Flushable {
   head: Ticket | null = null;
   /** Outstanding replies. */
   owed = 0;
-  readonly tickets = new Denque<Ticket>();
+  readonly tickets: TicketQueue = new Denque<Ticket>();
   /** Bytes of replies that must wait for earlier ones. */
   keptBytes = 0;
   /** The client is not read from. */

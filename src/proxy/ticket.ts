@@ -75,3 +75,12 @@ export function releaseTicket(ticket: Ticket): void {
 function roomFor(length: number): number {
   return length < KEPT_BYTES_MIN ? KEPT_BYTES_MIN : length;
 }
+
+/** What a session uses of Denque. That class cannot be in our type declarations: it needs `esModuleInterop`. */
+export interface TicketQueue {
+  readonly length: number;
+  push(ticket: Ticket): void;
+  shift(): Ticket | undefined;
+  peekFront(): Ticket | undefined;
+  peekBack(): Ticket | undefined;
+}
