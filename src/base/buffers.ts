@@ -34,6 +34,7 @@ const BETWEEN_SLABS_MS = 10;
 /** A slab and its memory. */
 class PooledSlab extends Slab {
   readonly memory: WeakRef<ArrayBuffer>;
+  readonly bytes: number;
   /** The memory while no buffer is in use; else null. */
   unused: ArrayBuffer | null;
   unusedSinceMs = 0;
@@ -41,6 +42,7 @@ class PooledSlab extends Slab {
   constructor(memory: ArrayBuffer) {
     super(memory.byteLength / BLOCK_BYTES);
     this.memory = new WeakRef(memory);
+    this.bytes = memory.byteLength;
     this.unused = memory;
   }
 }
@@ -85,6 +87,35 @@ export class BufferPool {
     } else if (buffer.length > 0) {
       this.putBack(buffer);
     }
+  }
+
+  /** Free bytes in the slabs before the last one that is in use. */
+  get gapBytes(): number {
+    const earlier = this.slabsInUse().slice(0, -1);
+    return earlier.reduce((sum, { bytes, used }) => sum + bytes - used * BLOCK_BYTES, 0);
+  }
+
+  /**
+   * Copies one of these buffers from the last slab that is in use to an earlier one, and releases it. Returns its index
+   * and the copy; null if it does not fit.
+   */
+  moveIntoGap(candidates: readonly Uint8Array[]): { index: number; buffer: Buffer } | null {
+    const earlier = this.slabsInUse();
+    const last = earlier.pop()?.memory.deref();
+    const index = candidates.findIndex(({ buffer }) => buffer === last);
+    if (index < 0) return null;
+    for (const slab of earlier) {
+      const buffer = cut(slab, Math.ceil(candidates[index].length / BLOCK_BYTES));
+      if (buffer === null) continue;
+      buffer.set(candidates[index]);
+      this.putBack(candidates[index]);
+      return { index, buffer };
+    }
+    return null;
+  }
+
+  private slabsInUse(): PooledSlab[] {
+    return this.slabs.filter(({ used }) => used > 0);
   }
 
   private addSlab(bytes: number): PooledSlab {

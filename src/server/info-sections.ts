@@ -139,7 +139,7 @@ function memoryFields(node: DataNode): Fields {
     mem_cluster_links: 0,
     mem_aof_buffer: node.persistence.appendOnly.pendingBytes,
     mem_allocator: 'arena',
-    active_defrag_running: 0,
+    active_defrag_running: node.keyspace.compactor.isRunning ? 1 : 0,
     lazyfree_pending_objects: 0,
     lazyfreed_objects: 0,
   };
@@ -180,7 +180,7 @@ function statisticsFields({ statistics, keyspace, persistence, replication }: Da
     slave_expires_tracked_keys: 0,
     active_defrag_hits: 0,
     active_defrag_misses: 0,
-    active_defrag_key_hits: 0,
+    active_defrag_key_hits: keyspace.compactor.movedKeys,
     active_defrag_key_misses: 0,
     total_active_defrag_time: 0,
     current_active_defrag_time: 0,

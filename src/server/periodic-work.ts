@@ -1,6 +1,6 @@
 /**
  * PeriodicWork: regular work of a data node without a request: deletes expired keys, frees flushed tables, evicts
- * keys, checks idle sessions and samples rates.
+ * keys, returns memory, checks idle sessions and samples rates.
  *
  * Long work is divided into slices of about a millisecond, so that no client waits for it. A slice that did not finish
  * is followed by another one 3 ms later. So this takes at most a quarter of a core.
@@ -34,7 +34,7 @@ export class PeriodicWork {
       timers.every(1000 / hz, () => this.slice()),
       timers.every(RATE_SAMPLE_EVERY_MS, () => node.statistics.sampleRates(node.world.clock.monotonicMs())),
       timers.every(CHECK_SESSIONS_EVERY_MS, () => this.checkSessions()),
-      timers.every(TRIM_EVERY_MS, () => node.keyspace.trim()),
+      timers.every(TRIM_EVERY_MS, () => this.returnMemory()),
     );
   }
 
@@ -52,6 +52,7 @@ export class PeriodicWork {
     if (node.keyspace.needsReclaim) node.keyspace.reclaim(this.isTimeUp);
     if (node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
     if (!this.isTimeUp()) node.makeRoom(this.isTimeUp);
+    node.keyspace.compactor.run(this.isTimeUp);
     // Commands that wait for a key may have to end because it was deleted, and deletions must leave the journal.
     if (node.blocking.isAnyReady || node.journal.isPending) {
       node.beginBatch();
@@ -66,6 +67,12 @@ export class PeriodicWork {
         this.slice();
       });
     }
+  }
+
+  private returnMemory(): void {
+    const { keyspace, settings } = this.node;
+    keyspace.trim();
+    if (settings.values['activedefrag']) keyspace.compactor.check();
   }
 
   private checkSessions(): void {

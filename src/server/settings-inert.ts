@@ -68,7 +68,6 @@ const MEMORY = {
   'lazyfree-lazy-user-del': yesNo(false, needless('Makes DEL act as UNLINK.')),
   'lazyfree-lazy-user-flush': yesNo(false, needless('Makes FLUSHALL and FLUSHDB act as with ASYNC.')),
   activerehashing: yesNo(true, inert('Grows tables in idle time too.')),
-  activedefrag: yesNo(false, inert('Moves values to heal fragmentation.')),
   'active-defrag-ignore-bytes': memory(
     100 * MEBIBYTE,
     inert('Bytes of fragmentation that are left alone.', { min: 1 }),

@@ -14,6 +14,7 @@ import {
   outputLimits,
   Settings,
   UNSIGNED_LONG_MAX,
+  yesNo,
   type Directives,
 } from '../base';
 import { clientSettings, listenerSettings } from '../net';
@@ -46,6 +47,9 @@ const EFFECTIVE_SETTINGS = {
   maxmemory: memory(0, {
     max: UNSIGNED_LONG_MAX,
     does: 'Bytes of data after which `maxmemory-policy` decides; 0 for no limit.',
+  }),
+  activedefrag: yesNo(true, {
+    does: 'Moves keys together after many deletions, so that memory returns to the system.',
   }),
   'maxmemory-policy': oneOf('noeviction', EVICTION_POLICIES, {
     does: 'Which keys make room when `maxmemory` is reached; noeviction refuses writes instead.',

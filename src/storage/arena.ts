@@ -11,6 +11,7 @@
  * saves four bytes per key. A block of more than 2 MiB gets its own segment, of the size of its class.
  *
  * A segment is released when its large block is freed, at a reset, or by `trim` after all its blocks were freed.
+ * While a segment is *evacuated* (compactor.ts), its free blocks are in a second set of lists and are not allocated.
  *
  * Small blocks (the records of most keys) are cut from a region. When the region is used up, a larger free block
  * becomes the next one. This way, pages that growing tables have freed are reused for new keys at once, not only
@@ -19,7 +20,7 @@
  * Invariants: a block is in at most one free list; the first word of a freed block is the next free address;
  * `usedBytes` is the sum of the class sizes of all allocated blocks.
  */
-import { BufferPool, CacheError, widen } from '../base';
+import { BufferPool, CacheError, copyBytes, widen } from '../base';
 import type { ReclaimJob } from './reclaimer';
 
 /** Low bits of an address that count units inside a segment: 2^19 units of 8 bytes = 4 MiB. */
@@ -66,7 +67,9 @@ export class Arena {
   private readonly pool = new BufferPool();
   /** By segment: units in allocated blocks. */
   private readonly usedUnits = new Int32Array(SEGMENTS_MAX);
-  private readonly freeHeads = new Uint32Array(CLASS_COUNT);
+  /** By segment: the first of its free lists; CLASS_COUNT if it is evacuated, else 0. */
+  private readonly firstList = new Uint16Array(SEGMENTS_MAX);
+  private readonly freeHeads = new Uint32Array(2 * CLASS_COUNT);
   private freeBytes = 0;
   /** The free rest of the current segment. */
   private bump = 0;
@@ -118,6 +121,7 @@ export class Arena {
   reset(): void {
     for (const segment of this.u8s) this.pool.release(segment);
     this.usedUnits.fill(0, 0, this.u8s.length);
+    this.firstList.fill(0, 0, this.u8s.length);
     this.u8s.length = 0;
     this.u32s.length = 0;
     this.f64s.length = 0;
@@ -130,19 +134,79 @@ export class Arena {
     this.vacantSegments.length = 0;
   }
 
-  /**
-   * Creates a job that releases the segments without allocated blocks; null if there are few of them. The job takes
-   * their blocks out of the free lists. Until it ends, the free blocks that it has not examined are not allocated.
-   * A reset cancels it.
-   */
+  // ── returning memory ─────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Creates a job that releases the segments without allocated blocks; null if there are few of them. */
   trimJob(): ReclaimJob | null {
-    const empty: number[] = [];
-    // Segment 0 stays, because a block with its own segment must not get address 0.
-    for (let segment = 1; segment < this.u8s.length; segment++) {
-      if (this.usedUnits[segment] === 0 && this.u8s[segment] !== NO_BYTES) empty.push(segment);
-    }
+    const empty = this.sparseSegments(0, 0);
     const emptyBytes = empty.length * SEGMENT_BYTES;
     if (emptyBytes < TRIMMED_BYTES_MIN || emptyBytes < this.committedBytes * TRIM_WHEN_EMPTY_SHARE) return null;
+    return this.relistJob(empty);
+  }
+
+  /** Bytes that the process holds for the arena and that no block uses. */
+  get wastedBytes(): number {
+    return this.committedBytes - this.usedBytes + this.pool.gapBytes;
+  }
+
+  /** The emptiest segments of which at most `shareMax` is in use, with at most `bytesMax` in use together. */
+  sparseSegments(shareMax: number, bytesMax: number): number[] {
+    const { u8s, usedUnits } = this;
+    const sparse: number[] = [];
+    // Segment 0 stays, because a block with its own segment must not get address 0.
+    for (let segment = 1; segment < u8s.length; segment++) {
+      if (u8s[segment] !== NO_BYTES && usedUnits[segment] * 8 <= u8s[segment].length * shareMax) sparse.push(segment);
+    }
+    let bytes = 0;
+    return sparse
+      .sort((a, b) => usedUnits[a] - usedUnits[b])
+      .filter((each) => (bytes += usedUnits[each] * 8) <= bytesMax);
+  }
+
+  /** From now on no block is allocated in these segments. The job must run to its end. */
+  beginEvacuation(segments: readonly number[]): ReclaimJob {
+    for (const segment of segments) this.firstList[segment] = CLASS_COUNT;
+    return this.relistJob([]);
+  }
+
+  /** The job releases the segments that have become empty. The others are used again. */
+  endEvacuation(): ReclaimJob {
+    this.firstList.fill(0);
+    return this.relistJob(this.sparseSegments(0, 0));
+  }
+
+  /** Moves a block if its segment is evacuated. Returns its address afterwards. Throws OUT_OF_MEMORY. */
+  relocate(address: Address, bytes: number): Address {
+    if (this.firstList[address >>> SEGMENT_SHIFT] === 0) return address;
+    const moved = this.allocate(bytes);
+    const start = (address & SEGMENT_MASK) << 3;
+    copyBytes(
+      this.u8s[address >>> SEGMENT_SHIFT],
+      start,
+      start + bytes,
+      this.u8s[moved >>> SEGMENT_SHIFT],
+      (moved & SEGMENT_MASK) << 3,
+    );
+    this.free(address, bytes);
+    return moved;
+  }
+
+  /**
+   * Moves one segment into a gap between others, so that the pool can return its last slab. Returns false if there is no
+   * such gap. Addresses stay valid, but views of the segment do not.
+   */
+  closeGap(): boolean {
+    const moved = this.pool.moveIntoGap(this.u8s);
+    if (moved !== null) this.setViews(moved.index, moved.buffer, this.u8s[moved.index].length);
+    return moved !== null;
+  }
+
+  /**
+   * Creates a job that builds the free lists anew, without the blocks of the `empty` segments, and then releases these.
+   * Until it ends, the free blocks that it has not examined are not allocated. Only one such job may exist at a time, and
+   * it must not run after a reset.
+   */
+  private relistJob(empty: readonly number[]): ReclaimJob {
     this.freeRange(this.small, this.smallEnd - this.small);
     this.freeRange(this.bump, this.bumpEnd - this.bump);
     this.small = this.smallEnd = this.bump = this.bumpEnd = 0;
@@ -150,13 +214,14 @@ export class Arena {
     this.freeHeads.fill(0);
     this.freeBytes = 0;
     const isEmpty = new Set(empty);
-    let sizeClass = CLASS_COUNT - 1;
+    let list = heads.length - 1;
     let blocks = 0;
     return (isTimeUp) => {
-      for (; sizeClass > 0; sizeClass--) {
-        for (let block = heads[sizeClass]; block !== 0; block = heads[sizeClass]) {
+      for (; list > 0; list--) {
+        const sizeClass = list % CLASS_COUNT;
+        for (let block = heads[list]; block !== 0; block = heads[list]) {
           if (++blocks % BLOCKS_PER_TIME_CHECK === 0 && isTimeUp()) return false;
-          heads[sizeClass] = this.u32s[block >>> SEGMENT_SHIFT][(block & SEGMENT_MASK) << 1];
+          heads[list] = this.u32s[block >>> SEGMENT_SHIFT][(block & SEGMENT_MASK) << 1];
           if (!isEmpty.has(block >>> SEGMENT_SHIFT)) this.pushFree(block, sizeClass, unitsOf(sizeClass));
         }
       }
@@ -165,9 +230,12 @@ export class Arena {
     };
   }
 
+  // ── free lists and segments ──────────────────────────────────────────────────────────────────────────────────
+
   private pushFree(address: Address, sizeClass: number, units: number): void {
-    this.u32s[address >>> SEGMENT_SHIFT][(address & SEGMENT_MASK) << 1] = this.freeHeads[sizeClass];
-    this.freeHeads[sizeClass] = address;
+    const list = this.firstList[address >>> SEGMENT_SHIFT] + sizeClass;
+    this.u32s[address >>> SEGMENT_SHIFT][(address & SEGMENT_MASK) << 1] = this.freeHeads[list];
+    this.freeHeads[list] = address;
     this.freeBytes += units << 3;
   }
 
@@ -263,7 +331,7 @@ export class Arena {
     this.u8s[segment] = NO_BYTES;
     this.u32s[segment] = NO_WORDS;
     this.f64s[segment] = NO_DOUBLES;
-    this.usedUnits[segment] = 0;
+    this.usedUnits[segment] = this.firstList[segment] = 0;
     this.vacantSegments.push(segment);
     this.committedBytes -= bytes.length;
     this.pool.release(bytes);
@@ -281,12 +349,15 @@ export class Arena {
       this.vacantSegments.push(segment);
       throw new CacheError('OUT_OF_MEMORY', `the machine has no ${bytes} bytes left for the keyspace`, { cause });
     }
-    const { buffer, byteOffset } = memory;
+    this.setViews(segment, memory, bytes);
+    this.committedBytes += bytes;
+    return segment;
+  }
+
+  private setViews(segment: number, { buffer, byteOffset }: Buffer, bytes: number): void {
     this.u8s[segment] = widen(new Uint8Array(buffer, byteOffset, bytes));
     this.u32s[segment] = new Uint32Array(buffer, byteOffset, bytes / 4);
     this.f64s[segment] = new Float64Array(buffer, byteOffset, bytes / 8);
-    this.committedBytes += bytes;
-    return segment;
   }
 
   private startFirstSegment(): void {

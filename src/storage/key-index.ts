@@ -153,6 +153,11 @@ export class KeyIndex {
     return this.tables.collect(this.words, slot * TABLE_WORDS, from, limit, records);
   }
 
+  /** `Tables.relocate` for the table of one slot. */
+  relocate(slot: number, hash: number): void {
+    this.tables.relocate(this.words, slot * TABLE_WORDS, hash);
+  }
+
   /** `Tables.collectHash` for the table of one slot. */
   collectHash(slot: number, hash: number, records: Address[]): number {
     return this.tables.collectHash(this.words, slot * TABLE_WORDS, hash, records);

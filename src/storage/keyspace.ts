@@ -14,6 +14,7 @@
 import { Random, type Bytes } from '../base';
 import { SLOT_COUNT } from '../slots';
 import { Arena, type Address } from './arena';
+import { Compactor } from './compactor';
 import { Database, INTERNAL_DATABASE } from './database';
 import { fromDueKeys, toDueKeys, type DueKeys } from './deprecated';
 import { Eviction } from './eviction';
@@ -88,6 +89,8 @@ export class Keyspace {
   readonly databaseCount: number;
   /** Chooses the keys to remove when memory is full. */
   readonly eviction: Eviction;
+  /** Moves keys together, so that memory can return to the operating system. */
+  readonly compactor: Compactor;
   /** Fetches what the next commands of a pipeline need. */
   readonly lookahead: Lookahead;
   /** Up to which size collections are packed. May be changed at any time. */
@@ -131,17 +134,17 @@ export class Keyspace {
     this.lookahead = new Lookahead(this);
     this.eviction = new Eviction(this);
     this.databaseCount = options.databases ?? 16;
+    const cursors = {
+      hash: new Hash(this, 'all'),
+      list: new List(this),
+      set: new MemberSet(this),
+      sortedSet: new SortedSet(this),
+      stream: new Stream(this),
+    };
     const collections: Collection[] = [];
-    for (const collection of [
-      new Hash(this),
-      new List(this),
-      new MemberSet(this),
-      new SortedSet(this),
-      new Stream(this),
-    ]) {
-      collections[collection.type] = collection;
-    }
+    for (const collection of Object.values(cursors)) collections[collection.type] = collection;
     this.collections = collections;
+    this.compactor = new Compactor({ keyspace: this, ...cursors }, this.reclaimer);
   }
 
   /** Sets the time. Must be called before the commands of each turn. */
@@ -340,7 +343,7 @@ export class Keyspace {
   }
 
   /** Whether the arena contains only data that clients see, and deleted data. */
-  private get ownsArena(): boolean {
+  get ownsArena(): boolean {
     return !this.walks.isAny && this.shadows === 0;
   }
 

@@ -40,6 +40,11 @@ export class Pages {
     this.arena.free(page, HEADER_BYTES + this.capacity(page) * ENTRY_BYTES);
   }
 
+  /** See `Arena.relocate`. */
+  relocate(page: Address): Address {
+    return this.arena.relocate(page, HEADER_BYTES + this.capacity(page) * ENTRY_BYTES);
+  }
+
   count(page: Address): number {
     return this.arena.u32s[page >>> SEGMENT_SHIFT][(page & SEGMENT_MASK) << 1] & 0xffff;
   }
@@ -114,6 +119,12 @@ export class Pages {
       addresses[count++] = words[at + 1];
     }
     return count;
+  }
+
+  /** Makes entry `place`, which is not empty, point at another block with the same name. */
+  setAt(page: Address, place: number, address: Address): void {
+    this.arena.u32s[page >>> SEGMENT_SHIFT][((page & SEGMENT_MASK) << 1) + PAGE_HEADER_WORDS + (place << 1) + 1] =
+      address;
   }
 
   /** Copies the addresses of the entries with this hash to `addresses`; returns their number. */

@@ -252,6 +252,14 @@ export class Tables {
     return HASH_LIMIT;
   }
 
+  /** Moves the directory and the page for `hash` out of evacuated segments. The table must not be empty. */
+  relocate(words: Uint32Array, at: number, hash: number): void {
+    const depth = words[at + 1] & 0xff;
+    if (depth > 0) words[at] = this.arena.relocate(words[at], DIRECTORY_ENTRY_BYTES << depth);
+    const page = this.pages.relocate(this.pageOf(words, at, hash));
+    this.pointDirectory(words, at, hash, this.pages.localDepth(page), page);
+  }
+
   // ── growing and shrinking, one page at a time ───────────────────────────────────────────────────────────────
 
   /** Enlarges a full page or splits it; returns the page for `hash` afterwards. */
