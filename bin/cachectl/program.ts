@@ -119,7 +119,8 @@ function addVerb(program: Command, verb: Verb, terminal: Terminal): void {
     await perform(terminal, verb, args, command.opts<VerbOptions>(), command.optsWithGlobals<CommonOptions>());
   });
   if (second !== 'list' && second !== 'get') return;
-  // An object without an operation is listed.
+  // An object without an operation is listed. Commander would drop `help` from a command that has an action.
+  parent.helpCommand(true);
   parent.allowExcessArguments().action(async () => {
     if (parent.args.length > 0) parent.error(`error: unknown command '${parent.args[0]}'`);
     await perform(terminal, verb, [], {}, parent.optsWithGlobals<CommonOptions>());

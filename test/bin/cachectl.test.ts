@@ -216,6 +216,10 @@ describe('if a config server', () => {
   });
 });
 
+test('an object has the operation help', async () => {
+  expect(await run('groups', 'help', 'add')).toMatchObject({ code: 0, stdout: expect.stringContaining('--zone') });
+});
+
 test.each([
   [[]],
   [['group', 'list']],
