@@ -3,8 +3,25 @@ import { defineConfig } from 'vitest/config';
 
 const source = fileURLToPath(new URL('./src', import.meta.url));
 
-/** `npm run test:slow` runs these folders, and `npm test` all others. */
-const SLOW = ['test/installed/*.test.ts', 'test/peers/*.test.ts'];
+/** `npm run test:slow` runs these, one at a time. `npm test` runs all others, and must take less than ten minutes. */
+const SLOW = [
+  'test/{installed,peers}/**/*.test.ts',
+  'test/**/*-{drill,fuzz}.test.ts',
+  'test/replication/matrix.test.ts',
+  'test/server/persistence-crash.test.ts',
+  'test/sim/mutants.test.ts',
+];
+
+/**
+ * These replace modules or globals, or measure their process, so each gets a process of its own. The other files share
+ * processes, because loading the source again for each one would take a quarter of the time.
+ */
+const ISOLATED = [
+  'test/base/buffers.test.ts',
+  'test/embedded/faked-timers.test.ts',
+  'test/server/blocking.test.ts',
+  'test/storage/arena.test.ts',
+];
 
 export default defineConfig(({ mode }) => ({
   resolve: {
@@ -17,5 +34,16 @@ export default defineConfig(({ mode }) => ({
   test:
     mode === 'slow'
       ? { include: SLOW, testTimeout: 600_000, hookTimeout: 600_000, maxWorkers: 1 }
-      : { include: ['test/**/*.test.ts'], exclude: SLOW, testTimeout: 60_000, hookTimeout: 60_000, maxWorkers: 2 },
+      : {
+          testTimeout: 60_000,
+          hookTimeout: 60_000,
+          maxWorkers: 2,
+          projects: [
+            {
+              extends: true,
+              test: { name: 'shared', include: ['test/**/*.test.ts'], exclude: [...SLOW, ...ISOLATED], isolate: false },
+            },
+            { extends: true, test: { name: 'isolated', include: ISOLATED } },
+          ],
+        },
 }));

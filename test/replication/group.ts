@@ -24,6 +24,7 @@ const NONE: SyncCounts = { full: 0, partial: 0 };
 export class Group {
   /** Everything that was wrong. */
   readonly problems: string[] = [];
+  private hasHadStockMaster = false;
 
   private constructor(
     /** The servers in the order of the formation, beginning with the master. */
@@ -107,11 +108,12 @@ export class Group {
   /** Records the differences between the replicas and the master. */
   async compare(): Promise<void> {
     const [master, ...replicas] = this.members;
-    // Details that a redis-server does not replicate are also missing on the replicas of its replicas.
-    const isWhole = this.members.slice(0, -1).every(({ target }) => target.isOurs);
+    // Details that a redis-server does not replicate are also missing on the replicas of its replicas. A former master
+    // keeps them after a partial sync.
+    this.hasHadStockMaster ||= this.members.slice(0, -1).some(({ target }) => !target.isOurs);
     for (const [i, replica] of replicas.entries()) {
       await replica.untilInSync(this.masterOf(i + 1));
-      const found = await differences(master, replica, isWhole ? 'whole' : 'as-replicated-by-7.0');
+      const found = await differences(master, replica, this.hasHadStockMaster ? 'as-replicated-by-7.0' : 'whole');
       this.problems.push(...found.map((difference) => `${replica.name}: ${difference}`));
     }
   }

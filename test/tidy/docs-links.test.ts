@@ -32,7 +32,7 @@ test('comments name only source files that exist', () => {
   const faults = files
     .filter((path) => path.endsWith('.ts'))
     .flatMap((path) => {
-      const comments = readFileSync(join(root, path), 'utf8').match(/\/\*[\s\S]*?\*\/|\/\/.*/g) ?? [];
+      const comments = readFileSync(join(root, path), 'utf8').match(/(?<!\S)\/\*[\s\S]*?\*\/|\/\/.*/g) ?? [];
       return missingFiles(comments.join('\n'), /[\w./-]+\.ts\b/g).map((name) => `${path}: ${name}`);
     });
   expect(faults).toEqual([]);

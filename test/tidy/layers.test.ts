@@ -113,7 +113,7 @@ test('the checks detect faults', () => {
 
 /** Returns what is wrong with an import of `target` by a file: a list of at most one message. */
 function importFault(path: string, module: string, target: string): string[] {
-  if (/^node:(timers|process)/.test(target)) return [`${target}: belongs to World`];
+  if (/^node:(timers|process)/.test(target) && path !== 'src/base/world.ts') return [`${target}: belongs to World`];
   if (!target.startsWith('.')) return [];
   if (/\.(js|ts)$/.test(target)) return [`${target}: with an extension`];
   const parts = relative(root, resolve(root, dirname(path), target)).split('/');

@@ -101,7 +101,7 @@ describe('a payload', () => {
       expect(dumps.open(viewOf(payload.subarray(0, length)))).toBe(false);
     }
     const body = payload.subarray(0, VERSION_AT);
-    expect([1, 10, 11, 12, 13, 0x100].map((version) => dumps.open(viewOf(sealed(body, version))))).toEqual([
+    expect([1, 10, 14, 80, 15, 0x100].map((version) => dumps.open(viewOf(sealed(body, version))))).toEqual([
       true,
       true,
       true,
