@@ -5,15 +5,17 @@ const source = fileURLToPath(new URL('./src', import.meta.url));
 
 /** `npm run test:slow` runs these, one at a time. `npm test` runs all others, and must take less than ten minutes. */
 const SLOW = [
-  'test/{installed,peers}/**/*.test.ts',
+  'test/{installed,oracle,peers}/**/*.test.ts',
   'test/**/*-{drill,fuzz}.test.ts',
+  'test/bin/{access,background,cache-server,npm-start}.test.ts',
   'test/replication/matrix.test.ts',
-  'test/server/persistence-crash.test.ts',
+  'test/server/{persistence-crash,replication-replica}.test.ts',
   'test/sim/mutants.test.ts',
+  'test/storage/snapshot/walk.test.ts',
 ];
 
 /**
- * These replace modules or globals, or measure their process, so each gets a process of its own. The other files share
+ * These replace modules or globals, close shared servers, or measure their process, so each gets a process of its own. The other files share
  * processes, because loading the source again for each one would take a quarter of the time.
  */
 const ISOLATED = [
@@ -21,6 +23,7 @@ const ISOLATED = [
   'test/embedded/faked-timers.test.ts',
   'test/server/blocking.test.ts',
   'test/storage/arena.test.ts',
+  'test/transcripts/transcripts.test.ts',
 ];
 
 export default defineConfig(({ mode }) => ({
