@@ -219,7 +219,7 @@ export class Dispatch {
   }
 
   private propagateUnchanged(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
-    assert(spec.isInRedis, `Redis does not have ${spec.name}: its handler must propagate other commands`);
+    assert(spec.isInRedis, 'the handler of a write that Redis does not have must propagate other commands');
     this.node.journal.append(session.database.index, args);
   }
 
