@@ -22,6 +22,7 @@ const IGNORED = [
   'cluster-announce-client-tls-port',
   'cluster-blacklist-ttl',
   'cluster-compatibility-sample-ratio',
+  'cluster-config-save-behavior',
   'cluster-databases',
   'cluster-manual-failover-timeout',
   'cluster-slot-migration-handoff-max-lag-bytes',
@@ -63,6 +64,7 @@ const IGNORED = [
   'stream-idmp-duration',
   'stream-idmp-maxsize',
   'tcp-keepalive-probes',
+  'vset-force-single-threaded-execution',
 ];
 
 /** Harmless with this value only. */
@@ -75,6 +77,7 @@ const IGNORED_VALUES: Readonly<Record<string, string>> = {
   'lua-enable-insecure-api': 'no',
   'rdma-port': '0',
   'tls-auth-clients-user': 'off',
+  'tls-auto-reload-interval': '0',
 };
 
 export const LATER_DIRECTIVES: Directives = {
