@@ -30,7 +30,7 @@ const WASTED_SHARE_MIN = 0.25;
 const CHECKS_BEFORE_ROUND = 3;
 /** Fuller segments are not evacuated. */
 const USED_SHARE_MAX = 0.8;
-/** A round needs memory for what it moves before it releases any. So it moves only this much, or this share of the arena. */
+/** A round allocates before it releases. So it moves only this much, or this share of the arena. */
 const MOVED_BYTES_MAX = 32 * MIB;
 const MOVED_SHARE_MAX = 0.05;
 /** After a round without success, the waste must grow by this factor before the next one. */

@@ -45,7 +45,7 @@ export async function write(peer: Peer, seed: number, level: number): Promise<vo
 }
 
 /** Commands on which two stock servers of different versions do not agree either. */
-export function differsBetweenVersions(words: Sentence): boolean {
+function differsBetweenVersions(words: Sentence): boolean {
   const line = words.join(' ');
   return (
     // Old versions overflow near the limits of 64 bits. New ones refuse hexadecimal floats and leading spaces.
