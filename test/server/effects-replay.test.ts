@@ -131,3 +131,17 @@ test('a transaction that fails because a watched key has expired propagates only
   expect(client.say('EXEC')).toBe('*-1\r\n');
   expect(entriesOf(leader.taken()).slice(2)).toEqual([['DEL', 'k']]);
 });
+
+test('a RESTORE is replayed although proto-max-bulk-len is lower than where it ran', () => {
+  const leader = new JournaledNode();
+  const client = leader.client();
+  client.say('SETRANGE', 'long', '2000000', 'x');
+  const payload = client
+    .say('DUMP', 'long')
+    .replace(/^.*\r\n/, '')
+    .slice(0, -2);
+  const before = leader.taken().length;
+  client.say('RESTORE', 'copy', '0', payload);
+  const follower = replayed(leader.taken().subarray(before), 0, { 'proto-max-bulk-len': '1mb' });
+  expect(follower.client().say('STRLEN', 'copy')).toBe(':2000001\r\n');
+});

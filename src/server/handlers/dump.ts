@@ -12,6 +12,8 @@ import { BAD_DATA, BAD_FREQUENCY, BAD_IDLE_TIME, BAD_PAYLOAD, BAD_TTL, KEY_EXIST
 import { propagateDeletion, writeTime } from './effects';
 
 const FREQUENCY_MAX = 255;
+/** A payload from a file or a master was accepted under the limit of the server that first restored it. */
+const REPLAYED_BYTES_MAX = 2 ** 32 - 1;
 const ABSTTL = fixedWord('ABSTTL');
 
 /** The options of RESTORE. */
@@ -42,8 +44,9 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
     const expiryMs = parseExpiry(call, options.isAbsolute);
     if (expiryMs === WRONG) return;
     if (!dumps.open(call.arg(3))) return call.reply.error(BAD_PAYLOAD);
+    const stringBytesMax = call.isReplay ? REPLAYED_BYTES_MAX : call.node.settings.values['proto-max-bulk-len'];
     try {
-      if (!dumps.restore(call.node.settings.values['proto-max-bulk-len'])) return call.reply.error(BAD_DATA);
+      if (!dumps.restore(stringBytesMax)) return call.reply.error(BAD_DATA);
       if (expiryMs !== NO_EXPIRY && call.expiresAtOnce(expiryMs)) {
         if (options.mayReplace && database.delete(key)) {
           propagateDeletion(call, 1);
