@@ -87,3 +87,14 @@ test('the newest release knows all commands that propagate themselves', () => {
   const unknown = commands.all.filter(({ declaration, effect }) => effect === 'verbatim' && declaration.since > newest);
   expect(unknown.map(({ name }) => name)).toEqual([]);
 });
+
+test.each(['COPY s t DB 1 DB 2', 'XADD s MAXLEN 1 NOMKSTREAM 2-1 f v', 'XADD s LIMIT 5 MAXLEN ~ 1 2-1 f v'])(
+  'options in an unusual order, or twice: %s',
+  (line) => {
+    const leader = olderNode();
+    const client = leader.client();
+    client.say('XADD', 's', '1-1', 'f', 'v');
+    expect(client.say(...line.split(' '))).not.toMatch(/^-/);
+    check(leader);
+  },
+);

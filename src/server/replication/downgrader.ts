@@ -58,6 +58,7 @@ export class Downgrader {
   private readonly sortedSet: SortedSet;
   private readonly stream: Stream;
   private readonly dumps: Dumps;
+  private reader = new StreamReader();
   private before: UnitPosition | null = null;
 
   constructor(
@@ -86,7 +87,9 @@ export class Downgrader {
     this.before = null;
     if (before === null || journal.unitPosition.position === before.position) return;
     const bytes = journal.copyFrom(before);
-    if (new StreamReader().read(bytes, 0, bytes.length, (args) => this.isKnown(args))) return;
+    if (this.reader.read(bytes, 0, bytes.length, (args) => this.isKnown(args))) return;
+    // It has stopped before the end of the bytes.
+    this.reader = new StreamReader();
     const { expiredKeyPolicy } = keyspace;
     // A key that has expired during the command is deleted later.
     keyspace.expiredKeyPolicy = 'keep';
@@ -161,7 +164,8 @@ export class Downgrader {
   }
 
   private targetOfCopy(args: CommandArguments, database: Database): Database {
-    for (let i = 3; i + 1 < args.argc; i++) {
+    // The last DB counts.
+    for (let i = args.argc - 2; i >= 3; i--) {
       if (optionAt(args, i) === 'DB') return this.node.keyspace.database(Number(optionAt(args, i + 1)));
     }
     return database;
@@ -222,6 +226,8 @@ type Rewriter = (args: CommandArguments, keyspace: Downgrader, database: Databas
 const firstThree: Rewriter = (args) => [wordsOf(args).slice(0, 3)];
 const withoutArguments: Rewriter = (args) => [wordsOf(args).slice(0, 1)];
 
+const XADD_OPTIONS = { LIMIT: 1, NOMKSTREAM: 0 };
+
 const REWRITERS: Readonly<Record<string, Rewriter>> = {
   EXPIRE: firstThree,
   EXPIREAT: firstThree,
@@ -262,9 +268,10 @@ const REWRITERS: Readonly<Record<string, Rewriter>> = {
 
   XADD(args, keyspace, database) {
     const key = argumentAt(args, 1);
-    let idAt = endOfOptions(args, 2, { NOMKSTREAM: 0 });
+    // The options may come in any order. A threshold follows MAXLEN or MINID, or the sign after them.
+    let idAt = endOfOptions(args, 2, XADD_OPTIONS);
     const isTrimmed = ['MAXLEN', 'MINID'].includes(optionAt(args, idAt));
-    if (isTrimmed) idAt = endOfOptions(args, endOfOptions(args, idAt + 1, { '=': 0, '~': 0 }) + 1, { LIMIT: 1 });
+    if (isTrimmed) idAt = endOfOptions(args, endOfOptions(args, idAt + 1, { '=': 0, '~': 0 }) + 1, XADD_OPTIONS);
     const trim = isTrimmed ? ['MAXLEN', '=', keyspace.lengthOfStream(database, key)] : [];
     return [['XADD', key, ...trim, ...wordsOf(args).slice(idAt)]];
   },
