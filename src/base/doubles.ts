@@ -16,8 +16,9 @@ const ZERO = 48;
 const MINUS = 45;
 const POINT = 46;
 
-const DECIMAL = /^[+-]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[+-]?[0-9]+)?$/i;
-const HEXADECIMAL = /^([+-]?)0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([+-]?[0-9]+))?$/i;
+// Two runs of digits are always separated by a point. Otherwise a long text that does not match takes quadratic time.
+const DECIMAL = /^[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:e[+-]?[0-9]+)?$/i;
+const HEXADECIMAL = /^([+-]?)0x([0-9a-f]*)(?:\.([0-9a-f]*))?(?:p([+-]?[0-9]+))?$/i;
 const INFINITY = /^([+-]?)inf(?:inity)?$/i;
 /** Matches a number with a nonzero digit before its exponent. */
 const NOT_ZERO = /^[+-]?(?:[0.]*[1-9]|0x[0.]*[1-9a-f])/i;
@@ -67,7 +68,7 @@ function readText(text: string): number {
   if (DECIMAL.test(text)) return Number(text);
   const infinity = INFINITY.exec(text);
   if (infinity !== null) return infinity[1] === '-' ? -Infinity : Infinity;
-  const [, sign, whole, fraction, power] = HEXADECIMAL.exec(text) ?? [];
+  const [, sign, whole, fraction = '', power] = HEXADECIMAL.exec(text) ?? [];
   if (whole === undefined || whole + fraction === '') return NaN;
   const value = Number(BigInt(`0x${whole}${fraction}`)) * 2 ** (Number(power ?? 0) - 4 * fraction.length);
   return sign === '-' ? -value : value;

@@ -125,7 +125,7 @@ export function percentiles(initial: readonly number[], traits: Traits): Setting
     takesWords: true,
     parse: (words) => {
       if (isEmptyList(words)) return [];
-      const value = words.map((word) => (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(word) ? Number(word) : NaN));
+      const value = words.map((word) => (/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(word) ? Number(word) : NaN));
       if (value.some(Number.isNaN)) return new Refusal(`Invalid ${name} parameters`);
       if (value.some((one) => one < 0 || one > 100)) {
         return new Refusal(`${name} parameters should sit between [0.0,100.0]`);

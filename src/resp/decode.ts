@@ -198,7 +198,7 @@ class Decoder {
 
   private double(): number {
     const text = this.lineText();
-    if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) return Number(text);
+    if (/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)) return Number(text);
     if (/^[+-]?inf$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity;
     return /^-?nan$/i.test(text) ? NaN : this.refuse('double');
   }

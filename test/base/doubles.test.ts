@@ -92,3 +92,8 @@ describe('text of a double', () => {
     );
   });
 });
+
+test('a million digits before a wrong character are refused without backtracking', () => {
+  expect(parse(`${'1'.repeat(1e6)}z`)).toBeNaN();
+  expect(parse(`0x${'1'.repeat(1e6)}z`)).toBeNaN();
+});
