@@ -8,7 +8,7 @@
  * replicas, and then the replies that ReplyGate permits leave.
  */
 import { Output, ProcessGauge, type World } from '../base';
-import { commands, FLAG_WRITE, type CommandSpec } from '../commands';
+import { commands, type CommandSpec } from '../commands';
 import {
   Listeners,
   protocolLimitsOf,
@@ -23,6 +23,7 @@ import {
 import { makeBatch, type CommandBatch, type ProtocolLimits } from '../resp';
 import { ExpiryCycle, Journal, Keyspace, LOOKAHEAD_MAX, Strings } from '../storage';
 import { BackgroundTasks } from './background-tasks';
+import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';
 import { Blocking } from './blocking';
 import { ControlPlaneClient } from './control/control-plane-client';
@@ -59,13 +60,8 @@ export interface DataNodeEvents {
   stopped: () => void;
 }
 
-/** Which commands CLIENT PAUSE holds back. */
-export type PauseMode = 'none' | 'writes' | 'all';
-
 /** How long one write may evict keys. Later writes continue if memory is still over the limit. */
 const EVICTION_MS_MAX = 0.5;
-/** The longest delay of a timer of Node. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class DataNode extends DeprecatedDataNode {
   readonly keyspace: Keyspace;
@@ -104,8 +100,9 @@ export class DataNode extends DeprecatedDataNode {
   readonly processGauge = new ProcessGauge();
   readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
+  readonly pauses: Pauses = new Pauses(this);
   /** Sessions with a command that a pause holds back. */
-  readonly paused = new Set<Session>();
+  readonly paused = this.pauses.sessions;
   /** The commands that were parsed together and are running now. */
   readonly batch: CommandBatch = makeBatch(LOOKAHEAD_MAX);
   /** Receives replies that are not sent. */
@@ -120,13 +117,6 @@ export class DataNode extends DeprecatedDataNode {
 
   private readonly periodicWork: PeriodicWork;
   private nextSessionId = 1;
-  /** The mode in force: that of CLIENT PAUSE, or 'writes' if an internal operation pauses writes. */
-  private pauseMode: PauseMode = 'none';
-  private clientPause: PauseMode = 'none';
-  /** The internal operations that pause writes, such as a failover or a shutdown. */
-  private readonly writePauseOwners = new Set<object>();
-  private pauseEndMs = 0;
-  private cancelPause: (() => void) | null = null;
   private turnStartMs = 0;
   /** A copy of the setting `maxmemory`. Every write reads it, and a field is faster than a setting. */
   private memoryBytesMax: number;
@@ -322,14 +312,8 @@ export class DataNode extends DeprecatedDataNode {
 
   // ── pausing ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  isPausedFor({ transaction, isReplica }: Session, spec: CommandSpec): boolean {
-    // The pause may be waiting for acknowledgements of replicas.
-    if (this.pauseMode === 'none' || isReplica) return false;
-    // CLIENT UNPAUSE must run.
-    if (this.pauseMode === 'all') return !spec.name.startsWith('CLIENT ');
-    // EXEC writes if one of the queued commands does.
-    const flags = transaction !== null && spec.name === 'EXEC' ? transaction.flags : spec.flags;
-    return (flags & FLAG_WRITE) !== 0;
+  isPausedFor(session: Session, spec: CommandSpec): boolean {
+    return this.pauses.mode !== 'none' && this.pauses.holds(session, spec, spec.flags);
   }
 
   /**
@@ -337,58 +321,28 @@ export class DataNode extends DeprecatedDataNode {
    * one.
    */
   pause(mode: 'writes' | 'all', durationMs: number): void {
-    if (this.clientPause !== 'all') this.clientPause = mode;
-    this.updatePause();
-    this.pauseEndMs = Math.max(this.pauseEndMs, this.world.clock.monotonicMs() + durationMs);
-    this.waitForPauseEnd();
-  }
-
-  private waitForPauseEnd(): void {
-    this.cancelPause?.();
-    const remainingMs = this.pauseEndMs - this.world.clock.monotonicMs();
-    if (remainingMs <= 0) this.unpause();
-    else this.cancelPause = this.world.timers.after(Math.min(remainingMs, TIMER_MS_MAX), () => this.waitForPauseEnd());
+    this.pauses.begin(mode, durationMs);
   }
 
   unpause(): void {
-    this.cancelPause?.();
-    this.cancelPause = null;
-    this.clientPause = 'none';
-    this.pauseEndMs = 0;
-    this.updatePause();
-    this.resumePaused();
+    this.pauses.end();
   }
 
   /** Begins or ends a pause of writes for an internal operation, independent of CLIENT PAUSE. */
   setWritePause(owner: object, isPaused: boolean): void {
-    if (this.writePauseOwners.has(owner) === isPaused) return;
-    if (isPaused) this.writePauseOwners.add(owner);
-    else this.writePauseOwners.delete(owner);
-    this.updatePause();
-    if (!isPaused) this.resumePaused();
-  }
-
-  private updatePause(): void {
-    this.pauseMode = this.clientPause === 'none' && this.writePauseOwners.size > 0 ? 'writes' : this.clientPause;
-    this.replication.updateStates();
+    this.pauses.setInternal(owner, isPaused);
   }
 
   /** Whether an internal operation pauses writes. Then the node itself adds nothing to the stream either. */
   get areWritesPaused(): boolean {
-    return this.writePauseOwners.size > 0;
+    return this.pauses.owners.size > 0;
   }
 
   /**
    * Whether no key may expire or be evicted: during a pause, because stream offsets are compared, and without a lease.
    */
   get isKeyspaceFrozen(): boolean {
-    return this.pauseMode !== 'none' || this.states.leaseRefusal !== null;
-  }
-
-  /** Commands that another pause still covers are held back again. */
-  private resumePaused(): void {
-    for (const session of this.paused) this.resumeLater(session);
-    this.paused.clear();
+    return this.pauses.mode !== 'none' || this.states.leaseRefusal !== null;
   }
 
   /** Continues a session after its wait, at the end of the turn, because a command may be running now. */

@@ -1,4 +1,5 @@
-export { DataNode, type DataNodeEvents, type PauseMode } from './data-node';
+export { DataNode, type DataNodeEvents } from './data-node';
+export { type PauseMode } from './pauses';
 export { warmUp } from './warm-up';
 export { serverSettings, SERVER_DIRECTIVES, type ServerSettings } from './settings';
 export { REDIS_VERSION } from '../net';
