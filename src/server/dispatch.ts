@@ -45,7 +45,6 @@ import {
 import { handlers } from './handlers';
 import { NodeCall, type NodeHandler } from './node-call';
 import type { Session } from './session';
-import type { QueuedCommand } from './transaction';
 
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
 
@@ -155,7 +154,7 @@ export class Dispatch {
   }
 
   /** Runs a queued command for EXEC. It was checked when it was queued, and never blocks. */
-  executeQueued(session: Session, { spec, args }: QueuedCommand): void {
+  executeQueued(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
     const { mayBlock } = this.call;
     this.call.mayBlock = false;
     this.perform(session, spec, this.handlerOf[spec.id]!, args);

@@ -43,26 +43,23 @@ export class Gate {
     );
   }
 
-  /** The error reply to a command, or null if the command is accepted. */
-  reasonAgainst(spec: CommandSpec, transaction: Transaction | null): string | null {
+  /** The error reply to a command with these flags, or null if the command is accepted. */
+  reasonAgainst(spec: CommandSpec, transaction: Transaction | null, flags = spec.flags): string | null {
     // EXEC runs the queued commands.
-    const flags = transaction !== null && spec.name === 'EXEC' ? transaction.flags | spec.flags : spec.flags;
-    const writes = (flags & FLAG_WRITE) !== 0;
-    if (this.misconfiguration !== null && (writes || spec.name === 'PING')) return this.misconfiguration;
-    if (writes && this.lacksReplicas) return TOO_FEW_REPLICAS;
-    if (writes && this.quorumRefusal !== null) return this.quorumRefusal;
-    if (writes && this.isReadOnly) return READ_ONLY;
-    if (writes && this.leaseRefusal !== null) return this.leaseRefusal;
-    if (this.isStale && !this.haveAll(spec, transaction, FLAG_STALE)) return MASTER_DOWN;
-    if (this.isLoading && !this.haveAll(spec, transaction, FLAG_LOADING)) return LOADING;
-    if (this.isAsyncLoading && (flags & FLAG_NO_ASYNC_LOADING) !== 0) return LOADING;
+    const isExec = transaction !== null && spec.name === 'EXEC';
+    const ofAny = isExec ? flags | transaction.flags : flags;
+    const ofAll = isExec ? flags & transaction.commonFlags : flags;
+    if (this.misconfiguration !== null && spec.name === 'PING') return this.misconfiguration;
+    if ((ofAny & FLAG_WRITE) !== 0 && this.reasonAgainstWrites !== null) return this.reasonAgainstWrites;
+    if (this.isStale && (ofAll & FLAG_STALE) === 0) return MASTER_DOWN;
+    if (this.isLoading && (ofAll & FLAG_LOADING) === 0) return LOADING;
+    if (this.isAsyncLoading && (ofAny & FLAG_NO_ASYNC_LOADING) !== 0) return LOADING;
     return null;
   }
 
-  /** Whether the command has a flag. For EXEC, all queued commands must have it too. */
-  private haveAll(spec: CommandSpec, transaction: Transaction | null, flag: number): boolean {
-    if ((spec.flags & flag) === 0) return false;
-    if (transaction === null || spec.name !== 'EXEC') return true;
-    return transaction.queue.every((queued) => (queued.spec.flags & flag) !== 0);
+  get reasonAgainstWrites(): string | null {
+    if (this.misconfiguration !== null) return this.misconfiguration;
+    if (this.lacksReplicas) return TOO_FEW_REPLICAS;
+    return this.quorumRefusal ?? (this.isReadOnly ? READ_ONLY : this.leaseRefusal);
   }
 }

@@ -14,14 +14,13 @@ import type { Blocking, Parked } from './blocking';
 import type { ReplyGate } from './replies/reply-gate';
 import type { Session } from './session';
 import type { Statistics } from './statistics';
-import type { QueuedCommand } from './transaction';
 import type { Watches } from './watch';
 
 /** Runs the commands of sessions; see Dispatch. */
 interface CommandRunner {
   resolve(session: Session, args: ReceivedCommand): CommandSpec | null;
   execute(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
-  executeQueued(session: Session, command: QueuedCommand): void;
+  executeQueued(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
   retry(session: Session, parked: Parked): void;
 }
 

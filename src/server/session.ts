@@ -257,11 +257,11 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
   runTransaction({ queue }: Transaction): void {
     const { node, out, reply } = this;
     const { errors } = reply;
-    reply.array(queue.length);
-    for (const command of queue) {
+    reply.array(queue.count);
+    for (let spec; (spec = queue.shift()) !== null;) {
       // A CLIENT REPLY OFF or CLIENT KILL in the queue applies to the replies after it.
       if (this.replyMode === REPLY_OFF || this.closing) reply.out = node.discardedReplies;
-      node.dispatch.executeQueued(this, command);
+      node.dispatch.executeQueued(this, spec, queue.args);
       node.discardedReplies.clear();
       if (reply.out === out && out.length > TURN_OUTPUT_BYTES_UNCHECKED) node.checkOutputLimit(this);
     }

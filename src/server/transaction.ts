@@ -1,8 +1,7 @@
 /**
  * Transaction: the commands that one client queued since MULTI.
  *
- * A queued command is a copy of its message with the positions of its arguments. So EXEC neither parses nor looks up
- * names again: it passes each command to the same `Dispatch.perform` that runs all commands. The checks of Dispatch
+ * EXEC passes each command to the same `Dispatch.perform` that runs all commands. The checks of Dispatch
  * (command, arity, permission, authentication, memory) are made when a command is queued. If one is refused, the
  * transaction has *failed*, and EXEC refuses all of it. Within EXEC only a handler can fail, and the remaining
  * commands still run: there is no rollback, as in Redis.
@@ -11,11 +10,11 @@
  * client-query-buffer-limit (see Session.queue).
  */
 import { FLAG_DENYOOM, type CommandSpec } from '../commands';
-import { BatchedCommand, type ReceivedCommand } from '../resp';
+import type { ReceivedCommand } from '../resp';
+import { BYTES_PER_ARGUMENT, CommandQueue } from './command-queue';
 
-/** Memory of a queued command in addition to its message: objects, and two 4-byte positions per argument. */
+/** What a queued command counts in addition to its bytes, so that the limit also bounds the work of EXEC. */
 const COMMAND_OVERHEAD_BYTES = 256;
-const ARGUMENT_OVERHEAD_BYTES = 8;
 
 /** Commands that run at once and are not queued. */
 const RUN_AT_ONCE: ReadonlySet<string> = new Set(['DISCARD', 'EXEC', 'MULTI', 'QUIT', 'RESET', 'WATCH']);
@@ -23,22 +22,19 @@ const RUN_AT_ONCE: ReadonlySet<string> = new Set(['DISCARD', 'EXEC', 'MULTI', 'Q
 /** Commands that are accepted when memory is short, because they end a transaction. */
 const ENDS_TRANSACTION: ReadonlySet<string> = new Set(['DISCARD', 'EXEC', 'QUIT', 'RESET']);
 
-export interface QueuedCommand {
-  readonly spec: CommandSpec;
-  readonly args: BatchedCommand;
-}
-
 export class Transaction {
-  readonly queue: QueuedCommand[] = [];
+  readonly queue = new CommandQueue();
   /** Memory of the queue. */
   memoryBytes = 0;
   /** The flags (FLAG_…) of all queued commands together. */
   flags = 0;
+  /** The flags that each of them has. */
+  commonFlags = -1;
   /** A command was refused, so EXEC will run none. */
   isFailed = false;
 
   get count(): number {
-    return this.queue.length;
+    return this.queue.count;
   }
 
   /** Whether this command is queued until EXEC. */
@@ -53,10 +49,10 @@ export class Transaction {
   }
 
   /** Appends a copy of a command. */
-  add(spec: CommandSpec, received: ReceivedCommand): void {
-    const args = BatchedCommand.copyOf(received);
-    this.queue.push({ spec, args });
-    this.flags |= spec.flags;
-    this.memoryBytes += args.commandEnd + args.argc * ARGUMENT_OVERHEAD_BYTES + COMMAND_OVERHEAD_BYTES;
+  add(spec: CommandSpec, args: ReceivedCommand, flags = spec.flags): void {
+    this.queue.push(spec, args);
+    this.flags |= flags;
+    this.commonFlags &= flags;
+    this.memoryBytes += args.commandEnd - args.commandStart + args.argc * BYTES_PER_ARGUMENT + COMMAND_OVERHEAD_BYTES;
   }
 }
