@@ -2,14 +2,14 @@
  * Parses doubles like C's `strtod`, and therefore like Redis: decimals, hexadecimals ("0x1.8p3"),
  * "inf" and "infinity".
  *
- * `Number` accepts other spellings and needs a string first. Most scores, bounds and weights are short decimals. With
- * up to 15 digits they are an exact integer divided by an exact power of ten. The division rounds only once, so the
+ * `Number` accepts other spellings and needs a string first. Most scores, bounds and weights are short decimals. If
+ * their digits are below 2^53, they are an exact integer divided by an exact power of ten. The division rounds only once, so the
  * result is correct (Clinger, How to read floating point numbers accurately, 1990), and this path allocates nothing.
  */
 import { asBuffer, type Bytes } from './bytes';
 
-/** Longest number, without its sign, for which the digits and the power of ten are exact. */
-const SHORT_MAX = 15;
+/** Longest number, without its sign, whose digits can be exact. */
+const SHORT_MAX = 16;
 const POWERS_OF_TEN = Array.from({ length: SHORT_MAX + 1 }, (_, i) => 10 ** i);
 
 const ZERO = 48;
@@ -59,7 +59,7 @@ function readShortDecimal(buffer: Uint8Array, start: number, end: number): numbe
     else return NaN;
   }
   const hasPoint = pointAt < end;
-  if (end - first === (hasPoint ? 1 : 0)) return NaN;
+  if (end - first === (hasPoint ? 1 : 0) || digits > Number.MAX_SAFE_INTEGER) return NaN;
   const value = hasPoint ? digits / POWERS_OF_TEN[end - pointAt - 1] : digits;
   return isNegative ? -value : value;
 }

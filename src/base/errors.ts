@@ -27,11 +27,12 @@ export type CacheErrorCode =
   | 'CONNECT_FAILED' // no server answers at that address
   | 'FILE_FAILED' // a file cannot be read, written, named or locked; `cause` is the system's error
   | 'LISTEN_FAILED' // the address cannot be listened on
+  | 'LUA_FAILED' // a script cannot be compiled, or has raised an error
   | 'NOT_LEADER' // only the leader can do this, and this node is not the leader
-  | 'OUT_OF_MEMORY' // the keyspace has used all of its address space or the machine's memory
+  | 'OUT_OF_MEMORY' // the keyspace has used all of its address space or the machine's memory; a script has exceeded its limit
   | 'PROTOCOL' // the peer sent invalid RESP
   | 'REPLY' // the peer answered with an error reply; `message` is that reply
-  | 'TIMEOUT' // no reply in time
+  | 'TIMEOUT' // no reply in time; a script has exceeded its limit
   | 'UNKNOWN_OUTCOME'; // the operation may or may not have been executed, or may still be
 
 /** Checks an invariant. It stays enabled in production, because a wrong result is worse than none. */

@@ -38,7 +38,7 @@ export {
   type Timers,
   type World,
 } from './world';
-export { decodeText } from './text-encoding';
+export { decodeText, encodingOf } from './text-encoding';
 export { VERSION } from './version';
 export { globMatch, isGlob } from './glob';
 export { assignmentLine, parseCommandLine, type CommandLine } from './command-line';

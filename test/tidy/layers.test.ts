@@ -12,9 +12,9 @@ import { describe, expect, test } from 'vitest';
 /** The layers from bottom to top. A module imports only from lower layers. */
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
-  ['resp', 'slots', 'raft', 'failover', 'metrics'],
+  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua'],
   ['storage', 'net', 'commands'],
-  ['replication', 'scripting', 'acl', 'views'],
+  ['replication', 'acl', 'views'],
   ['server', 'proxy', 'config'],
   ['admin', 'agent', 'console', 'sim'],
   ['the package entry'],

@@ -1,0 +1,26 @@
+// For programs that run scripts.
+export { type HostFunction, type SandboxInput, type SandboxOutput } from './host-values';
+export { Sandbox, type SandboxOptions, type SandboxScript } from './sandbox';
+
+// For hosts that work with the values of Lua themselves, as the data node does.
+export { describe, protectedCaller } from './libraries/base';
+export { Cursor } from './runtime/cursor';
+export { fail, LuaError, MemoryError } from './runtime/errors';
+export { type Execution, type ExecutionLimits } from './runtime/execution';
+export { charge, enter, mustPause, paced, reserve } from './runtime/machine';
+export { HEAP } from './runtime/memory';
+export { numberText, toInteger, toNumber, toText } from './runtime/numbers';
+export { type Site } from './runtime/site';
+export { decodeUtf8, encodeUtf8, stringOfBytes, untilZero, writeString } from './runtime/strings';
+export { Table } from './runtime/table';
+export {
+  firstOf,
+  NO_RESULTS,
+  PENDING,
+  type Activation,
+  type LuaFunction,
+  type LuaValue,
+  type Outcome,
+  type Results,
+} from './runtime/values';
+export { LuaState } from './state';
