@@ -82,6 +82,8 @@ const LEVEL_MARKS: Readonly<Record<LogLevel, string>> = { debug: '.', verbose: '
 // Keeps warmed-up code compiled. By default V8 drops the bytecode of functions that were not called for a
 // while. The next call, such as a save after a quiet minute, would then take a millisecond longer.
 setFlagsFromString('--no-flush-bytecode');
+// Code that all five kinds of collections share stays fast. By default V8 gives up at the fifth class.
+setFlagsFromString('--max-valid-polymorphic-map-count=10');
 
 /** Runs a daemon to its end. */
 export async function runDaemon<Table extends SettingsTable, N extends Node>(daemon: Daemon<Table, N>): Promise<void> {

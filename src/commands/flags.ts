@@ -31,6 +31,8 @@ export const FLAG_NO_MULTI = 1 << 18;
 /** Derived, never declared: the keys are not a fixed (first, last, step). */
 export const FLAG_MOVABLEKEYS = 1 << 19;
 export const FLAG_ALLOW_BUSY = 1 << 20;
+/** Our own: the command can run a script. */
+export const FLAG_RUNS_SCRIPT = 1 << 21;
 
 export const CATEGORY_KEYSPACE = 1 << 0;
 export const CATEGORY_READ = 1 << 1;
@@ -76,10 +78,11 @@ const FLAG_BITS = new Map<string, number>([
   ['no_multi', FLAG_NO_MULTI],
   ['movablekeys', FLAG_MOVABLEKEYS],
   ['allow_busy', FLAG_ALLOW_BUSY],
+  ['runs_script', FLAG_RUNS_SCRIPT],
 ]);
 
-/** Internal flags of Redis, which COMMAND INFO does not show. */
-const FLAGS_UNSHOWN = FLAG_MAY_REPLICATE | FLAG_PROTECTED;
+/** Internal flags, which COMMAND INFO does not show. */
+const FLAGS_UNSHOWN = FLAG_MAY_REPLICATE | FLAG_PROTECTED | FLAG_RUNS_SCRIPT;
 
 const CATEGORY_BITS = new Map<string, number>([
   ['keyspace', CATEGORY_KEYSPACE],
@@ -137,7 +140,8 @@ export function categoryNames(categories: number): string[] {
 export function categoriesImpliedBy(flags: number): number {
   let categories = flags & FLAG_FAST ? CATEGORY_FAST : CATEGORY_SLOW;
   if (flags & FLAG_WRITE) categories |= CATEGORY_WRITE;
-  if (flags & FLAG_READONLY) categories |= CATEGORY_READ;
+  // A user who may only read must not get scripts with that.
+  if (flags & FLAG_READONLY && !(flags & FLAG_RUNS_SCRIPT)) categories |= CATEGORY_READ;
   if (flags & FLAG_ADMIN) categories |= CATEGORY_ADMIN | CATEGORY_DANGEROUS;
   if (flags & FLAG_PUBSUB) categories |= CATEGORY_PUBSUB;
   if (flags & FLAG_BLOCKING) categories |= CATEGORY_BLOCKING;

@@ -157,6 +157,5 @@ function findKeysOrError(spec: CommandSpec, args: CommandArguments): string | nu
   if (spec.firstKey === 0 && !spec.movableKeys) return NO_KEY_ARGUMENTS;
   if (args.argc < spec.argcMin || args.argc > spec.argcMax) return BAD_ARGUMENT_COUNT;
   const count = findKeys(spec, args, keys);
-  const isEnough = count > 0 || (count === 0 && (spec.flags & FLAG_NO_MANDATORY_KEYS) !== 0);
-  return isEnough ? null : INVALID_ARGUMENTS;
+  return count > 0 || (spec.flags & FLAG_NO_MANDATORY_KEYS) !== 0 ? null : INVALID_ARGUMENTS;
 }

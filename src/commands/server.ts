@@ -247,6 +247,14 @@ export const server = family(
       since: '3.0.0',
       cost: 'O(1)',
     },
+    'DEBUG SET-DISABLE-DENY-SCRIPTS': {
+      usage: '<0 | 1>',
+      flags: 'admin noscript loading stale protected',
+      reply: 'OK',
+      does: 'Lets scripts call DEBUG OBJECT, PROTOCOL and SLEEP, for tests.',
+      since: '7.0.0',
+      cost: 'O(1)',
+    },
     'DEBUG SLEEP': {
       usage: 'seconds',
       flags: 'admin noscript loading stale protected',

@@ -17,7 +17,7 @@ export const transactions = family('transactions', {
   },
   EXEC: {
     usage: '',
-    flags: 'noscript loading stale skip_slowlog',
+    flags: 'noscript loading stale skip_slowlog runs_script',
     reply: 'any[] | null',
     does: 'Runs the commands queued since MULTI as a unit; if a watched key has changed, runs none and returns null.',
     since: '1.2.0',

@@ -38,6 +38,8 @@ export class MemberConnection {
   attached: { readonly report: MemberReport; readonly askedMs: number } | null = null;
   /** Commands can be sent now. */
   isOpen = false;
+  /** The last reply was -BUSY: the node runs a long script. */
+  isBusy = false;
   private link: ServerLink | null = null;
   private dialledMs = -Infinity;
   private pingedMs = -Infinity;
@@ -117,6 +119,7 @@ export class MemberConnection {
 
   private answered(reply: LinkReply | Error): void {
     if (reply instanceof CacheError && reply.code !== 'REPLY') return;
+    this.isBusy = reply instanceof Error && reply.message.startsWith('BUSY ');
     this.unanswered--;
     this.waitingSinceMs = this.unanswered === 0 ? null : this.host.world.clock.monotonicMs();
     this.events.alive();

@@ -167,8 +167,9 @@ export class Monitor implements MonitorPart {
     const report = info?.report;
     const opinion = this.detector.opinion(memberId, this.nowMs);
     const isDown = this.isObjectivelyDown(memberId);
+    const ifAlive = this.connections.get(memberId)?.isBusy === true ? 'busy' : 'up';
     return {
-      health: isDown ? 'down' : opinion === null ? 'up' : `seems-down (${opinion.why})`,
+      health: isDown ? 'down' : opinion === null ? ifAlive : `seems-down (${opinion.why})`,
       'last-answer-ms': Math.round(this.silentMs(memberId)),
       votes: this.votes(memberId)
         .map(({ voter, why }) => `${voter}:${why}`)

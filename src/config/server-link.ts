@@ -7,6 +7,7 @@
 import { CacheError, type World } from '../base';
 import { addressText, Client, type Address, type TlsContext } from '../net';
 import { PushReply, type Reply } from '../resp';
+import { MONITOR_CLIENT_NAME } from '../views';
 import type { LinkReply, ServerDialer, ServerLink, ServerLinkEvents } from './control-host';
 
 /** Credentials for the data nodes. */
@@ -69,6 +70,8 @@ class TcpServerLink implements ServerLink {
         }
       });
     }
+    // Unlike CLIENT SETNAME, HELLO runs on a busy node too. Redis 5 does not have it, and has no use for the name.
+    client.command('HELLO', '2', 'SETNAME', MONITOR_CLIENT_NAME).catch(() => {});
     this.events.opened();
   }
 

@@ -37,6 +37,7 @@ export interface AttemptListener {
 
 export class LinkAttempt implements ConnectionHandler {
   isHeld = false;
+  private isPaused = false;
   private connection: Connection | null = null;
   private readonly line = new LinkLine();
   private transfer: Transfer | null = null;
@@ -85,8 +86,19 @@ export class LinkAttempt implements ConnectionHandler {
 
   release(): void {
     if (!this.isHeld || this.isReleasing) return;
-    this.isReleasing = true;
     this.isHeld = false;
+    this.continueReading();
+  }
+
+  /** A second hold. It stops reading only after one more chunk, so that the stream advances between many pauses. */
+  setPaused(isPaused: boolean): void {
+    this.isPaused = isPaused;
+    this.continueReading();
+  }
+
+  private continueReading(): void {
+    if (this.isHeld || this.isPaused) return;
+    this.isReleasing = true;
     const { waiting } = this;
     this.waiting = [];
     // The listener may hold the attempt again after any chunk. `take` then keeps the others.
@@ -109,14 +121,15 @@ export class LinkAttempt implements ConnectionHandler {
     if (this.isOver) return;
     this.isGone = true;
     this.goneBecause = error;
-    if (!this.isHeld) this.listener.closed(error);
+    if (!this.isHeld && !this.isPaused) this.listener.closed(error);
   }
 
   // ── what comes ───────────────────────────────────────────────────────────────────────────────────────────────
 
   private take(buffer: Uint8Array, start: number, end: number): void {
     while (start < end && !this.isOver) {
-      if (this.isHeld) {
+      if (this.isHeld || this.isPaused) {
+        if (this.isPaused) this.connection?.pauseReading();
         this.waiting.push(Buffer.from(buffer.subarray(start, end)));
         return;
       }

@@ -76,6 +76,7 @@ export class MasterLink {
   private attempt: LinkAttempt | null = null;
   private nextTryMs = 0;
   private nextSendMs = 0;
+  private isPaused = false;
 
   /** @param connect returns the function that opens connections, called for each attempt; may throw a CacheError */
   constructor(
@@ -114,10 +115,10 @@ export class MasterLink {
     if (address === null) return;
     const nowMs = world.clock.monotonicMs();
     if (attempt === null) {
-      if (nowMs < this.nextTryMs) return;
+      if (nowMs < this.nextTryMs || this.isPaused) return;
       world.log('notice', `Reconnecting to MASTER ${addressText(address)}`);
       this.open(address);
-    } else if (!attempt.isHeld && nowMs - this.lastIoMs > user.timeoutSeconds() * 1000) {
+    } else if (!attempt.isHeld && !this.isPaused && nowMs - this.lastIoMs > user.timeoutSeconds() * 1000) {
       this.fail(TIMEOUTS[state]);
     } else if (nowMs >= this.nextSendMs) {
       if (state === 'sync') this.send(LINE_END);
@@ -148,6 +149,12 @@ export class MasterLink {
 
   release(): void {
     this.attempt?.release();
+  }
+
+  /** Like `hold` and `release`, but independent of them. A paused link does not reconnect either. */
+  setPaused(isPaused: boolean): void {
+    this.isPaused = isPaused;
+    this.attempt?.setPaused(isPaused);
   }
 
   // ── one connection ───────────────────────────────────────────────────────────────────────────────────────────

@@ -10,6 +10,8 @@
  * These tasks run at the end of the current turn. Their time is counted as a turn, because they block the event loop
  * like one. One thing does not wait for the end of the turn: blocked commands run directly after the command that
  * changed their key (Dispatch, Blocking).
+ *
+ * A long script spans many turns. Its command has not ended, so all tasks wait for it (scripts/suspension.ts).
  */
 import type { Clock } from '../base';
 import type { Flushable, Turn } from '../net';
@@ -18,6 +20,7 @@ import type { Statistics } from './statistics';
 export class BackgroundTasks implements Flushable {
   inTurn = false;
   private tasks: (() => void)[] = [];
+  private isHeld = false;
 
   constructor(
     private readonly clock: Clock,
@@ -31,7 +34,23 @@ export class BackgroundTasks implements Flushable {
     this.turn.join(this);
   }
 
+  /** For timers: runs a task now, or once after the script that is suspended. */
+  outsideScripts(task: () => void): void {
+    if (!this.isHeld) task();
+    else if (!this.tasks.includes(task)) this.tasks.push(task);
+  }
+
+  hold(): void {
+    this.isHeld = true;
+  }
+
+  release(): void {
+    this.isHeld = false;
+    this.turn.join(this);
+  }
+
   flush(): void {
+    if (this.isHeld) return;
     this.timed(() => {
       for (const task of this.tasks.splice(0)) task();
     });

@@ -29,7 +29,6 @@ import {
 } from '../storage';
 import type { Blocking, BlockingSession, Parked, Wait } from './blocking';
 import { WRONG_TYPE } from './error-replies';
-import type { Libraries } from './function-libraries';
 import type { ServerSettings } from './settings';
 import { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';
 
@@ -50,7 +49,6 @@ export interface CallHost extends CallNode {
   readonly strings: Strings;
   readonly journal: Journal;
   readonly blocking: Blocking;
-  readonly persistence: { functions: Libraries };
   readonly statistics: CallNode['statistics'] & { keyspaceHits: number; keyspaceMisses: number };
   changes: number;
 }
@@ -72,6 +70,8 @@ export class Call extends CommandCall {
   mayBlock = true;
   /** Whether the command comes from a file or from the master. Then its effect must not depend on the current time. */
   isReplay = false;
+  /** Whether a script has called the command. */
+  isInScript = false;
   /** Whether the command propagates itself if it changes something; see `propagate`. */
   propagatesItself = true;
   /** The blocked command that is being run again; else null. */

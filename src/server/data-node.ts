@@ -8,7 +8,7 @@
  * replicas, and then the replies that ReplyGate permits leave.
  */
 import { Output, ProcessGauge, type World } from '../base';
-import { commands, type CommandSpec } from '../commands';
+import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../commands';
 import {
   Listeners,
   protocolLimitsOf,
@@ -38,6 +38,8 @@ import type { WriteQuorum } from './replication/write-quorum';
 import { Replication } from './replication/replication';
 import { DiskHold } from './replies/disk-hold';
 import { ReplyGate } from './replies/reply-gate';
+import { Scripting } from './scripts/scripting';
+import { Suspension } from './scripts/suspension';
 import { Session } from './session';
 import type { ServerSettings } from './settings';
 import { bindPacking } from './settings-packing';
@@ -62,6 +64,7 @@ export interface DataNodeEvents {
 
 /** How long one write may evict keys. Later writes continue if memory is still over the limit. */
 const EVICTION_MS_MAX = 0.5;
+const KEY_BYTES_MIN = 16;
 
 export class DataNode extends DeprecatedDataNode {
   readonly keyspace: Keyspace;
@@ -100,6 +103,8 @@ export class DataNode extends DeprecatedDataNode {
   readonly processGauge = new ProcessGauge();
   readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
+  readonly scripting: Scripting;
+  readonly suspension: Suspension = new Suspension(this);
   readonly pauses: Pauses = new Pauses(this);
   /** Sessions with a command that a pause holds back. */
   readonly paused = this.pauses.sessions;
@@ -114,10 +119,11 @@ export class DataNode extends DeprecatedDataNode {
   changes = 0;
   /** DEBUG SET-ACTIVE-EXPIRE. */
   activeExpiry = true;
+  /** When the first command of this turn began (monotonic ms). */
+  turnStartMs = 0;
 
   private readonly periodicWork: PeriodicWork;
   private nextSessionId = 1;
-  private turnStartMs = 0;
   /** A copy of the setting `maxmemory`. Every write reads it, and a field is faster than a setting. */
   private memoryBytesMax: number;
   private evictionEndMs = 0;
@@ -170,6 +176,7 @@ export class DataNode extends DeprecatedDataNode {
     this.controlPlane = values['config-servers'].length > 0 ? new ControlPlaneClient(this) : null;
     this.replyGate = new ReplyGate(this.controlPlane?.guard ?? null);
     this.gracefulShutdown = new Shutdown(this);
+    this.scripting = new Scripting(this, this.suspension);
     this.dispatch = new Dispatch(this);
     this.periodicWork = new PeriodicWork(this, new ExpiryCycle(this.keyspace));
   }
@@ -251,6 +258,7 @@ export class DataNode extends DeprecatedDataNode {
   async stop(): Promise<void> {
     if (this.isStopping) return;
     this.isStopping = true;
+    this.suspension.abandon();
     this.controlPlane?.stop();
     this.periodicWork.stop();
     this.unpause();
@@ -312,8 +320,11 @@ export class DataNode extends DeprecatedDataNode {
 
   // ── pausing ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  isPausedFor(session: Session, spec: CommandSpec): boolean {
-    return this.pauses.mode !== 'none' && this.pauses.holds(session, spec, spec.flags);
+  isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
+    if (this.suspension.isActive) return this.suspension.holds(session, spec);
+    if (this.pauses.mode === 'none') return false;
+    const runsScript = (spec.flags & FLAG_RUNS_SCRIPT) !== 0 && args !== undefined;
+    return this.pauses.holds(session, spec, runsScript ? this.scripting.flagsOf(spec, args) : spec.flags);
   }
 
   /**
@@ -339,10 +350,11 @@ export class DataNode extends DeprecatedDataNode {
   }
 
   /**
-   * Whether no key may expire or be evicted: during a pause, because stream offsets are compared, and without a lease.
+   * Whether no key may expire or be evicted: during a pause, because stream offsets are compared; without a lease;
+   * and between the slices of a script.
    */
   get isKeyspaceFrozen(): boolean {
-    return this.pauses.mode !== 'none' || this.states.leaseRefusal !== null;
+    return this.pauses.mode !== 'none' || this.states.leaseRefusal !== null || this.suspension.isActive;
   }
 
   /** Continues a session after its wait, at the end of the turn, because a command may be running now. */
@@ -396,7 +408,10 @@ export class DataNode extends DeprecatedDataNode {
 
   /** Whether writes that need memory must be refused, because memory is short and no key may be evicted. */
   isOutOfMemory(): boolean {
-    if (this.memoryBytesMax === 0 || this.memory.usedBytes() <= this.memoryBytesMax) return false;
+    if (this.memoryBytesMax === 0) return false;
+    // Tests of applications set `maxmemory 1` to get OOM, also from an empty server.
+    if (this.memoryBytesMax < KEY_BYTES_MIN && this.memory.usedBytes() === 0) return true;
+    if (this.memory.usedBytes() <= this.memoryBytesMax) return false;
     this.evictionEndMs = this.world.clock.monotonicMs() + EVICTION_MS_MAX;
     return !this.makeRoom(this.isEvictionOver);
   }

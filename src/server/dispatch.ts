@@ -8,7 +8,7 @@
  *
  * Only this class appends commands to the journal. A command that changed something propagates itself, unless its
  * handler has propagated something else (`Call.propagate`). Everything that one call of `perform` propagates is one
- * unit of the stream: for EXEC, that is the whole transaction.
+ * unit of the stream: for EXEC, that is the whole transaction, and for EVAL all writes of the script.
  *
  * After a command that changed a key, blocked commands that wait for that key run. BackgroundTasks describes what else
  * runs between two commands.
@@ -21,6 +21,7 @@ import {
   FLAG_NO_MULTI,
   FLAG_PROTECTED,
   FLAG_READONLY,
+  FLAG_RUNS_SCRIPT,
   FLAG_WRITE,
   NO_AUTH,
   replyName,
@@ -44,7 +45,8 @@ import {
 } from './error-replies';
 import { handlers } from './handlers';
 import { NodeCall, type NodeHandler } from './node-call';
-import type { Session } from './session';
+import { REPLY_OFF, TURN_OUTPUT_BYTES_UNCHECKED, type Session } from './session';
+import type { Transaction } from './transaction';
 
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
 
@@ -111,14 +113,15 @@ export class Dispatch {
       this.reject(session, spec, KEYSPACE_OF_REPLICA);
       return;
     }
+    const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(spec, args, transaction);
     if (node.gate !== null) {
-      const refusal = node.gate.reasonAgainst(spec, transaction);
+      const refusal = node.gate.reasonAgainst(spec, transaction, flags);
       if (refusal !== null) {
         this.reject(session, spec, refusal);
         return;
       }
     }
-    const needsMemory = transaction === null ? (spec.flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
+    const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
     if (needsMemory && node.isOutOfMemory()) {
       this.reject(session, spec, OUT_OF_MEMORY);
       return;
@@ -129,11 +132,21 @@ export class Dispatch {
       return;
     }
     if (transaction !== null && transaction.queues(spec)) {
-      session.queue(transaction, spec, args);
+      session.queue(transaction, spec, args, flags);
       return;
     }
     this.perform(session, spec, handler, args);
-    if (node.blocking.isAnyReady) node.blocking.serve();
+    if (node.blocking.isAnyReady && !node.suspension.isActive) node.blocking.serve();
+  }
+
+  /** Evicts keys, because a script cannot. Returns the flags by which the command must be checked. */
+  private prepareForScript(spec: CommandSpec, args: ReceivedCommand, transaction: Transaction | null): number {
+    const { node } = this;
+    const isExec = spec.name === 'EXEC';
+    if (node.suspension.isActive || (isExec && ((transaction?.flags ?? 0) & FLAG_RUNS_SCRIPT) === 0)) return spec.flags;
+    const isOutOfMemory = (node.scripting.runner.bridge.isOutOfMemory = node.isOutOfMemory());
+    const isChecked = isOutOfMemory || node.gate !== null || transaction !== null;
+    return isChecked && !isExec ? node.scripting.flagsOf(spec, args) : spec.flags;
   }
 
   /** Runs or queues a command of a file or of the master's stream. It is not checked again, and never blocks. */
@@ -153,8 +166,33 @@ export class Dispatch {
     }
   }
 
-  /** Runs a queued command for EXEC. It was checked when it was queued, and never blocks. */
-  executeQueued(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+  /**
+   * Runs the queued commands for EXEC, even if one of them closes the client. If a script is suspended, Suspension
+   * calls this again for the rest.
+   */
+  runQueued(session: Session, { queue }: Transaction): void {
+    const { node } = this;
+    const { out, reply } = session;
+    const { errors } = reply;
+    for (let spec; !session.isSuspended && (spec = queue.shift()) !== null;) {
+      // A CLIENT REPLY OFF or CLIENT KILL in the queue applies to the replies after it.
+      if (session.replyMode === REPLY_OFF || session.closing) reply.out = node.discardedReplies;
+      this.executeNested(session, spec, queue.args);
+      node.discardedReplies.clear();
+      if (reply.out === out && out.length > TURN_OUTPUT_BYTES_UNCHECKED) node.checkOutputLimit(session);
+    }
+    // The queued commands have already counted their errors. They are not errors of EXEC.
+    reply.errors = errors;
+  }
+
+  executeForScript(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    this.call.isInScript = true;
+    this.executeNested(session, spec, args);
+    this.call.isInScript = false;
+  }
+
+  /** Runs a command within another one. It has been checked, and never blocks. */
+  private executeNested(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
     const { mayBlock } = this.call;
     this.call.mayBlock = false;
     this.perform(session, spec, this.handlerOf[spec.id]!, args);
@@ -208,13 +246,19 @@ export class Dispatch {
       downgrader?.end();
       const hasPropagated = journal.offset !== journalBefore && (spec.flags & FLAG_WRITE) !== 0;
       journal.endUnit();
-      // EXEC is not a write by its own flags. A changed `lastWriteOffset` shows that one of its commands wrote.
+      // EXEC and EVAL are not writes by their own flags. A changed `lastWriteOffset` shows that a command in them wrote.
       if ((hasPropagated || session.lastWriteOffset !== lastWriteOffset) && !this.call.isReplay) {
-        session.lastWriteOffset = journal.offset;
-        node.diskHold.add(session);
-        if (quorum !== null && !journal.isInUnit) quorum.hold(session, repliesBefore);
+        this.holdReply(session, repliesBefore);
       }
     }
+  }
+
+  /** Lets the reply to a write, from this position of the session's output on, wait for the disk and for replicas. */
+  holdReply(session: Session, replyStart: number): void {
+    const { diskHold, journal, quorum } = this.node;
+    session.lastWriteOffset = journal.offset;
+    diskHold.add(session);
+    if (quorum !== null && !journal.isInUnit && !session.isSuspended) quorum.hold(session, replyStart);
   }
 
   private propagateUnchanged(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
@@ -236,6 +280,7 @@ export class Dispatch {
         throw error;
       // The handler may have redirected its output.
       session.reply.out = out;
+      if (this.call.isInScript) out.clear();
       this.node.world.log('warning', `Out of memory in ${this.call.spec.name}: ${error.message}`);
       if (session.out.length === written) session.reply.error('OOM the machine has no memory left for this command');
       else session.kill();

@@ -2,13 +2,20 @@
  * Gate: the states of the node in which it refuses commands of all clients.
  *
  * The data are being loaded; a write could not be stored, or would reach too few replicas; the node is a replica, or a
- * master without a lease; or its data are outdated.
+ * master without a lease; its data are outdated; or a script is taking long.
  *
  * DataNode has a gate only while there is something to refuse, so that Dispatch checks one field per command. Texts,
  * conditions and order are Redis' (processCommand of 7.2). While writes are refused because of the disk, PING is
  * refused too, so that health checks notice.
  */
-import { FLAG_LOADING, FLAG_NO_ASYNC_LOADING, FLAG_STALE, FLAG_WRITE, type CommandSpec } from '../commands';
+import {
+  FLAG_ALLOW_BUSY,
+  FLAG_LOADING,
+  FLAG_NO_ASYNC_LOADING,
+  FLAG_STALE,
+  FLAG_WRITE,
+  type CommandSpec,
+} from '../commands';
 import { LOADING, MASTER_DOWN, READ_ONLY, TOO_FEW_REPLICAS } from './error-replies';
 import type { Transaction } from './transaction';
 
@@ -29,6 +36,8 @@ export class Gate {
   isReadOnly = false;
   /** The node is a replica that has lost its master and must not serve old data. */
   isStale = false;
+  /** The error reply to commands that are not held while a script is suspended; else null. */
+  busyRefusal: string | null = null;
 
   get isOpen(): boolean {
     return !(
@@ -39,12 +48,15 @@ export class Gate {
       this.quorumRefusal !== null ||
       this.isReadOnly ||
       this.leaseRefusal !== null ||
-      this.isStale
+      this.isStale ||
+      this.busyRefusal !== null
     );
   }
 
   /** The error reply to a command with these flags, or null if the command is accepted. */
   reasonAgainst(spec: CommandSpec, transaction: Transaction | null, flags = spec.flags): string | null {
+    // A stale replica must still accept the KILL for a script that began earlier.
+    if (this.busyRefusal !== null && (flags & FLAG_ALLOW_BUSY) !== 0) return null;
     // EXEC runs the queued commands.
     const isExec = transaction !== null && spec.name === 'EXEC';
     const ofAny = isExec ? flags | transaction.flags : flags;
@@ -54,7 +66,7 @@ export class Gate {
     if (this.isStale && (ofAll & FLAG_STALE) === 0) return MASTER_DOWN;
     if (this.isLoading && (ofAll & FLAG_LOADING) === 0) return LOADING;
     if (this.isAsyncLoading && (ofAny & FLAG_NO_ASYNC_LOADING) !== 0) return LOADING;
-    return null;
+    return this.busyRefusal;
   }
 
   get reasonAgainstWrites(): string | null {

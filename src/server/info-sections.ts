@@ -2,7 +2,7 @@
  * The sections of INFO. Names, order and format of the fields are those of Redis 7.2, because dashboards and exporters
  * expect them. The last section is our own.
  *
- * Fields that have a meaning here are filled. Others (scripts, cluster links) have the value of a fresh Redis, nearly
+ * Fields that have a meaning here are filled. Others (forks, cluster links) have the value of a fresh Redis, nearly
  * always 0. `used_memory` is the memory of the data plus the used part of V8's heap. The data alone are
  * `used_memory_dataset` (exactly: see MemoryGauge), which `maxmemory` limits. The allocator's fields describe arena
  * and heap together. `used_memory_rss` is the whole process.
@@ -92,6 +92,8 @@ function memoryFields(node: DataNode): Fields {
   const used = dataset + heapUsedBytes;
   const peak = node.memory.peakBytes() + heapUsedBytes;
   const active = node.keyspace.arena.committedBytes + heapTotalBytes;
+  const { cache, functions } = node.scripting;
+  const libraryBytes = functions.libraries.reduce((sum, { code }) => sum + code.length, 0);
   return {
     used_memory: used,
     used_memory_human: human(used),
@@ -112,16 +114,16 @@ function memoryFields(node: DataNode): Fields {
     used_memory_lua: 0,
     used_memory_vm_eval: 0,
     used_memory_lua_human: human(0),
-    used_memory_scripts_eval: 0,
-    number_of_cached_scripts: 0,
-    number_of_functions: 0,
-    number_of_libraries: 0,
+    used_memory_scripts_eval: cache.sourceBytes,
+    number_of_cached_scripts: cache.size,
+    number_of_functions: functions.functionCount,
+    number_of_libraries: functions.libraries.length,
     used_memory_vm_functions: 0,
     used_memory_vm_total: 0,
     used_memory_vm_total_human: human(0),
-    used_memory_functions: 0,
-    used_memory_scripts: 0,
-    used_memory_scripts_human: human(0),
+    used_memory_functions: libraryBytes,
+    used_memory_scripts: cache.sourceBytes + libraryBytes,
+    used_memory_scripts_human: human(cache.sourceBytes + libraryBytes),
     maxmemory: values['maxmemory'],
     maxmemory_human: human(values['maxmemory']),
     maxmemory_policy: values['maxmemory-policy'],

@@ -19,6 +19,7 @@ export class PeriodicWork {
   private sliceEndMs = 0;
   private slicePending = false;
   private readonly isTimeUp = (): boolean => this.node.world.clock.monotonicMs() >= this.sliceEndMs;
+  private readonly runSlice = (): void => this.slice();
 
   constructor(
     private readonly node: DataNode,
@@ -31,7 +32,7 @@ export class PeriodicWork {
     const { node } = this;
     const hz = node.settings.values['hz'];
     this.cancel.push(
-      timers.every(1000 / hz, () => this.slice()),
+      timers.every(1000 / hz, () => node.tasks.outsideScripts(this.runSlice)),
       timers.every(RATE_SAMPLE_EVERY_MS, () => node.statistics.sampleRates(node.world.clock.monotonicMs())),
       timers.every(CHECK_SESSIONS_EVERY_MS, () => this.checkSessions()),
       timers.every(TRIM_EVERY_MS, () => this.returnMemory()),
@@ -64,7 +65,7 @@ export class PeriodicWork {
       this.slicePending = true;
       timers.after(BETWEEN_SLICES_MS, () => {
         this.slicePending = false;
-        this.slice();
+        node.tasks.outsideScripts(this.runSlice);
       });
     }
   }

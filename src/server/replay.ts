@@ -24,7 +24,7 @@ const NO_CLIENT = 0;
 const UPPER_TO_LOWER = 32;
 /** XADD takes an option that it does not know for an ID. */
 const NOT_UNDERSTOOD =
-  /^ERR (unknown|syntax error|wrong number of arguments|DUMP payload|Bad data format|Invalid stream ID)/;
+  /^NOSCRIPT|^ERR (unknown|Error compiling|syntax error|wrong number of arguments|DUMP payload|Bad data format|Invalid stream ID)/;
 
 /** A connection without a peer: nothing arrives, and written bytes are dropped. */
 export const NO_CONNECTION: Connection = {
@@ -113,14 +113,9 @@ export function isNotUnderstood(error: string): boolean {
   return NOT_UNDERSTOOD.test(error);
 }
 
-/** Redis propagates these commands too. Before version 7 it propagates SCRIPT LOAD, even if it sends only effects. */
+/** Redis propagates these commands too. */
 function changesNoData(command: ReceivedCommand): boolean {
-  return (
-    isNamed(command, 'ping') ||
-    isNamed(command, 'publish') ||
-    isNamed(command, 'spublish') ||
-    isNamed(command, 'script')
-  );
+  return isNamed(command, 'ping') || isNamed(command, 'publish') || isNamed(command, 'spublish');
 }
 
 /** Whether a command has this name, which must be in lower case here. */

@@ -20,7 +20,6 @@ import type { Watches } from './watch';
 interface CommandRunner {
   resolve(session: Session, args: ReceivedCommand): CommandSpec | null;
   execute(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
-  executeQueued(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
   retry(session: Session, parked: Parked): void;
 }
 
@@ -44,7 +43,7 @@ export interface SessionHost {
   /** Called before the commands of one read run. Returns the monotonic time. */
   beginBatch(): number;
   endBatch(): void;
-  isPausedFor(session: Session, spec: CommandSpec): boolean;
+  isPausedFor(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean;
   resumeLater(session: Session): void;
   checkOutputLimit(session: Session): void;
   requiresPassword(): boolean;

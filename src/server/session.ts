@@ -29,7 +29,7 @@ export const REPLY_SKIP_NEXT = 2;
 export const REPLY_SKIP_THIS = 3;
 
 /** Output limits are checked within a turn too from this size on: one read can ask for gigabytes. */
-const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
+export const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
 
 export class Session implements ConnectionHandler, DataSession, Flushable {
   inTurn = false;
@@ -64,6 +64,8 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
   watcher: Watcher | null = null;
   /** The blocked command. Only `Call.block` sets it. */
   parked: Parked | null = null;
+  /** A script of this client waits for its next slice; see Suspension. */
+  isSuspended = false;
   readonly createdMs: number;
   lastActiveMs: number;
   inputBytes = 0;
@@ -100,9 +102,9 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
     this.endBatch();
   }
 
-  /** Whether a command is blocked or paused. All later commands of this client wait too. */
+  /** Whether a command is blocked, paused or suspended. All later commands of this client wait too. */
   get isWaiting(): boolean {
-    return this.parked !== null || this.postponed !== null;
+    return this.parked !== null || this.postponed !== null || this.isSuspended;
   }
 
   /** Continues after a wait: runs the paused command, then the commands that arrived since. */
@@ -161,7 +163,7 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
     if (this.replyMode !== REPLY_ON) this.mute();
     const spec = node.dispatch.resolve(this, args);
     if (spec !== null) {
-      if (node.isPausedFor(this, spec)) {
+      if (node.isPausedFor(this, spec, args)) {
         this.postpone(BatchedCommand.copyOf(args));
         return;
       }
@@ -242,31 +244,15 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
   // ── transactions ─────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Queues a command for EXEC. If it is already certain that EXEC will fail, the command is not kept. */
-  queue(transaction: Transaction, spec: CommandSpec, args: ReceivedCommand): void {
+  queue(transaction: Transaction, spec: CommandSpec, args: ReceivedCommand, flags: number): void {
     if (!transaction.isFailed && this.watcher?.isTouched !== true) {
-      transaction.add(spec, args);
+      transaction.add(spec, args, flags);
       if (transaction.memoryBytes + this.parser.bufferedBytes > this.node.limits.queryBytesMax) {
         this.refuse('');
         return;
       }
     }
     this.reply.queued();
-  }
-
-  /** Runs all queued commands, and replies with an array. All of them run, even if one closes this client. */
-  runTransaction({ queue }: Transaction): void {
-    const { node, out, reply } = this;
-    const { errors } = reply;
-    reply.array(queue.count);
-    for (let spec; (spec = queue.shift()) !== null;) {
-      // A CLIENT REPLY OFF or CLIENT KILL in the queue applies to the replies after it.
-      if (this.replyMode === REPLY_OFF || this.closing) reply.out = node.discardedReplies;
-      node.dispatch.executeQueued(this, spec, queue.args);
-      node.discardedReplies.clear();
-      if (reply.out === out && out.length > TURN_OUTPUT_BYTES_UNCHECKED) node.checkOutputLimit(this);
-    }
-    // The queued commands have already counted their errors. They are not errors of EXEC.
-    reply.errors = errors;
   }
 
   /** Drops the queue and the watches. */
@@ -289,11 +275,19 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
     this.node.paused.add(this);
   }
 
+  /** Runs the next slice of the suspended command, which may suspend it again. */
+  continueSuspended(slice: () => void): void {
+    this.isSuspended = false;
+    if (this.replyMode !== REPLY_ON) this.mute();
+    slice();
+    if (this.reply.out !== this.out) this.unmute();
+  }
+
   /** Runs the blocked command again, because one of its keys was changed. Returns whether its wait is over. */
   retry(parked: Parked): boolean {
     const { node } = this;
     this.parked = null;
-    if (node.isPausedFor(this, parked.spec)) {
+    if (node.isPausedFor(this, parked.spec, parked.args)) {
       node.blocking.remove(parked);
       this.postpone(parked.args);
       return true;
@@ -362,6 +356,8 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
 
   flush(): void {
     const { connection, node, out, replyHold } = this;
+    // The output may end with the first replies of a transaction whose writes are not in the journal yet.
+    if (this.isSuspended) return;
     if (this.isReplica && out.length > 0) {
       this.refuseReply();
       return;

@@ -114,10 +114,6 @@ const OBSERVATION = {
   'latency-tracking-info-percentiles': percentiles([50, 99, 99.9], inert('Percentiles that INFO shows.')),
   'notify-keyspace-events': keyspaceEvents(inert('Classes of keyspace events that are published.')),
   'tracking-table-max-keys': integer(1000000, inert('Keys remembered for client side caches.', { max: LONG_MAX })),
-  'busy-reply-threshold': integer(
-    5000,
-    inert('Milliseconds after which a script makes the server busy.', { max: LONG_MAX, alias: 'lua-time-limit' }),
-  ),
   'syslog-enabled': yesNo(false, inert('Logs to the system log.', { immutable: true })),
   'syslog-ident': text('redis', inert('Name in the system log.', { immutable: true })),
   'syslog-facility': oneOf(

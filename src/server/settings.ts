@@ -9,6 +9,7 @@ import {
   daemonSettings,
   INT32_MAX,
   integer,
+  LONG_MAX,
   memory,
   oneOf,
   outputLimits,
@@ -67,6 +68,15 @@ const EFFECTIVE_SETTINGS = {
   ...REPLICATION_SETTINGS,
   ...followerSettings(),
   'hll-sparse-max-bytes': memory(3000, { does: 'Bytes up to which a HyperLogLog is sparse.' }),
+  'busy-reply-threshold': integer(5000, {
+    max: LONG_MAX,
+    alias: 'lua-time-limit',
+    does: 'Milliseconds of a script after which other clients get -BUSY and may kill it; 0 for never.',
+  }),
+  // Our own. Redis has no limit, but here a large heap means long garbage collections.
+  'lua-memory-limit': memory(64 * MEBIBYTE, {
+    does: 'Bytes that one call of a script or function may hold; 0 for half of the JavaScript heap.',
+  }),
   hz: integer(10, {
     max: INT32_MAX,
     adjust: (value) => Math.min(500, Math.max(1, value)),

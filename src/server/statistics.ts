@@ -43,6 +43,11 @@ export class Statistics extends TrafficStatistics {
     this.failedCalls = new Float64Array(count);
   }
 
+  /** The time that was measured last: at the start of the batch, or at the end of a timed command. */
+  get measuredMs(): number {
+    return this.batchStartMs;
+  }
+
   beginBatch(nowMs: number): void {
     this.batchStartMs = nowMs;
   }
@@ -67,7 +72,8 @@ export class Statistics extends TrafficStatistics {
   ranTimed(spec: CommandSpec, startMs: number, endMs: number, isDone: boolean): void {
     if (isDone) this.ran(spec.id);
     this.microseconds[spec.id] += (endMs - startMs) * 1000;
-    this.batchStartMs = endMs;
+    // The batch has the O(1) commands that ran within an EXEC or a script.
+    this.endBatch(endMs);
   }
 
   /** Counts the commands of the batch and divides its time among them. Then the next batch begins. */

@@ -32,6 +32,8 @@ export class Transaction {
   commonFlags = -1;
   /** A command was refused, so EXEC will run none. */
   isFailed = false;
+  /** Where the reply to EXEC begins in the output of the session. */
+  replyStart = 0;
 
   get count(): number {
     return this.queue.count;

@@ -17,7 +17,7 @@ export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from './hyperloglog';
 export { findSketchFault } from './hyperloglog-self-test';
 export { Hash, type VisibleFields } from './hash';
 export { NO_FIELD } from './hash-fields';
-export { fixedWord, Journal, type JournalSink, type StreamPosition, type UnitPosition } from './journal';
+export { fixedWord, Journal, type JournalSink, type StreamPosition, type UnitPart, type UnitPosition } from './journal';
 export {
   Keyspace,
   type ExpiredKeys,
@@ -69,7 +69,7 @@ export { memoryUsage } from './memory-usage';
 export { Dumps } from './rdb/dumps';
 export { RdbFeed } from './rdb/feed';
 export { RDB_VERSION, RDB_VERSION_PACKED_SETS } from './rdb/format';
-export { librariesOfPayload } from './rdb/function-payload';
+export { librariesOfPayload, payloadOfLibraries, readLibraries } from './rdb/function-payload';
 export { payloadVersion } from './rdb/payload';
 export { RdbLoader, type RdbLoaderOptions } from './rdb/loader';
 export { ShadowDatabases } from './shadow';

@@ -54,6 +54,14 @@ export interface UnitPosition {
   readonly database: number;
 }
 
+/** Entries that were taken out of a unit, and the databases that are selected before and after them. */
+export interface UnitPart {
+  readonly bytes: Uint8Array;
+  readonly entries: number;
+  readonly firstDatabase: number;
+  readonly lastDatabase: number;
+}
+
 /** Initial size of the buffer for pending bytes. */
 const BUFFER_BYTES_MIN = 64 * 1024;
 /** A larger buffer is released after a commit. */
@@ -108,6 +116,8 @@ export class Journal implements RemovalListener {
   private depth = 0;
   private unitStart = 0;
   private entriesOfUnit = 0;
+  /** The database of the first entry of the unit. */
+  private unitDatabase = NO_DATABASE;
   private entryStart = 0;
   /** How many words of the last entry are still missing. */
   private wordsMissing = 0;
@@ -243,6 +253,28 @@ export class Journal implements RemovalListener {
     this.databaseIndex = database;
   }
 
+  /** Removes the entries of the open unit, for a command that continues in a later turn. Null if there are none. */
+  takeUnit(): UnitPart | null {
+    if (!this.hasPartialUnit) return null;
+    const { entriesOfUnit: entries, unitDatabase: firstDatabase, databaseIndex: lastDatabase, unitStart } = this;
+    const start = { position: unitStart, unitStart, entries: 0, database: firstDatabase };
+    const bytes = this.copyFrom(start);
+    this.returnTo(start);
+    return { bytes, entries, firstDatabase, lastDatabase };
+  }
+
+  /** Appends what `takeUnit` has returned to the open unit. */
+  appendParts(parts: readonly UnitPart[]): void {
+    // Room for all of them and their SELECTs at once, because each growth copies the buffer.
+    this.reserve(parts.reduce((sum, { bytes }) => sum + bytes.length + 4 * INTEGER_WORD_BYTES_MAX, 0));
+    for (const { bytes, entries, firstDatabase, lastDatabase } of parts) {
+      this.open(firstDatabase);
+      this.position = copyBytes(bytes, 0, bytes.length, this.buffer, this.position);
+      this.entriesOfUnit += entries - 1;
+      this.databaseIndex = lastDatabase;
+    }
+  }
+
   private dropEntry(): void {
     this.position = this.entryStart;
     this.wordsMissing = 0;
@@ -329,7 +361,7 @@ export class Journal implements RemovalListener {
     assert(this.wordsMissing === 0, 'an entry of the journal is not complete');
     if (this.databaseIndex !== databaseIndex) this.select(databaseIndex);
     this.entryStart = this.position;
-    this.entriesOfUnit++;
+    if (this.entriesOfUnit++ === 0) this.unitDatabase = databaseIndex;
   }
 
   private select(databaseIndex: number): void {

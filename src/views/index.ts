@@ -14,5 +14,6 @@ export {
   type ProxyLeaseAnswer,
   type ServerLeaseAnswer,
 } from './lease-answer';
+export { MONITOR_CLIENT_NAME } from './monitor-name';
 export { connectAsSet, followerSettings, isAddress } from './settings';
 export { ViewLink, type ViewFollower } from './view-link';

@@ -7,6 +7,7 @@
  * - `snapshots`: takes snapshots while random commands run (snapshots.ts).
  * - `disk`: runs random commands on a disk that crashes and fails (disk.ts).
  * - `crash-points`: crashes at every disk operation of all workloads of up to N operations (disk-crash-points.ts).
+ * - `lua`: compares the Lua engine with lua5.1 and redis-server (lua/trial.ts).
  *
  * If there is a fault, the exit status is 1, and the output contains the seed or the shortest conversation that shows
  * it. The same seed always does the same.
@@ -18,13 +19,14 @@ import { SKIPPED } from './comparison';
 import { DiskTrial } from './disk';
 import { crashAtEveryOperation, workloads } from './disk-crash-points';
 import { DifferentialFuzzer, type Difference } from './differential-fuzzer';
+import { luaVersion, LuaTrial } from './lua/trial';
 import { SnapshotTrial } from './snapshots';
 
 const ROUND = 400;
 const REPORT_EVERY_MS = 5000;
 
 const USAGE = `npm run fuzz -- [family …] [--sentences N] [options]
-npm run fuzz -- snapshots | disk | crash-points [--rounds N] [options]
+npm run fuzz -- snapshots | disk | crash-points | lua [--rounds N] [options]
 
 Subjects
   family …      random commands of these families (default: all), compared with redis-server:
@@ -32,10 +34,11 @@ Subjects
   snapshots     snapshots that are taken while random commands run
   disk          random commands on a disk that crashes and fails
   crash-points  a crash at every disk operation of all workloads of up to N operations
+  lua           random programs, compared with lua5.1, and random scripts, compared with redis-server
 
 Options
   --sentences N  how many commands (1000000)
-  --rounds N     how many snapshots (100000), rounds (10000) or operations (2)
+  --rounds N     how many snapshots (100000), rounds (10000), operations (2) or thousands of programs (1000)
   --seed S       the first seed (1); the same seed always does the same
   --keep-going   continue after a fault
   --help         this text`;
@@ -123,6 +126,19 @@ async function fuzzCrashPoints(): Promise<void> {
   reporter.end(progress());
 }
 
+async function fuzzLua(): Promise<void> {
+  if (luaVersion === null || oracleVersion === null) failUsage(USAGE, 'lua5.1 and redis-server must be on the PATH');
+  const last = firstSeed + Number(values.rounds ?? 1000) - 1;
+  const trial = new LuaTrial();
+  const reporter = new Reporter();
+  const progress = (): string => trial.progress;
+  for (let seed = firstSeed; seed <= last; seed++) {
+    if (!reporter.passed(await trial.round(seed, 1000), seed, progress)) break;
+  }
+  reporter.end(progress());
+  await trial.close();
+}
+
 /** The smallest value that is not exceeded by this share of all values, rounded. 0 if there are no values. */
 function percentile(all: readonly number[], part: number): number {
   const sorted = [...all].sort((a, b) => a - b);
@@ -159,6 +175,7 @@ function render({ sentences, ours, theirs }: Difference): string {
 const SUBJECTS: Readonly<Record<string, () => void | Promise<void>>> = {
   snapshots: fuzzSnapshots,
   disk: fuzzDisk,
+  lua: fuzzLua,
   'crash-points': fuzzCrashPoints,
 };
 

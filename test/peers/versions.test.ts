@@ -117,7 +117,18 @@ describe.each(PEERS)('$name', (installed) => {
     await expectInSync(first, ours);
     await follow(last, ours);
     await expectInSync(first, last);
-    if (level >= 7) expect(await last.say('FCALL_RO', 'answer', '0')).toBe(42);
+    for (const peer of level >= 7 ? [ours, last] : []) expect(await peer.say('FCALL_RO', 'answer', '0')).toBe(42);
+  });
+
+  test('it follows the scripts and functions of our node', async () => {
+    const [ours, stock] = [await startOurs(), await installed.start()];
+    await follow(stock, ours);
+    await ours.say('EVAL', "for i = 1, 20000 do redis.call('SET', 'k' .. i % 9, i, 'EX', 1000) end", '0');
+    await expectInSync(ours, stock);
+    await ours.say('FUNCTION', 'LOAD', LIBRARY);
+    await ours.say('SET', 'after', 'v');
+    await expectInSync(ours, stock);
+    if (level >= 7) expect(await stock.say('FCALL_RO', 'answer', '0')).toBe(42);
   });
 
   test.each(['no', 'yes'])('our node starts from its files, appendonly %s', async (appendonly) => {

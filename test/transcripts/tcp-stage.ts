@@ -12,7 +12,7 @@ export class TcpStage implements Stage {
   constructor(
     readonly name: string,
     protected readonly host: string,
-    protected port: number,
+    public port: number,
     readonly protocol: 2 | 3,
   ) {}
 

@@ -60,6 +60,9 @@ export class ControlPlaneClient implements ViewFollower {
   private ignoreBeforeMs = -Infinity;
   private lastWarning = '';
   private link: ViewLink | null = null;
+  /** Applies the newest answer that has come while a script was suspended. */
+  private deferred: (() => void) | null = null;
+  private readonly runDeferred = (): void => this.deferred?.();
 
   constructor(private readonly node: DataNode) {
     this.guard = new LeaseGuard(node);
@@ -138,9 +141,20 @@ export class ControlPlaneClient implements ViewFollower {
       return;
     }
     this.guard.answered(sentMs);
-    if (answer.viewVersion >= this.viewVersion && sentMs >= this.ignoreBeforeMs)
-      this.applyAnswer(answer, sentMs, arrivedMs);
-    else this.guard.checkLease(arrivedMs);
+    this.consider(answer, sentMs, arrivedMs);
+  }
+
+  private consider(answer: ServerLeaseAnswer, sentMs: number, arrivedMs: number): void {
+    const { isReplica, suspension, tasks, world } = this.node;
+    if (answer.viewVersion < this.viewVersion || sentMs < this.ignoreBeforeMs) return this.guard.checkLease(arrivedMs);
+    const mayChangeRole = answer.duty === 'follow' || isReplica || this.waitsForRole;
+    this.deferred = null;
+    if (!suspension.isActive || !mayChangeRole) return this.applyAnswer(answer, sentMs, arrivedMs);
+    // The role cannot change in the middle of a script, but the lease ends at once.
+    this.viewVersion = answer.viewVersion;
+    this.guard.resign();
+    this.deferred = () => this.consider(answer, sentMs, world.clock.monotonicMs());
+    tasks.outsideScripts(this.runDeferred);
   }
 
   private applyAnswer(answer: ServerLeaseAnswer, sentMs: number, arrivedMs: number): void {

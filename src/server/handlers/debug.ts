@@ -52,7 +52,11 @@ export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `
 
   'DEBUG OBJECT'(call) {
     const { keyspace } = call;
+    // As in Redis, it shows a key that has expired and is not deleted yet.
+    const { expiredKeyPolicy } = keyspace;
+    keyspace.expiredKeyPolicy = 'keep';
     const record = call.database.peek(call.arg(2));
+    keyspace.expiredKeyPolicy = expiredKeyPolicy;
     if (record === 0) return call.reply.error(NO_SUCH_KEY);
     const encoding = keyspace.records.encoding(record);
     const length = call.dumps.valueBytes(call.database, record, call.node.settings.values.rdbcompression);
@@ -86,6 +90,11 @@ export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `
 
   'DEBUG SET-ACTIVE-EXPIRE'(call) {
     call.node.activeExpiry = (Number.parseInt(call.text(2), 10) || 0) !== 0;
+    call.reply.ok();
+  },
+
+  'DEBUG SET-DISABLE-DENY-SCRIPTS'(call) {
+    call.node.scripting.runner.bridge.allowsDebug = !call.is(2, '0');
     call.reply.ok();
   },
 

@@ -91,6 +91,8 @@ export const persistenceHandlers: Pick<ServerHandlers, Names> = {
       else call.reply.error(NO_SHUTDOWN);
       return;
     }
+    const { busyRefusal } = call.node.states;
+    if (busyRefusal !== null && !skipsSave) return call.reply.error(busyRefusal);
     const options: ShutdownOptions = {
       isForced,
       isHurried,

@@ -41,6 +41,15 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
       `${labyrinth(call)}\nslotcache ${VERSION}, Redis ver. ${call.node.settings.values['redis-version']}\n`,
     );
   },
+
+  TIME(call) {
+    if (!call.isInScript) return commonServerHandlers.TIME(call);
+    // A script sees the time by which its keys expire, as in Redis 7.2.
+    const { nowMs } = call.keyspace;
+    call.reply.array(2);
+    call.reply.bulkInteger(Math.floor(nowMs / 1000));
+    call.reply.bulkInteger(Math.floor((nowMs % 1000) * 1000));
+  },
 };
 
 /** A random maze of slanted walls, after a famous one-line BASIC program of 38 characters. */

@@ -67,7 +67,7 @@ function sort(call: Call, mayStore: boolean): void {
   if (options === null) return;
   const source = openSource(call);
   if (source === null) return call.reply.error(WRONG_TYPE);
-  if (!options.isSorted && options.destination > 0 && source.type === TYPE_SET) {
+  if (!options.isSorted && (options.destination > 0 || call.isInScript) && source.type === TYPE_SET) {
     options.isSorted = true;
     options.isAlphabetic = true;
     options.by = null;

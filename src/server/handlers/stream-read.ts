@@ -55,6 +55,10 @@ class ReadOptions {
     for (let i = 1; i < call.argc && this.keysAt === 0; i++) {
       const more = call.argc - 1 - i;
       if (more > 0 && call.is(i, 'block')) {
+        if (call.isInScript) {
+          call.reply.error(`ERR ${call.text(0)} command is not allowed with BLOCK option from scripts`);
+          return false;
+        }
         this.timeoutMs = call.timeoutMs(++i);
         if (Number.isNaN(this.timeoutMs)) return false;
       } else if (more > 0 && call.is(i, 'count')) {

@@ -32,7 +32,9 @@ export const transactionHandlers: Handlers<typeof transactions, NodeHandler> = {
     } else {
       // The client's keys are unwatched first, so that its own changes are not checked against them.
       session.unwatch();
-      session.runTransaction(transaction);
+      transaction.replyStart = session.repliedBytes;
+      reply.array(transaction.count);
+      node.dispatch.runQueued(session, transaction);
     }
     session.endTransaction();
   },

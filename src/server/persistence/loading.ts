@@ -12,7 +12,7 @@ import { CacheError, type ReadableFile } from '../../base';
 import { isStreamId } from '../../replication';
 import { AofLoader, RdbLoader, type AofPart, type Keyspace, type StreamPosition } from '../../storage';
 import type { ReceivedCommand } from '../../resp';
-import type { Libraries } from '../function-libraries';
+import { libraryName, type Libraries } from '../scripts/library-codes';
 import { isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import type { ServerSettings } from '../settings';
 import { fileNameOf } from './paths';
@@ -232,10 +232,21 @@ export class Loading implements LoadingProgress {
     if (this.isAppendOnly) this.log('RDB is base AOF');
   }
 
+  /** Libraries exist already only during DEBUG RELOAD NOFLUSH. */
+  private addLibraries(added: Libraries): void {
+    const { persistence } = this.node;
+    const names = new Set(added.map(libraryName));
+    const kept = persistence.functions.filter((code) => !names.has(libraryName(code)));
+    if (kept.length < persistence.functions.length && !this.replaces) {
+      throw new CacheError('BAD_RDB', 'a library of the file exists already');
+    }
+    persistence.functions = [...kept, ...added];
+  }
+
   private noteRdb(loader: RdbLoader): void {
     this.keysLoaded += loader.keysLoaded;
     this.keysExpired += loader.keysExpired;
-    this.node.persistence.functions = loader.functions;
+    this.addLibraries(loader.functions);
     this.streamPosition = positionOf(loader.aux);
     this.log(`Done loading RDB, keys loaded: ${loader.keysLoaded}, keys expired: ${loader.keysExpired}.`);
   }

@@ -35,7 +35,7 @@ export class Persistence {
   /** Numbers of the last RDB that was loaded. */
   lastKeysLoaded = 0;
   lastKeysExpired = 0;
-  /** The libraries of functions that snapshots contain; see function-libraries.ts. */
+  /** The libraries of functions that snapshots contain; see ../scripts/library-codes.ts. */
   functions: readonly Uint8Array[] = [];
   /** How long it took to begin the last snapshot, and the number of snapshots since the start. */
   lastBeginMicroseconds = 0;
@@ -245,12 +245,16 @@ export class Persistence {
 
   private tick(): void {
     this.appendOnly.tick();
-    if (this.isSnapshotRunning || this.isIncomplete) return;
+    this.node.tasks.outsideScripts(this.beginDueSnapshot);
+  }
+
+  private readonly beginDueSnapshot = (): void => {
+    if (this.isSnapshotRunning || this.isIncomplete || this.isStopped) return;
     if (this.rewrites.isScheduled) this.rewrites.begin();
     else if (this.saves.isScheduled) this.saves.begin();
     else this.rewrites.tick();
     if (!this.isSnapshotRunning && this.directoryLock.isHeld) this.saves.tick();
-  }
+  };
 
   /** Schedules a save or a rewrite. It begins soon after the current command. */
   schedule(what: BackgroundSave | Rewrite): void {
@@ -316,7 +320,7 @@ export class Persistence {
 
   /** Loads the RDB file. Empties the keyspace first unless `keepsKeys`. @throws CacheError */
   reload(keepsKeys: boolean, replaces: boolean): void {
-    if (!keepsKeys) this.node.keyspace.flushAll();
+    if (!keepsKeys) this.dropData();
     this.loadNow(Loading.ofRdb(this.node, this.savePath, replaces));
     this.saves.noteLoaded();
   }
@@ -325,8 +329,13 @@ export class Persistence {
   reloadAppendOnly(): void {
     const { node, appendOnly } = this;
     appendOnly.syncAll();
-    node.keyspace.flushAll();
+    this.dropData();
     this.loadNow(Loading.ofParts(node, appendOnly.directory.parts));
+  }
+
+  private dropData(): void {
+    this.node.keyspace.flushAll();
+    this.functions = [];
   }
 
   // ── settings ─────────────────────────────────────────────────────────────────────────────────────────────────

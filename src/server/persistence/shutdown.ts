@@ -64,6 +64,7 @@ export class Shutdown {
   begin(options: ShutdownOptions): ShutdownAnswer {
     const { node } = this;
     const { isHurried = false } = options;
+    if (node.suspension.isActive) return this.beginDuringScript(options);
     if (this.isWaiting && !isHurried) return 'waiting';
     const { log } = node.world;
     log('warning', 'User requested shutdown...');
@@ -76,6 +77,23 @@ export class Shutdown {
     node.setWritePause(this, true);
     node.tasks.betweenCommands(() => node.replication.feeds.requestAcknowledgements());
     return 'waiting';
+  }
+
+  /** The files and the replicas have nothing of a suspended script. A new RDB file would have a part of its writes. */
+  private beginDuringScript(options: ShutdownOptions): ShutdownAnswer {
+    const { scripting, tasks, world } = this.node;
+    if (!this.hasToSave(options)) return this.finish(options);
+    world.log('warning', 'The data can be saved only after the running script. SHUTDOWN NOSAVE does not wait.');
+    if (!scripting.runner.bridge.hasWritten) scripting.runner.kill();
+    tasks.betweenCommands(() => this.begin(options));
+    return 'waiting';
+  }
+
+  private hasToSave({ saves }: ShutdownOptions): boolean {
+    const { persistence, settings } = this.node;
+    // If loading is not finished, a save would replace the data on disk by a part of them.
+    const hasPoints = persistence.hasStarted && !persistence.isSuspended && settings.values['save'].length > 0;
+    return !persistence.isLoading && (saves ?? hasPoints);
   }
 
   /** Aborts a shutdown that waits for replicas. Returns whether there was one. */
@@ -115,6 +133,7 @@ export class Shutdown {
       return 'failed';
     }
     this.waiting = null;
+    node.suspension.abandon();
     node.setWritePause(this, true);
     for (const session of this.sessions) session.kill();
     node.emit('shutdown');
@@ -146,8 +165,9 @@ export class Shutdown {
   }
 
   /** Stores the data as step 2 says. Returns whether the process may end. The log has the reasons of failures. */
-  private saveAll({ saves, isForced = false }: ShutdownOptions): boolean {
-    const { persistence, settings, world } = this.node;
+  private saveAll(options: ShutdownOptions): boolean {
+    const { isForced = false } = options;
+    const { persistence, world } = this.node;
     const { log } = world;
     const refuse = (why: string): boolean => {
       log('warning', why);
@@ -155,9 +175,6 @@ export class Shutdown {
       log('warning', 'Errors trying to shut down the server. Check the logs for more information.');
       return true;
     };
-    // If loading is not finished, a save would replace the data on disk by a part of them.
-    const hasPoints = persistence.hasStarted && !persistence.isSuspended && settings.values['save'].length > 0;
-    const hasToSave = !persistence.isLoading && (saves ?? hasPoints);
     if (persistence.appendOnly.state === 'starting' && refuse("Writing initial AOF. Can't exit.")) return false;
     persistence.saves.abandon();
     persistence.rewrites.abandon();
@@ -169,7 +186,7 @@ export class Shutdown {
         if (refuse(`The append-only file cannot be synced: ${reasonOf(error)}`)) return false;
       }
     }
-    if (hasToSave) {
+    if (this.hasToSave(options)) {
       log('notice', 'Saving the final RDB snapshot before exiting.');
       if (persistence.saves.save() !== null && refuse("Error trying to save the DB, can't exit.")) return false;
     }

@@ -132,6 +132,8 @@ export class Downgrader {
     const spec = resolve(commands, args)!;
     // Otherwise each such command would cost a dump of its hash while an older replica waits.
     if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST') return null;
+    // The replica gets a snapshot without functions instead.
+    if (spec.name.startsWith('FUNCTION ')) return null;
     const lines = REWRITERS[spec.name]?.(args, this, database);
     return lines?.map((words) => ({ database, words })) ?? this.valuesOf(spec, args, database);
   }

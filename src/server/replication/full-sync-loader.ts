@@ -191,10 +191,12 @@ export class FullSyncLoader implements LoadingProgress {
   private scheduleSlice(): void {
     if (this.isSliceScheduled || this.isOver) return;
     this.isSliceScheduled = true;
-    this.node.world.timers.endOfTurn(() => {
+    const { tasks, world } = this.node;
+    const run = (): void => {
       this.isSliceScheduled = false;
-      if (!this.isOver) this.attempt(() => this.node.tasks.timed(() => this.slice()));
-    });
+      if (!this.isOver) this.attempt(() => tasks.timed(() => this.slice()));
+    };
+    world.timers.endOfTurn(() => tasks.outsideScripts(run));
   }
 
   private checkFile(trial: RdbLoader): void {

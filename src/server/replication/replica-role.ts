@@ -169,6 +169,11 @@ export class ReplicaRole implements Flushable {
     this.link.stop();
   }
 
+  /** While it is paused, nothing from the master is applied. */
+  setPaused(isPaused: boolean): void {
+    this.link.setPaused(isPaused);
+  }
+
   tick(): void {
     this.checkDisk();
     this.link.tick();

@@ -54,6 +54,8 @@ export class Replication {
   master: MasterAddress | null = null;
   private cancelTick: (() => void) | null = null;
   private isStopped = false;
+  private readonly checkFailover = (): void => this.manualFailover.check();
+  private readonly checkSyncs = (): void => this.syncs.tick();
 
   constructor(private readonly node: DataNode) {
     const { settings, world } = node;
@@ -110,9 +112,9 @@ export class Replication {
     const { node } = this;
     node.tasks.timed(() => {
       if (this.master === null && !node.areWritesPaused) this.feeds.tendStream();
-      this.manualFailover.check();
+      node.tasks.outsideScripts(this.checkFailover);
       this.feeds.tick();
-      this.syncs.tick();
+      node.tasks.outsideScripts(this.checkSyncs);
       this.replicaRole.tick();
       this.updateStates();
       node.gracefulShutdown.check();
@@ -150,7 +152,7 @@ export class Replication {
   private acknowledged(): void {
     this.quorum.acknowledged();
     this.waits.check();
-    this.manualFailover.check();
+    this.node.tasks.outsideScripts(this.checkFailover);
     this.node.gracefulShutdown.check();
   }
 

@@ -1,19 +1,21 @@
 /**
- * The libraries of functions that came from an RDB file, an append-only file or a master.
+ * The code of the function libraries, as snapshots contain it.
  *
- * The node does not run them. It writes them into its snapshots, so that they are not lost on the way from one Redis to
- * another. The server that accepted a library has already compiled it, so only the name in its first line is read.
+ * A library from a file or a master is stored without being compiled: the server that accepted it has done that. So it
+ * is not lost even if it cannot run here. FunctionRegistry compiles the code when it is needed.
  */
-import { asBuffer } from '../base';
+import { stringOfBytes } from '../../lua';
+import { libraryHeaderOf } from './shebang';
 
-/** The code of each library. A change makes a new list, so a running snapshot keeps the one with which it began. */
+/** A change makes a new list, so a running snapshot keeps the one with which it began. */
 export type Libraries = readonly Uint8Array[];
 
-const NAME = /^#![^\n]*?\s["']?name=["']?(\w+)/i;
+const LF = 10;
 
 /** Returns the name in `#!lua name=…`; null if there is none. */
 export function libraryName(code: Uint8Array): string | null {
-  return NAME.exec(asBuffer(code).toString('latin1'))?.[1] ?? null;
+  const header = libraryHeaderOf(stringOfBytes(code, 0, code.indexOf(LF) + 1));
+  return typeof header === 'string' ? null : header.name;
 }
 
 /** Adds a library, or replaces the one with the same name. */

@@ -1,12 +1,12 @@
 /**
- * Append-only files of other servers: libraries of functions are kept, commands without an effect on data are skipped,
+ * Append-only files of other servers: libraries of functions are kept, scripts run,
  * and a command that this node does not understand ends the start.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { encodeCommand } from '../../../src/resp';
-import { libraryName } from '../../../src/server/function-libraries';
+import { libraryName } from '../../../src/server/scripts/library-codes';
 import { endAll, makeFolder, StoredNode } from './stored-node';
 
 type Command = (string | Buffer)[];
@@ -37,17 +37,19 @@ test.each<[string, Command[], string[]]>([
 ])('the libraries after FUNCTION %s are kept and saved', async (_, commands, names) => {
   const dir = makeFolder();
   const node = await startWith(commands, dir);
-  await expect(node.say('FUNCTION FLUSH')).rejects.toThrow('functions are not supported yet');
+  // Those of `load` register no function, so a client could not have loaded them.
+  expect(await node.say('FUNCTION LIST')).toHaveLength(names.length);
   expect(namesOf(node)).toEqual(names);
   await node.say('SAVE');
   await node.stop();
   expect(namesOf(await StoredNode.start({ dir }))).toEqual(names);
 });
 
-test('SCRIPT LOAD of Redis 6 is skipped', async () => {
+test('scripts in a file of Redis 6 or older run again', async () => {
   const node = await startWith([
     ['SCRIPT', 'LOAD', 'return 1'],
-    ['SET', 'k', 'v'],
+    ['EVALSHA', 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db', '0'],
+    ['EVAL', "redis.pcall('nothing') for i = 1, 3e6 do end redis.call('SET', KEYS[1], 'v')", '1', 'k'],
   ]);
   expect(await node.say('GET k')).toBe('v');
 });
@@ -58,6 +60,7 @@ test.each([
   'XADD k IDMP p i 1-1 f v',
   'RESTORE k 0 newer',
   'FUNCTION RESTORE newer',
+  'EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0',
 ])('%s: no start', async (line) => {
   await expect(startWith([line.split(' ')])).rejects.toMatchObject({ code: 'BAD_AOF' });
 });
