@@ -48,6 +48,7 @@ export default defineConfig([
   {
     ...common,
     outDir: 'build',
+    external: ['bullmq'],
     entry: {
       start: 'bin/cluster.ts',
       'end-with-parent': 'bin/cluster/end-with-parent.ts',

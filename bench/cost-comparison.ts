@@ -39,6 +39,8 @@ export interface Cost {
   readonly operationsPerSecond: number;
 }
 
+export type Measurement = (server: ServerProcess) => Promise<Cost>;
+
 /** The costs of both sides; null for a missing side. */
 export interface Outcome {
   readonly ours: Cost | null;
@@ -83,15 +85,23 @@ export async function compareServers(
 }
 
 /** Runs all loads on both sides in turns. Returns the costs. */
-export async function compareCosts(contenders: Contenders, loads: readonly Load[]): Promise<Outcome[]> {
-  const costs = loads.map((load) => ({ load, ours: [] as Cost[], peer: [] as Cost[] }));
+export function compareCosts(contenders: Contenders, loads: readonly Load[]): Promise<Outcome[]> {
+  return compareMeasurements(
+    contenders,
+    loads.map((load) => (server) => measure(server, load)),
+  );
+}
+
+/** The same for loads that do not come from redis-benchmark. */
+export async function compareMeasurements(contenders: Contenders, all: readonly Measurement[]): Promise<Outcome[]> {
+  const costs = all.map((run) => ({ run, ours: [] as Cost[], peer: [] as Cost[] }));
   for (let round = 0; round < ROUNDS; round++) {
     console.error(`round ${round + 1} of ${ROUNDS}`);
     const order = round % 2 === 0 ? (['ours', 'peer'] as const) : (['peer', 'ours'] as const);
     for (const entry of costs) {
       for (const side of order) {
         const server = contenders[side];
-        if (server !== null) entry[side].push(await measure(server, entry.load));
+        if (server !== null) entry[side].push(await entry.run(server));
       }
     }
   }
