@@ -118,6 +118,10 @@ test.each<[string, string, unknown]>([
 });
 
 test.each([
+  [
+    "attempt to concatenate local 'b' (a nil value)",
+    'local b = setmetatable({}, {__concat = function() end}) return 1 .. b .. 2',
+  ],
   ['stack overflow', 'local function f() f() end f()'],
   ['C stack overflow', 'return setmetatable({}, {__index = function(t, k) return t[k] end}).x'],
   ['chunk has too many syntax levels', `return ${'('.repeat(300)}`],

@@ -182,7 +182,9 @@ export abstract class ExpressionCompiler {
     const a = operator === '..' ? this.value(left) : this.operand(left);
     const b = this.operand(right);
     if (operator === '==' || operator === '~=') return this.equality(target, node, a, b);
-    const site = out.site(node.line, this.originOf(left), this.originOf(right));
+    // In `a .. b .. c`, Lua gives the result of `b .. c` the name of `b`.
+    const named = operator === '..' && right.kind === 'binary' && right.operator === '..' ? right.left : right;
+    const site = out.site(node.line, this.originOf(left), this.originOf(named));
     if (operator === '..') return out.operation(target, `concat(${a}, ${b}, ${site})`);
     const unknown = [...(isNumber(left) ? [] : [a]), ...(isNumber(right) ? [] : [b])];
     this.numeric(target, unknown, onNumbers(operator, a, b), onAnyValues(operator, a, b, site));

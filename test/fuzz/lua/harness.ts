@@ -20,7 +20,7 @@ local function observe(source)
   local main, message = loadstring(source, '=p')
   if not main then return message end
   if source:sub(1, 9) == '--compile' then return 'compiled' end
-  local seen, fuel = {}, 100
+  local seen, fuel = {}, 40
   local function out(...)
     for i = 1, select('#', ...) do seen[#seen + 1] = show((select(i, ...)), 0) end
     seen[#seen + 1] = ';'

@@ -41,7 +41,7 @@ const STANDARD: Grammar = {
   flags: [several('<flag>', 3)],
   width: ['', '', '1', '8', '25'],
   precision: ['', '', '.', '.0', '.1', '.2', '.3', '.14', '.17', '.40', '.99'],
-  conversion: words`d i o u x X c e E f f g g G s q`,
+  conversion: words`d i o u x X c e E f f s q`,
   digit: [...words`0 1 1 7 9 . - + e E 0x f z p inf \t \0`, ' '],
   digits: [several('<digit>', 5)],
   small: words`1 2 3 4 5 6 7 8 9`,
@@ -63,6 +63,7 @@ const STANDARD: Grammar = {
     return string.gsub(<str>, <pattern>, <replacement>, <int>)
     for a, b in string.gmatch(<str>, <pattern>) do out(a, b) end
     return string.format('%<flags><width><precision><conversion>|', <num>)
+    return string.format('%+0<width><precision>g %-<width><precision>G %#<precision>g', <num>, <num>, <small> / 8)
     return string.format('%<precision>f %<precision>e %<precision>g', <num>, <num>, <num>)
     return string.format('%<flags><width><precision>s%%%q', (<str>):rep(<int>), <str>)
     return string.format('%<flags><flags><width><width><character>', 65)
