@@ -26,6 +26,7 @@ export interface CallSession {
   readonly authenticated: boolean;
   /** Whether the client is a replica of this node; absent on nodes that have no replicas. */
   readonly isReplica?: boolean;
+  readonly isSubscriber?: boolean;
   name: string;
   libraryName: string;
   libraryVersion: string;

@@ -11,6 +11,7 @@ import { geo } from './geo';
 import { hash } from './hash';
 import { hyperloglog } from './hyperloglog';
 import { list } from './list';
+import { pubsub } from './pubsub';
 import { scripting } from './scripting';
 import { server } from './server';
 import { set } from './set';
@@ -37,6 +38,7 @@ export const families = [
   server,
   transactions,
   scripting,
+  pubsub,
 ] as const;
 
 /** All commands, compiled. */

@@ -2,7 +2,7 @@
  * Formats a client's line in CLIENT LIST and CLIENT INFO.
  *
  * It has every field of Redis 7.2 in Redis' order, so tools can read the clients of a data node and of a proxy in
- * the same way. For features that none of our nodes has yet (subscriptions, tracking), the fields have the values
+ * the same way. For features that a node does not have, the fields have the values
  * of a new Redis client.
  */
 import { replyName } from './replies';
@@ -29,6 +29,9 @@ export interface ClientDescription {
   readonly waitingBytes: number;
   /** The commands queued since MULTI; null outside of a transaction. */
   readonly transaction: { readonly count: number; readonly memoryBytes: number } | null;
+  readonly subscriptions?: Readonly<Record<'channel' | 'pattern' | 'shard', { readonly size: number }>> | null;
+  /** The client that gets its invalidations. */
+  readonly redirect?: number;
   readonly lastSpec: CommandSpec | null;
   readonly protocol: 2 | 3;
   readonly libraryName: string;
@@ -49,9 +52,9 @@ export function clientLine(client: ClientDescription): string {
     ['idle', seconds(client.lastActiveMs)],
     ['flags', client.flags === '' ? 'N' : client.flags],
     ['db', client.database],
-    ['sub', 0],
-    ['psub', 0],
-    ['ssub', 0],
+    ['sub', client.subscriptions?.channel.size ?? 0],
+    ['psub', client.subscriptions?.pattern.size ?? 0],
+    ['ssub', client.subscriptions?.shard.size ?? 0],
     ['multi', client.transaction === null ? -1 : client.transaction.count],
     ['qbuf', parser.bufferedBytes],
     ['qbuf-free', Math.max(0, parser.memoryBytes - parser.bufferedBytes)],
@@ -66,7 +69,7 @@ export function clientLine(client: ClientDescription): string {
     ['events', connection.unsentBytes > 0 ? 'rw' : 'r'],
     ['cmd', client.lastSpec === null ? 'NULL' : replyName(client.lastSpec)],
     ['user', 'default'],
-    ['redir', -1],
+    ['redir', client.redirect ?? -1],
     ['resp', client.protocol],
     ['lib-name', client.libraryName],
     ['lib-ver', client.libraryVersion],

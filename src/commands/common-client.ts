@@ -1,8 +1,7 @@
 /**
  * CLIENT subcommands that all nodes share: names, descriptions and termination of connections.
  *
- * Every client here is of type "normal" or "replica" and belongs to the user "default". Redis' other types (master,
- * pubsub) are accepted as filters but match no client.
+ * The type `master` is accepted as a filter, but matches no client.
  */
 import { parseInt64 } from '../base';
 import type { CallSession, CommandCall, CommonHandler } from './call';
@@ -191,8 +190,8 @@ function parsePositive(call: CommandCall, i: number, notAnInteger: string, tooSm
   return null;
 }
 
-function typeOf({ isReplica = false }: CallSession): ClientType {
-  return isReplica ? 'replica' : 'normal';
+function typeOf({ isReplica = false, isSubscriber = false }: CallSession): ClientType {
+  return isReplica ? 'replica' : isSubscriber ? 'pubsub' : 'normal';
 }
 
 function clientType(call: CommandCall, i: number): ClientType | null {

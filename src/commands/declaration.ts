@@ -26,6 +26,7 @@ export type FamilyName =
   | 'generic'
   | 'cluster'
   | 'connection'
+  | 'pubsub'
   | 'scripting'
   | 'server'
   | 'transactions';

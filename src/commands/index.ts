@@ -105,6 +105,7 @@ export { commandsMarkdown } from './markdown';
 export { NAME_UNKNOWN, NameIndex } from './names';
 export { commandDocs, commandInfo, keyFlags, replyName, tipsOf, type ReplyPair, type ReplyTree } from './replies';
 export { writeReplyTree } from './reply-tree';
+export { pubsub } from './pubsub';
 export { scripting } from './scripting';
 export { server } from './server';
 export { set } from './set';

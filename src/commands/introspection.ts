@@ -154,7 +154,7 @@ function analyzeCommand(call: CommandCall): { spec: CommandSpec; args: CommandAr
 /** Finds the keys of `args` and stores them in `keys`; returns the error if there is one, else null. */
 function findKeysOrError(spec: CommandSpec, args: CommandArguments): string | null {
   if (spec.subcommands !== null && args.argc > 1) return BAD_COMMAND;
-  if (spec.firstKey === 0 && !spec.movableKeys) return NO_KEY_ARGUMENTS;
+  if ((spec.firstKey === 0 && !spec.movableKeys) || spec.family === 'pubsub') return NO_KEY_ARGUMENTS;
   if (args.argc < spec.argcMin || args.argc > spec.argcMax) return BAD_ARGUMENT_COUNT;
   const count = findKeys(spec, args, keys);
   return count > 0 || (spec.flags & FLAG_NO_MANDATORY_KEYS) !== 0 ? null : INVALID_ARGUMENTS;

@@ -200,6 +200,7 @@ const KEY_FLAGS = new Map([
   ['update', 'update'],
   ['insert', 'insert'],
   ['delete', 'delete'],
+  ['not_key', 'not_key'],
   ['variable', 'variable_flags'],
 ]);
 

@@ -7,6 +7,7 @@
 import { family } from './declaration';
 import { REPLICATION_COMMANDS } from './replication';
 import { SLOTCACHE_COMMANDS } from './slotcache';
+import { TRACING_COMMANDS } from './tracing';
 
 const NODES_ALL_OK = 'request_policy:all_nodes response_policy:all_succeeded';
 const MODES = { '4.0.0': '`ASYNC`.', '6.2.0': '`SYNC`.' };
@@ -261,7 +262,7 @@ export const server = family(
       reply: 'OK',
       does: 'Blocks the whole server for a time in seconds, which can be a fraction.',
       since: '2.6.0',
-      cost: 'O(1)',
+      cost: 'O(N) in the seconds',
       types: { seconds: 'double' },
     },
     'DEBUG STRINGMATCH-LEN': {
@@ -368,6 +369,7 @@ export const server = family(
       cost: 'O(N), N = clients that watch or wait for keys of either',
       categories: 'keyspace dangerous',
     },
+    ...TRACING_COMMANDS,
     TIME: {
       usage: '',
       flags: 'loading stale fast',
@@ -388,6 +390,7 @@ export const server = family(
       flags: 'admin noscript loading stale protected',
       hidesSubcommands: true,
     },
+    SLOWLOG: { does: 'Commands about the log of slow commands.', since: '2.2.12' },
     MEMORY: { does: 'Reports the use of memory.', since: '4.0.0' },
     SLOTCACHE: { does: 'Contains the commands of the control plane of a cluster.', since: '7.2.0' },
   },

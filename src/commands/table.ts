@@ -38,6 +38,7 @@ const FAMILY_CATEGORIES: Readonly<Record<FamilyName, string>> = {
   generic: 'keyspace',
   cluster: 'connection',
   connection: 'connection',
+  pubsub: '',
   scripting: 'scripting',
   server: '',
   transactions: 'transaction',
@@ -46,6 +47,7 @@ const FAMILY_CATEGORIES: Readonly<Record<FamilyName, string>> = {
 export class CommandSpec {
   /** COMMAND DOCS reports it as the group. */
   readonly family: FamilyName;
+  readonly lowerCaseName: string;
   /** As in Redis: a negative arity means "at least". */
   readonly arity: number;
   /**
@@ -106,6 +108,7 @@ export class CommandSpec {
     this.flags = flagsOf(declaration.flags) | (this.movableKeys ? FLAG_MOVABLEKEYS : 0);
     this.categories =
       categoriesImpliedBy(this.flags) | categoriesOf(declaration.categories ?? FAMILY_CATEGORIES[family]);
+    this.lowerCaseName = name.toLowerCase();
     this.isWrite = (this.flags & FLAG_WRITE) !== 0;
     this.briefArgcMax = briefArgcMaxOf(declaration.cost);
     this.isInRedis = declaration.notInRedis !== true;

@@ -115,7 +115,7 @@ export class Feeds implements JournalSink {
    * Inserts a message of this master into the stream. A replica must not do this, because the stream belongs to its
    * master.
    */
-  private insert(message: Uint8Array): void {
+  insert(message: Uint8Array): void {
     const { backlog, journal } = this;
     if (!this.isReading || backlog === null || !this.settle()) return;
     backlog.write(message, 0, message.length);

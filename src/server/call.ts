@@ -29,6 +29,7 @@ import {
 } from '../storage';
 import type { Blocking, BlockingSession, Parked, Wait } from './blocking';
 import { WRONG_TYPE } from './error-replies';
+import type { KeyEvent, KeyEvents } from './pubsub/key-events';
 import type { ServerSettings } from './settings';
 import { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';
 
@@ -49,6 +50,7 @@ export interface CallHost extends CallNode {
   readonly strings: Strings;
   readonly journal: Journal;
   readonly blocking: Blocking;
+  readonly keyEvents: KeyEvents;
   readonly statistics: CallNode['statistics'] & { keyspaceHits: number; keyspaceMisses: number };
   changes: number;
 }
@@ -161,20 +163,23 @@ export class Call extends CommandCall {
 
   /** The same for a key that is not an argument. */
   lookupKey(key: Bytes): Address {
-    return this.countLookup(this.session.noTouch ? this.database.peek(key) : this.database.find(key));
+    return this.countLookup(key, this.session.noTouch ? this.database.peek(key) : this.database.find(key));
   }
 
   /** The same, but marks the key as used in spite of CLIENT NO-TOUCH. */
   touch(i: number): Address {
-    return this.countLookup(this.database.find(this.arg(i)));
+    const key = this.arg(i);
+    return this.countLookup(key, this.database.find(key));
   }
 
   /** The same, but never marks the key as used: for commands that report on a key and do not read its value. */
   peek(i: number): Address {
-    return this.countLookup(this.database.peek(this.arg(i)));
+    const key = this.arg(i);
+    return this.countLookup(key, this.database.peek(key));
   }
 
-  private countLookup(record: Address): Address {
+  private countLookup(key: Bytes, record: Address): Address {
+    if (record === 0 && this.node.keyEvents.isOn) this.node.keyEvents.notify('keymiss', this.database, key);
     if (record === 0) this.node.statistics.keyspaceMisses++;
     else this.node.statistics.keyspaceHits++;
     return record;
@@ -304,8 +309,31 @@ export class Call extends CommandCall {
     return this.keyspace.expiredKeyPolicyOf(slotOfBytes(buffer, start, end)) === 'delete';
   }
 
-  /** Counts changes to the keyspace, for save points and rdb_changes_since_last_save. */
-  changed(count = 1): void {
+  // ── changes ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Counts changes to the keyspace, for save points. If there are any, publishes the event of the key in argument i. */
+  changed(count = 1, event: KeyEvent | null = null, i = 1): void {
     this.node.changes += count;
+    if (event !== null && count > 0) this.notify(event, i);
+  }
+
+  /** The same for elements that were removed from a collection, which is deleted with its last one. */
+  removed(count: number, event: KeyEvent, collection: Collection): void {
+    this.node.changes += count;
+    const { keyEvents } = this.node;
+    if (!keyEvents.isOn || count === 0) return;
+    keyEvents.notify(event, this.database, collection.keyView);
+    if (!collection.exists) keyEvents.notify('del', this.database, collection.keyView);
+  }
+
+  /** Publishes a keyspace notification about the key in argument i. */
+  notify(event: KeyEvent, i = 1, database = this.database): void {
+    const { keyEvents } = this.node;
+    if (keyEvents.isOn) keyEvents.notify(event, database, this.arg(i));
+  }
+
+  /** For helpers of several commands whose events have their names. */
+  get eventOfCommand(): KeyEvent {
+    return this.spec.lowerCaseName as KeyEvent;
   }
 }

@@ -21,6 +21,8 @@ export function clientListLine(session: Session, nowMs: number): string {
     waitingCount: 0,
     waitingBytes: isReplica ? unsentBytes : connection.unsentBytes,
     transaction: session.transaction,
+    subscriptions: session.subscriptions,
+    redirect: session.tracker?.redirect ?? -1,
     lastSpec: session.lastSpec,
     protocol: session.reply.protocol,
     libraryName: session.libraryName,
@@ -30,8 +32,13 @@ export function clientListLine(session: Session, nowMs: number): string {
 
 function flagsOf(session: Session): string {
   let flags = session.isReplica ? 'S' : '';
+  if (session.isMonitor) flags += 'O';
+  if (session.isSubscriber) flags += 'P';
   if (session.transaction !== null) flags += 'x';
   if (session.isWaiting) flags += 'b';
+  if (session.tracker !== null) flags += 't';
+  if (session.tracker?.isRedirectBroken === true) flags += 'R';
+  if (session.tracker?.mode === 'bcast') flags += 'B';
   if (session.watcher?.isTouched === true) flags += 'd';
   if (session.closing) flags += 'c';
   if (session.connection.localAddress.startsWith('/')) flags += 'U';

@@ -31,12 +31,17 @@ import { DeprecatedDataNode } from './deprecated';
 import { Dispatch } from './dispatch';
 import { Gate } from './gate';
 import { MemoryGauge } from './memory-gauge';
+import { isOverOutputLimit } from './output-limit';
 import { Persistence } from './persistence/persistence';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
+import { Broker } from './pubsub/broker';
+import { KeyEvents } from './pubsub/key-events';
+import { Removals } from './removals';
 import type { Downgrader } from './replication/downgrader';
 import type { WriteQuorum } from './replication/write-quorum';
 import { Replication } from './replication/replication';
 import { DiskHold } from './replies/disk-hold';
+import { Pushes } from './replies/pushes';
 import { ReplyGate } from './replies/reply-gate';
 import { Scripting } from './scripts/scripting';
 import { Suspension } from './scripts/suspension';
@@ -44,6 +49,7 @@ import { Session } from './session';
 import type { ServerSettings } from './settings';
 import { bindPacking } from './settings-packing';
 import { Statistics } from './statistics';
+import { Tracing } from './tracing/tracing';
 import { Watches } from './watch';
 
 export interface DataNodeEvents {
@@ -103,6 +109,10 @@ export class DataNode extends DeprecatedDataNode {
   readonly processGauge = new ProcessGauge();
   readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
+  readonly pushes: Pushes = new Pushes(this);
+  readonly broker: Broker = new Broker(this.pushes);
+  readonly keyEvents: KeyEvents;
+  readonly tracing: Tracing;
   readonly scripting: Scripting;
   readonly suspension: Suspension = new Suspension(this);
   readonly pauses: Pauses = new Pauses(this);
@@ -147,7 +157,6 @@ export class DataNode extends DeprecatedDataNode {
     this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
     this.keyspace = new Keyspace({ databases: values['databases'], random: world.random });
     this.keyspace.setTime(world.clock.wallMs());
-    this.keyspace.removals = this.journal;
     bindPacking(settings, this.keyspace);
     this.strings = new Strings(this.keyspace);
     this.watches = new Watches(this.keyspace);
@@ -176,6 +185,9 @@ export class DataNode extends DeprecatedDataNode {
     this.controlPlane = values['config-servers'].length > 0 ? new ControlPlaneClient(this) : null;
     this.replyGate = new ReplyGate(this.controlPlane?.guard ?? null);
     this.gracefulShutdown = new Shutdown(this);
+    this.keyEvents = new KeyEvents(this);
+    this.tracing = new Tracing(this);
+    this.keyspace.removals = new Removals(this.journal, this.keyEvents, this.tracing.tracking);
     this.scripting = new Scripting(this, this.suspension);
     this.dispatch = new Dispatch(this);
     this.periodicWork = new PeriodicWork(this, new ExpiryCycle(this.keyspace));
@@ -288,6 +300,13 @@ export class DataNode extends DeprecatedDataNode {
 
   sessionClosed(session: Session): void {
     this.sessions.delete(session.id);
+    this.endPushes(session);
+  }
+
+  /** Ends the subscriptions, the tracking and the MONITOR of a client. */
+  endPushes(session: Session): void {
+    this.broker.forget(session);
+    this.tracing.forget(session);
   }
 
   requiresPassword(): boolean {
@@ -296,18 +315,7 @@ export class DataNode extends DeprecatedDataNode {
 
   /** Closes a session if its client reads too slowly, by the limits of client-output-buffer-limit. */
   checkOutputLimit(session: Session): void {
-    const { values } = this.settings;
-    const { normal, replica } = values['client-output-buffer-limit'];
-    const { softBytes, softSeconds, ...limit } = session.isReplica ? replica : normal;
-    const isWithinBacklog = session.isReplica && limit.hardBytes !== 0;
-    // The backlog is kept for all replicas anyway, so it costs no additional memory.
-    const hardBytes = isWithinBacklog ? Math.max(limit.hardBytes, values['repl-backlog-size']) : limit.hardBytes;
-    const unsent = session.unsentBytes;
-    const nowMs = this.world.clock.monotonicMs();
-    if (softBytes === 0 || unsent < softBytes) session.overSoftLimitSinceMs = 0;
-    else if (session.overSoftLimitSinceMs === 0) session.overSoftLimitSinceMs = nowMs;
-    const isTooLong = session.overSoftLimitSinceMs !== 0 && nowMs - session.overSoftLimitSinceMs >= softSeconds * 1000;
-    if (!isTooLong && (hardBytes === 0 || unsent < hardBytes)) return;
+    if (!isOverOutputLimit(session, this.settings, this.world.clock.monotonicMs())) return;
     this.statistics.outputLimitDisconnects++;
     this.world.log('warning', `Client ${session.describe()} closed for overcoming of output buffer limits.`);
     session.kill();

@@ -41,6 +41,7 @@ import {
   execAborted,
   KEYSPACE_OF_REPLICA,
   NOT_IN_TRANSACTION,
+  notForSubscribers,
   OUT_OF_MEMORY,
 } from './error-replies';
 import { handlers } from './handlers';
@@ -49,6 +50,8 @@ import { REPLY_OFF, TURN_OUTPUT_BYTES_UNCHECKED, type Session } from './session'
 import type { Transaction } from './transaction';
 
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
+/** In RESP2, a subscriber could not tell the replies to other commands from messages. */
+const FOR_SUBSCRIBERS = /SUBSCRIBE$|^(?:PING|QUIT|RESET)$/;
 
 export class Dispatch {
   private readonly call: NodeCall;
@@ -59,6 +62,11 @@ export class Dispatch {
     this.call = new NodeCall(node);
     this.nowMs = node.world.clock.monotonicMs;
     this.handlerOf = commands.all.map((spec) => handlers[spec.name] ?? null);
+  }
+
+  /** The client whose command is running, or ran last. */
+  get lastSession(): Session | undefined {
+    return this.call.session;
   }
 
   /** Finds the command and checks its arity. Returns null after an error reply. */
@@ -109,7 +117,11 @@ export class Dispatch {
       this.reject(session, spec, NOT_IN_TRANSACTION);
       return;
     }
-    if (session.isReplica && (spec.flags & TOUCHES_KEYS) !== 0) {
+    if (session.subscriptions !== null && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name)) {
+      this.reject(session, spec, notForSubscribers(replyName(spec)));
+      return;
+    }
+    if ((session.isReplica || session.isMonitor) && (spec.flags & TOUCHES_KEYS) !== 0) {
       this.reject(session, spec, KEYSPACE_OF_REPLICA);
       return;
     }
@@ -227,14 +239,9 @@ export class Dispatch {
       this.call.propagatesItself = true;
     }
     this.call.begin(session, spec, args);
-    if (args.argc <= spec.briefArgcMax) {
-      this.run(handler, session);
-      if (session.parked === null) node.statistics.ranBriefly(spec, this.nowMs);
-    } else {
-      const startMs = node.statistics.beginTimed(this.nowMs);
-      this.run(handler, session);
-      node.statistics.ranTimed(spec, startMs, this.nowMs(), session.parked === null);
-    }
+    if (node.tracing.isActive) this.runTraced(session, spec, handler, args);
+    else if (args.argc <= spec.briefArgcMax) this.runBrief(session, spec, handler);
+    else this.runTimed(session, spec, handler, args);
     if (node.controlPlane !== null && (spec.flags & FLAG_WRITE) !== 0) session.holdReplies().awaitsLease = true;
     if (reply.errors !== errorsBefore) {
       node.statistics.failedCalls[spec.id]++;
@@ -251,6 +258,32 @@ export class Dispatch {
         this.holdReply(session, repliesBefore);
       }
     }
+  }
+
+  private runBrief(session: Session, spec: CommandSpec, handler: NodeHandler): void {
+    this.run(handler, session);
+    if (session.parked === null) this.node.statistics.ranBriefly(spec, this.nowMs);
+  }
+
+  private runTimed(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const { statistics } = this.node;
+    const { slowLog } = this.node.tracing;
+    const startMs = statistics.beginTimed(this.nowMs);
+    this.run(handler, session);
+    const endMs = this.nowMs();
+    statistics.ranTimed(spec, startMs, endMs, session.parked === null);
+    if (endMs - startMs < slowLog.thresholdMs && !session.isSuspended) return;
+    // The time of a command in a script or a file includes the work before it.
+    if (!this.call.isInScript && (!this.call.isReplay || session.isFromMaster))
+      slowLog.record(session, spec, args, startMs, endMs);
+  }
+
+  private runTraced(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const { tracing } = this.node;
+    tracing.before(this.call, session, spec, args);
+    if (args.argc <= spec.briefArgcMax && !tracing.timesAllCommands) this.runBrief(session, spec, handler);
+    else this.runTimed(session, spec, handler, args);
+    tracing.after(this.call, session, spec, args);
   }
 
   /** Lets the reply to a write, from this position of the session's output on, wait for the disk and for replicas. */

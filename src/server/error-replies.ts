@@ -237,3 +237,7 @@ export function cannotFilterBy(filter: string): string {
 export function tooLongAddress(bytes: number): string {
   return `ERR REPLCONF ip-address provided by replica instance is too long: ${bytes} bytes`;
 }
+
+export function notForSubscribers(command: string): string {
+  return `ERR Can't execute '${command}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
+}

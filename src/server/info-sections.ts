@@ -74,7 +74,7 @@ function clientFields(node: DataNode): Fields {
     client_recent_max_input_buffer: maxInputBytes,
     client_recent_max_output_buffer: maxOutputBytes,
     blocked_clients: node.paused.size + node.blocking.count,
-    tracking_clients: 0,
+    tracking_clients: node.tracing.tracking.clients.size,
     clients_in_timeout_table: node.blocking.timedCount,
     total_blocking_keys: node.blocking.keyCount,
     total_blocking_keys_on_nokey: node.blocking.deletionKeyCount,
@@ -147,7 +147,7 @@ function memoryFields(node: DataNode): Fields {
   };
 }
 
-function statisticsFields({ statistics, keyspace, persistence, replication }: DataNode): Fields {
+function statisticsFields({ statistics, keyspace, persistence, replication, broker, tracing }: DataNode): Fields {
   const expiredFields = keyspace.expiredFields - statistics.expiredFieldsBefore;
   return {
     ...trafficFields(statistics),
@@ -172,9 +172,9 @@ function statisticsFields({ statistics, keyspace, persistence, replication }: Da
     current_eviction_exceeded_time: 0,
     keyspace_hits: statistics.keyspaceHits,
     keyspace_misses: statistics.keyspaceMisses,
-    pubsub_channels: 0,
-    pubsub_patterns: 0,
-    pubsubshard_channels: 0,
+    pubsub_channels: broker.topics.channel.size,
+    pubsub_patterns: broker.topics.pattern.size,
+    pubsubshard_channels: broker.topics.shard.size,
     // No process is forked. These are the time to begin the last snapshot, and the number of snapshots.
     latest_fork_usec: persistence.lastBeginMicroseconds,
     total_forks: persistence.snapshots,
@@ -186,9 +186,9 @@ function statisticsFields({ statistics, keyspace, persistence, replication }: Da
     active_defrag_key_misses: 0,
     total_active_defrag_time: 0,
     current_active_defrag_time: 0,
-    tracking_total_keys: 0,
-    tracking_total_items: 0,
-    tracking_total_prefixes: 0,
+    tracking_total_keys: tracing.tracking.readers.size,
+    tracking_total_items: tracing.tracking.readerCount,
+    tracking_total_prefixes: tracing.tracking.broadcasts.size,
     unexpected_error_replies: statistics.unexpectedErrors,
     total_error_replies: statistics.errors.total,
     dump_payload_sanitizations: 0,

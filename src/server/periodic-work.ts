@@ -81,7 +81,8 @@ export class PeriodicWork {
     const timeoutMs = node.settings.values['timeout'] * 1000;
     const nowMs = node.world.clock.monotonicMs();
     for (const session of node.sessions.values()) {
-      if (timeoutMs > 0 && !session.isWaiting && !session.isReplica && nowMs - session.lastActiveMs > timeoutMs) {
+      const maySayNothing = session.isWaiting || session.isReplica || session.isSubscriber || session.isMonitor;
+      if (timeoutMs > 0 && !maySayNothing && nowMs - session.lastActiveMs > timeoutMs) {
         node.world.log('verbose', `Closing idle client ${session.describe()}`);
         session.kill();
       } else if (session.unsentBytes > 0) {

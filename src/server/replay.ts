@@ -87,7 +87,7 @@ export class Replayer {
    * error reply that a client would get ("ERR …"): then the journal does not fit the keyspace, or is not one of ours.
    */
   execute(command: ReceivedCommand): string | null {
-    if (changesNoData(command)) return null;
+    if (isNamed(command, 'ping')) return null;
     // Redis 6.2 can send the EXEC of a transaction that has propagated nothing else.
     if (!this.isInTransaction && isNamed(command, 'exec')) return null;
     const { node, session } = this;
@@ -111,11 +111,6 @@ export class Replayer {
 /** Whether an error of `execute` means that this version lacks a command, one of its options, or a kind of payload. */
 export function isNotUnderstood(error: string): boolean {
   return NOT_UNDERSTOOD.test(error);
-}
-
-/** Redis propagates these commands too. */
-function changesNoData(command: ReceivedCommand): boolean {
-  return isNamed(command, 'ping') || isNamed(command, 'publish') || isNamed(command, 'spublish');
 }
 
 /** Whether a command has this name, which must be in lower case here. */

@@ -47,5 +47,6 @@ export interface SessionHost {
   resumeLater(session: Session): void;
   checkOutputLimit(session: Session): void;
   requiresPassword(): boolean;
+  endPushes(session: Session): void;
   sessionClosed(session: Session): void;
 }

@@ -15,10 +15,10 @@ import type { Database } from '../storage';
 import type { Parked } from './blocking';
 import type { DataSession } from './call';
 import { clientListLine } from './client-list-line';
+import { ClientState } from './client-state';
 import { ALL_BYTES, ReplyHold } from './replies/reply-gate';
 import type { SessionHost } from './session-host';
 import type { Transaction } from './transaction';
-import type { Watcher } from './watch';
 
 /** Modes of CLIENT REPLY. */
 export const REPLY_ON = 0;
@@ -31,19 +31,16 @@ export const REPLY_SKIP_THIS = 3;
 /** Output limits are checked within a turn too from this size on: one read can ask for gigabytes. */
 export const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
 
-export class Session implements ConnectionHandler, DataSession, Flushable {
+export class Session extends ClientState implements ConnectionHandler, DataSession, Flushable {
   inTurn = false;
   readonly out = new Output();
   readonly reply = new ReplyWriter(this.out);
+  /** Pushes that must follow the current reply; see Pushes. */
+  heldPushes: Output | null = null;
   readonly parser: CommandParser;
 
   database: Database;
   authenticated: boolean;
-  name = '';
-  libraryName = '';
-  libraryVersion = '';
-  noEvict = false;
-  noTouch = false;
   /** Runs the stream of this node's master; see Replayer. */
   isFromMaster = false;
   /** The state of this client as a replica; null until it sends its first REPLCONF, PSYNC or SYNC. */
@@ -58,10 +55,6 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
   /** No more commands are read: after QUIT, a protocol error, or a CLIENT KILL of the client itself. */
   closing = false;
   lastSpec: CommandSpec | null = null;
-  /** The commands queued since MULTI; null outside a transaction. */
-  transaction: Transaction | null = null;
-  /** The keys of WATCH; null if there was no WATCH since the last EXEC, DISCARD or UNWATCH. */
-  watcher: Watcher | null = null;
   /** The blocked command. Only `Call.block` sets it. */
   parked: Parked | null = null;
   /** A script of this client waits for its next slice; see Suspension. */
@@ -81,6 +74,7 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
     private readonly node: SessionHost,
     readonly connection: Connection,
   ) {
+    super();
     this.parser = new CommandParser(node.limits);
     this.authenticated = !node.requiresPassword();
     this.parser.authenticated = this.authenticated;
@@ -160,6 +154,7 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
   /** Runs a parsed command, keeps it if a pause is in force, or replies why it is invalid. */
   private runCommand(args: ReceivedCommand): void {
     const { node } = this;
+    if (this.heldPushes !== null) this.releasePushes(this.heldPushes);
     if (this.replyMode !== REPLY_ON) this.mute();
     const spec = node.dispatch.resolve(this, args);
     if (spec !== null) {
@@ -171,6 +166,12 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
       node.dispatch.execute(this, spec, args);
     }
     if (this.reply.out !== this.out) this.unmute();
+  }
+
+  private releasePushes(held: Output): void {
+    if (!this.closing) this.out.append(held);
+    held.clear();
+    this.heldPushes = null;
   }
 
   /** Discards the replies of one command. A command that waits is muted again when it continues. */
@@ -227,6 +228,7 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
   /** RESET: restores the state of a new connection, except the name and version of the client's library. */
   reset(): void {
     this.endTransaction();
+    this.node.endPushes(this);
     this.turnRepliesOn();
     this.setAuthenticated(!this.node.requiresPassword());
     this.database = this.node.keyspace.database(0);
@@ -358,6 +360,7 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
     const { connection, node, out, replyHold } = this;
     // The output may end with the first replies of a transaction whose writes are not in the journal yet.
     if (this.isSuspended) return;
+    if (this.heldPushes !== null) this.releasePushes(this.heldPushes);
     if (this.isReplica && out.length > 0) {
       this.refuseReply();
       return;
@@ -403,7 +406,7 @@ export class Session implements ConnectionHandler, DataSession, Flushable {
   /** Unsent bytes of replies; for a replica, the bytes of the stream that it has not received. */
   get unsentBytes(): number {
     if (this.isReplica) return this.feed!.bytesBehind(this.node.replication.feeds.backlog);
-    return this.out.length + this.connection.unsentBytes;
+    return this.out.length + (this.heldPushes?.length ?? 0) + this.connection.unsentBytes;
   }
 
   /** Closes the connection at once, and drops unsent replies. */

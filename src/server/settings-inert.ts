@@ -17,7 +17,7 @@ import {
   yesNo,
   type Traits,
 } from '../base';
-import { hostName, keyspaceEvents, oomScores, processTitle } from './settings-checks';
+import { hostName, oomScores, processTitle } from './settings-checks';
 
 const MEBIBYTE = 1024 * 1024;
 const PORT_MAX = 65535;
@@ -94,26 +94,12 @@ const ENCODINGS = {
 };
 
 const OBSERVATION = {
-  'slowlog-log-slower-than': integer(
-    10000,
-    inert('Microseconds from which a command is slow; -1 for never.', {
-      min: -1,
-      max: LONG_MAX,
-      newerNames: ['commandlog-execution-slower-than'],
-    }),
-  ),
-  'slowlog-max-len': integer(
-    128,
-    inert('Entries of the slow log.', { max: LONG_MAX, newerNames: ['commandlog-slow-execution-max-len'] }),
-  ),
   'latency-monitor-threshold': integer(
     0,
     inert('Milliseconds from which an event is recorded; 0 for never.', { max: LONG_MAX }),
   ),
   'latency-tracking': yesNo(true, inert('Keeps a histogram of latency per command.')),
   'latency-tracking-info-percentiles': percentiles([50, 99, 99.9], inert('Percentiles that INFO shows.')),
-  'notify-keyspace-events': keyspaceEvents(inert('Classes of keyspace events that are published.')),
-  'tracking-table-max-keys': integer(1000000, inert('Keys remembered for client side caches.', { max: LONG_MAX })),
   'syslog-enabled': yesNo(false, inert('Logs to the system log.', { immutable: true })),
   'syslog-ident': text('redis', inert('Name in the system log.', { immutable: true })),
   'syslog-facility': oneOf(

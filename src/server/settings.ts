@@ -21,6 +21,7 @@ import {
 import { clientSettings, listenerSettings } from '../net';
 import { EVICTION_POLICIES } from '../storage';
 import { followerSettings } from '../views';
+import { keyspaceEvents } from './settings-checks';
 import { INERT_SETTINGS } from './settings-inert';
 import { LATER_DIRECTIVES } from './settings-later';
 import { PACKING_SETTINGS } from './settings-packing';
@@ -76,6 +77,19 @@ const EFFECTIVE_SETTINGS = {
   // Our own. Redis has no limit, but here a large heap means long garbage collections.
   'lua-memory-limit': memory(64 * MEBIBYTE, {
     does: 'Bytes that one call of a script or function may hold; 0 for half of the JavaScript heap.',
+  }),
+  'notify-keyspace-events': keyspaceEvents({ does: 'Classes of keyspace events that are published.' }),
+  'tracking-table-max-keys': integer(1_000_000, { max: LONG_MAX, does: 'Keys remembered for client-side caches.' }),
+  'slowlog-log-slower-than': integer(10_000, {
+    min: -1,
+    max: LONG_MAX,
+    newerNames: ['commandlog-execution-slower-than'],
+    does: 'Microseconds from which a command is slow; -1 for never.',
+  }),
+  'slowlog-max-len': integer(128, {
+    max: LONG_MAX,
+    newerNames: ['commandlog-slow-execution-max-len'],
+    does: 'Entries of the slow log.',
   }),
   hz: integer(10, {
     max: INT32_MAX,

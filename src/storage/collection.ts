@@ -34,7 +34,7 @@ export abstract class Collection {
   /** The listpack of a packed collection, after `unpack`. */
   protected readonly listpack = new Listpack();
   private readonly valueView = new Bytes();
-  protected readonly keyView = new Bytes();
+  readonly keyView = new Bytes();
   /** The number of the lookup that found `record`. */
   private lookup = NO_LOOKUP;
 

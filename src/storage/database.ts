@@ -107,8 +107,9 @@ export class Database {
    * bytes of the value next.
    */
   putMissing(key: Bytes, type: number, encoding: number, valueLength: number, expiryAtMs: number): Address {
-    const { observer } = this.keyspace;
+    const { observer, onKeyAdded } = this.keyspace;
     if (observer !== null && this.index !== INTERNAL_DATABASE) observer.keyChanging(this, key);
+    if (onKeyAdded !== null && this.index !== INTERNAL_DATABASE) onKeyAdded(this, key);
     const record = this.records.create(key, type, encoding, valueLength, expiryAtMs, this.keyspace.newStamp());
     this.keys.insert(this.slot, this.hash, record);
     this.size++;
@@ -282,7 +283,7 @@ export class Database {
     const key = this.records.key(record, new Bytes());
     // If the key has expired, the lookup removes it, and it counts as expired.
     if (this.peek(key) === 0) return false;
-    this.keyspace.removals?.keyRemoved(this, key);
+    this.keyspace.removals?.keyRemoved(this, key, true);
     this.removeFound(record, this.records.expiry(record));
     return true;
   }

@@ -107,6 +107,7 @@ export class Hash extends HashFields {
     this.keyspace.removals?.fieldRemoved?.(this.database, this.keyView, field);
     this.keyspace.expiredFields++;
     this.delete(field);
+    if (this.record === 0) this.keyspace.removals?.lastFieldRemoved?.(this.database, this.keyView);
   }
 
   private countHidden(): number {

@@ -65,9 +65,11 @@ export interface KeyspaceObserver {
 /** Is notified when a key is removed although no command asked for it: because it has expired or was evicted. */
 export interface RemovalListener {
   /** A key is being removed. The listener may only take note of it. The key is borrowed. */
-  keyRemoved(database: Database, key: Bytes): void;
+  keyRemoved(database: Database, key: Bytes, isEvicted?: boolean): void;
   /** The same for a field of a hash that has expired. If it is the last one, the key is removed with it. */
   fieldRemoved?(database: Database, key: Bytes, field: Bytes): void;
+  /** That has just happened. */
+  lastFieldRemoved?(database: Database, key: Bytes): void;
 }
 
 /**
@@ -110,6 +112,8 @@ export class Keyspace {
   observer: KeyspaceObserver | null = null;
   /** Is notified of removals that no command asked for. */
   removals: RemovalListener | null = null;
+  /** Is notified when a command adds a key. It may only take note of it. */
+  onKeyAdded: ((database: Database, key: Bytes) => void) | null = null;
   /** What happens to expired keys. For slots that are being imported, see `expiredKeyPolicyOf`. */
   expiredKeyPolicy: ExpiredKeys = 'delete';
   /**

@@ -110,9 +110,10 @@ function shapeOf(argument: unknown): unknown {
  * Commands whose argument tree differs in shape from that of Redis 7.0, either because 7.2 changed it or because
  * ours says the same in another way. PFMERGE needs no source and GEOHASH and GEOPOS need no member, BITOP names its
  * operations, GEORADIUS has STORE or STOREDIST, HSCAN has NOVALUES, ZRANK has WITHSCORE, REPLICAOF has NO ONE. Redis 8
- * added options to SET and XADD. FAILOVER's host and port are a block of their own here.
+ * added options to SET and XADD. FAILOVER's host and port are a block of their own here. PSUBSCRIBE has no block.
  */
 const OTHER_SHAPES = [
+  'PSUBSCRIBE',
   'CLIENT KILL',
   'FAILOVER',
   'REPLICAOF',

@@ -56,7 +56,9 @@ export abstract class WireSession implements StageSession {
     this.write(encode(args));
     const pushes: string[] = [];
     let reply = await this.next();
-    while (reply !== null && reply.isPush) {
+    // In RESP3 the only reply to these commands is a push.
+    const expectsPush = /subscribe$/i.test(String(args[0]));
+    while (reply !== null && reply.isPush && !expectsPush) {
       pushes.push(reply.text);
       reply = await this.next();
     }

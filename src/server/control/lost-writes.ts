@@ -8,7 +8,7 @@
  *
  * The commands come from the replication backlog. If the backlog does not reach back far enough, as after a restart,
  * they come from the append-only file. If that does not have them either, the available rest is saved, and the log
- * says so. Commands that only the stream needs (PING, REPLCONF) are not saved. A file whose commands came from the
+ * says so. Commands that only the stream needs (PING, PUBLISH) are not saved. A file whose commands came from the
  * append-only file may begin with a few commands that the new master has, because stream offsets are recorded there
  * once per batch.
  */
@@ -58,7 +58,7 @@ const LIMITS: ProtocolLimits = { ...defaultProtocolLimits(), bulkBytesMax: 2 ** 
 const LF = 10;
 const STAR = 42;
 /** Commands in a stream that change no data. */
-const NOT_CHANGES: ReadonlySet<string> = new Set(['PING', 'REPLCONF', 'SELECT']);
+const NOT_CHANGES: ReadonlySet<string> = new Set(['PING', 'PUBLISH', 'REPLCONF', 'SELECT', 'SPUBLISH']);
 
 /** The last commands of a stream, and how many of their bytes are writes. */
 class StreamTail {

@@ -176,7 +176,7 @@ function writeFields(call: Call): void {
     if (operations.kind === GET) replyField(call, value);
     else if (writeField(call, value, isLonger ? 0 : record)) changes++;
   }
-  if (changes > 0) call.changed(changes);
+  if (changes > 0) call.changed(changes, 'setbit');
   // Redis does not count a value that only became longer as a change, but replicas must still make theirs longer.
   else if (isLonger) call.propagateUnchanged();
 }

@@ -42,7 +42,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     if (isLonger || old !== bit) {
       if (!isLonger) call.database.changing(record);
       buffer[start + at] ^= (old ^ bit) << shift;
-      call.changed();
+      call.changed(1, 'setbit');
     }
     call.reply.integer(old);
   },
@@ -145,10 +145,10 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
         combineBlock(call, operation, at, Math.min(BLOCK_BYTES, length - at));
       }
       if (operation >= DIFF) propagateResult(call);
-      call.changed();
+      call.changed(1, 'set', 2);
     } else if (call.database.delete(call.arg(2))) {
       if (operation >= DIFF) propagateDeletion(call, 2);
-      call.changed();
+      call.changed(1, 'del', 2);
     }
     call.reply.integer(length);
   },

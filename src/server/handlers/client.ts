@@ -6,6 +6,7 @@ import { commonClientHandlers, unknownSubcommandOrArity, type connection, type H
 import type { NodeHandler } from '../node-call';
 import { UNBLOCKED } from '../error-replies';
 import { REPLY_OFF, REPLY_SKIP_NEXT } from '../session';
+import { trackingHandlers } from './client-tracking';
 
 const TIMEOUT_NOT_AN_INTEGER = 'ERR timeout is not an integer or out of range';
 const TIMEOUT_NEGATIVE = 'ERR timeout is negative';
@@ -16,6 +17,7 @@ type ConnectionHandlers = Handlers<typeof connection, NodeHandler>;
 
 export const clientHandlers: Pick<ConnectionHandlers, Extract<keyof ConnectionHandlers, `CLIENT ${string}`>> = {
   ...commonClientHandlers,
+  ...trackingHandlers,
 
   'CLIENT NO-EVICT'(call) {
     const on = call.onOrOff(2);

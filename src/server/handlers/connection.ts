@@ -10,6 +10,16 @@ export const connectionHandlers: Handlers<typeof connection, NodeHandler> = {
   ...clientHandlers,
   ...commonConnectionHandlers,
 
+  PING(call) {
+    const { argc, reply, session } = call;
+    if (!session.isSubscriber || reply.protocol === 3 || call.isInScript || argc > 2)
+      return commonConnectionHandlers.PING(call);
+    reply.array(2);
+    reply.text('pong');
+    if (argc === 2) reply.bulk(call.arg(1));
+    else reply.text('');
+  },
+
   SELECT(call) {
     const index = call.int32(1);
     if (Number.isNaN(index)) return;

@@ -73,7 +73,7 @@ export const counterHandlers: Pick<Handlers<typeof string, Handler>, CounterName
     call.strings.setText(call.database, call.arg(1), record, text);
     // Propagates the sum, because floats can add up to a different result on another machine.
     if (call.isPropagating) call.propagate(4).fixed(SET).word(call.arg(1)).word(text).fixed(KEEPTTL);
-    call.changed();
+    call.changed(1, 'incrbyfloat');
     call.reply.bulk(text);
   },
 };
@@ -89,7 +89,7 @@ function add(call: Call, increment: number): void {
     return;
   }
   call.strings.setInteger(call.database, call.arg(1), record, sum);
-  call.changed();
+  call.changed(1, 'incrby');
   call.reply.integer(sum);
 }
 
@@ -107,6 +107,6 @@ function addBigInt(call: Call, record: Address, increment: bigint): void {
     return;
   }
   call.strings.set(call.database, call.arg(1), Bytes.of(sum.toString()), KEEP_EXPIRY);
-  call.changed();
+  call.changed(1, 'incrby');
   call.reply.int64(sum);
 }

@@ -50,13 +50,13 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
       if (expiryMs !== NO_EXPIRY && call.expiresAtOnce(expiryMs)) {
         if (options.mayReplace && database.delete(key)) {
           propagateDeletion(call, 1);
-          call.changed();
+          call.changed(1, 'del');
         }
       } else {
         const record = dumps.moveTo(database, key, expiryMs);
         keyspace.eviction.setUse(record, options.idleSeconds, options.frequency);
         if (call.isPropagating) propagateRestore(call, record, options.isAbsolute ? NO_EXPIRY : expiryMs);
-        call.changed();
+        call.changed(1, 'restore');
       }
       call.reply.ok();
     } finally {

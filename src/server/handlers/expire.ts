@@ -70,7 +70,7 @@ export const expireHandlers: Pick<
     const record = call.database.find(call.arg(1));
     if (record === 0 || call.keyspace.records.expiry(record) === NO_EXPIRY) return call.reply.integer(0);
     call.database.setExpiry(record, NO_EXPIRY);
-    call.changed();
+    call.changed(1, 'persist');
     call.reply.integer(1);
   },
 };
@@ -87,13 +87,14 @@ function expire(call: Call, unitMs: number, fromMs: number): void {
   if (call.expiresAtOnce(whenMs)) {
     database.delete(call.arg(1));
     propagateDeletion(call, 1);
+    call.changed(1, 'del');
   } else {
     // A journal can contain a time before 1970, which storage cannot hold. The minimum is 1, because 0 means no
     // expiry.
     database.setExpiry(record, Math.max(1, whenMs));
     propagateExpiry(call, whenMs, 3);
+    call.changed(1, 'expire');
   }
-  call.changed();
   call.reply.integer(1);
 }
 

@@ -8,7 +8,7 @@ import type { ReplyWriter } from '../../resp';
 import { payloadOfLibraries, readLibraries } from '../../storage';
 import { BAD_PAYLOAD } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { replyBulk, replyError } from '../scripts/byte-strings';
+import { replyBulk, replyError } from '../byte-strings';
 import { libraryName, withLibrary, withoutLibrary } from '../scripts/library-codes';
 import type { Library } from '../scripts/library-loader';
 import { SOURCE_BYTES_MAX } from '../scripts/script';

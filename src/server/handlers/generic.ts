@@ -46,6 +46,7 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
     if (!mayReplace && target.peek(call.arg(2)) !== 0) return call.reply.integer(0);
     target.putCopy(call.arg(2), record);
     call.changed();
+    call.notify('copy_to', 2, target);
     call.reply.integer(1);
   },
 
@@ -66,7 +67,8 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
     const record = database.find(key);
     if (record === 0 || target.peek(key) !== 0) return call.reply.integer(0);
     target.putMoved(key, database, key, record);
-    call.changed();
+    call.changed(1, 'move_from');
+    call.notify('move_to', 1, target);
     call.reply.integer(1);
   },
 
@@ -96,8 +98,11 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
 
 function remove(call: Call): void {
   let count = 0;
-  for (let i = 1; i < call.argc; i++) if (call.database.delete(call.arg(i))) count++;
-  call.changed(count);
+  for (let i = 1; i < call.argc; i++) {
+    if (!call.database.delete(call.arg(i))) continue;
+    call.changed(1, 'del', i);
+    count++;
+  }
   call.reply.integer(count);
 }
 
@@ -113,7 +118,8 @@ function rename(call: Call, mayReplace: boolean): number {
   }
   if (from.equals(to) || (!mayReplace && database.peek(to) !== 0)) return 0;
   database.putMoved(to, database, from, record);
-  call.changed();
+  call.changed(1, 'rename_from');
+  call.notify('rename_to', 2);
   return 1;
 }
 

@@ -90,9 +90,9 @@ function storeMatches(call: Call, set: SortedSet, chosen: Uint32Array): void {
     }
     if (length > 0) {
       call.sortedSetDraft.moveTo(call.database, call.arg(storeAt));
-      call.changed(length);
+      call.changed(length, call.spec.name === 'GEOSEARCHSTORE' ? 'geosearchstore' : 'georadiusstore', storeAt);
     } else if (call.database.delete(call.arg(storeAt))) {
-      call.changed();
+      call.changed(1, 'del', storeAt);
     }
   });
   call.reply.integer(length);

@@ -46,7 +46,7 @@ export const geoHandlers: Handlers<typeof geo, Handler> = {
       else if (outcome === UPDATED) updated++;
     }
     if (call.isPropagating && added + updated > 0) propagateScores(call, first);
-    call.changed(added + updated);
+    call.changed(added + updated, 'zadd');
     call.reply.integer(countsChanged ? added + updated : added);
   },
 

@@ -103,7 +103,7 @@ export const hashExpireHandlers: Pick<Handlers<typeof hash, Handler>, ExpireComm
       }
       call.reply.integer(expiry === NO_FIELD ? MISSING : expiry === NO_EXPIRY ? FOR_EVER : DONE);
     }
-    call.changed(Math.min(persisted, 1));
+    call.changed(Math.min(persisted, 1), 'hpersist');
   },
 
   HGETEX(call) {
@@ -131,7 +131,7 @@ export const hashExpireHandlers: Pick<Handlers<typeof hash, Handler>, ExpireComm
     }
     if (whenMs === NO_EXPIRY) propagatePersistence(call, changed);
     else propagateExpiries(call, changed, whenMs);
-    call.changed(changed.length);
+    call.removed(changed.length, whenMs === NO_EXPIRY ? 'hpersist' : eventOfExpiry(call, whenMs), hash);
   },
 
   HSETEX(call) {
@@ -150,7 +150,8 @@ export const hashExpireHandlers: Pick<Handlers<typeof hash, Handler>, ExpireComm
       fields.push(i);
     }
     propagateFields(call, hash, fields);
-    call.changed(fields.length);
+    if (whenMs > NO_EXPIRY) call.notify('hset');
+    call.removed(fields.length, whenMs > NO_EXPIRY ? eventOfExpiry(call, whenMs) : 'hset', hash);
     call.reply.integer(1);
   },
 };
@@ -216,7 +217,7 @@ function expire(call: Call, unitMs: number, fromMs: number): void {
     }
   }
   propagateExpiries(call, changed, whenMs);
-  call.changed(changed.length);
+  call.removed(changed.length, eventOfExpiry(call, whenMs), hash);
 }
 
 /** Whether a condition allows the new expiry. A field without one counts as one that expires later than any other. */
@@ -363,4 +364,8 @@ export function propagatePersistence(call: Call, fields: readonly number[]): voi
     .fixed(FIELDS);
   entry.integer(fields.length);
   for (const i of fields) entry.word(call.arg(i));
+}
+
+function eventOfExpiry(call: Call, whenMs: number): 'hdel' | 'hexpire' {
+  return call.expiresAtOnce(whenMs) ? 'hdel' : 'hexpire';
 }

@@ -44,7 +44,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (hash === null) return;
     let removed = 0;
     for (let i = 2; i < call.argc && hash.exists; i++) if (hash.delete(call.arg(i))) removed++;
-    call.changed(removed);
+    call.removed(removed, 'hdel', hash);
     call.reply.integer(removed);
   },
 
@@ -84,7 +84,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
       deleted.push(i);
     }
     propagateFieldDeletions(call, deleted);
-    call.changed(deleted.length);
+    call.removed(deleted.length, 'hdel', hash);
   },
 
   HINCRBY(call) {
@@ -99,7 +99,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (Number.isSafeInteger(small)) {
       digits.end = writeInteger(digits.buffer, 0, small);
       hash.set(field, digits, true);
-      call.changed();
+      call.changed(1, 'hincrby');
       call.reply.integer(small);
       return;
     }
@@ -108,7 +108,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     const sum = value + (Number.isNaN(increment) ? exact : BigInt(increment));
     if (sum < INT64_MIN || sum > INT64_MAX) return call.reply.error(WOULD_OVERFLOW);
     hash.set(field, Bytes.of(sum.toString()), true);
-    call.changed();
+    call.changed(1, 'hincrby');
     call.reply.int64(sum);
   },
 
@@ -125,7 +125,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     const text = Bytes.of(formatLongDouble(sum));
     hash.set(call.arg(2), text, true);
     propagateFieldValue(call, hash, 2, text);
-    call.changed();
+    call.changed(1, 'hincrbyfloat');
     call.reply.bulk(text);
   },
 
@@ -190,7 +190,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (hash === null) return;
     if (hash.has(call.arg(2))) return call.reply.integer(0);
     hash.set(call.arg(2), call.arg(3));
-    call.changed();
+    call.changed(1, 'hset');
     call.reply.integer(1);
   },
 
@@ -221,7 +221,7 @@ function setFields(call: Call): number {
   if (hash === null) return -1;
   let added = 0;
   for (let i = 2; i < call.argc; i += 2) if (hash.set(call.arg(i), call.arg(i + 1))) added++;
-  call.changed((call.argc - 2) / 2);
+  call.changed((call.argc - 2) / 2, 'hset');
   return added;
 }
 

@@ -36,7 +36,7 @@ export const hyperloglogHandlers: Handlers<typeof hyperloglog, Handler> = {
     }
     if (changes > 0) sketch.markStale();
     store(call, 1, record);
-    call.changed(changes);
+    call.changed(changes, 'pfadd');
     if (result === CORRUPT) call.reply.error(CORRUPT_HYPERLOGLOG);
     else call.reply.integer(changes > 0 ? 1 : 0);
   },
@@ -75,7 +75,7 @@ export const hyperloglogHandlers: Handlers<typeof hyperloglog, Handler> = {
     // PFMERGE counts as a change even if no register changed.
     if (!sketch.isOwn) call.database.changing(record);
     store(call, 1, record);
-    call.changed();
+    call.changed(1, 'pfadd');
     call.reply.ok();
   },
 

@@ -11,6 +11,7 @@ import { geoHandlers } from './geo';
 import { hashHandlers } from './hash';
 import { hyperloglogHandlers } from './hyperloglog';
 import { listHandlers } from './list';
+import { pubsubHandlers } from './pubsub';
 import { scriptingHandlers } from './scripting';
 import { serverHandlers } from './server';
 import { setHandlers } from './set';
@@ -35,4 +36,5 @@ export const handlers: Readonly<Record<string, NodeHandler | undefined>> = {
   ...serverHandlers,
   ...transactionHandlers,
   ...scriptingHandlers,
+  ...pubsubHandlers,
 };

@@ -71,7 +71,7 @@ export function replyPopped(call: Call, list: List, atHead: boolean): void {
   call.reply.bulk(list.read(call.value));
   list.remove(true);
   list.repack();
-  call.changed();
+  call.removed(1, atHead ? 'lpop' : 'rpop', list);
 }
 
 /** The same for up to `count` elements, as an array that begins at that end. */
@@ -81,7 +81,7 @@ function replyPoppedMany(call: Call, list: List, atHead: boolean, count: number)
   replyElements(call, list, atHead ? 0 : length - 1, taken, atHead);
   list.removeRange(atHead ? 0 : length - taken, taken);
   list.repack();
-  call.changed(taken);
+  call.removed(taken, atHead ? 'lpop' : 'rpop', list);
 }
 
 /**
@@ -111,7 +111,8 @@ export function move(call: Call, fromHead: boolean, toHead: boolean): boolean {
     source.remove(true);
     source.repack();
   }
-  call.changed();
+  call.notify(toHead ? 'lpush' : 'rpush', 2);
+  call.removed(1, fromHead ? 'lpop' : 'rpop', source);
   return true;
 }
 

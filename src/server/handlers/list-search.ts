@@ -27,7 +27,7 @@ export const listSearchHandlers: Pick<Handlers<typeof list, Handler>, 'LINSERT' 
       return;
     }
     list.insert(call.arg(4), isAfter);
-    call.changed();
+    call.changed(1, 'linsert');
     call.reply.integer(list.length);
   },
 
@@ -50,7 +50,7 @@ export const listSearchHandlers: Pick<Handlers<typeof list, Handler>, 'LINSERT' 
       }
     }
     if (removed > 0) list.repack();
-    call.changed(removed);
+    call.removed(removed, 'lrem', list);
     call.reply.integer(removed);
   },
 

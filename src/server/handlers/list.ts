@@ -67,7 +67,7 @@ export const listHandlers: Handlers<typeof list, Handler> = {
     }
     list.replace(call.arg(3));
     list.repack();
-    call.changed();
+    call.changed(1, 'lset');
     call.reply.ok();
   },
 
@@ -98,11 +98,12 @@ export const listHandlers: Handlers<typeof list, Handler> = {
       const last = Math.min(to < 0 ? length + to : to, length - 1);
       if (first > last) {
         list.removeKey();
-        call.changed(length);
+        call.removed(length, 'ltrim', list);
       } else {
         list.trim(first, length - 1 - last);
         list.repack();
         call.changed(first + length - 1 - last);
+        call.notify('ltrim');
       }
     }
     call.reply.ok();
@@ -120,7 +121,7 @@ function push(call: Call, list: List | null, atHead: boolean): void {
     if (atHead) list.pushHead(call.arg(i));
     else list.pushTail(call.arg(i));
   }
-  call.changed(argc - 2);
+  call.changed(argc - 2, atHead ? 'lpush' : 'rpush');
   call.reply.integer(list.length);
 }
 

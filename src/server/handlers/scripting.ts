@@ -4,7 +4,7 @@
 import { containerHelp, NOT_AN_INTEGER, type Handlers, type scripting } from '../../commands';
 import { MASTER_DOWN } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { replyError } from '../scripts/byte-strings';
+import { replyError } from '../byte-strings';
 import { FIRST_KEY } from '../scripts/runner';
 import type { Script } from '../scripts/script';
 import { SHA_LENGTH } from '../scripts/script-cache';

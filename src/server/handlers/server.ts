@@ -15,6 +15,7 @@ import { memoryHandlers } from './memory';
 import { persistenceHandlers } from './persistence';
 import { replicasHandlers } from './replicas';
 import { rolesHandlers } from './roles';
+import { tracingHandlers } from './tracing';
 
 const LABYRINTH_COLUMNS = 64;
 const LABYRINTH_ROWS = 16;
@@ -30,6 +31,7 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...persistenceHandlers,
   ...replicasHandlers,
   ...rolesHandlers,
+  ...tracingHandlers,
 
   INFO(call) {
     call.reply.verbatim(infoText(SECTIONS, call.node, call.textsFrom(1)));

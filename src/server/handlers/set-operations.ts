@@ -251,9 +251,9 @@ function store(call: Call, make: (result: MemberSet) => void): void {
     const { length } = result;
     if (length > 0) {
       call.setDraft.moveTo(call.database, call.arg(1));
-      call.changed();
+      call.changed(1, call.eventOfCommand);
     } else if (call.database.delete(call.arg(1))) {
-      call.changed();
+      call.changed(1, 'del');
     }
     call.reply.integer(length);
   });

@@ -29,7 +29,7 @@ export const setHandlers: Handlers<typeof set, Handler> = {
     set.expect(call.arg(2), call.argc - 2);
     let added = 0;
     for (let i = 2; i < call.argc; i++) if (set.add(call.arg(i))) added++;
-    call.changed(added);
+    call.changed(added, 'sadd');
     call.reply.integer(added);
   },
 
@@ -67,8 +67,9 @@ export const setHandlers: Handlers<typeof set, Handler> = {
     const member = call.arg(3);
     if (call.arg(1).equals(call.arg(2))) return call.reply.integer(source.has(member) ? 1 : 0);
     if (!source.delete(member)) return call.reply.integer(0);
+    call.removed(1, 'srem', source);
     if (!destination.exists) destination.expect(member, 1);
-    call.changed(destination.add(member) ? 2 : 1);
+    if (destination.add(member)) call.changed(1, 'sadd', 2);
     call.reply.integer(1);
   },
 
@@ -79,7 +80,7 @@ export const setHandlers: Handlers<typeof set, Handler> = {
     if (set === null) return;
     if (!set.exists) return call.reply.null();
     pop(call, set, 0, 1);
-    call.changed();
+    call.removed(1, 'spop', set);
   },
 
   SRANDMEMBER(call) {
@@ -97,7 +98,7 @@ export const setHandlers: Handlers<typeof set, Handler> = {
     if (set === null) return;
     let removed = 0;
     for (let i = 2; i < call.argc && set.exists; i++) if (set.delete(call.arg(i))) removed++;
-    call.changed(removed);
+    call.removed(removed, 'srem', set);
     call.reply.integer(removed);
   },
 
@@ -140,11 +141,12 @@ function popSeveral(call: Call): void {
   const popped = Math.min(count, length);
   const left = length - popped;
   call.reply.set(popped);
-  call.changed(popped);
+  call.changed(popped, 'spop');
   if (left === 0) {
     if (popped > 0) propagateDeletion(call, 1);
     set.writeMembers(call.reply.out);
     set.removeKey();
+    if (popped > 0) call.notify('del');
   } else if (left * REMAKE_FROM_RATIO > popped) {
     for (let i = 0; i < popped; i++) pop(call, set, i, popped);
   } else {

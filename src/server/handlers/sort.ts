@@ -249,9 +249,9 @@ function store(call: Call, { gets, destination }: Options, chosen: Chosen, isOrd
     if (stored > 0) {
       if (isOrderArbitrary && call.isPropagating) propagateList(call, destination, list);
       draft.moveTo(call.database, call.arg(destination));
-      call.changed(stored);
+      call.changed(stored, 'sortstore', destination);
     } else if (call.database.delete(call.arg(destination))) {
-      call.changed();
+      call.changed(1, 'del', destination);
     }
   } finally {
     draft.discard();

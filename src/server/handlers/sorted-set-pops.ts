@@ -134,7 +134,7 @@ function take(call: Call, set: SortedSet, count: number, isHighest: boolean, sco
   const { length } = set;
   writeMembers(call, set, isHighest ? length - 1 : 0, count, isHighest, scores);
   if (count > 0) set.removeRange(isHighest ? length - count : 0, count);
-  call.changed(count);
+  call.removed(count, isHighest ? 'zpopmax' : 'zpopmin', set);
 }
 
 /**

@@ -198,6 +198,6 @@ function remove(call: Call, bounds: Bounds): void {
   const first = bounds.firstRank(set);
   const removed = Math.max(bounds.endRank(set) - first, 0);
   if (removed > 0) set.removeRange(first, removed);
-  call.changed(removed);
+  call.removed(removed, call.eventOfCommand, set);
   call.reply.integer(removed);
 }

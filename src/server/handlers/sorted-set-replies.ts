@@ -69,9 +69,9 @@ export function storeDraft(call: Call, i: number, make: (result: SortedSet) => v
     const { length } = result;
     if (length > 0) {
       call.sortedSetDraft.moveTo(call.database, call.arg(i));
-      call.changed();
+      call.changed(1, call.eventOfCommand, i);
     } else if (call.database.delete(call.arg(i))) {
-      call.changed();
+      call.changed(1, 'del', i);
     }
     call.reply.integer(length);
   });

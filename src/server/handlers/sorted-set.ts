@@ -96,7 +96,7 @@ export const sortedSetHandlers: Handlers<typeof sortedSet, Handler> = {
     if (set === null) return;
     let removed = 0;
     for (let i = 2; i < call.argc && set.exists; i++) if (set.delete(call.arg(i))) removed++;
-    call.changed(removed);
+    call.removed(removed, 'zrem', set);
     call.reply.integer(removed);
   },
 
@@ -157,7 +157,7 @@ function add(call: Call, flags: number): void {
     if (outcome === ADDED) added++;
     else if (outcome === UPDATED) updated++;
   }
-  call.changed(added + updated);
+  call.changed(added + updated, isIncrement ? 'zincr' : 'zadd');
   if (!isIncrement) reply.integer((flags & COUNT_CHANGED) !== 0 ? added + updated : added);
   else if (outcome === NOT_A_NUMBER) reply.error(SCORE_IS_NAN);
   else if (outcome === NOT_ADDED) reply.null();

@@ -125,7 +125,7 @@ function openConsumer(call: Call, { groups }: Stream, group: Address): Address {
   isNewConsumer = consumer === 0;
   if (consumer === 0) {
     consumer = groups.createConsumer(group, call.arg(3), nowMs);
-    call.changed();
+    call.changed(1, 'xgroup-createconsumer');
   }
   groups.setSeen(consumer, nowMs);
   return consumer;

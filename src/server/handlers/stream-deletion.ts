@@ -65,6 +65,7 @@ export const streamDeletionHandlers: Pick<Handlers<typeof stream, Handler>, 'XAC
     }
     propagateDeleted(call);
     call.changed(deletedAt.length + removed);
+    if (deletedAt.length > 0) call.notify('xdel');
   },
 
   XACKDEL(call) {
@@ -92,6 +93,7 @@ export const streamDeletionHandlers: Pick<Handlers<typeof stream, Handler>, 'XAC
     }
     propagateDeleted(call);
     call.changed(deletedAt.length + removed);
+    if (deletedAt.length > 0) call.notify('xdel');
   },
 };
 

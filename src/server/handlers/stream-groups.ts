@@ -62,7 +62,7 @@ export const streamGroupHandlers: Pick<Handlers<typeof stream, Handler>, GroupCo
     stream.create();
     if (stream.findGroup(call.arg(3)) !== 0) return call.reply.error(GROUP_EXISTS);
     stream.createGroup(call.arg(3), id, options.entriesRead);
-    call.changed();
+    call.changed(1, 'xgroup-create', 2);
     call.reply.ok();
   },
 
@@ -72,7 +72,7 @@ export const streamGroupHandlers: Pick<Handlers<typeof stream, Handler>, GroupCo
     if (stream === null || group === 0) return;
     if (stream.groups.findConsumer(group, call.arg(4)) !== 0) return call.reply.integer(0);
     stream.groups.createConsumer(group, call.arg(4), call.keyspace.nowMs);
-    call.changed();
+    call.changed(1, 'xgroup-createconsumer', 2);
     call.reply.integer(1);
   },
 
@@ -85,7 +85,7 @@ export const streamGroupHandlers: Pick<Handlers<typeof stream, Handler>, GroupCo
     if (consumer === 0) return call.reply.integer(0);
     const pending = groups.pendingOfConsumer(consumer);
     groups.deleteConsumer(group, consumer);
-    call.changed();
+    call.changed(1, 'xgroup-delconsumer', 2);
     call.reply.integer(pending);
   },
 
@@ -95,7 +95,7 @@ export const streamGroupHandlers: Pick<Handlers<typeof stream, Handler>, GroupCo
     const group = stream.findGroup(call.arg(3));
     if (group === 0) return call.reply.integer(0);
     stream.destroyGroup(group);
-    call.changed();
+    call.changed(1, 'xgroup-destroy', 2);
     call.reply.integer(1);
   },
 
@@ -111,7 +111,7 @@ export const streamGroupHandlers: Pick<Handlers<typeof stream, Handler>, GroupCo
     else if (!parseIdOrExtreme(call, 4, id)) return;
     stream.groups.setLastId(group, id);
     stream.groups.setEntriesRead(group, options.entriesRead);
-    call.changed();
+    call.changed(1, 'xgroup-setid', 2);
     call.reply.ok();
   },
 

@@ -194,7 +194,7 @@ function readGroup(call: Call, stream: Stream, i: number): boolean {
   reader.set(i, options.groupAt, options.consumerAt);
   if (isNewConsumer) {
     consumer = groups.createConsumer(group, call.arg(options.consumerAt), nowMs);
-    call.changed();
+    call.changed(1, 'xgroup-createconsumer', i);
   }
   groups.setSeen(consumer, nowMs);
   const idAt = i + options.keyCount;

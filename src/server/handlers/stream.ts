@@ -60,13 +60,15 @@ export const streamHandlers: Handlers<typeof stream, Handler> = {
     const { id } = options;
     if (!chooseId(call, id)) return call.reply.error(ID_NOT_ABOVE_TOP);
     if (!stream.append(id, call.args, fieldsAt, fields / 2)) return call.reply.error(ENTRY_IS_TOO_LARGE);
+    const untrimmedLength = stream.length;
     const isTrimmedFirst = options.references === KEEP_REFERENCES;
     if (options.isTrimming && isTrimmedFirst) stream.trim(options);
     if (call.isPropagating && (options.isAbout || options.isReferencesGiven || options.idKind !== ID_GIVEN)) {
       propagateAdded(call, stream, idAt);
     }
     if (options.isTrimming && !isTrimmedFirst) trimReferenced(call, stream, options);
-    call.changed();
+    call.changed(1, 'xadd');
+    if (stream.length < untrimmedLength) call.notify('xtrim');
     replyId(call.reply, id);
   },
 
@@ -80,7 +82,7 @@ export const streamHandlers: Handlers<typeof stream, Handler> = {
       first.parse(call.arg(i));
       if (stream.delete(first)) deleted++;
     }
-    call.changed(deleted);
+    call.changed(deleted, 'xdel');
     call.reply.integer(deleted);
   },
 
@@ -110,7 +112,7 @@ export const streamHandlers: Handlers<typeof stream, Handler> = {
     if (call.isPropagating && isPlain && trimmed > 0 && (options.isAbout || options.isReferencesGiven)) {
       call.propagate(5).fixed(XTRIM).word(call.arg(1)).fixed(MAXLEN).fixed(EXACTLY).integer(stream.length);
     }
-    call.changed(trimmed);
+    call.changed(trimmed, 'xtrim');
     call.reply.integer(trimmed);
   },
 
@@ -207,7 +209,7 @@ function setId(call: Call): void {
   stream.setLastId(first);
   if (entriesAdded >= 0) stream.entriesAdded = entriesAdded;
   if (!deleted.isZero) stream.setMaxDeletedId(deleted);
-  call.changed();
+  call.changed(1, 'xsetid');
   call.reply.ok();
 }
 

@@ -56,7 +56,7 @@ export const stringConditionHandlers: Pick<Handlers<typeof string, Handler>, 'DE
 function deleteKey(call: Call): void {
   call.database.delete(call.arg(1));
   propagateDeletion(call, 1);
-  call.changed();
+  call.changed(1, 'del');
   call.reply.integer(1);
 }
 

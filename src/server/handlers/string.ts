@@ -55,7 +55,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
       return;
     }
     call.strings.set(call.database, call.arg(1), call.arg(2), NO_EXPIRY);
-    call.changed();
+    call.changed(1, 'set');
     call.reply.ok();
   },
 
@@ -65,7 +65,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
       return;
     }
     call.strings.set(call.database, call.arg(1), call.arg(2), NO_EXPIRY);
-    call.changed();
+    call.changed(1, 'set');
     call.reply.integer(1);
   },
 
@@ -85,14 +85,14 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
     if (replyString(call) === WRONG) return;
     call.strings.set(call.database, call.arg(1), call.arg(2), NO_EXPIRY);
     propagateAs(call, SET, 1, 3);
-    call.changed();
+    call.changed(1, 'set');
   },
 
   GETDEL(call) {
     if (replyString(call) <= 0) return;
     call.database.delete(call.arg(1));
     propagateDeletion(call, 1);
-    call.changed();
+    call.changed(1, 'del');
   },
 
   GETEX(call) {
@@ -110,13 +110,14 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
     if (expiresAtOnce(call, expiryAtMs)) {
       call.database.delete(call.arg(1));
       propagateDeletion(call, 1);
+      call.changed(1, 'del');
     } else {
       if (expiryAtMs === NO_EXPIRY && call.keyspace.records.expiry(record) === NO_EXPIRY) return;
       call.database.setExpiry(record, expiryAtMs);
       if (expiryAtMs === NO_EXPIRY) propagateAs(call, PERSIST, 1, 2);
       else propagateExpiry(call, expiryAtMs);
+      call.changed(1, expiryAtMs === NO_EXPIRY ? 'persist' : 'expire');
     }
-    call.changed();
   },
 
   MGET(call) {
@@ -179,7 +180,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
       if (!fits(call, call.stringOf(record).length, length)) return;
       length = call.strings.append(call.database, record, tail);
     }
-    call.changed();
+    call.changed(1, 'append');
     call.reply.integer(length);
   },
 
@@ -207,7 +208,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
       record === 0
         ? call.strings.putPadded(call.database, call.arg(1), offset, bytes)
         : call.strings.writeRange(call.database, record, offset, bytes);
-    call.changed();
+    call.changed(1, 'setrange');
     call.reply.integer(length);
   },
 
@@ -238,7 +239,7 @@ function setWithOptions(call: Call): void {
   call.strings.set(call.database, key, call.arg(2), isExpired ? NO_EXPIRY : expiryAtMs);
   if (isExpired) call.database.delete(key);
   if (call.isPropagating) propagateSet(call, expiryAtMs, isExpired);
-  call.changed();
+  reportSet(call, 1, expiryAtMs, isExpired);
   if (!wantsOld) call.reply.ok();
 }
 
@@ -264,7 +265,7 @@ function setExpiring(call: Call, unitMs: number): void {
   if (Number.isNaN(expiryAtMs)) return;
   call.strings.set(call.database, call.arg(1), call.arg(3), expiryAtMs);
   propagateString(call, call.arg(3), expiryAtMs);
-  call.changed();
+  reportSet(call, 1, expiryAtMs, false);
   call.reply.ok();
 }
 
@@ -276,9 +277,9 @@ function setManyUntil(call: Call, expiryAtMs: number, end: number): void {
     if (isExpired) call.database.delete(call.arg(i));
     if (isExpired) propagateDeletion(call, i);
     else if (call.isPropagating && expiryAtMs !== NO_EXPIRY) propagatePair(call, i, expiryAtMs);
+    reportSet(call, i, expiryAtMs, isExpired);
   }
   if (expiryAtMs === NO_EXPIRY) propagateAs(call, MSET, 2, end);
-  call.changed(end / 2 - 1);
 }
 
 /** Propagates the string that was set under the key in argument `keyAt`, from the argument after it. */
@@ -297,8 +298,8 @@ function propagatePair(call: Call, keyAt: number, expiryAtMs: number): void {
 function setPairs(call: Call): void {
   for (let i = 1; i < call.argc; i += 2) {
     call.strings.set(call.database, call.arg(i), call.arg(i + 1), NO_EXPIRY);
+    call.changed(1, 'set', i);
   }
-  call.changed((call.argc - 1) / 2);
 }
 
 /** Replies the string under the key in argument 1, or null. Returns its record, 0, or WRONG after the error reply. */
@@ -331,4 +332,10 @@ function fits(call: Call, length: number, more: number): boolean {
   if (length + more <= call.node.limits.bulkBytesMax) return true;
   call.reply.error(STRING_TOO_LONG);
   return false;
+}
+
+function reportSet(call: Call, i: number, expiryAtMs: number, isExpired: boolean): void {
+  call.changed(1, 'set', i);
+  if (expiryAtMs > NO_EXPIRY) call.notify('expire', i);
+  if (isExpired) call.notify('expired', i);
 }

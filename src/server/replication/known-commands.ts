@@ -83,8 +83,8 @@ export function knowsAllForms({ since }: Release, name: string): boolean {
 /** Whether a release knows this command of a stream. */
 export function isKnownTo({ rdbVersion, since }: Release, args: CommandArguments): boolean {
   const spec = resolve(commands, args);
-  // Such commands change no data here either (PUBLISH).
-  if (spec === null) return true;
+  // Such commands change no data here either.
+  if (spec === null || spec.family === 'pubsub') return true;
   if (spec.declaration.since > since) return false;
   if (spec.name === 'RESTORE') return payloadVersion(argumentAt(args, 3)) <= rdbVersion;
   const form = NEWER_FORMS[spec.name];

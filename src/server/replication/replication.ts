@@ -15,7 +15,10 @@
  * the former master need only what they lack. Whenever the id changes, the node disconnects its own replicas; they
  * reconnect and learn the new id.
  */
+import { Output } from '../../base';
+import type { CommandArguments } from '../../commands';
 import { Feeds, History } from '../../replication';
+import { ReplyWriter } from '../../resp';
 import type { StreamPosition } from '../../storage';
 import type { DataNode } from '../data-node';
 import { ROLE_CHANGED } from '../error-replies';
@@ -27,6 +30,8 @@ import { ReplicaSyncs } from './replica-syncs';
 import { OlderReplicas } from './older-replicas';
 
 const TICK_MS = 100;
+/** More published messages do not reach the replicas while the stream cannot advance. */
+const WAITING_MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Address of a master. */
 export interface MasterAddress {
@@ -52,6 +57,8 @@ export class Replication {
   private readonly quorum: WriteQuorum;
   /** The master of this node; null if this node is a master. */
   master: MasterAddress | null = null;
+  /** The PUBLISH commands of this turn. */
+  private readonly messages = new ReplyWriter(new Output());
   private cancelTick: (() => void) | null = null;
   private isStopped = false;
   private readonly checkFailover = (): void => this.manualFailover.check();
@@ -141,12 +148,23 @@ export class Replication {
    */
   commit(): void {
     const { feeds, node, quorum, waits } = this;
+    if (this.messages.out.length > 0 && !node.journal.isPending && !node.areWritesPaused && !node.suspension.isActive) {
+      feeds.insert(this.messages.out.take());
+    }
     if (quorum.isHolding && quorum.closeTurn()) waits.needsRequest = true;
     if (waits.needsRequest && !node.journal.isPending && !node.areWritesPaused) {
       waits.needsRequest = false;
       feeds.requestAcknowledgements();
     }
     feeds.send();
+  }
+
+  /** Sends a PUBLISH to the replicas, after the writes of this turn. It bypasses the journal, and so the file. */
+  forwardMessage({ argc, buffer, starts, ends }: CommandArguments): void {
+    const { messages } = this;
+    if (this.isReplica || !this.feeds.hasBacklog || messages.out.length > WAITING_MESSAGE_BYTES_MAX) return;
+    messages.array(argc);
+    for (let i = 0; i < argc; i++) messages.bulkAt(buffer, starts[i], ends[i]);
   }
 
   private acknowledged(): void {

@@ -21,7 +21,7 @@ import { encodeUtf8, LuaError, paced, type LuaValue, type Outcome } from '../../
 import type { ReceivedCommand } from '../../resp';
 import { OUT_OF_MEMORY } from '../error-replies';
 import type { Session } from '../session';
-import { argumentString } from './byte-strings';
+import { argumentString } from '../byte-strings';
 import { CommandEncoder } from './command-encoder';
 import { countedErrorTable, errorTable } from './error-tables';
 import type { ScriptHost } from './host';

@@ -5,7 +5,7 @@
 import { buffers, INT64_TEXT_MAX, integerLength, widen, writeInteger } from '../../base';
 import { charge, MemoryError, numberText, writeString, type LuaValue } from '../../lua';
 import { BatchedCommand, HEAD_BYTES_MAX, replyTypes, writeHead } from '../../resp';
-import { endLine } from './byte-strings';
+import { endLine } from '../byte-strings';
 
 const { ARRAY, BULK } = replyTypes;
 

@@ -29,9 +29,3 @@ export function errorTextOf(error: LuaValue): string {
     error instanceof Table ? (toText(error.get('err')) ?? 'ERR unknown error') : `ERR ${describe(error)}`,
   );
 }
-
-export function trimLineEnds(text: string): string {
-  let end = text.length;
-  while (text[end - 1] === '\r' || text[end - 1] === '\n') end--;
-  return text.slice(0, end).replace(/^[\r\n]+/, '');
-}

@@ -23,6 +23,7 @@ export interface ScriptHost {
   readonly keyspace: Keyspace;
   readonly journal: Journal;
   readonly statistics: Statistics;
+  readonly tracing: { readonly slowLog: { suspendedScriptEnded(endMs: number): void } };
   readonly memory: MemoryGauge;
   readonly blocking: Blocking;
   readonly pauses: Pauses;

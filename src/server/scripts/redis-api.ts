@@ -4,8 +4,9 @@
 import { createHash } from 'node:crypto';
 import type { Log } from '../../base';
 import { charge, decodeUtf8, NO_RESULTS, paced, Table, toNumber, toText, untilZero, type LuaValue } from '../../lua';
+import { trimLineEnds } from '../byte-strings';
 import { REPL_ALL, REPL_AOF, REPL_REPLICA, type CommandBridge } from './command-bridge';
-import { errorTable, raise, trimLineEnds } from './error-tables';
+import { errorTable, raise } from './error-tables';
 
 type Api = Record<string, LuaValue>;
 

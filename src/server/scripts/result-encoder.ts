@@ -7,7 +7,7 @@
 import { Output } from '../../base';
 import { charge, Cursor, mustPause, Table, toInteger, untilZero, type Activation, type LuaValue } from '../../lua';
 import { replyTypes, ReplyWriter } from '../../resp';
-import { appendAsLine, replyBulk, replyError, replyLine } from './byte-strings';
+import { appendAsLine, replyBulk, replyError, replyLine } from '../byte-strings';
 import { isCounted, raise } from './error-tables';
 
 const { BIG_NUMBER, BULK, SIMPLE, VERBATIM } = replyTypes;

@@ -18,7 +18,7 @@ import {
 } from '../../lua';
 import { BatchedCommand, type ReceivedCommand } from '../../resp';
 import type { Session } from '../session';
-import { argumentString, replyError } from './byte-strings';
+import { argumentString, replyError } from '../byte-strings';
 import { CommandBridge } from './command-bridge';
 import { errorTextOf, isCounted } from './error-tables';
 import type { ScriptHost } from './host';

@@ -7,7 +7,7 @@
 import { sameBytes, widen } from '../../base';
 import type { CommandArguments } from '../../commands';
 import { HEAP } from '../../lua';
-import { argumentString } from './byte-strings';
+import { argumentString } from '../byte-strings';
 import type { Environment } from './environment';
 import { sha1Of } from './redis-api';
 import { compileScript, Script, SOURCE_BYTES_MAX, SOURCE_TOO_LONG } from './script';

@@ -3,7 +3,7 @@
  */
 import type { CommandArguments, CommandSpec } from '../../commands';
 import type { LuaValue } from '../../lua';
-import { argumentString } from './byte-strings';
+import { argumentString } from '../byte-strings';
 import { Environment } from './environment';
 import { FunctionRegistry } from './function-registry';
 import type { ScriptHost } from './host';

@@ -125,6 +125,7 @@ export class Suspension {
     journal.beginUnit();
     session.continueSuspended(() => {
       runner.resume(this.hasWrittenTooMuch(command) ? TOO_MANY_WRITES : null);
+      if (!session.isSuspended) node.tracing.slowLog.suspendedScriptEnded(node.world.clock.monotonicMs());
       if (transaction !== null) node.dispatch.runQueued(session, transaction);
     });
     if (!session.isSuspended) {

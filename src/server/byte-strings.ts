@@ -1,11 +1,11 @@
 /**
- * Reads and writes the strings of Lua, which have one character per byte. ReplyWriter would encode them as UTF-8.
+ * Reads and writes strings with one character per byte: those of Lua, and names that are keys of a Map.
+ * ReplyWriter would encode them as UTF-8.
  */
-import type { Output } from '../../base';
-import type { CommandArguments } from '../../commands';
-import { stringOfBytes, writeString } from '../../lua';
-import { HEAD_BYTES_MAX, replyTypes, writeHead, type ReplyWriter } from '../../resp';
-import { trimLineEnds } from './error-tables';
+import type { Output } from '../base';
+import type { CommandArguments } from '../commands';
+import { stringOfBytes, writeString } from '../lua';
+import { HEAD_BYTES_MAX, replyTypes, writeHead, type ReplyWriter } from '../resp';
 
 const { BULK, ERROR } = replyTypes;
 
@@ -49,6 +49,12 @@ export function replyError(reply: ReplyWriter, text: string): void {
   reply.errors++;
   reply.lastError = Buffer.from(oneLine(text.slice(0, ERROR_SUMMARY_BYTES)), 'latin1').toString();
   replyLine(reply, ERROR, trimLineEnds(`-${text}`).slice(1));
+}
+
+export function trimLineEnds(text: string): string {
+  let end = text.length;
+  while (text[end - 1] === '\r' || text[end - 1] === '\n') end--;
+  return text.slice(0, end).replace(/^[\r\n]+/, '');
 }
 
 function oneLine(text: string): string {

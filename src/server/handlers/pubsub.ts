@@ -1,0 +1,100 @@
+/**
+ * Channels: subscribing, publishing, and PUBSUB. Messages are delivered by ../pubsub/broker.ts.
+ */
+import { ascii, globMatch } from '../../base';
+import { containerHelp, unknownSubcommandOrArity, type Handlers, type pubsub } from '../../commands';
+import { HEAP } from '../../lua';
+import { argumentString, replyBulk } from '../byte-strings';
+import type { NodeCall, NodeHandler } from '../node-call';
+import { NAME_BYTES_MAX } from '../pubsub/broker';
+import type { TopicKind } from '../pubsub/subscriptions';
+
+const HEAP_BYTES_PER_SUBSCRIPTION = 400;
+
+export const pubsubHandlers: Handlers<typeof pubsub, NodeHandler> = {
+  PSUBSCRIBE: (call) => subscribe(call, 'pattern'),
+  PUBLISH: (call) => publish(call, 'channel'),
+  'PUBSUB CHANNELS': (call) => listChannels(call, 'channel'),
+  'PUBSUB HELP': containerHelp,
+  'PUBSUB NUMPAT': ({ node, reply }) => reply.integer(node.broker.topics.pattern.size),
+  'PUBSUB NUMSUB': (call) => countSubscribers(call, 'channel'),
+  'PUBSUB SHARDCHANNELS': (call) => listChannels(call, 'shard'),
+  'PUBSUB SHARDNUMSUB': (call) => countSubscribers(call, 'shard'),
+  PUNSUBSCRIBE: (call) => unsubscribe(call, 'pattern'),
+  SPUBLISH: (call) => publish(call, 'shard'),
+  SSUBSCRIBE(call) {
+    if (call.mayBlock) subscribe(call, 'shard');
+    else call.reply.error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
+  },
+  SUBSCRIBE: (call) => subscribe(call, 'channel'),
+  SUNSUBSCRIBE: (call) => unsubscribe(call, 'shard'),
+  UNSUBSCRIBE: (call) => unsubscribe(call, 'channel'),
+};
+
+function publish(call: NodeCall, kind: 'channel' | 'shard'): void {
+  const { broker, replication } = call.node;
+  call.reply.integer(broker.publish(kind, call.arg(1), call.arg(2)));
+  if (!call.isReplay) replication.forwardMessage(call.args);
+}
+
+function subscribe(call: NodeCall, kind: TopicKind): void {
+  // Nothing would remove the subscriptions of a client that has gone during its transaction.
+  if (call.isReplay || call.session.closing) return;
+  for (const name of namesFrom(call, 1, HEAP_BYTES_PER_SUBSCRIPTION) ?? []) {
+    call.node.broker.subscribe(call.session, kind, name);
+    confirm(call, kind, name);
+  }
+}
+
+function unsubscribe(call: NodeCall, kind: TopicKind): void {
+  const names = call.argc > 1 ? namesFrom(call, 1) : [...(call.session.subscriptions?.[kind] ?? [])];
+  if (names?.length === 0) confirm(call, kind, null);
+  for (const name of names ?? []) {
+    call.node.broker.unsubscribe(call.session, kind, name);
+    confirm(call, kind, name);
+  }
+}
+
+/** A confirmation is a push, so CLIENT REPLY OFF does not apply to it. */
+function confirm({ node, reply, session, spec }: NodeCall, kind: TopicKind, name: string | null): void {
+  const push = (reply.out === session.out ? null : node.pushes.to(session)) ?? reply;
+  push.push(3);
+  replyBulk(push, spec.lowerCaseName);
+  if (name === null) push.null();
+  else replyBulk(push, name);
+  push.integer(session.subscriptions?.countFor(kind) ?? 0);
+}
+
+/** Null after the error reply. */
+function namesFrom({ args, reply }: NodeCall, first: number, keptBytesPerName = 0): string[] | null {
+  const positions = Array.from({ length: args.argc - first }, (_, i) => first + i);
+  const bytes = args.commandEnd - args.commandStart + positions.length * keptBytesPerName;
+  if (positions.some((i) => args.ends[i] - args.starts[i] > NAME_BYTES_MAX)) {
+    reply.error('ERR the name of a channel is longer than 1 MiB');
+  } else if ((keptBytesPerName > 0 || bytes > NAME_BYTES_MAX) && !HEAP.hasRoom(bytes)) {
+    reply.error('OOM the JavaScript heap has no room for these channels');
+  } else {
+    return positions.map((i) => argumentString(args, i));
+  }
+  return null;
+}
+
+function listChannels(call: NodeCall, kind: TopicKind): void {
+  if (call.argc > 3) return call.reply.error(unknownSubcommandOrArity(call.args, 'PUBSUB'));
+  const { buffer, start, end } = call.arg(call.argc - 1);
+  const names = [...call.node.broker.topics[kind].keys()].filter(
+    (name) => call.argc === 2 || globMatch(buffer, start, end, ascii(name), 0, name.length, false),
+  );
+  call.reply.array(names.length);
+  for (const name of names) replyBulk(call.reply, name);
+}
+
+function countSubscribers(call: NodeCall, kind: TopicKind): void {
+  const names = namesFrom(call, 2);
+  if (names === null) return;
+  call.reply.array(2 * names.length);
+  for (const name of names) {
+    replyBulk(call.reply, name);
+    call.reply.integer(call.node.broker.topics[kind].get(name)?.subscribers.size ?? 0);
+  }
+}

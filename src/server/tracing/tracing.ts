@@ -1,0 +1,87 @@
+/**
+ * Tracing: the features that look at each command: MONITOR, tracking of reads, and a slow log with a low threshold.
+ * While none is in use, Dispatch checks one field for all of them.
+ */
+import { quote, type World } from '../../base';
+import {
+  FLAG_ADMIN,
+  FLAG_READONLY,
+  FLAG_RUNS_SCRIPT,
+  FLAG_SKIP_MONITOR,
+  type CommandArguments,
+  type CommandSpec,
+} from '../../commands';
+import type { Session } from '../session';
+import { shownWords } from './shown-words';
+import { SlowLog } from './slow-log';
+import { Tracking, type TrackingHost } from './tracking';
+
+/** O(1) commands are timed one by one only for a slow log with a lower threshold; see Statistics. */
+const BRIEF_COMMAND_MS_MAX = 1;
+const MONITOR_LIMITS = { words: 1024, bytesPerWord: 16 * 1024 };
+
+/** How a command came to run; a Call is one. */
+interface Circumstances {
+  readonly mayBlock: boolean;
+  readonly isInScript: boolean;
+  readonly retried: object | null;
+}
+
+export class Tracing {
+  isActive = false;
+  timesAllCommands = false;
+  readonly slowLog: SlowLog;
+  readonly tracking: Tracking;
+  private readonly monitors = new Set<Session>();
+
+  constructor(private readonly node: TrackingHost & { readonly world: World }) {
+    this.slowLog = new SlowLog(node);
+    this.tracking = new Tracking(node, () => this.update());
+    node.settings.onChange('slowlog-log-slower-than', () => this.update());
+    this.update();
+  }
+
+  addMonitor(session: Session): void {
+    session.isMonitor = true;
+    this.monitors.add(session);
+    this.update();
+  }
+
+  forget(session: Session): void {
+    session.isMonitor = false;
+    this.monitors.delete(session);
+    this.tracking.stop(session);
+    this.update();
+  }
+
+  before(call: Circumstances, session: Session, spec: CommandSpec, args: CommandArguments): void {
+    this.tracking.beforeCommand(session, spec, call.mayBlock && call.retried === null);
+    // A script is shown before its commands.
+    if ((spec.flags & FLAG_SKIP_MONITOR) !== 0) this.show(call, session, spec, args);
+  }
+
+  after(call: Circumstances, session: Session, spec: CommandSpec, args: CommandArguments): void {
+    if ((spec.flags & (FLAG_READONLY | FLAG_RUNS_SCRIPT)) === FLAG_READONLY)
+      this.tracking.afterRead(session, spec, args);
+    if ((spec.flags & (FLAG_SKIP_MONITOR | FLAG_ADMIN)) === 0) this.show(call, session, spec, args);
+  }
+
+  private show(
+    call: Circumstances,
+    { connection, database }: Session,
+    spec: CommandSpec,
+    args: CommandArguments,
+  ): void {
+    if (this.monitors.size === 0 || call.retried !== null) return;
+    const { pushes, settings, world } = this.node;
+    const words = shownWords(spec, args, MONITOR_LIMITS, settings).map((word) => quote(Buffer.from(word, 'latin1')));
+    const client = call.isInScript ? 'lua' : connection.remoteAddress || 'master';
+    const line = `${(world.clock.wallMs() / 1000).toFixed(6)} [${database.index} ${client}] ${words.join(' ')}`;
+    for (const monitor of this.monitors) pushes.to(monitor)?.simple(line);
+  }
+
+  private update(): void {
+    this.timesAllCommands = this.slowLog.thresholdMs < BRIEF_COMMAND_MS_MAX;
+    this.isActive = this.timesAllCommands || this.monitors.size > 0 || this.tracking.clients.size > 0;
+  }
+}
