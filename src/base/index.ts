@@ -89,4 +89,4 @@ export {
   type Traits,
 } from './settings-kinds';
 export { settingsFromDisk } from './settings-reader';
-export { rewriteSettingsFile, rewriteSettingsText } from './settings-rewrite';
+export { readSettingsBytes, rewriteSettingsFile, rewriteSettingsText, writeSettingsBytes } from './settings-rewrite';

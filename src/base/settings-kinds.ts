@@ -44,6 +44,8 @@ export interface Traits {
   readonly protected?: boolean;
   /** Its value must not appear in logs. */
   readonly sensitive?: boolean;
+  /** CONFIG GET does not show it. */
+  readonly hidden?: boolean;
   /** Accepted, stored and reported, but without any effect (yet). */
   readonly inert?: boolean;
 }

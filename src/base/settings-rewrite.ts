@@ -14,6 +14,7 @@
  */
 import {
   closeSync,
+  existsSync,
   fchmodSync,
   fchownSync,
   fsyncSync,
@@ -179,6 +180,17 @@ function syncDirectory(path: string): void {
   } finally {
     closeSync(directory);
   }
+}
+
+/** Reads another file of settings, such as an ACL file. @throws the error of the system */
+export function readSettingsBytes(path: string): Uint8Array {
+  return readFileSync(path);
+}
+
+/** Replaces such a file as CONFIG REWRITE does. @throws the error of the system */
+export function writeSettingsBytes(path: string, bytes: Uint8Array): void {
+  if (existsSync(path)) replaceFile(realpathSync(path), bytes, statSync(path));
+  else replaceFile(path, bytes, null);
 }
 
 function codeOf(error: unknown): string | undefined {

@@ -215,7 +215,8 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     const found = new Map<string, [string, string]>();
     const take = (name: string, entry: Entry): void => {
       const key = name.toLowerCase();
-      if (!found.has(key)) found.set(key, [name, entry.setting.format(this.store[entry.name])]);
+      if (!found.has(key) && entry.setting.traits.hidden !== true)
+        found.set(key, [name, entry.setting.format(this.store[entry.name])]);
     };
     for (const pattern of patterns) {
       const bytes = Buffer.from(pattern);
@@ -262,6 +263,11 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     plan: (proposed: SettingsValues<Table>) => string | (() => void),
   ): void {
     for (const name of names) this.entry(name).plan = plan as Plan;
+  }
+
+  /** Sets a value that the program has made itself, without a check. */
+  replace<Name extends keyof Table & string>(name: Name, value: SettingsValues<Table>[Name]): void {
+    this.place(this.entry(name), value, 'client');
   }
 
   private find(name: string): Entry | undefined {

@@ -12,6 +12,7 @@
 import { Bytes, parseInt64, parseInteger, type Clock } from '../base';
 import type { ReplyWriter } from '../resp';
 import { NOT_AN_INTEGER, OUT_OF_INT32, SYNTAX_ERROR, wrongArity } from './errors';
+import type { Credentials } from './hello';
 import type { CommandArguments } from './keys';
 import { replyName } from './replies';
 import type { CommandSpec } from './table';
@@ -26,6 +27,8 @@ export interface CallSession {
   readonly authenticated: boolean;
   /** Whether the client is a replica of this node; absent on nodes that have no replicas. */
   readonly isReplica?: boolean;
+  readonly isFromMaster?: boolean;
+  readonly user?: { readonly name: string };
   readonly isSubscriber?: boolean;
   name: string;
   libraryName: string;
@@ -41,11 +44,23 @@ export interface CallSession {
   describe(): string;
 }
 
+/** The users of a node. Names and passwords have one character per byte. */
+export interface CallAccess {
+  readonly hasDefaultPassword: boolean;
+  hasUser(name: string): boolean;
+  /** Makes it the user of the session if the password is right. */
+  authenticate(session: CallSession, credentials: Credentials, command: string): boolean;
+}
+
 /** A node, as the shared handlers see it. */
 export interface CallNode {
   readonly world: { readonly clock: Clock };
   /** Whether the node is a replica of another; absent on nodes that cannot be one. */
   readonly isReplica?: boolean;
+  /** Absent on nodes whose only user is `default`, with the password of `requirepass`. */
+  readonly access?: CallAccess;
+  /** The connection to its master, as a client. */
+  readonly masterClient?: CallSession | null;
   readonly sessions: ReadonlyMap<number, CallSession>;
   readonly statistics: { deniedAuthentications: number };
   readonly settings: {
@@ -106,6 +121,11 @@ export abstract class CommandCall {
     const texts: string[] = [];
     for (let i = first; i < this.argc; i++) texts.push(this.text(i));
     return texts;
+  }
+
+  /** The same with one character per byte. */
+  byteStringsFrom(first: number): string[] {
+    return Array.from({ length: this.argc - first }, (_, i) => this.arg(first + i).toLatin1());
   }
 
   /** Argument i as an integer within ±(2^53 − 1); NaN after the error reply. */

@@ -32,6 +32,7 @@ export interface ClientDescription {
   readonly subscriptions?: Readonly<Record<'channel' | 'pattern' | 'shard', { readonly size: number }>> | null;
   /** The client that gets its invalidations. */
   readonly redirect?: number;
+  readonly user?: string;
   readonly lastSpec: CommandSpec | null;
   readonly protocol: 2 | 3;
   readonly libraryName: string;
@@ -68,7 +69,7 @@ export function clientLine(client: ClientDescription): string {
     ['tot-mem', parser.memoryBytes + queuedBytes + client.replyBytes + client.waitingBytes],
     ['events', connection.unsentBytes > 0 ? 'rw' : 'r'],
     ['cmd', client.lastSpec === null ? 'NULL' : replyName(client.lastSpec)],
-    ['user', 'default'],
+    ['user', client.user ?? 'default'],
     ['redir', client.redirect ?? -1],
     ['resp', client.protocol],
     ['lib-name', client.libraryName],

@@ -1,7 +1,5 @@
 /**
  * CLIENT subcommands that all nodes share: names, descriptions and termination of connections.
- *
- * The type `master` is accepted as a filter, but matches no client.
  */
 import { parseInt64 } from '../base';
 import type { CallSession, CommandCall, CommonHandler } from './call';
@@ -53,7 +51,7 @@ export const commonClientHandlers = {
   },
 
   'CLIENT LIST'(call) {
-    let chosen: Iterable<CallSession> = call.node.sessions.values();
+    let chosen: Iterable<CallSession> = clientsOf(call);
     if (call.argc === 4 && call.is(2, 'type')) {
       const type = clientType(call, 3);
       if (type === null) return;
@@ -94,6 +92,7 @@ export const commonClientHandlers = {
 interface KillFilter {
   readonly id: number | null;
   readonly type: ClientType | null;
+  readonly user: string | null;
   readonly address: string | null;
   readonly localAddress: string | null;
   readonly maxAgeSeconds: number | null;
@@ -103,6 +102,7 @@ interface KillFilter {
 const ALL_CLIENTS: KillFilter = {
   id: null,
   type: null,
+  user: null,
   address: null,
   localAddress: null,
   maxAgeSeconds: null,
@@ -129,7 +129,8 @@ function parseKillFilter(call: CommandCall): KillFilter | null {
     } else if (call.is(i, 'laddr')) {
       filter.localAddress = call.text(value);
     } else if (call.is(i, 'user')) {
-      if (call.text(value) !== 'default') {
+      filter.user = call.arg(value).toLatin1();
+      if (filter.user !== 'default' && call.node.access?.hasUser(filter.user) !== true) {
         call.reply.error(`ERR No such user '${call.text(value)}'`);
         return null;
       }
@@ -150,7 +151,7 @@ function parseKillFilter(call: CommandCall): KillFilter | null {
 function kill(call: CommandCall, filter: KillFilter): number {
   const nowMs = call.node.world.clock.monotonicMs();
   let killed = 0;
-  for (const session of call.node.sessions.values()) {
+  for (const session of clientsOf(call)) {
     if (!matches(session, filter, nowMs) || (filter.skipMe && session === call.session)) continue;
     if (session === call.session) session.closing = true;
     else session.kill();
@@ -164,6 +165,7 @@ function matches(session: CallSession, filter: KillFilter, nowMs: number): boole
   return (
     (filter.id === null || filter.id === id) &&
     (filter.type === null || filter.type === typeOf(session)) &&
+    (filter.user === null || filter.user === (session.user?.name ?? 'default')) &&
     (filter.address === null || filter.address === connection.remoteAddress) &&
     (filter.localAddress === null || filter.localAddress === connection.localAddress) &&
     (filter.maxAgeSeconds === null || nowMs - createdMs >= filter.maxAgeSeconds * 1000)
@@ -176,7 +178,8 @@ function sessionsById(call: CommandCall, first: number): CallSession[] | null {
   for (let i = first; i < call.argc; i++) {
     const id = call.int64(i, BAD_CLIENT_ID);
     if (id === null) return null;
-    const session = call.node.sessions.get(Number(id));
+    const session =
+      call.node.masterClient?.id === Number(id) ? call.node.masterClient : call.node.sessions.get(Number(id));
     if (session !== undefined) found.push(session);
   }
   return found;
@@ -190,7 +193,12 @@ function parsePositive(call: CommandCall, i: number, notAnInteger: string, tooSm
   return null;
 }
 
-function typeOf({ isReplica = false, isSubscriber = false }: CallSession): ClientType {
+function clientsOf({ node: { sessions, masterClient = null } }: CommandCall): CallSession[] {
+  return [...sessions.values(), ...(masterClient === null ? [] : [masterClient])];
+}
+
+function typeOf({ isFromMaster = false, isReplica = false, isSubscriber = false }: CallSession): ClientType {
+  if (isFromMaster) return 'master';
   return isReplica ? 'replica' : isSubscriber ? 'pubsub' : 'normal';
 }
 

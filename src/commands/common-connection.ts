@@ -13,7 +13,8 @@ const PONG = ascii('+PONG\r\n');
 
 export const commonConnectionHandlers = {
   AUTH(call) {
-    const credentials = parseAuth(call.textsFrom(1), call.node.settings.values.requirepass);
+    const { access, settings } = call.node;
+    const credentials = parseAuth(argumentsOf(call), access?.hasDefaultPassword ?? settings.values.requirepass);
     if (typeof credentials === 'string') return call.reply.error(credentials);
     if (authenticate(call, credentials)) call.reply.ok();
   },
@@ -24,7 +25,7 @@ export const commonConnectionHandlers = {
 
   HELLO(call) {
     const { session, reply, node } = call;
-    const hello = parseHello(call.textsFrom(1));
+    const hello = parseHello(argumentsOf(call));
     if (typeof hello === 'string') return reply.error(hello);
     if (hello.credentials !== null && !authenticate(call, hello.credentials)) return;
     if (!session.authenticated) return reply.error(HELLO_NEEDS_AUTH);
@@ -73,9 +74,16 @@ export const commonServerHandlers = {
   },
 } satisfies Readonly<Record<string, CommonHandler>>;
 
+function argumentsOf(call: CommandCall): string[] {
+  return call.node.access === undefined ? call.textsFrom(1) : call.byteStringsFrom(1);
+}
+
 /** Authenticates the client; returns false after the error reply if the credentials are wrong. */
-function authenticate({ session, reply, node }: CommandCall, credentials: Credentials): boolean {
-  if (areValidCredentials(credentials, node.settings.values.requirepass)) {
+function authenticate({ session, reply, node, spec }: CommandCall, credentials: Credentials): boolean {
+  if (
+    node.access?.authenticate(session, credentials, spec.name) ??
+    areValidCredentials(credentials, node.settings.values.requirepass)
+  ) {
     session.setAuthenticated(true);
     return true;
   }

@@ -4,7 +4,7 @@
  * These functions are pure and take words, so that a node with another command parser (cache-config) can use them
  * too.
  *
- * There is one user, `default`, whose password is the setting `requirepass`. If that is empty, every password is
+ * Except on a data node, there is one user, `default`, whose password is the setting `requirepass`. If that is empty, every password is
  * accepted, as in Redis. Passwords are compared by their digests, so the time that a comparison takes reveals
  * nothing about them.
  */
@@ -78,10 +78,10 @@ export function parseHello(words: readonly string[]): Hello | string {
  * Parses the arguments of AUTH, of which there is at least one. Returns the text of the error reply if they are
  * invalid.
  */
-export function parseAuth(words: readonly string[], requiredPassword: string): Credentials | string {
+export function parseAuth(words: readonly string[], requiredPassword: string | boolean): Credentials | string {
   if (words.length > 2) return SYNTAX_ERROR;
   if (words.length === 2) return { user: words[0], password: words[1] };
-  return requiredPassword === '' ? NO_PASSWORD_SET : { user: DEFAULT_USER, password: words[0] };
+  return !requiredPassword ? NO_PASSWORD_SET : { user: DEFAULT_USER, password: words[0] };
 }
 
 /**

@@ -1,5 +1,5 @@
 export { bitmap } from './bitmap';
-export { CommandCall, type CallNode, type CallSession, type CommonHandler } from './call';
+export { CommandCall, type CallAccess, type CallNode, type CallSession, type CommonHandler } from './call';
 export { cluster, commonClusterHandlers } from './cluster';
 export { commands, families } from './catalogue';
 export { clientLine, type ClientDescription } from './client-line';
@@ -100,7 +100,7 @@ export { hash } from './hash';
 export { hyperloglog } from './hyperloglog';
 export { introspectionHandlers } from './introspection';
 export { list } from './list';
-export { KEYS_INVALID, KeyPositions, type CommandArguments, type KeyLayout, type KeySpec } from './keys';
+export { KEYS_INVALID, keyFlagsOf, KeyPositions, type CommandArguments, type KeyLayout, type KeySpec } from './keys';
 export { commandsMarkdown } from './markdown';
 export { NAME_UNKNOWN, NameIndex } from './names';
 export { commandDocs, commandInfo, keyFlags, replyName, tipsOf, type ReplyPair, type ReplyTree } from './replies';

@@ -4,6 +4,7 @@
  * The family has no ACL category; each command declares its own. DEBUG hides its subcommands from COMMAND, as in
  * Redis, where one function parses them by hand. Here they are declared like all others.
  */
+import { ACL_COMMANDS } from './acl';
 import { family } from './declaration';
 import { REPLICATION_COMMANDS } from './replication';
 import { SLOTCACHE_COMMANDS } from './slotcache';
@@ -15,6 +16,7 @@ const MODES = { '4.0.0': '`ASYNC`.', '6.2.0': '`SYNC`.' };
 export const server = family(
   'server',
   {
+    ...ACL_COMMANDS,
     BGREWRITEAOF: {
       usage: '',
       flags: 'admin noscript no_async_loading',
@@ -390,6 +392,7 @@ export const server = family(
       flags: 'admin noscript loading stale protected',
       hidesSubcommands: true,
     },
+    ACL: { does: 'Commands about users and their permissions.', since: '6.0.0' },
     SLOWLOG: { does: 'Commands about the log of slow commands.', since: '2.2.12' },
     MEMORY: { does: 'Reports the use of memory.', since: '4.0.0' },
     SLOTCACHE: { does: 'Contains the commands of the control plane of a cluster.', since: '7.2.0' },

@@ -22,9 +22,10 @@ export function refusalOf(
   settings: AdmissionSettings,
   program: string,
   clientCount: number,
+  hasPassword = settings.requirepass !== '',
 ): string | null {
   if (clientCount >= settings.maxclients) return 'ERR max number of clients reached';
-  if (connection.isLocal || !settings['protected-mode'] || settings.requirepass !== '') return null;
+  if (connection.isLocal || !settings['protected-mode'] || hasPassword) return null;
   return (
     `DENIED ${program} is running in protected mode because protected mode is enabled and no password is set for ` +
     'its clients. In this mode connections are only accepted from the loopback interface. To connect from other ' +

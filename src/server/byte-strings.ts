@@ -33,6 +33,11 @@ export function replyBulk({ out }: ReplyWriter, text: string, type: number = BUL
   appendLine(out, text);
 }
 
+export function replyBulks(reply: ReplyWriter, texts: readonly string[]): void {
+  reply.array(texts.length);
+  for (const text of texts) replyBulk(reply, text);
+}
+
 /** Writes a reply that consists of one line. CR and LF in it become blanks. */
 export function replyLine({ out }: ReplyWriter, type: number, text: string): void {
   out.byte(type);

@@ -7,6 +7,7 @@
  * something propagates itself: the journal gets its bytes. If its effect depended on chance, the clock or a wait, the
  * handler propagates another command that gives the same result everywhere (`propagate`).
  */
+import type { User } from '../acl';
 import { assert, Bytes, copyBytes, EMPTY_BUFFER, parseInt64, parseInteger, widen, type World } from '../base';
 import { CommandCall, NOT_AN_INTEGER, type CallNode, type CallSession, type CommandSpec } from '../commands';
 import type { ProtocolLimits, ReceivedCommand } from '../resp';
@@ -59,6 +60,7 @@ export interface CallHost extends CallNode {
 export interface DataSession extends CallSession, BlockingSession {
   /** CLIENT NO-TOUCH: reads do not mark keys as used. */
   readonly noTouch: boolean;
+  readonly user: User;
   parked: Parked | null;
 }
 

@@ -2,6 +2,7 @@
  * The description of a session in CLIENT LIST and in the log: one line in Redis' format.
  */
 import { clientLine } from '../commands';
+import { decodeUtf8 } from '../lua';
 import type { Session } from './session';
 
 /** The line of `session` at `nowMs` of the monotonic clock. */
@@ -23,6 +24,7 @@ export function clientListLine(session: Session, nowMs: number): string {
     transaction: session.transaction,
     subscriptions: session.subscriptions,
     redirect: session.tracker?.redirect ?? -1,
+    user: decodeUtf8(session.user.name),
     lastSpec: session.lastSpec,
     protocol: session.reply.protocol,
     libraryName: session.libraryName,
@@ -32,6 +34,7 @@ export function clientListLine(session: Session, nowMs: number): string {
 
 function flagsOf(session: Session): string {
   let flags = session.isReplica ? 'S' : '';
+  if (session.isFromMaster) flags += 'M';
   if (session.isMonitor) flags += 'O';
   if (session.isSubscriber) flags += 'P';
   if (session.transaction !== null) flags += 'x';

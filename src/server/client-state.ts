@@ -1,6 +1,7 @@
 /**
  * ClientState: the properties and modes that a client has chosen with its commands. A Session has them.
  */
+import type { User } from '../acl';
 import type { Subscriptions } from './pubsub/subscriptions';
 import type { Tracker } from './tracing/tracker';
 import type { Transaction } from './transaction';
@@ -20,6 +21,8 @@ export class ClientState {
   subscriptions: Subscriptions | null = null;
   tracker: Tracker | null = null;
   isMonitor = false;
+
+  constructor(public user: User) {}
 
   get isSubscriber(): boolean {
     return this.subscriptions !== null;

@@ -22,6 +22,8 @@ import {
 } from '../net';
 import { makeBatch, type CommandBatch, type ProtocolLimits } from '../resp';
 import { ExpiryCycle, Journal, Keyspace, LOOKAHEAD_MAX, Strings } from '../storage';
+import { AccessControl } from './access/access-control';
+import { Users } from './access/users';
 import { BackgroundTasks } from './background-tasks';
 import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';
@@ -47,6 +49,7 @@ import { Scripting } from './scripts/scripting';
 import { Suspension } from './scripts/suspension';
 import { Session } from './session';
 import type { ServerSettings } from './settings';
+import { bindEviction } from './settings-eviction';
 import { bindPacking } from './settings-packing';
 import { Statistics } from './statistics';
 import { Tracing } from './tracing/tracing';
@@ -109,6 +112,8 @@ export class DataNode extends DeprecatedDataNode {
   readonly processGauge = new ProcessGauge();
   readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
+  readonly users: Users;
+  readonly access: AccessControl = new AccessControl(this);
   readonly pushes: Pushes = new Pushes(this);
   readonly broker: Broker = new Broker(this.pushes);
   readonly keyEvents: KeyEvents;
@@ -131,9 +136,9 @@ export class DataNode extends DeprecatedDataNode {
   activeExpiry = true;
   /** When the first command of this turn began (monotonic ms). */
   turnStartMs = 0;
+  nextSessionId = 1;
 
   private readonly periodicWork: PeriodicWork;
-  private nextSessionId = 1;
   /** A copy of the setting `maxmemory`. Every write reads it, and a field is faster than a setting. */
   private memoryBytesMax: number;
   private evictionEndMs = 0;
@@ -167,19 +172,9 @@ export class DataNode extends DeprecatedDataNode {
     this.memory = new MemoryGauge(this.keyspace);
     this.limits = protocolLimitsOf(settings);
     this.memoryBytesMax = values['maxmemory'];
-    const { eviction } = this.keyspace;
-    eviction.choose(values['maxmemory-policy']);
-    eviction.samples = values['maxmemory-samples'];
-    eviction.lfuLogFactor = values['lfu-log-factor'];
-    eviction.lfuDecayMinutes = values['lfu-decay-time'];
-    settings.onChange('maxmemory-policy', (policy) => eviction.choose(policy));
-    settings.onChange('maxmemory-samples', (samples) => (eviction.samples = samples));
-    settings.onChange('lfu-log-factor', (factor) => (eviction.lfuLogFactor = factor));
-    settings.onChange('lfu-decay-time', (minutes) => (eviction.lfuDecayMinutes = minutes));
+    bindEviction(settings, this.keyspace);
     settings.onChange('maxmemory', (bytes) => (this.memoryBytesMax = bytes));
-    settings.onChange('requirepass', (password) => {
-      if (password === '') for (const session of this.sessions.values()) session.setAuthenticated(true);
-    });
+    this.users = new Users(this);
     this.persistence = new Persistence(this);
     this.replication = new Replication(this);
     this.controlPlane = values['config-servers'].length > 0 ? new ControlPlaneClient(this) : null;
@@ -197,10 +192,11 @@ export class DataNode extends DeprecatedDataNode {
    * Opens the listeners and loads the data from disk. Until that is done, clients get -LOADING.
    * @throws CacheError (rejects; then everything is closed) LISTEN_FAILED: a required listener cannot be opened.
    * FILE_FAILED: the directory belongs to another process, or cannot be written. BAD_RDB, BAD_AOF: the files are
-   * damaged
+   * damaged. BAD_SETTING: the ACL file is invalid
    */
   async start(): Promise<void> {
     try {
+      this.users.loadAtStart();
       this.persistence.lockDirectoryAtStart();
       this.persistence.beginLoading();
       await this.serverSockets.open(this.settings);
@@ -218,6 +214,10 @@ export class DataNode extends DeprecatedDataNode {
 
   get isReplica(): boolean {
     return this.replication.isReplica;
+  }
+
+  get masterClient(): Session | null {
+    return this.replication.replicaRole.client;
   }
 
   /** M for a master, S for a replica: for the log, as in Redis. */
@@ -288,7 +288,13 @@ export class DataNode extends DeprecatedDataNode {
 
   private accept(connection: Connection): ConnectionHandler {
     this.statistics.connectionsReceived++;
-    const refusal = refusalOf(connection, this.settings.values, 'cache-server', this.sessions.size);
+    const refusal = refusalOf(
+      connection,
+      this.settings.values,
+      'cache-server',
+      this.sessions.size,
+      this.requiresPassword(),
+    );
     if (refusal !== null) {
       this.statistics.connectionsRejected++;
       return rejectConnection(connection, refusal);
@@ -310,7 +316,7 @@ export class DataNode extends DeprecatedDataNode {
   }
 
   requiresPassword(): boolean {
-    return this.settings.values['requirepass'] !== '';
+    return this.users.requiresPassword;
   }
 
   /** Closes a session if its client reads too slowly, by the limits of client-output-buffer-limit. */

@@ -2,8 +2,8 @@
  * Dispatch: the only path from a parsed command to its handler.
  *
  * Commands of clients, of a file that is loaded, and of the master's stream all take this path. The checks come in
- * Redis' order: the command exists, arity, permission, authentication, state of the node, memory. A command that
- * passes runs, or is queued after MULTI. EXEC runs the queued commands without these checks. Commands from a file or
+ * Redis' order: the command exists, arity, permission, authentication, ACL, state of the node, memory. A command that
+ * passes runs, or is queued after MULTI. EXEC runs the queued commands after only the check of the ACL. Commands from a file or
  * from the master (`replay`, see replay.ts) passed them where they first ran.
  *
  * Only this class appends commands to the journal. A command that changed something propagates itself, unless its
@@ -32,7 +32,7 @@ import {
   type CommandArguments,
   type CommandSpec,
 } from '../commands';
-import { assert, CacheError } from '../base';
+import { assert } from '../base';
 import type { ReceivedCommand } from '../resp';
 import type { Parked } from './blocking';
 import type { DataNode } from './data-node';
@@ -43,6 +43,7 @@ import {
   NOT_IN_TRANSACTION,
   notForSubscribers,
   OUT_OF_MEMORY,
+  RULES_CHANGED,
 } from './error-replies';
 import { handlers } from './handlers';
 import { NodeCall, type NodeHandler } from './node-call';
@@ -117,6 +118,7 @@ export class Dispatch {
       this.reject(session, spec, NOT_IN_TRANSACTION);
       return;
     }
+    if (!session.user.isUnrestricted && this.isDenied(session, spec, args)) return;
     if (session.subscriptions !== null && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name)) {
       this.reject(session, spec, notForSubscribers(replyName(spec)));
       return;
@@ -149,6 +151,13 @@ export class Dispatch {
     }
     this.perform(session, spec, handler, args);
     if (node.blocking.isAnyReady && !node.suspension.isActive) node.blocking.serve();
+  }
+
+  /** Refuses a command that the client's user may not run. Queued and blocked commands are checked again when they run. */
+  private isDenied(session: Session, spec: CommandSpec, args: ReceivedCommand, prefix = 'NOPERM'): boolean {
+    const reason = this.node.access.reasonAgainst(session, spec, args);
+    if (reason !== null) this.reject(session, spec, `${prefix} ${reason}`);
+    return reason !== null;
   }
 
   /** Evicts keys, because a script cannot. Returns the flags by which the command must be checked. */
@@ -189,7 +198,7 @@ export class Dispatch {
     for (let spec; !session.isSuspended && (spec = queue.shift()) !== null;) {
       // A CLIENT REPLY OFF or CLIENT KILL in the queue applies to the replies after it.
       if (session.replyMode === REPLY_OFF || session.closing) reply.out = node.discardedReplies;
-      this.executeNested(session, spec, queue.args);
+      if (!this.isDenied(session, spec, queue.args, RULES_CHANGED)) this.executeNested(session, spec, queue.args);
       node.discardedReplies.clear();
       if (reply.out === out && out.length > TURN_OUTPUT_BYTES_UNCHECKED) node.checkOutputLimit(session);
     }
@@ -214,6 +223,7 @@ export class Dispatch {
   /** Runs a blocked command again. If it blocks again, `session.parked` is still set afterwards. */
   retry(session: Session, parked: Parked): void {
     const { spec, args } = parked;
+    if (this.isDenied(session, spec, args)) return;
     if ((spec.flags & FLAG_DENYOOM) !== 0 && this.node.isOutOfMemory()) {
       this.reject(session, spec, OUT_OF_MEMORY);
       return;
@@ -309,8 +319,7 @@ export class Dispatch {
     try {
       handler(this.call);
     } catch (error) {
-      if (!(error instanceof CacheError && error.code === 'OUT_OF_MEMORY') && !(error instanceof RangeError))
-        throw error;
+      if (!isOutOfMemory(error)) throw error;
       // The handler may have redirected its output.
       session.reply.out = out;
       if (this.call.isInScript) out.clear();
@@ -330,4 +339,10 @@ export class Dispatch {
     session.reply.error(error);
     this.node.statistics.errors.count(error);
   }
+}
+
+/** An argument can be a few bytes longer than the longest string of V8. */
+function isOutOfMemory(error: unknown): error is Error {
+  const { code } = error as { code?: string };
+  return error instanceof RangeError || code === 'OUT_OF_MEMORY' || code === 'ERR_STRING_TOO_LONG';
 }

@@ -203,9 +203,9 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
     eventloop_duration_cmd_sum: Math.round(statistics.microseconds.reduce((sum, each) => sum + each, 0)),
     ...turnRateFields(statistics),
     acl_access_denied_auth: statistics.deniedAuthentications,
-    acl_access_denied_cmd: 0,
-    acl_access_denied_key: 0,
-    acl_access_denied_channel: 0,
+    acl_access_denied_cmd: statistics.denials.command,
+    acl_access_denied_key: statistics.denials.key,
+    acl_access_denied_channel: statistics.denials.channel,
   };
 }
 

@@ -10,6 +10,7 @@
  *
  * A caller that reads a whole journal also keeps keys from expiring between two commands, with `expiredKeyPolicy`.
  */
+import { User } from '../acl';
 import type { Connection } from '../net';
 import type { ReceivedCommand } from '../resp';
 import type { CommandSpec } from '../commands';
@@ -25,6 +26,9 @@ const UPPER_TO_LOWER = 32;
 /** XADD takes an option that it does not know for an ID. */
 const NOT_UNDERSTOOD =
   /^NOSCRIPT|^ERR (unknown|Error compiling|syntax error|wrong number of arguments|DUMP payload|Bad data format|Invalid stream ID)/;
+
+/** The user of files and of the master. */
+export const SUPERUSER = User.unrestricted('(superuser)');
 
 /** A connection without a peer: nothing arrives, and written bytes are dropped. */
 export const NO_CONNECTION: Connection = {
@@ -58,6 +62,7 @@ export class Replayer {
     private readonly isOfMaster = false,
   ) {
     this.session = new Session(NO_CLIENT, node, NO_CONNECTION);
+    this.session.user = SUPERUSER;
     this.session.replyMode = REPLY_OFF;
     this.session.reply.out = node.discardedReplies;
     this.session.isFromMaster = isOfMaster;

@@ -4,6 +4,7 @@
  * The interface keeps Session independent of the rest of the node, and lets a Replayer run the commands of a file or of a master
  * through the same class.
  */
+import type { User } from '../acl';
 import type { Output, World } from '../base';
 import type { CommandSpec } from '../commands';
 import type { Turn } from '../net';
@@ -25,6 +26,7 @@ interface CommandRunner {
 
 export interface SessionHost {
   readonly world: World;
+  readonly users: { readonly defaultUser: User };
   readonly limits: ProtocolLimits;
   readonly keyspace: Keyspace;
   readonly statistics: Statistics;

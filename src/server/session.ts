@@ -74,7 +74,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     private readonly node: SessionHost,
     readonly connection: Connection,
   ) {
-    super();
+    super(node.users.defaultUser);
     this.parser = new CommandParser(node.limits);
     this.authenticated = !node.requiresPassword();
     this.parser.authenticated = this.authenticated;
@@ -229,6 +229,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   reset(): void {
     this.endTransaction();
     this.node.endPushes(this);
+    this.user = this.node.users.defaultUser;
     this.turnRepliesOn();
     this.setAuthenticated(!this.node.requiresPassword());
     this.database = this.node.keyspace.database(0);

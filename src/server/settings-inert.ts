@@ -141,21 +141,6 @@ const PROCESS = {
   'bind-source-addr': text('', inert('Address that outgoing connections come from.')),
   'socket-mark-id': integer(0, inert('Mark of packets for the firewall.', { max: 4294967295 })),
   'enable-module-command': oneOf('no', ['no', 'yes', 'local'], inert('Who may use MODULE.', { immutable: true })),
-  aclfile: text('', {
-    immutable: true,
-    // Without its users and passwords, the server would be open to all.
-    check: (path) =>
-      path === ''
-        ? null
-        : 'aclfile is not supported by this server: there is one user, with the password of requirepass',
-    does: 'File of users; here it must be empty.',
-  }),
-  'acllog-max-len': integer(128, inert('Entries of ACL LOG.', { max: LONG_MAX })),
-  'acl-pubsub-default': oneOf(
-    'resetchannels',
-    ['allchannels', 'resetchannels'],
-    inert('Channels that a new user may use.'),
-  ),
 };
 
 const CLUSTER = {

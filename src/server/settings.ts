@@ -21,6 +21,7 @@ import {
 import { clientSettings, listenerSettings } from '../net';
 import { EVICTION_POLICIES } from '../storage';
 import { followerSettings } from '../views';
+import { ACCESS_SETTINGS } from './access/settings';
 import { keyspaceEvents } from './settings-checks';
 import { INERT_SETTINGS } from './settings-inert';
 import { LATER_DIRECTIVES } from './settings-later';
@@ -64,6 +65,7 @@ const EFFECTIVE_SETTINGS = {
     max: 10,
     does: 'How hard expired keys are searched for, from 1 to 10.',
   }),
+  ...ACCESS_SETTINGS,
   ...PACKING_SETTINGS,
   ...PERSISTENCE_SETTINGS,
   ...REPLICATION_SETTINGS,
@@ -116,11 +118,10 @@ export function serverSettings(): ServerSettings {
 
 /**
  * Directives of a redis.conf that are not settings. Those that would be dangerous to ignore are refused: a user who
- * renames or restricts a command relies on it.
+ * renames a command relies on it.
  */
 export const SERVER_DIRECTIVES: Directives = {
   'rename-command': () => 'rename-command is not supported by this server',
-  user: () => 'user is not supported by this server: there is one user, with the password of requirepass',
   loadmodule: () => 'loadmodule is not supported by this server',
   ...LATER_DIRECTIVES,
 };

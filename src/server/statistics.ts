@@ -16,6 +16,8 @@ export class Statistics extends TrafficStatistics {
   readonly rejectedCalls: Float64Array;
   readonly failedCalls: Float64Array;
 
+  /** Commands that users were not allowed to run, by the reason. */
+  denials = { command: 0, key: 0, channel: 0 };
   keyspaceHits = 0;
   keyspaceMisses = 0;
   /** The keyspace's count of expired keys at the last reset. */
@@ -97,6 +99,7 @@ export class Statistics extends TrafficStatistics {
     this.microseconds.fill(0);
     this.rejectedCalls.fill(0);
     this.failedCalls.fill(0);
+    this.denials = { command: 0, key: 0, channel: 0 };
     this.keyspaceHits = 0;
     this.keyspaceMisses = 0;
     this.expiredBefore = expiredKeys;

@@ -34,6 +34,9 @@ const DIFFERENCES: Readonly<Record<string, Partial<Facts>>> = {
   WAIT: { flags: ['blocking'], categories: ['@blocking', '@connection', '@slow'] },
   'COMMAND GETKEYS': { arity: -3 },
   'COMMAND GETKEYSANDFLAGS': { arity: -3 },
+  'ACL DELUSER': { tips: NODES_ALL_OK },
+  'ACL SAVE': { tips: NODES_ALL_OK },
+  'ACL SETUSER': { tips: NODES_ALL_OK },
   'CONFIG RESETSTAT': { tips: NODES_ALL_OK },
   'CONFIG REWRITE': { tips: NODES_ALL_OK },
   // In 7.2 scripts may call blocking commands, which then do not wait.

@@ -3,7 +3,7 @@
  */
 import { NOT_AN_INTEGER, SYNTAX_ERROR, type connection, type Handlers } from '../../commands';
 import { parseInteger } from '../../base';
-import { argumentString, replyBulk, replyError } from '../byte-strings';
+import { argumentString, replyBulks, replyError } from '../byte-strings';
 import type { NodeCall, NodeHandler } from '../node-call';
 import type { Tracker } from '../tracing/tracker';
 
@@ -61,8 +61,7 @@ export const trackingHandlers = {
     reply.text('redirect');
     reply.integer(tracker?.redirect ?? -1);
     reply.text('prefixes');
-    reply.array(tracker?.prefixes.length ?? 0);
-    for (const prefix of tracker?.prefixes ?? []) replyBulk(reply, prefix);
+    replyBulks(reply, tracker?.prefixes ?? []);
   },
 } satisfies Partial<Handlers<typeof connection, NodeHandler>>;
 

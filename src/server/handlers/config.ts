@@ -20,6 +20,7 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
 
   'CONFIG REWRITE'(call) {
     const { node } = call;
+    node.users.updateSettings();
     const error = rewriteSettingsFile(node.settings, node.configFile);
     if (error === null) {
       node.world.log('notice', 'CONFIG REWRITE executed with success.');

@@ -4,7 +4,7 @@
 import { ascii, globMatch } from '../../base';
 import { containerHelp, unknownSubcommandOrArity, type Handlers, type pubsub } from '../../commands';
 import { HEAP } from '../../lua';
-import { argumentString, replyBulk } from '../byte-strings';
+import { argumentString, replyBulk, replyBulks } from '../byte-strings';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { NAME_BYTES_MAX } from '../pubsub/broker';
 import type { TopicKind } from '../pubsub/subscriptions';
@@ -85,8 +85,7 @@ function listChannels(call: NodeCall, kind: TopicKind): void {
   const names = [...call.node.broker.topics[kind].keys()].filter(
     (name) => call.argc === 2 || globMatch(buffer, start, end, ascii(name), 0, name.length, false),
   );
-  call.reply.array(names.length);
-  for (const name of names) replyBulk(call.reply, name);
+  replyBulks(call.reply, names);
 }
 
 function countSubscribers(call: NodeCall, kind: TopicKind): void {

@@ -7,6 +7,7 @@ import { commonServerHandlers, introspectionHandlers, type Handlers, type server
 import { infoText } from '../../metrics';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { SECTIONS } from '../info-sections';
+import { aclHandlers } from './acl';
 import { configHandlers } from './config';
 import { controlHandlers } from './control';
 import { debugHandlers } from './debug';
@@ -23,6 +24,7 @@ const LABYRINTH_ROWS = 16;
 export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...commonServerHandlers,
   ...introspectionHandlers,
+  ...aclHandlers,
   ...configHandlers,
   ...controlHandlers,
   ...databaseHandlers,

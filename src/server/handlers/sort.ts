@@ -116,9 +116,11 @@ function readOptions(call: Call, mayStore: boolean): Options | null {
       options.destination = ++i;
     } else if (call.is(i, 'by') && left >= 1) {
       options.by = new SortPattern(call.arg(++i));
+      if (options.by.hasStar && !mayUsePatterns(call, 'BY')) return null;
       // One BY pattern without a star is enough to disable sorting.
       options.isSorted &&= options.by.hasStar;
     } else if (call.is(i, 'get') && left >= 1) {
+      if (!call.is(i + 1, '#') && !mayUsePatterns(call, 'GET')) return null;
       options.gets.push(new SortPattern(call.arg(++i)));
     } else {
       call.syntaxError();
@@ -274,4 +276,11 @@ function propagateList(call: Call, keyAt: number, list: List): void {
     call.node.journal.word(list.read(value));
     list.next();
   }
+}
+
+/** A pattern can name any key. False after the error reply. */
+function mayUsePatterns({ args, reply, session: { user }, spec }: Call, option: string): boolean {
+  if (user.isUnrestricted || user.mayReadAllKeysWith(spec, args)) return true;
+  reply.error(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
+  return false;
 }

@@ -2,7 +2,7 @@
  * MONITOR and SLOWLOG; see ../tracing/.
  */
 import { containerHelp, unknownSubcommandOrArity, type Handlers, type server } from '../../commands';
-import { replyBulk } from '../byte-strings';
+import { replyBulks } from '../byte-strings';
 import type { NodeHandler } from '../node-call';
 
 const ENTRIES_DEFAULT = 10;
@@ -27,8 +27,7 @@ export const tracingHandlers = {
     for (const { id, unixSeconds, microseconds, words, address, clientName } of entries) {
       reply.array(6);
       for (const number of [id, unixSeconds, microseconds]) reply.integer(number);
-      reply.array(words.length);
-      for (const word of words) replyBulk(reply, word);
+      replyBulks(reply, words);
       reply.text(address);
       reply.text(clientName);
     }

@@ -15,7 +15,7 @@
  *
  * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
-import { clientTls, connect, type Flushable } from '../../net';
+import { addressText, clientTls, connect, type Flushable } from '../../net';
 import {
   ANNOUNCED_VERSION,
   MasterLink,
@@ -26,6 +26,8 @@ import {
 } from '../../replication';
 import type { StreamPosition } from '../../storage';
 import type { DataNode } from '../data-node';
+import { NO_CONNECTION, SUPERUSER } from '../replay';
+import { Session } from '../session';
 import { StreamApplier } from './stream-applier';
 import { FullSyncLoader, type FullSyncMode } from './full-sync-loader';
 import type { MasterAddress, Replication } from './replication';
@@ -41,6 +43,8 @@ export class ReplicaRole implements Flushable {
    * '' if there is no such reason. The data stay readable, and the replica is not promoted automatically (INFO shows priority 0).
    */
   error = '';
+  /** The connection to the master as CLIENT LIST and CLIENT KILL see it; null until the stream arrives. */
+  client: Session | null = null;
   /** Called when the state of the connection has changed. */
   onChange: () => void = () => undefined;
   /** Called when a master has answered our PSYNC. */
@@ -206,8 +210,25 @@ export class ReplicaRole implements Flushable {
       stream: (buffer, start, end) => this.streamed(buffer, start, end),
       acknowledgement: () => this.acknowledgement(),
       lost: () => this.lost(),
-      changed: () => this.onChange(),
+      changed: () => {
+        this.client = this.isConnected ? this.makeClient() : null;
+        this.onChange();
+      },
     };
+  }
+
+  private makeClient(): Session {
+    const { link, node, replication } = this;
+    const destroy = (): void =>
+      node.tasks.betweenCommands(() => link.fail('The connection with the master was killed.', 0));
+    const client = new Session(node.nextSessionId++, node, {
+      ...NO_CONNECTION,
+      remoteAddress: addressText(replication.master!),
+      destroy,
+    });
+    client.isFromMaster = true;
+    client.user = SUPERUSER;
+    return client;
   }
 
   /** The values of REPLCONF ACK: the applied offset, and with an append-only file also the offset that is on disk. */
@@ -270,7 +291,8 @@ export class ReplicaRole implements Flushable {
   }
 
   private streamed(buffer: Uint8Array, start: number, end: number): void {
-    const { applier } = this;
+    const { applier, client } = this;
+    if (client !== null) client.lastActiveMs = this.link.lastIoMs;
     if (applier.received(buffer, start, end)) {
       if (this.error !== '' && applier.offset > this.errorOffset) this.error = '';
     } else if (applier.failure === null) {

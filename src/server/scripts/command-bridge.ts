@@ -23,7 +23,7 @@ import { OUT_OF_MEMORY } from '../error-replies';
 import type { Session } from '../session';
 import { argumentString } from '../byte-strings';
 import { CommandEncoder } from './command-encoder';
-import { countedErrorTable, errorTable } from './error-tables';
+import { countedErrorTable, errorTable, raise } from './error-tables';
 import type { ScriptHost } from './host';
 import { ReplyDecoder } from './reply-decoder';
 
@@ -90,12 +90,16 @@ export class CommandBridge {
     this.propagates = targets === REPL_ALL || (targets & existing) !== 0;
   }
 
-  isCommand(args: LuaValue[]): boolean {
+  /** `redis.acl_check_cmd`. */
+  isAllowed(args: LuaValue[]): boolean {
     const error = this.encoder.encode(args);
     if (error !== null) throw new LuaError(errorTable(error));
-    const spec = specOf(this.encoder.command);
+    const { command } = this.encoder;
+    const spec = specOf(command) ?? raise('Invalid command passed to redis.acl_check_cmd()');
+    const { user } = this.session;
+    const isAllowed = user.isUnrestricted || (args.length >= spec.argcMin && user.denialOf(spec, command) === null);
     this.encoder.release();
-    return spec !== null;
+    return isAllowed;
   }
 
   /** @param raises an error reply is raised, and not returned */
@@ -132,6 +136,8 @@ export class CommandBridge {
     }
     if (gate?.isStale === true && (flags & FLAG_STALE) === 0)
       return 'ERR Can not execute the command on a stale replica';
+    const denial = this.node.access.reasonAgainst(this.session, spec, this.encoder.command, true);
+    if (denial !== null) return `ERR ACL failure in script: ${denial}`;
     if ((flags & (FLAG_WRITE | FLAG_MAY_REPLICATE)) === 0) return null;
     if (this.isReadOnly) return 'ERR Write commands are not allowed from read-only scripts.';
     if (!spec.isWrite || this.hasWritten || this.isReplay) return this.writeRefusal;

@@ -6,6 +6,7 @@ import type { CommandSpec } from '../../commands';
 import type { Turn } from '../../net';
 import type { ReceivedCommand } from '../../resp';
 import type { Journal, Keyspace } from '../../storage';
+import type { AccessControl } from '../access/access-control';
 import type { BackgroundTasks } from '../background-tasks';
 import type { Blocking } from '../blocking';
 import type { Gate } from '../gate';
@@ -24,6 +25,7 @@ export interface ScriptHost {
   readonly journal: Journal;
   readonly statistics: Statistics;
   readonly tracing: { readonly slowLog: { suspendedScriptEnded(endMs: number): void } };
+  readonly access: AccessControl;
   readonly memory: MemoryGauge;
   readonly blocking: Blocking;
   readonly pauses: Pauses;

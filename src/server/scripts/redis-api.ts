@@ -53,8 +53,7 @@ export function commandApi(bridge: CommandBridge): Api {
     REPL_NONE: 0,
     REPL_REPLICA,
     REPL_SLAVE: REPL_REPLICA,
-    // The only user may run all commands.
-    acl_check_cmd: (...args) => bridge.isCommand(args) || raise('Invalid command passed to redis.acl_check_cmd()'),
+    acl_check_cmd: (...args) => bridge.isAllowed(args),
     call: (...args) => bridge.call(args, true),
     error_reply: (...args) => errorTable(isOneString(args) ? withErrorCode(chargedText(args[0])!) : WRONG_ARGUMENTS),
     pcall: (...args) => bridge.call(args, false),

@@ -10,7 +10,7 @@ import { findKeys, KeyPositions, type CommandArguments, type CommandSpec } from 
 import { stringOfBytes } from '../../lua';
 import type { Flushable, Turn } from '../../net';
 import type { Database, Keyspace, KeyspaceObserver } from '../../storage';
-import { argumentString, replyBulk } from '../byte-strings';
+import { argumentString, replyBulk, replyBulks } from '../byte-strings';
 import type { Pushes } from '../replies/pushes';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
@@ -209,8 +209,7 @@ export class Tracking implements KeyspaceObserver, Flushable {
     push.push(words.length + 1);
     for (const word of words) replyBulk(push, word);
     if (keys === null) return push.null();
-    push.array(keys.length);
-    for (const key of keys) replyBulk(push, key);
+    replyBulks(push, keys);
   }
 
   private reportBrokenRedirect(session: Session): void {

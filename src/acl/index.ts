@@ -1,0 +1,6 @@
+/**
+ * acl: users and their permissions, in the rules of Redis 7.2. Names, rules and passwords have one character per byte.
+ */
+export { parseAclFile } from './file';
+export { type Denial, type Selector } from './selector';
+export { User } from './user';

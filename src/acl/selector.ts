@@ -1,0 +1,210 @@
+/**
+ * Selector: a set of commands, keys and channels. A user may run a command if one selector allows all its parts.
+ */
+import { ascii, globMatch, isGlob, sameBytes } from '../base';
+import {
+  commands,
+  findKeys,
+  FLAG_NO_AUTH,
+  keyFlagsOf,
+  KeyPositions,
+  type CommandArguments,
+  type CommandSpec,
+} from '../commands';
+import { BAD_SYNTAX, CommandRules, isOneWord } from './command-rules';
+
+/** What is not allowed, and the position of that argument. */
+export interface Denial {
+  readonly reason: 'command' | 'key' | 'channel';
+  readonly at: number;
+}
+
+const READ = 1;
+const WRITE = 2;
+const READ_WRITE = READ | WRITE;
+const KEY_RULE = /^(?:%([RW]+))?~/i;
+const ALIASES = new Map([
+  ['allkeys', '~*'],
+  ['allchannels', '&*'],
+  ['allcommands', '+@all'],
+  ['nocommands', '-@all'],
+]);
+
+/** For each command and each of its key specs. */
+const NEEDED_ACCESS = commands.all.map(({ keyLayout }) => keyLayout.specs.map(({ flags }) => accessOf(flags)));
+/** The same by the result of `keysOf`. */
+const accessByWords = new Map<string, number>();
+const positions = new KeyPositions();
+
+class Pattern {
+  private readonly bytes: Uint8Array;
+  /** Most patterns have the form `prefix*`, which needs only a comparison. */
+  private readonly isPrefix: boolean;
+
+  constructor(
+    readonly text: string,
+    readonly access = READ_WRITE,
+  ) {
+    this.bytes = ascii(text);
+    this.isPrefix = text.endsWith('*') && !text.includes('\\') && !isGlob(this.bytes.subarray(0, -1));
+  }
+
+  matches(buffer: Uint8Array, start: number, end: number): boolean {
+    const { length } = this.bytes;
+    if (!this.isPrefix) return globMatch(this.bytes, 0, length, buffer, start, end, false);
+    return end - start >= length - 1 && sameBytes(this.bytes, 0, buffer, start, length - 1);
+  }
+
+  equals(buffer: Uint8Array, start: number, end: number): boolean {
+    return end - start === this.bytes.length && sameBytes(this.bytes, 0, buffer, start, end - start);
+  }
+}
+
+export class Selector {
+  /** Null stands for all keys, or all channels. */
+  private constructor(
+    private readonly commandRules: CommandRules,
+    private keys: readonly Pattern[] | null,
+    private channels: readonly Pattern[] | null,
+  ) {}
+
+  static empty(hasAllChannels: boolean): Selector {
+    return new Selector(new CommandRules(), [], hasAllChannels ? null : []);
+  }
+
+  copy(): Selector {
+    return new Selector(this.commandRules.copy(), this.keys, this.channels);
+  }
+
+  get allowsAll(): boolean {
+    return this.keys === null && this.channels === null && this.commandRules.allowsAll;
+  }
+
+  get mayReadAllKeys(): boolean {
+    return this.keys?.some(({ text, access }) => text === '*' && (access & READ) !== 0) ?? true;
+  }
+
+  // ── checks ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  denialOf(spec: CommandSpec, args: CommandArguments): Denial | null {
+    if ((spec.flags & FLAG_NO_AUTH) === 0 && !this.commandRules.allows(spec, args)) return { reason: 'command', at: 0 };
+    if (spec.family === 'pubsub') return this.denialOfChannels(spec, args);
+    if (this.keys === null) return null;
+    findKeys(spec, args, positions);
+    const words = spec.declaration.keysOf?.(args);
+    for (let i = 0; i < positions.count; i++) {
+      const at = positions.positions[i];
+      const needed =
+        words === undefined ? (NEEDED_ACCESS[spec.id][positions.specs[i]] ?? READ_WRITE) : accessOfWords(words);
+      if (!allowsKey(this.keys, needed, args, at)) return { reason: 'key', at };
+    }
+    return null;
+  }
+
+  /** A subscription to a pattern needs a rule with exactly that pattern. */
+  allowsChannel(buffer: Uint8Array, start: number, end: number, isPattern: boolean): boolean {
+    return (
+      this.channels?.some((each) => (isPattern ? each.equals(buffer, start, end) : each.matches(buffer, start, end))) ??
+      true
+    );
+  }
+
+  private denialOfChannels({ name }: CommandSpec, { argc, buffer, starts, ends }: CommandArguments): Denial | null {
+    const end = name.endsWith('PUBLISH') ? 2 : /^[PS]?SUBSCRIBE/.test(name) ? argc : 0;
+    for (let at = 1; at < end; at++) {
+      if (!this.allowsChannel(buffer, starts[at], ends[at], name === 'PSUBSCRIBE')) return { reason: 'channel', at };
+    }
+    return null;
+  }
+
+  // ── rules ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Returns why the rule is invalid, or null. */
+  apply(given: string): string | null {
+    const word = given.toLowerCase();
+    const rule = ALIASES.get(word) ?? given;
+    if (rule === '~*' || word === 'resetkeys') this.keys = rule === '~*' ? null : [];
+    else if (rule === '&*' || word === 'resetchannels') this.channels = rule === '&*' ? null : [];
+    else if (rule[0] === '~' || rule[0] === '%') return this.addKeys(rule);
+    else if (rule[0] === '&') return this.addChannels(rule.slice(1));
+    else return rule[0] === '+' || rule[0] === '-' ? this.commandRules.apply(rule) : BAD_SYNTAX;
+    return null;
+  }
+
+  /** The rules, in the parts that ACL GETUSER shows. */
+  describe(): { commands: string; keys: string; channels: string } {
+    const keys = this.keys?.map(
+      ({ text, access }) => `${access === READ ? '%R' : access === WRITE ? '%W' : ''}~${text}`,
+    );
+    const channels = this.channels?.map(({ text }) => `&${text}`);
+    // After `~*` no other pattern could be read back.
+    const hasAllKeys = keys === undefined || keys.includes('~*');
+    return {
+      commands: String(this.commandRules),
+      keys: hasAllKeys ? '~*' : keys.join(' '),
+      channels: channels?.join(' ') ?? '&*',
+    };
+  }
+
+  toString(): string {
+    const { keys, channels } = this.describe();
+    return [keys, this.channels === null ? '' : 'resetchannels', channels, String(this.commandRules)]
+      .filter(Boolean)
+      .join(' ');
+  }
+
+  private addKeys(rule: string): string | null {
+    if (this.keys === null) return afterAll('keys', 'patterns');
+    const [head, letters = 'RW'] = KEY_RULE.exec(rule) ?? [];
+    if (head === undefined || !isOneWord(rule)) return BAD_SYNTAX;
+    this.keys = withPattern(
+      this.keys,
+      rule.slice(head.length),
+      (/r/i.test(letters) ? READ : 0) | (/w/i.test(letters) ? WRITE : 0),
+    );
+    return null;
+  }
+
+  private addChannels(text: string): string | null {
+    if (this.channels === null) return afterAll('channels', 'channels');
+    if (!isOneWord(text)) return BAD_SYNTAX;
+    this.channels = withPattern(this.channels, text, READ_WRITE);
+    return null;
+  }
+}
+
+function allowsKey(
+  keys: readonly Pattern[],
+  needed: number,
+  { buffer, starts, ends }: CommandArguments,
+  at: number,
+): boolean {
+  for (let i = 0; i < keys.length; i++) {
+    if ((keys[i].access & needed) === needed && keys[i].matches(buffer, starts[at], ends[at])) return true;
+  }
+  return false;
+}
+
+function withPattern(patterns: readonly Pattern[], text: string, access: number): Pattern[] {
+  if (patterns.every((each) => each.text !== text)) return [...patterns, new Pattern(text, access)];
+  return patterns.map((each) => (each.text === text ? new Pattern(text, each.access | access) : each));
+}
+
+function accessOf(flags: readonly string[]): number {
+  return (
+    (flags.includes('access') ? READ : 0) |
+    (['insert', 'update', 'delete'].some((flag) => flags.includes(flag)) ? WRITE : 0)
+  );
+}
+
+function accessOfWords(words: string): number {
+  if (!accessByWords.has(words)) accessByWords.set(words, accessOf(keyFlagsOf(words)));
+  return accessByWords.get(words)!;
+}
+
+function afterAll(what: string, list: string): string {
+  return (
+    `Adding a pattern after the * pattern (or the 'all${what}' flag) is not valid and does not have any effect. ` +
+    `Try 'reset${what}' to start with an empty list of ${list}`
+  );
+}

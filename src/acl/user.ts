@@ -1,0 +1,143 @@
+/**
+ * User: a name, passwords and selectors. Sessions refer to the object, so a change applies to them at once.
+ * Only the SHA-256 of a password is kept.
+ */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { ascii } from '../base';
+import type { CommandArguments, CommandSpec } from '../commands';
+import { isOneWord } from './command-rules';
+import { Selector, type Denial } from './selector';
+
+/** A rule that was refused, and why. Without a reason, it opens a selector that is never closed. */
+export interface RuleError {
+  readonly rule: string;
+  readonly reason: string | null;
+}
+
+const BAD_HASH = 'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters';
+
+export class User {
+  isEnabled = false;
+  acceptsAnyPassword = false;
+  /** Whether no command needs a check. */
+  isUnrestricted = false;
+  passwordHashes: readonly string[] = [];
+  /** The first one gets the rules that are not in parentheses. */
+  selectors: readonly Selector[];
+  /** Only stored: payloads are always checked. */
+  private payloadRule = 'sanitize-payload';
+
+  /** @param hasAllChannels whether new selectors allow all channels (`acl-pubsub-default`) */
+  constructor(
+    readonly name: string,
+    hasAllChannels = false,
+  ) {
+    this.selectors = [Selector.empty(hasAllChannels)];
+  }
+
+  static isValidName(name: string): boolean {
+    return name !== '' && isOneWord(name);
+  }
+
+  /** A user who may do everything, without a password. */
+  static unrestricted(name: string): User {
+    const user = new User(name);
+    user.change(['on', 'nopass', '~*', '&*', '+@all']);
+    return user;
+  }
+
+  accepts(password: string): boolean {
+    const given = ascii(hashOf(password));
+    return (
+      this.isEnabled &&
+      (this.acceptsAnyPassword || this.passwordHashes.some((hash) => timingSafeEqual(ascii(hash), given)))
+    );
+  }
+
+  /** Null if the user may run the command. Else the denial of the selector that came closest. */
+  denialOf(spec: CommandSpec, args: CommandArguments): Denial | null {
+    let closest: Denial | null = null;
+    for (let i = 0; i < this.selectors.length; i++) {
+      const denial = this.selectors[i].denialOf(spec, args);
+      if (denial === null) return null;
+      if (closest === null || denial.at > closest.at) closest = denial;
+    }
+    return closest;
+  }
+
+  /** For a command whose keys are known only when it runs, such as SORT with BY. */
+  mayReadAllKeysWith(spec: CommandSpec, args: CommandArguments): boolean {
+    return this.selectors.some((selector) => selector.mayReadAllKeys && selector.denialOf(spec, args) === null);
+  }
+
+  maySubscribe(name: string, isPattern: boolean): boolean {
+    return this.selectors.some((selector) => selector.allowsChannel(ascii(name), 0, name.length, isPattern));
+  }
+
+  /** Applies all rules, or none. A selector may span several words. */
+  change(words: readonly string[], hasAllChannels = false): RuleError | null {
+    const draft: User = Object.assign(new User(this.name), this);
+    draft.selectors = this.selectors.map((selector) => selector.copy());
+    for (let i = 0; i < words.length; i++) {
+      const first = i;
+      while (words[first].startsWith('(') && !words[i].endsWith(')')) {
+        if (++i === words.length) return { rule: words[first], reason: null };
+      }
+      const rule = words.slice(first, i + 1).join(' ');
+      const reason = rule === '' ? null : draft.apply(rule, hasAllChannels);
+      if (reason !== null) return { rule, reason };
+    }
+    draft.isUnrestricted = draft.selectors.some(({ allowsAll }) => allowsAll);
+    Object.assign(this, draft);
+    return null;
+  }
+
+  get flags(): string[] {
+    return [this.isEnabled ? 'on' : 'off', ...(this.acceptsAnyPassword ? ['nopass'] : []), this.payloadRule];
+  }
+
+  /** The line of ACL LIST and of an ACL file. */
+  toString(): string {
+    const selectors = this.selectors.map((selector, i) => (i === 0 ? String(selector) : `(${selector})`));
+    return ['user', this.name, ...this.flags, ...this.passwordHashes.map((hash) => `#${hash}`), ...selectors].join(' ');
+  }
+
+  private apply(rule: string, hasAllChannels: boolean): string | null {
+    const word = rule.toLowerCase();
+    if ('><#!'.includes(rule[0])) return this.changePassword(rule[0], rule.slice(1));
+    if (rule[0] === '(') return this.addSelector(rule.slice(1, -1), Selector.empty(hasAllChannels));
+    if (word === 'on' || word === 'off') this.isEnabled = word === 'on';
+    else if (word === 'nopass' || word === 'resetpass')
+      [this.acceptsAnyPassword, this.passwordHashes] = [word === 'nopass', []];
+    else if (word === 'sanitize-payload' || word === 'skip-sanitize-payload') this.payloadRule = word;
+    else if (word === 'clearselectors') this.selectors = this.selectors.slice(0, 1);
+    else if (word === 'reset') Object.assign(this, new User(this.name, hasAllChannels));
+    else return this.selectors[0].apply(rule);
+    return null;
+  }
+
+  private changePassword(sign: string, text: string): string | null {
+    const hash = sign === '>' || sign === '<' ? hashOf(text) : text;
+    const hashes = new Set(this.passwordHashes);
+    if (!/^[0-9a-f]{64}$/.test(hash)) return BAD_HASH;
+    if (sign === '>' || sign === '#') hashes.add(hash);
+    else if (!hashes.delete(hash)) return 'The password you are trying to remove from the user does not exist';
+    this.passwordHashes = [...hashes];
+    this.acceptsAnyPassword = false;
+    return null;
+  }
+
+  private addSelector(rules: string, selector: Selector): string | null {
+    for (const rule of rules.split(' ').filter(Boolean)) {
+      // In a file, such a rule would close the selector.
+      const reason = rule.endsWith(')') ? 'Syntax error' : selector.apply(rule);
+      if (reason !== null) return reason;
+    }
+    this.selectors = [...this.selectors, selector];
+    return null;
+  }
+}
+
+function hashOf(password: string): string {
+  return createHash('sha256').update(password, 'latin1').digest('hex');
+}
