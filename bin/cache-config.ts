@@ -4,7 +4,7 @@
  * that replicate their state.
  */
 import { VERSION } from '../src/base';
-import { ConfigNode, configSettings } from '../src/config';
+import { ConfigNode, configMetrics, configSettings } from '../src/config';
 import { runDaemon } from './daemon';
 
 await runDaemon({
@@ -24,7 +24,9 @@ await runDaemon({
     ['cluster-secret text', 'secret that all config servers share'],
     ['dir .', 'directory of the state'],
     ['requirepass secret', 'password that every connection must give'],
+    ['metrics-port 9121', 'HTTP port for /metrics, /ready and /live'],
     ['loglevel notice', 'debug, verbose, notice, warning or nothing'],
   ],
+  metrics: configMetrics,
   make: (world, settings) => new ConfigNode(world, settings),
 });

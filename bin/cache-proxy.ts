@@ -3,7 +3,7 @@
  * cache-proxy: a stateless gateway that routes by slot.
  */
 import { VERSION } from '../src/base';
-import { ProxyNode, proxySettings } from '../src/proxy';
+import { ProxyNode, proxyMetrics, proxySettings } from '../src/proxy';
 import { runDaemon } from './daemon';
 
 await runDaemon({
@@ -19,7 +19,9 @@ await runDaemon({
     ['group "1 host:port"', 'instead: a fixed group; may be repeated, slots are spread evenly'],
     ['requirepass secret', 'password that clients must give'],
     ['server-password secret', 'password for the data nodes'],
+    ['metrics-port 9121', 'HTTP port for /metrics, /ready and /live'],
     ['loglevel notice', 'debug, verbose, notice, warning or nothing'],
   ],
+  metrics: proxyMetrics,
   make: (world, settings) => new ProxyNode(world, settings),
 });

@@ -3,7 +3,7 @@
  * cache-server: a Redis-compatible data node. Takes a redis.conf and redis-server's flags.
  */
 import { VERSION } from '../src/base';
-import { DataNode, REDIS_VERSION, SERVER_DIRECTIVES, serverSettings, warmUp } from '../src/server';
+import { DataNode, REDIS_VERSION, SERVER_DIRECTIVES, serverMetrics, serverSettings, warmUp } from '../src/server';
 import { runDaemon } from './daemon';
 
 await runDaemon({
@@ -26,8 +26,10 @@ await runDaemon({
     ['maxclients 10000', 'maximum number of client connections'],
     ['databases 16', 'number of databases for SELECT'],
     ['redis-version 7.2.5', 'version reported to clients'],
+    ['metrics-port 9121', 'HTTP port for /metrics, /ready and /live'],
     ['loglevel notice', 'debug, verbose, notice, warning or nothing'],
   ],
   prepare: warmUp,
+  metrics: serverMetrics,
   make: (world, settings, configFile) => new DataNode(world, settings, configFile),
 });

@@ -28,6 +28,7 @@ import {
   type SettingsTable,
   type World,
 } from '../src/base';
+import type { MetricsSource } from '../src/metrics';
 import { addressText, fitClientsToOpenFiles, type Address, type ListenerSettings } from '../src/net';
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground } from './background';
 import { writePidFile } from './pid-file';
@@ -40,6 +41,8 @@ interface CommonValues {
   readonly port: number;
   readonly daemonize: boolean;
   readonly pidfile: string;
+  readonly 'metrics-port': number;
+  readonly 'metrics-bind': string;
   readonly supervised?: string;
 }
 
@@ -69,6 +72,7 @@ export interface Daemon<Table extends SettingsTable, N extends Node> {
   /** What --version prints. */
   readonly version: string;
   make(world: World, settings: Settings<Table>, configFile: string | null): N;
+  metrics(node: N): MetricsSource;
   /** Runs before the node starts to listen. */
   prepare?(world: World): Promise<void>;
   /** Logs warnings about the settings before the start. Returns a reason not to start, or null. */
@@ -184,6 +188,12 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
     node.once('listening', listening);
   }
   try {
+    if (values['metrics-port'] !== 0) {
+      const { serveMetrics } = await import('./metrics-server');
+      const source = daemon.metrics(node);
+      const isReady = (): boolean => isListening && !isStopping && source.isReady();
+      await serveMetrics(values['metrics-bind'], values['metrics-port'], { ...source, isReady }, log);
+    }
     await daemon.prepare?.(world);
     await node.start();
     listening();

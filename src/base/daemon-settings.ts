@@ -1,7 +1,7 @@
 /**
- * Settings of the process that all daemons have. Names and meanings are Redis'.
+ * Settings of the process that all daemons have. Names and meanings are Redis', except for those of the metrics.
  */
-import { oneOf, text, yesNo } from './settings-kinds';
+import { integer, oneOf, text, yesNo } from './settings-kinds';
 
 export function daemonSettings() {
   return {
@@ -13,6 +13,12 @@ export function daemonSettings() {
       immutable: true,
       does: 'File for the number of the process, relative to `dir`; removed at the end. Empty for none.',
     }),
+    'metrics-port': integer(0, {
+      max: 65_535,
+      immutable: true,
+      does: 'HTTP port of the daemon for /metrics, /ready and /live; 0 for none.',
+    }),
+    'metrics-bind': text('127.0.0.1', { immutable: true, does: 'Address of `metrics-port`, which has no password.' }),
     loglevel: oneOf('notice', ['debug', 'verbose', 'notice', 'warning', 'nothing'], {
       does: 'Least level that is logged.',
     }),

@@ -234,6 +234,14 @@ export const server = family(
       since: '6.0.0',
       cost: 'O(1)',
     },
+    'DEBUG QUICKLIST-PACKED-THRESHOLD': {
+      usage: 'size',
+      flags: 'admin noscript loading stale protected',
+      reply: 'OK',
+      does: 'Checks its argument, and has no effect: lists have no plain nodes here.',
+      since: '7.0.0',
+      cost: 'O(1)',
+    },
     'DEBUG RELOAD': {
       usage: '[MERGE | NOFLUSH | NOSAVE]...',
       flags: 'admin noscript loading stale protected',
@@ -393,6 +401,7 @@ export const server = family(
       hidesSubcommands: true,
     },
     ACL: { does: 'Commands about users and their permissions.', since: '6.0.0' },
+    LATENCY: { does: 'Commands about delays.', since: '2.8.13' },
     SLOWLOG: { does: 'Commands about the log of slow commands.', since: '2.2.12' },
     MEMORY: { does: 'Reports the use of memory.', since: '4.0.0' },
     SLOTCACHE: { does: 'Contains the commands of the control plane of a cluster.', since: '7.2.0' },

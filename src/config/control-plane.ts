@@ -96,7 +96,7 @@ export class ControlPlane implements ControlHost {
   private isStopped = false;
   private electedMs = NaN;
   private isConfirmedLeader = false;
-  private readonly status: ClusterStatus;
+  readonly status: ClusterStatus;
 
   constructor(
     readonly world: World,

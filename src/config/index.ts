@@ -51,3 +51,4 @@ export { type Parting, type PassedRequest, type Scene } from './deprecated';
 export { configSettings, type ConfigSettings } from './settings';
 export { ConfigState, type Acceptance, type Refusal } from './state';
 export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from './state-parts';
+export { configMetrics } from './metrics';

@@ -3,6 +3,7 @@
  * use `infoText` for INFO.
  */
 export { ErrorCounts } from './error-counts';
+export { Histogram } from './histogram';
 export { fixed, human, infoText, type Fields, type Section, type Sections } from './info';
 export {
   byteRateFields,
@@ -18,4 +19,5 @@ export {
   type NodeFacts,
 } from './info-fields';
 export { Rate, RATE_SAMPLE_EVERY_MS } from './rate';
+export { LatencyWindow, type MetricsSource, type Sample } from './samples';
 export { TrafficStatistics } from './traffic';

@@ -19,32 +19,17 @@
  * - `database` is the one that the next command in `out` will run in. If necessary, a SELECT is sent before it.
  */
 import Denque from 'denque';
-import { isFailpointOn, Output, type World } from '../base';
-import type { Address, Flushable, Turn } from '../net';
+import { isFailpointOn, Output } from '../base';
+import type { Address, Flushable } from '../net';
 import { NEED_MORE, REPLY, ReplyParser, replyTypes, writeCommand, type CommandArgument } from '../resp';
 import type { Group, Member } from '../slots';
+import type { BackendHost } from './backend-host';
 import { deliver, failAll, settle } from './delivery';
 import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, unreachable } from './error-replies';
-import { epochOf, errorOf, greetingOf, Link, type Dial } from './link';
+import { epochOf, errorOf, greetingOf, Link } from './link';
+import { RoundTrips } from './round-trips';
 import type { Session } from './session';
-import type { ProxySettings } from './settings';
 import { Ticket } from './ticket';
-
-/** What a backend needs of its proxy. */
-export interface BackendHost {
-  readonly world: World;
-  readonly settings: ProxySettings;
-  readonly turn: Turn;
-  readonly dial: Dial;
-  /** Announces activity in this turn; returns the time at which the turn began, monotonic ms. */
-  beginTurn(): number;
-  /** Whether commands may be sent at all. A proxy that follows config servers needs a lease for that. */
-  readonly mayServe: boolean;
-  /** Whether views come from config servers, so that a broken server may be replaced. */
-  readonly isFollower: boolean;
-  resumeParked(): void;
-  backendClosed(backend: Backend): void;
-}
 
 export type BackendState = 'idle' | 'connecting' | 'open' | 'broken' | 'closed';
 
@@ -84,6 +69,7 @@ export class Backend implements Flushable {
   private unwritten = 0;
   private database = 0;
   private lastHeardMs = 0;
+  private roundTrips: RoundTrips | null = null;
   private failures = 0;
   /** It takes commands. */
   private isReady = false;
@@ -125,6 +111,7 @@ export class Backend implements Flushable {
   begin(database: number): void {
     const nowMs = this.host.beginTurn();
     if (this.owed === 0) this.lastHeardMs = nowMs;
+    if (this.host.durations) (this.roundTrips ??= new RoundTrips(this.host.durations)).sent(nowMs, this.owed);
     if (this.database !== database) this.select(database);
     this.host.turn.join(this);
   }
@@ -231,6 +218,7 @@ export class Backend implements Flushable {
       ticket = inFlight.peekFront();
     }
     if (runSession !== null) runSession.out.bytes(buffer, runStart, runEnd);
+    this.roundTrips?.answered(this.lastHeardMs, this.owed);
     if (!isValid) this.giveUp(ticket === OWN ? errorOf(parser) : 'it sent a reply without a command');
     else if (answer !== NEED_MORE) this.giveUp(`it broke the protocol: ${parser.errorText}`);
     else if (this.isRetiring && this.owed === 0) this.close();

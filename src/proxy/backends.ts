@@ -8,7 +8,8 @@
  */
 import { isFailpointOn } from '../base';
 import { SLOT_COUNT, type ClusterView, type Group, type SlotId, type SlotRouter } from '../slots';
-import { Backend, type BackendHost } from './backend';
+import { Backend } from './backend';
+import type { BackendHost } from './backend-host';
 import { lapsedBeforeAnswer, NO_LEASE } from './error-replies';
 
 export class Backends {

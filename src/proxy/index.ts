@@ -19,3 +19,4 @@ export {
   WRONG_ARITY,
 } from './route';
 export { PROXY_SETTINGS, proxySettings, staticView, type ProxySettings, type StaticGroup } from './settings';
+export { proxyMetrics } from './metrics';

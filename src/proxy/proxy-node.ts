@@ -10,7 +10,7 @@
  */
 import { Output, ProcessGauge, type World } from '../base';
 import { commands, type CommandSpec } from '../commands';
-import { RATE_SAMPLE_EVERY_MS, TrafficStatistics } from '../metrics';
+import { RATE_SAMPLE_EVERY_MS, TrafficStatistics, type Histogram } from '../metrics';
 import {
   connect,
   Listeners,
@@ -27,7 +27,8 @@ import type { CommandParser, ProtocolLimits } from '../resp';
 import { SlotRouter, type ClusterView } from '../slots';
 import type { Connect } from '../views';
 import { ControlPlaneClient } from './control-plane-client';
-import type { Backend, BackendHost } from './backend';
+import type { Backend } from './backend';
+import type { BackendHost } from './backend-host';
 import { Backends } from './backends';
 import { DeprecatedProxyNode } from './deprecated';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
@@ -59,6 +60,8 @@ const LOCAL_NAMES: ReadonlySet<string> = new Set([...Object.keys(localCommands),
 
 export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
   readonly statistics = new TrafficStatistics(commands.all.length);
+  /** How long servers took to answer; null unless metrics are collected. */
+  durations: Histogram | null = null;
   readonly processGauge = new ProcessGauge();
   readonly serverSockets: Listeners;
   readonly turn: Turn;

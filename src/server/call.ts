@@ -52,7 +52,11 @@ export interface CallHost extends CallNode {
   readonly journal: Journal;
   readonly blocking: Blocking;
   readonly keyEvents: KeyEvents;
-  readonly statistics: CallNode['statistics'] & { keyspaceHits: number; keyspaceMisses: number };
+  readonly statistics: CallNode['statistics'] & {
+    keyspaceHits: number;
+    keyspaceMisses: number;
+    checkedPayloads: number;
+  };
   changes: number;
 }
 

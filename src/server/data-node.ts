@@ -182,7 +182,7 @@ export class DataNode extends DeprecatedDataNode {
     this.gracefulShutdown = new Shutdown(this);
     this.keyEvents = new KeyEvents(this);
     this.tracing = new Tracing(this);
-    this.keyspace.removals = new Removals(this.journal, this.keyEvents, this.tracing.tracking);
+    this.keyspace.removals = new Removals(settings, this.journal, this.keyEvents, this.tracing.tracking);
     this.scripting = new Scripting(this, this.suspension);
     this.dispatch = new Dispatch(this);
     this.periodicWork = new PeriodicWork(this, new ExpiryCycle(this.keyspace));

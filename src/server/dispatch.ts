@@ -16,6 +16,7 @@
 import {
   commands,
   FLAG_DENYOOM,
+  FLAG_FAST,
   FLAG_MAY_REPLICATE,
   FLAG_NO_AUTH,
   FLAG_NO_MULTI,
@@ -277,11 +278,12 @@ export class Dispatch {
 
   private runTimed(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
     const { statistics } = this.node;
-    const { slowLog } = this.node.tracing;
+    const { latency, slowLog } = this.node.tracing;
     const startMs = statistics.beginTimed(this.nowMs);
     this.run(handler, session);
     const endMs = this.nowMs();
     statistics.ranTimed(spec, startMs, endMs, session.parked === null);
+    latency.observe((spec.flags & FLAG_FAST) === 0 ? 'command' : 'fast-command', endMs - startMs);
     if (endMs - startMs < slowLog.thresholdMs && !session.isSuspended) return;
     // The time of a command in a script or a file includes the work before it.
     if (!this.call.isInScript && (!this.call.isReplay || session.isFromMaster))

@@ -3,3 +3,4 @@ export { type PauseMode } from './pauses';
 export { warmUp } from './warm-up';
 export { serverSettings, SERVER_DIRECTIVES, type ServerSettings } from './settings';
 export { REDIS_VERSION } from '../net';
+export { serverMetrics } from './metrics';

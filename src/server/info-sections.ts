@@ -44,7 +44,7 @@ export const SECTIONS: Sections<DataNode> = {
   modules: { title: 'Modules', fields: () => ({}) },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: ({ statistics }) => errorFields(statistics.errors) },
-  latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: () => ({}) },
+  latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: latencyFields },
   cluster: { title: 'Cluster', fields: () => ({ cluster_enabled: 0 }) },
   keyspace: { title: 'Keyspace', fields: keyspaceFields },
   slotcache: { title: 'Slotcache', fields: slotcacheFields },
@@ -154,8 +154,8 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
     total_net_repl_input_bytes: replication.replicaRole.receivedBytes,
     total_net_repl_output_bytes: replication.feeds.sentBytes,
     ...byteRateFields(statistics),
-    instantaneous_input_repl_kbps: fixed(0),
-    instantaneous_output_repl_kbps: fixed(0),
+    instantaneous_input_repl_kbps: fixed(statistics.replicationInputRate.perSecond / 1024),
+    instantaneous_output_repl_kbps: fixed(statistics.replicationOutputRate.perSecond / 1024),
     rejected_connections: statistics.connectionsRejected,
     sync_full: statistics.fullSyncs,
     sync_partial_ok: statistics.partialSyncs,
@@ -164,10 +164,10 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
     ...(expiredFields > 0 ? { expired_subkeys: expiredFields } : {}),
     expired_keys: keyspace.expiredKeys - statistics.expiredBefore,
     expired_stale_perc: fixed(0),
-    expired_time_cap_reached_count: 0,
-    expire_cycle_cpu_milliseconds: 0,
+    expired_time_cap_reached_count: statistics.unfinishedExpiries,
+    expire_cycle_cpu_milliseconds: Math.floor(statistics.expiryMs),
     evicted_keys: keyspace.eviction.evictedKeys - statistics.evictedBefore,
-    evicted_clients: 0,
+    evicted_clients: statistics.evictedClients,
     total_eviction_exceeded_time: 0,
     current_eviction_exceeded_time: 0,
     keyspace_hits: statistics.keyspaceHits,
@@ -191,7 +191,7 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
     tracking_total_prefixes: tracing.tracking.broadcasts.size,
     unexpected_error_replies: statistics.unexpectedErrors,
     total_error_replies: statistics.errors.total,
-    dump_payload_sanitizations: 0,
+    dump_payload_sanitizations: statistics.checkedPayloads,
     total_reads_processed: statistics.reads,
     total_writes_processed: statistics.writes,
     io_threaded_reads_processed: 0,
@@ -221,6 +221,17 @@ function commandFields({ statistics }: DataNode): Fields {
     fields[`cmdstat_${replyName(spec)}`] =
       `calls=${calls},usec=${Math.round(microseconds)},usec_per_call=${fixed(perCall)},` +
       `rejected_calls=${rejected},failed_calls=${failed}`;
+  }
+  return fields;
+}
+
+function latencyFields({ settings, statistics }: DataNode): Fields {
+  const fields: Fields = {};
+  const percentiles = settings.values['latency-tracking-info-percentiles'];
+  for (const [id, histogram] of statistics.histograms.entries()) {
+    if (histogram === null || !statistics.keepsHistograms) continue;
+    const values = percentiles.map((percentile) => `p${percentile}=${fixed(histogram.quantile(percentile / 100), 3)}`);
+    fields[`latency_percentiles_usec_${replyName(commands.all[id])}`] = values.join();
   }
   return fields;
 }

@@ -7,11 +7,13 @@
  */
 import { RATE_SAMPLE_EVERY_MS } from '../metrics';
 import type { ExpiryCycle } from '../storage';
+import { clientsToEvict } from './client-eviction';
 import type { DataNode } from './data-node';
 
 const SLICE_MS = 1;
 const BETWEEN_SLICES_MS = 3;
 const CHECK_SESSIONS_EVERY_MS = 1000;
+const EVICT_CLIENTS_EVERY_MS = 100;
 const TRIM_EVERY_MS = 1000;
 
 export class PeriodicWork {
@@ -33,7 +35,8 @@ export class PeriodicWork {
     const hz = node.settings.values['hz'];
     this.cancel.push(
       timers.every(1000 / hz, () => node.tasks.outsideScripts(this.runSlice)),
-      timers.every(RATE_SAMPLE_EVERY_MS, () => node.statistics.sampleRates(node.world.clock.monotonicMs())),
+      timers.every(RATE_SAMPLE_EVERY_MS, () => this.sampleRates()),
+      timers.every(EVICT_CLIENTS_EVERY_MS, () => this.evictClients()),
       timers.every(CHECK_SESSIONS_EVERY_MS, () => this.checkSessions()),
       timers.every(TRIM_EVERY_MS, () => this.returnMemory()),
     );
@@ -51,7 +54,7 @@ export class PeriodicWork {
     this.sliceEndMs = startMs + SLICE_MS;
     node.keyspace.setTime(clock.wallMs());
     if (node.keyspace.needsReclaim) node.keyspace.reclaim(this.isTimeUp);
-    if (node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
+    if (node.activeExpiry && !this.isTimeUp()) this.expire();
     if (!this.isTimeUp()) node.makeRoom(this.isTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
     // Commands that wait for a key may have to end because it was deleted, and deletions must leave the journal.
@@ -67,6 +70,33 @@ export class PeriodicWork {
         this.slicePending = false;
         node.tasks.outsideScripts(this.runSlice);
       });
+    }
+  }
+
+  private expire(): void {
+    const { statistics, tracing, world } = this.node;
+    const startMs = world.clock.monotonicMs();
+    this.expiry.run(this.isTimeUp);
+    const endMs = world.clock.monotonicMs();
+    statistics.expiryMs += endMs - startMs;
+    if (endMs >= this.sliceEndMs) statistics.unfinishedExpiries++;
+    tracing.latency.observe('expire-cycle', endMs - startMs);
+  }
+
+  private sampleRates(): void {
+    const { replication, statistics, world } = this.node;
+    const nowMs = world.clock.monotonicMs();
+    statistics.sampleRates(nowMs);
+    statistics.replicationInputRate.sample(replication.replicaRole.receivedBytes, nowMs);
+    statistics.replicationOutputRate.sample(replication.feeds.sentBytes, nowMs);
+  }
+
+  private evictClients(): void {
+    const { sessions, settings, statistics, world } = this.node;
+    for (const session of clientsToEvict(sessions.values(), settings)) {
+      world.log('notice', `Evicting client: ${session.describe()}`);
+      statistics.evictedClients++;
+      session.kill();
     }
   }
 

@@ -2,19 +2,24 @@
  * Removals: reports the keys and fields that expire or are evicted, to the journal and to clients.
  */
 import type { Bytes } from '../base';
-import type { Database, Journal, RemovalListener } from '../storage';
+import { fixedWord, type Database, type Journal, type RemovalListener } from '../storage';
 import type { KeyEvents } from './pubsub/key-events';
+import type { ServerSettings } from './settings';
 import type { Tracking } from './tracing/tracking';
+
+const UNLINK = fixedWord('UNLINK');
 
 export class Removals implements RemovalListener {
   constructor(
+    private readonly settings: ServerSettings,
     private readonly journal: Journal,
     private readonly events: KeyEvents,
     private readonly tracking: Tracking,
   ) {}
 
   keyRemoved(database: Database, key: Bytes, isEvicted = false): void {
-    this.journal.keyRemoved(database, key);
+    const isLazy = this.settings.values[isEvicted ? 'lazyfree-lazy-eviction' : 'lazyfree-lazy-expire'];
+    this.journal.keyRemoved(database, key, isEvicted, isLazy ? UNLINK : undefined);
     this.tracking.invalidate(key);
     this.events.notify(isEvicted ? 'evicted' : 'expired', database, key);
   }

@@ -5,18 +5,7 @@
  * To give a setting an effect, move it to settings.ts; nothing else is needed here. If a user sets one of these to
  * another value than its default, a warning at the start names it (`Settings.inertInUse`).
  */
-import {
-  integer,
-  LONG_MAX,
-  memory,
-  oneOf,
-  percentiles,
-  text,
-  UNSIGNED_LONG_MAX,
-  words,
-  yesNo,
-  type Traits,
-} from '../base';
+import { integer, LONG_MAX, memory, oneOf, text, UNSIGNED_LONG_MAX, words, yesNo, type Traits } from '../base';
 import { hostName, oomScores, processTitle } from './settings-checks';
 
 const MEBIBYTE = 1024 * 1024;
@@ -61,9 +50,6 @@ const REPLICATION = {
 
 const MEMORY = {
   'maxmemory-eviction-tenacity': integer(10, inert('How long eviction may take, from 0 to 100.', { max: 100 })),
-  'maxmemory-clients': memory(0, inert('Bytes, or percent of maxmemory, for all clients together.', { percent: true })),
-  'lazyfree-lazy-eviction': yesNo(false, needless('Frees evicted values in the background.')),
-  'lazyfree-lazy-expire': yesNo(false, needless('Frees expired values in the background.')),
   'lazyfree-lazy-server-del': yesNo(false, needless('Frees overwritten values in the background.')),
   'lazyfree-lazy-user-del': yesNo(false, needless('Makes DEL act as UNLINK.')),
   'lazyfree-lazy-user-flush': yesNo(false, needless('Makes FLUSHALL and FLUSHDB act as with ASYNC.')),
@@ -94,12 +80,6 @@ const ENCODINGS = {
 };
 
 const OBSERVATION = {
-  'latency-monitor-threshold': integer(
-    0,
-    inert('Milliseconds from which an event is recorded; 0 for never.', { max: LONG_MAX }),
-  ),
-  'latency-tracking': yesNo(true, inert('Keeps a histogram of latency per command.')),
-  'latency-tracking-info-percentiles': percentiles([50, 99, 99.9], inert('Percentiles that INFO shows.')),
   'syslog-enabled': yesNo(false, inert('Logs to the system log.', { immutable: true })),
   'syslog-ident': text('redis', inert('Name in the system log.', { immutable: true })),
   'syslog-facility': oneOf(

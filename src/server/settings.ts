@@ -13,6 +13,7 @@ import {
   memory,
   oneOf,
   outputLimits,
+  percentiles,
   Settings,
   UNSIGNED_LONG_MAX,
   yesNo,
@@ -51,6 +52,13 @@ const EFFECTIVE_SETTINGS = {
     max: UNSIGNED_LONG_MAX,
     does: 'Bytes of data after which `maxmemory-policy` decides; 0 for no limit.',
   }),
+  'maxmemory-clients': memory(0, {
+    percent: true,
+    does: 'Bytes, or percent of maxmemory, for the buffers of all clients together.',
+  }),
+  // Large values are always freed in the background here. These matter to a Redis that is a replica.
+  'lazyfree-lazy-eviction': yesNo(false, { does: 'Propagates evictions as UNLINK instead of DEL.' }),
+  'lazyfree-lazy-expire': yesNo(false, { does: 'Propagates expiries as UNLINK instead of DEL.' }),
   activedefrag: yesNo(true, {
     does: 'Moves keys together after many deletions, so that memory returns to the system.',
   }),
@@ -93,6 +101,12 @@ const EFFECTIVE_SETTINGS = {
     newerNames: ['commandlog-slow-execution-max-len'],
     does: 'Entries of the slow log.',
   }),
+  'latency-monitor-threshold': integer(0, {
+    max: LONG_MAX,
+    does: 'Milliseconds from which an event is recorded; 0 for never.',
+  }),
+  'latency-tracking': yesNo(true, { does: 'Keeps a histogram of latency per command.' }),
+  'latency-tracking-info-percentiles': percentiles([50, 99, 99.9], { does: 'Percentiles that INFO shows.' }),
   hz: integer(10, {
     max: INT32_MAX,
     adjust: (value) => Math.min(500, Math.max(1, value)),

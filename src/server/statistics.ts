@@ -6,7 +6,7 @@
  * input are timed individually. So the sums are exact, and a single slow command is visible.
  */
 import type { CommandSpec, CommandTable } from '../commands';
-import { TrafficStatistics } from '../metrics';
+import { Histogram, Rate, TrafficStatistics } from '../metrics';
 
 /** How many commands of a batch are remembered. For a longer batch, the time so far is divided earlier. */
 const BATCH_MAX = 1024;
@@ -15,6 +15,12 @@ export class Statistics extends TrafficStatistics {
   readonly microseconds: Float64Array;
   readonly rejectedCalls: Float64Array;
   readonly failedCalls: Float64Array;
+  /** The durations of each command; null before its first call. */
+  readonly histograms: (Histogram | null)[];
+  /** `latency-tracking`. */
+  keepsHistograms = true;
+  readonly replicationInputRate = new Rate();
+  readonly replicationOutputRate = new Rate();
 
   /** Commands that users were not allowed to run, by the reason. */
   denials = { command: 0, key: 0, channel: 0 };
@@ -32,6 +38,11 @@ export class Statistics extends TrafficStatistics {
   partialRefusals = 0;
   /** Errors of commands from a master or a file, which should never fail. */
   unexpectedErrors = 0;
+  evictedClients = 0;
+  checkedPayloads = 0;
+  /** Time in active expiry, and how often it has not finished within its slice. */
+  expiryMs = 0;
+  unfinishedExpiries = 0;
 
   private readonly batch = new Uint16Array(BATCH_MAX);
   private batchLength = 0;
@@ -43,6 +54,7 @@ export class Statistics extends TrafficStatistics {
     this.microseconds = new Float64Array(count);
     this.rejectedCalls = new Float64Array(count);
     this.failedCalls = new Float64Array(count);
+    this.histograms = table.all.map(() => null);
   }
 
   /** The time that was measured last: at the start of the batch, or at the end of a timed command. */
@@ -73,6 +85,7 @@ export class Statistics extends TrafficStatistics {
   /** Counts that command. If it was blocked, only its time counts now; the command counts when it is done. */
   ranTimed(spec: CommandSpec, startMs: number, endMs: number, isDone: boolean): void {
     if (isDone) this.ran(spec.id);
+    if (isDone) this.addToHistogram(spec.id, Histogram.bucketOf((endMs - startMs) * 1000), 1);
     this.microseconds[spec.id] += (endMs - startMs) * 1000;
     // The batch has the O(1) commands that ran within an EXEC or a script.
     this.endBatch(endMs);
@@ -83,14 +96,23 @@ export class Statistics extends TrafficStatistics {
     const { batch, batchLength, calls, microseconds } = this;
     if (batchLength > 0) {
       const share = (Math.max(0, nowMs - this.batchStartMs) * 1000) / batchLength;
-      for (let i = 0; i < batchLength; i++) {
-        calls[batch[i]]++;
-        microseconds[batch[i]] += share;
+      const bucket = Histogram.bucketOf(share);
+      // A pipeline often repeats one command.
+      for (let start = 0, end = 1; start < batchLength; start = end++) {
+        const id = batch[start];
+        while (end < batchLength && batch[end] === id) end++;
+        calls[id] += end - start;
+        microseconds[id] += share * (end - start);
+        this.addToHistogram(id, bucket, end - start);
       }
       this.commands += batchLength;
       this.batchLength = 0;
     }
     this.batchStartMs = nowMs;
+  }
+
+  private addToHistogram(id: number, bucket: number, count: number): void {
+    if (this.keepsHistograms) (this.histograms[id] ??= new Histogram()).counts[bucket] += count;
   }
 
   /** CONFIG RESETSTAT. The arguments are the keyspace's counters, which are not reset. */
@@ -108,6 +130,8 @@ export class Statistics extends TrafficStatistics {
     this.fullSyncs = 0;
     this.partialSyncs = 0;
     this.partialRefusals = 0;
-    this.unexpectedErrors = 0;
+    this.unexpectedErrors = this.evictedClients = this.checkedPayloads = this.expiryMs = this.unfinishedExpiries = 0;
+    this.histograms.fill(null);
+    this.replicationOutputRate.reset();
   }
 }

@@ -342,10 +342,10 @@ export class Journal implements RemovalListener {
     return this;
   }
 
-  /** Appends a DEL for a key that was removed without a command, because it has expired or was evicted. */
-  keyRemoved(database: Database, key: Bytes): void {
+  /** Appends a DEL, or `command`, for a key that was removed without a command, because it has expired or was evicted. */
+  keyRemoved(database: Database, key: Bytes, _isEvicted?: boolean, command = DEL): void {
     if (!this.isActive) return;
-    this.begin(database.index, 2).fixed(DEL).word(key);
+    this.begin(database.index, 2).fixed(command).word(key);
     if (this.depth === 0 && this.position > COMMIT_FROM_BYTES) this.commitEarly();
   }
 

@@ -37,6 +37,7 @@ const DIFFERENCES: Readonly<Record<string, Partial<Facts>>> = {
   'ACL DELUSER': { tips: NODES_ALL_OK },
   'ACL SAVE': { tips: NODES_ALL_OK },
   'ACL SETUSER': { tips: NODES_ALL_OK },
+  'LATENCY RESET': { tips: ['request_policy:all_nodes', 'response_policy:agg_sum'] },
   'CONFIG RESETSTAT': { tips: NODES_ALL_OK },
   'CONFIG REWRITE': { tips: NODES_ALL_OK },
   // In 7.2 scripts may call blocking commands, which then do not wait.

@@ -4,7 +4,7 @@
  * The dispatch checks whether a client may use it (`enable-debug-command`). As in Redis, invalid numbers count as 0
  * here.
  */
-import { ascii, CacheError, globMatch } from '../../base';
+import { ascii, CacheError, globMatch, parseMemory } from '../../base';
 import { containerHelp, type Handlers, type server } from '../../commands';
 import { Digests, ENCODING_NAMES, ENCODING_QUICKLIST, type Address } from '../../storage';
 import type { NodeCall, NodeHandler } from '../node-call';
@@ -71,6 +71,11 @@ export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `
     const name = call.text(2).toLowerCase();
     if (Object.hasOwn(SAMPLES, name)) SAMPLES[name](call);
     else call.reply.error(`ERR Wrong protocol type name. Please use one of the following: ${SAMPLE_NAMES}`);
+  },
+
+  'DEBUG QUICKLIST-PACKED-THRESHOLD'(call) {
+    if (Number(parseMemory(call.text(2)) ?? Infinity) < 2 ** 32) call.reply.ok();
+    else call.reply.error('ERR argument must be a memory value bigger than 1 and smaller than 4gb');
   },
 
   'DEBUG RELOAD'(call) {

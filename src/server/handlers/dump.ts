@@ -46,6 +46,7 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
     if (!dumps.open(call.arg(3))) return call.reply.error(BAD_PAYLOAD);
     const stringBytesMax = call.isReplay ? REPLAYED_BYTES_MAX : call.node.settings.values['proto-max-bulk-len'];
     try {
+      call.node.statistics.checkedPayloads++;
       if (!dumps.restore(stringBytesMax)) return call.reply.error(BAD_DATA);
       if (expiryMs !== NO_EXPIRY && call.expiresAtOnce(expiryMs)) {
         if (options.mayReplace && database.delete(key)) {

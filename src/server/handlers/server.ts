@@ -12,7 +12,9 @@ import { configHandlers } from './config';
 import { controlHandlers } from './control';
 import { debugHandlers } from './debug';
 import { databaseHandlers } from './keyspace-wide';
+import { latencyHandlers } from './latency';
 import { memoryHandlers } from './memory';
+import { memoryReportHandlers } from './memory-reports';
 import { persistenceHandlers } from './persistence';
 import { replicasHandlers } from './replicas';
 import { rolesHandlers } from './roles';
@@ -29,7 +31,9 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...controlHandlers,
   ...databaseHandlers,
   ...debugHandlers,
+  ...latencyHandlers,
   ...memoryHandlers,
+  ...memoryReportHandlers,
   ...persistenceHandlers,
   ...replicasHandlers,
   ...rolesHandlers,

@@ -266,6 +266,7 @@ export class Persistence {
   snapshotBegan(beganMs: number): void {
     this.snapshots++;
     this.lastBeginMicroseconds = Math.round((this.node.world.clock.monotonicMs() - beganMs) * 1000);
+    this.node.tracing.latency.observe('fork', this.lastBeginMicroseconds / 1000);
     this.startTicking();
   }
 
@@ -313,7 +314,11 @@ export class Persistence {
 
   /** Called before replies leave; see Turn. */
   commit(): void {
+    const { journal, tracing, world } = this.node;
+    if (!journal.isPending || tracing.latency.thresholdMs === Infinity) return this.appendOnly.commit();
+    const startMs = world.clock.monotonicMs();
     this.appendOnly.commit();
+    if (this.appendOnly.state !== 'off') tracing.latency.observe('aof-write', world.clock.monotonicMs() - startMs);
   }
 
   // ── for DEBUG ────────────────────────────────────────────────────────────────────────────────────────────────

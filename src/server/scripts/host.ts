@@ -15,6 +15,7 @@ import type { Pauses } from '../pauses';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
 import type { Statistics } from '../statistics';
+import type { Tracing } from '../tracing/tracing';
 import type { Transaction } from '../transaction';
 import type { Libraries } from './library-codes';
 
@@ -24,7 +25,7 @@ export interface ScriptHost {
   readonly keyspace: Keyspace;
   readonly journal: Journal;
   readonly statistics: Statistics;
-  readonly tracing: { readonly slowLog: { suspendedScriptEnded(endMs: number): void } };
+  readonly tracing: Tracing;
   readonly access: AccessControl;
   readonly memory: MemoryGauge;
   readonly blocking: Blocking;

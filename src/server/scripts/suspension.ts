@@ -161,6 +161,7 @@ export class Suspension {
 
   private end({ parts, session }: SuspendedCommand, replyStart: number): void {
     const { node } = this;
+    node.tracing.latency.observe('command', this.durationMs);
     this.command = null;
     this.isActive = false;
     if (parts.length > 0) node.dispatch.holdReply(session, replyStart);

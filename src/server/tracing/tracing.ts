@@ -12,6 +12,8 @@ import {
   type CommandSpec,
 } from '../../commands';
 import type { Session } from '../session';
+import type { Statistics } from '../statistics';
+import { LatencyMonitor } from './latency-monitor';
 import { shownWords } from './shown-words';
 import { SlowLog } from './slow-log';
 import { Tracking, type TrackingHost } from './tracking';
@@ -31,11 +33,15 @@ export class Tracing {
   isActive = false;
   timesAllCommands = false;
   readonly slowLog: SlowLog;
+  readonly latency: LatencyMonitor;
   readonly tracking: Tracking;
   private readonly monitors = new Set<Session>();
 
-  constructor(private readonly node: TrackingHost & { readonly world: World }) {
+  constructor(private readonly node: TrackingHost & { readonly world: World; readonly statistics: Statistics }) {
     this.slowLog = new SlowLog(node);
+    this.latency = new LatencyMonitor(node);
+    node.statistics.keepsHistograms = node.settings.values['latency-tracking'];
+    node.settings.onChange('latency-tracking', (isOn) => (node.statistics.keepsHistograms = isOn));
     this.tracking = new Tracking(node, () => this.update());
     node.settings.onChange('slowlog-log-slower-than', () => this.update());
     this.update();
