@@ -1,0 +1,50 @@
+/**
+ * Three stock sentinels find our nodes and each other, and fail over.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { build, connectTo, endAll, freePort, hasProgram, startServer } from './daemon';
+
+const PATIENTLY = { timeout: 60_000, interval: 200 };
+
+beforeAll(build);
+afterAll(endAll);
+
+async function startSentinel(masterPort: number): Promise<number> {
+  const port = await freePort();
+  const folder = mkdtempSync(join(tmpdir(), 'slotcache-sentinel-'));
+  const file = join(folder, 'sentinel.conf');
+  const rules = [`monitor m 127.0.0.1 ${masterPort} 2`, 'down-after-milliseconds m 2000', 'failover-timeout m 5000'];
+  writeFileSync(file, `port ${port}\nbind 127.0.0.1\n${rules.map((rule) => `sentinel ${rule}\n`).join('')}`);
+  const child = spawn('redis-server', [file, '--sentinel'], { stdio: 'ignore' });
+  const ended = once(child, 'exit');
+  onTestFinished(async () => {
+    child.kill('SIGKILL');
+    await ended;
+    rmSync(folder, { recursive: true });
+  });
+  return port;
+}
+
+async function infoOf(port: number): Promise<string> {
+  const client = await connectTo(port);
+  return ((await client.command('INFO').finally(() => client.close())) as Buffer).toString();
+}
+
+test.skipIf(!hasProgram('redis-server'))('sentinels promote the replica of a killed master', async () => {
+  const [masterPort, replicaPort] = [await freePort(), await freePort()];
+  const master = await startServer(masterPort, '--repl-diskless-sync-delay', '0');
+  await startServer(replicaPort, '--replicaof', '127.0.0.1', `${masterPort}`);
+  await expect.poll(() => infoOf(replicaPort), PATIENTLY).toContain('master_link_status:up');
+  const sentinels = await Promise.all([1, 2, 3].map(() => startSentinel(masterPort)));
+  for (const port of sentinels) await expect.poll(() => infoOf(port), PATIENTLY).toContain('slaves=1,sentinels=3');
+
+  await master.kill('SIGKILL');
+  for (const port of sentinels)
+    await expect.poll(() => infoOf(port), PATIENTLY).toContain(`address=127.0.0.1:${replicaPort}`);
+  expect(await infoOf(replicaPort)).toContain('role:master');
+});
