@@ -7,11 +7,11 @@ const source = fileURLToPath(new URL('./src', import.meta.url));
 const SLOW = [
   'test/{installed,oracle,peers}/**/*.test.ts',
   'test/**/*-{drill,fuzz}.test.ts',
-  'test/bin/{access,background,cache-server,npm-start}.test.ts',
+  'test/bin/{access,background,cache-server,metrics,npm-start,users}.test.ts',
   'test/replication/matrix.test.ts',
   'test/server/{persistence-crash,replication-replica}.test.ts',
   'test/sim/mutants.test.ts',
-  'test/storage/snapshot/walk.test.ts',
+  'test/storage/{hash-expiries,ordered-tree,rdb/feed,snapshot/walk}.test.ts',
 ];
 
 /**

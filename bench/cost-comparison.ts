@@ -170,3 +170,13 @@ function meanOf(costs: readonly (Cost | null)[]): Cost | null {
     operationsPerSecond: known.length / sum((cost) => 1 / cost.operationsPerSecond),
   };
 }
+
+/** The cost of each of the `count` operations that `work` causes. */
+export async function costOf(server: ServerProcess, count: number, work: () => Promise<void>): Promise<Cost> {
+  const [cpuBefore, startMs] = [server.cpuMicros(), performance.now()];
+  await work();
+  return {
+    cpuMicros: (server.cpuMicros() - cpuBefore) / count,
+    operationsPerSecond: (1000 * count) / (performance.now() - startMs),
+  };
+}

@@ -10,6 +10,7 @@ import {
   compareMeasurements,
   comparisonColumns,
   COST_METHOD,
+  costOf,
   rowOf,
   type Cost,
   type Measurement,
@@ -118,15 +119,6 @@ async function warmUp(server: ServerProcess, loads: readonly Load[]): Promise<vo
   for (const { source } of SHORT) await expectReply(server, `SCRIPT LOAD "${source}"`, '$40');
   for (let i = 0; i < 2; i++) await runJobs(server, JOBS);
   for (const load of loads) await redisBenchmark(server.port, load);
-}
-
-async function costOf(server: ServerProcess, count: number, work: () => Promise<void>): Promise<Cost> {
-  const [cpuBefore, startMs] = [server.cpuMicros(), performance.now()];
-  await work();
-  return {
-    cpuMicros: (server.cpuMicros() - cpuBefore) / count,
-    operationsPerSecond: (1000 * count) / (performance.now() - startMs),
-  };
 }
 
 function runJobs(server: ServerProcess, count: number): Promise<Cost> {

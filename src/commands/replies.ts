@@ -114,12 +114,15 @@ const ARGUMENT_TYPES = { token: 'pure-token', choice: 'oneof', block: 'block' } 
 function argumentsReply(spec: CommandSpec, items: readonly Argument[]): ReplyTree {
   return array(
     items.map((item) => {
+      const keySpec = spec.keyLayout.specOf.get(item);
+      // A shard channel is routed like a key, but documented as a string.
+      const isChannel = keySpec !== undefined && spec.keyLayout.specs[keySpec].flags.includes('not_key');
+      const type = item.kind === 'value' ? item.type : ARGUMENT_TYPES[item.kind];
       const pairs: ReplyPair[] = [
         ['name', item.name],
-        ['type', item.kind === 'value' ? item.type : ARGUMENT_TYPES[item.kind]],
+        ['type', isChannel ? 'string' : type],
       ];
-      const keySpec = spec.keyLayout.specOf.get(item);
-      if (keySpec !== undefined) pairs.push(['key_spec_index', keySpec]);
+      if (keySpec !== undefined && !isChannel) pairs.push(['key_spec_index', keySpec]);
       if (item.token !== null) pairs.push(['token', item.token]);
       const flags: string[] = [];
       if (item.optional) flags.push('optional');

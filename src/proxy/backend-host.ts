@@ -1,4 +1,6 @@
-/** What a backend needs of its proxy. */
+/**
+ * What a backend needs of its proxy.
+ */
 import type { World } from '../base';
 import type { Histogram } from '../metrics';
 import type { Turn } from '../net';

@@ -54,6 +54,8 @@ import type { Transaction } from './transaction';
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
 /** In RESP2, a subscriber could not tell the replies to other commands from messages. */
 const FOR_SUBSCRIBERS = /SUBSCRIBE$|^(?:PING|QUIT|RESET)$/;
+/** In place of the position of a reply: `write-quorum` was 0 when the command began. */
+const NO_QUORUM = -1;
 
 export class Dispatch {
   private readonly call: NodeCall;
@@ -243,7 +245,7 @@ export class Dispatch {
     const { isActive } = journal;
     const journalBefore = isActive ? journal.offset : 0;
     const { lastWriteOffset } = session;
-    const repliesBefore = quorum === null ? 0 : session.repliedBytes;
+    const repliesBefore = quorum === null ? NO_QUORUM : session.repliedBytes;
     if (isActive) {
       journal.beginUnit();
       downgrader?.begin(spec);
@@ -303,7 +305,7 @@ export class Dispatch {
     const { diskHold, journal, quorum } = this.node;
     session.lastWriteOffset = journal.offset;
     diskHold.add(session);
-    if (quorum !== null && !journal.isInUnit && !session.isSuspended) quorum.hold(session, replyStart);
+    if (replyStart !== NO_QUORUM && !journal.isInUnit && !session.isSuspended) quorum?.hold(session, replyStart);
   }
 
   private propagateUnchanged(session: Session, spec: CommandSpec, args: ReceivedCommand): void {

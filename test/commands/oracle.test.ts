@@ -196,7 +196,7 @@ describe.skipIf(oracleVersion === null)('compared with a real redis-server', () 
     for (const spec of known.filter(({ name }) => !OTHER_SHAPES.includes(name))) {
       const theirs = (await docsOf(spec)).arguments as unknown[] | undefined;
       const ours = objectOf(plain(commandDocs(spec)) as unknown[]).arguments as unknown[] | undefined;
-      expect(ours?.map(shapeOf), spec.name).toEqual(theirs?.map(shapeOf));
+      expect.soft(ours?.map(shapeOf), spec.name).toEqual(theirs?.map(shapeOf));
     }
   });
 });

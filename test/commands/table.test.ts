@@ -140,8 +140,9 @@ describe('declarations', () => {
     const scores = ['ZCOUNT', 'ZRANGEBYSCORE', 'ZREMRANGEBYSCORE', 'ZREVRANGEBYSCORE'];
     const ids = ['XAUTOCLAIM', 'XPENDING', 'XRANGE', 'XREVRANGE'];
     const milliseconds = ['CLIENT PAUSE', 'WAIT', 'WAITAOF', 'PSYNC', 'FAILOVER', 'REPLICAOF', 'SLAVEOF'];
-    const numbers = ['INCRBYFLOAT', 'HINCRBYFLOAT', 'BITFIELD', 'BITPOS', 'SETBIT', 'DEBUG SLEEP'];
-    expect(others('types', ...numbers, ...scores, 'ZRANGE', ...ids, ...milliseconds)).toEqual([]);
+    const numbers = ['INCRBYFLOAT', 'HINCRBYFLOAT', 'BITFIELD', 'BITPOS', 'SETBIT', 'DEBUG SLEEP', 'ACL GENPASS'];
+    const channels = ['SPUBLISH', 'SSUBSCRIBE', 'SUNSUBSCRIBE'];
+    expect(others('types', ...numbers, ...scores, 'ZRANGE', ...ids, ...milliseconds, ...channels)).toEqual([]);
     const spread = ['KEYS', 'LASTSAVE', 'DBSIZE', 'FLUSHALL', 'FLUSHDB', 'INFO', 'SWAPDB'];
     expect(others('categories', ...spread, 'SORT', 'SORT_RO', 'RESTORE', 'WAIT', 'WAITAOF', 'ROLE')).toEqual([]);
   });

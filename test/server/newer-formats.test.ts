@@ -91,7 +91,8 @@ test('a newer payload is propagated in version 10', async () => {
   await replica.join();
   await peer.say('RESTORE', 'k', '0', STREAM_OF_8_8);
   await until(() => replica.received.includes('RESTORE'));
-  expect(payloadVersion(new Bytes(Buffer.from(replica.received.slice(0, -2), 'latin1')))).toBe(10);
+  const stream = replica.received.replaceAll('*1\r\n$4\r\nPING\r\n', '');
+  expect(payloadVersion(new Bytes(Buffer.from(stream.slice(0, -2), 'latin1')))).toBe(10);
 });
 
 test('Valkey 9 gets a hash with expiries as it writes one itself', async () => {

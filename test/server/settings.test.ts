@@ -41,7 +41,7 @@ describe('settings of the data node', () => {
       loadSettingsText(serverSettings(), text, reader, { directives: SERVER_DIRECTIVES });
     expect(load('rename-command FLUSHALL ""')).toThrow('rename-command is not supported by this server');
     expect(load('loadmodule x.so')).toThrow('loadmodule is not supported');
-    expect(load('user a on')).toThrow('user is not supported');
+    expect(load('user a on')).not.toThrow();
     expect(load('list-max-ziplist-value 64')).not.toThrow();
     expect(load('list-max-ziplist-value')).toThrow('Bad directive');
   });
@@ -59,6 +59,7 @@ describe('settings of the data node', () => {
         'hide-user-data-from-log yes',
         'array-slice-size 4096',
         'gopher-enabled no',
+        'rdb-del-sync-files yes',
         'lazyfree-lazy-eviction yes',
       ].join('\n'),
     );
@@ -67,9 +68,8 @@ describe('settings of the data node', () => {
       ['primaryauth', 'secret'],
       ['masterauth', 'secret'],
     ]);
-    expect(settings.inertInUse()).toEqual(['slowlog-log-slower-than']);
+    expect(settings.inertInUse()).toEqual(['rdb-del-sync-files']);
     expect(() => load('gopher-enabled yes')).toThrow('gopher-enabled is not supported by this server, except no');
-    expect(() => load('aclfile users.acl')).toThrow('aclfile is not supported by this server');
     expect(() => load('unixsocketgroup www')).toThrow('unixsocketgroup is not supported by this server');
   });
 
