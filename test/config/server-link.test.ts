@@ -39,12 +39,12 @@ function ask(port: number, words: readonly string[], access = ACCESS): Promise<L
 }
 
 test('replies are text or arrays of text', async () => {
-  const server = await speaking('*3\r\n$1\r\na\r\n:17\r\n*1\r\n$-1\r\n');
+  const server = await speaking('-ERR unknown command HELLO\r\n*3\r\n$1\r\na\r\n:17\r\n*1\r\n$-1\r\n');
   expect(await ask(portOf(server), ['ROLE'])).toEqual(['a', '17', [null]]);
 });
 
 test('error replies are results, even to AUTH: a server that refuses the password is alive', async () => {
-  const server = await speaking('-WRONGPASS no\r\n-NOAUTH no\r\n');
+  const server = await speaking('-WRONGPASS no\r\n-NOAUTH not for HELLO\r\n-NOAUTH no\r\n');
   const reply = await ask(portOf(server), ['PING'], { ...ACCESS, username: 'u', password: 'p' });
   expect(reply).toBeInstanceOf(CacheError);
   expect(reply).toMatchObject({ code: 'REPLY', message: 'NOAUTH no' });
