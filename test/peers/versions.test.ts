@@ -123,7 +123,7 @@ describe.each(PEERS)('$name', (installed) => {
   test('it follows the scripts and functions of our node', async () => {
     const [ours, stock] = [await startOurs(), await installed.start()];
     await follow(stock, ours);
-    await ours.say('EVAL', "for i = 1, 20000 do redis.call('SET', 'k' .. i % 9, i, 'EX', 1000) end", '0');
+    await ours.say('EVAL', "for i = 1, 20000 do redis.call('SET', 'k' .. i % 99, i, 'EX', 1000) end", '0');
     await expectInSync(ours, stock);
     await ours.say('FUNCTION', 'LOAD', LIBRARY);
     await ours.say('SET', 'after', 'v');
