@@ -266,8 +266,12 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
   }
 
   /** Sets a value that the program has made itself, without a check. */
-  replace<Name extends keyof Table & string>(name: Name, value: SettingsValues<Table>[Name]): void {
-    this.place(this.entry(name), value, 'client');
+  static replace<Table extends SettingsTable, Name extends keyof Table & string>(
+    settings: Settings<Table>,
+    name: Name,
+    value: SettingsValues<Table>[Name],
+  ): void {
+    settings.place(settings.entry(name), value, 'client');
   }
 
   private find(name: string): Entry | undefined {

@@ -6,7 +6,7 @@
  */
 import { resolve } from 'node:path';
 import { parseAclFile, User } from '../../acl';
-import { CacheError, readSettingsBytes, systemReason, writeSettingsBytes } from '../../base';
+import { Settings, CacheError, readSettingsBytes, systemReason, writeSettingsBytes } from '../../base';
 import { encodeUtf8 } from '../../lua';
 import { TOPIC_KINDS } from '../pubsub/subscriptions';
 import type { Session } from '../session';
@@ -117,7 +117,8 @@ export class Users {
   updateSettings(): void {
     const implied = String(this.userOfRequirepass());
     const lines = this.hasFile ? [] : this.all.map(String).filter((line) => line !== implied);
-    this.node.settings.replace(
+    Settings.replace(
+      this.node.settings,
       'user',
       lines.map((line) => line.split(' ').slice(1)),
     );

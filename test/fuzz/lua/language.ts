@@ -157,7 +157,11 @@ const GRAMMAR: Grammar = {
 const TOKENS = [
   ...words`and break do else elseif end for function if in local nil not repeat return then until while x 1 1..2 0x 1e+ 'a' " '
     [[ ]] [=[ [= --[[ -- ( ) { } [ ] ; : , . .. ... = == ~ ~= # \ '\300' @ ''`,
-  '\n', '\r', ' \0', '\x01', '\xe9',
+  '\n',
+  '\r',
+  ' \0',
+  '\x01',
+  '\xe9',
 ];
 
 export function languageProgram(random: Random): string {
