@@ -76,8 +76,8 @@ describe('what a replica says about itself', () => {
 
 describe('a replica without data', () => {
   it('gets a snapshot between EOF marks, then nothing until it acknowledges, then the stream', async () => {
-    // A PING would be a part of the stream.
-    const node = begin({ 'repl-ping-replica-period': '1000000' });
+    // A PING would be a part of the stream. The first period counts from time 0 of the clock.
+    const node = begin({ 'repl-ping-replica-period': '2147483647' });
     const say = node.client();
     await say('SET before sync');
     const replica = new RawReplica(node);
