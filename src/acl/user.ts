@@ -5,7 +5,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ascii } from '../base';
 import type { CommandArguments, CommandSpec } from '../commands';
-import { isOneWord } from './command-rules';
+import { BAD_SYNTAX, isOneWord } from './command-rules';
 import { Selector, type Denial } from './selector';
 
 /** A rule that was refused, and why. Without a reason, it opens a selector that is never closed. */
@@ -130,7 +130,7 @@ export class User {
   private addSelector(rules: string, selector: Selector): string | null {
     for (const rule of rules.split(' ').filter(Boolean)) {
       // In a file, such a rule would close the selector.
-      const reason = rule.endsWith(')') ? 'Syntax error' : selector.apply(rule);
+      const reason = rule.endsWith(')') ? BAD_SYNTAX : selector.apply(rule);
       if (reason !== null) return reason;
     }
     this.selectors = [...this.selectors, selector];

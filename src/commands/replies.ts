@@ -23,7 +23,7 @@ export type ReplyPair = readonly [ReplyTree, ReplyTree];
 
 /** The command's name as replies and error texts have it: 'get', 'client|id'. */
 export function replyName(spec: CommandSpec): string {
-  return spec.name.toLowerCase().replace(' ', '|');
+  return spec.lowerCaseName.replace(' ', '|');
 }
 
 /**

@@ -24,12 +24,10 @@ function* samplesOf({ raft, state: { view }, status }: ControlPlane): Iterable<S
   yield ['slotcache_config_route_version', view.version];
   yield ['slotcache_config_groups', view.groups.length];
   for (const { id: group, epoch, members } of view.groups) {
-    const seen = members.map(({ id, role }) => ({
-      id,
-      role,
-      link: status.health(id)['link'],
-      state: stateOf(status.health(id)['health']),
-    }));
+    const seen = members.map(({ id, role }) => {
+      const { health, link } = status.health(id);
+      return { id, role, link, state: stateOf(health) };
+    });
     const alive = seen.filter(({ state }) => state !== 'odown');
     yield ['slotcache_config_group_epoch', epoch, { group }];
     yield ['slotcache_config_group_masters', alive.filter(({ role }) => role === 'master').length, { group }];

@@ -5,7 +5,7 @@
  */
 import { fail } from '../runtime/errors';
 import { charge } from '../runtime/machine';
-import { stringOfBytes, untilZero } from '../runtime/strings';
+import { flatCopy, untilZero } from '../runtime/strings';
 
 const CAPTURES_MAX = 32;
 /** Compiling cannot be interrupted. */
@@ -62,7 +62,7 @@ export function compilePattern(source: string): Pattern {
   if (source.length > PATTERN_BYTES_MAX) fail('pattern too complex');
   charge(source.length * BYTES_PER_CHARACTER);
   // A part of a string keeps the whole string in memory, so the cache gets a copy.
-  const copy = stringOfBytes(Buffer.from(source, 'latin1'));
+  const copy = flatCopy(source);
   const pattern = new PatternReader(untilZero(copy));
   if (patterns.size === CACHED_MAX) patterns.clear();
   if (copy.length <= CACHED_MAX) patterns.set(copy, pattern);

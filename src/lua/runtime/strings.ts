@@ -60,6 +60,11 @@ export function writeString(text: string, target: Uint8Array, at: number): numbe
   return at + length;
 }
 
+/** A copy that keeps no other string in memory, as a slice or a concatenation does in V8. */
+export function flatCopy(text: string): string {
+  return stringOfBytes(Buffer.from(text, 'latin1'));
+}
+
 /** The UTF-8 encoding of a text, as a string of Lua. */
 export function encodeUtf8(text: string): string {
   return stringOfBytes(Buffer.from(text));
@@ -89,7 +94,7 @@ export class StringBuilder {
     this.recent += piece;
     if (++this.pieces < PIECES_MAX && this.recent.length < HEAP_STRING_MAX) return;
     reserve(this.recent.length);
-    this.joined += stringOfBytes(Buffer.from(this.recent, 'latin1'));
+    this.joined += flatCopy(this.recent);
     this.recent = '';
     this.pieces = 0;
   }

@@ -67,8 +67,8 @@ export class Scope {
   }
 
   finish(block: Block): FunctionBody {
-    const { line, parameters, isVariadic, usesVarargs, upvalues, slots } = this;
+    const { parameters, usesVarargs, upvalues, slots } = this;
     const legacyArguments = this.usesLegacyArguments ? this.legacyArguments : null;
-    return { line, parameters, isVariadic, legacyArguments, usesVarargs, upvalues, slots, block };
+    return { parameters, legacyArguments, usesVarargs, upvalues, slots, block };
   }
 }

@@ -16,9 +16,7 @@ export interface Variable {
 }
 
 export interface FunctionBody {
-  readonly line: number;
   readonly parameters: readonly Variable[];
-  readonly isVariadic: boolean;
   /** The variable `arg` of Lua 5.0, if it is used. It is nil if `...` is used too. */
   readonly legacyArguments: Variable | null;
   readonly usesVarargs: boolean;

@@ -4,7 +4,7 @@
 import { User, type Denial } from '../../acl';
 import type { World } from '../../base';
 import { replyName, type CallAccess, type CommandArguments, type CommandSpec, type Credentials } from '../../commands';
-import { decodeUtf8, encodeUtf8, stringOfBytes } from '../../lua';
+import { decodeUtf8, encodeUtf8, flatCopy, stringOfBytes } from '../../lua';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
 import type { Statistics } from '../statistics';
@@ -112,5 +112,5 @@ function contextOf({ transaction }: Session): Refusal['context'] {
 
 /** A copy, because a part of a string keeps the whole string in memory. */
 function shortened(text: string): string {
-  return stringOfBytes(Buffer.from(text.slice(0, SHOWN_BYTES_MAX), 'latin1'));
+  return flatCopy(text.slice(0, SHOWN_BYTES_MAX));
 }

@@ -8,6 +8,7 @@ import type { Clock } from '../../base';
 import {
   charge,
   Cursor,
+  flatCopy,
   NO_RESULTS,
   stringOfBytes,
   Table,
@@ -152,7 +153,7 @@ function readNamed(table: LuaValue): Registration {
 /** A copy whose memory counts now, and not only when FUNCTION LIST reads it. */
 function flattened(text: string): string {
   charge(text.length);
-  return stringOfBytes(Buffer.from(text, 'latin1'));
+  return flatCopy(text);
 }
 
 function readFlags(list: LuaValue): ScriptFlag[] {
