@@ -1,3 +1,4 @@
+export { byteAt, decodeUtf8, encodeUtf8, flatCopy, HEAP_STRING_MAX, stringOfBytes, writeString } from './byte-strings';
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from './bits';
 export { BufferPool, buffers, lastingBuffers } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, sameBytes, widen, wordsOf } from './bytes';

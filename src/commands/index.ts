@@ -1,3 +1,13 @@
+export {
+  appendAsLine,
+  argumentString,
+  endLine,
+  replyBulk,
+  replyBulks,
+  replyError,
+  replyLine,
+  trimLineEnds,
+} from './byte-strings';
 export { bitmap } from './bitmap';
 export { CommandCall, type CallAccess, type CallNode, type CallSession, type CommonHandler } from './call';
 export { cluster, commonClusterHandlers } from './cluster';

@@ -4,12 +4,12 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { isUint8Array } from 'node:util/types';
+import { decodeUtf8, encodeUtf8, stringOfBytes } from '../base';
 import { shapeOf } from './libraries/table-shape';
 import { Cursor } from './runtime/cursor';
 import { fail } from './runtime/errors';
 import { reserve } from './runtime/machine';
 import { toText } from './runtime/numbers';
-import { decodeUtf8, encodeUtf8, stringOfBytes } from './runtime/strings';
 import { Table } from './runtime/table';
 import { typeOf, type LuaFunction, type LuaValue } from './runtime/values';
 

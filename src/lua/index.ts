@@ -11,7 +11,8 @@ export { charge, enter, mustPause, paced, reserve } from './runtime/machine';
 export { HEAP } from './runtime/memory';
 export { numberText, toInteger, toNumber, toText } from './runtime/numbers';
 export { type Site } from './runtime/site';
-export { decodeUtf8, encodeUtf8, flatCopy, stringOfBytes, untilZero, writeString } from './runtime/strings';
+export { decodeUtf8, encodeUtf8, flatCopy, stringOfBytes, writeString } from '../base';
+export { untilZero } from './runtime/strings';
 export { Table } from './runtime/table';
 export {
   firstOf,

@@ -4,13 +4,12 @@
  * A script can use the standard libraries and what the program passes to it, but no files, network or clock. Its
  * globals stay for later scripts of the same sandbox.
  */
-import { CacheError, decodeText, encodingOf, realClock, realTimers } from '../base';
+import { CacheError, decodeText, decodeUtf8, encodeUtf8, encodingOf, realClock, realTimers } from '../base';
 import { OutputCopier, toLua, type SandboxInput, type SandboxOutput } from './host-values';
 import { describe } from './libraries/base';
 import { apply } from './runtime/calls';
 import { LuaError, MemoryError } from './runtime/errors';
 import { enter } from './runtime/machine';
-import { decodeUtf8, encodeUtf8 } from './runtime/strings';
 import { firstOf, PENDING, type Activation, type LuaFunction } from './runtime/values';
 import { LuaState } from './state';
 

@@ -1,8 +1,8 @@
 /**
  * The description of a session in CLIENT LIST and in the log: one line in Redis' format.
  */
+import { decodeUtf8 } from '../base';
 import { clientLine } from '../commands';
-import { decodeUtf8 } from '../lua';
 import type { Session } from './session';
 
 /** The line of `session` at `nowMs` of the monotonic clock. */

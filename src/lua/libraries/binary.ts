@@ -1,8 +1,8 @@
 /**
  * Numbers as bytes in strings, with the most significant byte first. For cmsgpack and struct.
  */
+import { byteAt, stringOfBytes } from '../../base';
 import { toUnsigned } from '../runtime/numbers';
-import { byteAt, stringOfBytes } from '../runtime/strings';
 
 const bytes = new Uint8Array(8);
 const view = new DataView(bytes.buffer);

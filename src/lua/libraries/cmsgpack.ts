@@ -1,13 +1,14 @@
 /**
  * MessagePack, with the interface and the messages of lua-cmsgpack 0.4. That has no binary and no extension types.
  */
+import { byteAt } from '../../base';
 import { failOnArgument, integerAt, stringAt, type Arguments } from '../runtime/arguments';
 import { LIBRARY_VALUES_MAX } from '../runtime/calls';
 import { Cursor } from '../runtime/cursor';
 import { fail } from '../runtime/errors';
 import { setRaw } from '../runtime/indexing';
 import { enter, mustPause } from '../runtime/machine';
-import { byteAt, StringBuilder } from '../runtime/strings';
+import { StringBuilder } from '../runtime/strings';
 import { Table } from '../runtime/table';
 import type { Activation, LuaValue } from '../runtime/values';
 import { packFloat, packInteger, unpackFloat, unpackInteger } from './binary';

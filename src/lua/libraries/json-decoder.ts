@@ -2,11 +2,12 @@
  * `cjson.decode`: a state machine over tokens, so that it can pause at any depth and within a string.
  * Bytes are not checked for UTF-8, and a zero byte ends the text.
  */
+import { byteAt, encodeUtf8 } from '../../base';
 import { fail } from '../runtime/errors';
 import { setRaw } from '../runtime/indexing';
 import { mustPause } from '../runtime/machine';
 import { scanNumber } from '../runtime/numbers';
-import { byteAt, encodeUtf8, StringBuilder } from '../runtime/strings';
+import { StringBuilder } from '../runtime/strings';
 import { Table } from '../runtime/table';
 import type { Activation, LuaValue } from '../runtime/values';
 

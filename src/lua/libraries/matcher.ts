@@ -4,9 +4,9 @@
  * That can take exponential time. So the open choices are in an array and not on the stack, and a search can be
  * interrupted and continued at any item.
  */
+import { byteAt } from '../../base';
 import { fail } from '../runtime/errors';
 import { mustPause, VM } from '../runtime/machine';
-import { byteAt } from '../runtime/strings';
 import type { LuaValue } from '../runtime/values';
 import { compilePattern, type Pattern } from './pattern';
 

@@ -3,9 +3,10 @@
  * so the number of each capture is known here. Lua reports a malformed pattern only if a match reaches the bad part;
  * therefore the error is an item too.
  */
+import { flatCopy } from '../../base';
 import { fail } from '../runtime/errors';
 import { charge } from '../runtime/machine';
-import { flatCopy, untilZero } from '../runtime/strings';
+import { untilZero } from '../runtime/strings';
 
 const CAPTURES_MAX = 32;
 /** Compiling cannot be interrupted. */

@@ -1,11 +1,12 @@
 /**
  * The string library (Lua 5.1 manual, 5.4), in the locale "C". `dump` always fails, because there is no bytecode.
  */
+import { stringOfBytes } from '../../base';
 import { failOnArgument, functionAt, int32At, integerAt, stringAt } from '../runtime/arguments';
 import { LIBRARY_VALUES_MAX } from '../runtime/calls';
 import { fail } from '../runtime/errors';
 import { enter, mustPause, reserve } from '../runtime/machine';
-import { StringBuilder, stringOfBytes } from '../runtime/strings';
+import { StringBuilder } from '../runtime/strings';
 import { Table } from '../runtime/table';
 import type { Activation, LuaValue, Results } from '../runtime/values';
 import { format } from './string-format';

@@ -1,8 +1,9 @@
 /**
  * Coercions between numbers and strings, with the results of C on x86-64: `strtod`, `%.14g`, and casts to integers.
  */
+import { byteAt } from '../../base';
 import { formatGeneral } from './float-format';
-import { byteAt, chargeIfLong } from './strings';
+import { chargeIfLong } from './strings';
 import type { LuaValue } from './values';
 
 const DECIMAL = /[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?/iy;

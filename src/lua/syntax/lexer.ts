@@ -3,11 +3,12 @@
  *
  * The type of a keyword or a symbol is its text. The other types are `<name>`, `<number>`, `<string>` and `<eof>`.
  */
+import { stringOfBytes } from '../../base';
 import { LuaError, MemoryError } from '../runtime/errors';
 import { HEAP } from '../runtime/memory';
 import { parseNumber } from '../runtime/numbers';
 import { shortChunkName, SYNTAX_NAME_BYTES } from '../runtime/site';
-import { stringOfBytes, untilZero } from '../runtime/strings';
+import { untilZero } from '../runtime/strings';
 
 const KEYWORDS: ReadonlySet<string> = new Set(
   'and break do else elseif end false for function if in local nil not or repeat return then true until while'.split(

@@ -2,9 +2,8 @@
  * AccessControl: authenticates clients, checks their commands, and records what it refuses for ACL LOG.
  */
 import { User, type Denial } from '../../acl';
-import type { World } from '../../base';
+import { decodeUtf8, encodeUtf8, flatCopy, stringOfBytes, type World } from '../../base';
 import { replyName, type CallAccess, type CommandArguments, type CommandSpec, type Credentials } from '../../commands';
-import { decodeUtf8, encodeUtf8, flatCopy, stringOfBytes } from '../../lua';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
 import type { Statistics } from '../statistics';

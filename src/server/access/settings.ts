@@ -3,8 +3,7 @@
  * keeps those lines up to date.
  */
 import { User } from '../../acl';
-import { integer, LONG_MAX, oneOf, quote, Refusal, text, type Setting } from '../../base';
-import { encodeUtf8 } from '../../lua';
+import { encodeUtf8, integer, LONG_MAX, oneOf, quote, Refusal, text, type Setting } from '../../base';
 
 /** The words of each line, with one character per byte. */
 type UserLines = readonly (readonly string[])[];

@@ -6,8 +6,7 @@
  */
 import { resolve } from 'node:path';
 import { parseAclFile, User } from '../../acl';
-import { Settings, CacheError, readSettingsBytes, systemReason, writeSettingsBytes } from '../../base';
-import { encodeUtf8 } from '../../lua';
+import { CacheError, encodeUtf8, readSettingsBytes, Settings, systemReason, writeSettingsBytes } from '../../base';
 import { TOPIC_KINDS } from '../pubsub/subscriptions';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';

@@ -8,6 +8,9 @@ import {
   categoryNames,
   commands,
   containerHelp,
+  replyBulk,
+  replyBulks,
+  replyError,
   replyName,
   resolve,
   unknownSubcommandOrArity,
@@ -17,7 +20,6 @@ import {
 } from '../../commands';
 import type { ReplyWriter } from '../../resp';
 import { explain, type AccessLogEntry } from '../access/access-control';
-import { replyBulk, replyBulks, replyError } from '../byte-strings';
 import type { NodeCall, NodeHandler } from '../node-call';
 
 const PASSWORD_BITS = 256;

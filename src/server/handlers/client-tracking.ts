@@ -1,9 +1,16 @@
 /**
  * The subcommands of CLIENT for client-side caching; see ../tracing/tracking.ts.
  */
-import { NOT_AN_INTEGER, SYNTAX_ERROR, type connection, type Handlers } from '../../commands';
+import {
+  argumentString,
+  NOT_AN_INTEGER,
+  replyBulks,
+  replyError,
+  SYNTAX_ERROR,
+  type connection,
+  type Handlers,
+} from '../../commands';
 import { parseInteger } from '../../base';
-import { argumentString, replyBulks, replyError } from '../byte-strings';
 import type { NodeCall, NodeHandler } from '../node-call';
 import type { Tracker } from '../tracing/tracker';
 

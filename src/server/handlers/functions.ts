@@ -3,12 +3,18 @@
  * only the stored code, and are not checked again; see ../scripts/library-codes.ts.
  */
 import { ascii, globMatch, type Bytes } from '../../base';
-import { containerHelp, unknownSubcommandOrArity, type Handlers, type scripting } from '../../commands';
+import {
+  containerHelp,
+  replyBulk,
+  replyError,
+  unknownSubcommandOrArity,
+  type Handlers,
+  type scripting,
+} from '../../commands';
 import type { ReplyWriter } from '../../resp';
 import { payloadOfLibraries, readLibraries } from '../../storage';
 import { BAD_PAYLOAD } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { replyBulk, replyError } from '../byte-strings';
 import { libraryName, withLibrary, withoutLibrary } from '../scripts/library-codes';
 import type { Library } from '../scripts/library-loader';
 import { SOURCE_BYTES_MAX } from '../scripts/script';

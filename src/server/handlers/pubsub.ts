@@ -2,9 +2,16 @@
  * Channels: subscribing, publishing, and PUBSUB. Messages are delivered by ../pubsub/broker.ts.
  */
 import { ascii, globMatch } from '../../base';
-import { containerHelp, unknownSubcommandOrArity, type Handlers, type pubsub } from '../../commands';
+import {
+  argumentString,
+  containerHelp,
+  replyBulk,
+  replyBulks,
+  unknownSubcommandOrArity,
+  type Handlers,
+  type pubsub,
+} from '../../commands';
 import { HEAP } from '../../lua';
-import { argumentString, replyBulk, replyBulks } from '../byte-strings';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { NAME_BYTES_MAX } from '../pubsub/broker';
 import type { TopicKind } from '../pubsub/subscriptions';

@@ -1,10 +1,9 @@
 /**
  * EVAL, FCALL and SCRIPT. The work is done in ../scripts/, and the other subcommands of FUNCTION are in functions.ts.
  */
-import { containerHelp, NOT_AN_INTEGER, type Handlers, type scripting } from '../../commands';
+import { containerHelp, NOT_AN_INTEGER, replyError, type Handlers, type scripting } from '../../commands';
 import { MASTER_DOWN } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { replyError } from '../byte-strings';
 import { FIRST_KEY } from '../scripts/runner';
 import type { Script } from '../scripts/script';
 import { SHA_LENGTH } from '../scripts/script-cache';

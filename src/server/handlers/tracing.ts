@@ -1,8 +1,7 @@
 /**
  * MONITOR and SLOWLOG; see ../tracing/.
  */
-import { containerHelp, unknownSubcommandOrArity, type Handlers, type server } from '../../commands';
-import { replyBulks } from '../byte-strings';
+import { containerHelp, replyBulks, unknownSubcommandOrArity, type Handlers, type server } from '../../commands';
 import type { NodeHandler } from '../node-call';
 
 const ENTRIES_DEFAULT = 10;

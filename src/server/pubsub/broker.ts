@@ -4,10 +4,9 @@
  * A message is encoded once and copied to each subscriber; only its first byte depends on the protocol. Each pattern is
  * matched against each message, as in Redis.
  */
-import { Bytes, globMatch, Output } from '../../base';
-import { stringOfBytes } from '../../lua';
+import { Bytes, globMatch, Output, stringOfBytes } from '../../base';
+import { replyBulk } from '../../commands';
 import { replyTypes, ReplyWriter } from '../../resp';
-import { replyBulk } from '../byte-strings';
 import type { Pushes } from '../replies/pushes';
 import type { Session } from '../session';
 import { Subscriptions, TOPIC_KINDS, type TopicKind } from './subscriptions';

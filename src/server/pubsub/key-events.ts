@@ -2,8 +2,7 @@
  * KeyEvents: keyspace notifications (`notify-keyspace-events`). Handlers name their events through `Call.changed` and
  * `Call.notify`. Each node publishes its own; they are not sent to replicas.
  */
-import { Bytes, copyBytes } from '../../base';
-import { writeString } from '../../lua';
+import { Bytes, copyBytes, writeString } from '../../base';
 import type { Database, Keyspace } from '../../storage';
 import type { Gate } from '../gate';
 import type { ServerSettings } from '../settings';

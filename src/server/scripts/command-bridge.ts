@@ -6,8 +6,9 @@
  *
  * Writes cannot be undone. So the state of the node can refuse only the first write of a script.
  */
-import { Output } from '../../base';
+import { encodeUtf8, Output } from '../../base';
 import {
+  argumentString,
   commands,
   FLAG_DENYOOM,
   FLAG_MAY_REPLICATE,
@@ -17,11 +18,10 @@ import {
   resolve,
   type CommandSpec,
 } from '../../commands';
-import { encodeUtf8, LuaError, paced, type LuaValue, type Outcome } from '../../lua';
+import { LuaError, paced, type LuaValue, type Outcome } from '../../lua';
 import type { ReceivedCommand } from '../../resp';
 import { OUT_OF_MEMORY } from '../error-replies';
 import type { Session } from '../session';
-import { argumentString } from '../byte-strings';
 import { CommandEncoder } from './command-encoder';
 import { countedErrorTable, errorTable, raise } from './error-tables';
 import type { ScriptHost } from './host';

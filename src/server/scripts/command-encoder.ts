@@ -2,10 +2,10 @@
  * CommandEncoder: writes the arguments of `redis.call` as a command, in the form in which the parser leaves one. So
  * handlers and the journal need no second way to read arguments.
  */
-import { buffers, INT64_TEXT_MAX, integerLength, widen, writeInteger } from '../../base';
-import { charge, MemoryError, numberText, writeString, type LuaValue } from '../../lua';
+import { buffers, INT64_TEXT_MAX, integerLength, widen, writeInteger, writeString } from '../../base';
+import { endLine } from '../../commands';
+import { charge, MemoryError, numberText, type LuaValue } from '../../lua';
 import { BatchedCommand, HEAD_BYTES_MAX, replyTypes, writeHead } from '../../resp';
-import { endLine } from '../byte-strings';
 
 const { ARRAY, BULK } = replyTypes;
 

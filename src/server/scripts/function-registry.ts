@@ -4,7 +4,8 @@
  * `persistence.functions` says which libraries exist. Files and the master change only that list, and the registry
  * follows it at its next use. A change by a client is checked first, and has no effect if it fails.
  */
-import { decodeUtf8, HEAP } from '../../lua';
+import { decodeUtf8 } from '../../base';
+import { HEAP } from '../../lua';
 import type { ScriptHost } from './host';
 import { libraryName, type Libraries } from './library-codes';
 import type { Library, LibraryLoader } from './library-loader';

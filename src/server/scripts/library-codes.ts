@@ -4,7 +4,7 @@
  * A library from a file or a master is stored without being compiled: the server that accepted it has done that. So it
  * is not lost even if it cannot run here. FunctionRegistry compiles the code when it is needed.
  */
-import { stringOfBytes } from '../../lua';
+import { stringOfBytes } from '../../base';
 import { libraryHeaderOf } from './shebang';
 
 /** A change makes a new list, so a running snapshot keeps the one with which it began. */

@@ -4,13 +4,11 @@
  * Meanwhile the only global is a small `redis`, as in Redis. A library that used more could not be loaded by a Redis
  * that is our replica.
  */
-import type { Clock } from '../../base';
+import { flatCopy, stringOfBytes, type Clock } from '../../base';
 import {
   charge,
   Cursor,
-  flatCopy,
   NO_RESULTS,
-  stringOfBytes,
   Table,
   toText,
   type ExecutionLimits,

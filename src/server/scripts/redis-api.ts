@@ -2,9 +2,9 @@
  * The table `redis` of scripts and functions.
  */
 import { createHash } from 'node:crypto';
-import type { Log } from '../../base';
-import { charge, decodeUtf8, NO_RESULTS, paced, Table, toNumber, toText, untilZero, type LuaValue } from '../../lua';
-import { trimLineEnds } from '../byte-strings';
+import { decodeUtf8, type Log } from '../../base';
+import { trimLineEnds } from '../../commands';
+import { charge, NO_RESULTS, paced, Table, toNumber, toText, untilZero, type LuaValue } from '../../lua';
 import { REPL_ALL, REPL_AOF, REPL_REPLICA, type CommandBridge } from './command-bridge';
 import { errorTable, raise } from './error-tables';
 

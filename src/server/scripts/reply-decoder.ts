@@ -2,8 +2,8 @@
  * ReplyDecoder: turns the reply to a `redis.call` into a value of Lua, directly from the bytes that the handler has
  * written. These are our own, so they are not checked.
  */
-import { EMPTY_BUFFER, readDouble, type Output } from '../../base';
-import { reserve, stringOfBytes, Table, type LuaValue } from '../../lua';
+import { EMPTY_BUFFER, readDouble, stringOfBytes, type Output } from '../../base';
+import { reserve, Table, type LuaValue } from '../../lua';
 import { replyTypes } from '../../resp';
 import { countedErrorTable } from './error-tables';
 

@@ -5,9 +5,9 @@
  * can pause and be killed, and its size is limited. It goes to a separate output, which is dropped if that happens.
  */
 import { Output } from '../../base';
+import { appendAsLine, replyBulk, replyError, replyLine } from '../../commands';
 import { charge, Cursor, mustPause, Table, toInteger, untilZero, type Activation, type LuaValue } from '../../lua';
 import { replyTypes, ReplyWriter } from '../../resp';
-import { appendAsLine, replyBulk, replyError, replyLine } from '../byte-strings';
 import { isCounted, raise } from './error-tables';
 
 const { BIG_NUMBER, BULK, SIMPLE, VERBATIM } = replyTypes;

@@ -4,7 +4,7 @@
  * Most scripts end within their command. One that is still running 10 ms after the start of the turn is handed to
  * Suspension, which continues it in later turns.
  */
-import type { CommandSpec } from '../../commands';
+import { argumentString, replyError, type CommandSpec } from '../../commands';
 import {
   enter,
   firstOf,
@@ -18,7 +18,6 @@ import {
 } from '../../lua';
 import { BatchedCommand, type ReceivedCommand } from '../../resp';
 import type { Session } from '../session';
-import { argumentString, replyError } from '../byte-strings';
 import { CommandBridge } from './command-bridge';
 import { errorTextOf, isCounted } from './error-tables';
 import type { ScriptHost } from './host';

@@ -5,9 +5,8 @@
  * a client that writes its data into the source would otherwise fill the heap.
  */
 import { sameBytes, widen } from '../../base';
-import type { CommandArguments } from '../../commands';
+import { argumentString, type CommandArguments } from '../../commands';
 import { HEAP } from '../../lua';
-import { argumentString } from '../byte-strings';
 import type { Environment } from './environment';
 import { sha1Of } from './redis-api';
 import { compileScript, Script, SOURCE_BYTES_MAX, SOURCE_TOO_LONG } from './script';

@@ -1,9 +1,8 @@
 /**
  * Scripting: the scripts and functions of a node. A Lua state is made only when the first one is compiled.
  */
-import type { CommandArguments, CommandSpec } from '../../commands';
+import { argumentString, type CommandArguments, type CommandSpec } from '../../commands';
 import type { LuaValue } from '../../lua';
-import { argumentString } from '../byte-strings';
 import { Environment } from './environment';
 import { FunctionRegistry } from './function-registry';
 import type { ScriptHost } from './host';

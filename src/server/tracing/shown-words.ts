@@ -1,8 +1,8 @@
 /**
  * The words of a command as SLOWLOG and MONITOR show them: shortened, and without passwords.
  */
+import { stringOfBytes } from '../../base';
 import type { CommandArguments, CommandSpec } from '../../commands';
-import { stringOfBytes } from '../../lua';
 import type { ServerSettings } from '../settings';
 
 const REDACTED = '(redacted)';

@@ -5,12 +5,18 @@
  * nothing, and sends all changed keys of a prefix at the end of the turn. As in Redis, the database of a key is ignored.
  * The keyspace is observed only while a client tracks.
  */
-import type { Bytes } from '../../base';
-import { findKeys, KeyPositions, type CommandArguments, type CommandSpec } from '../../commands';
-import { stringOfBytes } from '../../lua';
+import { stringOfBytes, type Bytes } from '../../base';
+import {
+  argumentString,
+  findKeys,
+  KeyPositions,
+  replyBulk,
+  replyBulks,
+  type CommandArguments,
+  type CommandSpec,
+} from '../../commands';
 import type { Flushable, Turn } from '../../net';
 import type { Database, Keyspace, KeyspaceObserver } from '../../storage';
-import { argumentString, replyBulk, replyBulks } from '../byte-strings';
 import type { Pushes } from '../replies/pushes';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';

@@ -2,9 +2,8 @@
  * Reads and writes strings with one character per byte: those of Lua, and names that are keys of a Map.
  * ReplyWriter would encode them as UTF-8.
  */
-import type { Output } from '../base';
-import type { CommandArguments } from '../commands';
-import { stringOfBytes, writeString } from '../lua';
+import { stringOfBytes, writeString, type Output } from '../base';
+import type { CommandArguments } from './keys';
 import { HEAD_BYTES_MAX, replyTypes, writeHead, type ReplyWriter } from '../resp';
 
 const { BULK, ERROR } = replyTypes;
