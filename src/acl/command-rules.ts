@@ -19,8 +19,11 @@ export class CommandRules {
     return !this.allowed.includes(0);
   }
 
-  allows({ id }: CommandSpec, { argc, buffer, starts, ends }: CommandArguments): boolean {
-    if (this.allowed[id] === 1) return true;
+  allows({ id }: CommandSpec, args: CommandArguments): boolean {
+    return this.allowed[id] === 1 || this.allowsFirstArgument(id, args);
+  }
+
+  private allowsFirstArgument(id: number, { argc, buffer, starts, ends }: CommandArguments): boolean {
     const first = argc > 1 ? new Bytes(buffer, starts[1], ends[1]) : null;
     for (const word of this.firstArguments.get(id) ?? []) if (first?.is(word) === true) return true;
     return false;

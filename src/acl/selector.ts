@@ -34,6 +34,10 @@ const ALIASES = new Map([
 const NEEDED_ACCESS = commands.all.map(({ keyLayout }) => keyLayout.specs.map(({ flags }) => accessOf(flags)));
 /** The same by the result of `keysOf`. */
 const accessByWords = new Map<string, number>();
+/** What is enough for the first key of each command, whatever the other arguments are. */
+const MOST_ACCESS = Uint8Array.from(commands.all, ({ id, declaration }) =>
+  declaration.keysOf === undefined ? (NEEDED_ACCESS[id][0] ?? READ_WRITE) : READ_WRITE,
+);
 const positions = new KeyPositions();
 
 class Pattern {
@@ -52,7 +56,9 @@ class Pattern {
   matches(buffer: Uint8Array, start: number, end: number): boolean {
     const { length } = this.bytes;
     if (!this.isPrefix) return globMatch(this.bytes, 0, length, buffer, start, end, false);
-    return end - start >= length - 1 && sameBytes(this.bytes, 0, buffer, start, length - 1);
+    if (end - start < length - 1) return false;
+    for (let i = 0; i < length - 1; i++) if (this.bytes[i] !== buffer[start + i]) return false;
+    return true;
   }
 
   equals(buffer: Uint8Array, start: number, end: number): boolean {
@@ -90,13 +96,19 @@ export class Selector {
     if ((spec.flags & FLAG_NO_AUTH) === 0 && !this.commandRules.allows(spec, args)) return { reason: 'command', at: 0 };
     if (spec.family === 'pubsub') return this.denialOfChannels(spec, args);
     if (this.keys === null) return null;
+    const hasOneKey = spec.firstKey > 0 && spec.firstKey === spec.lastKey && !spec.movableKeys;
+    if (hasOneKey && allowsKey(this.keys, MOST_ACCESS[spec.id], args, spec.firstKey)) return null;
+    return this.denialOfKeys(this.keys, spec, args);
+  }
+
+  private denialOfKeys(keys: readonly Pattern[], spec: CommandSpec, args: CommandArguments): Denial | null {
     findKeys(spec, args, positions);
     const words = spec.declaration.keysOf?.(args);
     for (let i = 0; i < positions.count; i++) {
       const at = positions.positions[i];
       const needed =
         words === undefined ? (NEEDED_ACCESS[spec.id][positions.specs[i]] ?? READ_WRITE) : accessOfWords(words);
-      if (!allowsKey(this.keys, needed, args, at)) return { reason: 'key', at };
+      if (!allowsKey(keys, needed, args, at)) return { reason: 'key', at };
     }
     return null;
   }

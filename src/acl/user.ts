@@ -54,6 +54,10 @@ export class User {
     );
   }
 
+  allows(spec: CommandSpec, args: CommandArguments): boolean {
+    return this.isUnrestricted || this.denialOf(spec, args) === null;
+  }
+
   /** Null if the user may run the command. Else the denial of the selector that came closest. */
   denialOf(spec: CommandSpec, args: CommandArguments): Denial | null {
     let closest: Denial | null = null;

@@ -19,6 +19,8 @@ const OPEN = 91;
 const BACKSLASH = 92;
 const CLOSE = 93;
 const CARET = 94;
+/** As in Redis, a pattern with more groups of stars before its end matches nothing. */
+const STARS_MAX = 1000;
 
 /**
  * Whether the whole of `text[tStart, tEnd)` matches `pattern[pStart, pEnd)`. `ignoreCase` applies to
@@ -38,11 +40,13 @@ export function globMatch(
   let t = tStart;
   let afterStar = -1;
   let retryAt = 0;
+  let stars = 0;
   while (t < tEnd) {
     if (p < pEnd && pattern[p] === STAR) {
       do p++;
       while (p < pEnd && pattern[p] === STAR);
       if (p === pEnd) return true;
+      if (++stars > STARS_MAX) return false;
       afterStar = p;
       retryAt = t;
       continue;

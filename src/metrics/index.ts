@@ -21,3 +21,4 @@ export {
 export { Rate, RATE_SAMPLE_EVERY_MS } from './rate';
 export { LatencyWindow, type MetricsSource, type Sample } from './samples';
 export { TrafficStatistics } from './traffic';
+export { Stopwatch } from './stopwatch';

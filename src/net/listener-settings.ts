@@ -16,11 +16,12 @@ const MEBIBYTE = 1024 * 1024;
 const BIND_ADDRESSES_MAX = 16;
 
 /** Settings for listening and admission. `port` is the default port of this kind of node. */
-export function listenerSettings(port: number) {
+export function listenerSettings(port: number, canReopen = false) {
+  const immutable = !canReopen;
   return {
-    port: integer(port, { max: 65535, immutable: true, does: 'TCP port to listen on; 0 for none.' }),
+    port: integer(port, { max: 65535, immutable, does: 'TCP port to listen on; 0 for none.' }),
     bind: words(['*', '-::*'], {
-      immutable: true,
+      immutable,
       check: (addresses) => (addresses.length > BIND_ADDRESSES_MAX ? 'Too many bind addresses specified.' : null),
       does: 'Addresses to listen on; one that begins with "-" may be missing on the machine.',
     }),
@@ -37,7 +38,7 @@ export function listenerSettings(port: number) {
       sensitive: true,
       does: 'Password that clients must give by AUTH or HELLO; empty for none.',
     }),
-    ...tlsSettings(),
+    ...tlsSettings(canReopen),
   };
 }
 

@@ -14,7 +14,7 @@ import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
 import { connect, listen } from './tcp';
 import { listenForTls, TlsGate } from './tls';
-import { followTls, serverTls, type ServerTls } from './tls-context';
+import { followTls, serverTls } from './tls-context';
 
 /**
  * Sockets that a TLS port accepts beyond `maxclients`: a rejected client gets its error reply only
@@ -23,7 +23,11 @@ import { followTls, serverTls, type ServerTls } from './tls-context';
 const REFUSED_SOCKETS_MAX = 128;
 
 export class Listeners {
-  private readonly listeners: Listener[] = [];
+  private listeners: Listener[] = [];
+  /** Those that `add` has opened. */
+  private readonly added = new Set<Listener>();
+  private tlsGate: TlsGate | null = null;
+  private isClosed = false;
 
   /** @param accept returns the handler of each new connection, whatever its transport is */
   constructor(
@@ -53,24 +57,30 @@ export class Listeners {
     const opened: Listener[] = [];
     try {
       if (port !== 0) await this.openEach(bind, opened, (host) => listen({ host, port }, options, this.accept));
-      if (unixsocket !== '') {
+      if (unixsocket !== '' && !this.addresses.some((address) => addressText(address) === unixsocket)) {
         const mode = values.unixsocketperm === 0 ? {} : { mode: values.unixsocketperm };
         opened.push(await listenOnPath(unixsocket, { backlog, ...mode }, this.accept));
       }
       const tlsPort = values['tls-port'];
       if (tlsPort !== 0) {
-        const gate = this.makeTlsGate(serverTls(values));
+        const gate = (this.tlsGate ??= this.makeTlsGate(settings));
         await this.openEach(bind, opened, (host) => listenForTls({ host, port: tlsPort }, options, gate));
-        followTls(settings, (context) => {
-          gate.renew(context);
-          this.world.log('notice', 'TLS certificates and settings were reloaded; new connections use them');
-        });
       }
     } catch (error) {
       await Promise.all(opened.map((listener) => listener.close()));
       throw error;
     }
     this.listeners.push(...opened);
+  }
+
+  /** Follows a change of `port`, `tls-port` or `bind`. Open connections stay. Rejects as `open` does. */
+  async reopen(settings: ListenerSettings): Promise<void> {
+    const stays = (listener: Listener): boolean => listener.kind === 'unix' || this.added.has(listener);
+    // The port is free at once. The promise may wait for open connections.
+    for (const listener of this.listeners) if (!stays(listener)) void listener.close();
+    this.listeners = this.listeners.filter(stays);
+    await this.open(settings);
+    if (this.isClosed) await this.close();
   }
 
   /** Opens a listener at each address of `bind`. */
@@ -90,10 +100,15 @@ export class Listeners {
     }
   }
 
-  private makeTlsGate(context: ServerTls): TlsGate {
+  private makeTlsGate(settings: ListenerSettings): TlsGate {
     const failed = (peer: string, reason: string): void =>
       this.world.log('verbose', `Error accepting a client connection: ${reason} (addr=${peer})`);
-    return new TlsGate(context, { accept: this.accept, failed });
+    const gate = new TlsGate(serverTls(settings.values), { accept: this.accept, failed });
+    followTls(settings, (context) => {
+      gate.renew(context);
+      this.world.log('notice', 'TLS certificates and settings were reloaded; new connections use them');
+    });
+    return gate;
   }
 
   /**
@@ -103,6 +118,7 @@ export class Listeners {
   async add(address: Address): Promise<Address> {
     const listener = await listen(address, {}, this.accept);
     this.listeners.push(listener);
+    this.added.add(listener);
     return listener.address;
   }
 
@@ -124,6 +140,7 @@ export class Listeners {
 
   /** Stops accepting connections. Open connections stay. */
   async close(): Promise<void> {
+    this.isClosed = true;
     await Promise.all(this.listeners.map((listener) => listener.close()));
   }
 }

@@ -181,7 +181,16 @@ export class Blocking implements KeyspaceObserver {
   }
 
   swapping(a: Database, b: Database): void {
-    for (const { index } of [a, b]) for (const queue of this.queuesOf[index].values()) this.makeReady(queue);
+    const { keyspace } = this;
+    const { expiredKeyPolicy } = keyspace;
+    keyspace.expiredKeyPolicy = 'hide';
+    for (const { index } of [a, b]) {
+      for (const queue of this.queuesOf[index].values()) {
+        const key = new Bytes(queue.key);
+        if (a.peek(key) !== 0 || b.peek(key) !== 0) this.makeReady(queue);
+      }
+    }
+    keyspace.expiredKeyPolicy = expiredKeyPolicy;
   }
 
   private makeReady(queue: WaitQueue): void {

@@ -196,6 +196,7 @@ export class DataNode extends DeprecatedDataNode {
    */
   async start(): Promise<void> {
     try {
+      this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
       this.users.loadAtStart();
       this.persistence.lockDirectoryAtStart();
       this.persistence.beginLoading();

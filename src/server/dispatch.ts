@@ -54,6 +54,8 @@ import type { Transaction } from './transaction';
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
 /** In RESP2, a subscriber could not tell the replies to other commands from messages. */
 const FOR_SUBSCRIBERS = /SUBSCRIBE$|^(?:PING|QUIT|RESET)$/;
+/** The keys that these commands find expired are unrelated, so their DELs need no MULTI. */
+const FINDS_ANY_KEYS = commands.all.map(({ name }) => name === 'SCAN' || name === 'RANDOMKEY');
 /** In place of the position of a reply: `write-quorum` was 0 when the command began. */
 const NO_QUORUM = -1;
 
@@ -121,7 +123,7 @@ export class Dispatch {
       this.reject(session, spec, NOT_IN_TRANSACTION);
       return;
     }
-    if (!session.user.isUnrestricted && this.isDenied(session, spec, args)) return;
+    if (!session.user.allows(spec, args) && this.isDenied(session, spec, args)) return;
     if (session.subscriptions !== null && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name)) {
       this.reject(session, spec, notForSubscribers(replyName(spec)));
       return;
@@ -153,7 +155,14 @@ export class Dispatch {
       return;
     }
     this.perform(session, spec, handler, args);
-    if (node.blocking.isAnyReady && !node.suspension.isActive) node.blocking.serve();
+    if (node.blocking.isAnyReady && !node.suspension.isActive) this.serveBlocked();
+  }
+
+  private serveBlocked(): void {
+    const { blocking, keyspace, world } = this.node;
+    // A key may have expired during the command that created it.
+    keyspace.setTime(world.clock.wallMs());
+    blocking.serve();
   }
 
   /** Refuses a command that the client's user may not run. Queued and blocked commands are checked again when they run. */
@@ -226,6 +235,7 @@ export class Dispatch {
   /** Runs a blocked command again. If it blocks again, `session.parked` is still set afterwards. */
   retry(session: Session, parked: Parked): void {
     const { spec, args } = parked;
+    this.node.pushes.flush();
     if (this.isDenied(session, spec, args)) return;
     if ((spec.flags & FLAG_DENYOOM) !== 0 && this.node.isOutOfMemory()) {
       this.reject(session, spec, OUT_OF_MEMORY);
@@ -265,7 +275,7 @@ export class Dispatch {
       if (hasChanged && this.call.propagatesItself) this.propagateUnchanged(session, spec, args);
       downgrader?.end();
       const hasPropagated = journal.offset !== journalBefore && (spec.flags & FLAG_WRITE) !== 0;
-      journal.endUnit();
+      journal.endUnit(!FINDS_ANY_KEYS[spec.id]);
       // EXEC and EVAL are not writes by their own flags. A changed `lastWriteOffset` shows that a command in them wrote.
       if ((hasPropagated || session.lastWriteOffset !== lastWriteOffset) && !this.call.isReplay) {
         this.holdReply(session, repliesBefore);

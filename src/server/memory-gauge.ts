@@ -7,6 +7,8 @@
 import type { Keyspace } from '../storage';
 
 export class MemoryGauge {
+  /** The used part of V8's heap before any data were loaded. */
+  startupBytes = 0;
   private peak = 0;
 
   constructor(private readonly keyspace: Keyspace) {}

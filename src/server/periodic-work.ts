@@ -15,6 +15,7 @@ const BETWEEN_SLICES_MS = 3;
 const CHECK_SESSIONS_EVERY_MS = 1000;
 const EVICT_CLIENTS_EVERY_MS = 100;
 const TRIM_EVERY_MS = 1000;
+const NEWEST_SAMPLE_WEIGHT = 0.05;
 
 export class PeriodicWork {
   private readonly cancel: (() => void)[] = [];
@@ -63,7 +64,7 @@ export class PeriodicWork {
       node.blocking.serve();
       node.endBatch();
     }
-    node.statistics.sawTurn(clock.monotonicMs() - startMs);
+    this.countSlice(startMs, clock.monotonicMs());
     if (this.isTimeUp() && !this.slicePending && this.cancel.length > 0) {
       this.slicePending = true;
       timers.after(BETWEEN_SLICES_MS, () => {
@@ -73,10 +74,21 @@ export class PeriodicWork {
     }
   }
 
+  private countSlice(startMs: number, endMs: number): void {
+    const { keyspace, memory, settings, statistics } = this.node;
+    statistics.sawTurn(endMs - startMs);
+    statistics.overMemoryLimit.sample(memory.usedBytes() > (settings.values['maxmemory'] || Infinity), endMs);
+    statistics.compacting.sample(keyspace.compactor.isRunning, endMs);
+  }
+
   private expire(): void {
-    const { statistics, tracing, world } = this.node;
+    const { keyspace, statistics, tracing, world } = this.node;
     const startMs = world.clock.monotonicMs();
+    const { expiredKeys } = keyspace;
+    const expiring = keyspace.usedDatabases().reduce((sum, database) => sum + database.expiring, 0);
     this.expiry.run(this.isTimeUp);
+    const share = (keyspace.expiredKeys - expiredKeys) / Math.max(1, expiring);
+    statistics.staleShare += (share - statistics.staleShare) * NEWEST_SAMPLE_WEIGHT;
     const endMs = world.clock.monotonicMs();
     statistics.expiryMs += endMs - startMs;
     if (endMs >= this.sliceEndMs) statistics.unfinishedExpiries++;

@@ -30,6 +30,7 @@ export interface SessionHost {
   readonly limits: ProtocolLimits;
   readonly keyspace: Keyspace;
   readonly statistics: Statistics;
+  readonly pushes: { flush(): void };
   readonly turn: Turn;
   readonly dispatch: CommandRunner;
   readonly blocking: Blocking;

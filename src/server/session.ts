@@ -154,6 +154,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   /** Runs a parsed command, keeps it if a pause is in force, or replies why it is invalid. */
   private runCommand(args: ReceivedCommand): void {
     const { node } = this;
+    if (this.subscriptions !== null) node.pushes.flush();
     if (this.heldPushes !== null) this.releasePushes(this.heldPushes);
     if (this.replyMode !== REPLY_ON) this.mute();
     const spec = node.dispatch.resolve(this, args);

@@ -6,7 +6,7 @@
  * input are timed individually. So the sums are exact, and a single slow command is visible.
  */
 import type { CommandSpec, CommandTable } from '../commands';
-import { Histogram, Rate, TrafficStatistics } from '../metrics';
+import { Histogram, Rate, Stopwatch, TrafficStatistics } from '../metrics';
 
 /** How many commands of a batch are remembered. For a longer batch, the time so far is divided earlier. */
 const BATCH_MAX = 1024;
@@ -43,6 +43,10 @@ export class Statistics extends TrafficStatistics {
   /** Time in active expiry, and how often it has not finished within its slice. */
   expiryMs = 0;
   unfinishedExpiries = 0;
+  /** The share of the keys with an expiry that active expiry finds expired; a moving average. */
+  staleShare = 0;
+  readonly overMemoryLimit = new Stopwatch();
+  readonly compacting = new Stopwatch();
 
   private readonly batch = new Uint16Array(BATCH_MAX);
   private batchLength = 0;
@@ -131,6 +135,7 @@ export class Statistics extends TrafficStatistics {
     this.partialSyncs = 0;
     this.partialRefusals = 0;
     this.unexpectedErrors = this.evictedClients = this.checkedPayloads = this.expiryMs = this.unfinishedExpiries = 0;
+    this.staleShare = this.overMemoryLimit.totalMs = this.compacting.totalMs = 0;
     this.histograms.fill(null);
     this.replicationOutputRate.reset();
   }

@@ -65,7 +65,7 @@ export {
   UNCHANGED,
   UPDATED,
 } from './sorted-set';
-export { memoryUsage } from './memory-usage';
+export { memoryUsage, TABLE_ENTRY_BYTES } from './memory-usage';
 export { Dumps } from './rdb/dumps';
 export { RdbFeed } from './rdb/feed';
 export { RDB_VERSION, RDB_VERSION_PACKED_SETS } from './rdb/format';

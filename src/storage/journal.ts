@@ -227,10 +227,10 @@ export class Journal implements RemovalListener {
   /**
    * Must be called after a command has run. Drops an entry that is incomplete because the command ran out of memory.
    */
-  endUnit(): void {
+  endUnit(isAtomic = true): void {
     if (this.wordsMissing > 0) this.dropEntry();
     if (--this.depth > 0) return;
-    if (this.entriesOfUnit > 1) this.wrapUnit();
+    if (this.entriesOfUnit > 1 && isAtomic) this.wrapUnit();
     if (this.position > COMMIT_FROM_BYTES) this.commitEarly();
   }
 

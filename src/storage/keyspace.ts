@@ -125,6 +125,8 @@ export class Keyspace {
   private readonly databases: (Database | undefined)[] = [];
   /** Deleted values whose memory is not freed yet. */
   private readonly reclaimer = new Reclaimer();
+  /** How many large values and flushed keys are being freed in steps, and how many were. */
+  readonly lazyFrees = this.reclaimer.values;
   /** The snapshot walks in progress. */
   readonly walks = new Walks(this.reclaimer);
   /** The number of `ShadowDatabases` that are being filled (shadow.ts). */
@@ -233,7 +235,7 @@ export class Keyspace {
     if (size === 0) return;
     const job = this.reclaimTables(keys);
     if (this.walks.isAny) this.walks.postpone(job);
-    else this.reclaimer.add(job);
+    else this.reclaimer.addValues(job, size);
   }
 
   /** Whether some deleted values are not freed yet. */
@@ -270,7 +272,7 @@ export class Keyspace {
    */
   discardRoot(type: number, root: Address): void {
     const job = this.collections[type]!.reclaimJob(root);
-    if (!this.walks.isAny || !this.walks.retain(root, job)) this.reclaimer.add(job);
+    if (!this.walks.isAny || !this.walks.retain(root, job)) this.reclaimer.addValues(job, 1);
   }
 
   /**

@@ -18,7 +18,7 @@ import { NO_EXPIRY } from './records';
 
 /** The first byte of a tail with an expiry, and the number of bytes before its value. */
 const EXPIRY_MARK = 255;
-const EXPIRY_BYTES = 7;
+export const EXPIRY_BYTES = 7;
 const TWO_TO_32 = 4294967296;
 
 /** The data after a member's name. */

@@ -10,14 +10,16 @@ import type { Database } from './database';
 import type { Hash } from './hash';
 import type { Keyspace } from './keyspace';
 import type { List } from './list';
+import { EXPIRY_BYTES } from './members';
 import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from './records';
 import type { MemberSet } from './set';
 import type { SortedSet } from './sorted-set';
 import type { Stream } from './stream';
 
 /** An entry of a table has 8 bytes and one of a tree 12. These figures include the free entries. */
-const TABLE_ENTRY_BYTES = 13;
-const TREE_ENTRY_BYTES = 14;
+export const TABLE_ENTRY_BYTES = 11;
+const TREE_ENTRY_BYTES = 15;
+const TREE_BYTES_MIN = 128;
 const SCORE_BYTES = 8;
 const PENDING_ENTRY_BYTES = 48 + 2 * TREE_ENTRY_BYTES;
 
@@ -42,10 +44,11 @@ function ofElements(cursors: Cursors, database: Database, record: Address, sampl
   const { keyspace, hash, list, set, sortedSet, stream } = cursors;
   const key = keyspace.records.key(record, new Bytes());
   const view = new Bytes();
+  const headerBytes = 2 + (keyspace.records.hasFieldExpiries(record) ? EXPIRY_BYTES : 0);
   switch (keyspace.records.type(record)) {
     case TYPE_HASH:
       hash.open(database, key, record);
-      return ofMembers(hash, samples, () => 2 + hash.name(view).length + hash.value(view).length);
+      return ofMembers(hash, samples, () => headerBytes + hash.name(view).length + hash.value(view).length);
     case TYPE_SET:
       set.open(database, key, record);
       return ofMembers(set, samples, () => 1 + set.name(view).length);
@@ -71,8 +74,7 @@ function ofMembers(members: Hash | MemberSet | SortedSet, samples: number, curre
 }
 
 function ofStream(stream: Stream): number {
-  let bytes = 0;
-  stream.eachNode((_id, listpack) => (bytes += blockBytes(listpack.length) + TREE_ENTRY_BYTES));
+  let bytes = stream.allocatedBytes + Math.max(TREE_BYTES_MIN, stream.nodeCount * TREE_ENTRY_BYTES);
   for (const group of stream.allGroups()) bytes += stream.groups.pendingOfGroup(group) * PENDING_ENTRY_BYTES;
   return bytes;
 }

@@ -14,7 +14,11 @@ export type ReclaimJob = (isTimeUp: () => boolean) => boolean;
 /** A new job runs at once, in the command that caused it, until its fourth time check. */
 const STEPS_AT_ONCE = 4;
 
+const ALWAYS = (): boolean => true;
+
 export class Reclaimer {
+  /** Values that are being freed, and that were freed, in more than one step. */
+  readonly values = { pending: 0, freed: 0 };
   private readonly jobs: ReclaimJob[] = [];
   private stepsLeft = 0;
   private readonly areStepsUp = (): boolean => --this.stepsLeft <= 0;
@@ -29,6 +33,17 @@ export class Reclaimer {
     if (!job(this.areStepsUp)) this.jobs.push(job);
   }
 
+  /** Adds a job that frees so many values. */
+  addValues(job: ReclaimJob, count: number): void {
+    if (job(ALWAYS)) return;
+    this.values.pending += count;
+    this.add((isTimeUp) => {
+      const isDone = job(isTimeUp);
+      if (isDone) this.countFreed(count);
+      return isDone;
+    });
+  }
+
   /** Continues until everything is freed or `isTimeUp()` returns true. */
   run(isTimeUp: () => boolean): void {
     while (this.jobs.length > 0) {
@@ -41,5 +56,11 @@ export class Reclaimer {
   /** Drops all jobs, because the arena was reset. */
   clear(): void {
     this.jobs.length = 0;
+    this.countFreed(this.values.pending);
+  }
+
+  private countFreed(count: number): void {
+    this.values.pending -= count;
+    this.values.freed += count;
   }
 }

@@ -297,7 +297,7 @@ export class StreamNodes {
     return listpack;
   }
 
-  private size(node: Address): number {
+  size(node: Address): number {
     return this.arena.u32s[node >>> SEGMENT_SHIFT][(node & SEGMENT_MASK) << 1];
   }
 

@@ -18,7 +18,7 @@
  * ignores them.
  */
 import { Bytes } from '../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address } from './arena';
+import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from './arena';
 import { Collection } from './collection';
 import type { Keyspace } from './keyspace';
 import type { ReclaimJob } from './reclaimer';
@@ -165,6 +165,11 @@ export class Stream extends Collection {
     for (nodes.tree.seekFirst(this.words, this.at + NODES, cursor); cursor.isAtElement; cursor.next()) {
       visit(nodes.id(cursor.member, id), nodes.bytes(cursor.member, nodeBytes));
     }
+  }
+
+  /** The memory of the root and the nodes, including their unused room. */
+  get allocatedBytes(): number {
+    return this.nodeAddresses().reduce((sum, node) => sum + blockBytes(this.nodes.size(node)), ROOT_SIZE);
   }
 
   /** The addresses of the nodes, in order, for snapshots. Allocates. */

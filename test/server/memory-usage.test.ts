@@ -1,20 +1,32 @@
 /**
- * MEMORY USAGE is close to the memory that the key really takes from the arena.
+ * MEMORY USAGE is within a tenth of the memory that the key really takes from the arena.
  */
-import { afterEach, expect, test } from 'vitest';
-import { OwnPeer, stopAll, stopLater } from './replicas';
+import { describe, expect, test } from 'vitest';
+import { JournaledNode } from './journaled';
 
-afterEach(stopAll);
+const WRITES = [
+  'APPEND k #',
+  'HSET k # #',
+  'HSETEX k EX 99 FIELDS 1 # #',
+  'SADD k #',
+  'ZADD k 1 #',
+  'RPUSH k #',
+  'XADD k * f #',
+];
 
-test.each(['APPEND k #', 'HSET k # #', 'SADD k #', 'ZADD k 1 #', 'RPUSH k #', 'XADD k * f #'])('%s', async (line) => {
-  const peer = stopLater(await OwnPeer.start());
-  const before = peer.node.memory.usedBytes();
-  await Promise.all(
-    Array.from({ length: 5000 }, (_, i) => peer.say(...line.replaceAll('#', `element:${10_000 + i}`).split(' '))),
-  );
-  const used = peer.node.memory.usedBytes() - before;
-  for (const options of [[], ['SAMPLES', '0']]) {
-    const ratio = Number(await peer.say('MEMORY', 'USAGE', 'k', ...options)) / used;
-    expect(Math.abs(1 - ratio)).toBeLessThan(0.25);
-  }
+describe.each([6, 13, 200])('with elements of %i bytes', (length) => {
+  test.each(WRITES)('%s', (line) => {
+    const server = new JournaledNode();
+    const client = server.client();
+    client.say('SET', '{k}', 'the first key of a slot creates its table');
+    const before = server.node.memory.usedBytes();
+    for (let count = 1; count <= 5000; count++) {
+      client.say(...line.replaceAll('#', String(count).padStart(length, 'e')).split(' '));
+      if (![50, 200, 700, 5000].includes(count)) continue;
+      const usage = parseInt(client.say('MEMORY', 'USAGE', 'k').slice(1));
+      expect
+        .soft(Math.abs(1 - usage / (server.node.memory.usedBytes() - before)), `${count}: ${usage}`)
+        .toBeLessThan(0.1);
+    }
+  });
 });

@@ -7,6 +7,7 @@
 import { rewriteSettingsFile } from '../../base';
 import type { Handlers, server } from '../../commands';
 import type { NodeHandler } from '../node-call';
+import { changedListenerSetting, changeListeners } from './config-listeners';
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
@@ -14,6 +15,7 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
   'CONFIG RESETSTAT'(call) {
     const { eviction, expiredFields, expiredKeys } = call.keyspace;
     call.node.statistics.reset(expiredKeys, eviction.evictedKeys, expiredFields);
+    call.keyspace.lazyFrees.freed = 0;
     call.node.replication.feeds.sentBytes = 0;
     call.reply.ok();
   },
@@ -34,7 +36,10 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
   'CONFIG SET'(call) {
     const { settings } = call.node;
     const mayChangeProtected = call.session.isPermitted(settings.values['enable-protected-configs']);
-    const error = settings.change(call.textsFrom(2), mayChangeProtected);
+    const pairs = call.textsFrom(2);
+    const listener = changedListenerSetting(call.node, pairs);
+    if (listener !== undefined) return changeListeners(call, listener, pairs, mayChangeProtected);
+    const error = settings.change(pairs, mayChangeProtected);
     if (error === null) call.reply.ok();
     else call.reply.error(error);
   },

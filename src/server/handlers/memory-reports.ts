@@ -3,6 +3,7 @@
  */
 import type { Handlers, server } from '../../commands';
 import { human } from '../../metrics';
+import { TABLE_ENTRY_BYTES } from '../../storage';
 import { SECTIONS } from '../info-sections';
 import type { NodeHandler } from '../node-call';
 
@@ -67,17 +68,27 @@ export const memoryReportHandlers = {
   },
 
   'MEMORY STATS'({ keyspace, node, reply }) {
-    const keys = keyspace.usedDatabases().reduce((sum, { size }) => sum + size, 0);
+    const databases = keyspace.usedDatabases().filter(({ size }) => size > 0);
+    const keys = databases.reduce((sum, { size }) => sum + size, 0);
     const info = Object.assign(SECTIONS['memory'].fields(node), {
       keys,
       bytesPerKey: keys && Math.floor(node.memory.usedBytes() / keys),
     });
-    reply.map(Object.keys(STATS).length);
+    reply.map(Object.keys(STATS).length + databases.length);
     for (const [name, field] of Object.entries(STATS)) {
       const value = info[field];
       reply.text(name);
       if (typeof value === 'number') reply.integer(value);
       else reply.double(parseFloat(value));
+    }
+    for (const { index, size } of databases) {
+      reply.text(`db.${index}`);
+      reply.map(2);
+      reply.text('overhead.hashtable.main');
+      reply.integer(size * TABLE_ENTRY_BYTES);
+      // Expiries are stored with their keys.
+      reply.text('overhead.hashtable.expires');
+      reply.integer(0);
     }
   },
 } satisfies Partial<Handlers<typeof server, NodeHandler>>;

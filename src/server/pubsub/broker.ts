@@ -1,17 +1,13 @@
 /**
  * Broker: the subscribers of each channel and pattern, and the delivery of messages.
  *
- * A message is encoded once and copied to each subscriber; only its first byte depends on the protocol. Each pattern is
- * matched against each message, as in Redis.
+ * A message is encoded once and copied to each subscriber. Each pattern is matched against each message, as in Redis.
  */
-import { Bytes, globMatch, Output, stringOfBytes } from '../../base';
+import { Bytes, globMatch, stringOfBytes } from '../../base';
 import { replyBulk } from '../../commands';
-import { replyTypes, ReplyWriter } from '../../resp';
 import type { Pushes } from '../replies/pushes';
 import type { Session } from '../session';
 import { Subscriptions, TOPIC_KINDS, type TopicKind } from './subscriptions';
-
-const { ARRAY, PUSH } = replyTypes;
 
 /** Names are on the V8 heap. */
 export const NAME_BYTES_MAX = 1024 * 1024;
@@ -28,7 +24,6 @@ export class Broker {
     pattern: new Map<string, Topic>(),
     shard: new Map<string, Topic>(),
   };
-  private readonly encoder = new ReplyWriter(new Output());
 
   constructor(private readonly pushes: Pushes) {}
 
@@ -37,6 +32,7 @@ export class Broker {
   }
 
   subscribe(session: Session, kind: TopicKind, name: string): void {
+    this.pushes.flush();
     let topic = this.topics[kind].get(name);
     if (topic === undefined) {
       topic = { subscribers: new Set(), pattern: kind === 'pattern' ? new Bytes(Buffer.from(name, 'latin1')) : null };
@@ -48,6 +44,7 @@ export class Broker {
 
   unsubscribe(session: Session, kind: TopicKind, name: string): void {
     if (session.subscriptions?.[kind].delete(name) !== true) return;
+    this.pushes.flush();
     if (session.subscriptions.isEmpty) session.subscriptions = null;
     const { subscribers } = this.topics[kind].get(name)!;
     subscribers.delete(session);
@@ -78,20 +75,12 @@ export class Broker {
   }
 
   private deliver({ pattern, subscribers }: Topic, type: string, channel: Bytes, message: Bytes): number {
-    const { encoder } = this;
-    const { size } = subscribers;
+    const encoder = this.pushes.toAll(subscribers);
     encoder.array(pattern === null ? 3 : 4);
     replyBulk(encoder, type);
     if (pattern !== null) encoder.bulk(pattern);
     encoder.bulk(channel);
     encoder.bulk(message);
-    const { length } = encoder.out;
-    const bytes = length === encoder.out.position ? encoder.out.buffer : encoder.out.take();
-    encoder.out.position = 0;
-    for (const session of subscribers) {
-      bytes[0] = session.reply.protocol === 3 ? PUSH : ARRAY;
-      this.pushes.to(session)?.out.bytes(bytes, 0, length);
-    }
-    return size;
+    return subscribers.size;
   }
 }
