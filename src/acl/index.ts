@@ -4,3 +4,7 @@
 export { parseAclFile } from './file';
 export { type Denial, type Selector } from './selector';
 export { User } from './user';
+export { AccessControl } from './access-control';
+export { aclHandlers } from './handlers';
+export { ACCESS_SETTINGS } from './settings';
+export { Users } from './users';

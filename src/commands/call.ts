@@ -151,6 +151,15 @@ export abstract class CommandCall {
     return value;
   }
 
+  /** Argument i as an int64, limited to ±(2^53 − 1), which is enough for offsets. NaN after the error reply. */
+  clampedInteger(i: number, error = NOT_AN_INTEGER): number {
+    const value = parseInteger(this.arg(i));
+    if (!Number.isNaN(value)) return value;
+    const exact = this.int64(i, error);
+    if (exact === null) return NaN;
+    return exact < 0n ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
+  }
+
   /** Argument i as ON or OFF; null after the error reply. */
   onOrOff(i: number): boolean | null {
     if (this.is(i, 'on')) return true;

@@ -124,3 +124,4 @@ export { stream } from './stream';
 export { string } from './string';
 export { ARGC_UNLIMITED, CommandSpec, CommandTable, compile, findKeys, resolve } from './table';
 export { transactions } from './transactions';
+export { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';

@@ -3,7 +3,7 @@
  */
 import { EventEmitter } from 'eventemitter3';
 import type { ControlPlaneClient } from './control-plane-client';
-import type { ParkedSessions } from './parked-sessions';
+import type { ParkedSessions } from './clients/parked-sessions';
 import type { ProxyNode, ProxyNodeEvents } from './proxy-node';
 
 export abstract class DeprecatedProxyNode extends EventEmitter<ProxyNodeEvents> {

@@ -2,9 +2,9 @@
  * proxy: the gateway. `new ProxyNode(world, proxySettings())` is a complete proxy. `Route` and `mergeReplies` make
  * its two main decisions without sockets, for programs that build a gateway of their own.
  */
-export { mergeReplies, type PartReplies } from './merge';
+export { mergeReplies, type PartReplies } from './commands/merge';
 export { ProxyNode, type ProxyNodeEvents } from './proxy-node';
-export type { Dial } from './link';
+export type { Dial } from './servers/link';
 export {
   ALL_GROUPS,
   CROSS_SLOTS,
@@ -17,6 +17,6 @@ export {
   UNKNOWN_COMMAND,
   UNKNOWN_SUBCOMMAND,
   WRONG_ARITY,
-} from './route';
+} from './routing/route';
 export { PROXY_SETTINGS, proxySettings, staticView, type ProxySettings, type StaticGroup } from './settings';
-export { proxyMetrics } from './metrics';
+export { proxyMetrics } from './reports/metrics';

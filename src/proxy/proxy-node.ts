@@ -27,17 +27,17 @@ import type { CommandParser, ProtocolLimits } from '../resp';
 import { SlotRouter, type ClusterView } from '../slots';
 import type { Connect } from '../views';
 import { ControlPlaneClient } from './control-plane-client';
-import type { Backend } from './backend';
-import type { BackendHost } from './backend-host';
-import { Backends } from './backends';
+import type { Backend } from './servers/backend';
+import type { BackendHost } from './servers/backend-host';
+import { Backends } from './servers/backends';
 import { DeprecatedProxyNode } from './deprecated';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
-import { ParkedSessions } from './parked-sessions';
-import type { Dial } from './link';
-import { LocalCall, type LocalCommand } from './local-call';
-import { askingCommands, localCommands } from './local-commands';
-import { Route } from './route';
-import { Session } from './session';
+import { ParkedSessions } from './clients/parked-sessions';
+import type { Dial } from './servers/link';
+import { LocalCall, type LocalCommand } from './commands/local-call';
+import { askingCommands, localCommands } from './commands/local-commands';
+import { Route } from './routing/route';
+import { Session } from './clients/session';
 import { staticView, type ProxySettings } from './settings';
 
 export interface ProxyNodeEvents {

@@ -9,7 +9,14 @@
  */
 import type { User } from '../acl';
 import { assert, Bytes, copyBytes, EMPTY_BUFFER, parseInt64, parseInteger, widen, type World } from '../base';
-import { CommandCall, NOT_AN_INTEGER, type CallNode, type CallSession, type CommandSpec } from '../commands';
+import {
+  CommandCall,
+  timeoutMsOf,
+  timeoutMsOfSeconds,
+  type CallNode,
+  type CallSession,
+  type CommandSpec,
+} from '../commands';
 import type { ProtocolLimits, ReceivedCommand } from '../resp';
 import { slotOfBytes } from '../slots';
 import {
@@ -32,7 +39,6 @@ import type { Blocking, BlockingSession, Parked, Wait } from './blocking';
 import { WRONG_TYPE } from './error-replies';
 import type { KeyEvent, KeyEvents } from './pubsub/key-events';
 import type { ServerSettings } from './settings';
-import { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';
 
 /** Returned if the key holds a value of another type. The error reply is already written. */
 export const WRONG = -1;
@@ -133,15 +139,6 @@ export class Call extends CommandCall {
     if (this.database !== session.database) this.database = session.database;
     if (this.keptBytes > 0) this.forgetKept();
     this.take(spec, args, session.reply);
-  }
-
-  /** Argument i as an int64, limited to ±(2^53 − 1), which is enough for offsets. NaN after the error reply. */
-  clampedInteger(i: number, error = NOT_AN_INTEGER): number {
-    const value = parseInteger(this.arg(i));
-    if (!Number.isNaN(value)) return value;
-    const exact = this.int64(i, error);
-    if (exact === null) return NaN;
-    return exact < 0n ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
   }
 
   /** Argument i as an integer of at least 0, limited to 2^53 − 1. NaN after the error reply. */

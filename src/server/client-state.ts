@@ -2,8 +2,7 @@
  * ClientState: the properties and modes that a client has chosen with its commands. A Session has them.
  */
 import type { User } from '../acl';
-import type { Subscriptions } from './pubsub/subscriptions';
-import type { Tracker } from './tracing/tracker';
+import type { Subscriptions, Tracker } from '../sessions';
 import type { Transaction } from './transaction';
 import type { Watcher } from './watch';
 

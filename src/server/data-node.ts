@@ -7,6 +7,7 @@
  * At the end of each turn, in this order: the journal is written to the append-only file (`commit`), then sent to
  * replicas, and then the replies that ReplyGate permits leave.
  */
+import { AccessControl, Users } from '../acl';
 import { Output, ProcessGauge, type World } from '../base';
 import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../commands';
 import {
@@ -22,8 +23,6 @@ import {
 } from '../net';
 import { makeBatch, type CommandBatch, type ProtocolLimits } from '../resp';
 import { ExpiryCycle, Journal, Keyspace, LOOKAHEAD_MAX, Strings } from '../storage';
-import { AccessControl } from './access/access-control';
-import { Users } from './access/users';
 import { BackgroundTasks } from './background-tasks';
 import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';

@@ -35,25 +35,16 @@ import {
 } from '../commands';
 import { assert } from '../base';
 import type { ReceivedCommand } from '../resp';
+import { DEBUG_NOT_ALLOWED, execAborted, FOR_SUBSCRIBERS, NOT_IN_TRANSACTION, notForSubscribers } from '../sessions';
 import type { Parked } from './blocking';
 import type { DataNode } from './data-node';
-import {
-  DEBUG_NOT_ALLOWED,
-  execAborted,
-  KEYSPACE_OF_REPLICA,
-  NOT_IN_TRANSACTION,
-  notForSubscribers,
-  OUT_OF_MEMORY,
-  RULES_CHANGED,
-} from './error-replies';
+import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';
 import { NodeCall, type NodeHandler } from './node-call';
 import { REPLY_OFF, TURN_OUTPUT_BYTES_UNCHECKED, type Session } from './session';
 import type { Transaction } from './transaction';
 
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
-/** In RESP2, a subscriber could not tell the replies to other commands from messages. */
-const FOR_SUBSCRIBERS = /SUBSCRIBE$|^(?:PING|QUIT|RESET)$/;
 /** The keys that these commands find expired are unrelated, so their DELs need no MULTI. */
 const FINDS_ANY_KEYS = commands.all.map(({ name }) => name === 'SCAN' || name === 'RANDOMKEY');
 /** In place of the position of a reply: `write-quorum` was 0 when the command began. */

@@ -66,12 +66,6 @@ export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmem
 export const SAME_OBJECT = 'ERR source and destination objects are the same';
 export const NOVALUES_NEEDS_HSCAN = 'ERR NOVALUES option can only be used in HSCAN';
 export const INVALID_CURSOR = 'ERR invalid cursor';
-export const NOT_IN_TRANSACTION = 'ERR Command not allowed inside a transaction';
-export const NESTED_MULTI = 'ERR MULTI calls can not be nested';
-export const WATCH_INSIDE_MULTI = 'ERR WATCH inside MULTI is not allowed';
-export const EXEC_WITHOUT_MULTI = 'ERR EXEC without MULTI';
-export const DISCARD_WITHOUT_MULTI = 'ERR DISCARD without MULTI';
-export const EXEC_ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
 export const NOT_A_HYPERLOGLOG = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
 export const CORRUPT_HYPERLOGLOG = 'INVALIDOBJ Corrupted HLL object detected';
 export const NOT_SPARSE = 'ERR HLL encoding is not sparse';
@@ -82,9 +76,6 @@ export const BAD_IDLE_TIME = 'ERR Invalid IDLETIME value, must be >= 0';
 export const BAD_FREQUENCY = 'ERR Invalid FREQ value, must be >= 0 and <= 255';
 export const BAD_PAYLOAD = 'ERR DUMP payload version or checksum are wrong';
 export const BAD_DATA = 'ERR Bad data format';
-export const DEBUG_NOT_ALLOWED =
-  'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local ' +
-  'connection, otherwise you need to set this option in the configuration file, and then restart the server.';
 
 export const READ_ONLY = "READONLY You can't write against a read only replica.";
 export const TOO_FEW_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
@@ -123,11 +114,6 @@ export function notAcknowledged(offset: number, acknowledged: number, online: nu
     `NOREPLICAS Done here, but acknowledged by ${acknowledged} of ${online} online replicas, and write-quorum is ` +
     `${needed}: the write, at offset ${offset}, may or may not survive.`
   );
-}
-
-/** For an EXEC that was refused because of `error`. */
-export function execAborted(error: string): string {
-  return `EXECABORT Transaction discarded because of: ${error.replace(/^ERR /, '')}`;
 }
 
 export function invalidExpireTime(name: string): string {
@@ -213,7 +199,6 @@ export function oneShapeNeeded(name: string): string {
 }
 
 export const CANNOT_SHUT_DOWN = 'ERR Errors trying to SHUTDOWN. Check logs.';
-export const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 /** A pause does not apply to replicas, so they must not use the keyspace. */
 export const KEYSPACE_OF_REPLICA = "ERR Replica can't interact with the keyspace";
 export const NO_MASTER_LINK = "NOMASTERLINK Can't SYNC while not connected with my master";
@@ -236,10 +221,6 @@ export function cannotFilterBy(filter: string): string {
 /** For REPLCONF IP-ADDRESS. */
 export function tooLongAddress(bytes: number): string {
   return `ERR REPLCONF ip-address provided by replica instance is too long: ${bytes} bytes`;
-}
-
-export function notForSubscribers(command: string): string {
-  return `ERR Can't execute '${command}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 }
 
 export const RULES_CHANGED =

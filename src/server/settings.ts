@@ -22,7 +22,7 @@ import {
 import { clientSettings, listenerSettings } from '../net';
 import { EVICTION_POLICIES } from '../storage';
 import { followerSettings } from '../views';
-import { ACCESS_SETTINGS } from './access/settings';
+import { ACCESS_SETTINGS } from '../acl';
 import { keyspaceEvents } from './settings-checks';
 import { INERT_SETTINGS } from './settings-inert';
 import { LATER_DIRECTIVES } from './settings-later';

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
-import { timeoutMsOf, timeoutMsOfSeconds } from '../../src/server/timeouts';
+import { timeoutMsOf, timeoutMsOfSeconds } from '../../src/commands/timeouts';
 
 const NOW_MS = 1_700_000_000_000;
 

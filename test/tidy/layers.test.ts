@@ -14,7 +14,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['base'],
   ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua'],
   ['storage', 'net', 'commands'],
-  ['replication', 'acl', 'views'],
+  ['replication', 'acl', 'sessions', 'views'],
   ['server', 'proxy', 'config'],
   ['admin', 'agent', 'console', 'sim'],
   ['the package entry'],

@@ -7,9 +7,10 @@
  * transaction. The replies are Redis'.
  */
 import type { Handlers, server } from '../../commands';
+import { UNBLOCKED } from '../../sessions';
 import { NO_KEYS } from '../blocking';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { CANNOT_SHUT_DOWN, UNBLOCKED } from '../error-replies';
+import { CANNOT_SHUT_DOWN } from '../error-replies';
 import type { ShutdownOptions } from '../persistence/shutdown';
 
 const SAVING_ALREADY = 'ERR Background save already in progress';

@@ -3,7 +3,6 @@
  */
 import { ascii, globMatch } from '../../base';
 import {
-  argumentString,
   containerHelp,
   replyBulk,
   replyBulks,
@@ -11,12 +10,8 @@ import {
   type Handlers,
   type pubsub,
 } from '../../commands';
-import { HEAP } from '../../lua';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { NAME_BYTES_MAX } from '../pubsub/broker';
-import type { TopicKind } from '../pubsub/subscriptions';
-
-const HEAP_BYTES_PER_SUBSCRIPTION = 400;
+import { channelsFrom, HEAP_BYTES_PER_SUBSCRIPTION, writeConfirmation, type TopicKind } from '../../sessions';
 
 export const pubsubHandlers: Handlers<typeof pubsub, NodeHandler> = {
   PSUBSCRIBE: (call) => subscribe(call, 'pattern'),
@@ -47,14 +42,14 @@ function publish(call: NodeCall, kind: 'channel' | 'shard'): void {
 function subscribe(call: NodeCall, kind: TopicKind): void {
   // Nothing would remove the subscriptions of a client that has gone during its transaction.
   if (call.isReplay || call.session.closing) return;
-  for (const name of namesFrom(call, 1, HEAP_BYTES_PER_SUBSCRIPTION) ?? []) {
+  for (const name of channelsFrom(call, 1, HEAP_BYTES_PER_SUBSCRIPTION) ?? []) {
     call.node.broker.subscribe(call.session, kind, name);
     confirm(call, kind, name);
   }
 }
 
 function unsubscribe(call: NodeCall, kind: TopicKind): void {
-  const names = call.argc > 1 ? namesFrom(call, 1) : [...(call.session.subscriptions?.[kind] ?? [])];
+  const names = call.argc > 1 ? channelsFrom(call, 1) : [...(call.session.subscriptions?.[kind] ?? [])];
   if (names?.length === 0) confirm(call, kind, null);
   for (const name of names ?? []) {
     call.node.broker.unsubscribe(call.session, kind, name);
@@ -65,25 +60,7 @@ function unsubscribe(call: NodeCall, kind: TopicKind): void {
 /** A confirmation is a push, so CLIENT REPLY OFF does not apply to it. */
 function confirm({ node, reply, session, spec }: NodeCall, kind: TopicKind, name: string | null): void {
   const push = (reply.out === session.out ? null : node.pushes.to(session)) ?? reply;
-  push.push(3);
-  replyBulk(push, spec.lowerCaseName);
-  if (name === null) push.null();
-  else replyBulk(push, name);
-  push.integer(session.subscriptions?.countFor(kind) ?? 0);
-}
-
-/** Null after the error reply. */
-function namesFrom({ args, reply }: NodeCall, first: number, keptBytesPerName = 0): string[] | null {
-  const positions = Array.from({ length: args.argc - first }, (_, i) => first + i);
-  const bytes = args.commandEnd - args.commandStart + positions.length * keptBytesPerName;
-  if (positions.some((i) => args.ends[i] - args.starts[i] > NAME_BYTES_MAX)) {
-    reply.error('ERR the name of a channel is longer than 1 MiB');
-  } else if ((keptBytesPerName > 0 || bytes > NAME_BYTES_MAX) && !HEAP.hasRoom(bytes)) {
-    reply.error('OOM the JavaScript heap has no room for these channels');
-  } else {
-    return positions.map((i) => argumentString(args, i));
-  }
-  return null;
+  writeConfirmation(push, spec, name, session.subscriptions?.countFor(kind) ?? 0);
 }
 
 function listChannels(call: NodeCall, kind: TopicKind): void {
@@ -96,7 +73,7 @@ function listChannels(call: NodeCall, kind: TopicKind): void {
 }
 
 function countSubscribers(call: NodeCall, kind: TopicKind): void {
-  const names = namesFrom(call, 2);
+  const names = channelsFrom(call, 2);
   if (names === null) return;
   call.reply.array(2 * names.length);
   for (const name of names) {

@@ -7,7 +7,7 @@ import { commonServerHandlers, introspectionHandlers, type Handlers, type server
 import { infoText } from '../../metrics';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { SECTIONS } from '../info-sections';
-import { aclHandlers } from './acl';
+import { aclHandlers } from '../../acl';
 import { configHandlers } from './config';
 import { controlHandlers } from './control';
 import { debugHandlers } from './debug';

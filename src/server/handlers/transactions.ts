@@ -3,14 +3,14 @@
  * ../watch.ts. The dispatch queues the commands.
  */
 import type { Handlers, transactions } from '../../commands';
-import type { NodeHandler } from '../node-call';
 import {
   DISCARD_WITHOUT_MULTI,
   EXEC_ABORTED,
   EXEC_WITHOUT_MULTI,
   NESTED_MULTI,
   WATCH_INSIDE_MULTI,
-} from '../error-replies';
+} from '../../sessions';
+import type { NodeHandler } from '../node-call';
 import { Transaction } from '../transaction';
 import { Watcher } from '../watch';
 

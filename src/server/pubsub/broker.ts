@@ -7,10 +7,7 @@ import { Bytes, globMatch, stringOfBytes } from '../../base';
 import { replyBulk } from '../../commands';
 import type { Pushes } from '../replies/pushes';
 import type { Session } from '../session';
-import { Subscriptions, TOPIC_KINDS, type TopicKind } from './subscriptions';
-
-/** Names are on the V8 heap. */
-export const NAME_BYTES_MAX = 1024 * 1024;
+import { NAME_BYTES_MAX, Subscriptions, TOPIC_KINDS, type TopicKind } from '../../sessions';
 
 interface Topic {
   readonly subscribers: Set<Session>;

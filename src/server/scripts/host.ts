@@ -6,7 +6,7 @@ import type { CommandSpec } from '../../commands';
 import type { Turn } from '../../net';
 import type { ReceivedCommand } from '../../resp';
 import type { Journal, Keyspace } from '../../storage';
-import type { AccessControl } from '../access/access-control';
+import type { AccessControl } from '../../acl';
 import type { BackgroundTasks } from '../background-tasks';
 import type { Blocking } from '../blocking';
 import type { Gate } from '../gate';

@@ -2,7 +2,7 @@
  * Tracing: the features that look at each command: MONITOR, tracking of reads, and a slow log with a low threshold.
  * While none is in use, Dispatch checks one field for all of them.
  */
-import { quote, type World } from '../../base';
+import { type World } from '../../base';
 import {
   FLAG_ADMIN,
   FLAG_READONLY,
@@ -14,13 +14,12 @@ import {
 import type { Session } from '../session';
 import type { Statistics } from '../statistics';
 import { LatencyMonitor } from './latency-monitor';
-import { shownWords } from './shown-words';
+import { monitorLine } from '../../sessions';
 import { SlowLog } from './slow-log';
 import { Tracking, type TrackingHost } from './tracking';
 
 /** O(1) commands are timed one by one only for a slow log with a lower threshold; see Statistics. */
 const BRIEF_COMMAND_MS_MAX = 1;
-const MONITOR_LIMITS = { words: 1024, bytesPerWord: 16 * 1024 };
 
 /** How a command came to run; a Call is one. */
 interface Circumstances {
@@ -79,11 +78,9 @@ export class Tracing {
     args: CommandArguments,
   ): void {
     if (this.monitors.size === 0 || call.retried !== null) return;
-    const { pushes, settings, world } = this.node;
-    const words = shownWords(spec, args, MONITOR_LIMITS, settings).map((word) => quote(Buffer.from(word, 'latin1')));
     const client = call.isInScript ? 'lua' : connection.remoteAddress || 'master';
-    const line = `${(world.clock.wallMs() / 1000).toFixed(6)} [${database.index} ${client}] ${words.join(' ')}`;
-    for (const monitor of this.monitors) pushes.to(monitor)?.simple(line);
+    const line = monitorLine(this.node, `${database.index} ${client}`, spec, args);
+    for (const monitor of this.monitors) this.node.pushes.to(monitor)?.simple(line);
   }
 
   private update(): void {

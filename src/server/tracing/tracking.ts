@@ -1,37 +1,15 @@
 /**
- * Tracking: tells clients when keys change that they may have cached (CLIENT TRACKING).
- *
- * By default the node remembers who has read a key, and forgets it with the first invalidation. With BCAST it remembers
- * nothing, and sends all changed keys of a prefix at the end of the turn. As in Redis, the database of a key is ignored.
- * The keyspace is observed only while a client tracks.
+ * Tracking: connects the table of tracked keys to the keyspace, which is observed only while a client tracks.
  */
-import { stringOfBytes, type Bytes } from '../../base';
-import {
-  argumentString,
-  findKeys,
-  KeyPositions,
-  replyBulk,
-  replyBulks,
-  type CommandArguments,
-  type CommandSpec,
-} from '../../commands';
-import type { Flushable, Turn } from '../../net';
+import type { Bytes } from '../../base';
+import type { CommandSpec } from '../../commands';
+import type { Turn } from '../../net';
+import type { ReplyWriter } from '../../resp';
+import { TrackingTable } from '../../sessions';
 import type { Database, Keyspace, KeyspaceObserver } from '../../storage';
 import type { Pushes } from '../replies/pushes';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
-import type { Tracker } from './tracker';
-
-/** The table is on the V8 heap, so its size is limited whatever `tracking-table-max-keys` says. */
-const TABLE_BYTES_MAX = 128 * 1024 * 1024;
-const BYTES_PER_KEY = 60;
-const BYTES_PER_READER = 20;
-const BYTES_PER_SET = 150;
-/** A change of a longer key invalidates everything. */
-const KEY_BYTES_MAX = 1024 * 1024;
-/** More keys are broadcast before the end of the turn. */
-const PENDING_KEYS_MAX = 10_000;
-const NO_CLIENT = 0;
 
 export interface TrackingHost {
   readonly settings: ServerSettings;
@@ -42,106 +20,17 @@ export interface TrackingHost {
   readonly dispatch: { readonly lastSession: Session | undefined };
 }
 
-interface Broadcast {
-  readonly clients: Set<Session>;
-  /** The changed keys, each with the only client that has changed it, or NO_CLIENT. */
-  readonly pending: Map<string, number>;
-}
-
-export class Tracking implements KeyspaceObserver, Flushable {
-  inTurn = false;
-  readonly clients = new Set<Session>();
-  /** The ids of the clients that have read each key. Some may have left since. */
-  readonly readers = new Map<string, number | Set<number>>();
-  readerCount = 0;
-  readonly broadcasts = new Map<string, Broadcast>();
-  private tableBytes = 0;
+export class Tracking extends TrackingTable<Session> implements KeyspaceObserver {
   /** FLUSHALL empties many databases, but sends one invalidation. */
   private hasInvalidatedAll = false;
-  private readonly keys = new KeyPositions();
 
   /** @param onChange called when `clients` has changed */
   constructor(
     private readonly node: TrackingHost,
     private readonly onChange: () => void,
   ) {
-    node.settings.onChange('tracking-table-max-keys', () => this.evict());
+    super(node);
   }
-
-  /** Begins tracking, or changes its options. Prefixes can only be added. */
-  start(session: Session, tracker: Tracker): void {
-    if (this.clients.size === 0) this.node.keyspace.observe(this);
-    session.tracker = tracker;
-    this.clients.add(session);
-    for (const prefix of tracker.prefixes) {
-      if (!this.broadcasts.has(prefix)) this.broadcasts.set(prefix, { clients: new Set(), pending: new Map() });
-      this.broadcasts.get(prefix)!.clients.add(session);
-    }
-    this.onChange();
-  }
-
-  stop(session: Session): void {
-    if (!this.clients.delete(session)) return;
-    for (const prefix of session.tracker!.prefixes) {
-      const { clients } = this.broadcasts.get(prefix)!;
-      clients.delete(session);
-      if (clients.size === 0) this.broadcasts.delete(prefix);
-    }
-    session.tracker = null;
-    if (this.clients.size > 0) return;
-    this.node.keyspace.unobserve(this);
-    this.clearTable();
-    this.onChange();
-  }
-
-  // ── reads ────────────────────────────────────────────────────────────────────────────────────────────────────
-
-  beforeCommand({ tracker, transaction }: Session, spec: CommandSpec, isTopLevel: boolean): void {
-    this.hasInvalidatedAll = false;
-    if (tracker === null || tracker.caching === 'none' || !isTopLevel || transaction !== null) return;
-    if (tracker.caching === 'current') tracker.caching = 'none';
-    else if (!spec.name.startsWith('CLIENT ')) tracker.caching = 'current';
-  }
-
-  afterRead({ id, tracker }: Session, spec: CommandSpec, args: CommandArguments): void {
-    if (tracker === null || tracker.mode === 'bcast') return;
-    if (tracker.mode === (tracker.caching === 'none' ? 'optin' : 'optout')) return;
-    const { readerCount } = this;
-    for (let i = findKeys(spec, args, this.keys) - 1; i >= 0; i--) {
-      const at = this.keys.positions[i];
-      if (args.ends[at] - args.starts[at] <= KEY_BYTES_MAX) this.remember(argumentString(args, at), id);
-    }
-    if (this.readerCount > readerCount) this.evict();
-  }
-
-  private remember(key: string, id: number): void {
-    const before = this.readers.get(key);
-    if (typeof before === 'object' ? before.has(id) : before === id) return;
-    if (before !== undefined) this.tableBytes -= bytesOf(key, before);
-    const after = before === undefined ? id : (typeof before === 'number' ? new Set([before]) : before).add(id);
-    if (after !== before) this.readers.set(key, after);
-    this.tableBytes += bytesOf(key, after);
-    this.readerCount++;
-  }
-
-  /** Invalidates the oldest keys of a full table. A thousandth more, because finding the oldest is not O(1). */
-  private evict(): void {
-    const keysMax = this.node.settings.values['tracking-table-max-keys'] || Infinity;
-    const fits = (part: number): boolean =>
-      this.readers.size <= Math.ceil(keysMax * part) && this.tableBytes <= TABLE_BYTES_MAX * part;
-    if (fits(1)) return;
-    for (const key of this.readers.keys()) {
-      if (fits(0.999)) return;
-      this.tellReaders(key, NO_CLIENT);
-    }
-  }
-
-  private clearTable(): void {
-    this.readers.clear();
-    this.readerCount = this.tableBytes = 0;
-  }
-
-  // ── changes ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   keyChanging(_database: Database, key: Bytes): void {
     this.invalidate(key, this.node.dispatch.lastSession?.id);
@@ -155,81 +44,24 @@ export class Tracking implements KeyspaceObserver, Flushable {
     this.invalidateAll();
   }
 
-  /** @param writer the id of the client that changes the key */
-  invalidate({ buffer, start, end }: Bytes, writer = NO_CLIENT): void {
-    if (this.clients.size === 0) return;
-    if (end - start > KEY_BYTES_MAX) return this.invalidateAll();
-    const key = stringOfBytes(buffer, start, end);
-    this.tellReaders(key, writer);
-    for (const [prefix, { pending }] of this.broadcasts) {
-      if (!key.startsWith(prefix)) continue;
-      pending.set(key, (pending.get(key) ?? writer) === writer ? writer : NO_CLIENT);
-      if (pending.size > PENDING_KEYS_MAX) this.flush();
-      else this.node.turn.join(this);
-    }
+  override beforeCommand(session: Session, spec: CommandSpec, isTopLevel: boolean): void {
+    this.hasInvalidatedAll = false;
+    super.beforeCommand(session, spec, isTopLevel);
   }
 
-  flush(): void {
-    for (const { clients, pending } of this.broadcasts.values()) {
-      if (pending.size === 0) continue;
-      const all = [...pending.keys()].sort();
-      for (const session of clients) {
-        const keys = session.tracker!.isNoLoop ? all.filter((key) => pending.get(key) !== session.id) : all;
-        if (keys.length > 0) this.send(session, keys);
-      }
-      pending.clear();
-    }
-  }
-
-  private invalidateAll(): void {
-    if (this.hasInvalidatedAll) return;
+  override invalidateAll(): void {
+    if (!this.hasInvalidatedAll) super.invalidateAll();
     this.hasInvalidatedAll = true;
-    this.clearTable();
-    for (const session of this.clients) this.send(session, null);
   }
 
-  private tellReaders(key: string, writer: number): void {
-    const readers = this.readers.get(key);
-    if (readers === undefined) return;
-    this.readers.delete(key);
-    this.tableBytes -= bytesOf(key, readers);
-    this.readerCount -= typeof readers === 'number' ? 1 : readers.size;
-    for (const id of typeof readers === 'number' ? [readers] : readers) {
-      const session = this.node.sessions.get(id);
-      if (session === undefined || session.tracker === null || session.tracker.mode === 'bcast') continue;
-      if (id !== writer || !session.tracker.isNoLoop) this.send(session, [key]);
-    }
+  protected override clientsChanged(): void {
+    this.node.keyspace.unobserve(this);
+    if (this.clients.size > 0) this.node.keyspace.observe(this);
+    this.onChange();
   }
 
-  /** @param keys null for all */
-  private send(session: Session, keys: readonly string[] | null): void {
-    const { redirect } = session.tracker!;
-    const receiver = redirect === NO_CLIENT ? session : this.node.sessions.get(redirect);
-    if (receiver === undefined || receiver.closing) return this.reportBrokenRedirect(session);
-    // RESP2 has pushes only as messages to a subscriber.
-    const isResp3 = receiver.reply.protocol === 3;
-    const push =
-      isResp3 || (redirect !== NO_CLIENT && receiver.subscriptions !== null) ? this.node.pushes.to(receiver) : null;
-    if (push === null) return;
-    const words = isResp3 ? ['invalidate'] : ['message', '__redis__:invalidate'];
-    push.push(words.length + 1);
-    for (const word of words) replyBulk(push, word);
-    if (keys === null) return push.null();
-    replyBulks(push, keys);
+  protected override push(receiver: Session, write: (push: ReplyWriter) => void): void {
+    const push = this.node.pushes.to(receiver);
+    if (push !== null) write(push);
   }
-
-  private reportBrokenRedirect(session: Session): void {
-    const tracker = session.tracker!;
-    const push = session.reply.protocol === 3 ? this.node.pushes.to(session) : null;
-    tracker.isRedirectBroken = true;
-    push?.push(2);
-    push?.text('tracking-redir-broken');
-    push?.integer(tracker.redirect);
-  }
-}
-
-function bytesOf(key: string, readers: number | Set<number>): number {
-  return (
-    BYTES_PER_KEY + key.length + (typeof readers === 'number' ? 0 : BYTES_PER_SET + readers.size * BYTES_PER_READER)
-  );
 }

@@ -1,0 +1,156 @@
+/**
+ * Users: the users of a node, where they are stored, and what a change means for connected clients.
+ *
+ * `requirepass` sets the password of the user `default`, unless a `user` line or the ACL file defines that user. As in
+ * Redis, users are neither replicated nor stored with the data.
+ */
+import { resolve } from 'node:path';
+import { CacheError, encodeUtf8, readSettingsBytes, Settings, systemReason, writeSettingsBytes } from '../base';
+import { parseAclFile } from './file';
+import type { AclHost, AclSession } from './host';
+import { User } from './user';
+
+const DEFAULT = 'default';
+
+export class Users {
+  readonly defaultUser: User;
+  private byName = new Map<string, User>();
+
+  constructor(private readonly node: AclHost) {
+    const { settings } = node;
+    this.defaultUser = this.userOfRequirepass();
+    this.byName.set(DEFAULT, this.defaultUser);
+    for (const [name, ...rules] of settings.values['user']) {
+      // The line was checked without `acl-pubsub-default`. If it fails now, the user stays off.
+      this.change(name, ['reset']);
+      this.change(name, rules);
+    }
+    const setPassword = (): void => void this.change(DEFAULT, this.passwordRules);
+    settings.onChange('requirepass', setPassword);
+    // Also for an unchanged value, because ACL SETUSER may have set other passwords.
+    settings.judgeTogether(['requirepass'], () => setPassword);
+  }
+
+  /** Whether a new client must authenticate. */
+  get requiresPassword(): boolean {
+    return !this.defaultUser.acceptsAnyPassword || !this.defaultUser.isEnabled;
+  }
+
+  get all(): User[] {
+    return [...this.byName.keys()].sort().map((name) => this.byName.get(name)!);
+  }
+
+  get(name: string): User | undefined {
+    return this.byName.get(name);
+  }
+
+  /** Creates or changes a user. */
+  change(name: string, rules: readonly string[], caller: AclSession | null = null): ReturnType<User['change']> {
+    const user = this.byName.get(name) ?? new User(name, this.hasAllChannels);
+    const error = user.change(rules, this.hasAllChannels);
+    if (error !== null) return error;
+    this.byName.set(name, user);
+    this.reviewSessions(caller);
+    return null;
+  }
+
+  /** Returns how many of these users existed. */
+  delete(names: readonly string[], caller: AclSession): number {
+    const count = names.filter((name) => this.byName.delete(name)).length;
+    this.reviewSessions(caller);
+    return count;
+  }
+
+  // ── files ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  get hasFile(): boolean {
+    return this.node.settings.values['aclfile'] !== '';
+  }
+
+  /** @throws CacheError BAD_SETTING */
+  loadAtStart(): void {
+    if (!this.hasFile) return;
+    const hasLines = this.node.settings.values['user'].length > 0;
+    const error = hasLines
+      ? 'users are defined both by `user` lines and by `aclfile`; use only one of them'
+      : this.load(null);
+    if (error !== null) throw new CacheError('BAD_SETTING', error);
+  }
+
+  /** Replaces all users by those of the file. Returns the errors if it has any; then nothing is changed. */
+  load(caller: AclSession | null): string | null {
+    let bytes;
+    try {
+      bytes = readSettingsBytes(this.path);
+    } catch (error) {
+      return `Error loading ACLs, opening file '${this.path}': ${systemReason(error)}`;
+    }
+    const loaded = parseAclFile(bytes, this.path, this.hasAllChannels);
+    if (typeof loaded === 'string') return loaded;
+    // The objects of existing users stay, so that their clients stay connected.
+    const users = [this.userOfRequirepass(), ...loaded].map((user) =>
+      Object.assign(this.byName.get(user.name) ?? user, user),
+    );
+    this.byName = new Map(users.map((user) => [user.name, user]));
+    this.reviewSessions(caller);
+    return null;
+  }
+
+  /** Returns why it has failed, or null. */
+  save(): string | null {
+    try {
+      writeSettingsBytes(this.path, Buffer.from(`${this.all.join('\n')}\n`, 'latin1'));
+      return null;
+    } catch (error) {
+      return systemReason(error);
+    }
+  }
+
+  /** Must be called before CONFIG REWRITE. */
+  updateSettings(): void {
+    const implied = String(this.userOfRequirepass());
+    const lines = this.hasFile ? [] : this.all.map(String).filter((line) => line !== implied);
+    Settings.replace(
+      this.node.settings,
+      'user',
+      lines.map((line) => line.split(' ').slice(1)),
+    );
+  }
+
+  private get path(): string {
+    const { values } = this.node.settings;
+    return resolve(values['dir'], values['aclfile']);
+  }
+
+  private get hasAllChannels(): boolean {
+    return this.node.settings.values['acl-pubsub-default'] === 'allchannels';
+  }
+
+  private get passwordRules(): string[] {
+    const password = this.node.settings.values['requirepass'];
+    return ['resetpass', password === '' ? 'nopass' : `>${encodeUtf8(password)}`];
+  }
+
+  private userOfRequirepass(): User {
+    const user = User.unrestricted(DEFAULT);
+    user.change(this.passwordRules);
+    return user;
+  }
+
+  /** Closes the clients whose user is gone, or who have a subscription that is no longer allowed. */
+  private reviewSessions(caller: AclSession | null): void {
+    for (const session of this.node.sessions.values()) {
+      const { subscriptions, user } = session;
+      if (!this.requiresPassword) session.setAuthenticated(true);
+      const mayListen =
+        subscriptions === null ||
+        user.isUnrestricted ||
+        (['channel', 'pattern', 'shard'] as const).every((kind) =>
+          [...subscriptions[kind]].every((name) => user.maySubscribe(name, kind === 'pattern')),
+        );
+      if (mayListen && this.byName.get(user.name) === user) continue;
+      if (session === caller) session.closing = true;
+      else session.kill();
+    }
+  }
+}

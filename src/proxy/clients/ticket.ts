@@ -1,0 +1,86 @@
+/**
+ * Ticket: keeps replies of servers in the order of the client's commands.
+ *
+ * A session has a queue of tickets in the order in which replies must leave. A backend has a queue of tickets in the
+ * order in which replies will come. Each ticket is in both. Replies for the first ticket of a session pass through at
+ * once; replies for later tickets are kept in the ticket until its turn. So a reply never reaches the wrong client,
+ * or the right one out of order.
+ *
+ * One ticket stands for a *run*: consecutive commands of one session for the same backend, as most commands of a
+ * pipeline are. A run grows as long as its ticket is the last in both queues. Its bytes are copied as one piece in
+ * each direction, which halves the proxy's work per command for a pipeline of 64.
+ *
+ * What always holds: a ticket with outstanding replies is in exactly one backend's queue, or is the parent of a
+ * split. `session` is null as soon as the client has disconnected, and replies are dropped from then on. Tickets are
+ * pooled.
+ */
+import { copyBytes, EMPTY_BUFFER } from '../../base';
+import type { Session } from './session';
+import type { Split } from '../commands/split';
+
+/** Tickets kept for reuse. */
+const POOL_TICKETS_MAX = 64 * 1024;
+/** The largest buffer for replies that a pooled ticket keeps, in bytes. */
+const KEPT_BYTES_POOLED = 512;
+const KEPT_BYTES_MIN = 64;
+
+export class Ticket {
+  /**
+   * The client's session; null for parts of a split, for the proxy's own commands, and after the client has
+   * disconnected.
+   */
+  session: Session | null = null;
+  /** The split command of which this is a part; else null. */
+  split: Split | null = null;
+  /** The number of the part. */
+  part = 0;
+  /** Outstanding replies. */
+  owed = 0;
+  /** Replies that must wait for earlier ones: the first `keptLength` bytes. */
+  kept: Uint8Array = EMPTY_BUFFER;
+  keptLength = 0;
+
+  /** Keeps one reply, or several, until earlier ones have been sent. */
+  keep(buffer: Uint8Array, start: number, end: number): void {
+    const length = this.keptLength + end - start;
+    if (length > this.kept.length) {
+      const grown = Buffer.allocUnsafe(this.keptLength === 0 ? roomFor(length) : roomFor(length * 2));
+      copyBytes(this.kept, 0, this.keptLength, grown, 0);
+      this.kept = grown;
+    }
+    copyBytes(buffer, start, end, this.kept, this.keptLength);
+    this.keptLength = length;
+  }
+}
+
+const pool: Ticket[] = [];
+
+/** Returns a ticket without outstanding replies. */
+export function takeTicket(session: Session | null): Ticket {
+  const ticket = pool.pop() ?? new Ticket();
+  ticket.session = session;
+  return ticket;
+}
+
+/** Returns a ticket to the pool. It must not be in a queue any more. */
+export function releaseTicket(ticket: Ticket): void {
+  ticket.session = null;
+  ticket.split = null;
+  ticket.owed = 0;
+  ticket.keptLength = 0;
+  if (ticket.kept.length > KEPT_BYTES_POOLED) ticket.kept = EMPTY_BUFFER;
+  if (pool.length < POOL_TICKETS_MAX) pool.push(ticket);
+}
+
+function roomFor(length: number): number {
+  return length < KEPT_BYTES_MIN ? KEPT_BYTES_MIN : length;
+}
+
+/** What a session uses of Denque. That class cannot be in our type declarations: it needs `esModuleInterop`. */
+export interface TicketQueue {
+  readonly length: number;
+  push(ticket: Ticket): void;
+  shift(): Ticket | undefined;
+  peekFront(): Ticket | undefined;
+  peekBack(): Ticket | undefined;
+}

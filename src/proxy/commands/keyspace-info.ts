@@ -1,0 +1,138 @@
+/**
+ * INFO with the section Keyspace: the sums over all groups, asked from their masters each time that a client wants them.
+ *
+ * A group that does not answer in time is named in `slotcache_missing_groups`, because sums that silently lack a group
+ * would look like lost keys. INFO is never parked like other commands: clients send it when they connect, and tools
+ * when something is wrong. A server that is only being connected is waited for.
+ */
+import { infoText, type Fields } from '../../metrics';
+import { decodeReply, type ReplyWriter } from '../../resp';
+import type { Backend } from '../servers/backend';
+import { complete } from '../servers/delivery';
+import { SECTIONS } from '../reports/info';
+import type { ProxyNode } from '../proxy-node';
+import type { Session } from '../clients/session';
+import { Split } from './split';
+import { takeTicket, type Ticket } from '../clients/ticket';
+
+/** How long the servers have for their answers, ms. */
+const ANSWER_MS_MAX = 1000;
+/** How often connections that are being opened are checked, ms. */
+const CHECK_EVERY_MS = 20;
+const QUESTION = Buffer.from('*2\r\n$4\r\nINFO\r\n$8\r\nkeyspace\r\n');
+/** The words of INFO that select the section. */
+const SELECTING = new Set(['keyspace', 'default', 'all', 'everything']);
+
+/** Answers an INFO that shows the section Keyspace; returns false for any other. */
+export function askKeyspace(session: Session, node: ProxyNode): boolean {
+  const { buffer, starts, ends, argc } = session.command;
+  const words = Array.from({ length: argc - 1 }, (_, i) =>
+    Buffer.from(buffer.subarray(starts[i + 1], ends[i + 1])).toString(),
+  );
+  if (words.length > 0 && !words.some((word) => SELECTING.has(word.toLowerCase()))) return false;
+  session.endRun();
+  new KeyspaceQuery(session.openParent(), node, words, node.backends.owners(session.reply.protocol)).begin();
+  return true;
+}
+
+class KeyspaceQuery extends Split {
+  /** Numbers of the servers that are not asked yet, because they are being connected. */
+  private unasked: number[];
+
+  constructor(
+    parent: Ticket,
+    private readonly node: ProxyNode,
+    private readonly words: readonly string[],
+    private readonly servers: readonly Backend[],
+  ) {
+    super(parent, 'concatenate', servers.length);
+    this.unasked = servers.map((_, i) => i);
+  }
+
+  begin(): void {
+    const { clock, timers } = this.node.world;
+    const untilMs = clock.monotonicMs() + ANSWER_MS_MAX;
+    this.askReady();
+    if (this.isOver) return;
+    const cancelChecks = timers.every(CHECK_EVERY_MS, () => {
+      if (this.isOver) return cancelChecks();
+      this.node.beginTurn();
+      if (clock.monotonicMs() < untilMs) this.askReady();
+      else complete(this);
+    });
+  }
+
+  /** Asks the servers that have become ready. Ends the query if no answer can come any more. */
+  private askReady(): void {
+    this.unasked = this.unasked.filter((part) => {
+      const server = this.servers[part];
+      if (server.refusal() === null) this.ask(server, part);
+      else if (isComing(server)) return true;
+      else this.skip();
+      return false;
+    });
+    if (this.waiting === 0 && !this.isOver) complete(this);
+  }
+
+  private ask(server: Backend, part: number): void {
+    const ticket = takeTicket(null);
+    ticket.split = this;
+    ticket.part = part;
+    server.begin(0);
+    server.enqueue(ticket);
+    server.expect(ticket);
+    server.out.bytes(QUESTION, 0, QUESTION.length);
+  }
+
+  override writeReply(reply: ReplyWriter): void {
+    const texts = this.servers.map((_, i) => textOf(this.replies[i]));
+    const fields = sumOf(texts.filter((text) => text !== null));
+    const missing = this.servers.filter((_, i) => texts[i] === null).map(({ group }) => group.id);
+    if (missing.length > 0) fields['slotcache_missing_groups'] = missing.join(',');
+    const sections = { ...SECTIONS, keyspace: { ...SECTIONS['keyspace'], fields: () => fields } };
+    reply.verbatim(infoText(sections, this.node, this.words));
+  }
+}
+
+/** Whether the server will soon be connected. Connects it if no command has needed it so far. */
+function isComing(server: Backend): boolean {
+  if (server.state === 'idle') server.open();
+  return server.state === 'connecting';
+}
+
+/** Returns the text of a server's answer; null if it has not come or is an error. */
+function textOf(reply: Uint8Array | undefined): string | null {
+  const value = reply === undefined ? null : decodeReply(reply);
+  return typeof value === 'string' ? value : null;
+}
+
+/**
+ * Adds up the lines of all servers, such as `db0:keys=5,expires=2,avg_ttl=1500`. The average TTL is that of all keys
+ * with an expiry.
+ */
+export function sumOf(texts: readonly string[]): Fields {
+  const databases = new Map<number, Map<string, number>>();
+  for (const [, database, line] of texts.flatMap((text) => [...text.matchAll(/^db(\d+):(.*)$/gm)])) {
+    const counts = new Map(
+      line.split(',').map((pair) => {
+        const [name, value] = pair.trim().split('=');
+        return [name, Number(value)];
+      }),
+    );
+    const sums = databases.get(Number(database)) ?? new Map<string, number>();
+    databases.set(Number(database), sums);
+    for (const [name, count] of counts) {
+      const weight = name === 'avg_ttl' ? (counts.get('expires') ?? 0) : 1;
+      sums.set(name, (sums.get(name) ?? 0) + count * weight);
+    }
+  }
+  const fields: Fields = {};
+  for (const [database, sums] of [...databases].sort(([a], [b]) => a - b)) {
+    const expires = sums.get('expires') ?? 0;
+    const parts = [...sums].map(([name, sum]) => {
+      return `${name}=${name === 'avg_ttl' && expires > 0 ? Math.round(sum / expires) : sum}`;
+    });
+    fields[`db${database}`] = parts.join(',');
+  }
+  return fields;
+}

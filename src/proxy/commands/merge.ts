@@ -1,0 +1,90 @@
+/**
+ * Merges the replies to the parts of a divided command into one reply.
+ *
+ * The parts are not decoded: elements of arrays are copied as ranges of bytes. If any part is an error, the whole
+ * reply is that error, because a client must never get a shorter array or a smaller sum as the result. A part without
+ * the expected shape is an error too.
+ */
+import { parseIntegerAt } from '../../base';
+import type { Merge } from '../../commands';
+import { AggregateHead, replyEnd, replyTypes, type ReplyWriter } from '../../resp';
+import { BAD_PART } from '../error-replies';
+
+/** One complete reply per part, by number of part. */
+export type PartReplies = readonly Uint8Array[];
+
+/** @param owners for 'in order': which part each element of the result comes from */
+export function mergeReplies(merge: Merge, parts: PartReplies, owners: Int16Array, reply: ReplyWriter): void {
+  for (const part of parts) {
+    if (part[0] !== replyTypes.ERROR && part[0] !== replyTypes.BULK_ERROR) continue;
+    reply.raw(part);
+    return;
+  }
+  const isMerged =
+    merge === 'in order'
+      ? mergeInOrder(parts, owners, reply)
+      : merge === 'sum'
+        ? mergeSum(parts, reply)
+        : merge === 'all ok'
+          ? mergeAllOk(parts, reply)
+          : concatenate(parts, reply);
+  if (!isMerged) reply.error(BAD_PART);
+}
+
+function mergeSum(parts: PartReplies, reply: ReplyWriter): boolean {
+  let sum = 0;
+  for (const part of parts) {
+    const value = part[0] === replyTypes.INTEGER ? parseIntegerAt(part, 1, part.length - 2) : NaN;
+    if (Number.isNaN(value)) return false;
+    sum += value;
+  }
+  reply.integer(sum);
+  return true;
+}
+
+function mergeAllOk(parts: PartReplies, reply: ReplyWriter): boolean {
+  for (const part of parts) if (part[0] !== replyTypes.SIMPLE) return false;
+  reply.raw(parts[0]);
+  return true;
+}
+
+function concatenate(parts: PartReplies, reply: ReplyWriter): boolean {
+  const heads = headsOf(parts);
+  if (heads === null) return false;
+  let count = 0;
+  for (const head of heads) count += head.count;
+  reply.array(count);
+  parts.forEach((part, i) => reply.out.bytes(part, heads[i].position, part.length));
+  return true;
+}
+
+function mergeInOrder(parts: PartReplies, owners: Int16Array, reply: ReplyWriter): boolean {
+  const heads = headsOf(parts);
+  if (heads === null) return false;
+  const lacking = heads.map((head) => head.count);
+  for (let i = 0; i < owners.length; i++) lacking[owners[i]]--;
+  if (lacking.some((count) => count !== 0)) return false;
+  reply.array(owners.length);
+  for (let i = 0; i < owners.length;) {
+    const owner = owners[i];
+    const head = heads[owner];
+    const start = head.position;
+    let end = start;
+    // Consecutive elements from one part are adjacent in its reply: they are copied at once.
+    for (; i < owners.length && owners[i] === owner; i++) end = replyEnd(parts[owner], end, parts[owner].length);
+    reply.out.bytes(parts[owner], start, end);
+    head.position = end;
+  }
+  return true;
+}
+
+/** Returns the heads of the arrays; null if a part is not an array. */
+function headsOf(parts: PartReplies): AggregateHead[] | null {
+  const heads: AggregateHead[] = [];
+  for (const part of parts) {
+    const head = new AggregateHead();
+    if (part[0] !== replyTypes.ARRAY || !head.read(part, 0, part.length) || head.count < 0) return null;
+    heads.push(head);
+  }
+  return heads;
+}

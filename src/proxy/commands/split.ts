@@ -1,0 +1,114 @@
+/**
+ * Split: one command that several servers run together, from the division to the merged reply.
+ *
+ * It is divided by server, not by key: MGET of a hundred keys over three groups becomes three commands. Each part has
+ * a ticket in the queue of its backend. The client's queue has one ticket, the parent, which gets the merged reply
+ * when the last part is answered. The parts are not atomic together (reliability promise X3): if one fails, the whole
+ * reply is its error.
+ *
+ * Before the first byte of any part is written, each server is asked whether it takes commands.
+ */
+import type { Merge } from '../../commands';
+import { writeBulk, writeHead, type CommandParser, type ReplyWriter } from '../../resp';
+import type { Backend } from '../servers/backend';
+import { mergeReplies } from './merge';
+import type { Route } from '../routing/route';
+import { takeTicket, type Ticket } from '../clients/ticket';
+
+const STAR = 42;
+/** "*", any count, CR LF. */
+const HEAD_BYTES_MAX = 16;
+const NO_OWNERS = new Int16Array(0);
+
+export class Split {
+  /** By number of part. */
+  protected readonly replies: Uint8Array[];
+  /** Number of parts whose reply has not come. */
+  protected waiting: number;
+  /** Bytes of replies that are kept until the last one comes. */
+  keptBytes = 0;
+  /** The client has its reply. Replies to parts that still come are dropped. */
+  isOver = false;
+
+  constructor(
+    /** The ticket in the client's queue, which gets the merged reply. */
+    readonly parent: Ticket,
+    private readonly merge: Merge,
+    partCount: number,
+    private readonly owners: Int16Array = NO_OWNERS,
+  ) {
+    this.waiting = partCount;
+    this.replies = Array.from({ length: partCount });
+  }
+
+  /** Gives each backend a ticket for its part. The caller appends the parts themselves. */
+  expectFrom(backends: readonly Backend[]): void {
+    for (let i = 0; i < backends.length; i++) {
+      const ticket = takeTicket(null);
+      ticket.split = this;
+      ticket.part = i;
+      backends[i].enqueue(ticket);
+      backends[i].expect(ticket);
+    }
+  }
+
+  /** Takes the reply to a part; returns true for the last one. */
+  answered(part: number, buffer: Uint8Array, start: number, end: number): boolean {
+    this.replies[part] = Buffer.from(buffer.subarray(start, end));
+    this.keptBytes += end - start;
+    return --this.waiting === 0;
+  }
+
+  /** A part gets no reply. The caller ends the split if it was the last one. */
+  protected skip(): void {
+    this.waiting--;
+  }
+
+  /** Writes the merged reply after the last part was answered. */
+  writeReply(reply: ReplyWriter): void {
+    mergeReplies(this.merge, this.replies, this.owners, reply);
+  }
+}
+
+/** Which backend gets which keys of a command. */
+export class Division {
+  readonly backends: Backend[] = [];
+  /** Number of keys in each part. */
+  readonly keyCounts: number[] = [];
+  /** The part of each key, in the order of the keys. */
+  readonly owners: Int16Array;
+
+  constructor(keyCount: number) {
+    this.owners = new Int16Array(keyCount);
+  }
+
+  /** Assigns the key with index `key` to `backend`. */
+  give(key: number, backend: Backend): void {
+    let part = backend.part;
+    if (part >= this.backends.length || this.backends[part] !== backend) {
+      part = this.backends.length;
+      backend.part = part;
+      this.backends.push(backend);
+      this.keyCounts.push(0);
+    }
+    this.owners[key] = part;
+    this.keyCounts[part]++;
+  }
+
+  /** Appends each part to its backend's output: the command's name, then its keys with their values. */
+  write(route: Route, args: CommandParser): void {
+    const { backends, keyCounts, owners } = this;
+    const step = route.spec.keyStep;
+    for (let part = 0; part < backends.length; part++) {
+      const { out } = backends[part];
+      out.reserve(HEAD_BYTES_MAX);
+      out.position = writeHead(out.buffer, out.position, STAR, 1 + keyCounts[part] * step);
+      writeBulk(out, args.buffer, args.starts[0], args.ends[0]);
+    }
+    for (let key = 0; key < owners.length; key++) {
+      const { out } = backends[owners[key]];
+      const first = route.keys.positions[key];
+      for (let i = first; i < first + step; i++) writeBulk(out, args.buffer, args.starts[i], args.ends[i]);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * Checks for the few commands whose arguments decide whether the proxy may pass them on.
+ *
+ * SORT builds keys from patterns and from the elements of the sorted key. It may pass only if all these keys are in
+ * the slot of the sorted key, that is, if each pattern has a hash tag before its star. Otherwise the server, which
+ * has only some of the slots, would treat keys of other servers as missing, and silently return a wrong result.
+ *
+ * XREAD and XREADGROUP block only if they have the option BLOCK.
+ */
+import { Bytes } from '../../base';
+import type { CommandArguments } from '../../commands';
+import { slotOfBytes } from '../../slots';
+
+const OPEN = 123;
+const CLOSE = 125;
+const STAR = 42;
+
+const option = new Bytes();
+
+/** Whether all keys that the patterns of a SORT can produce are in `slot`. */
+export function patternsStayIn(args: CommandArguments, slot: number): boolean {
+  const { buffer, starts, ends } = args;
+  for (let i = 2; i < args.argc; i++) {
+    option.set(buffer, starts[i], ends[i]);
+    if (option.is('limit')) {
+      i += 2;
+    } else if (option.is('store')) {
+      i++;
+    } else if ((option.is('by') || option.is('get')) && i + 1 < args.argc) {
+      i++;
+      const star = indexOf(buffer, STAR, starts[i], ends[i]);
+      // Without a star it is not a pattern, and no key is built from it.
+      if (star === ends[i]) continue;
+      const open = indexOf(buffer, OPEN, starts[i], star);
+      const close = indexOf(buffer, CLOSE, open, star);
+      if (close === star || close === open + 1 || slotOfBytes(buffer, starts[i], star) !== slot) return false;
+    }
+  }
+  return true;
+}
+
+/** Whether an XREAD or XREADGROUP may block. */
+export function hasBlock(args: CommandArguments): boolean {
+  for (let i = 1; i < args.argc; i++) {
+    option.set(args.buffer, args.starts[i], args.ends[i]);
+    if (option.is('block')) return true;
+    if (option.is('streams')) return false;
+    if (option.is('group')) i += 2;
+    else if (option.is('count')) i++;
+  }
+  return false;
+}
+
+/** Returns the position of the first `byte` in `buffer[start, end)`; `end` if there is none. */
+function indexOf(buffer: Uint8Array, byte: number, start: number, end: number): number {
+  while (start < end && buffer[start] !== byte) start++;
+  return start;
+}

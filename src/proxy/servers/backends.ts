@@ -1,0 +1,151 @@
+/**
+ * Backends: the connections to all masters, and a table that gives the connection for each slot.
+ *
+ * The table is rebuilt for each new view, so that routing a command is one array access. Connections are kept if the
+ * new view still has their server as a master, with all commands in flight. Other connections are retired: their
+ * commands may finish. But if a group has replaced its master, the connection to the former one is closed at once,
+ * because its replies are not valid any more.
+ */
+import { isFailpointOn } from '../../base';
+import { SLOT_COUNT, type ClusterView, type Group, type SlotId, type SlotRouter } from '../../slots';
+import { Backend } from './backend';
+import type { BackendHost } from './backend-host';
+import { lapsedBeforeAnswer, NO_LEASE } from '../error-replies';
+
+export class Backends {
+  private readonly bySlot2: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
+  private readonly bySlot3: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
+  /** By server and protocol, including retired ones until they are closed. */
+  private readonly byName = new Map<string, Backend>();
+  private owners2: readonly Backend[] = [];
+  private owners3: readonly Backend[] = [];
+
+  constructor(private readonly host: BackendHost) {}
+
+  /** Returns the connection to the master that serves the slot; null if no group owns the slot. */
+  of(slot: SlotId, protocol: 2 | 3): Backend | null {
+    return protocol === 3 ? this.bySlot3[slot] : this.bySlot2[slot];
+  }
+
+  /** Returns the connections to the masters of all groups that own slots. Keys in other groups cannot be read. */
+  owners(protocol: 2 | 3): readonly Backend[] {
+    return protocol === 3 ? this.owners3 : this.owners2;
+  }
+
+  get all(): Iterable<Backend> {
+    return this.byName.values();
+  }
+
+  /** Returns the first server of `slots[0, count)` for which commands are parked; null if there is none. */
+  parkingAmong(slots: Int16Array, count: number, protocol: 2 | 3): Backend | null {
+    const bySlot = protocol === 3 ? this.bySlot3 : this.bySlot2;
+    for (let i = 0; i < count; i++) {
+      const backend = bySlot[slots[i]];
+      if (backend?.isParking === true) return backend;
+    }
+    return null;
+  }
+
+  /** Returns the first of all servers for which commands are parked; null if there is none. */
+  parkingOwner(protocol: 2 | 3): Backend | null {
+    return this.owners(protocol).find((backend) => backend.isParking) ?? null;
+  }
+
+  /** Applies the router's new view. Connects at once to new masters, in the versions of RESP that clients use. */
+  follow(router: SlotRouter): void {
+    const unused = new Set(this.byName.values());
+    const isUsed2 = isUsed(this.owners2);
+    const isUsed3 = isUsed(this.owners3);
+    this.owners2 = this.assignSlots(router, 2, this.bySlot2, unused);
+    this.owners3 = this.assignSlots(router, 3, this.bySlot3, unused);
+    for (const backend of unused) {
+      if (isReplaced(backend, router.view) && !isFailpointOn('stale-epoch-reply-accepted')) backend.close();
+      else backend.retire();
+    }
+    if (isUsed2) for (const backend of this.owners2) backend.open();
+    if (isUsed3) for (const backend of this.owners3) backend.open();
+  }
+
+  /**
+   * Fills `slots` and returns the connections in it. Looks up each group once, not each slot, because clients wait
+   * for a view that ends a change of master.
+   */
+  private assignSlots(router: SlotRouter, protocol: 2 | 3, slots: (Backend | null)[], unused: Set<Backend>): Backend[] {
+    const byGroup = new Map<Group | null, Backend | null>([[null, null]]);
+    for (let slot = 0; slot < SLOT_COUNT; slot++) {
+      const group = router.groupOf(slot as SlotId);
+      let backend = byGroup.get(group);
+      if (backend === undefined) {
+        backend = this.masterOf(group!, protocol, unused);
+        byGroup.set(group, backend);
+      }
+      slots[slot] = backend;
+    }
+    return [...new Set(byGroup.values())].filter((backend) => backend !== null);
+  }
+
+  /** Returns the connection to the group's master, a new one if necessary; null if the group has no master. */
+  private masterOf(group: Group, protocol: 2 | 3, unused: Set<Backend>): Backend | null {
+    if (group.master === null) return null;
+    const name = nameOf(group.master.id, protocol);
+    let backend = this.byName.get(name);
+    if (backend === undefined) {
+      backend = new Backend(this.host, group.master, group, protocol);
+      this.byName.set(name, backend);
+    } else if (unused.delete(backend)) {
+      backend.follow(group);
+    }
+    return backend;
+  }
+
+  /** Whether the view is in force: no command is in flight to a server that it replaces or is going to replace. */
+  get isSettled(): boolean {
+    for (const backend of this.byName.values()) if (!backend.isSettled) return false;
+    return true;
+  }
+
+  /** The lease has lapsed: no reply may pass any more. */
+  sever(): void {
+    for (const backend of this.byName.values()) backend.sever(lapsedBeforeAnswer(backend.id), NO_LEASE);
+  }
+
+  /** Must be called when `mayServe` has changed. */
+  updateReadiness(mayServe: boolean): void {
+    for (const backend of this.byName.values()) {
+      if (mayServe) backend.resume();
+      else backend.updateReadiness();
+    }
+    if (!mayServe) return;
+    for (const owners of [this.owners2, this.owners3]) {
+      if (isUsed(owners)) for (const backend of owners) backend.open();
+    }
+  }
+
+  /** Removes a backend that has closed. */
+  forget(backend: Backend): void {
+    const name = nameOf(backend.id, backend.protocol);
+    if (this.byName.get(name) === backend) this.byName.delete(name);
+  }
+
+  checkTimeouts(nowMs: number): void {
+    for (const backend of this.byName.values()) backend.checkTimeout(nowMs);
+  }
+
+  close(): void {
+    for (const backend of this.byName.values()) backend.close();
+  }
+}
+
+function nameOf(id: string, protocol: 2 | 3): string {
+  return `${id}/${protocol}`;
+}
+
+function isUsed(backends: readonly Backend[]): boolean {
+  return backends.some(({ commands, state }) => commands > 0 || state !== 'idle');
+}
+
+/** Whether the group of this master has another master now. */
+function isReplaced({ group, id }: Backend, view: ClusterView): boolean {
+  const now = view.group(group.id);
+  return now !== null && now.epoch > group.epoch && now.master?.id !== id;
+}
