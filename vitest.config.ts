@@ -7,11 +7,13 @@ const source = fileURLToPath(new URL('./src', import.meta.url));
 const SLOW = [
   'test/{installed,oracle,peers}/**/*.test.ts',
   'test/**/*-{drill,fuzz}.test.ts',
-  'test/bin/{access,background,cache-server,metrics,npm-start,users}.test.ts',
-  'test/replication/matrix.test.ts',
-  'test/server/{persistence-crash,replication-replica}.test.ts',
-  'test/sim/mutants.test.ts',
-  'test/storage/{hash-expiries,ordered-tree,rdb/feed,snapshot/walk}.test.ts',
+  'test/bin/{access,background,cache-config,cache-server,metrics,npm-start,users}.test.ts',
+  'test/clients/script-packages.test.ts',
+  'test/proxy/features.test.ts',
+  'test/replication/{matrix,redis-cli,slot-feed}.test.ts',
+  'test/server/{compaction,persistence-crash,replication-replica}.test.ts',
+  'test/sim/{mutants,simulation}.test.ts',
+  'test/storage/{eviction,hash-expiries,ordered-tree,rdb/feed,snapshot/walk}.test.ts',
 ];
 
 /**

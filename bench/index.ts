@@ -16,6 +16,7 @@ import { benchProxy } from './proxy';
 import { benchReclaim } from './reclaim';
 import { benchReplication } from './replication';
 import { benchFeatures } from './features';
+import { benchGateway } from './gateway';
 import { benchScripts } from './scripts';
 import { benchServer } from './server';
 import { benchSnapshot } from './snapshot';
@@ -31,6 +32,7 @@ Questions
   memory       bytes per key, V8 heap, pauses while loading: cache-server and redis-server
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
+  gateway      cache-proxy over two groups: MGET, p99, a frozen server, 10,000 clients, a hot key
   features     CPU of PUBLISH, and of GET with tracking or key patterns: cache-server and redis-server
   scripts      CPU per script and per job of BullMQ: cache-server and redis-server; pure computing: lua5.1
   large        memory and pauses of collections of millions of elements: cache-server and redis-server
@@ -52,6 +54,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['memory', benchMemory],
   ['reclaim', benchReclaim],
   ['collections', benchCollections],
+  ['gateway', benchGateway],
   ['features', benchFeatures],
   ['scripts', benchScripts],
   ['large', benchLarge],

@@ -59,19 +59,22 @@ export function inDirectory(program: Program, directory: string, ...settings: st
 }
 
 /** Our proxy in front of the server at `backendPort`. */
-export function cacheProxy(backendPort: number): Program {
+export function cacheProxy(backendPort: number, ...more: number[]): Program {
   return {
     name: 'cache-proxy',
     command: process.execPath,
     script: resolve('dist/bin/cache-proxy.js'),
-    serve: (port) => PROXY_ARGS(port, backendPort),
+    serve: (port) => [
+      ...PROXY_ARGS(port, backendPort),
+      ...more.flatMap((at, i) => ['--group', `${i + 2} 127.0.0.1:${at}`]),
+    ],
     versionFlag: '--version',
     remedy: BUILD_FIRST,
   };
 }
 
-/** twemproxy in front of the server at `backendPort`: one pool with one server, default timeouts and limits. */
-export function twemproxy(backendPort: number): Program {
+/** twemproxy in front of these servers: one pool, default timeouts and limits. */
+export function twemproxy(...backendPorts: number[]): Program {
   return {
     name: 'twemproxy',
     command: 'nutcracker',
@@ -86,7 +89,7 @@ export function twemproxy(backendPort: number): Program {
           '  distribution: ketama',
           '  redis: true',
           '  servers:',
-          `   - 127.0.0.1:${backendPort}:1`,
+          ...backendPorts.map((at) => `   - 127.0.0.1:${at}:1`),
           '',
         ].join('\n'),
       );

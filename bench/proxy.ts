@@ -11,9 +11,9 @@ import { circumstances, type Options, type Report, type Target } from './table';
 
 /** Limits of our CPU per operation divided by twemproxy's, by pipeline. */
 const TARGETS: ReadonlyMap<number, Target> = new Map([
-  [1, { must: 1.25, aim: 1.0 }],
-  [16, { must: 0.6, aim: 0.4 }],
-  [64, { must: 0.4, aim: 0.25 }],
+  [1, { must: 1.0, aim: 0.8 }],
+  [16, { must: 0.4, aim: 0.3 }],
+  [64, { must: 0.18, aim: 0.12 }],
 ]);
 
 export async function benchProxy(options: Options): Promise<Report> {

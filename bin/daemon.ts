@@ -32,6 +32,9 @@ import type { MetricsSource } from '../src/metrics';
 import { addressText, fitClientsToOpenFiles, type Address, type ListenerSettings } from '../src/net';
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground } from './background';
 import { writePidFile } from './pid-file';
+import { WORKER_STDIN } from './workers/messages';
+import { Supervisor } from './workers/supervisor';
+import { workerLink } from './workers/worker';
 
 /** The settings that every daemon has. */
 interface CommonValues {
@@ -43,6 +46,7 @@ interface CommonValues {
   readonly pidfile: string;
   readonly 'metrics-port': number;
   readonly 'metrics-bind': string;
+  readonly workers?: number;
   readonly supervised?: string;
 }
 
@@ -108,7 +112,10 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
   let stdin = '';
   let logFile: string | null = null;
   try {
-    const reader = { ...settingsFromDisk, readStdin: () => (stdin = settingsFromDisk.readStdin()) };
+    const reader = {
+      ...settingsFromDisk,
+      readStdin: () => (stdin = process.env[WORKER_STDIN] ?? settingsFromDisk.readStdin()),
+    };
     loadSettings(settings, commandLine, reader, { directives: daemon.directives ?? {} });
     enterDirectory(values.dir);
     // A relative `dir` would now mean a folder inside the new working directory.
@@ -118,11 +125,11 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
     fail(error);
     return;
   }
-  if (values.daemonize && !isBackgroundProcess && !isSupervised(values.supervised ?? 'no')) {
+  if (values.daemonize && workerLink === null && !isBackgroundProcess && !isSupervised(values.supervised ?? 'no')) {
     process.exitCode = await startInBackground(startDirectory, stdin, logFile);
     process.exit();
   }
-  let node: N | null = null;
+  let node: Node | null = null;
   let isListening = false;
   const log = makeLog(values, logFile, {
     roleMark: () => node?.roleMark ?? 'M',
@@ -148,6 +155,8 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
   };
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.on(signal, () => {
+      // A worker may get it from the supervisor and from the system.
+      if (isStopping && workerLink !== null) return;
       log('notice', `Received ${signal}, scheduling shutdown...`);
       if (isStopping || node?.prepareToStop === undefined) {
         stop();
@@ -172,40 +181,47 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
     null;
   if (refusal !== null) {
     log('warning', refusal);
-    process.exitCode = 1;
+    exitWithFailure();
     return;
   }
   const listening = (): void => {
     if (isListening) return;
     isListening = true;
-    if (values.pidfile !== '') writePidFile(values.pidfile, log);
+    if (values.pidfile !== '' && workerLink === null) writePidFile(values.pidfile, log);
     if (isBackgroundProcess) reportListening();
   };
-  node = daemon.make(world, settings, configFile);
+  const { workers = 0 } = values;
+  const made = workers > 0 && workerLink === null ? null : daemon.make(world, settings, configFile);
+  node = made ?? new Supervisor(workers, log, startDirectory, stdin);
   if ('once' in node && typeof node.once === 'function') {
-    node.once('shutdown', stop);
+    node.once('shutdown', () => isStopping || stop());
     node.once('failed', () => process.exit(1));
     node.once('listening', listening);
   }
   try {
-    if (values['metrics-port'] !== 0) {
+    let serve: (() => Promise<void>) | undefined;
+    if (values['metrics-port'] !== 0 && made !== null) {
       const { serveMetrics } = await import('./metrics-server');
-      const source = daemon.metrics(node);
+      const source = daemon.metrics(made);
       const isReady = (): boolean => isListening && !isStopping && source.isReady();
-      await serveMetrics(values['metrics-bind'], values['metrics-port'], { ...source, isReady }, log);
+      serve = () => serveMetrics(values['metrics-bind'], values['metrics-port'], { ...source, isReady }, log);
     }
+    // A worker that is starting must not answer /ready for the others.
+    if (workerLink === null) await serve?.();
     await daemon.prepare?.(world);
     await node.start();
     listening();
+    if (workerLink !== null) await serve?.();
   } catch (error) {
     // A stop during the start makes the start fail; that is no error.
     if (isStopping) return;
     const isListenError = error instanceof CacheError && error.code === 'LISTEN_FAILED';
     const what = isListenError ? `Failed listening on port ${values.port}, aborting` : `${daemon.name} cannot start`;
     log('warning', `${what}: ${(error as Error).message}`);
-    process.exitCode = 1;
+    exitWithFailure();
     return;
   }
+  if (workerLink !== null) return workerLink.ready(node.addresses);
   log('notice', `Running mode=standalone, port=${values.port}, PID: ${process.pid}, host=${hostname()}.`);
   log('notice', 'Server initialized');
   for (const address of node.addresses) {
@@ -278,5 +294,11 @@ function helpText<Table extends SettingsTable, N extends Node>(daemon: Daemon<Ta
 
 function fail(error: unknown): void {
   process.stderr.write(`${error instanceof CacheError ? error.message : String(error)}\n`);
+  exitWithFailure();
+}
+
+function exitWithFailure(): void {
   process.exitCode = 1;
+  // The channel to the supervisor would keep the process running.
+  if (workerLink !== null) process.exit();
 }

@@ -1,12 +1,13 @@
 /**
  * The HTTP port of a daemon: /metrics for Prometheus, /ready and /live for load balancers and supervisors. It only
- * reads, and shows no keys. It is loaded only if `metrics-port` is set.
+ * reads, and shows no keys unless a setting says so. It is loaded only if `metrics-port` is set.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
+import { AggregatorRegistry, collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 import type { Log } from '../src/base';
 import { LatencyWindow, type MetricsSource, type Sample } from '../src/metrics';
+import { workerLink, type WorkerLink } from './workers/worker';
 
 /** The daemon keeps few open files for other uses than clients. */
 const CONNECTIONS_MAX = 16;
@@ -22,12 +23,16 @@ export async function serveMetrics(host: string, port: number, source: MetricsSo
     const [path] = url.split('?');
     if (method !== 'GET' && method !== 'HEAD') return [405, 'only GET\n'];
     if (path === '/live') return [200, 'live\n'];
+    if (path === '/ready' && source.isDraining?.() === true) return [404, 'draining\n'];
     if (path === '/ready') return source.isReady() ? [200, 'ready\n'] : [503, 'not ready\n'];
     if (path !== '/metrics') return [404, 'try /metrics, /ready or /live\n'];
-    return [
-      200,
-      await Registry.merge([ofProcess, registryOf([...source.samples(), ...(window?.samples() ?? [])])]).metrics(),
-    ];
+    return [200, await (workerLink === null ? collect() : await ofAllWorkers(workerLink)).metrics()];
+  }
+
+  function collect(): Registry {
+    const registry = Registry.merge([ofProcess, registryOf([...source.samples(), ...(window?.samples() ?? [])])]);
+    if (workerLink !== null) registry.setDefaultLabels({ worker: workerLink.number });
+    return registry;
   }
 
   const server = createServer(
@@ -42,9 +47,21 @@ export async function serveMetrics(host: string, port: number, source: MetricsSo
       );
     },
   );
+  if (workerLink !== null) {
+    workerLink.metrics = () => collect().getMetricsAsJSON();
+    workerLink.onRetire = () => void server.close();
+  }
   server.maxConnections = CONNECTIONS_MAX;
   await once(server.setTimeout(IDLE_MS_MAX).listen(port, host).unref(), 'listening');
   server.on('error', (error) => log('warning', `The metrics port has failed: ${error.message}`));
+}
+
+/** Nothing is added up, because each worker has its own label. */
+async function ofAllWorkers(link: WorkerLink): Promise<Registry> {
+  const others = await new Promise<unknown[]>((settle) =>
+    link.askOthers({ name: 'metrics', value: null, isLasting: false }, settle),
+  );
+  return AggregatorRegistry.aggregate([await link.metrics!(), ...others] as object[]);
 }
 
 function registryOf(samples: readonly Sample[]): Registry {

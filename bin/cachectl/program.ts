@@ -40,6 +40,7 @@ const PARENTS: Readonly<Record<string, string>> = {
   slots: 'slots, and which group owns them',
   nodes: 'data nodes, and their health',
   proxies: 'proxies that follow the view',
+  users: 'users of the proxies',
   failover: 'changes of master',
   settings: 'settings of the cluster',
   configs: 'the config servers themselves',

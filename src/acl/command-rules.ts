@@ -19,6 +19,11 @@ export class CommandRules {
     return !this.allowed.includes(0);
   }
 
+  /** Whether it allows all commands that have none of these flags. */
+  allowsAllWithout(flags: number): boolean {
+    return commands.all.every((spec) => (spec.flags & flags) !== 0 || this.allowed[spec.id] === 1);
+  }
+
   allows({ id }: CommandSpec, args: CommandArguments): boolean {
     return this.allowed[id] === 1 || this.allowsFirstArgument(id, args);
   }

@@ -5,7 +5,9 @@ import { ascii, globMatch, isGlob, sameBytes } from '../base';
 import {
   commands,
   findKeys,
+  FLAG_ADMIN,
   FLAG_NO_AUTH,
+  FLAG_NOSCRIPT,
   keyFlagsOf,
   KeyPositions,
   type CommandArguments,
@@ -84,6 +86,12 @@ export class Selector {
 
   get allowsAll(): boolean {
     return this.keys === null && this.channels === null && this.commandRules.allowsAll;
+  }
+
+  get allowsAnyScript(): boolean {
+    return (
+      this.keys === null && this.channels === null && this.commandRules.allowsAllWithout(FLAG_NOSCRIPT | FLAG_ADMIN)
+    );
   }
 
   get mayReadAllKeys(): boolean {

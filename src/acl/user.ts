@@ -21,6 +21,8 @@ export class User {
   acceptsAnyPassword = false;
   /** Whether no command needs a check. */
   isUnrestricted = false;
+  /** Whether it may do all that a script can. */
+  mayRunAnyScript = false;
   passwordHashes: readonly string[] = [];
   /** The first one gets the rules that are not in parentheses. */
   selectors: readonly Selector[];
@@ -43,6 +45,14 @@ export class User {
   static unrestricted(name: string): User {
     const user = new User(name);
     user.change(['on', 'nopass', '~*', '&*', '+@all']);
+    return user;
+  }
+
+  /** Reads the result of `toString`. If it has a rule that this version does not know, the user may do nothing. */
+  static parse(line: string): User {
+    const [, name = '', ...rules] = line.split(' ');
+    const user = new User(name);
+    user.change(rules);
     return user;
   }
 
@@ -92,6 +102,7 @@ export class User {
       if (reason !== null) return { rule, reason };
     }
     draft.isUnrestricted = draft.selectors.some(({ allowsAll }) => allowsAll);
+    draft.mayRunAnyScript = draft.selectors.some(({ allowsAnyScript }) => allowsAnyScript);
     Object.assign(this, draft);
     return null;
   }

@@ -15,6 +15,8 @@ const DEFAULT = 'default';
 export class Users {
   readonly defaultUser: User;
   private byName = new Map<string, User>();
+  private adoptedNames: readonly string[] = [];
+  private hidden: readonly User[] = [];
 
   constructor(private readonly node: AclHost) {
     const { settings } = node;
@@ -61,6 +63,23 @@ export class Users {
     return count;
   }
 
+  /**
+   * Takes the users of the cluster, as lines of ACL LIST. They hide the node's own users of the same names.
+   * @param isFirst clients that came before did not need the cluster's password, and must authenticate now
+   */
+  adopt(lines: readonly string[], isFirst: boolean): void {
+    const adopted = lines.map((line) => User.parse(line));
+    const own = [
+      ...this.all.filter(({ name }) => !this.adoptedNames.includes(name)).map((user) => User.parse(String(user))),
+      ...this.hidden,
+    ];
+    this.adoptedNames = adopted.map(({ name }) => name);
+    this.hidden = own.filter(({ name }) => this.adoptedNames.includes(name));
+    for (const session of this.node.sessions.values())
+      if (isFirst && this.adoptedNames.includes(session.user.name)) session.setAuthenticated(false);
+    this.replace([...own, ...adopted], null);
+  }
+
   // ── files ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   get hasFile(): boolean {
@@ -87,13 +106,15 @@ export class Users {
     }
     const loaded = parseAclFile(bytes, this.path, this.hasAllChannels);
     if (typeof loaded === 'string') return loaded;
+    this.replace([this.userOfRequirepass(), ...loaded], caller);
+    return null;
+  }
+
+  private replace(all: readonly User[], caller: AclSession | null): void {
     // The objects of existing users stay, so that their clients stay connected.
-    const users = [this.userOfRequirepass(), ...loaded].map((user) =>
-      Object.assign(this.byName.get(user.name) ?? user, user),
-    );
+    const users = all.map((user) => Object.assign(this.byName.get(user.name) ?? user, user));
     this.byName = new Map(users.map((user) => [user.name, user]));
     this.reviewSessions(caller);
-    return null;
   }
 
   /** Returns why it has failed, or null. */

@@ -14,6 +14,7 @@ import type { ReplyWriter } from '../resp';
 import { NOT_AN_INTEGER, OUT_OF_INT32, SYNTAX_ERROR, wrongArity } from './errors';
 import type { Credentials } from './hello';
 import type { CommandArguments } from './keys';
+import { isOnlyInProxy } from './proxy';
 import { replyName } from './replies';
 import type { CommandSpec } from './table';
 
@@ -57,6 +58,7 @@ export interface CallNode {
   readonly world: { readonly clock: Clock };
   /** Whether the node is a replica of another; absent on nodes that cannot be one. */
   readonly isReplica?: boolean;
+  readonly mode?: 'standalone' | 'cluster';
   /** Absent on nodes whose only user is `default`, with the password of `requirepass`. */
   readonly access?: CallAccess;
   /** The connection to its master, as a client. */
@@ -96,8 +98,13 @@ export abstract class CommandCall {
   }
 
   /** Whether this node supports a command. COMMAND and HELP show only those that it does. */
-  offers(_spec: CommandSpec): boolean {
-    return true;
+  offers(spec: CommandSpec): boolean {
+    return !isOnlyInProxy(spec);
+  }
+
+  /** What this node adds to the tips of COMMAND INFO. */
+  ownTips(_spec: CommandSpec): readonly string[] {
+    return [];
   }
 
   /** Argument i; 0 is the command's name. */

@@ -33,7 +33,7 @@ export const commonConnectionHandlers = {
     if (hello.protocol !== null) reply.protocol = hello.protocol;
     const version = node.settings.values['redis-version'];
     const role = node.isReplica === true ? 'replica' : 'master';
-    writeHello(reply, { server: 'redis', version, id: session.id, role });
+    writeHello(reply, { server: 'redis', version, id: session.id, role, mode: node.mode ?? 'standalone' });
   },
 
   PING(call) {

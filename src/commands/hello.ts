@@ -4,7 +4,7 @@
  * These functions are pure and take words, so that a node with another command parser (cache-config) can use them
  * too.
  *
- * Except on a data node, there is one user, `default`, whose password is the setting `requirepass`. If that is empty, every password is
+ * On a config server, there is one user, `default`, whose password is the setting `requirepass`. If that is empty, every password is
  * accepted, as in Redis. Passwords are compared by their digests, so the time that a comparison takes reveals
  * nothing about them.
  */
@@ -32,6 +32,7 @@ export interface ServerIdentity {
   /** The id of the client's connection. */
   readonly id: number;
   readonly role: 'master' | 'replica';
+  readonly mode?: 'standalone' | 'cluster';
 }
 
 const DEFAULT_USER = 'default';
@@ -94,7 +95,10 @@ export function areValidCredentials({ user, password }: Credentials, requiredPas
 }
 
 /** Writes the reply to HELLO, in the protocol that the client chose. */
-export function writeHello(reply: ReplyWriter, { server, version, id, role }: ServerIdentity): void {
+export function writeHello(
+  reply: ReplyWriter,
+  { server, version, id, role, mode = 'standalone' }: ServerIdentity,
+): void {
   reply.map(7);
   reply.text('server');
   reply.text(server);
@@ -105,7 +109,7 @@ export function writeHello(reply: ReplyWriter, { server, version, id, role }: Se
   reply.text('id');
   reply.integer(id);
   reply.text('mode');
-  reply.text('standalone');
+  reply.text(mode);
   reply.text('role');
   reply.text(role);
   reply.text('modules');

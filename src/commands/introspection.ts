@@ -13,7 +13,7 @@ import { INVALID_ARGUMENTS } from './errors';
 import { FLAG_NO_MANDATORY_KEYS, categoryBit } from './flags';
 import { containerHelp } from './help';
 import { KeyPositions, type CommandArguments } from './keys';
-import { commandDocs, commandInfo, keyFlags, replyName } from './replies';
+import { commandDocs, commandInfoWith, keyFlags, replyName } from './replies';
 import { writeReplyTree } from './reply-tree';
 import type { server } from './server';
 import { findKeys, resolve, type CommandSpec } from './table';
@@ -70,7 +70,8 @@ export const introspectionHandlers: Pick<
     if (call.argc === 2) return describeAll(call);
     const asked = namedFrom(call, 2);
     call.reply.array(asked.length);
-    for (const spec of asked) writeReplyTree(call.reply, spec === undefined ? null : commandInfo(spec));
+    for (const spec of asked)
+      writeReplyTree(call.reply, spec === undefined ? null : commandInfoWith(spec, (each) => call.ownTips(each)));
   },
 
   'COMMAND LIST'(call) {
@@ -88,7 +89,11 @@ const keys = new KeyPositions();
 function describeAll(call: CommandCall): void {
   const specs = offeredRoots(call);
   call.reply.array(specs.length);
-  for (const spec of specs) writeReplyTree(call.reply, commandInfo(spec));
+  for (const spec of specs)
+    writeReplyTree(
+      call.reply,
+      commandInfoWith(spec, (each) => call.ownTips(each)),
+    );
 }
 
 /** Supported commands, and containers with at least one supported subcommand. */

@@ -5,6 +5,7 @@
  */
 import { commands, families } from './catalogue';
 import { flagNames } from './flags';
+import { isOnlyInProxy } from './proxy';
 import type { CommandSpec } from './table';
 
 export function commandsMarkdown(): string {
@@ -12,7 +13,7 @@ export function commandsMarkdown(): string {
   const lines = [
     '# Commands',
     '',
-    `The ${all.length} commands and subcommands that \`cache-server\` knows, derived from the declarations in`,
+    `The ${all.length} commands and subcommands that slotcache knows, derived from the declarations in`,
     '[`src/commands`](../src/commands). In a usage line, lower-case words are values, `[ ]` is optional, `|`',
     'separates alternatives, `...` repeats what precedes it.',
     '',
@@ -30,7 +31,11 @@ function entry(spec: CommandSpec): string[] {
   const facts = [
     `- Replies: \`${reply}\``,
     `- Cost: ${cost.replaceAll('*', '\\*')}`,
-    spec.isInRedis ? `- Since Redis ${since}${historyText(history)}` : '- Not in Redis',
+    spec.isInRedis
+      ? `- Since Redis ${since}${historyText(history)}`
+      : isOnlyInProxy(spec)
+        ? '- Only in `cache-proxy`'
+        : '- Not in Redis',
   ];
   const flags = flagNames(spec.flags);
   if (flags.length > 0) facts.push(`- Flags: ${flags.map((flag) => flag.replaceAll('_', '\\_')).join(', ')}`);

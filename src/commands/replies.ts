@@ -31,6 +31,11 @@ export function replyName(spec: CommandSpec): string {
  * subcommands. (Redis documentation, COMMAND.)
  */
 export function commandInfo(spec: CommandSpec): ReplyTree {
+  return commandInfoWith(spec, () => []);
+}
+
+/** The same with further tips. */
+export function commandInfoWith(spec: CommandSpec, moreTips: (spec: CommandSpec) => readonly string[]): ReplyTree {
   const subcommands = shownSubcommands(spec);
   return array([
     replyName(spec),
@@ -40,9 +45,11 @@ export function commandInfo(spec: CommandSpec): ReplyTree {
     spec.lastKey,
     spec.keyStep,
     statuses(categoryNames(spec.categories).map((name) => '@' + name)),
-    { kind: 'set', items: tipsOf(spec) },
+    { kind: 'set', items: [...tipsOf(spec), ...moreTips(spec)] },
     { kind: 'set', items: spec.keyLayout.specs.map(keySpecReply) },
-    subcommands.length === 0 ? { kind: 'set', items: [] } : array(subcommands.map(commandInfo)),
+    subcommands.length === 0
+      ? { kind: 'set', items: [] }
+      : array(subcommands.map((each) => commandInfoWith(each, moreTips))),
   ]);
 }
 

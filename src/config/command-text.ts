@@ -3,6 +3,7 @@
  *
  * Commands that only the control plane itself proposes cannot be typed, but are written in the same style.
  */
+import { decodeUtf8 } from '../base';
 import type { ConfigCommand } from './records';
 
 export function commandText(command: ConfigCommand): string {
@@ -25,6 +26,11 @@ export function commandText(command: ConfigCommand): string {
       return `SLOTS ASSIGN ${command.from}-${command.to} ${command.group}${forceWord(command.force)}`;
     case 'spread-slots':
       return `SLOTS SPREAD ${command.groups.join(' ')}${forceWord(command.force)}`;
+    case 'set-slot-rules':
+      return ['SLOTS SET-RULES', ...command.rules].join(' ') + forceWord(command.force);
+    case 'set-user':
+      return `USER ${command.after === '' ? 'DELETE' : 'SET'} ${decodeUtf8(command.name)}`;
+    case 'register-worker':
     case 'register-proxy': {
       const { runId, address, zone } = command.proxy;
       return `PROXY REGISTER ${runId} ${address}${zoneWords(zone)}`;

@@ -21,6 +21,7 @@ import {
 } from './descriptions';
 import type { ClusterSettingName } from './cluster-settings';
 import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status';
+import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
 import type { ConfigState } from './state';
 import { ALL_GROUPS, type ConfigEvent } from './state-parts';
 import { matchWords, signatureOf, type Signature, type Typed } from './usage';
@@ -31,7 +32,7 @@ import { matchWords, signatureOf, type Signature, type Typed } from './usage';
  */
 export type Place = 'here' | 'leader';
 
-interface Declaration {
+export interface Declaration {
   readonly usage: string;
   readonly does: string;
   /** `leader` by default. */
@@ -137,6 +138,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     isRead: true,
     run: ({ state }) => value(state.view.ranges().map(([from, to, group]) => ({ from, to, group }))),
   },
+  ...PROXY_RULE_COMMANDS,
   'NODE LIST': {
     usage: '',
     does: 'All servers, and their health as the leader sees it.',
@@ -350,7 +352,10 @@ function registerProxy({ state, args: [runId, address], options }: Call): Config
   const zone = options.get('ZONE') ?? '';
   const known = state.proxies.get(address);
   if (known?.runId === runId && known.zone === zone) return value(state.view.version);
-  return propose({ does: 'register-proxy', proxy: { runId, address, zone } });
+  return propose({
+    does: address.includes('/') ? 'register-worker' : 'register-proxy',
+    proxy: { runId, address, zone },
+  });
 }
 
 function renewLease({ args: [kind, runId, versionText] }: Call): ConfigReply {

@@ -28,6 +28,7 @@ import {
   type NodeId,
   type Transport,
 } from '../raft';
+import { JOB_QUEUE_RULES } from '../slots';
 import { PeerDirectory, announcementOf, foundingState, type ControlIdentity } from './peer-directory';
 import { perform, treatmentOf } from './commands';
 import { ConfigMachine, encodeCommand, type Applied } from './config-machine';
@@ -413,7 +414,11 @@ export class ControlPlane implements ControlHost {
     this.isConfirmedLeader = isConfirmed;
     for (const part of this.parts.all) part.leadershipChanged?.();
     if (!isConfirmed || this.state.clusterId !== '') return;
-    const command = { does: 'name-cluster', clusterId: this.world.random.identifier() } as const;
+    const command = {
+      does: 'name-cluster',
+      clusterId: this.world.random.identifier(),
+      rules: JOB_QUEUE_RULES,
+    } as const;
     this.propose(command, `config server ${this.id}`, () => undefined);
   }
 

@@ -12,6 +12,7 @@
  */
 import { assert, type Random, type World } from '../base';
 import { membersOf, NOBODY, type NodeId, type RaftNode } from '../raft';
+import { JOB_QUEUE_RULES } from '../slots';
 import type { PeerNetwork } from './control-host';
 import type { RequestForwarder } from './request-forwarder';
 import type { ConfigMember } from './records';
@@ -132,7 +133,9 @@ export function foundingState(self: ControlIdentity, initial: ConfigState, rando
   if (initialConfigs.length === 1) {
     assert(initialConfigs[0].id === id, 'a founder is among the founders');
     const clusterId = random.identifier();
-    return initial.with({ clusterId, configs: [{ id, address, peerAddress, zone, incarnation }] });
+    // Several founders get the rules together with the id of the cluster.
+    const view = initial.view.version === 0 ? initial.view.with({ version: 0, rules: JOB_QUEUE_RULES }) : initial.view;
+    return initial.with({ view, clusterId, configs: [{ id, address, peerAddress, zone, incarnation }] });
   }
   const unknown = { peerAddress: '', address: '', zone: '', incarnation: '' };
   const configs = initialConfigs.map((config) => ({ id: config.id, ...unknown }));

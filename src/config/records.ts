@@ -131,6 +131,8 @@ export type ConfigCommand =
       readonly force: boolean;
     }
   | { readonly does: 'spread-slots'; readonly groups: readonly number[]; readonly force: boolean }
+  /** The address of a worker is that of its proxy, a slash, and its number. */
+  | { readonly does: 'register-worker'; readonly proxy: ProxyRecord }
   | { readonly does: 'register-proxy'; readonly proxy: ProxyRecord }
   | { readonly does: 'deregister-proxy'; readonly address: string }
   /**
@@ -166,8 +168,11 @@ export type ConfigCommand =
   | { readonly does: 'pause-failover'; readonly group: number }
   | { readonly does: 'resume-failover'; readonly group: number }
   | { readonly does: 'set'; readonly name: ClusterSettingName; readonly value: number }
-  /** Sets the id of the cluster. Accepted only once. */
-  | { readonly does: 'name-cluster'; readonly clusterId: string }
+  | { readonly does: 'set-slot-rules'; readonly rules: readonly string[]; readonly force: boolean }
+  /** Replaces the line of a user if it is still `before`. '' stands for no user. Lines have no passwords, only their hashes. */
+  | { readonly does: 'set-user'; readonly name: string; readonly before: string; readonly after: string }
+  /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
+  | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }
   /** Adds a config server, or updates its data. Raft's membership decides who votes. */
   | { readonly does: 'add-config'; readonly member: ConfigMember }
   | { readonly does: 'remove-config'; readonly id: number };

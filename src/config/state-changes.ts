@@ -56,6 +56,11 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
       return { view: view.withSlots(command.from, command.to, command.group) };
     case 'spread-slots':
       return { view: view.withRanges(spread(command.groups)) };
+    case 'set-slot-rules':
+      return { view: view.with({ rules: command.rules }) };
+    case 'set-user':
+      return setUser(view, command);
+    case 'register-worker':
     case 'register-proxy':
       return registerProxy(state, command);
     case 'deregister-proxy':
@@ -77,7 +82,10 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
       return { settings: withSetting(state.settings, command.name, command.value) };
     case 'name-cluster':
       if (state.clusterId !== '') refuse(`the cluster is named ${state.clusterId}`);
-      return { clusterId: command.clusterId };
+      return {
+        clusterId: command.clusterId,
+        view: view.ranges().length + view.rules.texts.length > 0 ? view : view.with({ rules: command.rules ?? [] }),
+      };
     case 'add-config':
       return { configs: configsWith(state.configs, command.member) };
     case 'remove-config':
@@ -134,8 +142,24 @@ function historiesWith(
   return new Map([...lineages, [group, eras.reduce<ReplicationHistory>(withHistoryEntry, lineages.get(group) ?? [])]]);
 }
 
-function registerProxy({ proxies }: StateParts, { proxy }: Command<'register-proxy'>): Changes {
-  requireAddress(proxy.address);
+/** '' if there is no such user. */
+export function userLineOf({ users }: ClusterView, name: string): string {
+  return users.find((line) => line.split(' ')[1] === name) ?? '';
+}
+
+function setUser(view: ClusterView, { name, before, after }: Command<'set-user'>): Changes {
+  if (userLineOf(view, name) !== before) refuse('the user was changed meanwhile');
+  if (before === '' && after === '') refuse('there is no such user');
+  return {
+    view: view.with({ users: [...view.users.filter((line) => line !== before), after].filter(Boolean).sort() }),
+  };
+}
+
+function registerProxy(
+  { proxies }: StateParts,
+  { does, proxy }: Command<'register-proxy' | 'register-worker'>,
+): Changes {
+  requireAddress(does === 'register-worker' ? proxy.address.replace(/\/\d{1,4}$/, '') : proxy.address);
   if (!/^[A-Za-z0-9]{1,64}$/.test(proxy.runId)) refuse('a run of a proxy is named with at most 64 letters and digits');
   requireZone(proxy.zone);
   const others = [...proxies].filter(([address, { runId }]) => address !== proxy.address && runId !== proxy.runId);

@@ -13,14 +13,15 @@ import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings'
 import type { FailoverKind, FailoverReport, RunningFailover } from './records';
 import type { ConfigEvent, StateParts } from './state-parts';
 
-const FORM = 1;
+/** Form 2 has slot rules or users in its view, which an older version would drop. Without them, form 1 is written. */
+const FORM = 2;
 const KINDS: readonly string[] = ['automatic', 'forced', 'planned'] satisfies readonly FailoverKind[];
 const OUTCOMES: readonly string[] = ['promoted', 'abandoned'];
 
 /** The value for `JSON.stringify`. */
 export function stateJson(state: StateParts): object {
   return {
-    v: FORM,
+    v: state.view.rules.texts.length + state.view.users.length > 0 ? FORM : 1,
     view: state.view,
     events: state.events,
     clusterId: state.clusterId,
@@ -47,7 +48,7 @@ export function readState(text: string, initial: StateParts): StateParts {
   const view = ClusterView.parse(fields.any('view'));
   const events = fields.items('events').map(readEvent);
   if (!fields.has('v')) return { ...initial, view, events, members: membersOf(view) };
-  if (fields.number('v') !== FORM) {
+  if (![1, FORM].includes(fields.number('v'))) {
     throw new CacheError('BAD_MESSAGE', `the state has the form ${fields.number('v')}; this version knows ${FORM}`);
   }
   return {

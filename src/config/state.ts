@@ -119,6 +119,13 @@ export class ConfigState implements StateParts {
       const message = `${strandedCount} slots would change owner but their data would stay behind; FORCE does it anyway`;
       return { accepted: false, code: 'UNSAFE', message };
     }
+    if (command.does === 'set-slot-rules' && !command.force && view.ranges().length > 0) {
+      return {
+        accepted: false,
+        code: 'UNSAFE',
+        message: 'existing keys with a changed prefix would not be found any more; FORCE does it anyway',
+      };
+    }
     const event: ConfigEvent = { version, atMs, by, text: commandText(command) };
     const events = [...this.events.slice(-EVENTS_MAX + 1), event];
     return { accepted: true, state: this.with({ ...changes, view, events }), event };

@@ -13,6 +13,8 @@ export type Sample = readonly [
 export interface MetricsSource {
   /** Whether the node should get clients. */
   isReady(): boolean;
+  /** Whether it is closing its clients before its end. */
+  isDraining?(): boolean;
   samples(): Iterable<Sample>;
   /** The durations of all commands so far, and the name for their quantiles. */
   readonly latency?: { readonly name: string; read(): Histogram };

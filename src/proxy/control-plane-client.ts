@@ -26,6 +26,7 @@ export interface ControlPlaneHost {
   readonly world: World;
   readonly settings: ProxySettings;
   readonly runId: string;
+  readonly workers: { readonly number: number };
   /** The addresses on which the proxy listens. */
   readonly addresses: readonly Address[];
   /** The version of the newest view; −1 for none. */
@@ -134,6 +135,19 @@ export class ControlPlaneClient implements ViewFollower {
 
   // ── identity ─────────────────────────────────────────────────────────────────────────────────────────────────
 
+  /** The addresses of the proxies that hold a lease. `done` is not called if no config server answers. */
+  listOtherProxies(done: (addresses: string[]) => void): void {
+    this.link.ask(['PROXY', 'LIST'], (answer) => {
+      if (!Array.isArray(answer)) return;
+      const live = answer.filter((each) => each instanceof Map).filter((each) => Number(each.get('lease-left-ms')) > 0);
+      done(
+        live
+          .map((each) => String(each.get('address')).split('/')[0])
+          .filter((address) => address !== this.address.split('/')[0]),
+      );
+    });
+  }
+
   password(): string {
     return this.host.settings.values['config-password'];
   }
@@ -142,6 +156,8 @@ export class ControlPlaneClient implements ViewFollower {
     const { values } = this.host.settings;
     this.address = values['announce'] || this.ownAddress(localAddress);
     if (this.address === '') return null;
+    const { number } = this.host.workers;
+    if (number > 0) this.address += `/${number}`;
     const zone = values['zone'];
     return ['PROXY', 'REGISTER', this.runId, this.address, ...(zone === '' ? [] : ['ZONE', zone])];
   }

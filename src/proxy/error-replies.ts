@@ -47,3 +47,10 @@ export function outcomeUnknown(server: string): string {
 export function serverBusy(server: string, waiting: number): string {
   return `ERR server ${server} is busy: ${waiting} commands wait for its answers; this one was not sent`;
 }
+
+/** The command was not sent. */
+export function tooManyPinned(server: string): string {
+  return `ERR too many clients block or watch keys at server ${server}; see the setting pinned-max`;
+}
+
+export const TOO_MANY_NEW_CLIENTS = 'ERR too many new connections; see the setting accept-rate-max';

@@ -20,3 +20,4 @@ export {
 } from './routing/route';
 export { PROXY_SETTINGS, proxySettings, staticView, type ProxySettings, type StaticGroup } from './settings';
 export { proxyMetrics } from './reports/metrics';
+export type { WorkerChannel, WorkerQuestion } from './workers/workers';

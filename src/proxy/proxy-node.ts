@@ -5,17 +5,16 @@
  * bin/cache-proxy passes the settings and stops it, and a test or an embedding program connects through
  * `connectInMemory`. It keeps no data: if it is lost, its clients only lose their connections.
  *
- * The path of a command: session.ts reads it, route.ts decides where it goes, backends.ts has the connection to that
- * master, and parked-sessions.ts explains what happens while the master changes.
+ * The path of a command: clients/ reads it, dispatch.ts checks it, routing/ finds its slot, and servers/ sends it.
+ * commands/ has the handlers for all that is not simply forwarded.
  */
+import { AccessControl, Users } from '../acl';
 import { Output, ProcessGauge, type World } from '../base';
 import { commands, type CommandSpec } from '../commands';
-import { RATE_SAMPLE_EVERY_MS, TrafficStatistics, type Histogram } from '../metrics';
+import { RATE_SAMPLE_EVERY_MS } from '../metrics';
 import {
-  connect,
   Listeners,
   protocolLimitsOf,
-  refusalOf,
   Turn,
   rejectConnection,
   type Address,
@@ -23,56 +22,92 @@ import {
   type ConnectionHandler,
   type MemoryEnd,
 } from '../net';
-import type { CommandParser, ProtocolLimits } from '../resp';
+import { makeBatch, ReplyWriter, type CommandBatch, type CommandParser, type ProtocolLimits } from '../resp';
 import { SlotRouter, type ClusterView } from '../slots';
 import type { Connect } from '../views';
+import { Admission } from './clients/admission';
+import { Drain } from './clients/drain';
+import { Pause } from './clients/pause';
+import { HANDLING_BY_NAME } from './commands/handlers';
+import { ScriptCache } from './commands/script-cache';
 import { ControlPlaneClient } from './control-plane-client';
+import { Dispatch } from './dispatch';
+import { followView } from './follow-view';
+import { Broker } from './pushes/broker';
+import { Monitors } from './pushes/monitors';
+import { Tracking } from './pushes/tracking';
+import { HOT_WINDOW_MS, HotKeys } from './reads/hot-keys';
+import { LocalCache } from './reads/local-cache';
+import { Replicas } from './reads/replicas';
+import { SlowLog } from './reports/slow-log';
+import { ProxyStatistics } from './reports/statistics';
+import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
 import type { Backend } from './servers/backend';
-import type { BackendHost } from './servers/backend-host';
 import { Backends } from './servers/backends';
 import { DeprecatedProxyNode } from './deprecated';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
 import { ParkedSessions } from './clients/parked-sessions';
+import { dialAsSet } from './servers/dial';
 import type { Dial } from './servers/link';
-import { LocalCall, type LocalCommand } from './commands/local-call';
-import { askingCommands, localCommands } from './commands/local-commands';
 import { Route } from './routing/route';
 import { Session } from './clients/session';
+import { PinnedPool } from './servers/pinned-pool';
+import { Retries } from './servers/retries';
+import { SideLinks } from './servers/side-links';
 import { staticView, type ProxySettings } from './settings';
+import { Workers } from './workers/workers';
 
 export interface ProxyNodeEvents {
   /** All listeners are open. */
   ready: (addresses: readonly Address[]) => void;
   /** New commands are routed by this view. */
   view: (view: ClusterView) => void;
+  /** A drain is over. The listener should stop the node. */
+  shutdown: () => void;
   /** Everything is closed. */
   stopped: () => void;
 }
 
+const BATCH_MAX = 16;
 const CHECK_EVERY_MS = 250;
 /** How long `start` waits for the first view before it opens the listeners. */
 const FIRST_VIEW_TIMEOUT_MS = 2000;
 
-/** The handlers of the commands that the proxy answers itself, by ID of the command. */
-const LOCAL_BY_ID: readonly (LocalCommand | null)[] = commands.all.map((spec) => localCommands[spec.name] ?? null);
-const ASKING_BY_ID = commands.all.map((spec) => askingCommands[spec.name] ?? null);
-const LOCAL_NAMES: ReadonlySet<string> = new Set([...Object.keys(localCommands), ...Object.keys(askingCommands)]);
-
-export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
-  readonly statistics = new TrafficStatistics(commands.all.length);
-  /** How long servers took to answer; null unless metrics are collected. */
-  durations: Histogram | null = null;
+export class ProxyNode extends DeprecatedProxyNode {
+  readonly statistics = new ProxyStatistics(commands.all.length);
   readonly processGauge = new ProcessGauge();
   readonly serverSockets: Listeners;
   readonly turn: Turn;
-  readonly route = new Route(commands, LOCAL_NAMES);
+  readonly route = new Route(commands, new Set(HANDLING_BY_NAME.keys()));
   readonly router = new SlotRouter();
   readonly backends = new Backends(this);
-  readonly parkedSessions = new ParkedSessions();
+  readonly dispatch: Dispatch = new Dispatch(this);
+  readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
+  readonly retries: Retries = new Retries(this);
+  readonly sideLinks: SideLinks = new SideLinks(this);
+  readonly pinned: PinnedPool = new PinnedPool(this);
+  readonly replicas: Replicas = new Replicas(this);
+  readonly localCache: LocalCache = new LocalCache(this);
+  readonly broker: Broker = new Broker(this);
+  readonly siblings: Siblings = new Siblings(this);
+  readonly workers: Workers = new Workers(this);
+  readonly clientPause: Pause = new Pause(this);
+  readonly drain: Drain = new Drain(this);
+  readonly access: AccessControl = new AccessControl(this);
+  readonly scripts = new ScriptCache();
+  readonly users: Users;
+  readonly hotKeys: HotKeys;
+  readonly tracing: { readonly monitors: Monitors; readonly slowLog: SlowLog; readonly tracking: Tracking };
+  /** The absolute path of the settings file, which CONFIG REWRITE writes; null if there is none. */
+  configFile: string | null = null;
   readonly limits: ProtocolLimits;
   readonly sessions = new Map<number, Session>();
   /** Collects replies that must wait for earlier ones. */
   readonly scratch = new Output();
+  readonly discardedReplies = new Output();
+  readonly pushWriter = new ReplyWriter(this.scratch);
+  /** The commands that were parsed together and are being dispatched. */
+  readonly batch: CommandBatch = makeBatch(BATCH_MAX);
   /** Identifies this run of the process, as Redis' run_id: forty hexadecimal digits. */
   readonly runId: string;
   readonly startedMs: number;
@@ -84,7 +119,7 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
   private nextSessionId = 1;
   private hasView = false;
   private turnStartMs = 0;
-  private readonly localCall = new LocalCall(this);
+  private readonly admission = new Admission(this);
   private readonly cancelBackground: (() => void)[] = [];
   private isStopping = false;
   private readonly endOfTurn = new EndOfTurn(this);
@@ -96,7 +131,7 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
   constructor(
     readonly world: World,
     readonly settings: ProxySettings,
-    readonly dial: Dial = connect,
+    readonly dial: Dial = dialAsSet(world, settings),
     dialConfig: Connect | null = null,
   ) {
     super();
@@ -107,10 +142,28 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
     this.limits = protocolLimitsOf(settings);
     this.controlPlane = settings.values['config-servers'].length > 0 ? new ControlPlaneClient(this, dialConfig) : null;
     this.outputBytesMax = settings.values['client-output-limit'];
-    settings.onChange('requirepass', (password) => {
-      if (password === '') for (const session of this.sessions.values()) session.setAuthenticated(true);
-    });
     settings.onChange('client-output-limit', (bytes) => (this.outputBytesMax = bytes));
+    this.users = new Users(this);
+    this.hotKeys = new HotKeys(this);
+    this.tracing = { monitors: new Monitors(this), slowLog: new SlowLog(this), tracking: new Tracking(this) };
+    settings.guard('workers', (count) =>
+      (count === 0) === (this.workers.channel === null) ? null : 'a change from or to 0 needs a restart',
+    );
+    for (const name of ['read-from', 'read-nearest-keys', 'local-cache', 'local-cache-bytes', 'in-flight-max'] as const)
+      settings.onChange(name, () => this.configure());
+    this.configure();
+  }
+
+  private configure(): void {
+    this.replicas.configure();
+    this.localCache.clear();
+    this.dispatch.review();
+    for (const backend of this.backends.all) backend.updateReadiness();
+  }
+
+  /** As HELLO and INFO report it. */
+  get mode(): 'standalone' | 'cluster' {
+    return this.settings.values['cluster-protocol'] ? 'cluster' : 'standalone';
   }
 
   /**
@@ -120,7 +173,9 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
    */
   async start(): Promise<void> {
     const { values } = this.settings;
-    const view = staticView(values['group'], values['zone']);
+    this.users.loadAtStart();
+    if (this.workers.channel !== null) await this.workers.channel.join(this);
+    const view = staticView(values['group'], values['zone'], values['slot-rules']);
     if (view !== null) this.acceptView(view);
     if (this.controlPlane !== null) {
       this.controlPlane.start();
@@ -153,8 +208,12 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
     for (const cancel of this.cancelBackground) cancel();
     this.turn.flush();
     const closed = [this.serverSockets.close()];
-    for (const session of this.sessions.values()) session.connection.destroy();
+    for (const session of this.sessions.values()) session.kill();
+    this.broker.upstream.setWanted(false);
+    this.tracing.tracking.broadcastLinks.setWanted(false);
+    this.replicas.stop();
     this.backends.close();
+    for (const link of this.sideLinks.all) link.close();
     const { controlPlane } = this;
     if (controlPlane !== null) closed.push(new Promise((resolve) => controlPlane.stop(resolve)));
     await Promise.all(closed);
@@ -169,10 +228,11 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
    */
   acceptView(view: ClusterView): boolean {
     const isFirst = !this.hasView;
+    const before = this.router.view;
     this.hasView = true;
     if (!this.router.accept(view) && !isFirst) return false;
     this.beginTurn();
-    this.backends.follow(this.router);
+    followView(this, before, isFirst);
     this.resumeParked();
     this.emit('view', this.router.view);
     return true;
@@ -219,6 +279,8 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
   /** Whether commands may be sent has changed. */
   leaseChanged(): void {
     this.backends.updateReadiness(this.mayServe);
+    this.pinned.review();
+    this.localCache.clear();
   }
 
   /** No reply of a server may pass any more, not even one that waits to be sent. */
@@ -226,9 +288,11 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
     this.world.log('warning', 'The lease of the config servers has lapsed: no command is sent and no reply passed on');
     for (const session of this.sessions.values()) session.leaseLapsed();
     this.backends.sever();
+    for (const link of this.pinned.all) link.close();
   }
 
   resumeParked(): void {
+    this.retries.review();
     this.turn.join(this.parkedSessions);
   }
 
@@ -240,12 +304,12 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
 
   private accept(connection: Connection): ConnectionHandler {
     this.statistics.connectionsReceived++;
-    const refusal = refusalOf(connection, this.settings.values, 'cache-proxy', this.sessions.size);
+    const refusal = this.admission.admit(connection);
     if (refusal !== null) {
       this.statistics.connectionsRejected++;
       return rejectConnection(connection, refusal);
     }
-    const session = new Session(this.nextSessionId++, this, connection);
+    const session = new Session(this.workers.firstClientId + this.nextSessionId++, this, connection);
     this.sessions.set(session.id, session);
     return session;
   }
@@ -255,18 +319,20 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
   }
 
   requiresPassword(): boolean {
-    return this.settings.values['requirepass'] !== '';
+    return this.users.requiresPassword;
   }
 
-  /** Answers a command that the proxy handles itself, into `session.reply`. */
+  /** Runs a command that has a handler in the proxy. */
   answer(session: Session, spec: CommandSpec, args: CommandParser): void {
-    this.localCall.begin(session, spec, args);
-    LOCAL_BY_ID[spec.id]!(this.localCall);
+    this.dispatch.answer(session, spec, args);
   }
 
-  /** Answers the session's command if the proxy needs servers for that; otherwise returns false. */
-  askServers(session: Session, spec: CommandSpec): boolean {
-    return ASKING_BY_ID[spec.id]?.(session, this) ?? false;
+  pause(mode: 'writes' | 'all', durationMs: number): void {
+    this.clientPause.begin(mode, durationMs);
+  }
+
+  unpause(): void {
+    this.clientPause.end();
   }
 
   private startBackground(): void {
@@ -274,6 +340,11 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
     const { timers, clock } = this.world;
     this.cancelBackground.push(
       timers.every(CHECK_EVERY_MS, () => this.checkTimeouts(clock.monotonicMs())),
+      timers.every(SIBLINGS_EVERY_MS, () => this.siblings.refresh()),
+      timers.every(HOT_WINDOW_MS, () => {
+        this.hotKeys.rotate();
+        this.localCache.choose();
+      }),
       timers.every(RATE_SAMPLE_EVERY_MS, () => this.statistics.sampleRates(clock.monotonicMs())),
     );
   }
@@ -282,14 +353,11 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
     const timeoutMs = this.settings.values['timeout'] * 1000;
     for (const session of this.sessions.values()) {
       session.checkOutput();
-      if (
-        timeoutMs > 0 &&
-        session.owed === 0 &&
-        session.parkedCommand === null &&
-        nowMs - session.lastActiveMs > timeoutMs
-      )
-        session.kill();
+      const isIdle = session.owed === 0 && !session.isWaiting && !session.isSubscriber && !session.isMonitor;
+      if (timeoutMs > 0 && isIdle && nowMs - session.lastActiveMs > timeoutMs) session.kill();
     }
+    for (const link of this.sideLinks.all) link.checkTimeout(nowMs);
+    this.pinned.closeIdle(nowMs);
     this.backends.checkTimeouts(nowMs);
     this.controlPlane?.checkLease(nowMs);
   }
@@ -316,8 +384,11 @@ export class ProxyNode extends DeprecatedProxyNode implements BackendHost {
   endTurn(): void {
     const { controlPlane, knownVersion } = this;
     if (controlPlane !== null && controlPlane.versionInForce < knownVersion)
-      controlPlane.viewInForce(knownVersion, this.backends.isSettled);
-    this.statistics.sawTurn(this.world.clock.monotonicMs() - this.turnStartMs);
+      controlPlane.viewInForce(knownVersion, this.backends.isSettled && this.pinned.isSettled);
+    const nowMs = this.world.clock.monotonicMs();
+    this.statistics.sawTurn(nowMs - this.turnStartMs);
+    this.tracing.slowLog.endTurn(this.turnStartMs, nowMs);
+    if (this.discardedReplies.length > 0) this.discardedReplies.clear();
   }
 }
 

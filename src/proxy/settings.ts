@@ -5,10 +5,23 @@
  * and clusters that never change, `group` lines can name them instead: `group 1 10.0.0.1:6379 10.0.0.2:6379` is group
  * 1 with its master and a replica. The slots are spread evenly over the groups in the order of the lines.
  */
-import { daemonSettings, integer, memory, Refusal, Settings, text, yesNo, type Setting, type Traits } from '../base';
+import { ACCESS_SETTINGS } from '../acl';
+import {
+  daemonSettings,
+  integer,
+  memory,
+  Refusal,
+  Settings,
+  text,
+  words,
+  yesNo,
+  type Setting,
+  type Traits,
+} from '../base';
 import { addressOf, clientSettings, listenerSettings } from '../net';
-import { ClusterView, spread, type GroupParts } from '../slots';
+import { ClusterView, SlotRules, spread, type GroupParts } from '../slots';
 import { followerSettings, isAddress } from '../views';
+import { FEATURE_SETTINGS } from './settings-features';
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -21,6 +34,15 @@ export interface StaticGroup {
 export const PROXY_SETTINGS = {
   ...listenerSettings(6380),
   ...clientSettings(),
+  ...ACCESS_SETTINGS,
+  ...FEATURE_SETTINGS,
+  // With 511, a storm of connections loses SYN packets, which are repeated only after a second.
+  'tcp-backlog': integer(4096, { immutable: true, does: 'How many connections may wait to be accepted.' }),
+  'accept-rate-max': integer(0, { does: 'New clients per second; further ones wait. 0 for no limit.' }),
+  'subscriber-output-limit': memory(32 * MEBIBYTE, {
+    min: MEBIBYTE,
+    does: 'As `client-output-limit`, for subscribers and monitors.',
+  }),
   'client-output-limit': memory(256 * MEBIBYTE, {
     min: MEBIBYTE,
     does: 'Bytes of replies that may wait for a client before it is closed.',
@@ -46,9 +68,19 @@ export const PROXY_SETTINGS = {
   'server-timeout': integer(5000, {
     does: 'Milliseconds of silence after which a server that owes replies is given up; 0 for never.',
   }),
-  'in-flight-max': integer(1_000_000, {
+  'in-flight-max': integer(20_000, {
     min: 1,
-    does: 'How many replies one server connection may owe before further commands for it are refused.',
+    does: 'How many replies one server connection may owe before further commands for it wait, and then are refused.',
+  }),
+  'breaker-timeout': integer(250, {
+    does: 'Milliseconds of silence after which new commands for a server wait in the proxy; 0 for never.',
+  }),
+  'pinned-max': integer(1000, { min: 1, does: 'Connections to one server for clients that block or watch keys.' }),
+  'tls-servers': yesNo(false, { does: 'Speaks TLS with the servers.' }),
+  'slot-rules': words([], {
+    immutable: true,
+    check: SlotRules.check,
+    does: 'With `group`: prefixes whose keys stay together, such as `bull:*:`.',
   }),
   'hold-timeout': integer(5000, {
     min: 1,
@@ -72,7 +104,11 @@ export function proxySettings(): ProxySettings {
 }
 
 /** Returns the view that the `group` lines describe; null if there are none. @throws CacheError BAD_VIEW */
-export function staticView(groups: readonly StaticGroup[], zone: string): ClusterView | null {
+export function staticView(
+  groups: readonly StaticGroup[],
+  zone: string,
+  rules: readonly string[] = [],
+): ClusterView | null {
   if (groups.length === 0) return null;
   const parts = groups.map(({ id, members }): GroupParts => ({
     id,
@@ -83,7 +119,7 @@ export function staticView(groups: readonly StaticGroup[], zone: string): Cluste
       role: i === 0 ? ('master' as const) : ('replica' as const),
     })),
   }));
-  return new ClusterView({ version: 1, groups: parts, slots: spread(groups.map(({ id }) => id)) });
+  return new ClusterView({ version: 1, rules, groups: parts, slots: spread(groups.map(({ id }) => id)) });
 }
 
 /**

@@ -18,3 +18,4 @@ export { ClusterView, GROUP_NONE } from './view';
 export { GROUPS_MAX, VIEW_CHARS_MAX, type SlotRange, type ViewParts } from './view-text';
 export { SlotRouter } from './router';
 export { planRebalance, spread, type Move } from './rebalance';
+export { JOB_QUEUE_RULES, SlotRules } from './rules';

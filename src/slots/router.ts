@@ -6,8 +6,6 @@
  *
  * Views are pushed, and may arrive twice, or late over an old connection. The router accepts only a
  * newer view, so the version that it uses never decreases.
- *
- * No program uses `readFrom` yet. It is for reads from the nearest replica.
  */
 import { SLOT_COUNT, type SlotId } from './slot-of';
 import type { Group, Member } from './groups';

@@ -25,10 +25,15 @@ export interface ViewParts {
   readonly version: number;
   readonly groups: readonly GroupParts[];
   readonly slots: readonly SlotRange[];
+  /** See SlotRules. */
+  readonly rules?: readonly string[];
+  /** The users of the proxies, as lines of ACL LIST. */
+  readonly users?: readonly string[];
 }
 
 /** An owner needs at least one slot, so more groups than slots make no sense. */
 export const GROUPS_MAX = SLOT_COUNT;
+export const USERS_MAX = 1000;
 /** Longest JSON text that is parsed as a view; {@link GROUPS_MAX} full groups fit twice. */
 export const VIEW_CHARS_MAX = 64 * 1024 * 1024;
 
@@ -39,6 +44,8 @@ export function readViewParts(source: unknown): ViewParts {
     version: number(view['version'], 'version'),
     groups: list(view['groups'], 'groups', GROUPS_MAX).map(readGroup),
     slots: list(view['slots'], 'slots', SLOT_COUNT).map(readRange),
+    rules: texts(view['rules'], 'rules'),
+    users: texts(view['users'], 'users'),
   };
 }
 
@@ -92,6 +99,10 @@ function list(value: unknown, path: string, lengthMax: number): unknown[] {
   if (!Array.isArray(value)) refuse(`${path} is not a list`);
   if (value.length > lengthMax) refuse(`${path} has more than ${lengthMax} entries`);
   return value;
+}
+
+function texts(value: unknown, path: string): string[] {
+  return list(value ?? [], path, USERS_MAX).map((each) => text(each, path));
 }
 
 function number(value: unknown, path: string): number {

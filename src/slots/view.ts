@@ -29,8 +29,9 @@ import {
   type Member,
   type MemberParts,
 } from './groups';
+import { SlotRules } from './rules';
 import { SLOT_COUNT, type SlotId } from './slot-of';
-import { GROUPS_MAX, readViewParts, type SlotRange, type ViewParts } from './view-text';
+import { GROUPS_MAX, readViewParts, USERS_MAX, type SlotRange, type ViewParts } from './view-text';
 
 /** Used instead of a group number for slots without an owner. */
 export const GROUP_NONE = -1;
@@ -42,14 +43,20 @@ export class ClusterView {
   /** Grows by one per change; 0 … 2^53 − 1. */
   readonly version: number;
   readonly groups: readonly Group[];
+  readonly rules: SlotRules;
+  /** The users of the proxies, as lines of ACL LIST. */
+  readonly users: readonly string[];
   private readonly groupsById = new Map<number, Group>();
   private readonly owners = new Int16Array(SLOT_COUNT).fill(GROUP_NONE);
 
   /** @throws CacheError BAD_VIEW if the parts are inconsistent */
-  constructor({ version, groups, slots }: ViewParts) {
+  constructor({ version, groups, slots, rules, users = [] }: ViewParts) {
     if (!Number.isSafeInteger(version) || version < 0) refuse(`a view cannot have the version ${version}`);
     if (groups.length > GROUPS_MAX) refuse(`a view has at most ${GROUPS_MAX} groups`);
+    if (users.length > USERS_MAX) refuse(`a cluster has at most ${USERS_MAX} users`);
     this.version = version;
+    this.rules = new SlotRules(rules);
+    this.users = users;
     this.groups = Object.freeze(groups.map(makeGroup).sort((a, b) => a.id - b.id));
     const groupByMember = new Map<string, GroupId>();
     for (const group of this.groups) {
@@ -85,7 +92,14 @@ export class ClusterView {
         members: members.map(({ host, port, zone, role }) => ({ host, port, zone, role })),
       })),
       slots: this.ranges(),
+      ...(this.rules.texts.length > 0 ? { rules: this.rules.texts } : {}),
+      ...(this.users.length > 0 ? { users: this.users } : {}),
     };
+  }
+
+  /** The next view, with these parts replaced. */
+  with(changes: Partial<ViewParts>): ClusterView {
+    return new ClusterView({ ...this.toJSON(), version: this.version + 1, ...changes });
   }
 
   /** The group with that number, or null. */
@@ -198,11 +212,11 @@ export class ClusterView {
       if (group !== GROUP_NONE) this.requireGroup(group);
       owners.fill(group, from, to + 1);
     }
-    return new ClusterView({ version: this.version + 1, groups: this.groups, slots: rangesOf(owners) });
+    return this.with({ slots: rangesOf(owners) });
   }
 
   private next(groups: readonly GroupParts[]): ClusterView {
-    return new ClusterView({ version: this.version + 1, groups, slots: this.ranges() });
+    return this.with({ groups });
   }
 
   private replaceMembers(group: Group, members: readonly MemberParts[]): ClusterView {

@@ -153,6 +153,11 @@ export class ViewLink {
     if (isPressing) this.renew();
   }
 
+  /** Sends a request, unless no config server is connected. */
+  ask(words: Words, answered: ReplyHandler): void {
+    if (this.isConnected) this.connection!.ask(words, answered);
+  }
+
   /** Renews now, for a follower that may have missed a change. */
   renewNow(): void {
     this.renew();

@@ -118,7 +118,7 @@ describe.each(cases)('ioredis in RESP$protocol with $target.name', ({ target, pr
     expect(await client.xlen('events')).toBe(1);
   });
 
-  test.runIf(target.has.blocking)('blocking commands wait for data', async () => {
+  test('blocking commands wait for data', async () => {
     const [worker, boss] = [open(), open()];
     await boss.del('work', 'jobs');
     const popped = worker.blpop('work', '5');
@@ -133,17 +133,17 @@ describe.each(cases)('ioredis in RESP$protocol with $target.name', ({ target, pr
     expect(await boss.xack('jobs', 'workers', id!)).toBe(1);
   });
 
-  test.runIf(target.has.transactions)('multi and exec, with errors in the right position', async () => {
+  test('multi and exec, with errors in the right position', async () => {
     const client = open();
-    await client.set('word', 'apple');
-    const replies = await client.multi().set('n', 1).incr('n').incr('word').get('n').exec();
+    await client.set('{n}word', 'apple');
+    const replies = await client.multi().set('n', 1).incr('n').incr('{n}word').get('n').exec();
     expect(replies!.map(([, reply]) => reply)).toEqual(['OK', 2, undefined, '2']);
     expect(replies![2][0]!.message).toBe('ERR value is not an integer or out of range');
     await expect(client.multi().set('n', 9).call('NOSUCH').exec()).rejects.toThrow(/^EXECABORT /);
     expect(await client.get('n')).toBe('2');
   });
 
-  test.runIf(target.has.transactions)('a transaction without a pipeline, and discard', async () => {
+  test('a transaction without a pipeline, and discard', async () => {
     const client = open();
     await client.multi({ pipeline: false });
     expect(await client.set('n', 1)).toBe('QUEUED');
@@ -154,7 +154,7 @@ describe.each(cases)('ioredis in RESP$protocol with $target.name', ({ target, pr
     expect(await client.get('n')).toBe('1');
   });
 
-  test.runIf(target.has.transactions)('exec returns null if a watched key was changed', async () => {
+  test('exec returns null if a watched key was changed', async () => {
     const [client, other] = [open(), open()];
     await client.watch('stock');
     await other.set('stock', 5);
@@ -182,7 +182,7 @@ describe.each(cases)('ioredis in RESP$protocol with $target.name', ({ target, pr
     );
   });
 
-  test.runIf(target.has.databases)('databases by option and SELECT, and keyPrefix', async () => {
+  test('databases by option and SELECT, and keyPrefix', async () => {
     const [zero, five] = [open(), open({ db: 5, keyPrefix: 'app:' })];
     await zero.flushall();
     await five.set('k', 'five');

@@ -77,7 +77,7 @@ describe.each(cases)('node-redis in RESP$protocol with $target.name', ({ target,
     expect(entries?.map(({ id, message }) => [id, { ...message }])).toEqual([[id, { type: 'login' }]]);
   });
 
-  test.runIf(target.has.blocking)('blocking commands wait for data', async () => {
+  test('blocking commands wait for data', async () => {
     const [worker, boss] = [await open(), await open()];
     await boss.del('work');
     const popped = worker.blPop('work', 5);
@@ -90,16 +90,16 @@ describe.each(cases)('node-redis in RESP$protocol with $target.name', ({ target,
     expect(await least).toMatchObject({ key: 'ranks', value: 'first', score: 1 });
   });
 
-  test.runIf(target.has.transactions)('multi and exec', async () => {
+  test('multi and exec', async () => {
     const client = await open();
     expect(await client.multi().set('n', 1).incr('n').get('n').exec()).toEqual(['OK', 2, '2']);
-    await client.set('word', 'apple');
-    await expect(client.multi().incr('word').get('n').exec()).rejects.toMatchObject({
+    await client.set('{n}word', 'apple');
+    await expect(client.multi().incr('{n}word').get('n').exec()).rejects.toMatchObject({
       replies: [{ message: 'ERR value is not an integer or out of range' }, '2'],
     });
   });
 
-  test.runIf(target.has.transactions)('a WatchError when a watched key was changed', async () => {
+  test('a WatchError when a watched key was changed', async () => {
     const [client, other] = [await open(), await open()];
     await client.watch('stock');
     await other.set('stock', 5);
@@ -161,7 +161,7 @@ describe.each(cases)('node-redis in RESP$protocol with $target.name', ({ target,
     expect(await client.get('word')).toBe('apple');
   });
 
-  test.runIf(target.has.databases)('databases by option and SELECT', async () => {
+  test('databases by option and SELECT', async () => {
     const [zero, five] = await Promise.all([open(), open({ database: 5 })]);
     await zero.flushAll();
     await five.set('k', 'five');
@@ -171,17 +171,14 @@ describe.each(cases)('node-redis in RESP$protocol with $target.name', ({ target,
     await expect(zero.select(16)).rejects.toThrow('ERR DB index is out of range');
   });
 
-  test.runIf(target.has.clientList)(
-    'CLIENT LIST can be parsed, and a client closed by another one reconnects',
-    async () => {
-      const [victim, other] = await Promise.all([open({ name: 'victim' }), open()]);
-      const list = await other.clientList();
-      const { id } = list.find(({ name }) => name === 'victim')!;
-      expect(await other.sendCommand(['CLIENT', 'KILL', 'ID', String(id)])).toBe(1);
-      expect(await victim.ping()).toBe('PONG');
-      expect(await victim.clientId()).not.toBe(id);
-    },
-  );
+  test('CLIENT LIST can be parsed, and a client closed by another one reconnects', async () => {
+    const [victim, other] = await Promise.all([open({ name: 'victim' }), open()]);
+    const list = await other.clientList();
+    const { id } = list.find(({ name }) => name === 'victim')!;
+    expect(await other.sendCommand(['CLIENT', 'KILL', 'ID', String(id)])).toBe(1);
+    expect(await victim.ping()).toBe('PONG');
+    expect(await victim.clientId()).not.toBe(id);
+  });
 
   test('duplicate() keeps the options and opens a new connection', async () => {
     const first = await open({ name: 'twin' });

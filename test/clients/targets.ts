@@ -3,7 +3,7 @@
  * and can be started on a port.
  *
  * A target starts once per test file. It may be stopped and started again on the same port, as after a
- * crash. `has` lists the optional features of a target, so that tests check `target.has` and not its name.
+ * crash.
  */
 import { ProxyNode, proxySettings, realWorld, startServer } from '../../src';
 
@@ -21,28 +21,16 @@ export interface TargetSettings {
 
 export interface Target {
   readonly name: string;
-  /**
-   * databases: it has more than database 0; clientList: CLIENT LIST shows all clients of the target;
-   * transactions: it supports MULTI; blocking: it supports blocking commands.
-   */
-  readonly has: {
-    readonly databases: boolean;
-    readonly clientList: boolean;
-    readonly transactions: boolean;
-    readonly blocking: boolean;
-  };
   start(settings?: TargetSettings): Promise<RunningTarget>;
 }
 
 export const targets: readonly Target[] = [
   {
     name: 'data node',
-    has: { databases: true, clientList: true, transactions: true, blocking: true },
     start: (settings = {}) => startServer(settings),
   },
   {
     name: 'proxy',
-    has: { databases: true, clientList: true, transactions: false, blocking: false },
     start: startBehindProxy,
   },
 ];
@@ -51,7 +39,12 @@ export const targets: readonly Target[] = [
 async function startBehindProxy(given: TargetSettings = {}): Promise<RunningTarget> {
   const servers = [await startServer(), await startServer()];
   const settings = proxySettings();
-  settings.assign({ bind: ['127.0.0.1'], port: given.port ?? 0, requirepass: given.requirepass ?? '' });
+  settings.assign({
+    bind: ['127.0.0.1'],
+    'slot-rules': 'bull:*: bq:*:',
+    port: given.port ?? 0,
+    requirepass: given.requirepass ?? '',
+  });
   for (const [i, { host, port }] of servers.entries())
     settings.set('group', [String(i + 1), `${host}:${port}`], 'file');
   const proxy = new ProxyNode(realWorld(), settings);

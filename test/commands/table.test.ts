@@ -144,7 +144,10 @@ describe('declarations', () => {
     const channels = ['SPUBLISH', 'SSUBSCRIBE', 'SUNSUBSCRIBE'];
     expect(others('types', ...numbers, ...scores, 'ZRANGE', ...ids, ...milliseconds, ...channels)).toEqual([]);
     const spread = ['KEYS', 'LASTSAVE', 'DBSIZE', 'FLUSHALL', 'FLUSHDB', 'INFO', 'SWAPDB'];
-    expect(others('categories', ...spread, 'SORT', 'SORT_RO', 'RESTORE', 'WAIT', 'WAITAOF', 'ROLE')).toEqual([]);
+    const proxy = ['PROXY DRAIN', 'PROXY HOTKEYS', 'PROXY SLOWLOG'];
+    expect(others('categories', ...spread, ...proxy, 'SORT', 'SORT_RO', 'RESTORE', 'WAIT', 'WAITAOF', 'ROLE')).toEqual(
+      [],
+    );
   });
 
   it('say in one sentence what a command does, and since when', () => {

@@ -5,6 +5,8 @@
 import { expect, test } from 'vitest';
 import { LOWER, FakeCluster, withFailpoint } from './fake-cluster';
 
+/** Unlike a read, it is not sent again. */
+const WRITE = `INCR ${LOWER}\r\n`;
 const GET = `GET ${LOWER}\r\n`;
 const UNKNOWN =
   '-UNKNOWNOUTCOME the connection to server a:6379 was lost; whether the command was carried out is unknown\r\n';
@@ -56,7 +58,7 @@ function answerAfter(epoch: number, master: string): string {
   const client = cluster.client();
   cluster.ask(client, GET);
   cluster.a.isHeld = true;
-  cluster.ask(client, GET);
+  cluster.ask(client, WRITE);
   cluster.push({ epoch, master });
   cluster.a.release();
   cluster.pass(20);

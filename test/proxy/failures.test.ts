@@ -37,14 +37,17 @@ test('each command in flight on a connection that breaks gets one error for an u
   expect(await Promise.all(replies)).toEqual([UNKNOWN, UNKNOWN, 'OK', UNKNOWN, 'PONG']);
 });
 
-test('a command that had not been written gets an error that says it was not run', async () => {
-  const { turn, statistics } = cluster.proxy;
+test('a command that had not been written is sent over the next connection', async () => {
+  const { turn, route } = cluster.proxy;
   await client.command('SET', ONE, 1);
   // The connection breaks at the end of the turn, before the backend is flushed.
   const breaker = { inTurn: false, flush: (): void => cluster.servers[0].breakLinks() };
-  vi.spyOn(statistics, 'ran').mockImplementationOnce(() => turn.join(breaker));
+  vi.spyOn(route, 'plan').mockImplementationOnce((args) => {
+    turn.join(breaker);
+    return route.plan(args);
+  });
   const replies = [outcome(client.command('INCR', ONE)), outcome(client.command('INCR', TWO))];
-  expect(await Promise.all(replies)).toEqual([UNREACHABLE, 1]);
+  expect(await Promise.all(replies)).toEqual([2, 1]);
 });
 
 test('commands for a server that is down fail at once, others do not, and the proxy reconnects', async () => {
@@ -80,7 +83,7 @@ test('a server that is silent for too long is given up', async () => {
 
 test('a server with too many outstanding replies is busy, others are not', async () => {
   await cluster.stop();
-  cluster = new TestCluster({ settings: { 'in-flight-max': 3 } });
+  cluster = new TestCluster({ settings: { 'in-flight-max': 3, 'hold-timeout': 300 } });
   client = await cluster.client();
   await client.command('SET', ONE, 1);
   cluster.servers[0].isHeld = true;

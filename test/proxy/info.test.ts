@@ -109,9 +109,9 @@ test('it counts its clients, their commands and its own errors', async () => {
 test('HELP and COMMAND list only what the proxy accepts', async () => {
   const help = ((await client.command('CLIENT', 'HELP')) as string[]).join('\n');
   expect(help).toContain('SETNAME connection-name');
-  expect(help).not.toContain('PAUSE');
+  expect(String(await client.command('SCRIPT', 'HELP'))).not.toContain('DEBUG');
   const listed = (await client.command('COMMAND', 'LIST')) as string[];
   expect(listed).toContain('client|setname');
-  expect(listed).not.toContain('client|pause');
+  expect(listed).not.toContain('script|debug');
   expect(listed).not.toContain('shutdown');
 });

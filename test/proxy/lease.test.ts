@@ -5,6 +5,8 @@
 import { expect, test } from 'vitest';
 import { LOWER, FakeCluster, withFailpoint } from './fake-cluster';
 
+/** Unlike a read, it is not sent again. */
+const WRITE = `INCR ${LOWER}\r\n`;
 const GET = `GET ${LOWER}\r\n`;
 const NO_LEASE = '-CLUSTERDOWN the proxy has no lease of the config servers\r\n';
 const LAPSED =
@@ -66,7 +68,7 @@ test('no reply passes that comes after the lease has ended', () => {
   const client = cluster.client();
   cluster.ask(client, GET);
   cluster.a.isHeld = true;
-  cluster.ask(client, GET);
+  cluster.ask(client, WRITE);
   cluster.config.state = 'silent';
   cluster.pass(1200);
   cluster.a.release();
@@ -118,7 +120,7 @@ test('after a process was stopped with commands in flight, clients get UNKNOWNOU
   cluster.push({ epoch: 1, master: 'a' });
   const client = cluster.client();
   cluster.ask(client, GET);
-  client.send(GET);
+  client.send(WRITE);
   cluster.time.timers.after(0, () => cluster.time.timers.after(1, () => cluster.time.freeze(2000)));
   cluster.pass(300);
   expect(client.text).toBe(`+a\r\n${LAPSED}`);

@@ -6,6 +6,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LOWER, FakeCluster, UPPER, withFailpoint } from './fake-cluster';
 
+/** Unlike a read, it is not sent again. */
+const WRITE = `INCR ${LOWER}\r\n`;
 const GET = `GET ${LOWER}\r\n`;
 const GET_UPPER = `GET ${UPPER}\r\n`;
 const UNKNOWN =
@@ -59,22 +61,22 @@ test('a view is reported as in force only when no command is in flight to the ma
   withFailpoint('view-acked-before-drained', () => expect(versionsWhileInFlight()).toEqual([version, version]));
 });
 
-test('planned change: commands that do not finish in time get UNKNOWNOUTCOME', () => {
+test('planned change: writes that do not finish in time get UNKNOWNOUTCOME', () => {
   const cluster = servingCluster();
   const client = cluster.client();
   cluster.a.isHeld = true;
-  cluster.ask(client, GET);
+  cluster.ask(client, WRITE);
   const version = cluster.push({ epoch: 2, master: 'a', state: 'switching' });
   cluster.pass(1100);
   expect(client.text).toBe(UNKNOWN);
   expect(cluster.inForce).toBe(version);
 });
 
-test('failover: commands in flight fail at once, their replies never pass, and new commands wait', () => {
+test('failover: writes in flight fail at once, their replies never pass, and new commands wait', () => {
   const cluster = servingCluster();
   const client = cluster.client();
   cluster.a.isHeld = true;
-  cluster.ask(client, GET);
+  cluster.ask(client, WRITE);
   const version = cluster.push({ epoch: 2, master: 'a', state: 'failing-over' });
   expect(client.text).toBe(UNKNOWN);
   expect(cluster.inForce).toBe(version);

@@ -21,7 +21,7 @@ afterEach(() => cluster.stop());
 
 type Page = [cursor: string, keys: string[]];
 
-const cursorOf = (group: number, ofServer = 0): string => String(group * 2 ** 42 + ofServer);
+const cursorOf = (group: number, ofServer = 0): string => String((group * 8 + 1) * 2 ** 42 + ofServer);
 
 /** Scans to the end and returns all keys, sorted. */
 async function scanAll(from: string, ...options: string[]): Promise<string[]> {

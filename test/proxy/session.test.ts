@@ -58,14 +58,8 @@ test('an error of one part becomes the whole reply', async () => {
 });
 
 test('unsupported commands are refused with their name and a reason', async () => {
-  expect(await refused('RANDOMKEY')).toMatch(/^-ERR RANDOMKEY is not supported by cache-proxy: .+/);
-  expect(await refused('CLIENT', 'REPLY', 'OFF')).toMatch(/^-ERR CLIENT REPLY is not supported by cache-proxy: .+/);
   expect(await refused('SHUTDOWN')).toMatch(/^-ERR SHUTDOWN is not supported/);
-  expect(await refused('DEBUG', 'OBJECT', 'k')).toMatch(/^-ERR DEBUG OBJECT is not supported/);
-  for (const command of [['MULTI'], ['EXEC'], ['DISCARD'], ['WATCH', 'k'], ['UNWATCH']]) {
-    const reason = 'is not supported by cache-proxy: transactions need a connection that no other client uses';
-    expect(await refused(...command)).toBe(`-ERR ${command[0]} ${reason}`);
-  }
+  expect(await refused('DEBUG', 'OBJECT', 'k')).toMatch(/^-ERR DEBUG command not allowed/);
   expect(await refused('SWAPDB', '0', '1')).toMatch(/^-ERR SWAPDB is not supported/);
   expect(await refused('NOSUCH', 'a', 'b')).toBe("-ERR unknown command 'NOSUCH', with args beginning with: 'a' 'b' ");
   expect(await refused('CLIENT', 'NOSUCH')).toBe("-ERR unknown subcommand 'NOSUCH'. Try CLIENT HELP.");
@@ -191,11 +185,11 @@ test('INFO, CONFIG and COMMAND are about the proxy', async () => {
   expect(info).toMatch(/view_version:1\r\n/);
   expect(info).toMatch(/server=test:700\d,resp=2,state=open,in_flight=0,commands=1,/);
   expect(info).toMatch(/cmdstat_set:calls=1\r\n/);
-  expect(await client.command('CONFIG', 'GET', 'in-flight-max')).toEqual(['in-flight-max', '1000000']);
+  expect(await client.command('CONFIG', 'GET', 'in-flight-max')).toEqual(['in-flight-max', '20000']);
   expect(await client.command('CONFIG', 'SET', 'timeout', '7')).toBe('OK');
   expect(cluster.proxy.settings.values['timeout']).toBe(7);
   expect(await client.command('COMMAND', 'GETKEYS', 'MSET', 'a', '1', 'b', '2')).toEqual(['a', 'b']);
-  expect(await client.command('COMMAND', 'LIST')).not.toContain('randomkey');
+  expect(await client.command('COMMAND', 'LIST')).not.toContain('swapdb');
   expect(((await client.command('COMMAND', 'INFO', 'get')) as unknown[][])[0].slice(0, 2)).toEqual(['get', 2]);
   expect(await client.command('PING', 'hello')).toBe('hello');
 });

@@ -11,6 +11,7 @@ import type { MemoryEnd } from '../../src/net';
 import { ProxyNode, proxySettings } from '../../src/proxy';
 import { DataNode, serverSettings } from '../../src/server';
 import { SimulatedDisk } from '../../src/sim';
+import { slotOf } from '../../src/slots';
 import { command, WireSession, type Stage, type StageSession } from './session';
 import { TcpStage } from './tcp-stage';
 
@@ -227,20 +228,32 @@ export class ServerStage extends TcpStage {
   }
 }
 
-/** Three nodes behind a proxy, all connected over TCP. */
+/** Three nodes behind a proxy, all connected over TCP. For cases whose keys are in several slots, all keys can be put into one. */
 export class ProxyStage extends TcpStage {
   private readonly nodes = [makeNode(), makeNode(), makeNode()];
   private proxy: ProxyNode | null = null;
   private starting: Promise<void> | null = null;
 
-  constructor(protocol: 2 | 3) {
-    super(`proxy RESP${protocol}`, '127.0.0.1', 0, protocol);
+  constructor(
+    protocol: 2 | 3,
+    private readonly keys: 'sharded' | 'together',
+  ) {
+    super(`proxy ${keys} RESP${protocol}`, '127.0.0.1', 0, protocol);
   }
 
   override async open(): Promise<StageSession> {
     this.starting ??= this.start();
     await this.starting;
-    return super.open();
+    return Object.assign(await super.open(), { delivered: () => this.untilBlockedAtServers() });
+  }
+
+  /** A blocking command needs a connection of its own, so the next client's command could overtake it. */
+  private async untilBlockedAtServers(): Promise<void> {
+    const isOnItsWay = () =>
+      [...this.proxy!.sessions.values()].filter((session) => session.isWaiting).length -
+        this.proxy!.clientPause.sessions.length >
+      this.nodes.reduce((sum, { blocking }) => sum + blocking.count, 0);
+    for (let turns = 0; turns < 3 || isOnItsWay(); turns++) await new Promise((resolve) => setImmediate(resolve));
   }
 
   override async close(): Promise<void> {
@@ -250,13 +263,17 @@ export class ProxyStage extends TcpStage {
 
   private async start(): Promise<void> {
     const settings = proxySettings();
-    settings.assign({ port: 0 });
+    settings.assign({ port: 0, 'enable-debug-command': 'yes', 'server-settings': '*' });
     for (const [i, node] of this.nodes.entries()) {
       const address = await node.listen({ host: '127.0.0.1', port: 0 });
       if ('port' in address) settings.set('group', [String(i + 1), `127.0.0.1:${address.port}`], 'file');
     }
     this.proxy = new ProxyNode(realWorld(), settings);
     await this.proxy.start();
+    if (this.keys === 'together') {
+      this.proxy.backends.firstSlot = slotOf('t');
+      this.proxy.route.rules.slotOf = () => slotOf('t');
+    }
     const address = await this.proxy.listen({ host: '127.0.0.1', port: 0 });
     if ('port' in address) this.port = address.port;
   }

@@ -56,6 +56,7 @@ export async function playCase(stage: Stage, { steps }: Case): Promise<(string |
 async function playStep(session: StageSession, step: Step): Promise<string> {
   if (step.operation === 'write') {
     session.write(Buffer.concat(step.args));
+    await session.delivered?.();
     return '';
   }
   const reply = await (step.operation === 'send' ? session.send(step.args) : session.read()).catch((error: Error) => {

@@ -23,6 +23,8 @@ export interface Stage {
 }
 
 export interface StageSession {
+  /** Resolves when what `write` has sent has reached the server. */
+  delivered?(): Promise<void>;
   /** Sends one command. Resolves with its reply as text, preceded by the pushes that came before it. */
   send(args: Buffer[]): Promise<string>;
   /** Sends raw bytes. */

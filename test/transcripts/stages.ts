@@ -19,8 +19,9 @@ export const stages: Stage[] = [
   new ReplicaStage(),
   new ServerStage(2),
   new ServerStage(3),
-  new ProxyStage(2),
-  new ProxyStage(3),
+  new ProxyStage(2, 'sharded'),
+  new ProxyStage(2, 'together'),
+  new ProxyStage(3, 'sharded'),
 ];
 
 /** Stages without a proxy, reload or replica: fast enough for many random commands. */

@@ -21,7 +21,10 @@ export function clientListLine(session: Session, nowMs: number): string {
     replyBytes: session.out.length,
     waitingCount: session.tickets.length,
     waitingBytes: session.keptBytes + connection.unsentBytes,
-    transaction: null,
+    transaction: session.transaction,
+    subscriptions: session.subscriptions,
+    redirect: session.tracker?.redirect ?? -1,
+    user: session.user.name,
     lastSpec: session.lastSpec,
     protocol: session.reply.protocol,
     libraryName: session.libraryName,
@@ -30,8 +33,18 @@ export function clientListLine(session: Session, nowMs: number): string {
   return `${line} owed=${session.owed}`;
 }
 
-function flagsOf({ parkedCommand, closing, connection }: Session): string {
-  return (
-    (parkedCommand !== null ? 'b' : '') + (closing ? 'c' : '') + (connection.localAddress.startsWith('/') ? 'U' : '')
-  );
+function flagsOf(session: Session): string {
+  const flags = {
+    O: session.isMonitor,
+    P: session.isSubscriber,
+    x: session.transaction !== null,
+    b: session.parkedCommand !== null || session.blocked !== null,
+    t: session.tracker !== null,
+    c: session.closing,
+    U: session.connection.localAddress.startsWith('/'),
+    r: session.reader?.policy === 'nearest',
+  };
+  return Object.entries(flags)
+    .map(([letter, isSet]) => (isSet ? letter : ''))
+    .join('');
 }

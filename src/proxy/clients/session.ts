@@ -2,69 +2,77 @@
  * Session: one client of the proxy, from its first byte to its last.
  *
  * Commands are parsed in the buffer in which they arrive, and are sent to servers as they are. Consecutive commands
- * for one backend, a *run*, are copied as one piece and share one ticket (ticket.ts). Replies leave in the order of
- * the commands, in one write at the end of the turn. Replies of the proxy itself take a ticket too if others must go
- * before them.
+ * for one backend, a *run*, are copied as one piece and share one ticket. Replies leave in one write at the end of the turn.
  *
- * A client that sends faster than servers answer is not read from until they have caught up, so it cannot fill the
- * queues that it shares with others. A client is also not read from while its next command is *parked*, because the
- * server takes no commands (parked-sessions.ts). A client that does not read its replies is closed at a limit. When a
- * client disconnects, its tickets stay in the queues without a session, and their replies are dropped.
+ * A session can wait in two ways, and all later commands of the client wait with it:
+ *
+ *   parked   Its next command cannot begin, and is dispatched again after `wake`. It waits for a server
+ *            (parked-sessions.ts), for a pause, for the local cache, or at a *barrier* for all earlier replies.
+ *   task     A command has begun after a barrier, and writes its reply later. It needs several steps or a pinned connection.
+ *
+ * A client that waits, or sends faster than servers answer, is not read from. So it cannot fill the queues that it shares
+ * with others. A client that does not read its replies is closed at a limit.
  */
-import Denque from 'denque';
-import { EMPTY_BUFFER, Output } from '../../base';
-import { FLAG_NO_AUTH, NO_AUTH, type CommandSpec } from '../../commands';
-import type { Connection, ConnectionHandler, Flushable } from '../../net';
-import { COMMAND, CommandParser, NEED_MORE, ReplyWriter } from '../../resp';
-import type { Backend } from '../servers/backend';
-import { HELD_TOO_MUCH } from '../error-replies';
-import { askAll, divide, parkingServer } from '../commands/fan-out';
+import { EMPTY_BUFFER } from '../../base';
+import type { CommandSpec } from '../../commands';
+import type { Connection, ConnectionHandler } from '../../net';
+import {
+  BatchedCommand,
+  COMMAND,
+  CommandParser,
+  NEED_MORE,
+  type CommandBatch,
+  type ReceivedCommand,
+  type ReplyWriter,
+} from '../../resp';
 import type { ProxyNode } from '../proxy-node';
-import * as plan from '../routing/route';
+import type { Backend } from '../servers/backend';
+import { RETRIES_MAX } from '../servers/retries';
 import { clientListLine } from './client-list-line';
-import type { Split } from '../commands/split';
-import { releaseTicket, takeTicket, type Ticket, type TicketQueue } from './ticket';
+import { ClientState } from './client-state';
+import { takeTicket, type Ticket } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
-import { reasonFor } from '../routing/plan-errors';
 
 /** A client with more outstanding replies is not read from until half of them have come. */
 const OWED_MAX = 16 * 1024;
+/** A blocked client is read from, so that the proxy notices if it leaves; but only so much is kept. */
+const BLOCKED_INPUT_BYTES_MAX = 1024 * 1024;
+const UNAUTHENTICATED_OUTPUT_BYTES_MAX = 64 * 1024;
+/** The output limit is checked within a turn too from this size on: one read can ask for gigabytes. */
+const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
 
-export class Session implements ConnectionHandler, Flushable {
-  inTurn = false;
-  readonly out = new Output();
-  readonly reply = new ReplyWriter(this.out);
+/** A command that may wait without a limit. */
+export interface BlockingTask {
+  /** Whether a server has the command. */
+  readonly isSent: boolean;
+  /** CLIENT UNBLOCK. Without an error, the reply is that for a timeout. */
+  unblock(error: string | null): void;
+  /** The client has disconnected. */
+  abandon(): void;
+}
+
+export class Session extends ClientState implements ConnectionHandler {
   readonly parser: CommandParser;
-
-  database = 0;
-  authenticated: boolean;
-  name = '';
-  libraryName = '';
-  libraryVersion = '';
   /** No more commands are read: after QUIT, a protocol error or CLIENT KILL. */
   closing = false;
+  isClosed = false;
   lastSpec: CommandSpec | null = null;
   readonly createdMs: number;
+  /** When the last bytes arrived, monotonic ms. */
   lastActiveMs: number;
+  /** The command that is being dispatched, unless it only extends a run. */
+  command: ReceivedCommand;
+  /** Later commands are in `parser`. */
+  parkedCommand: ReceivedCommand | null = null;
+  hasTask = false;
+  blocked: BlockingTask | null = null;
+  /** The server that owes all outstanding replies; null if there are several. */
+  soleBackend: Backend | null = null;
 
-  /** The ticket whose replies go straight to `out`; null if no reply is outstanding. */
-  head: Ticket | null = null;
-  /** Outstanding replies. */
-  owed = 0;
-  readonly tickets: TicketQueue = new Denque<Ticket>();
-  /** Bytes of replies that must wait for earlier ones. */
-  keptBytes = 0;
+  private isAtBarrier = false;
+  private isWoken = false;
   /** The client is not read from. */
   private isPaused = false;
-  /**
-   * The command that waits for its server, as an array of bulk strings; null for none. Later commands are in
-   * `parser`.
-   */
-  parkedCommand: Buffer | null = null;
-  private isClosed = false;
-
-  /** The parser of the command that is being performed: `parser`, or a separate one for a parked command. */
-  command: CommandParser;
   /** The buffer that is being read. A run is a range of it. */
   private chunk: Uint8Array = EMPTY_BUFFER;
   /** The backend of the run [runStart, runEnd) of `chunk`; null if there is no run. */
@@ -75,30 +83,25 @@ export class Session implements ConnectionHandler, Flushable {
 
   constructor(
     readonly id: number,
-    private readonly node: ProxyNode,
+    node: ProxyNode,
     readonly connection: Connection,
   ) {
-    this.parser = new CommandParser(node.limits);
-    this.authenticated = !node.requiresPassword();
-    this.parser.authenticated = this.authenticated;
-    this.command = this.parser;
-    this.createdMs = node.world.clock.monotonicMs();
-    this.lastActiveMs = this.createdMs;
+    super(node);
+    this.command = this.parser = new CommandParser(node.limits);
+    this.setAuthenticated(!node.requiresPassword());
+    this.lastActiveMs = this.createdMs = node.world.clock.monotonicMs();
   }
 
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   received(buffer: Uint8Array, start: number, end: number): void {
-    const { parser, node } = this;
+    const { node } = this;
     this.lastActiveMs = node.beginTurn();
     if (this.closing) return;
     node.statistics.inputBytes += end - start;
     node.statistics.reads++;
-    parser.feed(buffer, start, end);
-    if (this.parkedCommand !== null) {
-      this.keepUnread(this.parkedCommand);
-      return;
-    }
+    if (this.cacheReader !== null) node.localCache.received(this.cacheReader);
+    this.parser.feed(buffer, start, end);
     this.chunk = buffer;
     this.performAll();
     this.chunk = EMPTY_BUFFER;
@@ -106,95 +109,92 @@ export class Session implements ConnectionHandler, Flushable {
 
   private performAll(): void {
     const { parser, node } = this;
-    let answer = parser.next();
-    for (; answer === COMMAND; answer = parser.next()) {
-      this.perform();
-      if (this.closing || this.parkedCommand !== null) break;
+    while (!this.closing && !this.isWaiting) {
+      const count = parser.nextBatch(node.batch);
+      if (count > 0) this.performBatch(node.batch, count);
+      else if (!this.performNext()) break;
+      if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.checkOutput();
     }
     this.endRun();
-    if (this.parkedCommand !== null) this.keepUnread(this.parkedCommand);
-    else if (answer !== NEED_MORE && answer !== COMMAND) this.refuseProtocol(parser.errorText);
+    if (this.isWaiting) parser.retain();
+    if (this.parkedCommand !== null) node.parkedSessions.countBytes(this);
     if (this.out.length > 0 || this.closing) node.turn.join(this);
-    if (this.owed > OWED_MAX || this.parkedCommand !== null) this.regulateReading();
+    this.regulateReading();
   }
 
-  private perform(): void {
-    const { command, node } = this;
-    const { route, backends } = node;
-    const { protocol } = this.reply;
-    const decision = route.plan(command);
-    if (decision > plan.LOCAL) {
-      this.refuse(reasonFor(decision, route, command));
-      return;
-    }
-    const { spec } = route;
-    this.lastSpec = spec;
-    if (!this.authenticated && (spec.flags & FLAG_NO_AUTH) === 0) {
-      this.refuse(NO_AUTH);
-      return;
-    }
-    let backend: Backend | null = null;
-    if (decision === plan.FORWARD) {
-      backend = backends.of(route.slot, protocol);
-      if (backend !== null && backend.isParking) return this.parkCommand(backend);
-    } else {
-      const parking = parkingServer(node, decision, protocol);
-      if (parking !== null) return this.parkCommand(parking);
-    }
-    node.statistics.ran(spec.id);
-    if (decision === plan.FORWARD) this.forward(backend);
-    else if (decision === plan.SPLIT) divide(this, node);
-    else if (decision === plan.ALL_GROUPS) askAll(this, node);
-    else if (!node.askServers(this, spec)) this.answer(spec);
-  }
-
-  /** Sends the command to a server as it is. */
-  forward(backend: Backend | null): void {
-    const { command } = this;
-    if (backend !== null && isWellFormed(command)) {
-      // Most commands of a pipeline for one group take this path.
-      if (backend === this.runBackend && command.commandStart === this.runEnd && command.buffer === this.chunk) {
-        this.runEnd = command.commandEnd;
-        this.owed++;
-        backend.expect(this.runTicket!);
-        return;
-      }
-      this.send(backend, command.buffer, command.commandStart, command.commandEnd);
-    } else if (backend !== null) {
-      const message = reencode(command);
-      this.send(backend, message, 0, message.length);
-    } else {
-      this.refuse(this.node.noOwner);
+  private performBatch(batch: CommandBatch, count: number): void {
+    for (let i = 0; i < count && !this.closing; i++) {
+      this.node.dispatch.perform(this, batch[i]);
+      if (this.isWaiting) return this.parser.rewind(batch[i].commandEnd);
     }
   }
 
-  private send(backend: Backend, buffer: Uint8Array, start: number, end: number): void {
+  /** Returns false if there is no complete command. */
+  private performNext(): boolean {
+    const { parser } = this;
+    const answer = parser.next();
+    if (answer === COMMAND) this.node.dispatch.perform(this, parser);
+    else if (answer !== NEED_MORE) this.refuseProtocol(parser.errorText);
+    return answer === COMMAND;
+  }
+
+  /** Whether this server takes the command now. If not, the command has been parked or refused. */
+  admits(backend: Backend | null): backend is Backend {
     this.endRun();
-    const refusal = backend.refusal();
-    if (refusal !== null) {
-      this.refuse(refusal);
+    if (backend === null) this.refuse(this.node.noOwner);
+    else if (backend.takesCommands) return true;
+    else if (backend.isParking) this.node.parkedSessions.add(this, backend);
+    else this.refuse(backend.refusal());
+    return false;
+  }
+
+  /** Sends the command to a server as it is, unless it must be parked or refused. */
+  forward(backend: Backend | null, command: ReceivedCommand): void {
+    const isInChunk = command.buffer === this.chunk;
+    const isValid = isWellFormed(command);
+    // Most commands of a pipeline for one group take this path.
+    if (
+      backend === this.runBackend &&
+      backend?.takesCommands === true &&
+      command.commandStart === this.runEnd &&
+      isInChunk &&
+      isValid
+    ) {
+      this.runEnd = command.commandEnd;
+      this.owed++;
+      backend.expect(this.runTicket!);
       return;
     }
-    backend.begin(this.database);
+    this.send(backend, command, isValid);
+  }
+
+  private send(backend: Backend | null, command: ReceivedCommand, isValid: boolean): void {
+    this.command = command;
+    if (!this.admits(backend)) return;
+    const ticket = this.expectFrom(backend);
+    if (!isValid) return backend.out.constant(reencode(command));
+    if (command.buffer !== this.chunk)
+      return backend.out.bytes(command.buffer, command.commandStart, command.commandEnd);
+    this.runBackend = backend;
+    this.runTicket = ticket;
+    this.runStart = command.commandStart;
+    this.runEnd = command.commandEnd;
+  }
+
+  private expectFrom(backend: Backend): Ticket {
+    backend.beginFor(this);
+    this.soleBackend = this.head === null || this.soleBackend === backend ? backend : null;
     let ticket = this.tickets.peekBack();
-    if (ticket === undefined || ticket !== backend.lastTicket()) {
-      ticket = takeTicket(this);
-      this.enqueue(ticket);
-      backend.enqueue(ticket);
+    if (ticket === undefined || ticket !== backend.unwrittenTicket()) {
+      ticket = this.enqueue(takeTicket(this));
+      backend.enqueue(ticket, this.lastActiveMs, RETRIES_MAX);
     }
     this.owed++;
     backend.expect(ticket);
-    if (buffer !== this.chunk) {
-      backend.out.bytes(buffer, start, end);
-      return;
-    }
-    this.runBackend = backend;
-    this.runTicket = ticket;
-    this.runStart = start;
-    this.runEnd = end;
+    return ticket;
   }
 
-  /** Copies the run to its backend. */
+  /** Copies the run to its backend. Must be called before anything else is appended there. */
   endRun(): void {
     if (this.runBackend === null) return;
     this.runBackend.out.bytes(this.chunk, this.runStart, this.runEnd);
@@ -203,11 +203,11 @@ export class Session implements ConnectionHandler, Flushable {
   }
 
   /** Returns the ticket that a divided command has in the client's order of replies. */
-  openParent(): Ticket {
-    const parent = takeTicket(this);
+  openParent(soleBackend: Backend | null = null): Ticket {
+    this.soleBackend = this.head === null || this.soleBackend === soleBackend ? soleBackend : null;
+    const parent = this.enqueue(takeTicket(this));
     parent.owed = 1;
     this.owed++;
-    this.enqueue(parent);
     return parent;
   }
 
@@ -218,199 +218,143 @@ export class Session implements ConnectionHandler, Flushable {
 
   /** RESET: the same state as after connecting. */
   reset(): void {
+    this.endModes();
+    this.setReplyMode('on');
+    this.user = this.node.users.defaultUser;
     this.setAuthenticated(!this.node.requiresPassword());
     this.database = 0;
     this.name = '';
+    this.reader = null;
     this.reply.protocol = 2;
   }
 
-  private answer(spec: CommandSpec): void {
-    this.beginReply();
-    this.node.answer(this, spec, this.command);
-    this.endReply();
-  }
-
-  refuse(text: string): void {
-    this.node.statistics.errors.count(text);
-    this.beginReply();
-    this.reply.error(text);
-    this.endReply();
-  }
-
-  /** Directs `reply` to `out`, or to `scratch` if earlier replies are outstanding. */
-  private beginReply(): void {
-    if (this.head !== null) this.reply.out = this.node.scratch;
-  }
-
-  private endReply(): void {
-    if (this.reply.out === this.out) return;
-    const bytes = this.reply.out.take();
-    this.reply.out = this.out;
-    const ticket = takeTicket(this);
-    this.enqueue(ticket);
-    ticket.keep(bytes, 0, bytes.length);
-    this.addBufferedBytes(bytes.length);
+  private endModes(): void {
+    const { broker, tracing } = this.node;
+    this.endTransaction();
+    broker.forget(this);
+    tracing.tracking.stop(this);
+    if (this.isMonitor) tracing.monitors.set(this, false);
   }
 
   private refuseProtocol(errorText: string): void {
     const { node } = this;
-    if (errorText === '') {
-      node.statistics.queryLimitDisconnects++;
-      node.world.log('warning', `Closing client that reached max query buffer length: ${this.describe()}`);
-    } else {
-      this.refuse(`ERR ${errorText}`);
-      node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describe()}`);
-    }
+    if (errorText === '') return this.closeForInput();
+    this.refuse(`ERR ${errorText}`);
+    node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describe()}`);
     this.closing = true;
   }
 
-  private enqueue(ticket: Ticket): void {
-    this.tickets.push(ticket);
-    if (this.head === null) this.head = ticket;
+  closeForInput(): void {
+    this.node.statistics.queryLimitDisconnects++;
+    this.node.world.log('warning', `Closing client that reached max query buffer length: ${this.describe()}`);
+    this.closing = true;
   }
 
-  // ── replies ──────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── waiting ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Takes a reply for one of the session's tickets. */
-  take(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
-    this.owed--;
-    if (ticket === this.head) {
-      this.out.bytes(buffer, start, end);
-      this.node.turn.join(this);
-      return;
-    }
-    ticket.keep(buffer, start, end);
-    this.addBufferedBytes(end - start);
+  get isWaiting(): boolean {
+    return this.parkedCommand !== null || this.hasTask || this.isWoken;
   }
 
-  /** More bytes must wait for earlier replies. */
-  addBufferedBytes(bytes: number): void {
-    this.keptBytes += bytes;
-    if (this.keptBytes > this.node.outputBytesMax) this.killForOutput();
+  park(command = this.command): void {
+    this.parkedCommand = BatchedCommand.copyOf(command);
   }
 
-  /** All parts of a divided command are answered. */
-  completed(parent: Ticket, split: Split): void {
-    this.keptBytes -= split.keptBytes;
-    this.owed--;
-    if (parent === this.head) {
-      split.writeReply(this.reply);
-    } else {
-      this.reply.out = this.node.scratch;
-      split.writeReply(this.reply);
-      const bytes = this.reply.out.take();
-      this.reply.out = this.out;
-      parent.keep(bytes, 0, bytes.length);
-      this.addBufferedBytes(bytes.length);
-    }
-    this.settled(parent);
+  /** Whether all earlier commands are answered. If not, the command is parked until they are. */
+  passesBarrier(): boolean {
+    if (this.head === null) return true;
+    this.isAtBarrier = true;
+    this.park();
+    return false;
   }
 
-  /** One of the session's tickets has all its replies. */
-  settled(ticket: Ticket): void {
-    if (ticket !== this.head) return;
-    this.advance();
-    this.drain();
+  /** Continues at the end of the turn. */
+  wake(): void {
+    this.isWoken = true;
+    this.node.beginTurn();
     this.node.turn.join(this);
   }
 
-  /** Releases the first ticket, which has all its replies. */
-  advance(): void {
-    releaseTicket(this.tickets.shift()!);
-    this.head = this.tickets.peekFront() ?? null;
+  /** Only after a barrier. */
+  beginTask(blocked: BlockingTask | null = null): void {
+    this.hasTask = true;
+    this.blocked = blocked;
   }
 
-  /** Sends kept replies, up to the first one that has not come. */
-  drain(): void {
-    for (let { head } = this; head !== null && head.keptLength > 0; head = this.head) {
-      this.out.bytes(head.kept, 0, head.keptLength);
-      this.keptBytes -= head.keptLength;
-      head.keptLength = 0;
-      if (head.owed > 0) return;
-      this.advance();
-    }
-  }
-
-  flush(): void {
+  /** @param reply its bytes, or a function that writes it */
+  endTask(reply: Uint8Array | ((writer: ReplyWriter) => void)): void {
     if (this.isClosed) return;
-    const { connection, out, node } = this;
-    node.statistics.outputBytes += out.length;
-    node.statistics.writes++;
-    out.flush(connection);
-    if (this.closing) {
-      if (this.head === null) connection.end();
-      return;
-    }
-    if (connection.unsentBytes > 0) this.checkOutput();
-    if (this.isPaused) this.regulateReading();
+    this.hasTask = false;
+    this.blocked = null;
+    if (typeof reply === 'function') reply(this.reply);
+    else this.reply.raw(reply);
+    this.wake();
+  }
+
+  unblock(error: string | null): boolean {
+    const { blocked } = this;
+    blocked?.unblock(error);
+    return blocked !== null;
+  }
+
+  /** Dispatches the parked command again, and then the commands after it. Not while a command is being dispatched. */
+  resume(): void {
+    const { parkedCommand, node } = this;
+    node.beginTurn();
+    this.parkedCommand = null;
+    this.isAtBarrier = this.isWoken = false;
+    node.parkedSessions.remove(this);
+    if (parkedCommand !== null && !this.closing) node.dispatch.perform(this, parkedCommand);
+    this.performAll();
   }
 
   /** Pauses or resumes reading from the client. */
   private regulateReading(): void {
-    const mustPause = this.parkedCommand !== null || this.owed > (this.isPaused ? OWED_MAX / 2 : OWED_MAX);
+    const mustPause =
+      this.parkedCommand !== null ||
+      this.owed > (this.isPaused ? OWED_MAX / 2 : OWED_MAX) ||
+      (this.hasTask && this.parser.bufferedBytes > (this.blocked === null ? 0 : BLOCKED_INPUT_BYTES_MAX));
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;
     if (mustPause) this.connection.pauseReading();
     else this.connection.resumeReading();
   }
 
-  // ── parking ──────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── output, and the end ──────────────────────────────────────────────────────────────────────────────────────
 
-  /** Parks the current command until its server takes commands. */
-  private parkCommand(backend: Backend): void {
-    const { command, node } = this;
-    const length = command.commandEnd - command.commandStart;
-    if (node.parkedSessions.bytesKept + length > node.settings.values['hold-bytes']) {
-      this.refuse(HELD_TOO_MUCH);
-      return;
-    }
-    this.parkedCommand = Buffer.from(command.buffer.subarray(command.commandStart, command.commandEnd));
-    backend.commandWaits();
-  }
-
-  /** Keeps what the client sent after the parked command. */
-  private keepUnread(parked: Buffer): void {
-    this.parser.retain();
-    this.node.parkedSessions.add(this, parked.length + this.parser.bufferedBytes);
-  }
-
-  /** Tries the parked command again, and then the commands after it. */
-  resume(): void {
-    const { parkedCommand: parked, node } = this;
-    if (parked === null || this.closing) return;
-    this.lastActiveMs = node.beginTurn();
-    this.parkedCommand = null;
-    node.parkedSessions.remove(this);
-    const parser = new CommandParser(node.limits);
-    parser.feed(parked, 0, parked.length);
-    parser.next();
-    this.command = parser;
-    this.perform();
-    this.command = this.parser;
-    if (this.parkedCommand !== null) this.keepUnread(parked);
-    else this.performAll();
+  flush(): void {
+    const { connection, node, wire } = this;
+    if (this.isClosed) return wire.clear();
+    if (this.isWoken || (this.isAtBarrier && this.head === null)) this.resume();
+    node.statistics.outputBytes += wire.length;
+    node.statistics.writes++;
+    wire.flush(connection);
+    if (this.closing && this.head === null && !this.hasTask) return connection.end();
+    if (connection.unsentBytes > 0) this.checkOutput();
     this.regulateReading();
   }
 
   /** No reply of a server may pass any more. If some wait to be sent, the client is closed. */
   leaseLapsed(): void {
-    if (this.out.length > 0 || this.keptBytes > 0) this.kill();
+    if (this.wire.length > 0 || this.keptBytes > 0) this.kill();
   }
-
-  // ── the end ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Bytes of replies that the client has not taken. */
   get unsentBytes(): number {
-    return this.out.length + this.keptBytes + this.connection.unsentBytes;
+    return this.wire.length + this.keptBytes + this.connection.unsentBytes;
+  }
+
+  private get outputBytesMax(): number {
+    const { outputBytesMax, settings } = this.node;
+    if (!this.authenticated) return UNAUTHENTICATED_OUTPUT_BYTES_MAX;
+    return this.isSubscriber || this.isMonitor
+      ? Math.min(outputBytesMax, settings.values['subscriber-output-limit'])
+      : outputBytesMax;
   }
 
   /** Closes the client if too many bytes of replies wait for it. */
   checkOutput(): void {
-    if (this.unsentBytes > this.node.outputBytesMax) this.killForOutput();
-  }
-
-  private killForOutput(): void {
-    if (this.isClosed || this.closing) return;
+    if (this.isClosed || this.unsentBytes <= this.outputBytesMax) return;
     this.node.statistics.outputLimitDisconnects++;
     this.node.world.log('warning', `Client ${this.describe()} closed for overcoming of output buffer limits.`);
     this.kill();
@@ -418,23 +362,20 @@ export class Session implements ConnectionHandler, Flushable {
 
   /** Closes at once, without sending waiting replies. */
   kill(): void {
-    this.closing = true;
-    this.out.clear();
+    this.closing = this.isClosed = true;
+    this.wire.clear();
     this.connection.destroy();
   }
 
   closed(): void {
-    this.isClosed = true;
-    this.closing = true;
+    this.closing = this.isClosed = true;
     this.parser.stop();
-    this.out.clear();
+    this.wire.clear();
     this.parkedCommand = null;
     this.node.parkedSessions.remove(this);
-    for (let ticket = this.tickets.shift(); ticket !== undefined; ticket = this.tickets.shift()) {
-      ticket.session = null;
-      if (ticket.owed === 0) releaseTicket(ticket);
-    }
-    this.head = null;
+    this.blocked?.abandon();
+    this.endModes();
+    this.dropTickets();
     this.node.sessionClosed(this);
   }
 

@@ -10,13 +10,12 @@
  * pipeline are. A run grows as long as its ticket is the last in both queues. Its bytes are copied as one piece in
  * each direction, which halves the proxy's work per command for a pipeline of 64.
  *
- * What always holds: a ticket with outstanding replies is in exactly one backend's queue, or is the parent of a
- * split. `session` is null as soon as the client has disconnected, and replies are dropped from then on. Tickets are
+ * What always holds: a ticket with outstanding replies is in exactly one backend's queue, is being retried, or is
+ * the parent of a split. `session` is null as soon as the client has disconnected, and replies are dropped from then on. Tickets are
  * pooled.
  */
-import { copyBytes, EMPTY_BUFFER } from '../../base';
+import { copyBytes, EMPTY_BUFFER, type ByteSink } from '../../base';
 import type { Session } from './session';
-import type { Split } from '../commands/split';
 
 /** Tickets kept for reuse. */
 const POOL_TICKETS_MAX = 64 * 1024;
@@ -24,21 +23,42 @@ const POOL_TICKETS_MAX = 64 * 1024;
 const KEPT_BYTES_POOLED = 512;
 const KEPT_BYTES_MIN = 64;
 
-export class Ticket {
+/** Takes replies that do not go to a client as they are. */
+export interface ReplyReceiver {
+  /** The client for which the command was sent; null if there is none, or if it does not wait any more. */
+  readonly session: Session | null;
+  /** The bytes are valid until this returns. */
+  take(part: number, buffer: Uint8Array, start: number, end: number): void;
+}
+
+export class Ticket implements ByteSink {
   /**
    * The client's session; null for parts of a split, for the proxy's own commands, and after the client has
    * disconnected.
    */
   session: Session | null = null;
-  /** The split command of which this is a part; else null. */
-  split: Split | null = null;
-  /** The number of the part. */
+  receiver: ReplyReceiver | null = null;
+  /** Passed to the receiver. */
   part = 0;
   /** Outstanding replies. */
   owed = 0;
   /** Replies that must wait for earlier ones: the first `keptLength` bytes. */
   kept: Uint8Array = EMPTY_BUFFER;
   keptLength = 0;
+  /** When its commands arrived, monotonic ms. */
+  receivedMs = Infinity;
+  /** For sending its commands again. */
+  database = 0;
+  retriesLeft = 0;
+
+  get client(): Session | null {
+    return this.session ?? this.receiver?.session ?? null;
+  }
+
+  write(bytes: Uint8Array): boolean {
+    this.keep(bytes, 0, bytes.length);
+    return true;
+  }
 
   /** Keeps one reply, or several, until earlier ones have been sent. */
   keep(buffer: Uint8Array, start: number, end: number): void {
@@ -65,7 +85,7 @@ export function takeTicket(session: Session | null): Ticket {
 /** Returns a ticket to the pool. It must not be in a queue any more. */
 export function releaseTicket(ticket: Ticket): void {
   ticket.session = null;
-  ticket.split = null;
+  ticket.receiver = null;
   ticket.owed = 0;
   ticket.keptLength = 0;
   if (ticket.kept.length > KEPT_BYTES_POOLED) ticket.kept = EMPTY_BUFFER;

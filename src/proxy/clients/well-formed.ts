@@ -5,13 +5,14 @@
  * close the connection, which all clients share. So the proxy checks first, which takes about 5 ns for a SET, and
  * encodes sloppy commands again.
  */
-import { encodeCommand, type CommandParser } from '../../resp';
+import type { CommandArguments } from '../../commands';
+import { encodeCommand } from '../../resp';
 
 const CR = 13;
 const LF = 10;
 const DOLLAR = 36;
 
-export function isWellFormed(args: CommandParser): boolean {
+export function isWellFormed(args: CommandArguments): boolean {
   const { buffer, starts, ends, argc } = args;
   for (let i = 0; i < argc; i++) {
     const end = ends[i];
@@ -24,6 +25,11 @@ export function isWellFormed(args: CommandParser): boolean {
 }
 
 /** Returns the command in correct encoding. */
-export function reencode({ buffer, starts, ends, argc }: CommandParser): Uint8Array {
-  return encodeCommand(Array.from({ length: argc }, (_, i) => buffer.subarray(starts[i], ends[i])));
+export function reencode(args: CommandArguments): Uint8Array {
+  return encodeCommand(argumentsOf(args));
+}
+
+/** Views of the arguments, not copies. */
+export function argumentsOf({ buffer, starts, ends, argc }: CommandArguments): Uint8Array[] {
+  return Array.from({ length: argc }, (_, i) => buffer.subarray(starts[i], ends[i]));
 }

@@ -1,73 +1,80 @@
 /**
- * Sends one command to several servers: either its keys are divided among their owners, or every group gets the whole
- * command.
+ * Sends one command to several servers: either its keys are divided among their owners, or each gets the whole command.
  *
  * In the client's order of replies the command has one ticket, the parent of the split (split.ts). Before the first
- * byte is written, each server is asked whether it takes commands. If commands are parked for one of them, the
- * session has parked this one too (`Session.perform`).
+ * byte is written, each server is asked whether it takes commands.
  */
+import type { CommandSpec, Merge } from '../../commands';
 import type { SlotId } from '../../slots';
-import type { Backend } from '../servers/backend';
-import type { ProxyNode } from '../proxy-node';
 import type { Session } from '../clients/session';
-import { ALL_GROUPS, SPLIT } from '../routing/route';
-import { Division, Split } from './split';
 import { reencode } from '../clients/well-formed';
-
-/**
- * Returns a server for which commands are parked, if the planned command needs that server; else null.
- * @param decision of the route, but not FORWARD
- */
-export function parkingServer({ route, backends }: ProxyNode, decision: number, protocol: 2 | 3): Backend | null {
-  if (decision === SPLIT) return backends.parkingAmong(route.slots, route.keys.count, protocol);
-  return decision === ALL_GROUPS || route.spec.name === 'SCAN' ? backends.parkingOwner(protocol) : null;
-}
+import type { ProxyNode } from '../proxy-node';
+import type { Backend } from '../servers/backend';
+import { isError } from '../servers/replies';
+import type { LocalCall, LocalCommand } from './local-call';
+import { Division, Split, type Merger } from './split';
 
 /** Divides the session's command among the owners of its keys. */
-export function divide(session: Session, { route, backends, noOwner }: ProxyNode): void {
-  const { command } = session;
-  const { protocol } = session.reply;
-  session.endRun();
+export function divide(session: Session, { hotKeys, noOwner, replicas, route }: ProxyNode): void {
   const division = new Division(route.keys.count);
   for (let i = 0; i < route.keys.count; i++) {
-    const backend = backends.of(route.slots[i] as SlotId, protocol);
-    if (backend === null) {
-      session.refuse(noOwner);
-      return;
-    }
+    const backend = replicas.serverFor(session, route.slots[i] as SlotId);
+    if (backend === null) return session.refuse(noOwner);
     division.give(i, backend);
   }
-  if (division.backends.length === 1) {
-    session.forward(division.backends[0]);
-  } else if (beginAll(session, division.backends)) {
-    const split = new Split(session.openParent(), route.spec.merge!, division.backends.length, division.owners);
-    split.expectFrom(division.backends);
-    division.write(route, command);
-  }
+  const { backends, owners } = division;
+  if (!admitsAll(session, backends, route.spec)) return;
+  if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, 0);
+  if (backends.length === 1) return session.forward(backends[0], session.command);
+  new Split(session.openParent(), route.spec.merge!, backends.length, owners).expectFrom(backends);
+  division.write(route, session.command);
 }
 
 /** Sends the session's command to all groups. */
-export function askAll(session: Session, { route, backends }: ProxyNode): void {
-  const owners = backends.owners(session.reply.protocol);
-  if (owners.length < 2) {
-    session.forward(owners[0] ?? null);
-    return;
-  }
-  session.endRun();
-  if (!beginAll(session, owners)) return;
-  new Split(session.openParent(), route.spec.merge!, owners.length).expectFrom(owners);
-  const message = reencode(session.command);
-  for (const backend of owners) backend.out.bytes(message, 0, message.length);
+export function askAll(session: Session, { backends }: ProxyNode, merge: Merge | Merger): void {
+  ask(session, backends.owners(session.reply.protocol), merge);
 }
 
-/** Prepares all backends for their parts. If one of them takes no commands, sends an error reply and returns false. */
-export function beginAll(session: Session, backends: readonly Backend[]): boolean {
-  for (const backend of backends) {
-    const refusal = backend.refusal();
-    if (refusal === null) continue;
-    session.refuse(refusal);
-    return false;
+/** Sends a command to these servers, and merges their replies. */
+export function ask(
+  session: Session,
+  servers: readonly (Backend | null)[],
+  merge: Merge | Merger,
+  message = reencode(session.command),
+): void {
+  if (!admitsAll(session, servers, session.lastSpec!)) return;
+  new Split(session.openParent(servers.length === 1 ? servers[0] : null), merge, servers.length).expectFrom(servers);
+  for (const { out } of servers) out.constant(message);
+}
+
+/** Whether all servers take the command now. If not, it has been parked or refused. */
+export function admitsAll(
+  session: Session,
+  servers: readonly (Backend | null)[],
+  spec: CommandSpec,
+): servers is readonly Backend[] {
+  if (servers.length === 0) return session.admits(null);
+  for (const server of servers) {
+    if (!session.admits(server)) return false;
+    if (spec.isWrite) session.writtenGroups |= server.groupBit;
   }
-  for (const backend of backends) backend.begin(session.database);
   return true;
+}
+
+/** A handler for a command that any server answers alike. */
+export function toAnyGroup({ args, node, reply, session }: LocalCall): void {
+  session.forward(node.backends.any(reply.protocol), args);
+}
+
+export function toAllGroups(merge: Merge | Merger): LocalCommand {
+  return ({ node, session }) => askAll(session, node, merge);
+}
+
+/** The first error becomes the reply. */
+export function unlessError(merge: Merger): Merger {
+  return (parts, reply) => {
+    const error = parts.find(isError);
+    if (error === undefined) merge(parts, reply);
+    else reply.raw(error);
+  };
 }

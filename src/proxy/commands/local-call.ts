@@ -1,21 +1,30 @@
 /**
- * LocalCall: one call of a command that the proxy answers itself. The proxy reuses one object for all calls; `begin`
- * prepares it for the next one. A handler must write exactly one reply to `reply` before it returns.
+ * LocalCall: one call of a command that has a handler in the proxy. The proxy reuses one object for all calls.
+ *
+ * A handler does exactly one of these: it writes a reply, sends the command to servers, parks it, or begins a task.
  */
-import { CommandCall, type CommandArguments, type CommandSpec } from '../../commands';
-import type { ProxyNode } from '../proxy-node';
+import { Output } from '../../base';
+import { CommandCall, type CommandSpec } from '../../commands';
+import type { ReceivedCommand } from '../../resp';
+import type { SlotId } from '../../slots';
 import type { Session } from '../clients/session';
+import type { ProxyNode } from '../proxy-node';
+import { reasonFor } from '../routing/plan-errors';
+import { CROSS_SLOTS, FORWARD } from '../routing/route';
+import type { Backend } from '../servers/backend';
 
 export type LocalCommand = (call: LocalCall) => void;
+export type LocalCommands = Readonly<Record<string, LocalCommand>>;
 
 export class LocalCall extends CommandCall {
+  declare args: ReceivedCommand;
   session!: Session;
 
   constructor(readonly node: ProxyNode) {
     super();
   }
 
-  begin(session: Session, spec: CommandSpec, args: CommandArguments): void {
+  begin(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
     this.session = session;
     this.take(spec, args, session.reply);
   }
@@ -23,4 +32,37 @@ export class LocalCall extends CommandCall {
   override offers(spec: CommandSpec): boolean {
     return this.node.route.passes(spec);
   }
+
+  override ownTips(spec: CommandSpec): readonly string[] {
+    return spec.container === null ? [`proxy:${this.node.dispatch.handlingOf(spec)}`] : [];
+  }
+
+  /** The slot of all keys of the command; without keys, always the same one. Null after the error reply. */
+  slotOfKeys(): SlotId | null {
+    const { backends, route } = this.node;
+    const decision = route.planKeys(this.spec, this.args);
+    if (decision !== CROSS_SLOTS) return decision === FORWARD ? route.slot : backends.firstSlot;
+    this.session.refuse(reasonFor(decision, route, this.args));
+    return null;
+  }
+
+  masterOf(slot: SlotId): Backend | null {
+    return this.node.backends.of(slot, this.reply.protocol);
+  }
+
+  /** Runs a handler that only writes a reply, and returns that instead of sending it. */
+  capture(handler: LocalCommand): Buffer {
+    const { out } = this.reply;
+    const captured = (this.reply.out = new Output());
+    handler(this);
+    this.reply.out = out;
+    return captured.take();
+  }
+}
+
+/** Runs the handler when all earlier commands of the client are answered. */
+export function afterBarrier(handler: LocalCommand): LocalCommand {
+  return (call) => {
+    if (call.session.passesBarrier()) handler(call);
+  };
 }

@@ -10,6 +10,8 @@ import type { Merge } from '../../commands';
 import { AggregateHead, replyEnd, replyTypes, type ReplyWriter } from '../../resp';
 import { BAD_PART } from '../error-replies';
 
+const ZERO = 48;
+
 /** One complete reply per part, by number of part. */
 export type PartReplies = readonly Uint8Array[];
 
@@ -71,11 +73,20 @@ function mergeInOrder(parts: PartReplies, owners: Int16Array, reply: ReplyWriter
     const start = head.position;
     let end = start;
     // Consecutive elements from one part are adjacent in its reply: they are copied at once.
-    for (; i < owners.length && owners[i] === owner; i++) end = replyEnd(parts[owner], end, parts[owner].length);
+    for (; i < owners.length && owners[i] === owner; i++) end = elementEnd(parts[owner], end);
     reply.out.bytes(parts[owner], start, end);
     head.position = end;
   }
   return true;
+}
+
+/** The part is known to be valid, so a bulk string needs only its length. */
+function elementEnd(part: Uint8Array, start: number): number {
+  if (part[start] !== replyTypes.BULK || part[start + 1] < ZERO) return replyEnd(part, start, part.length);
+  let length = 0;
+  let at = start + 1;
+  while (part[at] >= ZERO) length = length * 10 + part[at++] - ZERO;
+  return at + 2 + length + 2;
 }
 
 /** Returns the heads of the arrays; null if a part is not an array. */

@@ -8,23 +8,29 @@
  *
  * Before the first byte of any part is written, each server is asked whether it takes commands.
  */
-import type { Merge } from '../../commands';
-import { writeBulk, writeHead, type CommandParser, type ReplyWriter } from '../../resp';
+import { copyBytes, widen } from '../../base';
+import type { CommandArguments, Merge } from '../../commands';
+import { writeBulk, writeHead, type ReplyWriter } from '../../resp';
+import type { Session } from '../clients/session';
 import type { Backend } from '../servers/backend';
-import { mergeReplies } from './merge';
+import { RETRIES_MAX } from '../servers/retries';
+import { mergeReplies, type PartReplies } from './merge';
 import type { Route } from '../routing/route';
-import { takeTicket, type Ticket } from '../clients/ticket';
+import { releaseTicket, type ReplyReceiver, type Ticket } from '../clients/ticket';
 
 const STAR = 42;
 /** "*", any count, CR LF. */
 const HEAD_BYTES_MAX = 16;
 const NO_OWNERS = new Int16Array(0);
 
-export class Split {
+/** Makes one reply from those of the parts. */
+export type Merger = (parts: PartReplies, reply: ReplyWriter) => void;
+
+export class Split implements ReplyReceiver {
   /** By number of part. */
-  protected readonly replies: Uint8Array[];
+  protected readonly replies: Uint8Array[] = [];
   /** Number of parts whose reply has not come. */
-  protected waiting: number;
+  private waiting: number;
   /** Bytes of replies that are kept until the last one comes. */
   keptBytes = 0;
   /** The client has its reply. Replies to parts that still come are dropped. */
@@ -33,40 +39,52 @@ export class Split {
   constructor(
     /** The ticket in the client's queue, which gets the merged reply. */
     readonly parent: Ticket,
-    private readonly merge: Merge,
+    private readonly merge: Merge | Merger,
     partCount: number,
     private readonly owners: Int16Array = NO_OWNERS,
   ) {
     this.waiting = partCount;
-    this.replies = Array.from({ length: partCount });
+  }
+
+  get session(): Session | null {
+    return this.isOver ? null : this.parent.session;
   }
 
   /** Gives each backend a ticket for its part. The caller appends the parts themselves. */
   expectFrom(backends: readonly Backend[]): void {
     for (let i = 0; i < backends.length; i++) {
-      const ticket = takeTicket(null);
-      ticket.split = this;
-      ticket.part = i;
-      backends[i].enqueue(ticket);
-      backends[i].expect(ticket);
+      backends[i].beginFor(this.parent.session!);
+      backends[i].expectFor(this, i, RETRIES_MAX);
     }
   }
 
-  /** Takes the reply to a part; returns true for the last one. */
-  answered(part: number, buffer: Uint8Array, start: number, end: number): boolean {
-    this.replies[part] = Buffer.from(buffer.subarray(start, end));
+  take(part: number, buffer: Uint8Array, start: number, end: number): void {
+    if (this.isOver) return;
+    this.replies[part] = widen(Buffer.allocUnsafe(end - start));
+    copyBytes(buffer, start, end, this.replies[part], 0);
     this.keptBytes += end - start;
-    return --this.waiting === 0;
-  }
-
-  /** A part gets no reply. The caller ends the split if it was the last one. */
-  protected skip(): void {
-    this.waiting--;
+    this.parent.session?.addBufferedBytes(end - start);
+    this.partEnded();
   }
 
   /** Writes the merged reply after the last part was answered. */
   writeReply(reply: ReplyWriter): void {
-    mergeReplies(this.merge, this.replies, this.owners, reply);
+    if (typeof this.merge === 'function') this.merge(this.replies, reply);
+    else mergeReplies(this.merge, this.replies, this.owners, reply);
+  }
+
+  protected partEnded(): void {
+    if (--this.waiting === 0) this.complete();
+  }
+
+  /** Sends the reply, from the replies to the parts that have come. */
+  protected complete(): void {
+    const { parent } = this;
+    if (this.isOver) return;
+    this.isOver = true;
+    parent.owed = 0;
+    if (parent.session === null) releaseTicket(parent);
+    else parent.session.completed(parent, this);
   }
 }
 
@@ -96,7 +114,7 @@ export class Division {
   }
 
   /** Appends each part to its backend's output: the command's name, then its keys with their values. */
-  write(route: Route, args: CommandParser): void {
+  write(route: Route, args: CommandArguments): void {
     const { backends, keyCounts, owners } = this;
     const step = route.spec.keyStep;
     for (let part = 0; part < backends.length; part++) {

@@ -25,31 +25,68 @@ export const SECTIONS: Sections<ProxyNode> = {
   server: { title: 'Server', fields: nodeFields },
   clients: { title: 'Clients', fields: clientFields },
   memory: { title: 'Memory', fields: memoryFields },
+  persistence: { title: 'Persistence', fields: () => ({ loading: 0 }) },
   stats: { title: 'Stats', fields: statisticsFields },
   // What clients see behind the proxy is one master. Its replicas are not theirs to use.
   replication: { title: 'Replication', fields: () => ({ role: 'master', connected_slaves: 0 }) },
   cpu: { title: 'CPU', fields: cpuFields },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: ({ statistics }) => errorFields(statistics.errors) },
-  // To its clients the proxy is a single server, not a Redis Cluster.
-  cluster: { title: 'Cluster', fields: () => ({ cluster_enabled: 0 }) },
-  // Replaced by what the servers say (keyspace-info.ts).
+  cluster: {
+    title: 'Cluster',
+    fields: ({ settings }) => ({ cluster_enabled: Number(settings.values['cluster-protocol']) }),
+  },
+  // Replaced by what the servers say (info-query.ts).
   keyspace: { title: 'Keyspace', fields: () => ({}) },
   slotcache: { title: 'Slotcache', fields: slotcacheFields },
 };
 
-function nodeFields(node: ProxyNode): Fields {
-  return { ...serverFields(node), executable: node.processGauge.executable, ...node.serverSockets.infoFields };
+/** The fields that are added up over the workers. The others are those of the worker that answers. */
+const SUMMED =
+  /_(?:clients|connections|disconnections|hits|misses|reads)$|^total_(?!system)|^instantaneous_ops|^used_memory_rss$/;
+
+export function summedFieldsOf(node: ProxyNode): Fields {
+  return Object.fromEntries(
+    Object.values(SECTIONS)
+      .flatMap(({ fields }) => Object.entries(fields(node)))
+      .filter(([name]) => SUMMED.test(name)),
+  );
 }
 
-function clientFields({ sessions, settings }: ProxyNode): Fields {
+/** The sections with the fields of other workers added. */
+export function sectionsWith(others: readonly Fields[]): Sections<ProxyNode> {
+  const add = (own: Fields): Fields => {
+    for (const [name, value] of others.flatMap((fields) => Object.entries(fields)))
+      if (name in own) own[name] = Number(own[name]) + Number(value);
+    return own;
+  };
+  return Object.fromEntries(
+    Object.entries(SECTIONS).map(([name, section]) => [
+      name,
+      { ...section, fields: (node: ProxyNode) => add(section.fields(node)) },
+    ]),
+  );
+}
+
+function nodeFields(node: ProxyNode): Fields {
+  return {
+    ...serverFields(node),
+    redis_mode: node.mode,
+    executable: node.processGauge.executable,
+    ...node.serverSockets.infoFields,
+  };
+}
+
+function clientFields({ clientPause, sessions, settings, tracing }: ProxyNode): Fields {
   const { maxInputBytes, maxOutputBytes } = clientMemory(sessions.values());
   return {
     connected_clients: sessions.size,
     maxclients: settings.values['maxclients'],
     client_recent_max_input_buffer: maxInputBytes,
     client_recent_max_output_buffer: maxOutputBytes,
-    blocked_clients: 0,
+    blocked_clients:
+      [...sessions.values()].filter(({ blocked }) => blocked?.isSent).length + clientPause.sessions.length,
+    tracking_clients: tracing.tracking.clients.size,
   };
 }
 
@@ -64,11 +101,13 @@ function memoryFields({ sessions, processGauge }: ProxyNode): Fields {
   };
 }
 
-function statisticsFields({ statistics }: ProxyNode): Fields {
+function statisticsFields({ broker, statistics }: ProxyNode): Fields {
   return {
     ...trafficFields(statistics),
     ...byteRateFields(statistics),
     rejected_connections: statistics.connectionsRejected,
+    pubsub_channels: broker.topics.channel.size,
+    pubsub_patterns: broker.topics.pattern.size,
     total_error_replies: statistics.errors.total,
     total_reads_processed: statistics.reads,
     total_writes_processed: statistics.writes,
@@ -101,6 +140,12 @@ function slotcacheFields(node: ProxyNode): Fields {
     slotcache_held_bytes: parkedSessions.bytesKept,
     slotcache_groups: view.groups.length,
     slotcache_replies_owed: repliesOwed,
+    slotcache_pinned_connections: node.pinned.all.length,
+    slotcache_pubsub_gaps: node.broker.gaps,
+    slotcache_replica_reads: statistics.readRoutes.local.replica + statistics.readRoutes.remote.replica,
+    slotcache_local_cache_hits: node.localCache.counts.hits,
+    slotcache_local_cache_misses: node.localCache.counts.misses,
+    slotcache_worker: node.workers.number,
   };
   let count = 0;
   for (const { id, protocol, state, owed, commands: sent, losses, unsentBytes } of backends.all) {

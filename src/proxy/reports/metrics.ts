@@ -1,34 +1,109 @@
 /**
  * The metrics of a proxy.
  */
+import { ascii, decodeUtf8 } from '../../base';
 import { commands, replyName } from '../../commands';
-import { Histogram, type MetricsSource, type Sample } from '../../metrics';
+import type { Fields, MetricsSource, Sample } from '../../metrics';
+import { crc32 } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
+import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
+import { Durations } from './statistics';
+
+const PREFIX = 'slotcache_proxy_';
+const HOT_KEYS_SHOWN = 20;
+/** From 64 µs to 4 s. */
+const BUCKET_MICROSECONDS = Array.from({ length: 17 }, (_, i) => 64 * 2 ** i);
 
 /** Must be called before the node starts: only then does it time commands. */
 export function proxyMetrics(node: ProxyNode): MetricsSource {
-  const durations = (node.durations ??= new Histogram());
+  const durations = (node.statistics.durations ??= new Map());
+  const all = (): Sample[] => [
+    ...clientSamples(node),
+    ...serverSamples(node),
+    ...readSamples(node),
+    ...durationSamples(durations),
+  ];
   return {
     isReady: () => node.mayServe && node.router.view.groups.length > 0,
-    samples: () => samplesOf(node),
-    latency: { name: 'slotcache_proxy_command_latency_seconds', read: () => durations },
+    isDraining: () => node.drain.isLeaving,
+    samples: () => all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels]),
+    latency: { name: `${PREFIX}command_latency_seconds`, read: () => sumOfDurations(durations).histogram },
   };
 }
 
-function* samplesOf({ backends, parkedSessions, router, sessions, settings, statistics }: ProxyNode): Iterable<Sample> {
-  yield ['slotcache_proxy_connections_active', sessions.size];
-  yield ['slotcache_proxy_connections_max', settings.values['maxclients']];
-  yield ['slotcache_proxy_connections_total', statistics.connectionsReceived];
-  yield ['slotcache_proxy_connections_rejected_total', statistics.connectionsRejected];
-  yield ['slotcache_proxy_inflight_requests', [...sessions.values()].reduce((sum, { owed }) => sum + owed, 0)];
-  yield ['slotcache_proxy_held_sessions', parkedSessions.sessionCount];
-  yield ['slotcache_proxy_route_version', router.view.version];
+function* clientSamples({ broker, parkedSessions, sessions, settings, statistics }: ProxyNode): Iterable<Sample> {
+  yield ['connections_active', sessions.size];
+  yield ['connections_max', settings.values['maxclients']];
+  yield ['connections_total', statistics.connectionsReceived];
+  yield ['connections_rejected_total', statistics.connectionsRejected];
+  yield ['inflight_requests', [...sessions.values()].reduce((sum, { owed }) => sum + owed, 0)];
+  yield ['held_sessions', parkedSessions.sessionCount];
+  yield ['slot_blocked_requests', parkedSessions.sessionCount];
+  yield ['worker_threads', settings.values['workers'] || 1];
+  yield ['eventloop_utilization_ratio', statistics.busyRate.perSecond / 1000];
+  yield ['pubsub_gaps_total', broker.gaps];
+  yield ['limit_rejected_total', statistics.outputLimitDisconnects, { rule: 'output' }];
+  yield ['limit_rejected_total', statistics.queryLimitDisconnects, { rule: 'query' }];
   for (const spec of commands.all.filter(({ id }) => statistics.calls[id] > 0)) {
-    yield ['slotcache_proxy_commands_total', statistics.calls[spec.id], { cmd: replyName(spec) }];
+    yield ['commands_total', statistics.calls[spec.id], { cmd: replyName(spec) }];
+    yield ['commands_failed_total', statistics.failedCalls[spec.id], { cmd: replyName(spec) }];
   }
-  for (const [err, count] of statistics.errors.byCode) yield ['slotcache_proxy_errors_total', count, { err }];
-  for (const { id, protocol, state, losses } of backends.all) {
-    yield ['slotcache_proxy_backend_up', state === 'open', { addr: id, resp: protocol }];
-    yield ['slotcache_proxy_backend_errors_total', losses, { addr: id, resp: protocol }];
+  for (const [err, count] of statistics.errors.byCode) yield ['errors_total', count, { err }];
+}
+
+/** Samples with equal labels add up. */
+function* serverSamples({ backends, pinned, router, statistics }: ProxyNode): Iterable<Sample> {
+  yield ['route_version', router.view.version];
+  for (const { group, id, losses, member, protocol, state } of backends.all) {
+    // No client has needed it.
+    if (state === 'idle' && losses === 0) continue;
+    const labels = { group: group.id, addr: id, resp: protocol };
+    yield ['backend_up', state === 'open', labels];
+    yield ['backend_errors_total', losses, labels];
+    yield ['backend_connections', state === 'open', { group: group.id, role: member.role }];
   }
+  for (const { group } of pinned.all) yield ['backend_connections', 1, { group: group.id, role: 'pinned' }];
+  for (const [reason, count] of Object.entries(statistics.retries)) yield ['retries_total', count, { reason }];
+}
+
+function* readSamples({ hotKeys, localCache, settings, statistics }: ProxyNode): Iterable<Sample> {
+  for (const [place, roles] of Object.entries(statistics.readRoutes)) {
+    for (const [role, count] of Object.entries(roles))
+      yield ['read_route_total', count, { target: `${place}_${role}` }];
+  }
+  const hot = hotKeys
+    .top('requests', HOT_KEYS_SHOWN)
+    .filter(({ requests, samples }) => requests >= settings.values['hot-key-rate'] && samples >= HOT_SAMPLES_MIN);
+  yield ['hot_keys', hot.length];
+  for (const { key, requests } of hot) {
+    const shown = settings.values['metrics-show-keys']
+      ? decodeUtf8(key)
+      : (crc32(ascii(key), 0, key.length) >>> 0).toString(16);
+    yield ['hot_key_qps', requests, { key: shown }];
+  }
+  for (const [name, count] of Object.entries(localCache.counts)) yield [`local_cache_${name}_total`, count];
+  yield ['local_cache_entries', localCache.entries.length];
+  yield ['local_cache_bytes', localCache.bytes];
+}
+
+function* durationSamples(byGroup: ReadonlyMap<number, Durations>): Iterable<Sample> {
+  yield* histogramSamples('command_duration_seconds', sumOfDurations(byGroup), {});
+  for (const [group, durations] of byGroup) yield* histogramSamples('backend_duration_seconds', durations, { group });
+}
+
+function* histogramSamples(name: string, { histogram, totalMs }: Durations, labels: Fields): Iterable<Sample> {
+  for (const bound of BUCKET_MICROSECONDS)
+    yield [`${name}_bucket`, histogram.countUpTo(bound), { ...labels, le: bound / 1e6 }];
+  yield [`${name}_bucket`, histogram.count, { ...labels, le: '+Inf' }];
+  yield [`${name}_count`, histogram.count, labels];
+  yield [`${name}_sum`, totalMs / 1000, labels];
+}
+
+function sumOfDurations(byGroup: ReadonlyMap<number, Durations>): Durations {
+  const sum = new Durations();
+  for (const { histogram, totalMs } of byGroup.values()) {
+    sum.histogram.add(histogram);
+    sum.totalMs += totalMs;
+  }
+  return sum;
 }

@@ -39,16 +39,17 @@ export function patternsStayIn(args: CommandArguments, slot: number): boolean {
   return true;
 }
 
-/** Whether an XREAD or XREADGROUP may block. */
-export function hasBlock(args: CommandArguments): boolean {
-  for (let i = 1; i < args.argc; i++) {
+/** The position of the timeout of an XREAD or XREADGROUP; 0 if it does not block. */
+export function blockTimeoutAt(args: CommandArguments): number {
+  let at = 0;
+  for (let i = 1; i + 1 < args.argc; i++) {
     option.set(args.buffer, args.starts[i], args.ends[i]);
-    if (option.is('block')) return true;
-    if (option.is('streams')) return false;
-    if (option.is('group')) i += 2;
+    if (option.is('streams')) break;
+    if (option.is('block')) at = ++i;
+    else if (option.is('group')) i += 2;
     else if (option.is('count')) i++;
   }
-  return false;
+  return at;
 }
 
 /** Returns the position of the first `byte` in `buffer[start, end)`; `end` if there is none. */

@@ -1,6 +1,7 @@
 /**
  * The error reply for a command that the route has refused.
  */
+import { Bytes, stringOfBytes } from '../../base';
 import {
   INVALID_ARGUMENTS,
   replyName,
@@ -9,6 +10,7 @@ import {
   wrongArity,
   type CommandArguments,
 } from '../../commands';
+import { JOB_QUEUE_RULES } from '../../slots';
 import { CROSS_SLOT, notSupported } from '../error-replies';
 import * as plan from './route';
 
@@ -18,7 +20,10 @@ export function reasonFor(decision: number, route: plan.Route, args: CommandArgu
     case plan.REFUSED:
       return notSupported(route.spec.name, route.reason);
     case plan.CROSS_SLOTS:
-      return CROSS_SLOT;
+      return (
+        CROSS_SLOT +
+        hintFor(new Bytes(args.buffer, args.starts[route.keys.positions[0]], args.ends[route.keys.positions[0]]))
+      );
     case plan.INVALID_ARGUMENTS:
       return INVALID_ARGUMENTS;
     case plan.WRONG_ARITY:
@@ -28,4 +33,14 @@ export function reasonFor(decision: number, route: plan.Route, args: CommandArgu
     default:
       return unknownCommand(args);
   }
+}
+
+/** The users of a job queue did not choose the names of its keys. */
+function hintFor({ buffer, start, end }: Bytes): string {
+  const rule = JOB_QUEUE_RULES.find(
+    (each) => stringOfBytes(buffer, start, Math.min(end, start + each.length - 2)) === each.slice(0, -2),
+  );
+  return rule === undefined
+    ? ''
+    : `; give the queue the prefix '{${rule.slice(0, -3)}}', or the cluster the slot rule ${rule}`;
 }

@@ -1,5 +1,5 @@
 /**
- * The commands that the proxy refuses, each with a reason for the user.
+ * The commands that a gateway refuses unless it has a handler for them, each with a reason for the user.
  *
  * Clients share the connections to servers, so the proxy passes on only commands that are harmless there. Commands
  * that change the state of a connection, that block, or that concern one server and not the cluster are refused here,
@@ -16,22 +16,21 @@ import {
 } from '../../commands';
 
 const REASONS: Readonly<Record<string, string>> = {
-  'CLIENT PAUSE': 'pause the servers instead',
-  'CLIENT UNPAUSE': 'pause the servers instead',
-  'CLIENT REPLY': 'it counts replies to keep them in order',
-  'CONFIG REWRITE': 'change its configuration file instead',
-  LOLWUT: 'ask a server',
-  RANDOMKEY: 'only one group would answer',
-  SHUTDOWN: 'stop its process instead',
-  SWAPDB: 'the servers would not swap at the same time',
+  FAILOVER: "use 'cachectl groups switch'",
+  REPLICAOF: "use 'cachectl groups add'",
+  SLAVEOF: "use 'cachectl groups add'",
+  SAVE: 'it would stop all servers at once; use BGSAVE',
+  'SCRIPT DEBUG': 'it needs a connection of its own; connect to a server',
+  SHUTDOWN: 'use PROXY DRAIN, or stop its process',
+  SWAPDB: 'the servers would not swap at the same time; let the clients SELECT the other database',
 };
 
 /** Reasons for commands that may have keys and are refused nevertheless, by ACL category. */
 const REASONS_BY_CATEGORY: readonly (readonly [category: number, reason: string])[] = [
   [CATEGORY_BLOCKING, 'it would block a connection that all clients share'],
-  [CATEGORY_PUBSUB, 'channels are not supported yet'],
+  [CATEGORY_PUBSUB, 'channels need connections of their own'],
   [CATEGORY_TRANSACTION, 'transactions need a connection that no other client uses'],
-  [CATEGORY_SCRIPTING, 'scripts are not supported yet'],
+  [CATEGORY_SCRIPTING, 'scripts must be loaded into all servers'],
   [CATEGORY_CONNECTION, 'it concerns one connection, and servers are shared'],
   [CATEGORY_ADMIN, 'it concerns one server; ask that server'],
 ];
@@ -45,4 +44,4 @@ export function refusalOf(spec: CommandSpec): string | null {
 }
 
 /** The reason for all other commands without a key. */
-export const NO_KEY_TO_ROUTE_BY = 'it has no key to route by';
+export const NO_KEY_TO_ROUTE_BY = 'it has no key to route by; ask a server';

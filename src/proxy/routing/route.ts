@@ -13,8 +13,8 @@ import {
   type CommandSpec,
   type CommandTable,
 } from '../../commands';
-import { slotOfBytes, type SlotId } from '../../slots';
-import { hasBlock, patternsStayIn } from './argument-checks';
+import { SlotRules, type SlotId } from '../../slots';
+import { blockTimeoutAt, patternsStayIn } from './argument-checks';
 import { NO_KEY_TO_ROUTE_BY, refusalOf } from './refusals';
 
 // Results of `plan`.
@@ -24,7 +24,7 @@ export const FORWARD = 0;
 export const SPLIT = 1;
 /** Every group gets the whole command. */
 export const ALL_GROUPS = 2;
-/** The proxy answers the command itself. */
+/** The gateway has a handler for the command. */
 export const LOCAL = 3;
 /** The command is refused for `reason`. */
 export const REFUSED = 4;
@@ -48,6 +48,9 @@ const ROLE_SORT = 6;
 const ROLE_STREAM_READ = 7;
 
 export class Route {
+  /** Those of the view. */
+  rules = new SlotRules();
+
   // Valid from one call of `plan` to the next:
   spec!: CommandSpec;
   slot = 0 as SlotId;
@@ -59,7 +62,7 @@ export class Route {
   private readonly roles: Uint8Array;
   private readonly reasons: string[];
 
-  /** @param answered names of the commands that the proxy answers itself */
+  /** @param answered names of the commands that the gateway has handlers for */
   constructor(
     private readonly table: CommandTable,
     answered: ReadonlySet<string>,
@@ -86,11 +89,11 @@ export class Route {
       spec = spec.subcommands.find(args.buffer, args.starts[1], args.ends[1]);
       if (spec === null) return UNKNOWN_SUBCOMMAND;
     }
-    this.spec = spec;
+    if (this.spec !== spec) this.spec = spec;
     if (args.argc < spec.argcMin || args.argc > spec.argcMax) return WRONG_ARITY;
     switch (this.roles[spec.id]) {
       case ROLE_ONE_KEY:
-        this.slot = slotOfBytes(args.buffer, args.starts[spec.firstKey], args.ends[spec.firstKey]);
+        this.slot = this.rules.slotOf(args.buffer, args.starts[spec.firstKey], args.ends[spec.firstKey]);
         return FORWARD;
       case ROLE_KEYS_TOGETHER:
         return this.planKeys(spec, args, CROSS_SLOTS);
@@ -101,7 +104,7 @@ export class Route {
         return answer === FORWARD && !patternsStayIn(args, this.slot) ? CROSS_SLOTS : answer;
       }
       case ROLE_STREAM_READ:
-        return hasBlock(args) ? REFUSED : this.planKeys(spec, args, CROSS_SLOTS);
+        return blockTimeoutAt(args) > 0 ? REFUSED : this.planKeys(spec, args, CROSS_SLOTS);
       case ROLE_ALL_GROUPS:
         return ALL_GROUPS;
       case ROLE_LOCAL:
@@ -111,8 +114,8 @@ export class Route {
     }
   }
 
-  /** Returns FORWARD if all keys are in one slot, else `apart`. */
-  private planKeys(spec: CommandSpec, args: CommandArguments, apart: number): number {
+  /** Returns FORWARD if all keys are in one slot, else `apart`; or why there are no keys. */
+  planKeys(spec: CommandSpec, args: CommandArguments, apart = CROSS_SLOTS): number {
     // The last pair is incomplete. A server would report that, but the parts of a divided command might not show it.
     if (spec.keyStep > 1 && (args.argc - spec.firstKey) % spec.keyStep !== 0) return WRONG_ARITY;
     const count = findKeys(spec, args, this.keys);
@@ -123,7 +126,7 @@ export class Route {
     let isApart = false;
     for (let i = 0; i < count; i++) {
       const at = keys.positions[i];
-      slots[i] = slotOfBytes(args.buffer, args.starts[at], args.ends[at]);
+      slots[i] = this.rules.slotOf(args.buffer, args.starts[at], args.ends[at]);
       if (slots[i] !== slots[0]) isApart = true;
     }
     this.slot = slots[0] as SlotId;

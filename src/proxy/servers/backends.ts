@@ -7,12 +7,17 @@
  * because its replies are not valid any more.
  */
 import { isFailpointOn } from '../../base';
-import { SLOT_COUNT, type ClusterView, type Group, type SlotId, type SlotRouter } from '../../slots';
+import { SLOT_COUNT, type ClusterView, type Group, type Member, type SlotId, type SlotRouter } from '../../slots';
+import type { ProxyNode } from '../proxy-node';
 import { Backend } from './backend';
-import type { BackendHost } from './backend-host';
 import { lapsedBeforeAnswer, NO_LEASE } from '../error-replies';
 
 export class Backends {
+  /** Grows when keys change their group. */
+  layout = 0;
+  /** Commands without keys that should stay together go there. */
+  firstSlot = 0 as SlotId;
+  private layoutText = '';
   private readonly bySlot2: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
   private readonly bySlot3: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
   /** By server and protocol, including retired ones until they are closed. */
@@ -20,7 +25,7 @@ export class Backends {
   private owners2: readonly Backend[] = [];
   private owners3: readonly Backend[] = [];
 
-  constructor(private readonly host: BackendHost) {}
+  constructor(private readonly node: ProxyNode) {}
 
   /** Returns the connection to the master that serves the slot; null if no group owns the slot. */
   of(slot: SlotId, protocol: 2 | 3): Backend | null {
@@ -32,27 +37,38 @@ export class Backends {
     return protocol === 3 ? this.owners3 : this.owners2;
   }
 
+  ofGroup(id: number, protocol: 2 | 3): Backend | null {
+    return this.owners(protocol).find(({ group }) => group.id === id) ?? null;
+  }
+
+  /** Returns the connection to any master, if possible one that takes commands. */
+  any(protocol: 2 | 3): Backend | null {
+    const owners = this.owners(protocol);
+    return (
+      owners.find(({ takesCommands }) => takesCommands) ??
+      owners.find(({ state }) => state !== 'broken') ??
+      owners.at(0) ??
+      null
+    );
+  }
+
+  /** The masters of the groups that own slots. */
+  get masters(): Member[] {
+    return this.owners2.map(({ member }) => member);
+  }
+
+  /** Including the connections to replicas. */
   get all(): Iterable<Backend> {
-    return this.byName.values();
-  }
-
-  /** Returns the first server of `slots[0, count)` for which commands are parked; null if there is none. */
-  parkingAmong(slots: Int16Array, count: number, protocol: 2 | 3): Backend | null {
-    const bySlot = protocol === 3 ? this.bySlot3 : this.bySlot2;
-    for (let i = 0; i < count; i++) {
-      const backend = bySlot[slots[i]];
-      if (backend?.isParking === true) return backend;
-    }
-    return null;
-  }
-
-  /** Returns the first of all servers for which commands are parked; null if there is none. */
-  parkingOwner(protocol: 2 | 3): Backend | null {
-    return this.owners(protocol).find((backend) => backend.isParking) ?? null;
+    return [...this.byName.values(), ...this.node.replicas.backends];
   }
 
   /** Applies the router's new view. Connects at once to new masters, in the versions of RESP that clients use. */
   follow(router: SlotRouter): void {
+    const ranges = router.view.ranges();
+    const layoutText = JSON.stringify([ranges, router.view.rules.texts]);
+    if (layoutText !== this.layoutText) this.layout++;
+    this.layoutText = layoutText;
+    this.firstSlot = (ranges.at(0)?.[0] ?? 0) as SlotId;
     const unused = new Set(this.byName.values());
     const isUsed2 = isUsed(this.owners2);
     const isUsed3 = isUsed(this.owners3);
@@ -90,7 +106,7 @@ export class Backends {
     const name = nameOf(group.master.id, protocol);
     let backend = this.byName.get(name);
     if (backend === undefined) {
-      backend = new Backend(this.host, group.master, group, protocol);
+      backend = new Backend(this.node, group.master, group, protocol);
       this.byName.set(name, backend);
     } else if (unused.delete(backend)) {
       backend.follow(group);
@@ -100,18 +116,18 @@ export class Backends {
 
   /** Whether the view is in force: no command is in flight to a server that it replaces or is going to replace. */
   get isSettled(): boolean {
-    for (const backend of this.byName.values()) if (!backend.isSettled) return false;
+    for (const backend of this.all) if (!backend.isSettled) return false;
     return true;
   }
 
   /** The lease has lapsed: no reply may pass any more. */
   sever(): void {
-    for (const backend of this.byName.values()) backend.sever(lapsedBeforeAnswer(backend.id), NO_LEASE);
+    for (const backend of this.all) backend.sever(lapsedBeforeAnswer(backend.id), NO_LEASE);
   }
 
   /** Must be called when `mayServe` has changed. */
   updateReadiness(mayServe: boolean): void {
-    for (const backend of this.byName.values()) {
+    for (const backend of this.all) {
       if (mayServe) backend.resume();
       else backend.updateReadiness();
     }
@@ -128,11 +144,11 @@ export class Backends {
   }
 
   checkTimeouts(nowMs: number): void {
-    for (const backend of this.byName.values()) backend.checkTimeout(nowMs);
+    for (const backend of this.all) backend.checkTimeout(nowMs);
   }
 
   close(): void {
-    for (const backend of this.byName.values()) backend.close();
+    for (const backend of this.all) backend.close();
   }
 }
 

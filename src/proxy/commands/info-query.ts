@@ -1,5 +1,5 @@
 /**
- * INFO with the section Keyspace: the sums over all groups, asked from their masters each time that a client wants them.
+ * INFO. The section Keyspace has the sums over all groups, asked from their masters each time that a client wants them.
  *
  * A group that does not answer in time is named in `slotcache_missing_groups`, because sums that silently lack a group
  * would look like lost keys. INFO is never parked like other commands: clients send it when they connect, and tools
@@ -8,12 +8,11 @@
 import { infoText, type Fields } from '../../metrics';
 import { decodeReply, type ReplyWriter } from '../../resp';
 import type { Backend } from '../servers/backend';
-import { complete } from '../servers/delivery';
-import { SECTIONS } from '../reports/info';
+import { SECTIONS, sectionsWith } from '../reports/info';
 import type { ProxyNode } from '../proxy-node';
-import type { Session } from '../clients/session';
+import type { LocalCall } from './local-call';
 import { Split } from './split';
-import { takeTicket, type Ticket } from '../clients/ticket';
+import { type Ticket } from '../clients/ticket';
 
 /** How long the servers have for their answers, ms. */
 const ANSWER_MS_MAX = 1000;
@@ -23,19 +22,16 @@ const QUESTION = Buffer.from('*2\r\n$4\r\nINFO\r\n$8\r\nkeyspace\r\n');
 /** The words of INFO that select the section. */
 const SELECTING = new Set(['keyspace', 'default', 'all', 'everything']);
 
-/** Answers an INFO that shows the section Keyspace; returns false for any other. */
-export function askKeyspace(session: Session, node: ProxyNode): boolean {
-  const { buffer, starts, ends, argc } = session.command;
-  const words = Array.from({ length: argc - 1 }, (_, i) =>
-    Buffer.from(buffer.subarray(starts[i + 1], ends[i + 1])).toString(),
-  );
-  if (words.length > 0 && !words.some((word) => SELECTING.has(word.toLowerCase()))) return false;
-  session.endRun();
-  new KeyspaceQuery(session.openParent(), node, words, node.backends.owners(session.reply.protocol)).begin();
-  return true;
+export function info(call: LocalCall): void {
+  const { node, reply, session } = call;
+  const words = call.textsFrom(1);
+  const hasKeyspace = words.length === 0 || words.some((word) => SELECTING.has(word.toLowerCase()));
+  new InfoQuery(session.openParent(), node, words, hasKeyspace ? node.backends.owners(reply.protocol) : []).begin();
 }
 
-class KeyspaceQuery extends Split {
+/** Its last part is the question to the other workers. */
+class InfoQuery extends Split {
+  private ofWorkers: readonly Fields[] = [];
   /** Numbers of the servers that are not asked yet, because they are being connected. */
   private unasked: number[];
 
@@ -45,7 +41,7 @@ class KeyspaceQuery extends Split {
     private readonly words: readonly string[],
     private readonly servers: readonly Backend[],
   ) {
-    super(parent, 'concatenate', servers.length);
+    super(parent, 'concatenate', servers.length + 1);
     this.unasked = servers.map((_, i) => i);
   }
 
@@ -53,12 +49,16 @@ class KeyspaceQuery extends Split {
     const { clock, timers } = this.node.world;
     const untilMs = clock.monotonicMs() + ANSWER_MS_MAX;
     this.askReady();
+    this.node.workers.ask('info', undefined, (fields) => {
+      this.ofWorkers = fields;
+      this.partEnded();
+    });
     if (this.isOver) return;
     const cancelChecks = timers.every(CHECK_EVERY_MS, () => {
       if (this.isOver) return cancelChecks();
       this.node.beginTurn();
       if (clock.monotonicMs() < untilMs) this.askReady();
-      else complete(this);
+      else this.complete();
     });
   }
 
@@ -66,21 +66,16 @@ class KeyspaceQuery extends Split {
   private askReady(): void {
     this.unasked = this.unasked.filter((part) => {
       const server = this.servers[part];
-      if (server.refusal() === null) this.ask(server, part);
+      if (server.isReady && !server.isStalled) this.ask(server, part);
       else if (isComing(server)) return true;
-      else this.skip();
+      else this.partEnded();
       return false;
     });
-    if (this.waiting === 0 && !this.isOver) complete(this);
   }
 
   private ask(server: Backend, part: number): void {
-    const ticket = takeTicket(null);
-    ticket.split = this;
-    ticket.part = part;
-    server.begin(0);
-    server.enqueue(ticket);
-    server.expect(ticket);
+    server.begin();
+    server.expectFor(this, part, 0);
     server.out.bytes(QUESTION, 0, QUESTION.length);
   }
 
@@ -89,7 +84,7 @@ class KeyspaceQuery extends Split {
     const fields = sumOf(texts.filter((text) => text !== null));
     const missing = this.servers.filter((_, i) => texts[i] === null).map(({ group }) => group.id);
     if (missing.length > 0) fields['slotcache_missing_groups'] = missing.join(',');
-    const sections = { ...SECTIONS, keyspace: { ...SECTIONS['keyspace'], fields: () => fields } };
+    const sections = { ...sectionsWith(this.ofWorkers), keyspace: { ...SECTIONS['keyspace'], fields: () => fields } };
     reply.verbatim(infoText(sections, this.node, this.words));
   }
 }

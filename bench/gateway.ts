@@ -1,0 +1,144 @@
+/**
+ * cache-proxy in front of two redis-servers: divided commands, latency, a frozen server, many clients, and a hot key.
+ */
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { compareCosts } from './cost-comparison';
+import { expectReply, infoField } from './gauge';
+import { run, ServerProcess } from './processes';
+import { cacheProxy, REDIS_SERVER, twemproxy } from './programs';
+import { RANDOM, redisBenchmark } from './redis-benchmark';
+import { circumstances, figure, judge, median, type Options, type Report, type Target } from './table';
+
+/** A key of each group. */
+const [FIRST, SECOND] = ['0key', '1key'];
+const IDLE_CLIENTS = 10_000;
+const HOT_READS_PER_SECOND = 50_000;
+const ROUNDS = 5;
+
+export async function benchGateway(options: Options): Promise<Report> {
+  const started: ServerProcess[] = [];
+  const start = async (program = REDIS_SERVER) => started[started.push(await ServerProcess.start(program)) - 1];
+  try {
+    const servers = [await start(), await start()];
+    const programs = [cacheProxy, twemproxy].map((make) => make(servers[0].port, servers[1].port));
+    const [ours, peer, fresh] = [await start(programs[0]), await start(programs[1]), await start(programs[0])];
+    return {
+      name: 'gateway',
+      title: 'cache-proxy in front of two redis-servers',
+      method: [
+        `p99: redis-benchmark with 2 clients and no pipeline, median of ${ROUNDS} interleaved rounds. The frozen server is paused while 100 clients pipeline to it.`,
+        ...(await circumstances([...programs, REDIS_SERVER], options)),
+      ],
+      columns: ['case', 'result', 'must', 'aim', ''],
+      rows: [
+        ...(await divided(ours, peer)),
+        ...(await latencies(ours, servers)),
+        ...(await crowd(fresh)),
+        ...(await hotKey([ours, fresh], servers[0])),
+      ],
+    };
+  } finally {
+    await Promise.all(started.map((each) => each.stop()));
+  }
+}
+
+function row(title: string, value: number, target: Target | null): string[] {
+  return [title, figure(value, value < 10 ? 2 : 0), ...judge(value, target)];
+}
+
+function open({ port }: ServerProcess): Socket {
+  return connect({ host: '127.0.0.1', port, noDelay: true }).resume();
+}
+
+async function divided(ours: ServerProcess, peer: ServerProcess): Promise<string[][]> {
+  const words = ['MGET', ...Array<string>(10).fill(`${RANDOM}:key`)];
+  const loads = [1, 16].map((pipeline) => ({ words, pipeline, requests: 40_000, range: 1000 }));
+  for (const { port } of [ours, peer]) {
+    await redisBenchmark(port, { ...loads[1], words: ['SET', words[1], 'v'.repeat(32)] });
+    await redisBenchmark(port, loads[0]);
+  }
+  const outcomes = await compareCosts({ ours, peer }, loads);
+  return outcomes.map((each, i) =>
+    row(
+      `MGET of 10 keys, P=${loads[i].pipeline}: CPU ÷ that of twemproxy`,
+      each.ours!.cpuMicros / each.peer!.cpuMicros,
+      { must: 1, aim: 0.5 },
+    ),
+  );
+}
+
+async function p99Ms({ port }: ServerProcess): Promise<number> {
+  const csv = await run(
+    'redis-benchmark',
+    `-p ${port} -c 2 -n 8000 --csv GET ${FIRST}`.split(' '),
+    'install redis-tools',
+  );
+  return Number(JSON.parse(csv.split(',').at(-2)!));
+}
+
+async function latencies(proxy: ServerProcess, [healthy, frozen]: readonly ServerProcess[]): Promise<string[][]> {
+  const rounds = [];
+  await p99Ms(proxy);
+  while (rounds.length < ROUNDS) {
+    const [direct, calm] = [await p99Ms(healthy), await p99Ms(proxy)];
+    await expectReply(frozen, 'CLIENT PAUSE 4000 WRITE', '+OK');
+    const pumps = Array.from({ length: 100 }, () => open(proxy));
+    for (const pump of pumps) pump.write(`*2\r\n$4\r\nINCR\r\n$4\r\n${SECOND}\r\n`.repeat(3000) + 'QUIT\r\n');
+    const ended = Promise.all(pumps.map((pump) => once(pump, 'close')));
+    await sleep(100);
+    rounds.push({ added: calm - direct, ratio: (await p99Ms(proxy)) / calm });
+    await expectReply(frozen, 'CLIENT UNPAUSE', '+OK');
+    await ended;
+  }
+  return [
+    row('p99 added by the proxy, ms', median(rounds.map(({ added }) => added)), { must: 0.4, aim: 0.2 }),
+    row('p99 while the other server is frozen ÷ p99 before', median(rounds.map(({ ratio }) => ratio)), {
+      must: 1.2,
+      aim: 1,
+    }),
+  ];
+}
+
+async function crowd(proxy: ServerProcess): Promise<string[][]> {
+  await expectReply(proxy, `CONFIG SET maxclients ${IDLE_CLIENTS + 100}`, '+OK');
+  const before = proxy.cpuMicros();
+  const sockets: Socket[] = [];
+  while (sockets.length < IDLE_CLIENTS) {
+    const wave = Array.from({ length: 2000 }, () => open(proxy));
+    for (const socket of wave) socket.write(`GET ${FIRST}\r\n`);
+    await Promise.all(wave.map((socket) => once(socket, 'data')));
+    sockets.push(...wave);
+  }
+  const rows = [
+    row('CPU for a new client with one GET, µs', (proxy.cpuMicros() - before) / IDLE_CLIENTS, null),
+    row(`memory with ${figure(IDLE_CLIENTS)} idle clients, MB`, proxy.residentBytes() / 1e6, { must: 250, aim: 120 }),
+  ];
+  for (const socket of sockets) socket.destroy();
+  return rows;
+}
+
+async function hotKey(proxies: readonly ServerProcess[], server: ServerProcess): Promise<string[][]> {
+  await expectReply(server, `SET ${FIRST} value`, '+OK');
+  const sockets = proxies.map(open);
+  const count = async (field: string) => (await infoField(server, field, 'stats'))!;
+  const rows = [];
+  let sentMs = performance.now();
+  const sending = setInterval(() => {
+    const batch = `*2\r\n$3\r\nGET\r\n$4\r\n${FIRST}\r\n`.repeat(HOT_READS_PER_SECOND / 1000 / sockets.length);
+    for (; sentMs < performance.now(); sentMs++) for (const socket of sockets) socket.write(batch);
+  }, 1).unref();
+  for (const mode of ['bounded', 'strict']) {
+    for (const proxy of proxies) await expectReply(proxy, `CONFIG SET local-cache ${mode}`, '+OK');
+    await sleep(1500);
+    await expectReply(server, 'CONFIG RESETSTAT', '+OK');
+    await sleep(2000);
+    const title = `${figure(HOT_READS_PER_SECOND)} GET/s of one key, two proxies, ${mode}`;
+    rows.push(row(`${title}: reads/s at the server`, (await count('keyspace_hits')) / 2, { must: 100, aim: 100 }));
+    rows.push(row('… all commands/s at the server, mostly PING', (await count('total_commands_processed')) / 2, null));
+  }
+  clearInterval(sending);
+  for (const socket of sockets) socket.destroy();
+  return rows;
+}

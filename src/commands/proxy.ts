@@ -1,0 +1,60 @@
+/**
+ * Commands that only the proxy has: its own, and those by which clients of Redis Cluster and Sentinel find a server.
+ * They belong to the cluster family; cluster.ts adds them to it.
+ */
+import type { Declaration } from './declaration';
+
+function declare(usage: string, reply: string, does: string, flags = ''): Declaration {
+  return {
+    usage,
+    flags: `${flags} noscript loading stale`.trim(),
+    reply,
+    does,
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N), N = size of the reply',
+    // `+@connection` must not allow them.
+    ...(flags === '' ? {} : { categories: '' }),
+  };
+}
+
+export const PROXY_COMMANDS = {
+  'CLUSTER HELP': declare('', 'status[]', 'Explains the subcommands of CLUSTER.'),
+  'CLUSTER INFO': declare('', 'verbatim', 'Returns the state of the cluster as a node of Redis Cluster does.'),
+  'CLUSTER KEYSLOT': declare('name', 'integer', 'Returns the slot that Redis Cluster gives to a key.'),
+  'CLUSTER MYID': declare('', 'bulk', 'Returns the id of this proxy.'),
+  'CLUSTER NODES': declare('', 'verbatim', 'Lists the proxies as nodes.'),
+  'CLUSTER SHARDS': declare('', 'map[]', 'Lists the proxies as one shard.'),
+  'CLUSTER SLOTS': declare('', 'any[]', 'Lists the proxies as the servers of all slots.'),
+  'PROXY DRAIN': declare('', 'OK', 'Closes all clients gradually, and then ends the proxy.', 'admin'),
+  'PROXY HELP': declare('', 'status[]', 'Explains the subcommands of PROXY.'),
+  'PROXY HOTKEYS': declare(
+    '[REQUESTS | BYTES | WRITES] [count]',
+    'map[]',
+    'Lists the busiest keys, with their rates per second.',
+    'admin',
+  ),
+  'PROXY READ-YOUR-WRITES': declare(
+    '<ON | OFF>',
+    'OK',
+    'Sets whether this client reads only from replicas that have its writes.',
+  ),
+  'PROXY SLOWLOG': declare('[count]', 'map[]', 'Lists slow commands, with the time of each stage.', 'admin'),
+  'SENTINEL GET-MASTER-ADDR-BY-NAME': declare('name', 'bulk[]', 'Returns the address of this proxy, for any name.'),
+  'SENTINEL HELP': declare('', 'status[]', 'Explains the subcommands of SENTINEL.'),
+  'SENTINEL MASTER': declare('name', 'map', 'Describes this proxy as a master.'),
+  'SENTINEL MASTERS': declare('', 'map[]', 'Lists this proxy as the only master.'),
+  'SENTINEL REPLICAS': declare('name', 'map[]', 'Returns an empty list.'),
+  'SENTINEL SENTINELS': declare('name', 'map[]', 'Lists the other proxies.'),
+  'SENTINEL SLAVES': declare('name', 'map[]', 'Returns an empty list.'),
+};
+
+export const PROXY_CONTAINERS = {
+  CLUSTER: { does: 'For clients of Redis Cluster.', since: '3.0.0' },
+  PROXY: { does: 'Shows and controls a proxy.', since: '7.2.0' },
+  SENTINEL: { does: 'For clients of Sentinel.', since: '2.8.4' },
+};
+
+export function isOnlyInProxy({ name }: { readonly name: string }): boolean {
+  return name.split(' ')[0] in PROXY_CONTAINERS;
+}

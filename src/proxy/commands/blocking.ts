@@ -1,0 +1,146 @@
+/**
+ * Blocking commands. Each waits on a pinned connection.
+ *
+ * If the master changes, the command is sent to the next one with the time that is left. If the connection broke, an element
+ * that was on its way is lost, as between a client and a Redis; none is delivered twice. An element that arrives for a client
+ * that has just disconnected is put back.
+ */
+import { ascii, Bytes } from '../../base';
+import { timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';
+import { BatchedCommand, type ReceivedCommand } from '../../resp';
+import type { SlotId } from '../../slots';
+import type { BlockingTask, Session } from '../clients/session';
+import { argumentsOf } from '../clients/well-formed';
+import type { ProxyNode } from '../proxy-node';
+import { blockTimeoutAt } from '../routing/argument-checks';
+import { keyNamesOf } from '../routing/command-facts';
+import type { PinnedLink } from '../servers/pinned-pool';
+import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
+import { NOT_RUN, RETRY_AFTER_MS } from '../servers/take-back';
+import type { LocalCall } from './local-call';
+import { putBack } from './put-back';
+
+/** How long the reply for a client that has disconnected is awaited. */
+const ABANDONED_MS_MAX = 1000;
+
+export function block(call: LocalCall): void {
+  const { args, node, session, spec } = call;
+  const slot = call.slotOfKeys();
+  if (slot === null) return;
+  const isStream = spec.family === 'stream';
+  const timeoutAt = isStream ? blockTimeoutAt(args) : spec.name.endsWith('MPOP') ? 1 : args.argc - 1;
+  if (timeoutAt === 0) return node.dispatch.forward(session, call.masterOf(slot));
+  if (!session.passesBarrier()) return;
+  // The server reports an invalid timeout.
+  const timeoutMs =
+    Number((isStream ? timeoutMsOf : timeoutMsOfSeconds)(call.arg(timeoutAt), node.world.clock.wallMs())) || Infinity;
+  const command = new BlockedCommand(call, slot, timeoutAt, node.beginTurn() + timeoutMs);
+  if (spec.isWrite) session.writtenGroups |= call.masterOf(slot)?.groupBit ?? 0;
+  session.beginTask(command);
+  command.attempt();
+}
+
+class BlockedCommand implements BlockingTask {
+  private readonly node: ProxyNode;
+  private readonly session: Session;
+  private readonly spec: CommandSpec;
+  private readonly args: ReceivedCommand;
+  private readonly words: Uint8Array[];
+  private link: PinnedLink | null = null;
+  private attempts = 0;
+  /** Attempts in a row that a server has refused. */
+  private refusals = 0;
+  /** Set by CLIENT UNBLOCK. */
+  private unblocked: { readonly error: string | null } | null = null;
+
+  constructor(
+    call: LocalCall,
+    private readonly slot: SlotId,
+    private readonly timeoutAt: number,
+    private readonly untilMs: number,
+  ) {
+    ({ node: this.node, session: this.session, spec: this.spec } = call);
+    this.args = BatchedCommand.copyOf(call.args);
+    this.words = argumentsOf(this.args);
+  }
+
+  get isSent(): boolean {
+    return this.link !== null;
+  }
+
+  attempt(): void {
+    const { node, session } = this;
+    node.pinned.acquire(session, this.slot, (link) => {
+      if (session.blocked !== this) return typeof link === 'string' || node.pinned.release(link);
+      return typeof link === 'string' ? session.endTask(errorLine(link)) : this.send(link);
+    });
+  }
+
+  unblock(error: string | null): void {
+    this.unblocked = { error };
+    if (this.link === null) this.endWithoutData();
+    else this.node.pinned.retire(this.link);
+  }
+
+  abandon(): void {
+    const { link } = this;
+    link?.finish();
+    this.node.world.timers.after(ABANDONED_MS_MAX, () => link?.close());
+  }
+
+  private send(link: PinnedLink): void {
+    const { spec, words } = this;
+    if (this.attempts++ > 0 && this.untilMs < Infinity) {
+      // Some versions of Redis round 0.001 s down to 0, which means no timeout.
+      const leftMs = Math.max(2, Math.ceil(this.untilMs - this.node.beginTurn()));
+      words[this.timeoutAt] = ascii(String(spec.family === 'stream' ? leftMs : leftMs / 1000));
+    }
+    if (spec.name === 'XREAD') this.resolveLastIds(link);
+    this.link = link;
+    link.isBlocked = true;
+    link.request(words, (reply) => this.answered(link, reply));
+  }
+
+  /** Replaces each `$` for later attempts, which would otherwise miss the entries in between. */
+  private resolveLastIds(link: PinnedLink): void {
+    const keys = keyNamesOf(this.spec, this.args);
+    for (const [i, key] of keys.entries()) {
+      const at = this.words.length - keys.length + i;
+      if (!new Bytes(this.words[at]).is('$')) continue;
+      link.request(['XREVRANGE', ascii(key), '+', '-', 'COUNT', 1], (reply) => {
+        const [id] = elementsOf(elementsOf(reply)[0]);
+        if (!isError(reply)) this.words[at] = id === undefined ? ascii('0') : contentOf(id);
+      });
+    }
+  }
+
+  private answered(link: PinnedLink, reply: Buffer): void {
+    const { node, session } = this;
+    const error = errorTextOf(reply);
+    const isRefused = node.isFollower && (NOT_RUN.test(error) || error.startsWith('UNBLOCKED force'));
+    this.refusals = isRefused && !link.isClosed ? this.refusals + 1 : 0;
+    const mayRepeat =
+      link.isClosed ||
+      (link.isRetired && isNull(reply)) ||
+      (isRefused && this.refusals * RETRY_AFTER_MS < node.settings.values['hold-timeout']);
+    this.link = null;
+    if (session.isClosed) {
+      link.close();
+      return putBack(node, this.slot, session, this.words, reply);
+    }
+    node.pinned.release(link);
+    if (!mayRepeat) {
+      session.endTask(reply);
+      node.tracing.tracking.afterPinned(session, this.spec, this.args);
+    } else if (this.unblocked !== null || node.beginTurn() >= this.untilMs) {
+      this.endWithoutData();
+    } else {
+      node.world.timers.after(RETRY_AFTER_MS, () => this.attempt());
+    }
+  }
+
+  private endWithoutData(): void {
+    const error = this.unblocked?.error ?? null;
+    this.session.endTask((reply) => (error === null ? reply.nullArray() : reply.error(error)));
+  }
+}

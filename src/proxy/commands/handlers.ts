@@ -1,0 +1,81 @@
+/**
+ * All commands that have a handler in the proxy, by how they are handled. The others are routed by their declarations
+ * (../routing/route.ts), or refused.
+ */
+import { commands, containerHelp, FLAG_BLOCKING, type CommandSpec } from '../../commands';
+import { acrossWorkers } from '../workers/across-workers';
+import { administrationCommands } from './administration';
+import { allGroupCommands } from './all-groups';
+import { block } from './blocking';
+import { connectionCommands } from './connection';
+import { discoveryCommands } from './discovery';
+import { toAnyGroup } from './fan-out';
+import type { LocalCommand, LocalCommands } from './local-call';
+import { publisherCommands, subscriberCommands } from './pubsub';
+import { scan } from './scan';
+import { runScript, scriptCommands } from './scripts';
+import { orGetFromServer, orSetAtServers } from './server-config';
+import { exec, transactionCommands } from './transaction';
+import { wait } from './wait';
+import { watch } from './watch';
+
+/** COMMAND INFO shows it as the tip `proxy:…`. */
+export type Handling = 'routed' | 'split' | 'all_groups' | 'pinned' | 'local' | 'refused';
+
+const toOwner: LocalCommand = (call) => {
+  const slot = call.slotOfKeys();
+  if (slot !== null) call.session.forward(call.masterOf(slot), call.args);
+};
+
+/** Without regard to other workers. */
+export const OWN_HANDLERS: LocalCommands = {
+  ...administrationCommands,
+  ...connectionCommands,
+  ...discoveryCommands,
+  ...transactionCommands,
+};
+
+const inAllWorkers = acrossWorkers(OWN_HANDLERS);
+
+const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
+  [
+    'local',
+    {
+      ...forAll(({ name }) => name.endsWith(' HELP') && !name.startsWith('SLOTCACHE'), containerHelp),
+      ...OWN_HANDLERS,
+      ...inAllWorkers,
+      'CONFIG GET': orGetFromServer(OWN_HANDLERS['CONFIG GET']),
+      'CONFIG SET': orSetAtServers(inAllWorkers['CONFIG SET']),
+    },
+  ],
+  [
+    'routed',
+    {
+      ...forAll(({ family, movableKeys }) => family === 'scripting' && movableKeys, runScript),
+      ...forAll(
+        ({ name }) => /^(?:FUNCTION (?:DUMP|LIST|STATS)|DEBUG STRINGMATCH-LEN|LOLWUT|PFSELFTEST)$/.test(name),
+        toAnyGroup,
+      ),
+      ...forAll(({ name }) => /^(?:DEBUG (?:OBJECT|DIGEST-VALUE)|PFDEBUG)$/.test(name), toOwner),
+      ...publisherCommands,
+      EXEC: exec,
+    },
+  ],
+  ['all_groups', { ...allGroupCommands, ...scriptCommands, ...subscriberCommands, SCAN: scan }],
+  [
+    'pinned',
+    { ...forAll(({ flags }) => (flags & FLAG_BLOCKING) !== 0, block), WAIT: wait, WAITAOF: wait, WATCH: watch },
+  ],
+];
+
+export const HANDLING_BY_NAME: ReadonlyMap<string, Handling> = new Map(
+  BY_HANDLING.flatMap(([handling, handlers]) => Object.keys(handlers).map((name) => [name, handling] as const)),
+);
+
+export const HANDLER_BY_ID = commands.all.map(
+  ({ name }) => BY_HANDLING.find(([, handlers]) => name in handlers)?.[1][name],
+);
+
+function forAll(isChosen: (spec: CommandSpec) => boolean, handler: LocalCommand): LocalCommands {
+  return Object.fromEntries(commands.all.filter(isChosen).map(({ name }) => [name, handler]));
+}

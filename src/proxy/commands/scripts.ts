@@ -1,0 +1,101 @@
+/**
+ * Scripts and functions. A call runs where its keys are. Loading and deleting goes to all masters.
+ */
+import { replyTypes, type ReplyWriter } from '../../resp';
+import type { Member } from '../../slots';
+import { reencode } from '../clients/well-formed';
+import type { ProxyNode } from '../proxy-node';
+import { contentOf, elementsOf, errorTextOf, integerOf, isError } from '../servers/replies';
+import { admitsAll, ask, askAll, unlessError } from './fan-out';
+import { afterBarrier, type LocalCall, type LocalCommands } from './local-call';
+import type { PartReplies } from './merge';
+import { digestIn } from './script-cache';
+
+export function runScript(call: LocalCall): void {
+  const { args, node, session, spec } = call;
+  const slot = call.slotOfKeys();
+  if (slot === null) return;
+  const master = call.masterOf(slot);
+  if (!session.admits(master)) return;
+  if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(args, 1), master);
+  else node.scripts.bodyFor(spec, args);
+  node.dispatch.forward(session, master);
+}
+
+/** The shared connection waits for the script, so these take the control links. One success is enough. */
+const toBusyServer = afterBarrier(({ args, node, session }) => {
+  session.beginTask();
+  node.sideLinks.askEach(node.backends.masters, reencode(args), (replies) => {
+    session.endTask(
+      replies.find((reply) => !isError(reply)) ??
+        replies.find((reply) => !errorTextOf(reply).startsWith('NOTBUSY')) ??
+        replies[0],
+    );
+  });
+});
+
+export const scriptCommands: LocalCommands = {
+  'FUNCTION DELETE': changeFunctions,
+  'FUNCTION FLUSH': changeFunctions,
+  'FUNCTION KILL': toBusyServer,
+  'FUNCTION LOAD': changeFunctions,
+  'FUNCTION RESTORE': changeFunctions,
+  'SCRIPT KILL': toBusyServer,
+
+  'SCRIPT EXISTS'({ args, node, reply, session, spec }) {
+    const masters = node.backends.owners(reply.protocol);
+    if (!admitsAll(session, masters, spec)) return;
+    for (const master of masters) for (let i = 2; i < args.argc; i++) node.scripts.load(digestIn(args, i), master);
+    ask(session, masters, unlessError(mergeExistence));
+  },
+
+  'SCRIPT FLUSH'({ node, session }) {
+    forgetScripts(node);
+    node.workers.ask('forgetScripts', undefined);
+    askAll(session, node, 'all ok');
+  },
+
+  'SCRIPT LOAD'({ args, node, reply, session, spec }) {
+    const masters = node.backends.owners(reply.protocol);
+    // A group that is away gets the script when it is needed.
+    const present = masters.filter(({ isAllowed, isStalled, state }) => isAllowed && !isStalled && state !== 'broken');
+    node.scripts.bodyFor(spec, args);
+    ask(session, present.length > 0 ? present : masters, (parts, writer) =>
+      writer.raw(parts.find((part) => !isError(part)) ?? parts[0]),
+    );
+  },
+};
+
+export function forgetScripts({ backends, scripts }: ProxyNode): void {
+  scripts.clear();
+  for (const backend of backends.all) backend.scripts.clear();
+}
+
+function mergeExistence(parts: PartReplies, reply: ReplyWriter): void {
+  const lists = parts.map(elementsOf);
+  reply.array(lists[0].length);
+  for (const i of lists[0].keys()) reply.integer(Number(lists.every((list) => integerOf(list[i]) === 1)));
+}
+
+function changeFunctions({ node, reply: { protocol }, session }: LocalCall): void {
+  const masters = node.backends.owners(protocol);
+  ask(session, masters, (parts, reply) => {
+    const failed = masters.filter((_, i) => isError(parts[i])).map(({ group }) => group.id);
+    if (failed.length === 0 || failed.length === parts.length) reply.raw(parts[0]);
+    else
+      reply.error(`${errorTextOf(parts.find(isError)!)} (in groups ${failed.join(', ')}; the others have succeeded)`);
+  });
+}
+
+/** Functions are stored with the data, so a group that gets its first slots lacks them. */
+export function copyFunctions({ sideLinks, world }: ProxyNode, from: Member, to: Member): void {
+  sideLinks.controlOf(from).request(['FUNCTION', 'DUMP'], (dump) => {
+    // Redis 6 has no functions.
+    if (dump[0] !== replyTypes.BULK) return;
+    sideLinks.controlOf(to).request(['FUNCTION', 'RESTORE', contentOf(dump)], (reply) => {
+      // Another proxy may have been faster.
+      if (isError(reply) && !reply.includes('already exists'))
+        world.log('warning', `Functions could not be copied to ${to.id}: ${errorTextOf(reply)}`);
+    });
+  });
+}

@@ -1,0 +1,223 @@
+/**
+ * Transaction: the commands that a client has queued since MULTI. They stay in the proxy, and leave with EXEC in one piece.
+ * So a transaction needs no connection of its own, unless it follows a WATCH. All its keys must be in one slot.
+ *
+ * The proxy has already answered QUEUED if the server refuses a command (OOM, READONLY). Its reason is added to EXECABORT.
+ */
+import { parseIntegerAt } from '../../base';
+import { FLAG_NO_MULTI, type CommandArguments, type CommandSpec } from '../../commands';
+import { BatchedCommand, encodeCommand, type ReceivedCommand, type ReplyWriter } from '../../resp';
+import {
+  DISCARD_WITHOUT_MULTI,
+  EXEC_ABORTED,
+  EXEC_WITHOUT_MULTI,
+  execAborted,
+  NESTED_MULTI,
+  NOT_IN_TRANSACTION,
+} from '../../sessions';
+import type { SlotId } from '../../slots';
+import type { Session } from '../clients/session';
+import type { ReplyReceiver } from '../clients/ticket';
+import { isWellFormed, reencode } from '../clients/well-formed';
+import { notSupported } from '../error-replies';
+import type { ProxyNode } from '../proxy-node';
+import { reasonFor } from '../routing/plan-errors';
+import { CROSS_SLOTS, FORWARD } from '../routing/route';
+import type { Backend } from '../servers/backend';
+import type { PinnedLink } from '../servers/pinned-pool';
+import { errorTextOf, isError, isNull } from '../servers/replies';
+import type { LocalCall, LocalCommands } from './local-call';
+import { Split } from './split';
+
+const RUN_AT_ONCE = /^(?:DISCARD|EXEC|MULTI|QUIT|RESET|WATCH)$/;
+/** Commands without keys that have the same effect at any server, and none on the connection. */
+const AT_ANY_SERVER = /^(?:PING|ECHO|TIME|UNWATCH|SELECT|PUBLISH|SCRIPT LOAD|DEBUG SLEEP)$/;
+/** What a queued command counts in addition to its bytes. */
+const COMMAND_OVERHEAD_BYTES = 1024;
+const MULTI = encodeCommand(['MULTI']);
+const EXEC = encodeCommand(['EXEC']);
+/** For a database that a server may have, but the proxy does not offer. */
+const FAILING_SELECT = encodeCommand(['SELECT', -1]);
+
+export class Transaction {
+  /** A command was refused, so EXEC will run none. */
+  isFailed = false;
+  memoryBytes = 0;
+  private readonly queued: {
+    readonly spec: CommandSpec;
+    readonly args: ReceivedCommand;
+    readonly message: Uint8Array;
+  }[] = [];
+  private slot: SlotId | null;
+  /** The last database that it selects; null if it has no SELECT. */
+  private database: number | null = null;
+  /** The first error of the server before EXEC. */
+  private cause = '';
+
+  constructor(
+    private readonly node: ProxyNode,
+    private readonly session: Session,
+  ) {
+    this.slot = session.watch?.slot ?? null;
+  }
+
+  get count(): number {
+    return this.queued.length;
+  }
+
+  queues(spec: CommandSpec): boolean {
+    return !RUN_AT_ONCE.test(spec.name);
+  }
+
+  /** Queues the current command of the session, or refuses it. */
+  queue(spec: CommandSpec): void {
+    const { node, session } = this;
+    const refusal = this.refusalOf(spec, session.command);
+    if (refusal !== null) {
+      this.isFailed = true;
+      return session.refuse(refusal);
+    }
+    const args = BatchedCommand.copyOf(session.command);
+    const isValid = spec.name !== 'SELECT' || this.select(parseIntegerAt(args.buffer, args.starts[1], args.ends[1]));
+    if (!this.isFailed)
+      this.queued.push({
+        spec,
+        args,
+        message: !isValid ? FAILING_SELECT : isWellFormed(args) ? args.buffer : reencode(args),
+      });
+    this.memoryBytes += args.buffer.length + COMMAND_OVERHEAD_BYTES;
+    if (this.memoryBytes > node.limits.queryBytesMax) return session.closeForInput();
+    session.beginReply();
+    session.reply.queued();
+    session.endReply();
+  }
+
+  execute(): void {
+    const { node, queued, session } = this;
+    const { watch } = session;
+    const isDenied = queued.some(({ spec, args }) => node.access.reasonAgainst(session, spec, args) !== null);
+    if (this.isFailed || isDenied) {
+      session.endTransaction();
+      return session.refuse(this.isFailed ? EXEC_ABORTED : execAborted('NOPERM the rules of the user have changed'));
+    }
+    const master = node.backends.of(this.slot ?? node.backends.firstSlot, session.reply.protocol);
+    const publishes = session.soleBackend !== master && queued.some(({ spec }) => spec.family === 'pubsub');
+    if ((watch !== null || this.database !== null || publishes) && !session.passesBarrier()) return;
+    const { tracking } = node.tracing;
+    if (session.tracker !== null)
+      for (const { spec, args } of queued) if (!spec.isWrite) tracking.afterRead(session, spec, args);
+    session.writtenGroups |= master?.groupBit ?? 0;
+    if (watch !== null) this.sendPinned(watch.takeLink());
+    else if (session.admits(master)) this.sendShared(master);
+    if (session.parkedCommand === null) session.endTransaction();
+  }
+
+  private refusalOf(spec: CommandSpec, args: CommandArguments): string | null {
+    const { route } = this.node;
+    if ((spec.flags & FLAG_NO_MULTI) !== 0) return NOT_IN_TRANSACTION;
+    if (AT_ANY_SERVER.test(spec.name)) return null;
+    if ((spec.firstKey === 0 && !spec.movableKeys) || spec.name.endsWith('SUBSCRIBE'))
+      return notSupported(`${spec.name} within MULTI`, 'send it outside of the transaction');
+    const decision = route.planKeys(spec, args);
+    if (decision === FORWARD) this.slot ??= route.slot;
+    return decision === CROSS_SLOTS || (decision === FORWARD && route.slot !== this.slot)
+      ? reasonFor(CROSS_SLOTS, route, args)
+      : null;
+  }
+
+  private select(index: number): boolean {
+    const isValid = index >= 0 && index < this.node.settings.values['databases'];
+    if (isValid) this.database = index;
+    return isValid;
+  }
+
+  /** The scripts are always loaded, because a NOSCRIPT within a transaction cannot be repaired. */
+  private loadScripts(server: Backend | PinnedLink): void {
+    const bodies = new Set(this.queued.map(({ spec, args }) => this.node.scripts.bodyFor(spec, args)));
+    for (const body of bodies) if (body !== undefined) server.request(['SCRIPT', 'LOAD', body]);
+  }
+
+  private sendShared(master: Backend): void {
+    const { queued, session } = this;
+    this.loadScripts(master);
+    master.beginFor(session);
+    master.expectFor(
+      { session, take: (_part, buffer, start, end) => this.noteCause(buffer.subarray(start, end)) },
+      0,
+      0,
+      1 + queued.length,
+    );
+    master.expectFor(
+      this.database === null
+        ? new Split(session.openParent(master), ([part], reply) => this.writeResult(part, reply), 1)
+        : this.asTask(),
+      0,
+      0,
+    );
+    master.out.constant(MULTI);
+    for (const { message } of queued) master.out.constant(message);
+    master.out.constant(EXEC);
+    if (this.database !== null) master.select(session.database);
+  }
+
+  /** Only the reply shows in which database the next commands must run. */
+  private asTask(): ReplyReceiver {
+    const { session } = this;
+    session.beginTask();
+    return {
+      session,
+      take: (_part, buffer, start, end) =>
+        session.endTask((reply) => this.writeResult(buffer.subarray(start, end), reply)),
+    };
+  }
+
+  /** @param link null if the watch was lost. Then the client tries again, as after a change of a key */
+  private sendPinned(link: PinnedLink | null): void {
+    const { node, queued, session } = this;
+    if (link === null) return session.reply.nullArray();
+    session.beginTask();
+    link.select(session.database);
+    this.loadScripts(link);
+    for (const { message } of [{ message: MULTI }, ...queued]) link.request(message, (reply) => this.noteCause(reply));
+    link.request(EXEC, (result) => {
+      node.pinned.release(link);
+      session.endTask((reply) => this.writeResult(result, reply));
+      for (const { spec, args } of queued) node.tracing.tracking.afterPinned(session, spec, args);
+    });
+    link.select(session.database, this.database !== null);
+  }
+
+  private noteCause(reply: Uint8Array): void {
+    this.cause ||= errorTextOf(reply);
+  }
+
+  private writeResult(result: Uint8Array, reply: ReplyWriter): void {
+    if (this.database !== null && !isError(result) && !isNull(result)) this.session.database = this.database;
+    if (this.cause !== '' && errorTextOf(result) === EXEC_ABORTED) reply.error(`${EXEC_ABORTED} ${this.cause}`);
+    else reply.raw(result);
+  }
+}
+
+export const transactionCommands: LocalCommands = {
+  MULTI({ node, reply, session }) {
+    if (session.transaction !== null) return reply.error(NESTED_MULTI);
+    session.transaction = new Transaction(node, session);
+    reply.ok();
+  },
+
+  DISCARD({ reply, session }) {
+    if (session.transaction === null) return reply.error(DISCARD_WITHOUT_MULTI);
+    session.endTransaction();
+    reply.ok();
+  },
+
+  UNWATCH({ reply, session }) {
+    session.endTransaction();
+    reply.ok();
+  },
+};
+
+export function exec({ reply, session }: LocalCall): void {
+  if (session.transaction === null) reply.error(EXEC_WITHOUT_MULTI);
+  else session.transaction.execute();
+}

@@ -1,0 +1,167 @@
+/**
+ * Dispatch: the path of a parsed command through the proxy.
+ *
+ * Most commands have their keys in one slot and come from a client without modes. They are only counted and forwarded.
+ * All others pass the checks in Redis' order, and are then queued after MULTI, or given to their handler (commands/).
+ *
+ * A command may be parked at several points, and then takes this path again from the start. So nothing before that
+ * point may have an effect that must not be repeated.
+ */
+import type { User } from '../acl';
+import {
+  FLAG_NO_AUTH,
+  FLAG_PROTECTED,
+  FLAG_READONLY,
+  NO_AUTH,
+  replyName,
+  type CommandArguments,
+  type CommandSpec,
+} from '../commands';
+import type { ReceivedCommand } from '../resp';
+import { DEBUG_NOT_ALLOWED, execAborted, FOR_SUBSCRIBERS, notForSubscribers } from '../sessions';
+import type { Session } from './clients/session';
+import { askAll, divide } from './commands/fan-out';
+import { HANDLER_BY_ID, HANDLING_BY_NAME, type Handling } from './commands/handlers';
+import { LocalCall } from './commands/local-call';
+import type { ProxyNode } from './proxy-node';
+import { hiddenAccessOf } from './routing/hidden-access';
+import { reasonFor } from './routing/plan-errors';
+import { ALL_GROUPS, CROSS_SLOTS, FORWARD, INVALID_ARGUMENTS, REFUSED, SPLIT, WRONG_ARITY } from './routing/route';
+import type { Backend } from './servers/backend';
+
+/** Their arguments become strings on the V8 heap. */
+const LOCAL_COMMAND_BYTES_MAX = 64 * 1024 * 1024;
+
+export class Dispatch {
+  /** No feature is in use that looks at every command. */
+  private isPlain = true;
+  private readonly call: LocalCall;
+
+  constructor(private readonly node: ProxyNode) {
+    this.call = new LocalCall(node);
+  }
+
+  /** Must be called when such a feature is turned on or off. */
+  review(): void {
+    const { clientPause, drain, localCache, replicas, tracing } = this.node;
+    this.isPlain =
+      clientPause.mode === 'none' &&
+      !drain.isLeaving &&
+      localCache.mode === 'off' &&
+      !replicas.isForAllClients &&
+      !tracing.monitors.isAny;
+  }
+
+  handlingOf(spec: CommandSpec): Handling {
+    if (!this.node.route.passes(spec)) return 'refused';
+    return (
+      HANDLING_BY_NAME.get(spec.name) ??
+      (spec.fanout === null ? 'routed' : spec.fanout === 'by key' ? 'split' : 'all_groups')
+    );
+  }
+
+  perform(session: Session, command: ReceivedCommand): void {
+    const { backends, route } = this.node;
+    const decision = route.plan(command);
+    if (
+      decision !== FORWARD ||
+      !this.isPlain ||
+      !session.isPlain ||
+      !isSimplyAllowed(session.user, route.spec, command)
+    ) {
+      session.command = command;
+      this.performInFull(session, decision);
+      return;
+    }
+    if (session.lastSpec !== route.spec) session.lastSpec = route.spec;
+    this.forward(session, backends.of(route.slot, session.reply.protocol), command);
+    if (session.parkedCommand === null) this.node.statistics.ran(route.spec.id);
+  }
+
+  /** Sends a command whose keys are in the slot of the route. */
+  forward(session: Session, backend: Backend | null, command = session.command): void {
+    const { hotKeys, route } = this.node;
+    session.forward(backend, command);
+    if (backend === null || session.parkedCommand !== null) return;
+    if ((route.spec.flags & FLAG_READONLY) === 0) session.writtenGroups |= backend.groupBit;
+    if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, backend, command);
+  }
+
+  /** Runs the handler of a command, which writes to `session.reply` or asks servers. */
+  answer(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    this.call.begin(session, spec, args);
+    HANDLER_BY_ID[spec.id]!(this.call);
+  }
+
+  private performInFull(session: Session, decision: number): void {
+    const { clientPause, route, statistics, tracing } = this.node;
+    const { spec } = route;
+    if (session.replyMode === 'skipped' && session.passesBarrier()) session.setReplyMode('on');
+    if (session.isWaiting) return;
+    const { command, replyMode, reply } = session;
+    const { errors } = reply;
+    const refusal =
+      decision >= WRONG_ARITY ? reasonFor(decision, route, command) : this.refusalOf(session, spec, decision);
+    if (decision <= WRONG_ARITY) session.lastSpec = spec;
+    if (refusal !== null) reject(session, refusal, decision <= WRONG_ARITY && spec.name === 'EXEC');
+    else if (!clientPause.parks(session, spec)) this.run(session, spec, decision);
+    if (session.parkedCommand !== null) return;
+    if (replyMode === 'skip' && session.replyMode === 'skip') session.replyMode = 'skipped';
+    if (refusal !== null) return;
+    statistics.ran(spec.id);
+    if (reply.errors !== errors) statistics.failedCalls[spec.id]++;
+    if (session.tracker !== null) tracing.tracking.afterCommand(session, spec);
+    if (tracing.monitors.isAny) tracing.monitors.show(session, spec, command);
+  }
+
+  /** For a known command with a valid number of arguments. */
+  private refusalOf(session: Session, spec: CommandSpec, decision: number): string | null {
+    const { access, drain, route, settings, siblings } = this.node;
+    const { command, connection } = session;
+    if (!session.authenticated && (spec.flags & FLAG_NO_AUTH) === 0) return NO_AUTH;
+    if (decision === CROSS_SLOTS || !route.passes(spec)) return reasonFor(decision, route, command);
+    if ((spec.flags & FLAG_PROTECTED) !== 0) {
+      const permission = settings.values['enable-debug-command'];
+      if (permission === 'no' || (permission === 'local' && !connection.isLocal)) return DEBUG_NOT_ALLOWED;
+    }
+    const isHuge = command.commandEnd - command.commandStart > LOCAL_COMMAND_BYTES_MAX;
+    if (isHuge && this.handlingOf(spec) === 'local' && spec.name !== 'ECHO')
+      return 'ERR the arguments of this command are too long';
+    const denial = access.reasonAgainst(session, spec, command);
+    if (denial !== null) return `NOPERM ${denial}`;
+    if (session.isSubscriber && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name))
+      return notForSubscribers(replyName(spec));
+    const redirection = drain.isLeaving && decision === FORWARD ? siblings.redirection(session, spec) : null;
+    return redirection ?? hiddenAccessOf(session, spec, settings);
+  }
+
+  private run(session: Session, spec: CommandSpec, decision: number): void {
+    const { node } = this;
+    const { localCache, replicas, route, tracing } = node;
+    if (session.transaction?.queues(spec) === true) return session.transaction.queue(spec);
+    if (localCache.mode !== 'off' && localCache.intercepts(session, spec, decision)) return;
+    if (!replicas.keepsOrder(session, spec, decision)) return;
+    if (session.tracker !== null) tracing.tracking.beforeRead(session, spec, session.command);
+    if (decision === FORWARD) return this.forward(session, replicas.serverFor(session, route.slot));
+    // The keys cannot be found. Any server words the error better than the proxy could.
+    if (decision === INVALID_ARGUMENTS || decision === REFUSED)
+      return session.forward(node.backends.any(session.reply.protocol), session.command);
+    session.endRun();
+    if (decision === SPLIT) return divide(session, node);
+    if (decision === ALL_GROUPS) return askAll(session, node, spec.merge!);
+    session.beginReply();
+    this.answer(session, spec, session.command);
+    session.endReply();
+  }
+}
+
+/** SORT, which has movable keys, needs a further check. */
+function isSimplyAllowed(user: User, spec: CommandSpec, args: CommandArguments): boolean {
+  return user.isUnrestricted || (!spec.movableKeys && user.allows(spec, args));
+}
+
+function reject(session: Session, error: string, isExec: boolean): void {
+  if (isExec) session.endTransaction();
+  if (session.transaction !== null) session.transaction.isFailed = true;
+  session.refuse(isExec ? execAborted(error) : error);
+}

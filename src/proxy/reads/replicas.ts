@@ -1,0 +1,113 @@
+/**
+ * Replicas: chooses the server for a read with the policy `nearest`: a current replica in the proxy's zone, else the master,
+ * else a current replica elsewhere. Each slot keeps its replica, so that two reads of a key see the same progress.
+ */
+import { ascii, globMatch } from '../../base';
+import { FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandArguments, type CommandSpec } from '../../commands';
+import type { ClusterView, Group, SlotId } from '../../slots';
+import type { Session } from '../clients/session';
+import type { ProxyNode } from '../proxy-node';
+import { isPlainRead, keyNamesOf } from '../routing/command-facts';
+import { FORWARD, SPLIT } from '../routing/route';
+import type { Backend } from '../servers/backend';
+import { ReplicaGroup, type Replica } from './replica-group';
+import { ReplicaReader } from './replica-reader';
+
+const MEASURE_EVERY_MS = 100;
+
+export class Replicas {
+  /** Whether the settings send some reads of every client to replicas. */
+  isForAllClients = false;
+  private readonly groups = new Map<number, ReplicaGroup>();
+  private patterns: readonly Uint8Array[] = [];
+  /** Null until a read could have used a replica. */
+  private cancelMeasuring: (() => void) | null = null;
+
+  constructor(private readonly node: ProxyNode) {}
+
+  get backends(): Backend[] {
+    return [...this.groups.values()].flatMap(({ backends }) => backends);
+  }
+
+  configure(): void {
+    const { values } = this.node.settings;
+    this.patterns = values['read-nearest-keys'].map((pattern) => Buffer.from(pattern));
+    this.isForAllClients = values['read-from'] === 'nearest' || this.patterns.length > 0;
+  }
+
+  /** Must be called for each command before `serverFor`. Returns false if the command was parked. */
+  keepsOrder(session: Session, spec: CommandSpec, decision: number): boolean {
+    if (session.reader === null && !this.isForAllClients) return true;
+    const reader = (session.reader ??= new ReplicaReader(session));
+    const hasKeys = decision === FORWARD || decision === SPLIT;
+    reader.mayUseReplica =
+      hasKeys &&
+      isPlainRead(spec) &&
+      session.tracker === null &&
+      session.watch === null &&
+      this.wantsNearest(reader, spec, session.command);
+    const mayWrite = (spec.flags & (FLAG_WRITE | FLAG_RUNS_SCRIPT)) !== 0;
+    return !mayWrite || reader.beginWrite(decision === FORWARD ? this.node.route.slot : null);
+  }
+
+  serverFor({ reader, reply }: Session, slot: SlotId): Backend | null {
+    const { backends, settings, statistics, world } = this.node;
+    const master = backends.of(slot, reply.protocol);
+    if (reader === null || !reader.mayUseReplica || master === null || master.group.members.length === 1) return master;
+    const { near, remote } = this.groups.get(master.group.id) ?? this.add(master.group);
+    const writtenMs = reader.writtenByMs(slot, world.clock);
+    const needsWrites = writtenMs === Infinity || (reader.readsOwnWrites ?? settings.values['read-your-writes']);
+    const sinceMs = Math.max(
+      this.node.beginTurn() - settings.values['read-lag-max'],
+      needsWrites ? writtenMs : -Infinity,
+    );
+    const isMasterAway = master.state === 'broken' || master.isStalled || !master.isAllowed;
+    const replica =
+      choose(near, slot, reply.protocol, sinceMs) ??
+      (isMasterAway ? choose(remote, slot, reply.protocol, sinceMs) : null);
+    if (replica !== null) reader.beginReplicaRead(slot);
+    const { role, zone } = (replica ?? master).member;
+    statistics.readRoutes[zone === settings.values['zone'] ? 'local' : 'remote'][role]++;
+    return replica ?? master;
+  }
+
+  /** Forgets the groups whose members or roles have changed. */
+  follow(view: ClusterView): void {
+    for (const [id, { backends, group }] of this.groups) {
+      if (JSON.stringify(view.group(id)?.members) === JSON.stringify(group.members)) continue;
+      this.groups.delete(id);
+      for (const backend of backends) backend.close();
+    }
+  }
+
+  stop(): void {
+    this.cancelMeasuring?.();
+  }
+
+  private wantsNearest({ policy }: ReplicaReader, spec: CommandSpec, args: CommandArguments): boolean {
+    if (policy !== null) return policy === 'nearest';
+    const matches = (key: Uint8Array): boolean =>
+      this.patterns.some((pattern) => globMatch(pattern, 0, pattern.length, key, 0, key.length, false));
+    return this.node.settings.values['read-from'] === 'nearest' || keyNamesOf(spec, args).map(ascii).every(matches);
+  }
+
+  private add(group: Group): ReplicaGroup {
+    const { groups, node } = this;
+    const added = new ReplicaGroup(node, group);
+    groups.set(group.id, added);
+    added.measure();
+    // They must be connected before the master fails.
+    for (const replica of added.remote) for (const protocol of [2, 3] as const) replica.backendFor(protocol);
+    this.cancelMeasuring ??= node.world.timers.every(MEASURE_EVERY_MS, () => groups.forEach((each) => each.measure()));
+    return added;
+  }
+}
+
+function choose(replicas: readonly Replica[], slot: number, protocol: 2 | 3, sinceMs: number): Backend | null {
+  for (let i = 0; i < replicas.length; i++) {
+    const replica = replicas[(slot + i) % replicas.length];
+    const backend = replica.currentAtMs > sinceMs ? replica.backendFor(protocol) : null;
+    if (backend !== null) return backend;
+  }
+  return null;
+}

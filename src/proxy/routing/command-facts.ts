@@ -1,0 +1,35 @@
+/**
+ * Facts about commands that several parts of the proxy need.
+ */
+import { stringOfBytes } from '../../base';
+import {
+  commands,
+  findKeys,
+  FLAG_READONLY,
+  KeyPositions,
+  type CommandArguments,
+  type CommandSpec,
+} from '../../commands';
+import { NAME_BYTES_MAX } from '../../sessions';
+
+/** A cursor means nothing on another server, and TOUCH and OBJECT are about the master's copy. */
+const PLAIN_READS = commands.all.map(
+  ({ family, flags, name }) =>
+    (flags & FLAG_READONLY) !== 0 && family !== 'scripting' && !/SCAN$|^TOUCH|^OBJECT/.test(name),
+);
+const positions = new KeyPositions();
+
+/** Whether any member of a group may run the command, any number of times. */
+export function isPlainRead(spec: CommandSpec): boolean {
+  return PLAIN_READS[spec.id];
+}
+
+/** One character per byte. Very long names are cut. */
+export function keyNamesOf(spec: CommandSpec, args: CommandArguments): string[] {
+  const names: string[] = [];
+  for (let i = 0, count = findKeys(spec, args, positions); i < count; i++) {
+    const at = positions.positions[i];
+    names.push(stringOfBytes(args.buffer, args.starts[at], Math.min(args.ends[at], args.starts[at] + NAME_BYTES_MAX)));
+  }
+  return names;
+}

@@ -1,0 +1,25 @@
+/**
+ * Opens connections to servers, under TLS if `tls-servers` is set.
+ */
+import type { World } from '../../base';
+import { clientTls, connect, type TlsContext } from '../../net';
+import type { ProxySettings } from '../settings';
+import type { Dial } from './link';
+
+/** A context takes milliseconds to make. After this time the files are read again, so that renewed certificates are used. */
+const CONTEXT_MS_MAX = 1000;
+
+export function dialAsSet({ clock, timers }: World, { values }: ProxySettings): Dial {
+  let known: { readonly context: TlsContext; readonly untilMs: number } | null = null;
+  return (address, handler, opened) => {
+    if (!values['tls-servers']) return connect(address, handler, opened);
+    try {
+      const nowMs = clock.monotonicMs();
+      if (known === null || nowMs > known.untilMs)
+        known = { context: clientTls(values), untilMs: nowMs + CONTEXT_MS_MAX };
+      connect(address, handler, opened, known.context);
+    } catch (error) {
+      timers.endOfTurn(() => handler.closed(error as Error));
+    }
+  };
+}

@@ -1,0 +1,172 @@
+/**
+ * PinnedPool: connections that one client uses alone for a while: for WATCH, blocking commands and WAIT.
+ *
+ * They are fenced like shared connections. If a master is lost or the lease has lapsed, they are closed at once. Before a planned
+ * change, and shortly before the lease ends, they are *retired*: a command in flight may finish, and a blocked one is
+ * interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an element.
+ */
+import type { Group, Member, SlotId } from '../../slots';
+import type { Session } from '../clients/session';
+import { tooManyPinned, unreachable } from '../error-replies';
+import type { ProxyNode } from '../proxy-node';
+import type { Backend } from './backend';
+import { epochOf, loginOf } from './link';
+import { integerOf } from './replies';
+import { SideLink } from './side-link';
+import { RETRY_AFTER_MS } from './take-back';
+
+/** For each server. */
+const IDLE_COUNT_MAX = 16;
+const IDLE_MS_MAX = 60_000;
+/** Connections beyond IDLE_COUNT_MAX stay this long, because busy clients will soon need them again. */
+const SURPLUS_MS_MAX = 1000;
+const RETIRE_MS_MAX = 1000;
+
+export class PinnedLink extends SideLink {
+  /** Its CLIENT ID at the server; null if the server does not tell it. */
+  clientId: number | null = null;
+  /** It is closed when it is released. */
+  isRetired = false;
+  idleSinceMs = 0;
+  /** It only holds a WATCH, or is in the pool. */
+  isAtRest = false;
+
+  constructor(
+    node: ProxyNode,
+    readonly group: Group,
+    readonly protocol: 2 | 3,
+    closed: () => void,
+  ) {
+    super(node, group.master!, { greeting: [...loginOf(node, protocol), ...epochOf(group)], closed });
+  }
+}
+
+interface ServerPool {
+  readonly all: Set<PinnedLink>;
+  idle: PinnedLink[];
+}
+
+export class PinnedPool {
+  private readonly servers = new Map<string, ServerPool>();
+  private layout = 0;
+
+  constructor(private readonly node: ProxyNode) {}
+
+  get all(): PinnedLink[] {
+    return [...this.servers.values()].flatMap(({ all }) => [...all]);
+  }
+
+  /** Whether no command is in flight to a server that the view is going to replace. */
+  get isSettled(): boolean {
+    return !this.all.some(({ isRetired }) => isRetired);
+  }
+
+  /**
+   * Finds an open connection to the owner of the slot, in the client's protocol and database. Waits for `hold-timeout` at most;
+   * then the result is an error. `done` is not called if the client has disconnected.
+   */
+  acquire(session: Session, slot: SlotId, done: (link: PinnedLink | string) => void): void {
+    const { backends, settings, world } = this.node;
+    const untilMs = world.clock.monotonicMs() + settings.values['hold-timeout'];
+    const found = (link: PinnedLink | string): void => {
+      if (typeof link === 'string') {
+        if (world.clock.monotonicMs() < untilMs) world.timers.after(RETRY_AFTER_MS, attempt);
+        else done(link);
+      } else if (session.isClosed) {
+        this.release(link);
+      } else {
+        link.isAtRest = false;
+        link.select(session.database);
+        done(link);
+      }
+    };
+    const attempt = (): void => {
+      if (session.isClosed) return;
+      this.node.beginTurn();
+      const backend = backends.of(slot, session.reply.protocol);
+      if (backend === null) done(this.node.noOwner);
+      else if (backend.isAllowed && backend.state !== 'broken') this.take(backend, found);
+      else (backend.isParking ? found : done)(backend.refusal());
+    };
+    attempt();
+  }
+
+  /** The caller must have undone what it changed on the connection. */
+  release(link: PinnedLink): void {
+    if (link.isRetired || link.isClosed) return link.close();
+    link.isBlocked = false;
+    link.isAtRest = true;
+    link.idleSinceMs = this.node.world.clock.monotonicMs();
+    this.servers.get(link.member.id)!.idle.push(link);
+  }
+
+  /** Ends a blocked command as a timeout does, and closes the link after its last reply. */
+  retire(link: PinnedLink): void {
+    const { sideLinks, world } = this.node;
+    if (link.isAtRest) link.close();
+    if (link.isRetired || link.isClosed) return;
+    link.isRetired = true;
+    world.timers.after(RETIRE_MS_MAX, () => link.close());
+    // It is repeated, because it may arrive before the command.
+    const unblock = (): void => {
+      if (link.isClosed || !link.isBlocked) return;
+      if (link.clientId === null) return link.finish();
+      sideLinks
+        .controlOf(link.member)
+        .request(['CLIENT', 'UNBLOCK', link.clientId], () => world.timers.after(RETRY_AFTER_MS, unblock));
+    };
+    unblock();
+  }
+
+  /** Must be called when the view or the lease has changed. */
+  review(): void {
+    const { backends, mayServe, router } = this.node;
+    for (const link of this.all) {
+      const now = router.view.group(link.group.id);
+      const isSwitching = now?.state === 'switching';
+      if (now === null || now.master?.id !== link.member.id || now.epoch > link.group.epoch + Number(isSwitching))
+        link.close();
+      else if (now.state !== 'serving' || !mayServe || this.layout !== backends.layout) this.retire(link);
+    }
+    this.layout = backends.layout;
+  }
+
+  closeAllTo({ id }: Member): void {
+    for (const link of this.servers.get(id)?.all ?? []) link.close();
+  }
+
+  closeIdle(nowMs: number): void {
+    for (const { idle } of this.servers.values()) {
+      for (const [i, link] of idle.entries())
+        if (nowMs - link.idleSinceMs > (i < idle.length - IDLE_COUNT_MAX ? SURPLUS_MS_MAX : IDLE_MS_MAX)) link.close();
+    }
+  }
+
+  private take(backend: Backend, found: (link: PinnedLink | string) => void): void {
+    const pool: ServerPool = this.servers.get(backend.id) ?? { all: new Set(), idle: [] };
+    const countMax = this.node.settings.values['pinned-max'];
+    this.servers.set(backend.id, pool);
+    for (let i = pool.idle.length - 1; i >= 0; i--)
+      if (pool.idle[i].protocol === backend.protocol) return found(pool.idle.splice(i, 1)[0]);
+    if (pool.all.size >= countMax) pool.idle[0]?.close();
+    if (pool.all.size >= countMax) found(tooManyPinned(backend.id));
+    else this.open(pool, backend, found);
+  }
+
+  private open(pool: ServerPool, backend: Backend, found: (link: PinnedLink | string) => void): void {
+    const link = new PinnedLink(this.node, backend.group, backend.protocol, () => {
+      pool.all.delete(link);
+      pool.idle = pool.idle.filter((other) => other !== link);
+    });
+    pool.all.add(link);
+    link.isAtRest = true;
+    // The shared connection finds out whether the server is down.
+    backend.open();
+    link.request(['CLIENT', 'ID'], (reply) => {
+      if (link.isClosed) return found(unreachable(backend.id));
+      link.clientId = integerOf(reply);
+      this.node.sideLinks.controlOf(link.member);
+      found(link);
+    });
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Workers: what the processes of one proxy ask each other, so that clients see one proxy. Each worker is a whole ProxyNode,
+ * with its own connections and lease. Questions and answers are JSON; bin/workers/ carries them.
+ */
+import { ascii, stringOfBytes } from '../../base';
+import { commands, resolve } from '../../commands';
+import type { Fields } from '../../metrics';
+import { memoryPair } from '../../net';
+import { encodeCommand } from '../../resp';
+import type { SlowEntry } from '../../sessions';
+import { Session } from '../clients/session';
+import { OWN_HANDLERS } from '../commands/handlers';
+import { LocalCall } from '../commands/local-call';
+import { forgetScripts } from '../commands/scripts';
+import type { ProxyNode } from '../proxy-node';
+import type { HotKey, HotMeasure } from '../reads/hot-keys';
+import { summedFieldsOf } from '../reports/info';
+import type { SlowRequest } from '../reports/slow-log';
+
+/** The id of a client shows its worker. */
+const IDS_PER_WORKER = 10 ** 12;
+
+export interface WorkerQuestion {
+  readonly name: string;
+  readonly value: unknown;
+  /** Workers that start later get it too. */
+  readonly isLasting: boolean;
+}
+
+export interface WorkerChannel {
+  /** From 1 on; no other running worker of the proxy has it. */
+  readonly number: number;
+  /** Called by `start` before the node listens. */
+  join(node: ProxyNode): Promise<void>;
+  /** `done` gets the results of `Workers.answer` in the other workers. */
+  askOthers(question: WorkerQuestion, done?: (answers: unknown[]) => void): void;
+}
+
+const ANSWERS = {
+  command: runCommand,
+  forgetScripts: (node: ProxyNode): void => forgetScripts(node),
+  hotKeys: (node: ProxyNode, { count, measure }: { count: number; measure: HotMeasure }): HotKey[] =>
+    node.hotKeys.top(measure, count),
+  info: (node: ProxyNode): Fields => summedFieldsOf(node),
+  invalidate: (node: ProxyNode, { id, keys }: { id: number; keys: readonly string[] | null }): boolean =>
+    node.sessions.has(id) && node.tracing.tracking.deliver(id, keys),
+  monitorLine: (node: ProxyNode, line: string): void => node.tracing.monitors.send(line),
+  monitors: (node: ProxyNode, { isOn, worker }: { isOn: boolean; worker: number }): void =>
+    node.tracing.monitors.setElsewhere(worker, isOn),
+  slowLog: (node: ProxyNode, count: number): (SlowEntry & SlowRequest)[] => node.tracing.slowLog.last(count),
+};
+
+type Name = keyof typeof ANSWERS;
+type Value<N extends Name> = Parameters<(typeof ANSWERS)[N]>[1];
+type Answer<N extends Name> = ReturnType<(typeof ANSWERS)[N]>;
+
+export class Workers {
+  /** Null if the proxy is a single process. Must be set before the node starts. */
+  channel: WorkerChannel | null = null;
+
+  constructor(private readonly node: ProxyNode) {}
+
+  get number(): number {
+    return this.channel?.number ?? 0;
+  }
+
+  get firstClientId(): number {
+    return this.number * IDS_PER_WORKER;
+  }
+
+  /** Whether a client with this id would belong to another worker. */
+  isElsewhere(id: number): boolean {
+    return this.channel !== null && id > IDS_PER_WORKER && Math.floor(id / IDS_PER_WORKER) !== this.number;
+  }
+
+  /** Asks the other workers. */
+  ask<N extends Name>(name: N, value: Value<N>, done?: (answers: Answer<N>[]) => void, isLasting = false): void {
+    if (this.channel === null) done?.([]);
+    else this.channel.askOthers({ name, value, isLasting }, done as (answers: unknown[]) => void);
+  }
+
+  /** Asks this worker too. */
+  askAll<N extends Name>(name: N, value: Value<N>, done: (answers: Answer<N>[]) => void): void {
+    this.ask(name, value, (others) => done([this.answer({ name, value }) as Answer<N>, ...others]));
+  }
+
+  /** Undefined for a question of a newer version. */
+  answer({ name, value }: Omit<WorkerQuestion, 'isLasting'>): unknown {
+    this.node.beginTurn();
+    return ANSWERS[name as Name]?.(this.node, value as never);
+  }
+}
+
+/** The worker of the client has checked the command. Strings have one character per byte. */
+function runCommand(node: ProxyNode, words: readonly string[]): string {
+  const session = new Session(0, node, memoryPair(node.world.timers)[0].connection);
+  const message = encodeCommand(words.map(ascii));
+  const { parser } = session;
+  const call = new LocalCall(node);
+  session.setAuthenticated(true);
+  parser.feed(message, 0, message.length);
+  parser.next();
+  call.begin(session, resolve(commands, parser)!, parser);
+  return stringOfBytes(call.capture(OWN_HANDLERS[call.spec.name]));
+}
