@@ -160,8 +160,9 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
   /**
    * CONFIG SET, with names and values alternating. Returns null if all were set; otherwise none was, and the
    * result is the error reply, including "ERR". `allowProtected`: this client may change protected settings.
+   * `unlocked`: immutable settings whose change the caller applies itself.
    */
-  change(pairs: readonly string[], allowProtected: boolean): string | null {
+  change(pairs: readonly string[], allowProtected: boolean, unlocked: readonly string[] = []): string | null {
     if (pairs.length % 2 !== 0) return 'ERR syntax error';
     const changes: Change[] = [];
     const seen = new Set<string>();
@@ -172,7 +173,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
         return `ERR Unknown option or number of arguments for CONFIG SET - '${pairs[i]}'`;
       }
       const { immutable = false, protected: isProtected = false } = entry.setting.traits;
-      if (immutable) return changeFailed(pairs[i], "can't set immutable config");
+      if (immutable && !unlocked.includes(entry.name)) return changeFailed(pairs[i], "can't set immutable config");
       if (isProtected && !allowProtected) return changeFailed(pairs[i], "can't set protected config");
       if (seen.has(shownName)) return changeFailed(pairs[i], 'duplicate parameter');
       seen.add(shownName);

@@ -16,12 +16,11 @@ const MEBIBYTE = 1024 * 1024;
 const BIND_ADDRESSES_MAX = 16;
 
 /** Settings for listening and admission. `port` is the default port of this kind of node. */
-export function listenerSettings(port: number, canReopen = false) {
-  const immutable = !canReopen;
+export function listenerSettings(port: number) {
   return {
-    port: integer(port, { max: 65535, immutable, does: 'TCP port to listen on; 0 for none.' }),
+    port: integer(port, { max: 65535, immutable: true, does: 'TCP port to listen on; 0 for none.' }),
     bind: words(['*', '-::*'], {
-      immutable,
+      immutable: true,
       check: (addresses) => (addresses.length > BIND_ADDRESSES_MAX ? 'Too many bind addresses specified.' : null),
       does: 'Addresses to listen on; one that begins with "-" may be missing on the machine.',
     }),
@@ -38,7 +37,7 @@ export function listenerSettings(port: number, canReopen = false) {
       sensitive: true,
       does: 'Password that clients must give by AUTH or HELLO; empty for none.',
     }),
-    ...tlsSettings(canReopen),
+    ...tlsSettings(),
   };
 }
 

@@ -9,9 +9,9 @@
 import { integer, oneOf, text, yesNo, type SettingsValues } from '../base';
 import { TLS_VERSIONS } from './tls-files';
 
-export function tlsSettings(canReopen = false) {
+export function tlsSettings() {
   return {
-    'tls-port': integer(0, { max: 65535, immutable: !canReopen, does: 'TCP port to listen on for TLS; 0 for none.' }),
+    'tls-port': integer(0, { max: 65535, immutable: true, does: 'TCP port to listen on for TLS; 0 for none.' }),
     'tls-cert-file': text('', { does: 'File of the certificate for clients, with its chain, PEM.' }),
     'tls-key-file': text('', { does: 'File of its private key, PEM.' }),
     'tls-key-file-pass': text('', { sensitive: true, does: 'Password of that file, if it has one.' }),

@@ -37,7 +37,7 @@ const MEBIBYTE = 1024 * KIBIBYTE;
 const PERMISSION = ['no', 'yes', 'local'] as const;
 
 const EFFECTIVE_SETTINGS = {
-  ...listenerSettings(6379, true),
+  ...listenerSettings(6379),
   ...clientSettings(),
   'client-output-buffer-limit': outputLimits(
     {

@@ -6,13 +6,14 @@ import { NO_KEYS } from '../blocking';
 import type { DataNode } from '../data-node';
 import type { NodeCall } from '../node-call';
 
-const NAMES = ['port', 'tls-port', 'bind'];
+export const LISTENER_SETTINGS = ['port', 'tls-port', 'bind'];
 const reopening = new WeakSet<DataNode>();
 
 /** The first of these settings that the pairs of name and value would change; undefined if there is none. */
 export function changedListenerSetting({ settings }: DataNode, pairs: readonly string[]): string | undefined {
   return pairs.find(
-    (name, i) => i % 2 === 0 && NAMES.includes(name.toLowerCase()) && settings.getText(name) !== pairs[i + 1],
+    (name, i) =>
+      i % 2 === 0 && LISTENER_SETTINGS.includes(name.toLowerCase()) && settings.getText(name) !== pairs[i + 1],
   );
 }
 
@@ -30,7 +31,7 @@ export function changeListeners(
   if (!call.mayBlock) return reply.error(failed('it cannot be changed in a transaction'));
   if (reopening.has(node)) return reply.error(failed('another change of the listeners is in progress'));
   const former = pairs.map((word, i) => (i % 2 === 0 ? word : (settings.getText(pairs[i - 1]) ?? '')));
-  const error = settings.change(pairs, mayChangeProtected);
+  const error = settings.change(pairs, mayChangeProtected, LISTENER_SETTINGS);
   if (error !== null) return reply.error(error);
   call.block({ ...NO_KEYS, timeoutMs: 0, replyTimeout: (writer) => writer.ok() });
   const { parked } = session;
@@ -52,7 +53,7 @@ async function reopen(node: DataNode, former: readonly string[]): Promise<boolea
     return true;
   } catch (error) {
     log(error);
-    settings.change(former, true);
+    settings.change(former, true, LISTENER_SETTINGS);
     await serverSockets.reopen(settings).catch(log);
     return false;
   } finally {

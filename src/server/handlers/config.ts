@@ -7,7 +7,7 @@
 import { rewriteSettingsFile } from '../../base';
 import type { Handlers, server } from '../../commands';
 import type { NodeHandler } from '../node-call';
-import { changedListenerSetting, changeListeners } from './config-listeners';
+import { changedListenerSetting, changeListeners, LISTENER_SETTINGS } from './config-listeners';
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
@@ -39,7 +39,7 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
     const pairs = call.textsFrom(2);
     const listener = changedListenerSetting(call.node, pairs);
     if (listener !== undefined) return changeListeners(call, listener, pairs, mayChangeProtected);
-    const error = settings.change(pairs, mayChangeProtected);
+    const error = settings.change(pairs, mayChangeProtected, LISTENER_SETTINGS);
     if (error === null) call.reply.ok();
     else call.reply.error(error);
   },
