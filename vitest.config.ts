@@ -17,8 +17,8 @@ const SLOW = [
 ];
 
 /**
- * These replace modules or globals, close shared servers, or measure their process, so each gets a process of its own. The other files share
- * processes, because loading the source again for each one would take a quarter of the time.
+ * These replace modules or globals, close shared servers, or measure their process, so each gets a process of its own.
+ * The other files share processes, because loading the source again for each one would take a quarter of the time.
  */
 const ISOLATED = [
   'test/base/buffers.test.ts',

@@ -1,5 +1,6 @@
 /**
- * The messages between the supervisor of a proxy and its workers. The supervisor outlives upgrades, so their form must stay.
+ * The messages between the supervisor of a proxy and its workers. The supervisor outlives upgrades, so their form must
+ * stay.
  */
 import type { Address } from '../../src/net';
 import type { WorkerQuestion } from '../../src/proxy';
@@ -16,5 +17,8 @@ export type WorkerMessage =
   | { readonly kind: 'join' }
   | { readonly kind: 'ready'; readonly addresses: readonly Address[] }
   | { readonly kind: 'resize'; readonly count: number }
-  /** `retire`: other workers take the new clients. `drain`: the whole proxy ends; a worker reports the end of that with it. */
+  /**
+   * `retire`: other workers take the new clients. `drain`: the whole proxy ends; a worker reports the end of that with
+   * it.
+   */
   | { readonly kind: 'retire' | 'drain' };

@@ -1,6 +1,6 @@
 /**
- * Supervisor: the first process of `cache-proxy --workers N`. It owns the ports, hands connections to the workers in turn,
- * replaces workers that die, and passes their questions on. It handles no commands.
+ * Supervisor: the first process of `cache-proxy --workers N`. It owns the ports, hands connections to the workers in
+ * turn, replaces workers that die, and passes their questions on. It handles no commands.
  *
  * At SIGUSR2 it starts new workers from the files that are installed now. The old ones retire only when all new ones
  * listen, so no connection is refused, and a version that cannot start changes nothing.

@@ -16,8 +16,8 @@ const LATIN1 = Buffer.prototype as {
 const { fromCharCode } = String;
 
 /**
- * `text.charCodeAt(at)`. V8 has many kinds of strings, and scripts produce all of them. So the lookup of the method would
- * be megamorphic, which makes a loop three times as slow (measured, Node 20).
+ * `text.charCodeAt(at)`. V8 has many kinds of strings, and scripts produce all of them. So the lookup of the method
+ * would be megamorphic, which makes a loop three times as slow (measured, Node 20).
  */
 export function byteAt(text: string, at: number): number {
   return String.prototype.charCodeAt.call(text, at);

@@ -4,9 +4,9 @@
  * These functions are pure and take words, so that a node with another command parser (cache-config) can use them
  * too.
  *
- * On a config server, there is one user, `default`, whose password is the setting `requirepass`. If that is empty, every password is
- * accepted, as in Redis. Passwords are compared by their digests, so the time that a comparison takes reveals
- * nothing about them.
+ * On a config server, there is one user, `default`, whose password is the setting `requirepass`. If that is empty,
+ * every password is accepted, as in Redis. Passwords are compared by their digests, so the time that a comparison takes
+ * reveals nothing about them.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { Bytes, parseInt64 } from '../base';

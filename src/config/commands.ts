@@ -54,8 +54,8 @@ const PATIENCE_MS = 3000;
 /** Timeout of commands that wait for an operation to end, ms. */
 const LONG_PATIENCE_MS = 60_000;
 /**
- * Timeout of a lease renewal, ms. Long enough for a leader that is saving to a slow disk, and shorter than a lease, which
- * counts from the sending: a later answer would be useless.
+ * Timeout of a lease renewal, ms. Long enough for a leader that is saving to a slow disk, and shorter than a lease,
+ * which counts from the sending: a later answer would be useless.
  */
 const LEASE_PATIENCE_MS = 700;
 /** Default number of events and reports in a reply. */

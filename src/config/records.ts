@@ -169,7 +169,10 @@ export type ConfigCommand =
   | { readonly does: 'resume-failover'; readonly group: number }
   | { readonly does: 'set'; readonly name: ClusterSettingName; readonly value: number }
   | { readonly does: 'set-slot-rules'; readonly rules: readonly string[]; readonly force: boolean }
-  /** Replaces the line of a user if it is still `before`. '' stands for no user. Lines have no passwords, only their hashes. */
+  /**
+   * Replaces the line of a user if it is still `before`. '' stands for no user. Lines have no passwords, only their
+   * hashes.
+   */
   | { readonly does: 'set-user'; readonly name: string; readonly before: string; readonly after: string }
   /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
   | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }

@@ -13,7 +13,9 @@ import { toText } from './runtime/numbers';
 import { Table } from './runtime/table';
 import { typeOf, type LuaFunction, type LuaValue } from './runtime/values';
 
-/** What comes from Lua. nil is null. A string is a Buffer if it is not UTF-8. A table with the keys 1 to n is an array. */
+/**
+ * What comes from Lua. nil is null. A string is a Buffer if it is not UTF-8. A table with the keys 1 to n is an array.
+ */
 export type SandboxOutput =
   null | boolean | number | string | Buffer | SandboxOutput[] | { [key: string]: SandboxOutput };
 

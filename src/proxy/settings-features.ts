@@ -1,5 +1,6 @@
 /**
- * The settings of what a proxy does besides forwarding: reads from replicas, the local cache, discovery, workers and logs.
+ * The settings of what a proxy does besides forwarding: reads from replicas, the local cache, discovery, workers and
+ * logs.
  */
 import { integer, LONG_MAX, memory, oneOf, text, words, yesNo } from '../base';
 import { isAddress } from '../views';

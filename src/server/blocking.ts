@@ -53,7 +53,10 @@ export interface BlockingSession {
   database: Database;
   /** Runs the parked command again. Returns whether its wait is over. */
   retry(parked: Parked): boolean;
-  /** Ends the wait with an error, or, if `error` is null, with the reply for a timeout. Returns whether a command was parked. */
+  /**
+   * Ends the wait with an error, or, if `error` is null, with the reply for a timeout. Returns whether a command was
+   * parked.
+   */
   unblock(error: string | null): boolean;
 }
 

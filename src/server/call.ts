@@ -314,7 +314,9 @@ export class Call extends CommandCall {
 
   // ── changes ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Counts changes to the keyspace, for save points. If there are any, publishes the event of the key in argument i. */
+  /**
+   * Counts changes to the keyspace, for save points. If there are any, publishes the event of the key in argument i.
+   */
   changed(count = 1, event: KeyEvent | null = null, i = 1): void {
     this.node.changes += count;
     if (event !== null && count > 0) this.notify(event, i);

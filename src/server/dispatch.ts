@@ -3,8 +3,8 @@
  *
  * Commands of clients, of a file that is loaded, and of the master's stream all take this path. The checks come in
  * Redis' order: the command exists, arity, permission, authentication, ACL, state of the node, memory. A command that
- * passes runs, or is queued after MULTI. EXEC runs the queued commands after only the check of the ACL. Commands from a file or
- * from the master (`replay`, see replay.ts) passed them where they first ran.
+ * passes runs, or is queued after MULTI. EXEC runs the queued commands after only the check of the ACL. Commands from a
+ * file or from the master (`replay`, see replay.ts) passed them where they first ran.
  *
  * Only this class appends commands to the journal. A command that changed something propagates itself, unless its
  * handler has propagated something else (`Call.propagate`). Everything that one call of `perform` propagates is one
@@ -156,7 +156,9 @@ export class Dispatch {
     blocking.serve();
   }
 
-  /** Refuses a command that the client's user may not run. Queued and blocked commands are checked again when they run. */
+  /**
+   * Refuses a command that the client's user may not run. Queued and blocked commands are checked again when they run.
+   */
   private isDenied(session: Session, spec: CommandSpec, args: ReceivedCommand, prefix = 'NOPERM'): boolean {
     const reason = this.node.access.reasonAgainst(session, spec, args);
     if (reason !== null) this.reject(session, spec, `${prefix} ${reason}`);

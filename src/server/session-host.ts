@@ -1,8 +1,8 @@
 /**
  * SessionHost: what a session uses of its node. A DataNode is one.
  *
- * The interface keeps Session independent of the rest of the node, and lets a Replayer run the commands of a file or of a master
- * through the same class.
+ * The interface keeps Session independent of the rest of the node, and lets a Replayer run the commands of a file or of
+ * a master through the same class.
  */
 import type { User } from '../acl';
 import type { Output, World } from '../base';

@@ -2,7 +2,8 @@
  * TrackingTable: tells clients when keys change that they may have cached (CLIENT TRACKING).
  *
  * By default the node remembers who has read a key, and forgets it with the first invalidation. With BCAST it remembers
- * nothing, and sends all changed keys of a prefix at the end of the turn. As in Redis, the database of a key is ignored.
+ * nothing, and sends all changed keys of a prefix at the end of the turn. As in Redis, the database of a key is
+ * ignored.
  */
 import { stringOfBytes, type Bytes, type Setting, type Settings } from '../base';
 import {

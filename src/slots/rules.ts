@@ -1,8 +1,9 @@
 /**
  * SlotRules: keep keys together that have no hash tag, because a library has named them.
  *
- * A rule is a prefix, a star and one more character: with `bull:*:`, the keys `bull:mail:wait` and `bull:mail:active` are both hashed
- * as `bull:mail:`. A key with a `{` is not affected. The rules decide where keys are stored, so all proxies need the same ones.
+ * A rule is a prefix, a star and one more character: with `bull:*:`, the keys `bull:mail:wait` and `bull:mail:active`
+ * are both hashed as `bull:mail:`. A key with a `{` is not affected. The rules decide where keys are stored, so all
+ * proxies need the same ones.
  */
 import { ascii, sameBytes } from '../base';
 import { refuse } from './groups';

@@ -342,7 +342,9 @@ export class Journal implements RemovalListener {
     return this;
   }
 
-  /** Appends a DEL, or `command`, for a key that was removed without a command, because it has expired or was evicted. */
+  /**
+   * Appends a DEL, or `command`, for a key that was removed without a command, because it has expired or was evicted.
+   */
   keyRemoved(database: Database, key: Bytes, _isEvicted?: boolean, command = DEL): void {
     if (!this.isActive) return;
     this.begin(database.index, 2).fixed(command).word(key);

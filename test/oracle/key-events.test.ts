@@ -10,6 +10,8 @@ import { randomSentence, type Sentence } from '../fuzz/sentences';
 import { OracleStage, oracleVersion, SEED } from './oracle-stage';
 
 const WRITES = commands.all.filter((spec) => isSpoken(spec) && spec.isWrite);
+/** Which of two expiries is later can depend on when the commands ran. */
+const BY_A_MILLISECOND = /^P?EXPIRE .* (GT|LT)\b/is;
 
 /** Returns a function that runs commands, and returns the events of each. */
 async function listenTo(port: number): Promise<(sentences: readonly Sentence[]) => Promise<string[]>> {
@@ -47,7 +49,7 @@ test.skipIf(oracleVersion === null)('keyspace notifications', async () => {
   for (let round = 0; round < 100; round++) {
     const sentences = Array.from({ length: 400 }, () =>
       randomSentence(random, WRITES[random.below(WRITES.length)]),
-    ).filter((words) => !hasNewerOption(words));
+    ).filter((words) => !hasNewerOption(words) && !BY_A_MILLISECOND.test(words.join(' ')));
     const [ours, theirs] = await Promise.all(sides.map((run) => run(sentences)));
     for (const [, name] of ours.join().matchAll(/__:([\w-]+)/g)) names.add(name);
     const i = sentences.findIndex((_, at) => ours[at] !== theirs[at]);

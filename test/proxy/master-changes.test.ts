@@ -135,3 +135,15 @@ test('reads go to a current replica nearby, else to the master, else to a remote
   await master.stop();
   await expect.poll(() => say('GET who'), PATIENTLY).toBe('far');
 });
+
+test.each(['lease', 'view'])('no reply passes a pinned connection after the %s has fenced its server', (fence) => {
+  const { client, cluster } = fake();
+  cluster.ask(client, `WATCH ${LOWER}\r\nMULTI\r\nINCR ${LOWER}\r\n`, 50);
+  const pinned = cluster.proxy.pinned.all[0];
+  cluster.a.isHeld = true;
+  cluster.ask(client, 'EXEC\r\n');
+  if (fence === 'lease') cluster.config.state = 'silent';
+  else expect(cluster.push({ epoch: 2, master: 'a', state: 'switching' })).toBeGreaterThan(cluster.inForce);
+  cluster.pass(1100);
+  expect([pinned.isClosed, client.text]).toEqual([true, expect.stringMatching(/QUEUED\r\n-UNKNOWNOUTCOME/)]);
+});

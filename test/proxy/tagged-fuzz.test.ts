@@ -1,6 +1,6 @@
 /**
- * Tagged requests through a proxy whose connections break and whose servers stall or change their epoch; and readers of the
- * local caches of two proxies. `REQUESTS=10000000 npm run test:slow -- tagged` is the long run.
+ * Tagged requests through a proxy whose connections break and whose servers stall or change their epoch; and readers of
+ * the local caches of two proxies. `REQUESTS=10000000 npm run test:slow -- tagged` is the long run.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -60,7 +60,7 @@ async function request(client: Client, counters: Counter[]): Promise<() => void>
   return () => (result === null ? assert.equal(kind, 999) : a.check(Array.isArray(result) ? result[0] : result, 1));
 }
 
-test('no reply is crossed, lost or doubled', async () => {
+test('no reply is crossed, lost or doubled', { timeout: REQUESTS }, async () => {
   const peers = await startPeers(3);
   const groups = peers.map((peer) => [peer]);
   const { node, port } = await startProxy(peers, { 'in-flight-max': '500' });

@@ -228,7 +228,10 @@ export class ServerStage extends TcpStage {
   }
 }
 
-/** Three nodes behind a proxy, all connected over TCP. For cases whose keys are in several slots, all keys can be put into one. */
+/**
+ * Three nodes behind a proxy, all connected over TCP. For cases whose keys are in several slots, all keys can be put
+ * into one.
+ */
 export class ProxyStage extends TcpStage {
   private readonly nodes = [makeNode(), makeNode(), makeNode()];
   private proxy: ProxyNode | null = null;

@@ -30,7 +30,10 @@ export abstract class ClientState extends ReplyQueue {
   reader: ReplicaReader | null = null;
   /** Null unless the local cache is on. */
   cacheReader: CacheReader | null = null;
-  /** For WAIT, as masks of `Backend.groupBit`: the groups that it has written to, and those of them that have failed over since. */
+  /**
+   * For WAIT, as masks of `Backend.groupBit`: the groups that it has written to, and those of them that have failed
+   * over since.
+   */
   writtenGroups = 0;
   lostGroups = 0;
 

@@ -18,7 +18,9 @@ export class Drain {
 
   constructor(private readonly node: ProxyNode) {}
 
-  /** The node emits `shutdown` at the end. It accepts clients until then, because a load balancer needs time to notice. */
+  /**
+   * The node emits `shutdown` at the end. It accepts clients until then, because a load balancer needs time to notice.
+   */
   begin(isLeaving = true): void {
     if (this.isActive) return;
     const { dispatch, sessions, settings, world } = this.node;

@@ -1,10 +1,10 @@
 /**
  * ParkedSessions: the sessions whose next command waits for its server, and the bytes that they keep.
  *
- * The proxy cannot send commands to a server while its group changes the master, while the server is unreachable or does not keep up, or
- * while the proxy has no lease. Then a command for this server waits in its session together with everything that the
- * client sent after it, so the order is kept. The client is not read from meanwhile. Commands for other groups are
- * not affected. While a master changes, this happens:
+ * The proxy cannot send commands to a server while its group changes the master, while the server is unreachable or
+ * does not keep up, or while the proxy has no lease. Then a command for this server waits in its session together with
+ * everything that the client sent after it, so the order is kept. The client is not read from meanwhile. Commands for
+ * other groups are not affected. While a master changes, this happens:
  *
  *     planned change     the group is `switching`. New commands are parked; those in flight get 1 s to finish. Then
  *                        the proxy reports that the view is in force, and the change continues

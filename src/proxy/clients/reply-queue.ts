@@ -1,8 +1,8 @@
 /**
  * ReplyQueue: the replies of one client, in the order of its commands. A Session is one.
  *
- * Replies for the first ticket (ticket.ts) go straight to `out`; those for later tickets are kept until their turn. What
- * the proxy writes itself, including pushes, takes a ticket too if other replies must go before it. When a client
+ * Replies for the first ticket (ticket.ts) go straight to `out`; those for later tickets are kept until their turn.
+ * What the proxy writes itself, including pushes, takes a ticket too if other replies must go before it. When a client
  * disconnects, its tickets stay in the queues of the servers without a session, and their replies are dropped.
  */
 import Denque from 'denque';
@@ -61,7 +61,9 @@ export abstract class ReplyQueue implements Flushable {
     this.endReply();
   }
 
-  /** Returns the writer for a push; `endPush` must follow. An invalidation must not overtake the reply that it is about. */
+  /**
+   * Returns the writer for a push; `endPush` must follow. An invalidation must not overtake the reply that it is about.
+   */
   beginPush(): ReplyWriter {
     const { pushWriter, scratch } = this.node;
     pushWriter.protocol = this.reply.protocol;

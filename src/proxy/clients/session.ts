@@ -1,8 +1,9 @@
 /**
  * Session: one client of the proxy, from its first byte to its last.
  *
- * Commands are parsed in the buffer in which they arrive, and are sent to servers as they are. Consecutive commands
- * for one backend, a *run*, are copied as one piece and share one ticket. Replies leave in one write at the end of the turn.
+ * Commands are parsed in the buffer in which they arrive, and are sent to servers as they are. Consecutive commands for
+ * one backend, a *run*, are copied as one piece and share one ticket. Replies leave in one write at the end of the
+ * turn.
  *
  * A session can wait in two ways, and all later commands of the client wait with it:
  *
@@ -10,8 +11,8 @@
  *            (parked-sessions.ts), for a pause, for the local cache, or at a *barrier* for all earlier replies.
  *   task     A command has begun after a barrier, and writes its reply later. It needs several steps or a pinned connection.
  *
- * A client that waits, or sends faster than servers answer, is not read from. So it cannot fill the queues that it shares
- * with others. A client that does not read its replies is closed at a limit.
+ * A client that waits, or sends faster than servers answer, is not read from. So it cannot fill the queues that it
+ * shares with others. A client that does not read its replies is closed at a limit.
  */
 import { EMPTY_BUFFER } from '../../base';
 import type { CommandSpec } from '../../commands';

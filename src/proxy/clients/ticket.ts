@@ -10,9 +10,9 @@
  * pipeline are. A run grows as long as its ticket is the last in both queues. Its bytes are copied as one piece in
  * each direction, which halves the proxy's work per command for a pipeline of 64.
  *
- * What always holds: a ticket with outstanding replies is in exactly one backend's queue, is being retried, or is
- * the parent of a split. `session` is null as soon as the client has disconnected, and replies are dropped from then on. Tickets are
- * pooled.
+ * What always holds: a ticket with outstanding replies is in exactly one backend's queue, is being retried, or is the
+ * parent of a split. `session` is null as soon as the client has disconnected, and replies are dropped from then on.
+ * Tickets are pooled.
  */
 import { copyBytes, EMPTY_BUFFER, type ByteSink } from '../../base';
 import type { Session } from './session';

@@ -1,9 +1,9 @@
 /**
  * Blocking commands. Each waits on a pinned connection.
  *
- * If the master changes, the command is sent to the next one with the time that is left. If the connection broke, an element
- * that was on its way is lost, as between a client and a Redis; none is delivered twice. An element that arrives for a client
- * that has just disconnected is put back.
+ * If the master changes, the command is sent to the next one with the time that is left. If the connection broke, an
+ * element that was on its way is lost, as between a client and a Redis; none is delivered twice. An element that
+ * arrives for a client that has just disconnected is put back.
  */
 import { ascii, Bytes } from '../../base';
 import { timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';

@@ -1,7 +1,8 @@
 /**
  * Commands about the client's own connection, and about the other clients of the proxy.
  *
- * They are not sent to servers, because clients share the connections to servers. Most handlers are the same in all nodes.
+ * They are not sent to servers, because clients share the connections to servers. Most handlers are the same in all
+ * nodes.
  */
 import { commonClientHandlers, commonConnectionHandlers, DB_OUT_OF_RANGE, replyBulks } from '../../commands';
 import { trackingHandlers, waitHandlers } from '../../sessions';

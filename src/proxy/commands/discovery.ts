@@ -1,9 +1,9 @@
 /**
  * What clients of Redis Cluster and of Sentinel ask before they begin.
  *
- * To a cluster client, each proxy owns all 16,384 slots and its siblings are its replicas. So nothing is redirected, and a client
- * finds a sibling if its proxy fails. To a Sentinel client, each proxy is the master of any name, and its siblings are
- * the other sentinels.
+ * To a cluster client, each proxy owns all 16,384 slots and its siblings are its replicas. So nothing is redirected,
+ * and a client finds a sibling if its proxy fails. To a Sentinel client, each proxy is the master of any name, and its
+ * siblings are the other sentinels.
  */
 import { commonClusterHandlers } from '../../commands';
 import { CLUSTER_SLOTS, clusterSlotOf, type ProxyAddress } from '../routing/siblings';

@@ -1,10 +1,10 @@
 /**
  * SCAN over all groups, one after the other in the order of their numbers.
  *
- * A cursor has three parts: the number of the group, the lowest three bits of its epoch, and the server's cursor in 42 bits.
- * So the proxy keeps no state, and a scan can continue through another proxy. A server's cursor means nothing to its
- * successor, so after a change of master the group is scanned again: keys may come twice, but none is missed. If the
- * group is gone, the scan continues with the next one.
+ * A cursor has three parts: the number of the group, the lowest three bits of its epoch, and the server's cursor in 42
+ * bits. So the proxy keeps no state, and a scan can continue through another proxy. A server's cursor means nothing to
+ * its successor, so after a change of master the group is scanned again: keys may come twice, but none is missed. If
+ * the group is gone, the scan continues with the next one.
  */
 import { ascii, stringOfBytes } from '../../base';
 import { encodeCommand, type ReplyWriter } from '../../resp';

@@ -28,7 +28,9 @@ export class ScriptCache {
     return name.startsWith('EVALSHA') ? this.use(digestIn(args, 1)) : undefined;
   }
 
-  /** Appends SCRIPT LOAD, once per connection. After a NOSCRIPT it would be too late: the next commands would have run. */
+  /**
+   * Appends SCRIPT LOAD, once per connection. After a NOSCRIPT it would be too late: the next commands would have run.
+   */
   load(digest: string, server: Pipeline): void {
     const body = this.use(digest);
     if (body === undefined || server.scripts.has(digest)) return;

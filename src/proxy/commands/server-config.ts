@@ -1,7 +1,7 @@
 /**
  * CONFIG is about the proxy. But applications and tools also use a few settings of the servers, such as
- * `notify-keyspace-events`. Those that `server-settings` names are read from one master, and set at all members, so that they
- * outlast a failover.
+ * `notify-keyspace-events`. Those that `server-settings` names are read from one master, and set at all members, so
+ * that they outlast a failover.
  */
 import { ascii, globMatch } from '../../base';
 import { reencode } from '../clients/well-formed';

@@ -1,8 +1,9 @@
 /**
- * Transaction: the commands that a client has queued since MULTI. They stay in the proxy, and leave with EXEC in one piece.
- * So a transaction needs no connection of its own, unless it follows a WATCH. All its keys must be in one slot.
+ * Transaction: the commands that a client has queued since MULTI. They stay in the proxy, and leave with EXEC in one
+ * piece. So a transaction needs no connection of its own, unless it follows a WATCH. All its keys must be in one slot.
  *
- * The proxy has already answered QUEUED if the server refuses a command (OOM, READONLY). Its reason is added to EXECABORT.
+ * The proxy has already answered QUEUED if the server refuses a command (OOM, READONLY). Its reason is added to
+ * EXECABORT.
  */
 import { parseIntegerAt } from '../../base';
 import { FLAG_NO_MULTI, type CommandArguments, type CommandSpec } from '../../commands';

@@ -1,9 +1,9 @@
 /**
  * WAIT and WAITAOF: the least result of the groups that the client has written to.
  *
- * A server waits for the last write of the connection that asks. The client's writes took the shared connection, which must not
- * block. So a pinned connection first makes a write of its own, which is later in the stream and leaves no key.
- * If a group has failed over since the client wrote, the write may be lost, and the result is 0.
+ * A server waits for the last write of the connection that asks. The client's writes took the shared connection, which
+ * must not block. So a pinned connection first makes a write of its own, which is later in the stream and leaves no
+ * key. If a group has failed over since the client wrote, the write may be lost, and the result is 0.
  */
 import type { BlockingTask, Session } from '../clients/session';
 import { reencode } from '../clients/well-formed';

@@ -1,6 +1,7 @@
 /**
- * Watch: the pinned connection on which a client watches keys. It carries only WATCH and the transaction; all commands in
- * between take the shared connection. That is correct because both wait for earlier replies, and later commands wait for them.
+ * Watch: the pinned connection on which a client watches keys. It carries only WATCH and the transaction; all commands
+ * in between take the shared connection. That is correct because both wait for earlier replies, and later commands wait
+ * for them.
  */
 import { WATCH_INSIDE_MULTI } from '../../sessions';
 import type { SlotId } from '../../slots';

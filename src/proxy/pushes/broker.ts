@@ -1,12 +1,13 @@
 /**
  * Broker: the subscribers of this proxy, and its own subscriptions at the servers.
  *
- * A message is published at one master, and the proxy subscribes at all of them, once for all its clients. The owner of the
- * channel's slot would not be enough: scripts and transactions publish where their keys are, and so do keyspace events.
+ * A message is published at one master, and the proxy subscribes at all of them, once for all its clients. The owner of
+ * the channel's slot would not be enough: scripts and transactions publish where their keys are, and so do keyspace
+ * events.
  *
- * A server therefore counts proxies, but PUBSUB NUMSUB must count clients: socket.io waits for exactly so many answers. So
- * a proxy states how many more subscribers it has, as a binary number: for each bit that is set, it subscribes to a *marker*
- * channel. Any proxy can then add them up, and the count of a proxy ends with its connection.
+ * A server therefore counts proxies, but PUBSUB NUMSUB must count clients: socket.io waits for exactly so many answers.
+ * So a proxy states how many more subscribers it has, as a binary number: for each bit that is set, it subscribes to a
+ * *marker* channel. Any proxy can then add them up, and the count of a proxy ends with its connection.
  */
 import { ascii, globMatch, stringOfBytes, type Bytes } from '../../base';
 import { replyTypes, type ReplyParser } from '../../resp';

@@ -1,5 +1,6 @@
 /**
- * Monitors: the clients that have sent MONITOR. They see each command when the proxy accepts it, also those of other workers.
+ * Monitors: the clients that have sent MONITOR. They see each command when the proxy accepts it, also those of other
+ * workers.
  */
 import { FLAG_ADMIN, type CommandArguments, type CommandSpec } from '../../commands';
 import { monitorLine } from '../../sessions';

@@ -61,7 +61,10 @@ export class CacheLink {
     });
   }
 
-  /** Parks the command until a request is answered that has not left yet, so that it is later than all that the client has seen. */
+  /**
+   * Parks the command until a request is answered that has not left yet, so that it is later than all that the client
+   * has seen.
+   */
   park(session: Session): void {
     if (!this.link.inTurn) this.confirm();
     session.park();

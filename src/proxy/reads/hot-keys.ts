@@ -1,9 +1,9 @@
 /**
  * HotKeys: the keys with the most requests, bytes and writes, estimated from a random sample.
  *
- * A request that is not sampled costs one decrement. The sample has about SAMPLES_PER_WINDOW requests whatever the load is, so
- * it is counted exactly and needs no sketch. Rates cover the last two windows. A key with 2 % of the requests of a busy proxy
- * is sampled about 10 times in them.
+ * A request that is not sampled costs one decrement. The sample has about SAMPLES_PER_WINDOW requests whatever the load
+ * is, so it is counted exactly and needs no sketch. Rates cover the last two windows. A key with 2 % of the requests of
+ * a busy proxy is sampled about 10 times in them.
  */
 import { stringOfBytes } from '../../base';
 import { findKeys, FLAG_READONLY, KeyPositions, type CommandSpec } from '../../commands';

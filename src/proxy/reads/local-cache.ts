@@ -1,6 +1,6 @@
 /**
- * LocalCache: answers GET of hot keys in the proxy. Tracking keeps it coherent (cache-link.ts), also with stock servers and
- * with writers that bypass the proxies.
+ * LocalCache: answers GET of hot keys in the proxy. Tracking keeps it coherent (cache-link.ts), also with stock servers
+ * and with writers that bypass the proxies.
  *
  * A client has a *floor*: it gets a cached value only if the link is confirmed up to there.
  *

@@ -1,8 +1,8 @@
 /**
  * ReplicaReader: keeps the commands of one client in order although its reads and writes take different connections.
  *
- * A read goes to the master while a write to its slot is in flight, and a write waits while a read of its slot is in flight
- * at a replica. Slots share a few buckets, so that the state is small.
+ * A read goes to the master while a write to its slot is in flight, and a write waits while a read of its slot is in
+ * flight at a replica. Slots share a few buckets, so that the state is small.
  */
 import type { Clock } from '../../base';
 import type { Session } from '../clients/session';

@@ -1,6 +1,7 @@
 /**
- * Replicas: chooses the server for a read with the policy `nearest`: a current replica in the proxy's zone, else the master,
- * else a current replica elsewhere. Each slot keeps its replica, so that two reads of a key see the same progress.
+ * Replicas: chooses the server for a read with the policy `nearest`: a current replica in the proxy's zone, else the
+ * master, else a current replica elsewhere. Each slot keeps its replica, so that two reads of a key see the same
+ * progress.
  */
 import { ascii, globMatch } from '../../base';
 import { FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandArguments, type CommandSpec } from '../../commands';

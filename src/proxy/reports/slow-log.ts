@@ -12,7 +12,10 @@ const RECORDS_PER_SECOND_MAX = 100;
 
 export interface SlowRequest extends StartedCommand {
   readonly server: string;
-  /** In ms: parked; waiting for the end of the turn; at the server and on the network; until the turn has written its replies. */
+  /**
+   * In ms: parked; waiting for the end of the turn; at the server and on the network; until the turn has written its
+   * replies.
+   */
   readonly stages: Record<'client-queue' | 'server-queue' | 'server' | 'write', number>;
 }
 

@@ -1,9 +1,9 @@
 /**
  * Backend: one connection to one server in one version of RESP, shared by all clients and pipelined.
  *
- * A backend takes commands only while it is connected, its group is serving, the proxy has a lease, and the server keeps up.
- * Otherwise commands are parked in their sessions (`isParking`, see parked-sessions.ts), for `hold-timeout` at most. After
- * that they are refused until the server is ready again.
+ * A backend takes commands only while it is connected, its group is serving, the proxy has a lease, and the server
+ * keeps up. Otherwise commands are parked in their sessions (`isParking`, see parked-sessions.ts), for `hold-timeout`
+ * at most. After that they are refused until the server is ready again.
  *
  * What always holds:
  * - Each command gets exactly one answer. After a lost connection, retries.ts decides which.
@@ -46,7 +46,10 @@ export class Backend extends Pipeline implements LinkOwner {
   isParking = true;
   /** It has reached a limit on what is in flight, and is not yet down to half of that. */
   isFull = false;
-  /** The circuit breaker: the server owes replies and is silent. If it is dead, each further write would have an unknown outcome. */
+  /**
+   * The circuit breaker: the server owes replies and is silent. If it is dead, each further write would have an unknown
+   * outcome.
+   */
   isStalled = false;
   /** How often an open connection was lost. */
   losses = 0;

@@ -6,7 +6,10 @@ import { clientTls, connect, type TlsContext } from '../../net';
 import type { ProxySettings } from '../settings';
 import type { Dial } from './link';
 
-/** A context takes milliseconds to make. After this time the files are read again, so that renewed certificates are used. */
+/**
+ * A context takes milliseconds to make. After this time the files are read again, so that renewed certificates are
+ * used.
+ */
 const CONTEXT_MS_MAX = 1000;
 
 export function dialAsSet({ clock, timers }: World, { values }: ProxySettings): Dial {

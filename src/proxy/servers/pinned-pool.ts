@@ -1,9 +1,9 @@
 /**
  * PinnedPool: connections that one client uses alone for a while: for WATCH, blocking commands and WAIT.
  *
- * They are fenced like shared connections. If a master is lost or the lease has lapsed, they are closed at once. Before a planned
- * change, and shortly before the lease ends, they are *retired*: a command in flight may finish, and a blocked one is
- * interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an element.
+ * They are fenced like shared connections. If a master is lost or the lease has lapsed, they are closed at once. Before
+ * a planned change, and shortly before the lease ends, they are *retired*: a command in flight may finish, and a
+ * blocked one is interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an element.
  */
 import type { Group, Member, SlotId } from '../../slots';
 import type { Session } from '../clients/session';
@@ -62,8 +62,8 @@ export class PinnedPool {
   }
 
   /**
-   * Finds an open connection to the owner of the slot, in the client's protocol and database. Waits for `hold-timeout` at most;
-   * then the result is an error. `done` is not called if the client has disconnected.
+   * Finds an open connection to the owner of the slot, in the client's protocol and database. Waits for `hold-timeout`
+   * at most; then the result is an error. `done` is not called if the client has disconnected.
    */
   acquire(session: Session, slot: SlotId, done: (link: PinnedLink | string) => void): void {
     const { backends, settings, world } = this.node;

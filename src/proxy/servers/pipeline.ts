@@ -62,7 +62,9 @@ export abstract class Pipeline implements Flushable {
   /** Commands for whose keys the size of the reply is counted. */
   private readonly samples = new Denque<{ readonly number: number; readonly sample: KeySample }>();
   private nextSample = NO_SAMPLE;
-  /** Consecutive replies for one session, [runStart, runEnd) of the chunk that is being read, that are not copied yet. */
+  /**
+   * Consecutive replies for one session, [runStart, runEnd) of the chunk that is being read, that are not copied yet.
+   */
   private runSession: Session | null = null;
   private runStart = 0;
   private runEnd = 0;

@@ -1,9 +1,9 @@
 /**
  * Retries: what happens to the commands that were in flight when a connection was lost.
  *
- * A command is sent to the group's next master if it had not been written, or if it only reads. A read is not sent again
- * if a later write of the same client may have changed its keys, because it would see that write. Every other command gets
- * an error: UNKNOWNOUTCOME if it was written, else CLUSTERDOWN.
+ * A command is sent to the group's next master if it had not been written, or if it only reads. A read is not sent
+ * again if a later write of the same client may have changed its keys, because it would see that write. Every other
+ * command gets an error: UNKNOWNOUTCOME if it was written, else CLUSTERDOWN.
  *
  * Retries wait like parked commands, and are sent before those. So the commands of a client keep their order.
  */

@@ -1,7 +1,7 @@
 /**
  * SideLink: a connection to a server besides the shared one: pinned to a client, or for pushes, or for the proxy's own
- * questions. Each request has a callback, which is called exactly once. If the connection is lost, it gets an error reply,
- * and `isClosed` is true by then. A link never reconnects.
+ * questions. Each request has a callback, which is called exactly once. If the connection is lost, it gets an error
+ * reply, and `isClosed` is true by then. A link never reconnects.
  */
 import Denque from 'denque';
 import { Output } from '../../base';

@@ -1,8 +1,8 @@
 /**
  * Errors by which a server says that it has not run a command, and that are likely to pass.
  *
- * If the client waits for nothing else, the command is parked again and repeated, until `hold-timeout`. Otherwise the error is
- * passed on, because later commands of the client may have run.
+ * If the client waits for nothing else, the command is parked again and repeated, until `hold-timeout`. Otherwise the
+ * error is passed on, because later commands of the client may have run.
  */
 import { commands, resolve } from '../../commands';
 import type { ReplyParser } from '../../resp';

@@ -1,6 +1,6 @@
 /**
- * Workers: what the processes of one proxy ask each other, so that clients see one proxy. Each worker is a whole ProxyNode,
- * with its own connections and lease. Questions and answers are JSON; bin/workers/ carries them.
+ * Workers: what the processes of one proxy ask each other, so that clients see one proxy. Each worker is a whole
+ * ProxyNode, with its own connections and lease. Questions and answers are JSON; bin/workers/ carries them.
  */
 import { ascii, stringOfBytes } from '../../base';
 import { commands, resolve } from '../../commands';
