@@ -13,7 +13,7 @@ const SLOW = [
   'test/replication/{matrix,redis-cli,slot-feed}.test.ts',
   'test/server/{compaction,persistence-crash,replication-replica}.test.ts',
   'test/sim/{mutants,simulation}.test.ts',
-  'test/storage/{eviction,hash-expiries,ordered-tree,rdb/feed,snapshot/walk}.test.ts',
+  'test/storage/{chain,database,eviction,hash,hash-expiries,list,set,ordered-tree,rdb/feed,snapshot/walk}.test.ts',
 ];
 
 /**
