@@ -132,7 +132,8 @@ describe.each(PEERS)('$name', (installed) => {
   });
 
   test.each(['no', 'yes'])('our node starts from its files, appendonly %s', async (appendonly) => {
-    const stock = await installed.start(['--appendonly', appendonly]);
+    // With `everysec`, Redis postpones its write during a slow fsync, and the copy would lack commands.
+    const stock = await installed.start(['--appendonly', appendonly, '--appendfsync', 'no']);
     await write(stock, SEED, level);
     if (level >= 7) await stock.say('FUNCTION', 'LOAD', LIBRARY);
     if (appendonly === 'no') await stock.say('SAVE');
