@@ -41,7 +41,8 @@ interface CommonValues {
   readonly loglevel: string;
   readonly logfile: string;
   readonly dir: string;
-  readonly port: number;
+  /** A mirror has none. */
+  readonly port?: number;
   readonly daemonize: boolean;
   readonly pidfile: string;
   readonly 'metrics-port': number;
@@ -176,7 +177,9 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
   else log('notice', 'Configuration loaded');
   for (const name of settings.inertInUse()) log('warning', `The setting ${name} is accepted but has no effect yet`);
   const refusal =
-    fitClientsToOpenFiles(settings as unknown as ListenerSettings, log, daemon.hasServers) ??
+    (values.port === undefined
+      ? null
+      : fitClientsToOpenFiles(settings as unknown as ListenerSettings, log, daemon.hasServers)) ??
     daemon.check?.(settings, log) ??
     null;
   if (refusal !== null) {
@@ -222,6 +225,11 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
     return;
   }
   if (workerLink !== null) return workerLink.ready(node.addresses);
+  if (values.port === undefined) {
+    // No listener keeps the process running.
+    setInterval(() => undefined, 2 ** 30);
+    return log('notice', `${daemon.name} is running`);
+  }
   log('notice', `Running mode=standalone, port=${values.port}, PID: ${process.pid}, host=${hostname()}.`);
   log('notice', 'Server initialized');
   for (const address of node.addresses) {

@@ -16,6 +16,7 @@ import { EXIT, Failure } from './failure';
 import { followEvents, showProgress } from './follow';
 import { plainOf, textOf, type Plain } from './present';
 import { VERBS, type Verb, type VerbOptions } from './verbs';
+import { awaitVerification, verificationText } from './verification';
 
 /** The options of every command. */
 interface CommonOptions {
@@ -41,6 +42,7 @@ const PARENTS: Readonly<Record<string, string>> = {
   nodes: 'data nodes, and their health',
   proxies: 'proxies that follow the view',
   users: 'users of the proxies',
+  dualwrite: 'moving in from another Redis, or out to one',
   failover: 'changes of master',
   settings: 'settings of the cluster',
   configs: 'the config servers themselves',
@@ -119,7 +121,7 @@ function addVerb(program: Command, verb: Verb, terminal: Terminal): void {
     const args = joinAddresses(command);
     await perform(terminal, verb, args, command.opts<VerbOptions>(), command.optsWithGlobals<CommonOptions>());
   });
-  if (second !== 'list' && second !== 'get') return;
+  if (!['list', 'get', 'show'].includes(second)) return;
   // An object without an operation is listed. Commander would drop `help` from a command that has an action.
   parent.helpCommand(true);
   parent.allowExcessArguments().action(async () => {
@@ -147,13 +149,25 @@ async function perform(
   }
   const words = verb.words(args, options);
   const sayProgress = (text: string): void => terminal.err(`${text}\n`);
-  const endProgress = verb.kind === 'long' ? showProgress(calling, words, sayProgress) : null;
+  const endProgress =
+    verb.kind === 'long' && words[0] !== 'DUALWRITE' ? showProgress(calling, words, sayProgress) : null;
   try {
     const answer = await ask(calling, words, verb.kind === 'read' ? 'always' : 'with-id');
+    if (verb.name === 'dualwrite verify') return await showVerification(terminal, calling, common);
     show(terminal, verb.name === 'settings get' && args.length > 0 ? settingOf(answer, args[0]) : answer, common, verb);
   } finally {
     endProgress?.();
   }
+}
+
+async function showVerification(terminal: Terminal, calling: CallerOptions, common: CommonOptions): Promise<void> {
+  const result = await awaitVerification(
+    () => ask(calling, ['DUALWRITE', 'SHOW'], 'always'),
+    (line) => terminal.err(`${line}\n`),
+    calling.timeoutMs,
+  );
+  show(terminal, common.json === true ? result : verificationText(result), common);
+  if (result.differing > 0) throw new Failure(EXIT.refused, 'the differing keys are copied again; verify once more');
 }
 
 async function ask(options: CallerOptions, words: readonly string[], retry: Retry): Promise<Plain> {

@@ -5,6 +5,7 @@
  * it alone knows the leases.
  */
 import type { NodeId } from '../raft';
+import type { MirrorReport } from '../views';
 import type { Figures } from './control-host';
 
 /** A reply as plain data: bulk string, integer, null, array, map. Config servers send it to each other as JSON. */
@@ -32,6 +33,7 @@ export interface ClusterStatus {
   readonly lease: (runId: string) => Figures;
   /** The phase of the change of master in a group; '' if unknown. */
   readonly phase: (group: number) => string;
+  readonly mirror?: () => MirrorReport | null;
 }
 
 /** For config servers that know no live status. */

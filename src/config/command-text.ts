@@ -28,6 +28,8 @@ export function commandText(command: ConfigCommand): string {
       return `SLOTS SPREAD ${command.groups.join(' ')}${forceWord(command.force)}`;
     case 'set-slot-rules':
       return ['SLOTS SET-RULES', ...command.rules].join(' ') + forceWord(command.force);
+    case 'set-dual-write':
+      return `DUALWRITE ${command.text}`;
     case 'set-user':
       return `USER ${command.after === '' ? 'DELETE' : 'SET'} ${decodeUtf8(command.name)}`;
     case 'register-worker':

@@ -21,6 +21,7 @@ import {
 } from './descriptions';
 import type { ClusterSettingName } from './cluster-settings';
 import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status';
+import { DUAL_WRITE_COMMANDS } from './dual-write/commands';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
 import type { ConfigState } from './state';
 import { ALL_GROUPS, type ConfigEvent } from './state-parts';
@@ -139,6 +140,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ state }) => value(state.view.ranges().map(([from, to, group]) => ({ from, to, group }))),
   },
   ...PROXY_RULE_COMMANDS,
+  ...DUAL_WRITE_COMMANDS,
   'NODE LIST': {
     usage: '',
     does: 'All servers, and their health as the leader sees it.',
@@ -162,7 +164,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ state, status }) => value(describeProxies(state, status)),
   },
   'LEASE RENEW': {
-    usage: 'PROXY|SERVER run-id version',
+    usage: 'PROXY|SERVER|MIRROR run-id version [REPORT text]',
     does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role.',
     isRead: true,
     patienceMs: LEASE_PATIENCE_MS,
@@ -358,10 +360,14 @@ function registerProxy({ state, args: [runId, address], options }: Call): Config
   });
 }
 
-function renewLease({ args: [kind, runId, versionText] }: Call): ConfigReply {
+function renewLease({ args: [kind, runId, versionText], options }: Call): ConfigReply {
   const holder = kind.toUpperCase();
-  if (holder !== 'PROXY' && holder !== 'SERVER') return error('ERR leases are for a PROXY or a SERVER');
-  return withInteger(versionText, -1, (version) => operate({ does: 'renew', holder, runId, version }));
+  if (holder !== 'PROXY' && holder !== 'SERVER' && holder !== 'MIRROR')
+    return error('ERR leases are for a PROXY, a SERVER or a MIRROR');
+  const report = options.get('REPORT');
+  return withInteger(versionText, -1, (version) =>
+    operate({ does: 'renew', holder, runId, version, ...(report !== undefined && { report }) }),
+  );
 }
 
 function assignSlots({ args, options }: Call): ConfigReply {

@@ -55,6 +55,7 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   set: true,
   'set-slot-rules': true,
   'set-user': true,
+  'set-dual-write': true,
   'register-worker': true,
   'name-cluster': true,
   'add-config': true,

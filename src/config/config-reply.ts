@@ -6,6 +6,7 @@
  * can end a RESP line early.
  */
 import type { Engine, MemberParts } from '../slots';
+import type { DualWriteRequest } from './dual-write/commands';
 import type { ConfigCommand, ConfigMember, FailoverKind } from './records';
 import type { ReplyValue } from './cluster-status';
 import type { Refusal } from './state';
@@ -29,7 +30,14 @@ export type Operation =
       readonly group: number;
       readonly target: string;
     }
-  | { readonly does: 'renew'; readonly holder: 'PROXY' | 'SERVER'; readonly runId: string; readonly version: number }
+  | {
+      readonly does: 'renew';
+      readonly holder: 'PROXY' | 'SERVER' | 'MIRROR';
+      readonly runId: string;
+      readonly version: number;
+      readonly report?: string;
+    }
+  | { readonly does: 'dual-write'; readonly request: DualWriteRequest }
   | { readonly does: 'add-config'; readonly member: ConfigMember }
   | { readonly does: 'remove-config'; readonly id: number }
   | { readonly does: 'lead'; readonly id: number };

@@ -7,6 +7,7 @@
 import type { World } from '../base';
 import type { Message, NodeId } from '../raft';
 import type { ClusterView } from '../slots';
+import type { DualWriteDriver } from './dual-write/driver';
 import type { ConfigCommand, FailoverKind } from './records';
 import type { Acceptance, ConfigState, Refusal } from './state';
 
@@ -170,6 +171,8 @@ export interface ControlParts {
   readonly monitor: MonitorPart;
   readonly leases: LeaseManagerPart;
   readonly driver: FailoverDriverPart;
+  /** Without it, dual write is refused. */
+  readonly dualWrite?: DualWriteDriver;
   /** All parts, in the order in which they are started and notified. */
   readonly all: readonly ControlPart[];
 }

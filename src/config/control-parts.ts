@@ -5,6 +5,7 @@
  * reconciler, which rely on both.
  */
 import type { ControlHost, ControlParts } from './control-host';
+import { DualWriteDriver } from './dual-write/driver';
 import { FailoverDriver } from './failover-driver';
 import { LeaseManager } from './lease-manager';
 import { Monitor } from './monitor';
@@ -16,5 +17,6 @@ export function controlParts(host: ControlHost): ControlParts {
   const leases = new LeaseManager(host);
   const driver = new FailoverDriver(host, monitor, leases);
   const reconciler = new Reconciler(host, monitor);
-  return { monitor, leases, driver, all: [monitor, leases, driver, reconciler] };
+  const dualWrite = new DualWriteDriver(host, leases);
+  return { monitor, leases, driver, dualWrite, all: [monitor, leases, driver, reconciler, dualWrite] };
 }

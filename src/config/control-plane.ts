@@ -43,7 +43,7 @@ import type {
   ServerDialer,
 } from './control-host';
 import { MembershipReconciler } from './membership-reconciler';
-import { answerOf, Operations } from './operations';
+import { Operations } from './operations';
 import { RequestForwarder, type ControlAnswer, type Verdict } from './request-forwarder';
 import type { ConfigCommand } from './records';
 import type { Follower, ClusterStatus } from './cluster-status';
@@ -299,9 +299,7 @@ export class ControlPlane implements ControlHost {
         return this.operations.propose(reply.command, by, requestId, answered);
       case 'operate':
         if (former === null) this.operations.run(reply.operation, by, requestId, answered);
-        else if (reply.operation.does !== 'change-master') answered(answerOf(former));
-        else if (former.startsWith('-')) answered(answerOf(former));
-        else this.operations.awaitChangeOfMaster(reply.operation, requestId, answered);
+        else this.operations.repeat(reply.operation, former, requestId, answered);
         return;
       default:
         answered({ kind: 'error', text: `ERR ${printable(words.join(' '))} works only on a client connection` });
@@ -332,6 +330,7 @@ export class ControlPlane implements ControlHost {
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),
       phase: (group) => parts.driver.phase(group),
+      mirror: () => parts.dualWrite?.report ?? null,
     };
   }
 

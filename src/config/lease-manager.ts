@@ -27,6 +27,8 @@ import { MemberIndex } from './member-index';
 
 /** Key in `begun`, in place of a group number, for changes of master that arrived as part of a whole state. */
 const FROM_SNAPSHOT = -1;
+/** The same for the last change of a dual write, which is fenced like a change of master. */
+const DUAL_WRITE = -2;
 
 export class LeaseManager implements LeaseManagerPart {
   /** A proxy has reported that a newer view is in force there. */
@@ -48,7 +50,7 @@ export class LeaseManager implements LeaseManagerPart {
   >();
   private seenVersion = -1;
   /** The longest `lease-ms` that was ever set, because a former leader may have granted it. */
-  private longestLeaseMs = 0;
+  longestLeaseMs = 0;
 
   constructor(private readonly host: ControlHost) {}
 
@@ -80,6 +82,8 @@ export class LeaseManager implements LeaseManagerPart {
     for (const { group, epoch } of failovers.values()) {
       if (this.begun.get(group)?.epoch !== epoch) this.begun.set(group, { epoch, version: view.version, atMs });
     }
+    if (view.dualWrite !== null && this.begun.get(DUAL_WRITE)?.version !== view.dualWrite.version)
+      this.begun.set(DUAL_WRITE, { epoch: 0, version: view.dualWrite.version, atMs });
     const runs = new Set([...proxies.values()].map(({ runId }) => runId));
     this.proxies.forgetLapsed(this.nowMs, (holder) => runs.has(holder));
   }

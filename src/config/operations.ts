@@ -9,7 +9,8 @@ import type { World } from '../base';
 import { membersOf, votersOf, type NodeId, type RaftNode } from '../raft';
 import { refusalText, type Operation } from './config-reply';
 import type { Applied } from './config-machine';
-import type { ControlParts, ServerDialer } from './control-host';
+import type { ControlParts, LeaseAnswer, ServerDialer } from './control-host';
+import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from './dual-write/commands';
 import { checkNewMember } from './new-member-check';
 import type { Verdict } from './request-forwarder';
 import type { ConfigCommand, ConfigMember } from './records';
@@ -38,6 +39,7 @@ type Of<Does extends Operation['does']> = Extract<Operation, { does: Does }>;
 /** Time between two checks of an awaited condition, and the longest wait, ms. */
 const POLL_MS = 50;
 const WAIT_MS_MAX = 50_000;
+const NO_DUAL_WRITE = 'ERR this config server has no part for dual write';
 
 export class Operations {
   /** Request ids of the changes of master that operators requested, by group. */
@@ -58,6 +60,8 @@ export class Operations {
         return this.addMember(operation, by, requestId, answered);
       case 'change-master':
         return this.changeMaster(operation, by, requestId, answered);
+      case 'dual-write':
+        return this.changeDualWrite(operation.request, by, requestId, answered);
       case 'add-config':
         return this.addConfig(operation.member, by, requestId, answered);
       case 'remove-config':
@@ -67,6 +71,15 @@ export class Operations {
     }
   }
 
+  /** Answers a request whose id already has an outcome. */
+  repeat(operation: Operation, outcome: string, requestId: string, answered: Answered): void {
+    const verdict = answerOf(outcome);
+    if (operation.does === 'dual-write') this.awaitDualWrite(operation.request, verdict, answered);
+    else if (operation.does === 'change-master' && verdict.kind === 'value')
+      this.awaitChangeOfMaster(operation, requestId, answered);
+    else answered(verdict);
+  }
+
   /** Proposes a command, and answers with the new version or the refusal. */
   propose(command: ConfigCommand, by: string, requestId: string, answered: Answered): void {
     this.host.proposeNamed(command, by, requestId, (applied) => {
@@ -74,10 +87,16 @@ export class Operations {
     });
   }
 
-  private renew({ holder, runId, version }: Of<'renew'>, answered: Answered): void {
-    const { leases } = this.host.parts;
-    const answer = holder === 'PROXY' ? leases.renewProxy(runId, version) : leases.renewServer(runId, version);
+  private renew(operation: Of<'renew'>, answered: Answered): void {
+    const answer = this.leaseFor(operation);
     answered('error' in answer ? { kind: 'error', text: answer.error } : { kind: 'value', value: answer.values });
+  }
+
+  private leaseFor({ holder, report, runId, version }: Of<'renew'>): LeaseAnswer {
+    const { dualWrite, leases } = this.host.parts;
+    if (holder === 'SERVER') return leases.renewServer(runId, version);
+    if (holder === 'MIRROR') return dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
+    return dualWrite?.renewProxy(runId, version, report ?? null) ?? leases.renewProxy(runId, version);
   }
 
   private addMember(operation: Of<'add-member'>, by: string, requestId: string, answered: Answered): void {
@@ -117,7 +136,7 @@ export class Operations {
   }
 
   /** Answers a repeated request whose change of master is running or has ended: waits for the end. */
-  awaitChangeOfMaster({ group }: Of<'change-master'>, requestId: string, answered: Answered): void {
+  private awaitChangeOfMaster({ group }: Of<'change-master'>, requestId: string, answered: Answered): void {
     this.waitUntil(
       () => !this.switching.has(group) && !this.host.state.failovers.has(group),
       (isOver) => {
@@ -128,6 +147,34 @@ export class Operations {
         if (report.outcome === 'promoted') {
           answered({ kind: 'value', value: { group, master: report.newMaster, how: report.reason } });
         } else answered({ kind: 'error', text: refusalText({ code: 'ABANDONED', message: report.reason }) });
+      },
+    );
+  }
+
+  private changeDualWrite(request: DualWriteRequest, by: string, requestId: string, answered: Answered): void {
+    const { parts, state, world } = this.host;
+    const after =
+      parts.dualWrite === undefined ? NO_DUAL_WRITE : planDualWrite(state.view, request, parts.dualWrite, world.random);
+    if (typeof after === 'string') return answered({ kind: 'error', text: after });
+    const before = state.view.dualWrite?.version ?? 0;
+    const command = { does: 'set-dual-write', before, viewVersion: null, after, text: requestText(request) } as const;
+    this.propose(command, by, requestId, (verdict) => this.awaitDualWrite(request, verdict, answered));
+  }
+
+  /** @param begun the outcome of the first step */
+  private awaitDualWrite(request: DualWriteRequest, begun: Verdict, answered: Answered): void {
+    if (begun.kind !== 'value') return answered(begun);
+    this.waitUntil(
+      () => (this.host.state.view.dualWrite?.phase ?? 'running') === 'running',
+      (isOver) => {
+        const { events, view } = this.host.state;
+        if (!isOver) return answered({ kind: 'lost' });
+        if (isFulfilled(request, view.dualWrite)) return answered({ kind: 'value', value: view.version });
+        const reasons = events.flatMap(({ text }) => /^DUALWRITE ABANDON \((.*)\)$/.exec(text)?.[1] ?? []);
+        answered({
+          kind: 'error',
+          text: refusalText({ code: 'ABANDONED', message: reasons.at(-1) ?? 'it was changed meanwhile' }),
+        });
       },
     );
   }

@@ -6,7 +6,7 @@
  * offsets, leases) is not here: config servers exchange it, and do not store it.
  */
 import type { HistoryEntry } from '../failover';
-import type { Engine, MemberParts } from '../slots';
+import type { DualWrite, Engine, MemberParts } from '../slots';
 import type { ClusterSettingName } from './cluster-settings';
 
 /** Limit for the length of a replication id; those of Redis have 40 characters. */
@@ -174,6 +174,17 @@ export type ConfigCommand =
    * hashes.
    */
   | { readonly does: 'set-user'; readonly name: string; readonly before: string; readonly after: string }
+  /**
+   * Replaces the dual write if it still has the version `before` (0 for none), and the view has `viewVersion` (null for
+   * any).
+   */
+  | {
+      readonly does: 'set-dual-write';
+      readonly before: number;
+      readonly viewVersion: number | null;
+      readonly after: DualWrite | null;
+      readonly text: string;
+    }
   /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
   | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }
   /** Adds a config server, or updates its data. Raft's membership decides who votes. */

@@ -58,6 +58,8 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
       return { view: view.withRanges(spread(command.groups)) };
     case 'set-slot-rules':
       return { view: view.with({ rules: command.rules }) };
+    case 'set-dual-write':
+      return setDualWrite(view, command);
     case 'set-user':
       return setUser(view, command);
     case 'register-worker':
@@ -153,6 +155,12 @@ function setUser(view: ClusterView, { name, before, after }: Command<'set-user'>
   return {
     view: view.with({ users: [...view.users.filter((line) => line !== before), after].filter(Boolean).sort() }),
   };
+}
+
+function setDualWrite(view: ClusterView, { before, viewVersion, after }: Command<'set-dual-write'>): Changes {
+  if ((view.dualWrite?.version ?? 0) !== before || (viewVersion ?? view.version) !== view.version)
+    refuse('the dual write was changed meanwhile');
+  return { view: view.with({ dualWrite: after && { ...after, version: view.version + 1 } }) };
 }
 
 function registerProxy(

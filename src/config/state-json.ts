@@ -13,15 +13,18 @@ import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings'
 import type { FailoverKind, FailoverReport, RunningFailover } from './records';
 import type { ConfigEvent, StateParts } from './state-parts';
 
-/** Form 2 has slot rules or users in its view, which an older version would drop. Without them, form 1 is written. */
-const FORM = 2;
+/**
+ * Form 2 has slot rules or users in its view, and form 3 a dual write, which an older version would drop. The oldest form
+ * that can hold the state is written.
+ */
+const FORM = 3;
 const KINDS: readonly string[] = ['automatic', 'forced', 'planned'] satisfies readonly FailoverKind[];
 const OUTCOMES: readonly string[] = ['promoted', 'abandoned'];
 
 /** The value for `JSON.stringify`. */
 export function stateJson(state: StateParts): object {
   return {
-    v: state.view.rules.texts.length + state.view.users.length > 0 ? FORM : 1,
+    v: formOf(state.view),
     view: state.view,
     events: state.events,
     clusterId: state.clusterId,
@@ -48,7 +51,7 @@ export function readState(text: string, initial: StateParts): StateParts {
   const view = ClusterView.parse(fields.any('view'));
   const events = fields.items('events').map(readEvent);
   if (!fields.has('v')) return { ...initial, view, events, members: membersOf(view) };
-  if (![1, FORM].includes(fields.number('v'))) {
+  if (![1, 2, FORM].includes(fields.number('v'))) {
     throw new CacheError('BAD_MESSAGE', `the state has the form ${fields.number('v')}; this version knows ${FORM}`);
   }
   return {
@@ -80,6 +83,11 @@ export function readState(text: string, initial: StateParts): StateParts {
       (each) => each.text('outcome'),
     ),
   };
+}
+
+function formOf({ dualWrite, rules, users }: ClusterView): number {
+  if (dualWrite !== null) return FORM;
+  return rules.texts.length + users.length > 0 ? 2 : 1;
 }
 
 function membersOf(view: ClusterView): StateParts['members'] {

@@ -26,7 +26,7 @@ import { Turn } from './turn';
 
 interface Waiting {
   resolve(reply: Reply): void;
-  reject(error: Error): void;
+  reject(error: CacheError): void;
 }
 
 export interface ClientEvents {
@@ -102,6 +102,27 @@ export class Client implements ConnectionHandler {
       this.waiting.push({ resolve, reject });
       writeCommand(this.out, args);
       this.turn.join(this);
+    });
+  }
+
+  /** Sends commands and resolves with all replies, with a CacheError for each error reply. Rejects only with CLOSED. */
+  pipeline(commands: readonly (readonly CommandArgument[])[]): Promise<(Reply | CacheError)[]> {
+    if (this.isClosed) return Promise.reject(closedError(null));
+    return new Promise((resolve, reject) => {
+      const replies: (Reply | CacheError)[] = [];
+      const take = (reply: Reply | CacheError): void => {
+        if (replies.push(reply) === commands.length) resolve(replies);
+      };
+      const waiting: Waiting = {
+        resolve: take,
+        reject: (error) => (error.code === 'REPLY' ? take(error) : reject(error)),
+      };
+      for (const args of commands) {
+        this.waiting.push(waiting);
+        writeCommand(this.out, args);
+      }
+      if (commands.length === 0) resolve(replies);
+      else this.flush();
     });
   }
 

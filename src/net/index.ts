@@ -23,5 +23,5 @@ export { fitClientsToOpenFiles } from './open-files';
 export { connect, listen } from './tcp';
 export { listenForTls, TlsGate } from './tls';
 export { clientTls, serverTls, type TlsContext } from './tls-context';
-export { type TlsSettings } from './tls-settings';
+export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';

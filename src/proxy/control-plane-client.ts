@@ -27,6 +27,7 @@ export interface ControlPlaneHost {
   readonly settings: ProxySettings;
   readonly runId: string;
   readonly workers: { readonly number: number };
+  readonly external: { readonly report: string | null };
   /** The addresses on which the proxy listens. */
   readonly addresses: readonly Address[];
   /** The version of the newest view; −1 for none. */
@@ -146,6 +147,10 @@ export class ControlPlaneClient implements ViewFollower {
           .filter((address) => address !== this.address.split('/')[0]),
       );
     });
+  }
+
+  report(): string | null {
+    return this.host.external.report;
   }
 
   password(): string {

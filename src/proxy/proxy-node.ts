@@ -32,6 +32,7 @@ import { HANDLING_BY_NAME } from './commands/handlers';
 import { ScriptCache } from './commands/script-cache';
 import { ControlPlaneClient } from './control-plane-client';
 import { Dispatch } from './dispatch';
+import { ExternalServer, routingViewOf } from './dual-write';
 import { followView } from './follow-view';
 import { Broker } from './pushes/broker';
 import { Monitors } from './pushes/monitors';
@@ -94,6 +95,8 @@ export class ProxyNode extends DeprecatedProxyNode {
   readonly clientPause: Pause = new Pause(this);
   readonly drain: Drain = new Drain(this);
   readonly access: AccessControl = new AccessControl(this);
+  readonly external: ExternalServer = new ExternalServer(this);
+  readonly dial: Dial;
   readonly scripts = new ScriptCache();
   readonly users: Users;
   readonly hotKeys: HotKeys;
@@ -131,10 +134,11 @@ export class ProxyNode extends DeprecatedProxyNode {
   constructor(
     readonly world: World,
     readonly settings: ProxySettings,
-    readonly dial: Dial = dialAsSet(world, settings),
+    dial?: Dial,
     dialConfig: Connect | null = null,
   ) {
     super();
+    this.dial = dial ?? dialAsSet(this);
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
     this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
@@ -212,6 +216,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.broker.upstream.setWanted(false);
     this.tracing.tracking.broadcastLinks.setWanted(false);
     this.replicas.stop();
+    this.external.stop();
     this.backends.close();
     for (const link of this.sideLinks.all) link.close();
     const { controlPlane } = this;
@@ -230,7 +235,8 @@ export class ProxyNode extends DeprecatedProxyNode {
     const isFirst = !this.hasView;
     const before = this.router.view;
     this.hasView = true;
-    if (!this.router.accept(view) && !isFirst) return false;
+    if (!this.router.accept(routingViewOf(view)) && !isFirst) return false;
+    this.external.follow(view);
     this.beginTurn();
     followView(this, before, isFirst);
     this.resumeParked();

@@ -20,7 +20,7 @@ import {
 } from '../base';
 import { addressOf, clientSettings, listenerSettings } from '../net';
 import { ClusterView, SlotRules, spread, type GroupParts } from '../slots';
-import { followerSettings, isAddress } from '../views';
+import { followerSettings, isAddress, serverAccessSettings } from '../views';
 import { FEATURE_SETTINGS } from './settings-features';
 
 const MEBIBYTE = 1024 * 1024;
@@ -63,8 +63,7 @@ export const PROXY_SETTINGS = {
     does: 'A group of servers that never changes: its number, then host:port of its master and replicas.',
   }),
   zone: text('', { immutable: true, does: 'The zone of this proxy.' }),
-  'server-username': text('', { does: 'User to authenticate as at the servers; empty for the default user.' }),
-  'server-password': text('', { sensitive: true, does: 'Password for the servers; empty for none.' }),
+  ...serverAccessSettings(),
   'server-timeout': integer(5000, {
     does: 'Milliseconds of silence after which a server that owes replies is given up; 0 for never.',
   }),
@@ -76,7 +75,6 @@ export const PROXY_SETTINGS = {
     does: 'Milliseconds of silence after which new commands for a server wait in the proxy; 0 for never.',
   }),
   'pinned-max': integer(1000, { min: 1, does: 'Connections to one server for clients that block or watch keys.' }),
-  'tls-servers': yesNo(false, { does: 'Speaks TLS with the servers.' }),
   'slot-rules': words([], {
     immutable: true,
     check: SlotRules.check,

@@ -13,8 +13,7 @@
  * What always holds: the end of the backlog is the journal's offset without the pending bytes. A replica that is
  * online is sent exactly the bytes from the offset at which it was attached.
  */
-import type { World } from '../base';
-import { ascii } from '../base';
+import { ascii, type World } from '../base';
 import { encodeCommand } from '../resp';
 import type { Journal, JournalSink } from '../storage';
 import { Backlog } from './backlog';
@@ -332,7 +331,7 @@ export class Feeds implements JournalSink {
     let count = 0;
     for (const feed of this.all) {
       // In whole seconds, as in all places that show this lag.
-      if (feed.isServed && Math.floor((nowMs - feed.ackedAtMs) / 1000) <= seconds) count++;
+      if (feed.isServed && !feed.isObserver && Math.floor((nowMs - feed.ackedAtMs) / 1000) <= seconds) count++;
     }
     return count;
   }

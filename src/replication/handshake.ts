@@ -25,6 +25,8 @@ export interface Introduction {
   readonly place: { readonly id: string; readonly offset: number } | null;
   /** The replica is the former master, and asks the other node to become master (FAILOVER). */
   readonly handsOver: boolean;
+  /** It keeps no data, so our masters do not count it as a replica. */
+  readonly isObserver?: boolean;
 }
 
 /**
@@ -39,6 +41,9 @@ export type HandshakeEnd =
   | { readonly kind: 'full'; readonly id: string; readonly offset: number }
   | { readonly kind: 'partial'; readonly id: string | null }
   | { readonly kind: 'later' | 'failed'; readonly reason: string };
+
+/** The capability that stands for `isObserver`. */
+export const OBSERVER = 'slotcache-observer';
 
 /** Errors in reply to PING that only ask for authentication: the master is alive. */
 const ALIVE = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];
@@ -76,7 +81,16 @@ export class Handshake {
   }
 }
 
-function stepsOf({ user, password, port, address, version, place, handsOver }: Introduction): Step[] {
+function stepsOf({
+  user,
+  password,
+  port,
+  address,
+  version,
+  place,
+  handsOver,
+  isObserver = false,
+}: Introduction): Step[] {
   const steps: Step[] = [{ command: ['PING'], refusal: refusalOfPing }];
   if (password !== '') {
     const command = user === '' ? ['AUTH', password] : ['AUTH', user, password];
@@ -90,7 +104,7 @@ function stepsOf({ user, password, port, address, version, place, handsOver }: I
   };
   sendConfig('listening-port', String(port));
   if (address !== '') sendConfig('ip-address', address);
-  sendConfig('capa', 'eof', 'capa', 'psync2', 'capa', SAME_VERSION);
+  sendConfig('capa', 'eof', 'capa', 'psync2', 'capa', SAME_VERSION, ...(isObserver ? ['capa', OBSERVER] : []));
   sendConfig('version', version);
   const from = place === null ? ['?', '-1'] : [place.id, String(place.offset + 1)];
   const psync = ['PSYNC', ...from, ...(handsOver ? ['FAILOVER'] : [])];

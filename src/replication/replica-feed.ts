@@ -51,6 +51,8 @@ export class ReplicaFeed {
   announcedAddress = '';
   knowsEndMark = false;
   knowsPsync2 = false;
+  /** It reads the stream but keeps no data, so it is no good replica, and a shutdown does not wait for it. */
+  isObserver = false;
   /** It wants a snapshot without the stream after it. */
   wantsOnlySnapshot = false;
   /** What the snapshot is to contain. */

@@ -19,3 +19,11 @@ export { GROUPS_MAX, VIEW_CHARS_MAX, type SlotRange, type ViewParts } from './vi
 export { SlotRouter } from './router';
 export { planRebalance, spread, type Move } from './rebalance';
 export { JOB_QUEUE_RULES, SlotRules } from './rules';
+export {
+  DUAL_WRITE_MODES,
+  holdsCommands,
+  isExternalPrimary,
+  routesOutside,
+  type DualWrite,
+  type DualWriteMode,
+} from './dual-write';

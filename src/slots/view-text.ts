@@ -6,6 +6,7 @@
  * they are consistent. Unknown properties are ignored, so that an older proxy can follow a newer
  * control plane. Any fault raises a CacheError BAD_VIEW that names the path of the value.
  */
+import { DUAL_WRITE_MODES, DUAL_WRITE_PHASES, type DualWrite } from './dual-write';
 import { SLOT_COUNT } from './slot-of';
 import {
   GROUP_MEMBERS_MAX,
@@ -29,6 +30,7 @@ export interface ViewParts {
   readonly rules?: readonly string[];
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users?: readonly string[];
+  readonly dualWrite?: DualWrite | null;
 }
 
 /** An owner needs at least one slot, so more groups than slots make no sense. */
@@ -46,6 +48,7 @@ export function readViewParts(source: unknown): ViewParts {
     slots: list(view['slots'], 'slots', SLOT_COUNT).map(readRange),
     rules: texts(view['rules'], 'rules'),
     users: texts(view['users'], 'users'),
+    dualWrite: view['dualWrite'] === undefined ? null : readDualWrite(record(view['dualWrite'], 'dualWrite')),
   };
 }
 
@@ -72,6 +75,24 @@ function readMember(value: unknown, path: string): MemberParts {
     zone: text(member['zone'], `${path}.zone`),
     // `makeMember` checks this word.
     role: text(member['role'], `${path}.role`) as Role,
+  };
+}
+
+function readDualWrite(fields: Record<string, unknown>): DualWrite {
+  const word = <Word>(name: string, words: readonly Word[]): Word =>
+    words.find((each) => each === fields[name]) ?? refuse(`dualWrite.${name} is not one of ${words.join(', ')}`);
+  return {
+    id: text(fields['id'], 'dualWrite.id'),
+    host: text(fields['host'], 'dualWrite.host'),
+    port: number(fields['port'], 'dualWrite.port'),
+    external: word('external', ['source', 'target'] as const),
+    isForced: word('isForced', [true, false]),
+    mode: word('mode', DUAL_WRITE_MODES),
+    phase: word('phase', DUAL_WRITE_PHASES),
+    mirror: text(fields['mirror'], 'dualWrite.mirror'),
+    epoch: number(fields['epoch'], 'dualWrite.epoch'),
+    verification: number(fields['verification'], 'dualWrite.verification'),
+    version: number(fields['version'], 'dualWrite.version'),
   };
 }
 

@@ -17,6 +17,7 @@
  *
  * If a change would violate these rules, it is refused with a CacheError BAD_VIEW that gives the reason.
  */
+import { externalGroupOf, type DualWrite } from './dual-write';
 import {
   groupId,
   makeGroup,
@@ -46,11 +47,14 @@ export class ClusterView {
   readonly rules: SlotRules;
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users: readonly string[];
+  readonly dualWrite: DualWrite | null;
+  /** The external server of the dual write. It is not among `groups`. */
+  readonly external: Group | null;
   private readonly groupsById = new Map<number, Group>();
   private readonly owners = new Int16Array(SLOT_COUNT).fill(GROUP_NONE);
 
   /** @throws CacheError BAD_VIEW if the parts are inconsistent */
-  constructor({ version, groups, slots, rules, users = [] }: ViewParts) {
+  constructor({ version, groups, slots, rules, users = [], dualWrite = null }: ViewParts) {
     if (!Number.isSafeInteger(version) || version < 0) refuse(`a view cannot have the version ${version}`);
     if (groups.length > GROUPS_MAX) refuse(`a view has at most ${GROUPS_MAX} groups`);
     if (users.length > USERS_MAX) refuse(`a cluster has at most ${USERS_MAX} users`);
@@ -70,6 +74,10 @@ export class ClusterView {
       }
     }
     for (const range of slots) this.assign(range);
+    this.dualWrite = dualWrite;
+    this.external = dualWrite === null ? null : externalGroupOf(dualWrite, slots);
+    if (groupByMember.has(this.external?.master!.id ?? ''))
+      refuse('the other side of a dual write cannot be a member of a group');
   }
 
   /**
@@ -94,6 +102,7 @@ export class ClusterView {
       slots: this.ranges(),
       ...(this.rules.texts.length > 0 ? { rules: this.rules.texts } : {}),
       ...(this.users.length > 0 ? { users: this.users } : {}),
+      ...(this.dualWrite === null ? {} : { dualWrite: this.dualWrite }),
     };
   }
 

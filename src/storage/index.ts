@@ -70,7 +70,7 @@ export { Dumps } from './rdb/dumps';
 export { RdbFeed } from './rdb/feed';
 export { RDB_VERSION, RDB_VERSION_PACKED_SETS } from './rdb/format';
 export { librariesOfPayload, payloadOfLibraries, readLibraries } from './rdb/function-payload';
-export { payloadVersion } from './rdb/payload';
+export { isStreamPayload, payloadVersion } from './rdb/payload';
 export { RdbLoader, type RdbLoaderOptions } from './rdb/loader';
 export { ShadowDatabases } from './shadow';
 export { SnapshotFile, type SnapshotOptions } from './snapshot/file';

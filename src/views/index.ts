@@ -15,5 +15,13 @@ export {
   type ServerLeaseAnswer,
 } from './lease-answer';
 export { MONITOR_CLIENT_NAME } from './monitor-name';
-export { connectAsSet, followerSettings, isAddress } from './settings';
+export {
+  connectAsSet,
+  credentialsOf,
+  followerSettings,
+  isAddress,
+  serverAccessSettings,
+  type ServerCredentials,
+} from './settings';
 export { ViewLink, type ViewFollower } from './view-link';
+export { EXTERNAL_REACHABLE, MIRROR_STATES, type MirrorReport, type Verification } from './mirror-report';

@@ -1,7 +1,7 @@
 /**
- * The settings by which a proxy or a data node finds the config servers and connects to them.
+ * The settings by which a node connects to the config servers, and to the servers of a view.
  */
-import { text, words, yesNo } from '../base';
+import { text, words, yesNo, type SettingsValues } from '../base';
 import { addressOf, clientTls, connect, type TlsSettings } from '../net';
 import type { Connect } from './config-connection';
 
@@ -28,4 +28,38 @@ export function isAddress(text: string): boolean {
 export function connectAsSet(values: TlsSettings & { readonly 'tls-config': boolean }): Connect {
   return (address, handler, opened) =>
     connect(address, handler, opened, values['tls-config'] ? clientTls(values) : null);
+}
+
+/** Returns the settings by which a proxy or a mirror logs in at servers. */
+export function serverAccessSettings() {
+  return {
+    'server-username': text('', { does: 'User to authenticate as at the servers; empty for the default user.' }),
+    'server-password': text('', { sensitive: true, does: 'Password for the servers; empty for none.' }),
+    'tls-servers': yesNo(false, { does: 'Speaks TLS with the servers.' }),
+
+    'dualwrite-username': text('', {
+      does: 'User at the external server of a dual write; empty for the default user.',
+    }),
+    'dualwrite-password': text('', { sensitive: true, does: 'Password for that server; empty for none.' }),
+    'tls-dualwrite': yesNo(false, { does: 'Speaks TLS with that server.' }),
+  };
+}
+
+export interface ServerCredentials {
+  readonly user: string;
+  readonly password: string;
+  readonly usesTls: boolean;
+  /** AUTH, or no command. */
+  readonly login: readonly (readonly string[])[];
+}
+
+/** The password of the cluster is never sent to an external server. */
+export function credentialsOf(
+  values: SettingsValues<ReturnType<typeof serverAccessSettings>>,
+  isExternal: boolean,
+): ServerCredentials {
+  const prefix = isExternal ? 'dualwrite' : 'server';
+  const [user, password] = [values[`${prefix}-username`], values[`${prefix}-password`]];
+  const login = password === '' ? [] : [user === '' ? ['AUTH', password] : ['AUTH', user, password]];
+  return { user, password, login, usesTls: values[isExternal ? 'tls-dualwrite' : 'tls-servers'] };
 }

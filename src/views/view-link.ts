@@ -48,13 +48,15 @@ const FAREWELL_MS_MAX = 200;
 /** The proxy or data node that uses the link. Its methods may call the link. */
 export interface ViewFollower {
   /** The role in which it renews its lease. */
-  readonly kind: 'PROXY' | 'SERVER';
+  readonly kind: 'PROXY' | 'SERVER' | 'MIRROR';
   /** Identifies this run of the process, forty hexadecimal digits. */
   readonly runId: string;
   /** The newest view that it has; −1 for none. The config server sends newer ones only. */
   knownVersion(): number;
   /** The password for the config servers; empty for none. */
   password(): string;
+  /** What it has to say about a dual write; null if it knows of none, because older config servers refuse it. */
+  report?(): string | null;
   /**
    * Returns the command that registers the follower; null if it need not register. It is sent over the first
    * connection, and again if a config server does not know the follower.
@@ -255,7 +257,9 @@ export class ViewLink {
     if (!this.isRegistered) this.register(connection);
     const { clock } = this.world;
     const sentMs = clock.monotonicMs();
-    connection.ask(['LEASE', 'RENEW', follower.kind, follower.runId, this.inForce], (answer) => {
+    const report = follower.report?.() ?? null;
+    const words = ['LEASE', 'RENEW', follower.kind, follower.runId, this.inForce];
+    connection.ask(report === null ? words : [...words, 'REPORT', report], (answer) => {
       if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
       this.closeSilentBefore(connection);

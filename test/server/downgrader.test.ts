@@ -7,7 +7,7 @@ import { commands } from '../../src/commands';
 import { OLDEST_RELEASE, RELEASES } from '../../src/replication';
 import { Downgrader } from '../../src/server/replication/downgrader';
 import { isKnownTo } from '../../src/server/replication/known-commands';
-import { StreamReader } from '../../src/server/replication/stream-reader';
+import { StreamReader } from '../../src/replication/stream-reader';
 import { LARGE } from '../drill/traffic';
 import { isSpoken } from '../fuzz/comparison';
 import { manyElements } from '../fuzz/many-elements';

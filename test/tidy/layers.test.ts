@@ -15,7 +15,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua'],
   ['storage', 'net', 'commands'],
   ['replication', 'acl', 'sessions', 'views'],
-  ['server', 'proxy', 'config'],
+  ['server', 'proxy', 'config', 'mirror'],
   ['admin', 'agent', 'console', 'sim'],
   ['the package entry'],
   ['bin'],

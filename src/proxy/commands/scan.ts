@@ -4,7 +4,7 @@
  * A cursor has three parts: the number of the group, the lowest three bits of its epoch, and the server's cursor in 42
  * bits. So the proxy keeps no state, and a scan can continue through another proxy. A server's cursor means nothing to
  * its successor, so after a change of master the group is scanned again: keys may come twice, but none is missed. If
- * the group is gone, the scan continues with the next one.
+ * the group is gone, the scan continues with the next one. After a switch of a dual write it begins again.
  */
 import { ascii, stringOfBytes } from '../../base';
 import { encodeCommand, type ReplyWriter } from '../../resp';
@@ -30,14 +30,17 @@ export function scan(call: LocalCall): void {
   const cursor = cursorOf(words[1], CURSORS);
   const owners = [...node.backends.owners(reply.protocol)].sort((a, b) => a.group.id - b.group.id);
   if (cursor === null || owners.length === 0) return session.refuse(cursor === null ? INVALID_CURSOR : node.noOwner);
-  const at = owners.findIndex(({ group }) => group.id >= Math.floor(Number(cursor / SERVER_CURSORS) / STAMPS));
-  if (at < 0) return replyPage(reply, 0n, NO_KEYS);
+  const found = owners.findIndex(({ group }) => group.id >= Math.floor(Number(cursor / SERVER_CURSORS) / STAMPS));
+  if (found < 0 && node.external.group === null) return replyPage(reply, 0n, NO_KEYS);
+  const at = Math.max(0, found);
   const start = startOf(owners[at].group);
   const nextStart = at + 1 < owners.length ? startOf(owners[at + 1].group) : 0n;
-  const ofServer = cursor >= start && cursor < start + SERVER_CURSORS ? cursor - start : 0n;
+  // An external server may be the proxy of another cluster.
+  const limit = node.external.isAt(owners[at].member) ? CURSORS - start : SERVER_CURSORS;
+  const ofServer = cursor >= start && cursor < start + limit ? cursor - start : 0n;
   const merge: Merger = ([part], writer) => {
     const [text, keys] = elementsOf(part);
-    const next = cursorOf(contentOf(text), SERVER_CURSORS);
+    const next = cursorOf(contentOf(text), limit);
     // An empty page makes the client ask the next master.
     if (errorTextOf(part).startsWith('UNKNOWNOUTCOME') && node.isFollower && start > 0n)
       replyPage(writer, start, NO_KEYS);

@@ -31,7 +31,7 @@ export class CacheLink {
     group: Group,
   ) {
     this.link = new SideLink(node, group.master!, {
-      greeting: [...loginOf(node, 3), ...epochOf(group), ['CLIENT', 'TRACKING', 'ON']],
+      greeting: [...loginOf(node, 3, group.master!), ...epochOf(group), ['CLIENT', 'TRACKING', 'ON']],
       pushed: (parser) => {
         cache.invalidate(invalidatedKeysOf(parser));
         return false;

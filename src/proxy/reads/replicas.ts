@@ -44,6 +44,7 @@ export class Replicas {
     reader.mayUseReplica =
       hasKeys &&
       isPlainRead(spec) &&
+      !this.node.external.isHolding &&
       session.tracker === null &&
       session.watch === null &&
       this.wantsNearest(reader, spec, session.command);

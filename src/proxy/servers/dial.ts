@@ -1,9 +1,9 @@
 /**
- * Opens connections to servers, under TLS if `tls-servers` is set.
+ * Opens connections to servers, under TLS if the settings say so.
  */
-import type { World } from '../../base';
 import { clientTls, connect, type TlsContext } from '../../net';
-import type { ProxySettings } from '../settings';
+import { credentialsOf } from '../../views';
+import type { ProxyNode } from '../proxy-node';
 import type { Dial } from './link';
 
 /**
@@ -12,10 +12,10 @@ import type { Dial } from './link';
  */
 const CONTEXT_MS_MAX = 1000;
 
-export function dialAsSet({ clock, timers }: World, { values }: ProxySettings): Dial {
+export function dialAsSet({ external, settings: { values }, world: { clock, timers } }: ProxyNode): Dial {
   let known: { readonly context: TlsContext; readonly untilMs: number } | null = null;
   return (address, handler, opened) => {
-    if (!values['tls-servers']) return connect(address, handler, opened);
+    if (!credentialsOf(values, external.isAt(address)).usesTls) return connect(address, handler, opened);
     try {
       const nowMs = clock.monotonicMs();
       if (known === null || nowMs > known.untilMs)

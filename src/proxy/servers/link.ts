@@ -9,6 +9,7 @@ import { asBuffer } from '../../base';
 import type { Address, Connection, ConnectionHandler } from '../../net';
 import { encodeCommand, NEED_MORE, REPLY, ReplyParser, replyTypes, type CommandArgument } from '../../resp';
 import type { Group, Member } from '../../slots';
+import { credentialsOf } from '../../views';
 import type { ProxyNode } from '../proxy-node';
 
 const ERROR_BYTES_MAX = 1024;
@@ -91,20 +92,16 @@ export class Link implements ConnectionHandler {
 }
 
 /** The first commands on each connection to a server. */
-export function loginOf({ settings: { values } }: ProxyNode, protocol: 2 | 3): Greeting {
-  const user = values['server-username'];
-  const password = values['server-password'];
-  const greeting: CommandArgument[][] = [];
-  if (password !== '') greeting.push(user === '' ? ['AUTH', password] : ['AUTH', user, password]);
-  if (protocol === 3) greeting.push(['HELLO', 3]);
-  return greeting;
+export function loginOf({ external, settings }: ProxyNode, protocol: 2 | 3, server: Member): Greeting {
+  const { login } = credentialsOf(settings.values, external.isAt(server));
+  return protocol === 3 ? [...login, ['HELLO', 3]] : login;
 }
 
 /** The first commands on a shared connection. */
 export function greetingOf(node: ProxyNode, protocol: 2 | 3, group: Group): Greeting {
   const { databases } = node.settings.values;
   const selects = databases > 1 ? [databases - 1, 0].map((index) => ['SELECT', index]) : [];
-  return [...loginOf(node, protocol), ...epochOf(group), ...selects];
+  return [...loginOf(node, protocol, group.master!), ...epochOf(group), ...selects];
 }
 
 /** Tells a cache-server the epoch by which commands are sent to it. It answers STALEEPOCH if it knows a higher one. */

@@ -37,7 +37,7 @@ export class PinnedLink extends SideLink {
     readonly protocol: 2 | 3,
     closed: () => void,
   ) {
-    super(node, group.master!, { greeting: [...loginOf(node, protocol), ...epochOf(group)], closed });
+    super(node, group.master!, { greeting: [...loginOf(node, protocol, group.master!), ...epochOf(group)], closed });
   }
 }
 

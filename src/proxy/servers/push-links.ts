@@ -73,7 +73,7 @@ export class PushLinks {
       node.world.timers.after(RECONNECT_MS, () => this.follow());
     };
     const link = new SideLink(node, master, {
-      greeting: loginOf(node, 3),
+      greeting: loginOf(node, 3, master),
       hasHeartbeat: true,
       pushed: (parser) => user.pushed(parser),
       closed,

@@ -23,7 +23,10 @@ export class SideLinks {
       node.pinned.closeAllTo(member);
     };
     if (!controls.has(member.id))
-      controls.set(member.id, new SideLink(node, member, { greeting: loginOf(node, 2), hasHeartbeat: true, closed }));
+      controls.set(
+        member.id,
+        new SideLink(node, member, { greeting: loginOf(node, 2, member), hasHeartbeat: true, closed }),
+      );
     return controls.get(member.id)!;
   }
 

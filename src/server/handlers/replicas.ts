@@ -8,7 +8,7 @@
  */
 import { parseInt64, parseInteger } from '../../base';
 import { isPrintable, type Handlers, type server } from '../../commands';
-import { NEWEST_RELEASE, releaseOfVersion, SAME_VERSION } from '../../replication';
+import { NEWEST_RELEASE, OBSERVER, releaseOfVersion, SAME_VERSION } from '../../replication';
 import type { NodeCall, NodeHandler } from '../node-call';
 import {
   cannotFilterBy,
@@ -144,6 +144,7 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     // Other capabilities, of later Redis versions, are ignored.
     if (call.is(value, 'eof')) feed.knowsEndMark = true;
     else if (call.is(value, 'psync2')) feed.knowsPsync2 = true;
+    else if (call.is(value, OBSERVER)) feed.isObserver = true;
     else if (call.is(value, SAME_VERSION)) feed.release = NEWEST_RELEASE;
   } else if (call.is(i, 'version')) {
     feed.version = call.text(value);

@@ -121,8 +121,8 @@ export class Shutdown {
     return this.node.replication.feeds.all.some((feed) => feed.isServed && !feed.isOld && this.isBehind(feed));
   }
 
-  private isBehind({ ackedOffset }: ReplicaFeed): boolean {
-    return ackedOffset < this.offset;
+  private isBehind({ ackedOffset, isObserver }: ReplicaFeed): boolean {
+    return !isObserver && ackedOffset < this.offset;
   }
 
   private finish(options: ShutdownOptions): ShutdownAnswer {

@@ -14,7 +14,7 @@
  */
 import { Bytes } from '../../base';
 import { commands, findKeys, KeyPositions, resolve, type CommandArguments, type CommandSpec } from '../../commands';
-import type { Release } from '../../replication';
+import { StreamReader, type Release } from '../../replication';
 import { doubleText } from '../../resp';
 import {
   Dumps,
@@ -31,7 +31,6 @@ import {
 } from '../../storage';
 import { writeTime } from '../handlers/effects';
 import { argumentAt, endOfOptions, isKnownTo, knowsAllForms, optionAt } from './known-commands';
-import { StreamReader } from './stream-reader';
 
 type Word = Bytes | string | number;
 

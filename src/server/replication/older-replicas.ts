@@ -24,6 +24,7 @@ import {
   OLDEST_RELEASE,
   probeRelease,
   RELEASES,
+  StreamReader,
   type Feeds,
   type Release,
   type ReplicaFeed,
@@ -33,7 +34,6 @@ import type { BackgroundTasks } from '../background-tasks';
 import type { ServerSettings } from '../settings';
 import { Downgrader } from './downgrader';
 import { isKnownTo, optionAt } from './known-commands';
-import { StreamReader } from './stream-reader';
 
 /** How long the stream is still written for a replica that has gone, and how long its failures are remembered. */
 const REMEMBERED_MS = 600_000;
@@ -150,7 +150,9 @@ export class OlderReplicas {
 
   // ── the stream ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Chooses the release for which the stream is written. Called when replicas or the role have changed, and regularly. */
+  /**
+   * Chooses the release for which the stream is written. Called when replicas or the role have changed, and regularly.
+   */
   update(): void {
     const { former, node, nowMs, replication, seenAtMs } = this;
     for (const [name, { leftAtMs }] of former) {

@@ -14,7 +14,7 @@
 import { asBuffer, EMPTY_BUFFER } from '../../base';
 import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../resp';
 import { isNamed, isNotUnderstood, Replayer, type ReplayHost } from '../replay';
-import { STREAM_LIMITS } from './stream-reader';
+import { STREAM_LIMITS } from '../../replication';
 
 /** So many bytes of a failed command are logged. */
 const SHOWN_BYTES = 128;
@@ -38,8 +38,8 @@ export interface StreamListener {
 export interface StreamFailure {
   readonly reason: string;
   /**
-   * Whether the data differ from the master's, so that only a full sync helps. If the command is merely unknown to this version,
-   * the data are intact, and a newer version can continue from here.
+   * Whether the data differ from the master's, so that only a full sync helps. If the command is merely unknown to this
+   * version, the data are intact, and a newer version can continue from here.
    */
   readonly needsFullSync: boolean;
 }
@@ -90,8 +90,8 @@ export class StreamApplier {
   }
 
   /**
-   * Applies the complete units. Returns false if that is not possible: a command has failed (`failure`), or the bytes are not a
-   * stream of commands. Then the data are those at `offset`.
+   * Applies the complete units. Returns false if that is not possible: a command has failed (`failure`), or the bytes
+   * are not a stream of commands. Then the data are those at `offset`.
    */
   received(buffer: Uint8Array, start: number, end: number): boolean {
     const { node, parser } = this;
@@ -171,8 +171,8 @@ export class StreamApplier {
   }
 
   /**
-   * Runs a command. Returns false if it fails: the master has carried it out, so without it the data would differ from the
-   * master's from now on.
+   * Runs a command. Returns false if it fails: the master has carried it out, so without it the data would differ from
+   * the master's from now on.
    */
   private run(command: ReceivedCommand): boolean {
     if (isNamed(command, 'replconf')) {

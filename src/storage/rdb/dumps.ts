@@ -15,7 +15,7 @@ import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import { ValueDecoder } from './decode';
 import { ValueEncoder } from './encode';
-import { RDB_VERSION } from './format';
+import { RDB_VERSION, RDB_VERSION_VALKEY } from './format';
 import { openPayload, payloadVersion, sealPayload } from './payload';
 import { RdbReader } from './reader';
 import { typeIn } from './versions';
@@ -36,13 +36,13 @@ export class Dumps {
   }
 
   /**
-   * The payload of a record of `database`, in a new buffer. O(N). It has RDB version 10, or 9 if `version` is 9, unless
+   * The payload of a record of `database`, in a new buffer. O(N). It has RDB version 10, or 9 or 80 on request, unless
    * only a newer version has the value.
    */
   dump(database: Database, record: Address, compresses: boolean, version = RDB_VERSION): Uint8Array {
     const { writer } = this;
     writer.compresses = compresses;
-    writer.version = Math.min(version, RDB_VERSION);
+    writer.version = version === RDB_VERSION_VALKEY ? version : Math.min(version, RDB_VERSION);
     const type = this.encoder.typeOf(record, writer.version);
     writer.byte(type);
     this.encoder.encode(database, record, writer);

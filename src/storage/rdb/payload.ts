@@ -8,13 +8,28 @@
 import { Bytes, type Output } from '../../base';
 import { readInt32, writeInt32 } from '../int64';
 import { crc64 } from './crc64';
-import { RDB_HASH_METADATA_EARLY, RDB_VERSION } from './format';
+import {
+  RDB_HASH_METADATA_EARLY,
+  RDB_STREAM_LISTPACKS,
+  RDB_STREAM_LISTPACKS_2,
+  RDB_STREAM_LISTPACKS_3,
+  RDB_STREAM_LISTPACKS_4,
+  RDB_STREAM_LISTPACKS_5,
+  RDB_VERSION,
+} from './format';
 import { isReadableVersion, versionWithFieldExpiries } from './versions';
 
 const VERSION_BYTES = 2;
 const CRC_BYTES = 8;
 const FOOTER_BYTES = VERSION_BYTES + CRC_BYTES;
 
+const STREAM_TYPES = [
+  RDB_STREAM_LISTPACKS,
+  RDB_STREAM_LISTPACKS_2,
+  RDB_STREAM_LISTPACKS_3,
+  RDB_STREAM_LISTPACKS_4,
+  RDB_STREAM_LISTPACKS_5,
+];
 const remainder = new Uint32Array(2);
 const footer = new Uint8Array(FOOTER_BYTES);
 
@@ -39,6 +54,10 @@ export function sealPayload(out: Output, type: number, writtenVersion = RDB_VERS
 export function payloadVersion({ buffer, start, end }: Bytes): number {
   const at = end - FOOTER_BYTES;
   return at < start ? Infinity : buffer[at] | (buffer[at + 1] << 8);
+}
+
+export function isStreamPayload([type]: Uint8Array): boolean {
+  return STREAM_TYPES.includes(type);
 }
 
 /** Sets `body` to the type and value of a payload. Returns false if its version is too new or its CRC is wrong. */

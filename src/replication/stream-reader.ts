@@ -1,8 +1,8 @@
 /**
  * StreamReader: finds the commands in bytes of a replication stream, which may come in parts. It does not run them.
  */
-import type { CommandArguments } from '../../commands';
-import { COMMAND, CommandParser, NEED_MORE, type ProtocolLimits } from '../../resp';
+import type { CommandArguments } from '../commands';
+import { COMMAND, CommandParser, NEED_MORE, type ProtocolLimits } from '../resp';
 
 /** The limits for clients do not apply to the stream. */
 export const STREAM_LIMITS: ProtocolLimits = {

@@ -1,0 +1,6 @@
+/**
+ * mirror: the node that does the copying of a dual write. `new MirrorNode(world, mirrorSettings())` is a complete one.
+ */
+export { mirrorMetrics } from './metrics';
+export { MirrorNode } from './mirror-node';
+export { mirrorSettings, type MirrorSettings } from './settings';

@@ -1,0 +1,117 @@
+/**
+ * MirrorNode: follows the config servers, and runs a Mirror while a dual write is assigned to it.
+ *
+ * Several may run; one has the lease and the others stand by. It listens on no port and keeps nothing across a restart,
+ * because each new Mirror begins by comparing all keys.
+ */
+import { join } from 'node:path';
+import { CacheError, type World } from '../base';
+import { addressOf } from '../net';
+import type { Reply } from '../resp';
+import type { ClusterView } from '../slots';
+import { connectAsSet, Lease, ViewLink, type ViewFollower } from '../views';
+import { removeSegments } from './key-queue';
+import { Mirror } from './mirror';
+import type { MirrorSettings } from './settings';
+
+/** No write begins in the last part of a lease. */
+const RESERVED_FRACTION = 1 / 8;
+
+export class MirrorNode implements ViewFollower {
+  readonly kind = 'MIRROR';
+  readonly runId: string;
+  readonly addresses = [];
+  readonly spoolDirectory: string;
+  mirror: Mirror | null = null;
+  /** The version of the hold that all proxies obey. */
+  heldVersion = -1;
+  private readonly link: ViewLink;
+  private readonly lease = new Lease();
+  private version = -1;
+  private unlock: (() => void) | null = null;
+
+  constructor(
+    readonly world: World,
+    readonly settings: MirrorSettings,
+  ) {
+    const { values } = settings;
+    this.runId = world.random.identifier();
+    this.spoolDirectory = join(values.dir, 'spool');
+    this.link = new ViewLink(world, values['config-servers'].map(addressOf), this, connectAsSet(values));
+  }
+
+  /** @throws CacheError BAD_SETTING, FILE_FAILED (rejects) */
+  async start(): Promise<void> {
+    const { files } = this.world;
+    if (this.settings.values['config-servers'].length === 0)
+      throw new CacheError('BAD_SETTING', 'a mirror needs the setting config-servers');
+    files.makeDirectory(this.spoolDirectory);
+    this.unlock = files.lock(this.spoolDirectory);
+    removeSegments(files, this.spoolDirectory);
+    this.link.start();
+  }
+
+  async stop(): Promise<void> {
+    await new Promise<void>((done) => this.link.stop(null, done));
+    this.endMirror();
+    this.unlock?.();
+    this.unlock = null;
+  }
+
+  get hasLease(): boolean {
+    return this.lease.isHeld(this.world.clock.monotonicMs());
+  }
+
+  reportNow(): void {
+    this.link.renewNow();
+  }
+
+  /** The run ids of the proxies of this cluster. */
+  proxyRunIds(): Promise<unknown[]> {
+    return new Promise((resolve, reject) => {
+      if (this.link.connectedTo === null) reject(new CacheError('CLOSED', 'no config server is connected'));
+      this.link.ask(['PROXY', 'LIST'], (answer) => {
+        if (Array.isArray(answer)) resolve(answer.map((each) => each instanceof Map && each.get('run-id')));
+        else reject(new CacheError('REPLY', String(answer)));
+      });
+    });
+  }
+
+  knownVersion(): number {
+    return this.version;
+  }
+
+  password(): string {
+    return this.settings.values['config-password'];
+  }
+
+  introduction(): null {
+    return null;
+  }
+
+  report(): string | null {
+    return this.mirror && JSON.stringify(this.mirror.report());
+  }
+
+  view(view: ClusterView): void {
+    if (view.version <= this.version) return;
+    this.version = view.version;
+    const assigned = view.dualWrite?.mirror === this.runId ? view.dualWrite : null;
+    const running = this.mirror?.dualWrite;
+    if (assigned?.id !== running?.id || assigned?.epoch !== running?.epoch) this.endMirror();
+    if (assigned !== null) (this.mirror ??= new Mirror(this, view)).follow(view);
+    this.link.viewInForce(view.version, assigned !== null);
+  }
+
+  renewed(sentMs: number, arrivedMs: number, [leaseMs, , heldVersion]: readonly Reply[]): void {
+    if (typeof leaseMs !== 'number' || typeof heldVersion !== 'number') return;
+    this.lease.renewed(sentMs, leaseMs * (1 - RESERVED_FRACTION), arrivedMs);
+    this.heldVersion = Math.max(this.heldVersion, heldVersion);
+  }
+
+  private endMirror(): void {
+    this.mirror?.stop();
+    this.mirror = null;
+    this.lease.lapse(this.world.clock.monotonicMs());
+  }
+}

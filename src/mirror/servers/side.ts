@@ -1,0 +1,86 @@
+/**
+ * Side: the masters of this cluster, or the external server. It sends commands for keys to their owners.
+ */
+import { CacheError } from '../../base';
+import { SLOT_COUNT, SlotRules, type ClusterView } from '../../slots';
+import { databaseOf, keyOf, type KeyName } from '../key-name';
+import type { Mirror } from '../mirror';
+import { MirroredServer } from './mirrored-server';
+import { allEnded, type CommandWords, type Outcome, type ServerClient } from './server-client';
+import { TrackingFeed } from './tracking-feed';
+
+export class Side {
+  servers: readonly MirroredServer[] = [];
+  private bySlot: readonly (MirroredServer | undefined)[] = [];
+  private rules = new SlotRules();
+  private layout = '';
+
+  constructor(private readonly mirror: Mirror) {}
+
+  /** Whether some changes are known only by CLIENT TRACKING. */
+  get isTracked(): boolean {
+    return this.servers.some(({ feed }) => feed instanceof TrackingFeed);
+  }
+
+  follow(view: ClusterView): void {
+    const ranges = view.ranges().map(([from, to, group]) => ({ from, to, master: view.group(group)!.master! }));
+    const layout = JSON.stringify([ranges, view.rules.texts]);
+    if (layout === this.layout) return;
+    const known = new Map(this.servers.map((server) => [server.client.member.id, server]));
+    const bySlot = Array.from<MirroredServer | undefined>({ length: SLOT_COUNT });
+    for (const { from, to, master } of ranges) {
+      if (!known.has(master.id)) known.set(master.id, new MirroredServer(this.mirror, this, master));
+      bySlot.fill(known.get(master.id), from, to + 1);
+    }
+    for (const server of this.servers) if (!bySlot.includes(server)) server.close();
+    this.servers = [...known.values()].filter((server) => bySlot.includes(server));
+    [this.bySlot, this.rules, this.layout] = [bySlot, view.rules, layout];
+    this.mirror.copyAll('a master or its slots have changed');
+  }
+
+  ownerOf(key: Uint8Array, start = 0, end = key.length): MirroredServer | undefined {
+    return this.bySlot[this.rules.slotOf(key, start, end)];
+  }
+
+  /** Resolves when the feeds have reported all changes that were made before this call. */
+  async sync(): Promise<void> {
+    await allEnded(this.servers.map(({ feed }) => feed.sync()));
+  }
+
+  /** Sends some commands for each key, and returns their outcomes in the order of the names. */
+  async run(
+    names: readonly KeyName[],
+    commandsOf: (key: Buffer, i: number, client: ServerClient) => readonly CommandWords[],
+  ): Promise<Outcome[][]> {
+    const keys = names.map(keyOf);
+    const results: Outcome[][] = names.map(() => []);
+    const runAt = async ([server, owned]: [MirroredServer | undefined, number[]]): Promise<void> => {
+      if (server === undefined) throw new CacheError('BAD_VIEW', 'some slots have no group');
+      for (const [database, indexes] of groupBy(owned, (i) => databaseOf(names[i]))) {
+        const commands: CommandWords[] = [];
+        const ends = indexes.map((i) => {
+          for (const words of commandsOf(keys[i], i, server.client)) commands.push(words);
+          return commands.length;
+        });
+        const outcomes = await server.client.send(commands, database);
+        for (const [n, i] of indexes.entries()) results[i] = outcomes.slice(n === 0 ? 0 : ends[n - 1], ends[n]);
+      }
+    };
+    await allEnded(
+      Array.from(
+        groupBy(names.keys(), (i) => this.ownerOf(keys[i])),
+        runAt,
+      ),
+    );
+    return results;
+  }
+}
+
+function groupBy<Key>(items: Iterable<number>, keyFor: (item: number) => Key): Map<Key, number[]> {
+  const groups = new Map<Key, number[]>();
+  for (const item of items) {
+    const key = keyFor(item);
+    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
+  }
+  return groups;
+}

@@ -1,0 +1,34 @@
+/**
+ * The settings of a mirror. What it copies is not a setting: the config servers tell it.
+ */
+import { daemonSettings, integer, memory, oneOf, Settings, text } from '../base';
+import { tlsSettings } from '../net';
+import { followerSettings, serverAccessSettings } from '../views';
+
+const MEBIBYTE = 1024 * 1024;
+
+const table = {
+  ...followerSettings(),
+  ...serverAccessSettings(),
+  ...tlsSettings(),
+  ...daemonSettings(),
+  'server-timeout': integer(30_000, { min: 1, does: 'Milliseconds that a server has for one batch of commands.' }),
+  'mirror-feed': oneOf('auto', ['auto', 'tracking'], {
+    does: 'How changes at the external server are noticed. auto: by PSYNC, and by CLIENT TRACKING if that is refused.',
+  }),
+  'mirror-queue-bytes': memory(64 * MEBIBYTE, {
+    min: 1024,
+    max: 1024 * MEBIBYTE,
+    does: 'Memory for the names of changed keys. As much again may be used for changes of large values.',
+  }),
+  'mirror-spool-bytes': memory(1024 * MEBIBYTE, {
+    does: 'Disk space for further names. Beyond it they are dropped, and all keys are compared.',
+  }),
+  dir: text('.', { immutable: true, does: 'Directory for the folder spool/.' }),
+};
+
+export type MirrorSettings = Settings<typeof table>;
+
+export function mirrorSettings(): MirrorSettings {
+  return new Settings(table);
+}

@@ -1,0 +1,61 @@
+/**
+ * DualWrite: the part of a view that describes a move between this cluster and an *external* Redis.
+ *
+ * Proxies send all commands to one side, the *primary*. A mirror copies its changes to the other side, the *secondary*.
+ * The source of the move is primary at first, and `mode` exchanges the roles.
+ */
+import { GROUP_ID_MAX, makeGroup, refuse, type Group } from './groups';
+import type { SlotRange } from './view-text';
+
+export const DUAL_WRITE_MODES = ['source-first', 'target-first'] as const;
+export type DualWriteMode = (typeof DUAL_WRITE_MODES)[number];
+
+/**
+ * `starting`: mirror and proxies check the external server, and nothing has changed yet. In the last three, proxies hold
+ * all commands: until the mirror has copied everything (`switching`), or until it has lost its lease.
+ */
+export const DUAL_WRITE_PHASES = ['starting', 'running', 'switching', 'forcing', 'stopping'] as const;
+
+export interface DualWrite {
+  /** Random; the same from start to stop. */
+  readonly id: string;
+  readonly host: string;
+  readonly port: number;
+  /** The part that the external server has in the move. */
+  readonly external: 'source' | 'target';
+  /** Whether the target may have keys at the start. They are replaced. */
+  readonly isForced: boolean;
+  readonly mode: DualWriteMode;
+  readonly phase: (typeof DUAL_WRITE_PHASES)[number];
+  /** The run id of the only mirror that gets a lease; '' for none. */
+  readonly mirror: string;
+  /** Grows when a mirror is assigned. */
+  readonly epoch: number;
+  /** The number of the last verification that was requested. */
+  readonly verification: number;
+  /** The version of the view in which any of this last changed. */
+  readonly version: number;
+}
+
+export function isExternalPrimary({ external, mode }: DualWrite): boolean {
+  return (external === 'source') === (mode === 'source-first');
+}
+
+/** Whether proxies send commands to the external server. */
+export function routesOutside(dualWrite: DualWrite | null): boolean {
+  return dualWrite !== null && dualWrite.phase !== 'starting' && isExternalPrimary(dualWrite);
+}
+
+export function holdsCommands(dualWrite: DualWrite | null): boolean {
+  return dualWrite !== null && dualWrite.phase !== 'starting' && dualWrite.phase !== 'running';
+}
+
+/**
+ * The external server as a group. Its number is above those of all owners of slots, so that a SCAN cursor shows its side.
+ * @throws CacheError BAD_VIEW
+ */
+export function externalGroupOf({ host, port }: DualWrite, slots: readonly SlotRange[]): Group {
+  const id = Math.max(0, ...slots.map(([, , group]) => group)) + 1;
+  if (id > GROUP_ID_MAX) refuse(`group ${GROUP_ID_MAX} cannot own slots during a dual write`);
+  return makeGroup({ id, epoch: 0, members: [{ host, port, zone: '', role: 'master' }] });
+}
