@@ -22,6 +22,8 @@ export interface ByteSink {
    * when it has finished with it, it calls `sent` with the same bytes, later and not during this call.
    */
   write(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean;
+  /** Takes the first `length` bytes without a view of them. Returns false if `write` must be used instead. */
+  writeShort?(buffer: Uint8Array, length: number): boolean;
 }
 
 /** A chunk that is complete. */
@@ -199,7 +201,11 @@ export class Output {
 
 /** Writes the first `length` bytes of a chunk, and releases the chunk as soon as the sink has taken them. */
 function send(sink: ByteSink, chunk: Uint8Array, length: number): void {
-  if (sink.write(length === chunk.length ? chunk : chunk.subarray(0, length), sent)) buffers.release(chunk);
+  if (
+    sink.writeShort?.(chunk, length) === true ||
+    sink.write(length === chunk.length ? chunk : chunk.subarray(0, length), sent)
+  )
+    buffers.release(chunk);
 }
 
 /** For sinks that keep a chunk until they have sent it. */

@@ -12,7 +12,7 @@ export function keyNameOf(database: number, buffer: Uint8Array, start = 0, end =
 }
 
 export function databaseOf(name: KeyName): number {
-  return Number.parseInt(name, 10);
+  return Number(name.slice(0, name.indexOf(' ')));
 }
 
 export function keyOf(name: KeyName): Buffer {

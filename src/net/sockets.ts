@@ -29,6 +29,8 @@ export abstract class SocketConnection implements Connection {
   readonly isLocal: boolean;
   handler!: ConnectionHandler;
   protected isClosed = false;
+  /** The socket's own getters for this are too slow for each write. */
+  protected isWritable = true;
 
   /** @param path of a unix socket; null for TCP */
   constructor(
@@ -48,10 +50,14 @@ export abstract class SocketConnection implements Connection {
     this.handler = handler;
     const { socket } = this;
     let failure: Error | null = null;
-    socket.on('error', (error) => (failure = error));
-    socket.on('end', () => socket.destroy());
+    socket.on('error', (error) => {
+      failure = error;
+      this.isWritable = false;
+    });
+    socket.on('end', () => this.destroy());
     socket.on('close', () => {
       this.isClosed = true;
+      this.isWritable = false;
       handler.closed(failure);
     });
   }
@@ -65,16 +71,19 @@ export abstract class SocketConnection implements Connection {
   }
 
   end(): void {
+    this.isWritable = false;
     if (this.isClosed || this.socket.writableEnded) return;
     // Do not wait for the peer, which may never close its side: at 'finish' all written bytes have been sent.
     this.socket.end(() => this.socket.destroy());
   }
 
   finish(): void {
+    this.isWritable = false;
     if (!this.isClosed) this.socket.end();
   }
 
   destroy(): void {
+    this.isWritable = false;
     this.socket.destroy();
   }
 }

@@ -11,7 +11,7 @@
 import * as net from 'node:net';
 import { chmodSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
-import { asBuffer } from '../base';
+import { asBuffer, copyBytes, widen } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
 import { DirectWriter } from './direct-writer';
 import {
@@ -27,6 +27,11 @@ import { StreamWriter } from './stream-writer';
 import { connectUnderTls } from './tls';
 import type { TlsContext } from './tls-context';
 
+/** Up to this length, a copy costs less than a new view. */
+const SHORT_BYTES_MAX = 128;
+/** A buffer for each length, which all connections share until a socket has to keep it. */
+const shortBuffers = Array.from<Buffer | undefined>({ length: SHORT_BYTES_MAX + 1 });
+
 class TcpConnection extends SocketConnection {
   /** Null as long as writes use `socket.write`. */
   private direct: DirectWriter | null = null;
@@ -38,18 +43,29 @@ class TcpConnection extends SocketConnection {
   }
 
   get unsentBytes(): number {
-    return this.socket.writableLength + (this.direct === null ? 0 : this.direct.unsentBytes);
+    return this.direct === null ? this.socket.writableLength : this.direct.unsentBytes;
+  }
+
+  writeShort(buffer: Uint8Array, length: number): boolean {
+    if (length > SHORT_BYTES_MAX || this.direct === null) return false;
+    const bytes = (shortBuffers[length] ??= widen(Buffer.allocUnsafeSlow(length)));
+    copyBytes(buffer, 0, length, bytes, 0);
+    if (!this.write(bytes)) shortBuffers[length] = undefined;
+    return true;
   }
 
   write(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
     const { socket } = this;
-    if (this.isClosed || socket.destroyed || socket.writableEnded) return true;
+    if (!this.isWritable) return true;
     if (this.direct === null && socket.writableLength === 0) {
       this.direct = DirectWriter.of(socket, () => this.handler.drained?.());
     }
     if (this.direct === null) return (this.stream ??= new StreamWriter(socket)).write(bytes, sent);
     const waiting = this.direct.write(bytes, sent);
-    if (waiting < 0) socket.destroy(new Error(`write failed: ${getSystemErrorName(waiting)}`));
+    if (waiting < 0) {
+      this.isWritable = false;
+      socket.destroy(new Error(`write failed: ${getSystemErrorName(waiting)}`));
+    }
     return waiting <= 0;
   }
 }

@@ -6,6 +6,7 @@
  * commands gets their replies in one write. `commit` runs between the execution of commands and their replies; the
  * journal's write and fsync happen there. It runs before each flush, because a flush may itself execute commands.
  */
+import Denque from 'denque';
 import type { Timers } from '../base';
 
 export interface Flushable {
@@ -15,8 +16,7 @@ export interface Flushable {
 }
 
 export class Turn {
-  private joined: Flushable[] = [];
-  private spare: Flushable[] = [];
+  private readonly joined = new Denque<Flushable>();
   private scheduled = false;
   private readonly end = (): void => this.flush();
 
@@ -38,17 +38,14 @@ export class Turn {
 
   /** Flushes all that joined, including those that join while this runs. */
   flush(): void {
-    this.scheduled = false;
-    while (this.joined.length > 0) {
-      const items = this.joined;
-      this.joined = this.spare;
-      for (let i = 0; i < items.length; i++) {
-        items[i].inTurn = false;
+    try {
+      for (let item = this.joined.shift(); item !== undefined; item = this.joined.shift()) {
+        item.inTurn = false;
         if (this.commit !== null) this.commit();
-        items[i].flush();
+        item.flush();
       }
-      items.length = 0;
-      this.spare = items;
+    } finally {
+      this.scheduled = false;
     }
   }
 }

@@ -16,7 +16,7 @@
  * Malformed input raises CacheError PROTOCOL, and so does nesting deeper than `DECODE_DEPTH_MAX`, which
  * protects the stack. Memory is allocated only for elements that are present, never for announced counts.
  */
-import { asBuffer, Bytes, CacheError, parseInt64, parseIntegerAt } from '../base';
+import { asBuffer, Bytes, CacheError, copyBytes, parseInt64, parseIntegerAt } from '../base';
 import { Line } from './line';
 import { LENGTH_LINE_BYTES_MAX } from './reply-scanner';
 import * as type from './types';
@@ -164,8 +164,10 @@ class Decoder {
   }
 
   private string(start: number, end: number): string | Buffer {
-    const buffer = asBuffer(this.buffer);
-    return this.binary ? Buffer.from(buffer.subarray(start, end)) : buffer.toString('utf8', start, end);
+    if (!this.binary) return asBuffer(this.buffer).toString('utf8', start, end);
+    const copy = Buffer.allocUnsafe(end - start);
+    copyBytes(this.buffer, start, end, copy, 0);
+    return copy;
   }
 
   private values(count: number, depth: number): Reply[] {

@@ -5,7 +5,7 @@
  * an Output. Both write an array of bulk strings, the only form that every server accepts. Text is
  * encoded as UTF-8, numbers as decimal text.
  */
-import { copyBytes, integerLength, wordsOf, writeInteger, type Output } from '../base';
+import { copyBytes, integerLength, widen, wordsOf, writeInteger, type Output } from '../base';
 
 export type CommandArgument = string | number | Uint8Array;
 
@@ -40,9 +40,21 @@ export function writeCommand(out: Output, args: readonly CommandArgument[]): voi
   out.reserve(HEAD_BYTES_MAX);
   out.position = writeHead(out.buffer, out.position, STAR, args.length);
   for (const arg of args) {
-    const bytes = typeof arg === 'object' ? arg : Buffer.from(String(arg));
-    writeBulk(out, bytes, 0, bytes.length);
+    if (typeof arg === 'object') writeBulk(out, arg, 0, arg.length);
+    else writeText(out, String(arg));
   }
+}
+
+const shortText = widen(Buffer.alloc(32));
+
+/** Most texts are short and ASCII, and need no Buffer of their own. */
+function writeText(out: Output, text: string): void {
+  let length = 0;
+  while (length < text.length && length < shortText.length && text.charCodeAt(length) < 0x80)
+    shortText[length] = text.charCodeAt(length++);
+  if (length === text.length) return writeBulk(out, shortText, 0, length);
+  const bytes = Buffer.from(text);
+  writeBulk(out, bytes, 0, bytes.length);
 }
 
 /** Appends `source[start, end)` as a bulk string; allocates nothing. */

@@ -5,12 +5,14 @@
  * reply is that error, because a client must never get a shorter array or a smaller sum as the result. A part without
  * the expected shape is an error too.
  */
-import { parseIntegerAt } from '../../base';
 import type { Merge } from '../../commands';
 import { AggregateHead, replyEnd, replyTypes, type ReplyWriter } from '../../resp';
 import { BAD_PART } from '../error-replies';
+import { integerOf, isError } from '../servers/replies';
 
 const ZERO = 48;
+/** Those of the parts that are being merged. */
+const heads: AggregateHead[] = [];
 
 /** One complete reply per part, by number of part. */
 export type PartReplies = readonly Uint8Array[];
@@ -18,7 +20,7 @@ export type PartReplies = readonly Uint8Array[];
 /** @param owners for 'in order': which part each element of the result comes from */
 export function mergeReplies(merge: Merge, parts: PartReplies, owners: Int16Array, reply: ReplyWriter): void {
   for (const part of parts) {
-    if (part[0] !== replyTypes.ERROR && part[0] !== replyTypes.BULK_ERROR) continue;
+    if (!isError(part)) continue;
     reply.raw(part);
     return;
   }
@@ -36,8 +38,8 @@ export function mergeReplies(merge: Merge, parts: PartReplies, owners: Int16Arra
 function mergeSum(parts: PartReplies, reply: ReplyWriter): boolean {
   let sum = 0;
   for (const part of parts) {
-    const value = part[0] === replyTypes.INTEGER ? parseIntegerAt(part, 1, part.length - 2) : NaN;
-    if (Number.isNaN(value)) return false;
+    const value = integerOf(part);
+    if (value === null) return false;
     sum += value;
   }
   reply.integer(sum);
@@ -51,21 +53,18 @@ function mergeAllOk(parts: PartReplies, reply: ReplyWriter): boolean {
 }
 
 function concatenate(parts: PartReplies, reply: ReplyWriter): boolean {
-  const heads = headsOf(parts);
-  if (heads === null) return false;
+  if (!readHeads(parts)) return false;
   let count = 0;
-  for (const head of heads) count += head.count;
+  for (let i = 0; i < parts.length; i++) count += heads[i].count;
   reply.array(count);
   parts.forEach((part, i) => reply.out.bytes(part, heads[i].position, part.length));
   return true;
 }
 
 function mergeInOrder(parts: PartReplies, owners: Int16Array, reply: ReplyWriter): boolean {
-  const heads = headsOf(parts);
-  if (heads === null) return false;
-  const lacking = heads.map((head) => head.count);
-  for (let i = 0; i < owners.length; i++) lacking[owners[i]]--;
-  if (lacking.some((count) => count !== 0)) return false;
+  if (!readHeads(parts)) return false;
+  for (let i = 0; i < owners.length; i++) heads[owners[i]].count--;
+  for (let i = 0; i < parts.length; i++) if (heads[i].count !== 0) return false;
   reply.array(owners.length);
   for (let i = 0; i < owners.length;) {
     const owner = owners[i];
@@ -89,13 +88,11 @@ function elementEnd(part: Uint8Array, start: number): number {
   return at + 2 + length + 2;
 }
 
-/** Returns the heads of the arrays; null if a part is not an array. */
-function headsOf(parts: PartReplies): AggregateHead[] | null {
-  const heads: AggregateHead[] = [];
-  for (const part of parts) {
-    const head = new AggregateHead();
-    if (part[0] !== replyTypes.ARRAY || !head.read(part, 0, part.length) || head.count < 0) return null;
-    heads.push(head);
+/** Fills `heads`. Returns false if a part is not an array. */
+function readHeads(parts: PartReplies): boolean {
+  for (let i = 0; i < parts.length; i++) {
+    const head = (heads[i] ??= new AggregateHead());
+    if (parts[i][0] !== replyTypes.ARRAY || !head.read(parts[i], 0, parts[i].length) || head.count < 0) return false;
   }
-  return heads;
+  return true;
 }
