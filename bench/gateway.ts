@@ -8,11 +8,13 @@ import { compareCosts } from './cost-comparison';
 import { expectReply, infoField } from './gauge';
 import { run, ServerProcess } from './processes';
 import { cacheProxy, REDIS_SERVER, twemproxy } from './programs';
+import { allocations, hotKeyCounting } from './proxy-internals';
 import { RANDOM, redisBenchmark } from './redis-benchmark';
-import { circumstances, figure, judge, median, type Options, type Report, type Target } from './table';
+import { circumstances, figure, median, row, type Options, type Report } from './table';
 
 /** A key of each group. */
 const [FIRST, SECOND] = ['0key', '1key'];
+const GET_FIRST = `*2\r\n$3\r\nGET\r\n$4\r\n${FIRST}\r\n`;
 const IDLE_CLIENTS = 10_000;
 const HOT_READS_PER_SECOND = 50_000;
 const ROUNDS = 5;
@@ -35,17 +37,16 @@ export async function benchGateway(options: Options): Promise<Report> {
       rows: [
         ...(await divided(ours, peer)),
         ...(await latencies(ours, servers)),
-        ...(await crowd(fresh)),
+        await halfLoad(ours, servers[0]),
+        ...(await crowd(fresh, servers[0])),
+        ...(await allocations(programs[0])),
+        ...(await hotKeyCounting(programs[0])),
         ...(await hotKey([ours, fresh], servers[0])),
       ],
     };
   } finally {
     await Promise.all(started.map((each) => each.stop()));
   }
-}
-
-function row(title: string, value: number, target: Target | null): string[] {
-  return [title, figure(value, value < 10 ? 2 : 0), ...judge(value, target)];
 }
 
 function open({ port }: ServerProcess): Socket {
@@ -93,7 +94,10 @@ async function latencies(proxy: ServerProcess, [healthy, frozen]: readonly Serve
     await ended;
   }
   return [
-    row('p99 added by the proxy, ms', median(rounds.map(({ added }) => added)), { must: 0.4, aim: 0.2 }),
+    row('p99 added by the proxy without other load, ms', median(rounds.map(({ added }) => added)), {
+      must: 0.4,
+      aim: 0.2,
+    }),
     row('p99 while the other server is frozen ÷ p99 before', median(rounds.map(({ ratio }) => ratio)), {
       must: 1.2,
       aim: 1,
@@ -101,17 +105,41 @@ async function latencies(proxy: ServerProcess, [healthy, frozen]: readonly Serve
   ];
 }
 
-async function crowd(proxy: ServerProcess): Promise<string[][]> {
+/** The server alone gets the same load as the proxy. */
+async function halfLoad(proxy: ServerProcess, server: ServerProcess): Promise<string[]> {
+  const perSecond =
+    (await redisBenchmark(proxy.port, { words: ['GET', FIRST], pipeline: 1, requests: 100_000, range: 1 })) / 2;
+  const loadedP99Ms = async (target: ServerProcess): Promise<number> => {
+    const sockets = Array.from({ length: 50 }, () => open(target));
+    const startMs = performance.now();
+    let sent = 0;
+    const sending = setInterval(() => {
+      for (const due = ((performance.now() - startMs) * perSecond) / 1000; sent < due; sent++)
+        sockets[sent % sockets.length].write(GET_FIRST);
+    }, 1);
+    const result = await p99Ms(target).finally(() => clearInterval(sending));
+    for (const socket of sockets) socket.destroy();
+    return result;
+  };
+  const added = [];
+  while (added.length < ROUNDS) added.push((await loadedP99Ms(proxy)) - (await loadedP99Ms(server)));
+  return row(`p99 added at half load (${figure(perSecond)} GET/s), ms`, median(added), { must: 0.4, aim: 0.2 });
+}
+
+async function crowd(proxy: ServerProcess, server: ServerProcess): Promise<string[][]> {
   await expectReply(proxy, `CONFIG SET maxclients ${IDLE_CLIENTS + 100}`, '+OK');
-  const before = proxy.cpuMicros();
-  const sockets: Socket[] = [];
-  while (sockets.length < IDLE_CLIENTS) {
-    const wave = Array.from({ length: 2000 }, () => open(proxy));
-    for (const socket of wave) socket.write(`GET ${FIRST}\r\n`);
-    await Promise.all(wave.map((socket) => once(socket, 'data')));
-    sockets.push(...wave);
-  }
+  const connections = async () => (await infoField(server, 'connected_clients', 'clients'))!;
+  const [connectionsBefore, before, startMs] = [await connections(), proxy.cpuMicros(), performance.now()];
+  const sockets = Array.from({ length: IDLE_CLIENTS }, () => open(proxy));
+  for (const socket of sockets) socket.write(GET_FIRST);
+  await Promise.all(sockets.map((socket) => once(socket, 'data')));
   const rows = [
+    row(
+      `${figure(IDLE_CLIENTS)} clients connect at once: until each has a reply, s`,
+      (performance.now() - startMs) / 1000,
+      null,
+    ),
+    row('… connections to their server', (await connections()) - connectionsBefore, { must: 1, aim: 1 }),
     row('CPU for a new client with one GET, µs', (proxy.cpuMicros() - before) / IDLE_CLIENTS, null),
     row(`memory with ${figure(IDLE_CLIENTS)} idle clients, MB`, proxy.residentBytes() / 1e6, { must: 250, aim: 120 }),
   ];
@@ -126,7 +154,7 @@ async function hotKey(proxies: readonly ServerProcess[], server: ServerProcess):
   const rows = [];
   let sentMs = performance.now();
   const sending = setInterval(() => {
-    const batch = `*2\r\n$3\r\nGET\r\n$4\r\n${FIRST}\r\n`.repeat(HOT_READS_PER_SECOND / 1000 / sockets.length);
+    const batch = GET_FIRST.repeat(HOT_READS_PER_SECOND / 1000 / sockets.length);
     for (; sentMs < performance.now(); sentMs++) for (const socket of sockets) socket.write(batch);
   }, 1).unref();
   for (const mode of ['bounded', 'strict']) {

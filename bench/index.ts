@@ -9,6 +9,7 @@
 import { parseArgs } from 'node:util';
 import { benchCollections } from './collections';
 import { benchControl } from './control';
+import { benchDualWrite } from './dual-write';
 import { benchLarge } from './large';
 import { benchMemory } from './memory';
 import { BenchError, stopAll } from './processes';
@@ -33,6 +34,7 @@ Questions
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
   gateway      cache-proxy over two groups: MGET, p99, a frozen server, 10,000 clients, a hot key
+  dualwrite    cache-mirror: copying, verifying, and what clients notice of a switch
   features     CPU of PUBLISH, and of GET with tracking or key patterns: cache-server and redis-server
   scripts      CPU per script and per job of BullMQ: cache-server and redis-server; pure computing: lua5.1
   large        memory and pauses of collections of millions of elements: cache-server and redis-server
@@ -55,6 +57,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['reclaim', benchReclaim],
   ['collections', benchCollections],
   ['gateway', benchGateway],
+  ['dualwrite', benchDualWrite],
   ['features', benchFeatures],
   ['scripts', benchScripts],
   ['large', benchLarge],

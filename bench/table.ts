@@ -126,3 +126,8 @@ export function writeSection(file: string, name: string, text: string): void {
     : `${page.trimEnd()}\n\n${section}\n`;
   writeFileSync(file, written);
 }
+
+/** A row under the headings case, result, must, aim. */
+export function row(title: string, value: number, target: Target | null): string[] {
+  return [title, figure(value, value < 10 ? 2 : 0), ...judge(value, target)];
+}
