@@ -8,7 +8,7 @@ const SLOW = [
   'test/{installed,oracle,peers}/**/*.test.ts',
   'test/**/*-{drill,fuzz}.test.ts',
   'test/bin/{access,background,cache-config,cache-server,metrics,npm-start,users}.test.ts',
-  'test/clients/script-packages.test.ts',
+  'test/clients/{cluster,script}-packages.test.ts',
   'test/proxy/features.test.ts',
   'test/replication/{matrix,redis-cli,slot-feed}.test.ts',
   'test/server/{compaction,persistence-crash,replication-replica}.test.ts',

@@ -42,7 +42,7 @@ export class WorkerLink implements WorkerChannel {
   private async received(node: ProxyNode, message: WorkerMessage): Promise<void> {
     if (message.kind === 'question') {
       const answer =
-        message.question.name === 'metrics' ? await this.metrics?.() : node.workers.answer(message.question);
+        message.question.name === 'metrics' ? await this.metrics?.() : await node.workers.answer(message.question);
       if (message.id !== null) send({ kind: 'answers', id: message.id, answers: answer === undefined ? [] : [answer] });
     } else if (message.kind === 'answers') {
       this.awaited.get(message.id)?.(message.answers);

@@ -45,6 +45,7 @@ export { globMatch, isGlob } from './glob';
 export { assignmentLine, parseCommandLine, type CommandLine } from './command-line';
 export {
   BAD_DIRECTIVE,
+  changeFailed,
   Settings,
   type SettingsInput,
   type SettingSource,

@@ -305,6 +305,6 @@ function announce(entry: Entry, value: unknown, before: unknown): void {
   for (const listener of entry.listeners) listener(value, before);
 }
 
-function changeFailed(name: string, reason: string): string {
+export function changeFailed(name: string, reason: string): string {
   return `ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}`;
 }

@@ -25,3 +25,4 @@ export { listenForTls, TlsGate } from './tls';
 export { clientTls, serverTls, type TlsContext } from './tls-context';
 export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';
+export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';

@@ -28,6 +28,7 @@ export class Listeners {
   private readonly added = new Set<Listener>();
   private tlsGate: TlsGate | null = null;
   private isClosed = false;
+  private hasOpened = false;
 
   /** @param accept returns the handler of each new connection, whatever its transport is */
   constructor(
@@ -71,6 +72,12 @@ export class Listeners {
       throw error;
     }
     this.listeners.push(...opened);
+    this.hasOpened = true;
+  }
+
+  /** From `open` to `close`. */
+  get isOpen(): boolean {
+    return this.hasOpened && !this.isClosed;
   }
 
   /** Follows a change of `port`, `tls-port` or `bind`. Open connections stay. Rejects as `open` does. */

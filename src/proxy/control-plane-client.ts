@@ -52,6 +52,8 @@ export class ControlPlaneClient implements ViewFollower {
   /** The address by which the config servers know the proxy; '' before it has registered. */
   private address = '';
   private refusalReason = '';
+  /** When the leader last confirmed that there is no newer view, monotonic ms; null before that. */
+  viewConfirmedMs: number | null = null;
 
   /** @param connect opens connections to config servers; null for what the settings say */
   constructor(
@@ -101,6 +103,7 @@ export class ControlPlaneClient implements ViewFollower {
 
   renewed(sentMs: number, arrivedMs: number, answer: readonly Reply[]): void {
     const { leaseMs, refusal } = readProxyAnswer(answer);
+    if (Number(answer[1]) <= this.host.knownVersion) this.viewConfirmedMs = sentMs;
     if (leaseMs > 0) this.granted(sentMs, arrivedMs, leaseMs);
     if (refusal !== '' && refusal !== this.refusalReason)
       this.host.world.log('warning', `The config servers grant no lease: ${refusal}`);
@@ -143,7 +146,7 @@ export class ControlPlaneClient implements ViewFollower {
       const live = answer.filter((each) => each instanceof Map).filter((each) => Number(each.get('lease-left-ms')) > 0);
       done(
         live
-          .map((each) => String(each.get('address')).split('/')[0])
+          .map((each) => String(each.get('id')).split('/')[0])
           .filter((address) => address !== this.address.split('/')[0]),
       );
     });
@@ -151,6 +154,11 @@ export class ControlPlaneClient implements ViewFollower {
 
   report(): string | null {
     return this.host.external.report;
+  }
+
+  /** Must be called when the address or the zone has changed. */
+  registerAgain(): void {
+    this.link.registerAgain();
   }
 
   password(): string {

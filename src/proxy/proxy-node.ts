@@ -153,8 +153,16 @@ export class ProxyNode extends DeprecatedProxyNode {
     settings.guard('workers', (count) =>
       (count === 0) === (this.workers.channel === null) ? null : 'a change from or to 0 needs a restart',
     );
-    for (const name of ['read-from', 'read-nearest-keys', 'local-cache', 'local-cache-bytes', 'in-flight-max'] as const)
+    for (const name of [
+      'zone',
+      'read-from',
+      'read-nearest-keys',
+      'local-cache',
+      'local-cache-bytes',
+      'in-flight-max',
+    ] as const)
       settings.onChange(name, () => this.configure());
+    for (const name of ['zone', 'announce'] as const) settings.onChange(name, () => this.controlPlane?.registerAgain());
     this.configure();
   }
 
@@ -312,7 +320,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.statistics.connectionsReceived++;
     const refusal = this.admission.admit(connection);
     if (refusal !== null) {
-      this.statistics.connectionsRejected++;
+      this.statistics.countRejection(refusal);
       return rejectConnection(connection, refusal);
     }
     const session = new Session(this.workers.firstClientId + this.nextSessionId++, this, connection);

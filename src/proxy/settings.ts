@@ -54,7 +54,6 @@ export const PROXY_SETTINGS = {
   }),
   ...followerSettings(),
   announce: text('', {
-    immutable: true,
     check: (address) => (address === '' || isAddress(address) ? null : 'argument must be host:port'),
     does: 'The host:port by which the config servers know this proxy; empty for the local address of the connection and `port`.',
   }),
@@ -62,7 +61,7 @@ export const PROXY_SETTINGS = {
     immutable: true,
     does: 'A group of servers that never changes: its number, then host:port of its master and replicas.',
   }),
-  zone: text('', { immutable: true, does: 'The zone of this proxy.' }),
+  zone: text('', { does: 'The zone of this proxy.' }),
   ...serverAccessSettings(),
   'server-timeout': integer(5000, {
     does: 'Milliseconds of silence after which a server that owes replies is given up; 0 for never.',

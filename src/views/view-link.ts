@@ -160,6 +160,11 @@ export class ViewLink {
     if (this.isConnected) this.connection!.ask(words, answered);
   }
 
+  /** Sends the introduction with the next renewal. */
+  registerAgain(): void {
+    this.isRegistered = false;
+  }
+
   /** Renews now, for a follower that may have missed a change. */
   renewNow(): void {
     this.renew();

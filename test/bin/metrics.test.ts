@@ -32,7 +32,8 @@ test('a data node and its proxy count and time a command', async () => {
   expect(ofServer).toContain('redis_db_keys{db="db0"} 1\n');
   expect(ofServer).toContain('nodejs_eventloop_lag_max_seconds');
   const ofProxy = await proxy.metrics();
-  expect(ofProxy).toContain('slotcache_proxy_commands_total{cmd="set"} 1\n');
+  expect(ofProxy).toContain('slotcache_proxy_commands_total{cmd="set",result="ok"} 1\n');
+  expect(ofProxy).toContain('slotcache_proxy_command_duration_seconds_count{class="write"} 1\n');
   expect(ofProxy).toMatch(/slotcache_proxy_command_latency_seconds{quantile="1"} \d\.\d/);
   expect([await server.status('/ready'), await proxy.status('/ready'), await server.status('/x')]).toEqual([
     200, 200, 404,

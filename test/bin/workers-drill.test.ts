@@ -81,6 +81,22 @@ test('clients see one proxy, with the users and slot rules of the cluster', asyn
   expect(await say('GET n')).toBe('0');
 });
 
+test('a new port and a MONITOR also reach a worker that starts later', async () => {
+  const { port, proxy } = await start();
+  const [monitor, operator, next] = [new TextClient(port), new TextClient(port), await freePort()];
+  await monitor.ask('MONITOR', 'OK');
+  await operator.ask(`CONFIG SET port ${next}; CONFIG SET workers 3`, '+OK +OK');
+  await proxy.says(/Workers: 1 2 3/);
+  const workers = new Set<string>();
+  for (let i = 0; i < 6; i++) {
+    const client = await connectTo(next);
+    workers.add(String(await client.command('CLIENT', 'ID'))[0]);
+    await monitor.until(String(await client.command('ECHO', `word${i}`)));
+  }
+  expect(workers.size).toBe(3);
+  await expect(connectTo(port)).rejects.toThrow('ECONNREFUSED');
+});
+
 test('workers are replaced and added without a refused connection, and drain at the end', async () => {
   const { cachectl, get, proxy, say } = await start();
   await say('CONFIG SET timeout 77');

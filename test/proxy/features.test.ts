@@ -6,7 +6,8 @@ import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { commands } from '../../src/commands';
-import { freePort } from '../bin/daemon';
+import { connectTo, freePort } from '../bin/daemon';
+import { startStage } from '../mirror/stage';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
 import { oracleVersion } from '../oracle/oracle-stage';
 import { infoOf, RedisPeer, type Peer } from '../server/replicas';
@@ -172,4 +173,14 @@ test.skipIf(!hasOpenssl)('shared and pinned connections use TLS', async () => {
   await startPeers(1, { ...files, 'tls-port': `${port}` });
   const { say } = await startProxy([{ port }], { ...files, 'tls-servers': 'yes' });
   expect([await say('RPUSH l a'), await say('BLPOP l 0')]).toEqual([1, ['l', 'a']]);
+});
+
+test('the port and the zone change while clients stay, and the other proxies learn of it', async () => {
+  const { ctl, proxies } = await startStage({ proxy: { 'cluster-protocol': 'yes' } });
+  const port = await freePort();
+  await expect(proxies[0].say('CONFIG', 'SET', 'port', `${proxies[1].port}`)).rejects.toThrow('Unable to listen');
+  await proxies[0].say('CONFIG', 'SET', 'port', `${port}`, 'zone', 'east');
+  expect([await (await connectTo(port)).command('INCR', 'a'), await proxies[0].say('INCR', 'a')]).toEqual([1, 2]);
+  await expect.poll(() => ctl('proxies list')).toMatch(new RegExp(`:${port} +east`));
+  await expect.poll(() => proxies[1].say('CLUSTER', 'NODES'), { timeout: 4000 }).toContain(`127.0.0.1:${port}@`);
 });

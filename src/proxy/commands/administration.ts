@@ -4,6 +4,7 @@
 import { aclHandlers } from '../../acl';
 import { rewriteSettingsFile } from '../../base';
 import { commonServerHandlers, introspectionHandlers, replyError } from '../../commands';
+import { LISTENER_SETTINGS } from '../../net';
 import type { ReplyWriter } from '../../resp';
 import { replySlowEntries, slowEntryCount, type SlowEntry } from '../../sessions';
 import { HOT_MEASURES, topOf } from '../reads/hot-keys';
@@ -34,7 +35,8 @@ export const administrationCommands: LocalCommands = {
     replyResult(reply, rewriteSettingsFile(node.settings, node.configFile));
   },
 
-  'CONFIG SET': (call) => replyResult(call.reply, call.node.settings.change(call.textsFrom(2), false)),
+  'CONFIG SET': (call) =>
+    replyResult(call.reply, call.node.settings.change(call.textsFrom(2), false, LISTENER_SETTINGS)),
   'DEBUG ERROR': (call) => replyError(call.reply, call.byteStringsFrom(2)[0]),
   INFO: info,
 

@@ -10,6 +10,7 @@ import { block } from './blocking';
 import { connectionCommands } from './connection';
 import { discoveryCommands } from './discovery';
 import { toAnyGroup } from './fan-out';
+import { orChangeListeners } from './listener-config';
 import type { LocalCommand, LocalCommands } from './local-call';
 import { publisherCommands, subscriberCommands } from './pubsub';
 import { scan } from './scan';
@@ -45,7 +46,7 @@ const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
       ...OWN_HANDLERS,
       ...inAllWorkers,
       'CONFIG GET': orGetFromServer(OWN_HANDLERS['CONFIG GET']),
-      'CONFIG SET': orSetAtServers(inAllWorkers['CONFIG SET']),
+      'CONFIG SET': orSetAtServers(orChangeListeners(inAllWorkers['CONFIG SET'])),
     },
   ],
   [

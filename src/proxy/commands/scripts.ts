@@ -58,7 +58,7 @@ export const scriptCommands: LocalCommands = {
   'SCRIPT LOAD'({ args, node, reply, session, spec }) {
     const masters = node.backends.owners(reply.protocol);
     // A group that is away gets the script when it is needed.
-    const present = masters.filter(({ isAllowed, isStalled, state }) => isAllowed && !isStalled && state !== 'broken');
+    const present = masters.filter(({ isAway }) => !isAway);
     node.scripts.bodyFor(spec, args);
     ask(session, present.length > 0 ? present : masters, (parts, writer) =>
       writer.raw(parts.find((part) => !isError(part)) ?? parts[0]),

@@ -18,7 +18,7 @@ export class Monitors {
     const { workers } = this.node;
     session.isMonitor = isOn;
     this.update(this.sessions, session, isOn);
-    workers.ask('monitors', { worker: workers.number, isOn: this.sessions.size > 0 }, done);
+    workers.ask('monitors', { worker: workers.number, isOn: this.sessions.size > 0 }, done, true);
   }
 
   setElsewhere(worker: number, isOn: boolean): void {

@@ -62,6 +62,8 @@ export class LocalCache {
   mode: 'off' | 'bounded' | 'strict' = 'off';
   entries: readonly Entry[] = [];
   readonly counts = { hits: 0, misses: 0, evictions: 0, invalidations: 0 };
+  /** Reads that found a value which was not confirmed recently enough to be served. */
+  staleReads = 0;
   /** The number of the last request over any link. */
   requests = 0;
   /** Grows when keys become hot, because commands for them that are in flight were not noticed. */
@@ -154,6 +156,7 @@ export class LocalCache {
       this.hit(session, entry.value!);
       return true;
     }
+    if (isValid && nowMs - link.confirmedMs >= STALE_MS_MAX) this.staleReads++;
     if (reader.hasWaited || link.link.silentMs > STALE_MS_MAX) return false;
     if (!isValid && !entry.isFetching) this.fetch(link, entry, nowMs);
     link.park(session);

@@ -36,6 +36,7 @@ export class Replica {
 }
 
 export class ReplicaGroup {
+  readonly zone: string;
   /** Those in the zone of the proxy, and the others. */
   readonly near: readonly Replica[];
   readonly remote: readonly Replica[];
@@ -49,7 +50,8 @@ export class ReplicaGroup {
     const all = group.members
       .filter(({ role }) => role === 'replica')
       .map((member) => new Replica(node, member, group));
-    this.near = all.filter(({ member }) => member.zone === node.settings.values['zone']);
+    this.zone = node.settings.values['zone'];
+    this.near = all.filter(({ member }) => member.zone === this.zone);
     this.remote = all.filter((replica) => !this.near.includes(replica));
   }
 

@@ -34,6 +34,7 @@ export class Replicas {
     const { values } = this.node.settings;
     this.patterns = values['read-nearest-keys'].map((pattern) => Buffer.from(pattern));
     this.isForAllClients = values['read-from'] === 'nearest' || this.patterns.length > 0;
+    this.follow(this.node.router.view);
   }
 
   /** Must be called for each command before `serverFor`. Returns false if the command was parked. */
@@ -63,20 +64,24 @@ export class Replicas {
       this.node.beginTurn() - settings.values['read-lag-max'],
       needsWrites ? writtenMs : -Infinity,
     );
-    const isMasterAway = master.state === 'broken' || master.isStalled || !master.isAllowed;
+
     const replica =
       choose(near, slot, reply.protocol, sinceMs) ??
-      (isMasterAway ? choose(remote, slot, reply.protocol, sinceMs) : null);
+      (master.isAway ? choose(remote, slot, reply.protocol, sinceMs) : null);
     if (replica !== null) reader.beginReplicaRead(slot);
     const { role, zone } = (replica ?? master).member;
     statistics.readRoutes[zone === settings.values['zone'] ? 'local' : 'remote'][role]++;
     return replica ?? master;
   }
 
-  /** Forgets the groups whose members or roles have changed. */
+  /** Forgets the groups whose members or roles have changed, or all if the proxy's zone has. */
   follow(view: ClusterView): void {
-    for (const [id, { backends, group }] of this.groups) {
-      if (JSON.stringify(view.group(id)?.members) === JSON.stringify(group.members)) continue;
+    for (const [id, { backends, group, zone }] of this.groups) {
+      if (
+        zone === this.node.settings.values['zone'] &&
+        JSON.stringify(view.group(id)?.members) === JSON.stringify(group.members)
+      )
+        continue;
       this.groups.delete(id);
       for (const backend of backends) backend.close();
     }

@@ -7,7 +7,7 @@ import type { Fields, MetricsSource, Sample } from '../../metrics';
 import { crc32 } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
-import { Durations } from './statistics';
+import { COMMAND_CLASSES, Durations } from './durations';
 
 const PREFIX = 'slotcache_proxy_';
 const HOT_KEYS_SHOWN = 20;
@@ -16,7 +16,7 @@ const BUCKET_MICROSECONDS = Array.from({ length: 17 }, (_, i) => 64 * 2 ** i);
 
 /** Must be called before the node starts: only then does it time commands. */
 export function proxyMetrics(node: ProxyNode): MetricsSource {
-  const durations = (node.statistics.durations ??= new Map());
+  const durations = (node.statistics.durations ??= new Map<number, readonly Durations[]>());
   const all = (): Sample[] => [
     ...clientSamples(node),
     ...serverSamples(node),
@@ -27,7 +27,10 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
     isReady: () => node.mayServe && node.router.view.groups.length > 0,
     isDraining: () => node.drain.isLeaving,
     samples: () => all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels]),
-    latency: { name: `${PREFIX}command_latency_seconds`, read: () => sumOfDurations(durations).histogram },
+    latency: {
+      name: `${PREFIX}command_latency_seconds`,
+      read: () => Durations.sumOf([...durations.values()].flat()).histogram,
+    },
   };
 }
 
@@ -35,7 +38,8 @@ function* clientSamples({ broker, parkedSessions, sessions, settings, statistics
   yield ['connections_active', sessions.size];
   yield ['connections_max', settings.values['maxclients']];
   yield ['connections_total', statistics.connectionsReceived];
-  yield ['connections_rejected_total', statistics.connectionsRejected];
+  for (const [reason, count] of Object.entries(statistics.rejections))
+    yield ['connections_rejected_total', count, { reason }];
   yield ['inflight_requests', [...sessions.values()].reduce((sum, { owed }) => sum + owed, 0)];
   yield ['held_sessions', parkedSessions.sessionCount];
   yield ['slot_blocked_requests', parkedSessions.sessionCount];
@@ -45,21 +49,33 @@ function* clientSamples({ broker, parkedSessions, sessions, settings, statistics
   yield ['limit_rejected_total', statistics.outputLimitDisconnects, { rule: 'output' }];
   yield ['limit_rejected_total', statistics.queryLimitDisconnects, { rule: 'query' }];
   for (const spec of commands.all.filter(({ id }) => statistics.calls[id] > 0)) {
-    yield ['commands_total', statistics.calls[spec.id], { cmd: replyName(spec) }];
+    yield ['commands_total', statistics.successesOf(spec.id), { cmd: replyName(spec), result: 'ok' }];
+    yield ['commands_total', statistics.failedCalls[spec.id], { cmd: replyName(spec), result: 'err' }];
     yield ['commands_failed_total', statistics.failedCalls[spec.id], { cmd: replyName(spec) }];
   }
   for (const [err, count] of statistics.errors.byCode) yield ['errors_total', count, { err }];
 }
 
 /** Samples with equal labels add up. */
-function* serverSamples({ backends, pinned, router, statistics }: ProxyNode): Iterable<Sample> {
+function* serverSamples({
+  backends,
+  controlPlane,
+  pinned,
+  router,
+  startedMs,
+  statistics,
+  world,
+}: ProxyNode): Iterable<Sample> {
   yield ['route_version', router.view.version];
-  for (const { group, id, losses, member, protocol, state } of backends.all) {
+  if (controlPlane !== null)
+    yield ['route_stale_seconds', (world.clock.monotonicMs() - (controlPlane.viewConfirmedMs ?? startedMs)) / 1000];
+  for (const { failedConnects, group, id, losses, member, protocol, state } of backends.all) {
     // No client has needed it.
     if (state === 'idle' && losses === 0) continue;
     const labels = { group: group.id, addr: id, resp: protocol };
     yield ['backend_up', state === 'open', labels];
-    yield ['backend_errors_total', losses, labels];
+    yield ['backend_errors_total', losses, { ...labels, kind: 'lost' }];
+    yield ['backend_errors_total', failedConnects, { ...labels, kind: 'connect' }];
     yield ['backend_connections', state === 'open', { group: group.id, role: member.role }];
   }
   for (const { group } of pinned.all) yield ['backend_connections', 1, { group: group.id, role: 'pinned' }];
@@ -82,13 +98,18 @@ function* readSamples({ hotKeys, localCache, settings, statistics }: ProxyNode):
     yield ['hot_key_qps', requests, { key: shown }];
   }
   for (const [name, count] of Object.entries(localCache.counts)) yield [`local_cache_${name}_total`, count];
+  yield ['local_cache_stale_reads_total', localCache.staleReads];
   yield ['local_cache_entries', localCache.entries.length];
   yield ['local_cache_bytes', localCache.bytes];
 }
 
-function* durationSamples(byGroup: ReadonlyMap<number, Durations>): Iterable<Sample> {
-  yield* histogramSamples('command_duration_seconds', sumOfDurations(byGroup), {});
-  for (const [group, durations] of byGroup) yield* histogramSamples('backend_duration_seconds', durations, { group });
+function* durationSamples(byGroup: ReadonlyMap<number, readonly Durations[]>): Iterable<Sample> {
+  for (const [i, name] of COMMAND_CLASSES.entries()) {
+    const sum = Durations.sumOf(Array.from(byGroup.values(), (byClass) => byClass[i]));
+    yield* histogramSamples('command_duration_seconds', sum, { class: name });
+  }
+  for (const [group, byClass] of byGroup)
+    yield* histogramSamples('backend_duration_seconds', Durations.sumOf(byClass), { group });
 }
 
 function* histogramSamples(name: string, { histogram, totalMs }: Durations, labels: Fields): Iterable<Sample> {
@@ -97,13 +118,4 @@ function* histogramSamples(name: string, { histogram, totalMs }: Durations, labe
   yield [`${name}_bucket`, histogram.count, { ...labels, le: '+Inf' }];
   yield [`${name}_count`, histogram.count, labels];
   yield [`${name}_sum`, totalMs / 1000, labels];
-}
-
-function sumOfDurations(byGroup: ReadonlyMap<number, Durations>): Durations {
-  const sum = new Durations();
-  for (const { histogram, totalMs } of byGroup.values()) {
-    sum.histogram.add(histogram);
-    sum.totalMs += totalMs;
-  }
-  return sum;
 }

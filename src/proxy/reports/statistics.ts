@@ -1,18 +1,9 @@
 /**
  * The counters of a proxy, in addition to what all nodes count.
  */
-import { Histogram, TrafficStatistics } from '../../metrics';
-
-/** How long commands waited for a server, from the turn that sent them to the turn that read the reply. */
-export class Durations {
-  readonly histogram = new Histogram();
-  totalMs = 0;
-
-  add(durationMs: number, count: number): void {
-    this.histogram.counts[Histogram.bucketOf(durationMs * 1000)] += count;
-    this.totalMs += durationMs * count;
-  }
-}
+import { TrafficStatistics } from '../../metrics';
+import { TOO_MANY_NEW_CLIENTS } from '../error-replies';
+import { COMMAND_CLASSES, CommandTimer, Durations } from './durations';
 
 export class ProxyStatistics extends TrafficStatistics {
   readonly failedCalls = new Float64Array(this.calls.length);
@@ -20,16 +11,36 @@ export class ProxyStatistics extends TrafficStatistics {
   /** Commands that were to be sent again, by the reason. */
   readonly retries = { lost: 0, refused: 0, noscript: 0 };
   readonly readRoutes = { local: { master: 0, replica: 0 }, remote: { master: 0, replica: 0 } };
-  /** By group; null unless metrics are collected. */
-  durations: Map<number, Durations> | null = null;
+  readonly rejections = { maxclients: 0, rate: 0, protected: 0 };
+  /** By group and class of command; null unless metrics are collected. */
+  durations: Map<number, readonly Durations[]> | null = null;
+  private readonly shownSuccesses = new Float64Array(this.calls.length);
 
-  durationsOf(group: number): Durations | null {
-    if (this.durations?.has(group) === false) this.durations.set(group, new Durations());
-    return this.durations?.get(group) ?? null;
+  timerFor(group: number): CommandTimer | null {
+    if (this.durations === null) return null;
+    if (!this.durations.has(group))
+      this.durations.set(
+        group,
+        COMMAND_CLASSES.map(() => new Durations()),
+      );
+    return new CommandTimer(this.durations.get(group)!);
+  }
+
+  /** A call is counted before it fails, but a counter of Prometheus must not decrease. */
+  successesOf(id: number): number {
+    return (this.shownSuccesses[id] = Math.max(this.shownSuccesses[id], this.calls[id] - this.failedCalls[id]));
+  }
+
+  countRejection(error: string): void {
+    this.connectionsRejected++;
+    this.rejections[
+      error === TOO_MANY_NEW_CLIENTS ? 'rate' : error.startsWith('DENIED') ? 'protected' : 'maxclients'
+    ]++;
   }
 
   override reset(): void {
     super.reset();
     this.failedCalls.fill(0);
+    this.shownSuccesses.fill(0);
   }
 }

@@ -53,6 +53,7 @@ export class Backend extends Pipeline implements LinkOwner {
   isStalled = false;
   /** How often an open connection was lost. */
   losses = 0;
+  failedConnects = 0;
   /** This backend's number in the `Division` that is being made. */
   part = 0;
   readonly groupBit: number;
@@ -138,7 +139,7 @@ export class Backend extends Pipeline implements LinkOwner {
     if (this.failures > 0) this.node.world.log('notice', `Server ${this.id} is reachable again`);
     this.failures = 0;
     this.state = 'open';
-    this.durations = this.node.statistics.durationsOf(this.group.id);
+    this.timer = this.node.statistics.timerFor(this.group.id);
     this.announceEpoch();
     this.updateReadiness();
   }
@@ -156,6 +157,7 @@ export class Backend extends Pipeline implements LinkOwner {
     const wasOpen = this.state === 'open';
     this.endTimer();
     if (wasOpen) this.losses++;
+    else this.failedConnects++;
     // A server that has only closed the connection gets another attempt before commands are refused.
     this.state = wasOpen && mayRetry ? 'idle' : 'broken';
     if (this.state === 'broken' || this.owed > 0) {
@@ -212,6 +214,11 @@ export class Backend extends Pipeline implements LinkOwner {
   /** Whether the lease and the view allow commands. */
   get isAllowed(): boolean {
     return this.node.mayServe && this.group.state === 'serving';
+  }
+
+  /** Whether a command for it would have to wait for an unknown time. */
+  get isAway(): boolean {
+    return !this.isAllowed || this.isStalled || this.state === 'broken';
   }
 
   /** Decides whether commands are sent, parked or refused. */

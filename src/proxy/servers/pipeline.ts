@@ -22,7 +22,7 @@ import type { Session } from '../clients/session';
 import { takeTicket, Ticket, type ReplyReceiver } from '../clients/ticket';
 import type { ProxyNode } from '../proxy-node';
 import type { KeySample } from '../reads/hot-keys';
-import type { Durations } from '../reports/statistics';
+import type { CommandTimer } from '../reports/durations';
 import { deliver } from './delivery';
 import { errorOf } from './link';
 import type { Orphan } from './retries';
@@ -52,7 +52,7 @@ export abstract class Pipeline implements Flushable {
 
   protected owedMax = 0;
   protected lastHeardMs = 0;
-  protected durations: Durations | null = null;
+  protected timer: CommandTimer | null = null;
   private readonly inFlight = new Denque<Ticket>();
   private parser = new ReplyParser();
   /** The part of `owed` whose commands are still in `out`. */
@@ -114,6 +114,7 @@ export abstract class Pipeline implements Flushable {
     ticket.owed++;
     this.unwritten++;
     this.commands++;
+    this.timer?.sent(ticket.client?.lastSpec ?? null);
     if (++this.owed === this.owedMax) this.updateReadiness();
   }
 
@@ -147,6 +148,7 @@ export abstract class Pipeline implements Flushable {
     this.begin();
     writeCommand(this.out, words);
     this.inFlight.push(OWN);
+    this.timer?.sent(null);
     this.unwritten++;
     if (++this.owed === this.owedMax) this.updateReadiness();
   }
@@ -201,7 +203,7 @@ export abstract class Pipeline implements Flushable {
       else this.hand(ticket, buffer);
     }
     this.endRun(buffer);
-    this.log.answered(this.answered, this.lastHeardMs, this.durations);
+    this.log.answered(this.answered, this.lastHeardMs, this.timer);
     return fault ?? (answer === NEED_MORE ? null : `it broke the protocol: ${parser.errorText}`);
   }
 

@@ -7,7 +7,7 @@
 import Denque from 'denque';
 import { buffers, type ByteSink, type Output } from '../../base';
 import { CommandParser, defaultProtocolLimits, type ReceivedCommand } from '../../resp';
-import type { Durations } from '../reports/statistics';
+import type { CommandTimer } from '../reports/durations';
 
 /** A pooled buffer is cheapest, but a frozen server must not take one for each of many small writes. */
 const POOLED_WRITES = 64;
@@ -55,9 +55,9 @@ export class SentLog implements ByteSink {
   }
 
   /** Forgets the commands before the one with this number, and counts how long they took. */
-  answered(end: number, nowMs: number, durations: Durations | null): void {
+  answered(end: number, nowMs: number, timer: CommandTimer | null): void {
     for (let write = this.writes.peekFront(); write !== undefined; write = this.writes.peekFront()) {
-      durations?.add(nowMs - write.queuedMs, Math.min(end, write.end) - this.answeredEnd);
+      timer?.answered(Math.min(end, write.end) - this.answeredEnd, nowMs - write.queuedMs);
       this.answeredEnd = Math.min(end, write.end);
       if (write.end > end) return;
       this.writes.shift();

@@ -80,7 +80,9 @@ export class SideLink implements LinkOwner, Flushable {
 
   opened(): void {
     this.hasOpened = true;
-    this.flush();
+    // Not at once: the local cache takes `inTurn` to mean that the last request has not left.
+    this.node.beginTurn();
+    this.node.turn.join(this);
   }
 
   received(buffer: Uint8Array, start: number, end: number): void {

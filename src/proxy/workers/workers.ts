@@ -10,6 +10,7 @@ import { encodeCommand } from '../../resp';
 import type { SlowEntry } from '../../sessions';
 import { Session } from '../clients/session';
 import { OWN_HANDLERS } from '../commands/handlers';
+import { changeListeners } from '../commands/listener-config';
 import { LocalCall } from '../commands/local-call';
 import { forgetScripts } from '../commands/scripts';
 import type { ProxyNode } from '../proxy-node';
@@ -44,6 +45,7 @@ const ANSWERS = {
   info: (node: ProxyNode): Fields => summedFieldsOf(node),
   invalidate: (node: ProxyNode, { id, keys }: { id: number; keys: readonly string[] | null }): boolean =>
     node.sessions.has(id) && node.tracing.tracking.deliver(id, keys),
+  listeners: (node: ProxyNode, pairs: readonly string[]): Promise<unknown> => changeListeners(node, pairs),
   monitorLine: (node: ProxyNode, line: string): void => node.tracing.monitors.send(line),
   monitors: (node: ProxyNode, { isOn, worker }: { isOn: boolean; worker: number }): void =>
     node.tracing.monitors.setElsewhere(worker, isOn),
@@ -84,7 +86,7 @@ export class Workers {
     this.ask(name, value, (others) => done([this.answer({ name, value }) as Answer<N>, ...others]));
   }
 
-  /** Undefined for a question of a newer version. */
+  /** Undefined for a question of a newer version. It may be a promise. */
   answer({ name, value }: Omit<WorkerQuestion, 'isLasting'>): unknown {
     this.node.beginTurn();
     return ANSWERS[name as Name]?.(this.node, value as never);

@@ -6,8 +6,9 @@
  */
 import { rewriteSettingsFile } from '../../base';
 import type { Handlers, server } from '../../commands';
+import { changedListenerSetting, LISTENER_SETTINGS } from '../../net';
 import type { NodeHandler } from '../node-call';
-import { changedListenerSetting, changeListeners, LISTENER_SETTINGS } from './config-listeners';
+import { changeListeners } from './config-listeners';
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
