@@ -1,3 +1,4 @@
+import { transform } from 'esbuild';
 import { defineConfig, type Options } from 'tsup';
 import manifest from './package.json';
 
@@ -5,19 +6,31 @@ import manifest from './package.json';
 const entryPoints = Object.values(manifest.exports).flatMap((entry) =>
   typeof entry === 'string' ? [] : [pathInDist(entry.import.default)],
 );
-const programs = Object.values(manifest.bin).map(pathInDist);
+const programs = [...Object.values(manifest.bin).map(pathInDist), 'bin/cluster/end-with-parent'];
 
 function pathInDist(file: string): string {
   return file.slice('./dist/'.length, -'.js'.length);
 }
 
 /**
- * esbuild turns top-level `const` into `var` when it bundles, and V8 then no longer folds these constants into code: the
- * slot hash takes 15 % longer (measured, Node 20). Only constants of ours have names in capitals; they get their `const` back.
+ * esbuild turns top-level `const` into `var` when it bundles, and V8 then no longer folds these constants into code:
+ * the slot hash takes 15 % longer (measured, Node 20). Only constants of ours have names in capitals; they get their
+ * `const` back.
  */
 const keepConstants: NonNullable<Options['plugins']>[number] = {
   name: 'keep-constants',
   renderChunk: (code) => ({ code: code.replace(/^var (?=[A-Z][A-Z0-9_]* = )/gm, 'const ') }),
+};
+
+/**
+ * Comments are a fifth of the code that Node must parse at each start, and their characters beyond ASCII make it keep
+ * the whole text with two bytes each. The second pass restores the lines, for stack traces.
+ */
+const dropComments: typeof keepConstants = {
+  name: 'drop-comments',
+  renderChunk: async (code) => ({
+    code: (await transform((await transform(code, { minifyWhitespace: true })).code)).code,
+  }),
 };
 
 /** dist/ is the package as it is published; build/ has the programs of this repository's own npm scripts. */
@@ -26,7 +39,7 @@ const common: Options = {
   platform: 'node',
   clean: false,
   sourcemap: false,
-  plugins: [keepConstants],
+  plugins: [dropComments, keepConstants],
 };
 
 export default defineConfig([
@@ -50,8 +63,6 @@ export default defineConfig([
     outDir: 'build',
     external: ['bullmq'],
     entry: {
-      start: 'bin/cluster.ts',
-      'end-with-parent': 'bin/cluster/end-with-parent.ts',
       bench: 'bench/index.ts',
       'snapshot-traffic': 'bench/snapshot-traffic.ts',
       drill: 'test/drill/index.ts',

@@ -25,6 +25,7 @@ const ISOLATED = [
   'test/embedded/faked-timers.test.ts',
   'test/server/blocking.test.ts',
   'test/storage/arena.test.ts',
+  'test/testing/examples.test.ts',
   'test/transcripts/transcripts.test.ts',
 ];
 

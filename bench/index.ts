@@ -22,6 +22,7 @@ import { benchScripts } from './scripts';
 import { benchServer } from './server';
 import { benchSnapshot } from './snapshot';
 import { type Options, renderReport, type Report, writeSection } from './table';
+import { benchTestKit } from './test-kit';
 
 const PAGE = 'docs/BENCHMARKS.md';
 
@@ -41,6 +42,7 @@ Questions
   snapshot     saving under load, loading, the append-only file: cache-server and redis-server
   replication  a master's cost, a full sync, what a replica can do: cache-server and redis-server
   control      the control plane: views, changes, leases, reads, loss of the leader; its idle cost compared with redis-sentinel
+  testing      the test kit: time and memory to start servers and clusters
   all          all of them (default)
 
 Options
@@ -63,6 +65,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['large', benchLarge],
   ['snapshot', benchSnapshot],
   ['replication', benchReplication],
+  ['testing', benchTestKit],
   ['control', benchControl],
 ]);
 

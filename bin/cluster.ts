@@ -1,43 +1,30 @@
 /**
- * `npm start`: a whole cluster on this machine. It runs three config servers, some groups of a master and a
- * replica, and one proxy. Each daemon is a process of its own, as in production. The program prints where
+ * `npx slotcache` and `npm start`: a whole cluster on this machine. It runs three config servers, some groups of a
+ * master and a replica, and one proxy. Each daemon is a process of its own, as in production. The program prints where
  * everything listens, then every event, and stops all processes on Ctrl-C.
  *
- * A daemon that dies is restarted after some seconds, so that a failover can be watched from both sides: kill a
- * master, see its replica take over within a second or two, and see the former master return as a replica. The
- * data are in a temporary directory, which is removed at the end.
+ * A daemon that dies is restarted after some seconds, so that a failover can be watched from both sides: kill a master,
+ * see its replica take over within a second or two, and see the former master return as a replica. The data are in a
+ * temporary directory, which is removed at the end.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { realTimers } from '../src/base';
 import { Client, type Address } from '../src/net';
 import type { PushReply, Reply } from '../src/resp';
 import { ClusterView } from '../src/slots';
+import { readOptions } from './cluster/options';
 import { HOST, Processes, type Plan } from './cluster/processes';
 
 /** Ctrl-C is promised to take at most two seconds. Processes that still run after this time are killed. */
 const STOP_WITHIN_MS = 1500;
 const SERVING_WITHIN_MS = 10_000;
 const POLL_MS = 25;
-const GROUPS_MAX = 16;
-const REPLICAS_MAX = 8;
-const CONFIGS: readonly number[] = [1, 3, 5];
 const ZONES = ['a', 'b', 'c'];
 const PEER_PORT_BEYOND = 10_000;
 
-const { values: options } = parseArgs({
-  options: {
-    groups: { type: 'string', default: '2' },
-    replicas: { type: 'string', default: '1' },
-    configs: { type: 'string', default: '3' },
-    'proxy-port': { type: 'string', default: '6380' },
-    'config-port': { type: 'string', default: '6390' },
-    'server-port': { type: 'string', default: '7001' },
-    help: { type: 'boolean', short: 'h', default: false },
-  },
-});
+const options = readOptions();
 
 const directory = mkdtempSync(join(tmpdir(), 'slotcache-'));
 const processes = new Processes(directory, report);
@@ -53,22 +40,15 @@ function report(line: string): void {
   console.log(`  ${new Date().toTimeString().slice(0, 8)}  ${line}`);
 }
 
-function count(name: 'groups' | 'replicas', most: number): number {
-  const value = Number(options[name]);
-  if (!Number.isInteger(value) || value < (name === 'groups' ? 1 : 0) || value > most) {
-    throw new Error(`--${name} must be ${name === 'groups' ? 1 : 0} … ${most}`);
-  }
-  return value;
-}
-
 async function planConfigs(): Promise<Plan[]> {
-  const howMany = Number(options.configs);
-  if (!CONFIGS.includes(howMany)) throw new Error(`--configs must be one of ${CONFIGS.join(', ')}`);
+  const howMany = options.configs;
   const ports: number[] = [];
   const peerPorts: number[] = [];
   for (let i = 0; i < howMany; i++) {
-    ports.push(await processes.freePort(Number(options['config-port'])));
-    peerPorts.push(await processes.freePort(ports[i] + PEER_PORT_BEYOND));
+    ports.push(await processes.freePort(options['config-port']));
+    peerPorts.push(
+      await processes.freePort(ports[i] + (ports[i] < 5 * PEER_PORT_BEYOND ? PEER_PORT_BEYOND : -PEER_PORT_BEYOND)),
+    );
   }
   const peers = howMany === 1 ? [] : ['--peers', ...peerPorts.map((port, i) => `${i + 1}@${HOST}:${port}`)];
   return ports.map((port, i) => ({
@@ -81,13 +61,13 @@ async function planConfigs(): Promise<Plan[]> {
 
 async function planServers(configServers: readonly string[]): Promise<Server[]> {
   const servers: Server[] = [];
-  const replicas = count('replicas', REPLICAS_MAX);
-  for (let group = 1; group <= count('groups', GROUPS_MAX); group++) {
-    for (let i = 0; i <= replicas; i++) {
+
+  for (let group = 1; group <= options.groups; group++) {
+    for (let i = 0; i <= options.replicas; i++) {
       servers.push({
         name: `server ${group}.${i + 1}`,
         program: 'cache-server',
-        port: await processes.freePort(Number(options['server-port'])),
+        port: await processes.freePort(options['server-port']),
         args: [
           '--save',
           '',
@@ -113,7 +93,7 @@ async function run(): Promise<void> {
   const proxy: Plan = {
     name: 'proxy',
     program: 'cache-proxy',
-    port: await processes.freePort(Number(options['proxy-port'])),
+    port: await processes.freePort(options['proxy-port']),
     args: ['--zone', ZONES[0], '--config-servers', ...configServers],
   };
   await Promise.all([...configs, ...servers].map((plan) => processes.start(plan)));
@@ -147,8 +127,10 @@ async function run(): Promise<void> {
   ]);
   const victim = servers.find(({ port }) => view.groups[0].master?.port === port)!;
   console.log(`\n  redis-cli -p ${proxy.port} SET greeting hello`);
-  if (count('replicas', REPLICAS_MAX) > 0)
-    console.log(`  kill -9 ${processes.pidOf(victim.name)}   and watch its replica take over`);
+  if (options.replicas > 0)
+    console.log(
+      `  ${process.platform === 'win32' ? 'taskkill /f /pid' : 'kill -9'} ${processes.pidOf(victim.name)}   and watch its replica take over`,
+    );
   console.log(`\n  Logs: ${directory}. Ctrl-C stops everything.\n`);
   followEvents(configs.map(({ port }) => ({ host: HOST, port })));
 }
@@ -216,19 +198,11 @@ async function stop(exitCode: number): Promise<void> {
   process.exit(exitCode);
 }
 
-if (options.help) {
-  console.log(
-    'npm start -- [--groups N] [--replicas N] [--configs 1|3|5] [--proxy-port N] [--config-port N] [--server-port N]',
-  );
-  console.log('Starts a cluster on this machine. Ports in use are skipped.');
-  rmSync(directory, { recursive: true, force: true });
-} else {
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => void stop(0));
-  // The terminal, or the reader of a pipe, has gone.
-  process.stdout.on('error', () => void stop(0));
-  run().catch((error: Error) => {
-    // A stop during the start makes the start fail.
-    if (!isStopping) console.error(error.message);
-    void stop(1);
-  });
-}
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => void stop(0));
+// The terminal, or the reader of a pipe, has gone.
+process.stdout.on('error', () => void stop(0));
+run().catch((error: Error) => {
+  // A stop during the start makes the start fail.
+  if (!isStopping) console.error(error.message);
+  void stop(1);
+});

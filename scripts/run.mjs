@@ -1,5 +1,5 @@
 /**
- * `npm run bench | drill | fuzz | sim` and `npm start`: builds if a source has changed, then runs build/<name>.js in this
+ * `npm run bench | drill | fuzz | sim` and `npm start`: builds if a source has changed, then runs that program in this
  * process with the arguments that follow the name. `--help` prints what they are.
  *
  * npm passes SIGTERM and SIGINT on to this process, but after `kill -9` of npm nothing does. Therefore this process checks
@@ -21,7 +21,7 @@ if (npm !== null) {
   setInterval(endWithNpm, NPM_CHECK_MS).unref();
 }
 
-const program = resolve('build', `${name}.js`);
+const program = name === 'start' ? resolve('dist/bin/slotcache.js') : resolve('build', `${name}.js`);
 // As if the program had been started directly: the drill starts itself again in other network namespaces.
 process.argv = [node, program, ...args];
 await import(pathToFileURL(program).href);

@@ -5,14 +5,14 @@
  * `startServer()`, which starts a Redis-compatible server in this process on a free port. Each module has
  * an entry point of its own (`slotcache/resp`, `slotcache/slots`, …) for programs that need only parts.
  */
-import { realWorld, type SettingsInput, type World } from './base';
+import { disposable, realWorld, type SettingsInput, type World } from './base';
 import { addressText } from './net';
 import { DataNode, serverSettings, type ServerSettings } from './server';
 
 export { CacheError, realWorld, VERSION, type CacheErrorCode, type World } from './base';
 export { Client } from './net';
 export { ConfigNode, configSettings } from './config';
-export { ProxyNode, proxySettings } from './proxy';
+export { ProxyNode, proxySettings, startGateway } from './proxy';
 export { DataNode, serverSettings } from './server';
 export { crc32, slotOf } from './slots';
 
@@ -31,13 +31,13 @@ export interface RunningServer {
 /**
  * Starts a data node in this process. By default it listens on 127.0.0.1 and a free port, and stores
  * nothing on disk. The settings are those of cache-server (and redis.conf) by name, e.g. `{ port:
- * 6379, dir: 'data', appendonly: 'yes' }`.
+ * 6379, dir: 'data', appendonly: 'yes' }`. The one of `slotcache/testing` adds data, time and faults.
  * @throws CacheError LISTEN_FAILED, BAD_SETTING, FILE_FAILED, BAD_RDB, BAD_AOF (rejects)
  */
 export async function startServer(
   settings: SettingsInput<ServerSettings['table']> = {},
   world: World = realWorld(),
-): Promise<RunningServer> {
+): Promise<RunningServer & AsyncDisposable> {
   const all = serverSettings();
   const isPortOpen = settings.port === undefined;
   all.assign({ bind: ['127.0.0.1'], save: [], ...(isPortOpen ? { port: 0 } : {}), ...settings });
@@ -45,5 +45,5 @@ export async function startServer(
   await node.start();
   const where = isPortOpen ? await node.listen({ host: '127.0.0.1', port: 0 }) : node.addresses[0];
   const { host, port } = 'port' in where ? where : { host: where.path, port: 0 };
-  return { host, port, url: `redis://${addressText(where)}`, node, stop: () => node.stop() };
+  return disposable({ host, port, url: `redis://${addressText(where)}`, node, stop: () => node.stop() });
 }

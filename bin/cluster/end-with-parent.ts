@@ -12,8 +12,11 @@ import { isMainThread } from 'node:worker_threads';
 if (isMainThread) {
   const directory = dirname(process.argv[process.argv.indexOf('--dir') + 1]);
   process.stdin.once('close', () => {
-    rmSync(directory, { recursive: true, force: true });
-    process.kill(process.pid, 'SIGKILL');
+    try {
+      rmSync(directory, { recursive: true, force: true });
+    } finally {
+      process.kill(process.pid, 'SIGKILL');
+    }
   });
   process.stdin.resume();
 }

@@ -3,16 +3,18 @@
  * after some seconds. None outlives `npm start`, however that ends (end-with-parent.ts).
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdirSync, openSync, readFileSync } from 'node:fs';
+import { mkdirSync, openSync, readFileSync, realpathSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
 import { portOwner } from './port-owner';
 
 export const HOST = '127.0.0.1';
-const END_WITH_PARENT = pathToFileURL(resolve('build/end-with-parent.js')).href;
+/** dist/bin. npm starts a program through a link. */
+const PROGRAMS = dirname(realpathSync(process.argv[1]));
+const END_WITH_PARENT = pathToFileURL(join(PROGRAMS, 'cluster', 'end-with-parent.js')).href;
 const READY_WITHIN_MS = 10_000;
 const LOG_LINES_SHOWN = 10;
 /** How long a daemon that died stays down: long enough to see how the cluster works without it. */
@@ -64,13 +66,14 @@ export class Processes {
     const folder = join(this.directory, name);
     mkdirSync(folder, { recursive: true });
     const log = openSync(`${folder}.log`, 'a');
-    const path = resolve(`dist/bin/${program}.js`);
+    const path = join(PROGRAMS, `${program}.js`);
     const words = [path, '--port', String(port), '--bind', HOST, '--dir', folder, ...args];
     const child = spawn(process.execPath, ['--import', END_WITH_PARENT, ...words], {
       stdio: ['pipe', log, log],
       // Ctrl-C signals the whole foreground process group. The daemons are in groups of their own, so that
       // `stop` can end them in order.
       detached: true,
+      windowsHide: true,
     });
     this.children.set(name, child);
     const untilMs = Date.now() + READY_WITHIN_MS;

@@ -92,3 +92,4 @@ export {
 } from './settings-kinds';
 export { settingsFromDisk } from './settings-reader';
 export { readSettingsBytes, rewriteSettingsFile, rewriteSettingsText, writeSettingsBytes } from './settings-rewrite';
+export { disposable } from './disposable';

@@ -34,6 +34,8 @@ export interface Timers {
    * before new events.
    */
   endOfTurn(task: () => void): void;
+  /** Replaces `after` for the timeouts of blocked commands, so that a test can let them pass without waiting. */
+  readonly commandTimeout?: (delayMs: number, task: () => void) => () => void;
 }
 
 /** The levels of Redis. */
@@ -49,12 +51,21 @@ export interface World {
 }
 
 /**
- * The functions as they were when this file was loaded. Test runners can replace the global ones by fakes that stand still, and
- * an embedded server must go on all the same. Those of the modules are real even if Jest has faked the globals before.
+ * The functions as they were when this file was loaded. Test runners can replace the global ones by fakes that stand
+ * still, and an embedded server must go on all the same. Those of the modules are real even if Jest has faked the
+ * globals before.
  */
-const { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval } = nodeTimers;
-const wallMs = Date.now;
-const monotonicMs = performance.now.bind(performance);
+const { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval } = Object.fromEntries(
+  Object.entries(nodeTimers).map(([name, each]) => [name, unfaked(name, each)]),
+) as typeof nodeTimers;
+const wallMs = unfaked('Date', Date).now;
+/** sinon replaces this method in place, without a reference to the original. */
+const monotonicMs = performance.now.name === 'now' ? performance.now.bind(performance) : () => process.uptime() * 1000;
+
+/** The fakes of sinon, which Jest and vitest use too, refer to the originals. */
+function unfaked<Value>(name: string, value: Value): Value {
+  return (value as { clock?: Record<string, Value> }).clock?.[`_${name}`] ?? value;
+}
 
 export const realClock: Clock = { wallMs, monotonicMs };
 

@@ -5,7 +5,7 @@
  * password still counts as connected: its error replies are signs of life, and the log has the reason.
  */
 import { CacheError, type World } from '../base';
-import { addressText, Client, type Address, type TlsContext } from '../net';
+import { addressText, Client, networkOf, type Address, type TlsContext } from '../net';
 import { PushReply, type Reply } from '../resp';
 import { MONITOR_CLIENT_NAME } from '../views';
 import type { LinkReply, ServerDialer, ServerLink, ServerLinkEvents } from './control-host';
@@ -36,7 +36,7 @@ class TcpServerLink implements ServerLink {
     private readonly events: ServerLinkEvents,
   ) {
     const closed = (error: Error | null): void => this.lost(error);
-    Client.connect(address, world.timers, { closed }, {}, access.tls).then(
+    Client.connect(address, world.timers, { closed }, {}, access.tls, networkOf(world)).then(
       (client) => this.connected(client, address),
       (error: Error) => this.lost(error),
     );

@@ -16,6 +16,7 @@ import type { MirrorSettings } from './settings';
 
 /** No write begins in the last part of a lease. */
 const RESERVED_FRACTION = 1 / 8;
+const FIRST_ANSWER_MS_MAX = 2000;
 
 export class MirrorNode implements ViewFollower {
   readonly kind = 'MIRROR';
@@ -28,6 +29,7 @@ export class MirrorNode implements ViewFollower {
   private readonly link: ViewLink;
   private readonly lease = new Lease();
   private version = -1;
+  private onAnswer: (() => void) | null = null;
   private unlock: (() => void) | null = null;
 
   constructor(
@@ -49,6 +51,11 @@ export class MirrorNode implements ViewFollower {
     this.unlock = files.lock(this.spoolDirectory);
     removeSegments(files, this.spoolDirectory);
     this.link.start();
+    // A script may start a dual write as soon as this has resolved.
+    await new Promise<void>((resolve) => {
+      const cancel = this.world.timers.after(FIRST_ANSWER_MS_MAX, resolve, true);
+      this.onAnswer = () => resolve(cancel());
+    });
   }
 
   async stop(): Promise<void> {
@@ -105,6 +112,7 @@ export class MirrorNode implements ViewFollower {
 
   renewed(sentMs: number, arrivedMs: number, [leaseMs, , heldVersion]: readonly Reply[]): void {
     if (typeof leaseMs !== 'number' || typeof heldVersion !== 'number') return;
+    this.onAnswer?.();
     this.lease.renewed(sentMs, leaseMs * (1 - RESERVED_FRACTION), arrivedMs);
     this.heldVersion = Math.max(this.heldVersion, heldVersion);
   }

@@ -20,7 +20,7 @@ import {
   type Reply,
 } from '../resp';
 import { addressText, type Address, type Connection, type ConnectionHandler } from './connection';
-import { connect } from './tcp';
+import { systemNetwork, type Network } from './network';
 import type { TlsContext } from './tls-context';
 import { Turn } from './turn';
 
@@ -61,6 +61,7 @@ export class Client implements ConnectionHandler {
     events: ClientEvents = {},
     options: DecodeOptions = {},
     tls: TlsContext | null = null,
+    network: Network = systemNetwork,
   ): Promise<Client> {
     return new Promise((resolve, reject) => {
       const client = new Client(timers, events, options);
@@ -81,7 +82,7 @@ export class Client implements ConnectionHandler {
         client.connection = connection;
         resolve(client);
       };
-      connect(address, handler, established, tls);
+      network.connect(address, handler, established, tls);
     });
   }
 

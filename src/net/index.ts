@@ -26,3 +26,4 @@ export { clientTls, serverTls, type TlsContext } from './tls-context';
 export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';
+export { networkOf, systemNetwork, type Network } from './network';

@@ -10,6 +10,7 @@ import { CacheError, type World } from '../base';
 import { addressText, type Address, type Connection, type ConnectionHandler, type Listener } from './connection';
 import type { ListenerSettings } from './listener-settings';
 import { memoryPair, type MemoryEnd } from './memory';
+import { networkOf } from './network';
 import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
 import { connect, listen } from './tcp';
@@ -33,7 +34,7 @@ export class Listeners {
   /** @param accept returns the handler of each new connection, whatever its transport is */
   constructor(
     private readonly world: World,
-    private readonly accept: (connection: Connection) => ConnectionHandler,
+    readonly accept: (connection: Connection) => ConnectionHandler,
   ) {}
 
   /**
@@ -57,7 +58,8 @@ export class Listeners {
     };
     const opened: Listener[] = [];
     try {
-      if (port !== 0) await this.openEach(bind, opened, (host) => listen({ host, port }, options, this.accept));
+      if (port !== 0)
+        await this.openEach(bind, opened, (host) => networkOf(this.world).listen({ host, port }, options, this.accept));
       if (unixsocket !== '' && !this.addresses.some((address) => addressText(address) === unixsocket)) {
         const mode = values.unixsocketperm === 0 ? {} : { mode: values.unixsocketperm };
         opened.push(await listenOnPath(unixsocket, { backlog, ...mode }, this.accept));
@@ -123,7 +125,7 @@ export class Listeners {
    * with LISTEN_FAILED.
    */
   async add(address: Address): Promise<Address> {
-    const listener = await listen(address, {}, this.accept);
+    const listener = await networkOf(this.world).listen(address, {}, this.accept);
     this.listeners.push(listener);
     this.added.add(listener);
     return listener.address;

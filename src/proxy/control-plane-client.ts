@@ -12,7 +12,7 @@
  * servers have no leases, so a change of their master waits until all proxies have reported it.
  */
 import { isFailpointOn, type World } from '../base';
-import { addressOf, addressText, type Address } from '../net';
+import { addressOf, addressText, networkOf, type Address } from '../net';
 import type { Reply } from '../resp';
 import type { ClusterView } from '../slots';
 import { connectAsSet, Lease, readProxyAnswer, ViewLink, type Connect, type ViewFollower, type Words } from '../views';
@@ -63,7 +63,7 @@ export class ControlPlaneClient implements ViewFollower {
     const { world, settings, runId } = host;
     this.runId = runId;
     const servers = settings.values['config-servers'].map(addressOf);
-    this.link = new ViewLink(world, servers, this, connect ?? connectAsSet(settings.values));
+    this.link = new ViewLink(world, servers, this, connect ?? connectAsSet(settings.values, networkOf(world)));
   }
 
   /** The connected config server as `host:port`; null if there is none. */

@@ -23,6 +23,7 @@ import type { Session } from './clients/session';
 import { askAll, divide } from './commands/fan-out';
 import { HANDLER_BY_ID, HANDLING_BY_NAME, type Handling } from './commands/handlers';
 import { LocalCall } from './commands/local-call';
+import type { CommandHooks } from './gateway/command-hooks';
 import type { ProxyNode } from './proxy-node';
 import { hiddenAccessOf } from './routing/hidden-access';
 import { reasonFor } from './routing/plan-errors';
@@ -33,6 +34,8 @@ import type { Backend } from './servers/backend';
 const LOCAL_COMMAND_BYTES_MAX = 64 * 1024 * 1024;
 
 export class Dispatch {
+  /** Those of a custom gateway. `review` must be called after a change. */
+  hooks: CommandHooks | null = null;
   /** No feature is in use that looks at every command. */
   private isPlain = true;
   private readonly call: LocalCall;
@@ -45,6 +48,7 @@ export class Dispatch {
   review(): void {
     const { clientPause, drain, localCache, replicas, tracing } = this.node;
     this.isPlain =
+      this.hooks === null &&
       clientPause.mode === 'none' &&
       !drain.isLeaving &&
       localCache.mode === 'off' &&
@@ -95,17 +99,23 @@ export class Dispatch {
 
   private performInFull(session: Session, decision: number): void {
     const { clientPause, route, statistics, tracing } = this.node;
+    const objection =
+      decision < WRONG_ARITY && session.authenticated ? this.hooks?.before(session, route.spec) : undefined;
+    if (objection === null) decision = route.plan(session.command);
     const { spec } = route;
     if (session.replyMode === 'skipped' && session.passesBarrier()) session.setReplyMode('on');
     if (session.isWaiting) return;
     const { command, replyMode, reply } = session;
     const { errors } = reply;
     const refusal =
-      decision >= WRONG_ARITY ? reasonFor(decision, route, command) : this.refusalOf(session, spec, decision);
+      decision >= WRONG_ARITY
+        ? reasonFor(decision, route, command)
+        : (objection ?? this.refusalOf(session, spec, decision));
     if (decision <= WRONG_ARITY) session.lastSpec = spec;
     if (refusal !== null) reject(session, refusal, decision <= WRONG_ARITY && spec.name === 'EXEC');
     else if (!clientPause.parks(session, spec)) this.run(session, spec, decision);
     if (session.parkedCommand !== null) return;
+    if (objection !== undefined) this.hooks!.dispatched(session);
     if (replyMode === 'skip' && session.replyMode === 'skip') session.replyMode = 'skipped';
     if (refusal !== null) return;
     statistics.ran(spec.id);

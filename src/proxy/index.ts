@@ -21,3 +21,5 @@ export {
 export { PROXY_SETTINGS, proxySettings, staticView, type ProxySettings, type StaticGroup } from './settings';
 export { proxyMetrics } from './reports/metrics';
 export type { WorkerChannel, WorkerQuestion } from './workers/workers';
+export type { GatewayCommand } from './gateway/command-hooks';
+export { startGateway, type GatewayOptions, type RunningGateway } from './gateway/start-gateway';

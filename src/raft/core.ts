@@ -387,7 +387,7 @@ export class RaftCore {
     return true;
   }
 
-  private beginElection(): void {
+  beginElection(): void {
     if (this.log.hasMembershipToApply()) this.timer.restart(this.nowMs);
     else this.campaign(isFailpointOn('no-pre-vote') ? 'vote' : 'pre-vote', false);
   }

@@ -6,7 +6,7 @@ export { DiskLog, type DiskLogOptions } from './disk-log';
 export { isJoint, isVoter, membersOf, membershipOf, NO_MEMBERS, votersOf } from './membership';
 export { changeMembership, changeSimply, enterJoint, leaveJoint, type MembershipFault } from './membership-change';
 export { MemoryLog } from './memory-log';
-export { RaftNode, type RaftNodeOptions, type RaftPorts } from './node';
+export { RaftNode, type RaftPorts } from './node';
 export { type Outcome } from './pending-requests';
 export { type RaftOptions } from './options';
 export { type LogStorage, type SavedLog, type StateMachine, type Transport } from './ports';
@@ -41,3 +41,4 @@ export {
   ENTRY_OVERHEAD_BYTES,
   WIRE_VERSION,
 } from './wire';
+export type { RaftNodeOptions } from './node-options';

@@ -12,6 +12,7 @@
 import { assert, isFailpointOn, type World } from '../base';
 import { RaftCore, type Role } from './core';
 import { votersOf } from './membership';
+import { DEFAULTS, type RaftNodeOptions } from './node-options';
 import { PendingRequests, type Outcome } from './pending-requests';
 import type { LogStorage, StateMachine, Transport } from './ports';
 import type { Ready } from './ready';
@@ -26,45 +27,12 @@ import {
 } from './types';
 import { ENTRY_OVERHEAD_BYTES } from './wire';
 
-export interface RaftNodeOptions {
-  readonly id: NodeId;
-  /** For the first start. Later starts use the membership in the log. */
-  readonly membership: Membership;
-  /**
-   * A node that hears no leader for this long begins an election; each wait is random, up to twice this. Default 150.
-   */
-  readonly electionTimeoutMs?: number;
-  /** Default 50. */
-  readonly heartbeatMs?: number;
-  /** Applied entries after which a new snapshot is taken; default 10,000. */
-  readonly compactAfterEntries?: number;
-  /** The same limit in bytes of entries; default 8 MiB. */
-  readonly compactAfterBytes?: number;
-  /** Reads rely on clocks whose rates differ by less than 5 % instead of asking a quorum each time. Default false. */
-  readonly readsByLease?: boolean;
-  /** See RaftOptions. */
-  readonly entriesKeptMax?: number;
-  readonly entryBytesPerMessageMax?: number;
-  readonly snapshotChunkBytes?: number;
-}
-
 /** The storage, network and state machine of a node. */
 export interface RaftPorts {
   readonly storage: LogStorage;
   readonly transport: Transport;
   readonly machine: StateMachine;
 }
-
-const DEFAULTS = {
-  electionTimeoutMs: 150,
-  heartbeatMs: 50,
-  compactAfterEntries: 10_000,
-  compactAfterBytes: 8 * 1024 * 1024,
-  readsByLease: false,
-  entriesKeptMax: 500,
-  entryBytesPerMessageMax: 256 * 1024,
-  snapshotChunkBytes: 256 * 1024,
-};
 
 /**
  * Election timeouts that a former leader waits for its successor to decide about its proposals; also
@@ -192,6 +160,20 @@ export class RaftNode {
   read(done: (isCurrent: boolean) => void): void {
     if (!this.isRunning) return done(false);
     this.requests.read(done);
+    this.wake();
+  }
+
+  /** Begins an election without waiting for the timeout, if this node knows no leader. */
+  campaign(): void {
+    const { core } = this;
+    if (
+      !this.isRunning ||
+      core.leader !== NOBODY ||
+      core.role === 'candidate' ||
+      !votersOf(this.membership).includes(this.id)
+    )
+      return;
+    core.beginElection();
     this.wake();
   }
 

@@ -164,7 +164,10 @@ export class DataNode extends DeprecatedDataNode {
     bindPacking(settings, this.keyspace);
     this.strings = new Strings(this.keyspace);
     this.watches = new Watches(this.keyspace);
-    this.blocking = new Blocking(this.keyspace, (delayMs, task) => world.timers.after(delayMs, task));
+    this.blocking = new Blocking(
+      this.keyspace,
+      world.timers.commandTimeout ?? ((delayMs, task) => world.timers.after(delayMs, task)),
+    );
     this.turn = new Turn(world.timers, () => this.commit());
     this.tasks = new BackgroundTasks(world.clock, this.turn, this.statistics);
     this.diskHold = new DiskHold(this.turn);

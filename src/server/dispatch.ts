@@ -36,6 +36,7 @@ import {
 import { assert } from '../base';
 import type { ReceivedCommand } from '../resp';
 import { DEBUG_NOT_ALLOWED, execAborted, FOR_SUBSCRIBERS, NOT_IN_TRANSACTION, notForSubscribers } from '../sessions';
+import { MONITOR_CLIENT_NAME } from '../views';
 import type { Parked } from './blocking';
 import type { DataNode } from './data-node';
 import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, RULES_CHANGED } from './error-replies';
@@ -50,7 +51,11 @@ const FINDS_ANY_KEYS = commands.all.map(({ name }) => name === 'SCAN' || name ==
 /** In place of the position of a reply: `write-quorum` was 0 when the command began. */
 const NO_QUORUM = -1;
 
+export type Interceptor = (spec: CommandSpec, args: CommandArguments, client: { kill(): void }) => string | null;
+
 export class Dispatch {
+  /** Returns an error with which the command of a client is refused, or null. For faults in tests. */
+  interceptor: Interceptor | null = null;
   private readonly call: NodeCall;
   private readonly handlerOf: (NodeHandler | null)[];
   private readonly nowMs: () => number;
@@ -114,6 +119,11 @@ export class Dispatch {
       this.reject(session, spec, NOT_IN_TRANSACTION);
       return;
     }
+    const injected =
+      this.interceptor === null || session.isReplica || session.name === MONITOR_CLIENT_NAME
+        ? null
+        : this.interceptor(spec, args, session);
+    if (injected !== null) return this.reject(session, spec, injected);
     if (!session.user.allows(spec, args) && this.isDenied(session, spec, args)) return;
     if (session.subscriptions !== null && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name)) {
       this.reject(session, spec, notForSubscribers(replyName(spec)));
@@ -217,8 +227,8 @@ export class Dispatch {
     this.call.isInScript = false;
   }
 
-  /** Runs a command within another one. It has been checked, and never blocks. */
-  private executeNested(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+  /** Runs a command within another one, or for the embedding program. It is not checked, and never blocks. */
+  executeNested(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
     const { mayBlock } = this.call;
     this.call.mayBlock = false;
     this.perform(session, spec, this.handlerOf[spec.id]!, args);

@@ -4,3 +4,5 @@ export { warmUp } from './warm-up';
 export { serverSettings, SERVER_DIRECTIVES, type ServerSettings } from './settings';
 export { REDIS_VERSION } from '../net';
 export { serverMetrics } from './metrics';
+export type { Interceptor } from './dispatch';
+export { LocalClient } from './local-client';

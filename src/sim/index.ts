@@ -1,7 +1,7 @@
 /** Simulation: disks, networks, clocks and clusters that a seed decides, and the checks of what they promise. */
-export { SimulatedDisk, type DiskOptions } from './simulated-disk';
+export { SimulatedDisk, type DiskOptions } from '../disk';
 export type { Deed } from './deprecated';
-export { DiskCrash, type DiskOperation } from './disk-faults';
+export { DiskCrash, type DiskOperation } from '../disk';
 export { isLinearizable, type RegisterOperation } from './linearizability';
 export { SimulatedMachine } from './simulated-machine';
 export { FAIR_WEATHER, SimulatedNetwork, type NetworkWeather } from './simulated-network';

@@ -2,7 +2,7 @@
  * The settings by which a node connects to the config servers, and to the servers of a view.
  */
 import { text, words, yesNo, type SettingsValues } from '../base';
-import { addressOf, clientTls, connect, type TlsSettings } from '../net';
+import { addressOf, clientTls, systemNetwork, type Network, type TlsSettings } from '../net';
 import type { Connect } from './config-connection';
 
 /** Returns the settings: addresses of the config servers, password, TLS. */
@@ -25,7 +25,10 @@ export function isAddress(text: string): boolean {
 }
 
 /** Returns a function that opens connections to config servers, with TLS if the settings say so at that time. */
-export function connectAsSet(values: TlsSettings & { readonly 'tls-config': boolean }): Connect {
+export function connectAsSet(
+  values: TlsSettings & { readonly 'tls-config': boolean },
+  { connect }: Network = systemNetwork,
+): Connect {
   return (address, handler, opened) =>
     connect(address, handler, opened, values['tls-config'] ? clientTls(values) : null);
 }

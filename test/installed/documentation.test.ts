@@ -16,11 +16,19 @@ const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'README.md': /^OK$/,
   'docs/CONTROL.md': /^OK$/,
   'docs/REPLICATION.md': /^master$/,
+  'docs/DUAL-WRITE.md': /^done/,
 };
 
 const project = emptyProject();
 
-beforeAll(async () => install(project, await pack(project), `redis@${manifest.devDependencies.redis}`));
+beforeAll(async () =>
+  install(
+    project,
+    await pack(project),
+    `redis@${manifest.devDependencies.redis}`,
+    `ioredis@${manifest.devDependencies.ioredis}`,
+  ),
+);
 afterAll(() => rmSync(project, { recursive: true }));
 
 test('no block of commands is left out', () => {
@@ -58,8 +66,12 @@ describe.skipIf(!hasMachines)('on a machine', () => {
 
   test.each(['README.md', 'docs/REPLICATION.md'])('the commands of %s', async (page) => void (await follow(page)));
 
-  test('the commands of docs/CONTROL.md, and then every cachectl in the text of a page', async () => {
+  test('the commands of docs/CONTROL.md and docs/DUAL-WRITE.md, and then every cachectl in the text of a page', async () => {
     const machine = await follow('docs/CONTROL.md');
+    await machine.run('redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes');
+    const moved = await machine.run(blocksOf(textOf('docs/DUAL-WRITE.md'), 'sh').join(''));
+    expect(moved.split('\n').at(-1)).toMatch(LAST_LINES['docs/DUAL-WRITE.md']);
+    expect(await machine.run('redis-cli -p 6380 GET moved')).toBe('yes');
     const lines = inlineCode(/^cachectl /);
     expect(lines.length).toBeGreaterThan(10);
     for (const line of lines) {

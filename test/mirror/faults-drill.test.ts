@@ -2,11 +2,14 @@
  * A dual write with wrong requests, and with servers, proxies and mirrors that fail.
  */
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import { ConfigState } from '../../src/config';
+import { realWorld } from '../../src/base';
+import { ConfigState, type ConfigNode } from '../../src/config';
+import { MirrorNode, mirrorSettings } from '../../src/mirror';
+import { startCluster } from '../../src/testing';
 import { build, connectTo, Daemon, endAll, freePort, startServer } from '../bin/daemon';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
 import { startPeers } from '../proxy/over-tcp';
-import { infoOf } from '../server/replicas';
+import { infoOf, type Peer } from '../server/replicas';
 import { addressOf, startStage, startWriters } from './stage';
 
 const pairs = (count: number, prefix = 'k') => Array.from({ length: 2 * count }, (_, i) => `${prefix}${i}`);
@@ -199,3 +202,37 @@ test.skipIf(!hasOpenssl)(
     await isVerified();
   },
 );
+
+test('a switch loses no write if a leader, a proxy or a master of the target dies in it', async ({
+  onTestFinished,
+}) => {
+  await using cluster = await startCluster({ proxies: 2 });
+  const [[external], settings, dir] = [await startPeers(1), mirrorSettings(), makeFolder()];
+  settings.assign({ dir, 'config-servers': [1, 2, 3].map((id) => addressOf(cluster.node(`config ${id}`))) });
+  const mirror = new MirrorNode(realWorld(), settings);
+  await mirror.start();
+  onTestFinished(() => mirror.stop().then(() => removeFolder(dir)));
+  await cluster.control('DUALWRITE', 'START', 'FROM', addressOf(external));
+  const client = await connectTo(cluster.port);
+  const proxy: Peer = { port: cluster.port, say: (...words) => client.command(...words), stop: () => client.close() };
+  const writers = startWriters([proxy]);
+  const setMode = (mode: string) =>
+    expect.poll(() => cluster.control('DUALWRITE', 'SET-MODE', mode), { timeout: 20_000 }).toBeTypeOf('number');
+  for (const victim of ['config leader', 'proxy 2', cluster.groupOf('log')] as const) {
+    await writers.advance();
+    const leader = cluster.node('config leader').node as ConfigNode;
+    const killed = new Promise((resolve) =>
+      leader.on('view', function onView({ dualWrite }) {
+        if (dualWrite?.phase !== 'switching') return;
+        leader.off('view', onView);
+        resolve(cluster.kill(victim));
+      }),
+    );
+    await Promise.all([setMode('target-first'), killed]);
+    await writers.advance();
+    await setMode('source-first');
+    await cluster.restart();
+    await cluster.settled();
+  }
+  await writers.check(external);
+});

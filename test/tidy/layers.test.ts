@@ -12,11 +12,12 @@ import { describe, expect, test } from 'vitest';
 /** The layers from bottom to top. A module imports only from lower layers. */
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
-  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua'],
+  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk'],
   ['storage', 'net', 'commands'],
   ['replication', 'acl', 'sessions', 'views'],
   ['server', 'proxy', 'config', 'mirror'],
-  ['admin', 'agent', 'console', 'sim'],
+  ['admin', 'agent', 'console', 'sim', 'testing'],
+
   ['the package entry'],
   ['bin'],
 ];
@@ -36,6 +37,7 @@ const WORLD_GLOBALS =
 /** Files that may use these globals, and why. */
 const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/base/world.ts': 'makes the real World',
+  'src/testing/faked-globals.ts': 'reads what test runners have faked',
   'src/base/process-gauge.ts': 'measures this process for INFO',
 };
 

@@ -8,9 +8,8 @@
 import type { World } from '../../base';
 import {
   clientTls,
-  connect,
-  listen,
   listenForTls,
+  networkOf,
   serverTls,
   TlsGate,
   type Address,
@@ -38,6 +37,7 @@ const TLS_SOCKETS_MAX = 512;
  * @throws CacheError BAD_SETTING if a file is invalid
  */
 export function peerSockets(world: Pick<World, 'log'>, tls: TlsSettings | null): PeerSockets {
+  const { connect, listen } = networkOf(world);
   if (tls === null) {
     return { requireCertificates: false, connect, listen: (address, accept) => listen(address, {}, accept) };
   }

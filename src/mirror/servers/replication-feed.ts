@@ -53,7 +53,7 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
     for (; this.isConnected && this.place!.id === info.get('master_replid'); await mirror.pause(1)) {
       if (this.place!.offset >= Number(info.get('master_repl_offset'))) return;
     }
-    this.link.fail('Its replication stream has another id now');
+    if (this.isConnected) this.link.fail('Its replication stream has another id now');
     throw client.failure('its replication stream is interrupted');
   }
 

@@ -330,6 +330,7 @@ export class Session extends ClientState implements ConnectionHandler {
     node.statistics.outputBytes += wire.length;
     node.statistics.writes++;
     wire.flush(connection);
+    node.dispatch.hooks?.flushed(this);
     if (this.closing && this.head === null && !this.hasTask) return connection.end();
     if (connection.unsentBytes > 0) this.checkOutput();
     this.regulateReading();

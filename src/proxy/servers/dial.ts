@@ -1,7 +1,7 @@
 /**
  * Opens connections to servers, under TLS if the settings say so.
  */
-import { clientTls, connect, type TlsContext } from '../../net';
+import { clientTls, networkOf, type TlsContext } from '../../net';
 import { credentialsOf } from '../../views';
 import type { ProxyNode } from '../proxy-node';
 import type { Dial } from './link';
@@ -12,7 +12,8 @@ import type { Dial } from './link';
  */
 const CONTEXT_MS_MAX = 1000;
 
-export function dialAsSet({ external, settings: { values }, world: { clock, timers } }: ProxyNode): Dial {
+export function dialAsSet({ external, settings: { values }, world }: ProxyNode): Dial {
+  const [{ clock, timers }, { connect }] = [world, networkOf(world)];
   let known: { readonly context: TlsContext; readonly untilMs: number } | null = null;
   return (address, handler, opened) => {
     if (!credentialsOf(values, external.isAt(address)).usesTls) return connect(address, handler, opened);

@@ -16,7 +16,7 @@
  * (LeaseGuard).
  */
 import { CacheError, isFailpointOn } from '../../base';
-import { addressOf } from '../../net';
+import { addressOf, networkOf } from '../../net';
 import type { Reply } from '../../resp';
 import type { ClusterView } from '../../slots';
 import {
@@ -67,7 +67,7 @@ export class ControlPlaneClient implements ViewFollower {
   constructor(private readonly node: DataNode) {
     this.guard = new LeaseGuard(node);
     this.writeFreeze = new WriteFreeze(node, this.guard);
-    this.connect = connectAsSet(node.settings.values);
+    this.connect = connectAsSet(node.settings.values, networkOf(node.world));
   }
 
   /** Connects to the config servers. Called after the data were loaded from disk. */

@@ -15,7 +15,7 @@
  *
  * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
-import { addressText, clientTls, connect, type Flushable } from '../../net';
+import { addressText, clientTls, networkOf, type Flushable } from '../../net';
 import {
   ANNOUNCED_VERSION,
   MasterLink,
@@ -32,15 +32,19 @@ import { StreamApplier } from './stream-applier';
 import { FullSyncLoader, type FullSyncMode } from './full-sync-loader';
 import type { MasterAddress, Replication } from './replication';
 
-/** After an error that will probably occur again, the next attempt is made after this time, and then after twice as long each time. */
+/**
+ * After an error that will probably occur again, the next attempt is made after this time, and then after twice as long
+ * each time.
+ */
 const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 3_600_000;
 
 export class ReplicaRole implements Flushable {
   inTurn = false;
   /**
-   * Why this replica cannot follow its master, although it can reach it: a command or a snapshot that this server cannot carry out.
-   * '' if there is no such reason. The data stay readable, and the replica is not promoted automatically (INFO shows priority 0).
+   * Why this replica cannot follow its master, although it can reach it: a command or a snapshot that this server
+   * cannot carry out. '' if there is no such reason. The data stay readable, and the replica is not promoted
+   * automatically (INFO shows priority 0).
    */
   error = '';
   /** The connection to the master as CLIENT LIST and CLIENT KILL see it; null until the stream arrives. */
@@ -74,7 +78,12 @@ export class ReplicaRole implements Flushable {
   ) {
     const { settings, world } = node;
     this.connect = (address, handler, opened) =>
-      connect(address, handler, opened, settings.values['tls-replication'] ? clientTls(settings.values) : null);
+      networkOf(world).connect(
+        address,
+        handler,
+        opened,
+        settings.values['tls-replication'] ? clientTls(settings.values) : null,
+      );
     this.applier = new StreamApplier(node, {
       relay: (buffer, start, end) => {
         replication.older.checkRelayed(buffer, start, end);

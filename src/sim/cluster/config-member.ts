@@ -16,7 +16,7 @@ import {
   type ServerDialer,
 } from '../../config';
 import type { NodeId } from '../../raft';
-import { SimulatedDisk } from '../simulated-disk';
+import { SimulatedDisk } from '../../disk';
 import { MemberDisk, type DiskPlan } from '../member-disk';
 import type { CheckedNode, RaftChecks } from '../raft/raft-checks';
 import type { SimulatedSocket, SocketEvents, SocketHost } from '../simulated-tcp';

@@ -26,16 +26,22 @@ const PIECE_AT = CRC_AT + 8;
  */
 const PIECE_BYTES = MEMORY_BYTES - PIECE_AT;
 
-const { memory, run } = makeMachine();
-const bytes = widen(Buffer.from(memory.buffer));
-const words = new Uint32Array(memory.buffer);
-makeTables();
+/** Made at the first use, because that takes some milliseconds. */
+let machine: ReturnType<typeof startMachine> | null = null;
+
+function startMachine() {
+  const { memory, run } = makeMachine();
+  const words = new Uint32Array(memory.buffer);
+  makeTables(words);
+  return { bytes: widen(Buffer.from(memory.buffer)), run, words };
+}
 
 /**
  * Updates a CRC with `buffer[start, end)`. `remainder` holds the CRC before and after the call as [bits 0–31,
  * bits 32–63]. It begins as [0, 0].
  */
 export function crc64(buffer: Uint8Array, start: number, end: number, remainder: Uint32Array): void {
+  const { bytes, run, words } = (machine ??= startMachine());
   words[CRC_AT / 4] = remainder[0];
   words[CRC_AT / 4 + 1] = remainder[1];
   while (start < end) {
@@ -47,7 +53,7 @@ export function crc64(buffer: Uint8Array, start: number, end: number, remainder:
   remainder[1] = words[CRC_AT / 4 + 1];
 }
 
-function makeTables(): void {
+function makeTables(words: Uint32Array): void {
   for (let byte = 0; byte < 256; byte++) {
     let low = byte;
     let high = 0;

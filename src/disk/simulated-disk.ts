@@ -32,6 +32,8 @@ export interface DiskOptions {
 export class SimulatedDisk implements Files {
   /** Capacity for the bytes of all files. A write that needs more writes as much as fits and fails with ENOSPC. */
   capacityBytes: number;
+  /** Called when an operation begins to wait for `runPending`. */
+  onPending: () => void = () => undefined;
   private readonly faults: DiskFaults;
   /** By directory, a symbol for the owner of the lock. */
   private readonly locks = new Map<string, symbol>();
@@ -225,6 +227,7 @@ export class SimulatedDisk implements Files {
 
   private later(operation: () => void, done: (error: Error | null) => void): void {
     this.pending.push(() => done(errorOf(operation)));
+    this.onPending();
   }
 
   /** Writes as many bytes as there is capacity for. */

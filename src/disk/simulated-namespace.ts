@@ -179,7 +179,7 @@ function pathsOf(operation: NamespaceOperation): string[] {
 
 /** Normalizes a path: './a//b/' becomes 'a/b'. */
 export function nameOf(path: string): string {
-  const name = posix.normalize(path);
+  const name = posix.normalize(path.replaceAll('\\', '/'));
   return name.length > 1 && name.endsWith('/') ? name.slice(0, -1) : name;
 }
 

@@ -1,0 +1,20 @@
+#!/usr/bin/env node
+/**
+ * slotcache: a whole cluster on this machine, or one of the other programs by a short name.
+ */
+import { fileURLToPath } from 'node:url';
+
+const PROGRAMS = new Map([
+  ...['server', 'proxy', 'config', 'mirror'].map((name) => [name, `cache-${name}`] as const),
+  ['ctl', 'cachectl'],
+]);
+
+const program = PROGRAMS.get(process.argv[2]);
+if (program === undefined) {
+  await import('./cluster');
+} else {
+  const url = new URL(`${program}.js`, import.meta.url);
+  // A daemon starts this path again, for its workers and for `daemonize`.
+  process.argv.splice(1, 2, fileURLToPath(url));
+  await import(url.href);
+}

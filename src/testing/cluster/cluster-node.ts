@@ -1,0 +1,61 @@
+/**
+ * ClusterNode: one member of a test cluster. It keeps its name, its port and its disk across restarts.
+ */
+import { Random, type Log, type World } from '../../base';
+import type { ConfigNode } from '../../config';
+import { addressText } from '../../net';
+import type { ProxyNode } from '../../proxy';
+import type { DataNode } from '../../server';
+import { SimulatedDisk } from '../../disk';
+import { HOST } from '../runtime/endpoint';
+import type { TestNetwork } from '../runtime/test-network';
+import { TestProcess } from '../runtime/test-process';
+import type { TestClock } from '../test-clock';
+
+export type AnyNode = ConfigNode | DataNode | ProxyNode;
+
+export interface NodeSurroundings {
+  readonly network: TestNetwork;
+  readonly clock: TestClock;
+  readonly log: Log;
+}
+
+export class ClusterNode<Node extends AnyNode = AnyNode> {
+  readonly host = HOST;
+  /** The node of the current run. */
+  node!: Node;
+  runner: TestProcess;
+
+  /** @param name `config 1`, `server 1.2` (group and number) or `proxy 1` */
+  constructor(
+    readonly name: string,
+    readonly port: number,
+    private readonly surroundings: NodeSurroundings,
+    private readonly make: (world: World) => Node,
+  ) {
+    this.runner = this.processOn(new SimulatedDisk(new Random(1)));
+  }
+
+  get url(): string {
+    return `redis://${addressText(this)}`;
+  }
+
+  get isRunning(): boolean {
+    return this.runner.state === 'running';
+  }
+
+  reaches(other: ClusterNode): boolean {
+    return this.isRunning && other.isRunning && !this.surroundings.network.isCut(this.runner, other.runner);
+  }
+
+  start(): Promise<void> {
+    if (this.runner.state === 'dead') this.runner = this.processOn(this.runner.disk!.crash(new Random(1), 'process'));
+    this.node = this.make(this.runner.world);
+    return this.node.start();
+  }
+
+  private processOn(disk: SimulatedDisk): TestProcess {
+    const { clock, log, network } = this.surroundings;
+    return new TestProcess(this.name, network, clock, disk, (level, message) => log(level, `${this.name}: ${message}`));
+  }
+}

@@ -1,0 +1,172 @@
+/**
+ * Formation: the nodes of a test cluster, how they are started, and their present roles.
+ */
+import { CacheError, realClock, type SettingsInput, type World } from '../../base';
+import { ConfigNode, configSettings, type ClusterSettings } from '../../config';
+import { addressText } from '../../net';
+import { ProxyNode, proxySettings, type ProxySettings } from '../../proxy';
+import { DataNode, serverSettings, type ServerSettings } from '../../server';
+import type { ClusterView, Role } from '../../slots';
+import { pause } from '../faked-globals';
+import type { Faults } from '../faults';
+import { HOST } from '../runtime/endpoint';
+import type { CommonOptions } from '../test-bed';
+import { ClusterNode, type AnyNode, type NodeSurroundings } from './cluster-node';
+
+export interface ClusterOptions extends CommonOptions {
+  /** 2 by default. */
+  readonly groups?: number;
+  /** Of each group; 1 by default. */
+  readonly replicas?: number;
+  /** 1 by default. */
+  readonly proxies?: number;
+  /** 3 by default. */
+  readonly configs?: number;
+  /** Those of `cachectl settings`, such as `down-after-ms`. */
+  readonly settings?: Partial<ClusterSettings>;
+  readonly serverSettings?: SettingsInput<ServerSettings['table']>;
+  readonly proxySettings?: SettingsInput<ProxySettings['table']>;
+}
+
+const ZONES = ['a', 'b', 'c'];
+const COUNT_MAX = 32;
+const WAIT_MS_MAX = 15_000;
+/** The limits on failovers protect a production cluster from flapping. A test causes them on purpose. */
+const SETTINGS = { 'failover-interval-ms': 0, 'failovers-at-once-percent': 100 };
+
+export class Formation {
+  readonly configs: ClusterNode<ConfigNode>[] = [];
+  readonly servers: ClusterNode<DataNode>[] = [];
+  readonly proxies: ClusterNode<ProxyNode>[] = [];
+
+  constructor(
+    private readonly surroundings: NodeSurroundings,
+    private readonly faults: Faults,
+  ) {}
+
+  get all(): ClusterNode[] {
+    return [...this.configs, ...this.servers, ...this.proxies];
+  }
+
+  get leader(): ClusterNode<ConfigNode> | undefined {
+    return this.configs.find((config) => config.node.plane.isLeader && this.hasQuorum(config));
+  }
+
+  /** The newest one that any config server has. */
+  get view(): ClusterView {
+    return this.configs.map(({ node }) => node.plane.state.view).reduce((a, b) => (b.version > a.version ? b : a));
+  }
+
+  hasQuorum(node: ClusterNode): boolean {
+    return this.configs.filter((config) => node.reaches(config)).length > this.configs.length / 2;
+  }
+
+  membersOf(group: number, role: Role): ClusterNode<DataNode>[] {
+    const members = this.view.group(group)?.members ?? [];
+    return this.servers.filter(({ port }) => members.some((member) => member.port === port && member.role === role));
+  }
+
+  async start(options: ClusterOptions): Promise<void> {
+    const { configs = 3, groups = 2, proxies = 1, replicas = 1 } = options;
+    for (const [name, count] of Object.entries({ configs, groups, proxies, replicas })) {
+      const least = name === 'replicas' ? 0 : 1;
+      if (!Number.isInteger(count) || count < least || count > COUNT_MAX)
+        throw new CacheError('BAD_SETTING', `${name} is ${least} to ${COUNT_MAX}`);
+    }
+    await this.startConfigs(configs);
+    for (const [name, value] of Object.entries({ ...SETTINGS, ...options.settings }))
+      await this.request('SET', name, value);
+    for (const group of numbersUpTo(groups)) {
+      await this.request('GROUP', 'CREATE', group);
+      for (const number of numbersUpTo(1 + replicas)) await this.addServer(group, number, options.serverSettings);
+    }
+    await this.request('SLOTS', 'SPREAD', ...numbersUpTo(groups));
+    for (const number of numbersUpTo(proxies)) {
+      await this.add(this.proxies, `proxy ${number}`, (world, common) => {
+        const settings = proxySettings();
+        settings.assign({ ...common, ...this.follower, zone: zoneOf(number), ...options.proxySettings });
+        return new ProxyNode(world, settings);
+      });
+    }
+  }
+
+  /** Sends a command to the control plane. */
+  request(...words: readonly (string | number)[]): Promise<unknown> {
+    const config = this.leader ?? this.configs.find((each) => this.hasQuorum(each));
+    return new Promise((resolve, reject) => {
+      if (config === undefined) throw new CacheError('REPLY', 'NOQUORUM most config servers are down or cut off');
+      config.node.plane.request(words.map(String), 'test', (answer) =>
+        answer.kind === 'error' ? reject(new CacheError('REPLY', answer.text)) : resolve(answer.value),
+      );
+    });
+  }
+
+  private get follower(): { 'config-servers': string[] } {
+    return { 'config-servers': this.configs.map(addressText) };
+  }
+
+  private async startConfigs(count: number): Promise<void> {
+    // Each has its number as its port for peers.
+    const peers = numbersUpTo(count).map((id) => `${id}@${HOST}:${id}`);
+    for (const id of numbersUpTo(count)) this.surroundings.network.addInternalPort(id);
+    for (const id of numbersUpTo(count)) {
+      await this.add(this.configs, `config ${id}`, (world, common) => {
+        const settings = configSettings();
+        settings.assign({ ...common, id, peers, zone: zoneOf(id) });
+        return new ConfigNode(world, settings);
+      });
+    }
+    const { plane } = this.configs[0].node;
+    await waitFor(() => {
+      plane.raft.campaign();
+      return this.leader === undefined ? 'the config servers have no leader' : '';
+    });
+  }
+
+  private async addServer(group: number, number: number, given: ClusterOptions['serverSettings']): Promise<void> {
+    const { port } = await this.add(this.servers, `server ${group}.${number}`, (world, common) => {
+      const settings = serverSettings();
+      settings.assign({
+        ...common,
+        ...this.follower,
+        save: [],
+        appendonly: true,
+        'repl-diskless-sync-delay': 0,
+        ...given,
+      });
+      const node = new DataNode(world, settings);
+      node.dispatch.interceptor = this.faults.intercept;
+      return node;
+    });
+    await this.request('GROUP', 'ADD', group, HOST, port, 'ZONE', zoneOf(group + number - 1));
+  }
+
+  private async add<Node extends AnyNode>(
+    list: ClusterNode<Node>[],
+    name: string,
+    make: (world: World, common: { port: number; bind: string[] }) => Node,
+  ): Promise<ClusterNode<Node>> {
+    const port = await this.surroundings.network.reservePort();
+    const added = new ClusterNode(name, port, this.surroundings, (world) => make(world, { port, bind: [HOST] }));
+    list.push(added);
+    await added.start();
+    return added;
+  }
+}
+
+/** Waits until there is no obstacle. @throws CacheError TIMEOUT (rejects) with the last one */
+export async function waitFor(obstacle: () => string, timeoutMs = WAIT_MS_MAX): Promise<void> {
+  const untilMs = realClock.monotonicMs() + timeoutMs;
+  for (let reason; (reason = obstacle()) !== ''; await pause(2)) {
+    if (realClock.monotonicMs() > untilMs)
+      throw new CacheError('TIMEOUT', `the cluster has not settled within ${timeoutMs} ms: ${reason}`);
+  }
+}
+
+function numbersUpTo(count: number): number[] {
+  return Array.from({ length: count }, (_, i) => i + 1);
+}
+
+function zoneOf(number: number): string {
+  return ZONES[(number - 1) % ZONES.length];
+}

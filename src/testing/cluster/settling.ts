@@ -1,0 +1,53 @@
+/**
+ * Settling: decides whether a test cluster has recovered as far as its present faults allow.
+ *
+ * It looks at the faults themselves, not only at what the nodes have noticed. Otherwise a cluster would count as settled
+ * in the moment after a fault.
+ */
+import type { ConfigNode } from '../../config';
+import { addressText } from '../../net';
+import type { DataNode } from '../../server';
+import type { Group } from '../../slots';
+import type { Formation } from './formation';
+
+export class Settling {
+  /** What the replicas must reach. It is fixed at the first look, because clients may go on writing. */
+  private readonly offsets = new Map<DataNode, number>();
+
+  constructor(private readonly formation: Formation) {}
+
+  /** '' if it has settled. */
+  obstacle(): string {
+    const { formation } = this;
+    const { leader, proxies, view } = formation;
+    if (leader === undefined) return 'the config servers have no leader';
+    const late = proxies.find(
+      (proxy) => formation.hasQuorum(proxy) && !(proxy.node.mayServe && proxy.node.knownVersion === view.version),
+    );
+    return (
+      view.groups.map((group) => this.obstacleIn(group, leader.node)).find(Boolean) ??
+      (late === undefined ? '' : `${late.name} has no lease, or an old view`)
+    );
+  }
+
+  private obstacleIn({ id, state }: Group, { plane }: ConfigNode): string {
+    const { formation, offsets } = this;
+    const [master] = formation.membersOf(id, 'master');
+    const { replication, states } = master.node;
+    if (!formation.hasQuorum(master))
+      return `the master of group ${id} is ${master.isRunning ? 'cut off' : master.runner.state}, and no replica has taken over`;
+    if (state !== 'serving') return `group ${id} is ${state}`;
+    if (replication.isReplica || states.leaseRefusal !== null) return `${master.name} has no lease`;
+    if (!offsets.has(master.node)) offsets.set(master.node, replication.offset);
+    for (const replica of formation
+      .membersOf(id, 'replica')
+      .filter((each) => each.reaches(master) && formation.hasQuorum(each))) {
+      const { history, offset, replicaRole } = replica.node.replication;
+      if (!replicaRole.isConnected || history.id !== replication.history.id || offset < offsets.get(master.node)!)
+        return `${replica.name} is behind its master`;
+      if (plane.state.members.get(addressText(replica))?.runId !== replica.node.runId)
+        return `${replica.name} is not accepted yet`;
+    }
+    return '';
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * TestCluster: a whole cluster for a test. `host`, `port` and `url` are those of its first proxy.
+ */
+import { CacheError, silentLog } from '../../base';
+import type { DataNode } from '../../server';
+import { pause } from '../faked-globals';
+import type { TestProcess } from '../runtime/test-process';
+import { TestBed } from '../test-bed';
+import type { ClusterNode } from './cluster-node';
+import { Formation, waitFor, type ClusterOptions } from './formation';
+import { nodesNamed, type NodeName } from './node-names';
+import { Settling } from './settling';
+
+const INFO_AGE_MS_MAX = 400;
+const OPTIONS = 'configs data followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
+  ' ',
+);
+
+export class TestCluster extends TestBed {
+  private readonly formation: Formation;
+
+  private constructor(options: ClusterOptions) {
+    super(options);
+    this.formation = new Formation(
+      { clock: this.clock, log: options.log ?? silentLog, network: this.network },
+      this.faults,
+    );
+  }
+
+  static async start(options: ClusterOptions): Promise<TestCluster & AsyncDisposable> {
+    const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name));
+    if (unknown !== undefined)
+      throw new CacheError('BAD_SETTING', `a cluster has no option '${unknown}', only: ${OPTIONS.join(', ')}`);
+    const cluster = new TestCluster(options);
+    return cluster.begin(async () => {
+      await cluster.formation.start(options);
+      cluster.port = cluster.node('proxy').port;
+      await cluster.settled();
+      cluster.seed(options.data ?? {});
+      await cluster.settled();
+    });
+  }
+
+  /**
+   * The node that has this name or role now.
+   * @example
+   * const direct = new Redis(cluster.node('1 replica').url);
+   */
+  node(name: NodeName): ClusterNode {
+    return nodesNamed(this.formation, name)[0];
+  }
+
+  /**
+   * The number of the group that has a key.
+   * @example
+   * await cluster.kill(cluster.groupOf('user:1'));
+   */
+  groupOf(key: string): number {
+    const [{ view }, bytes] = [this.formation, Buffer.from(key)];
+    return view.ownerOf(view.rules.slotOf(bytes, 0, bytes.length))!.id;
+  }
+
+  /**
+   * Ends nodes as `kill -9` does. They stay down until `restart`.
+   * @example
+   * await cluster.kill('1 master');
+   */
+  async kill(name: NodeName): Promise<void> {
+    await Promise.all(this.named([name]).map(({ runner }) => runner.kill()));
+  }
+
+  /**
+   * Starts killed nodes again, with their ports and files; by default all. A named node that still runs is killed first.
+   * @example
+   * await cluster.restart();
+   */
+  async restart(name?: NodeName): Promise<void> {
+    const nodes =
+      name === undefined ? this.formation.all.filter(({ runner }) => runner.state === 'dead') : this.named([name]);
+    for (const { runner } of nodes) await runner.kill();
+    for (const node of nodes) await node.start();
+  }
+
+  /**
+   * Stops nodes as SIGSTOP does, until `heal`. Their connections stay open.
+   * @example
+   * await cluster.freeze('config leader');
+   */
+  async freeze(name: NodeName): Promise<void> {
+    for (const { isRunning, runner } of this.named([name])) if (isRunning) runner.state = 'frozen';
+  }
+
+  /**
+   * Holds all bytes between two sets of nodes until `heal`. The second is by default all other nodes. Clients reach both.
+   * @example
+   * await cluster.partition(['1 master']);
+   * await cluster.partition(['proxy'], ['2 master']);
+   */
+  async partition(side: readonly NodeName[], otherSide?: readonly NodeName[]): Promise<void> {
+    const near = this.named(side);
+    const far =
+      otherSide === undefined ? this.formation.all.filter((node) => !near.includes(node)) : this.named(otherSide);
+    for (const a of near) for (const b of far) this.network.cut(a.runner, b.runner);
+  }
+
+  /**
+   * Ends all partitions and freezes.
+   * @example
+   * await cluster.heal();
+   */
+  async heal(): Promise<void> {
+    this.network.heal();
+    for (const { runner } of this.formation.all) runner.resume();
+  }
+
+  /**
+   * Waits until every group serves, and the replicas that can reach their masters have all earlier writes.
+   * @throws CacheError TIMEOUT (rejects) with what is missing, by default after 15 s
+   * @example
+   * await cluster.kill(1);
+   * await cluster.settled();
+   */
+  settled(timeoutMs?: number): Promise<void> {
+    const settling = new Settling(this.formation);
+    return waitFor(() => settling.obstacle(), timeoutMs);
+  }
+
+  /**
+   * Sends a command to the config servers, as `cachectl raw` does.
+   * @example
+   * await cluster.control('GROUP', 'SWITCH', 1);
+   */
+  async control(...words: readonly (string | number)[]): Promise<unknown> {
+    // The leader judges a switch by its last INFO of the replicas, which `settled` does not wait for.
+    await pause(INFO_AGE_MS_MAX);
+    return this.formation.request(...words);
+  }
+
+  /**
+   * Heals and restarts all nodes, and then flushes as a single server does.
+   * @example
+   * beforeEach(() => cluster.flush());
+   */
+  override async flush(): Promise<void> {
+    await this.heal();
+    await this.restart();
+    await this.settled();
+    await super.flush();
+    await this.settled();
+  }
+
+  protected get masters(): readonly DataNode[] {
+    const { formation } = this;
+    return formation.view.groups
+      .flatMap(({ id }) => formation.membersOf(id, 'master'))
+      .filter(({ isRunning }) => isRunning)
+      .map(({ node }) => node);
+  }
+
+  protected get serverProcesses(): readonly TestProcess[] {
+    return this.formation.servers.map(({ runner }) => runner);
+  }
+
+  protected masterOf(key: string): DataNode {
+    const [{ isRunning, name, node }] = this.formation.membersOf(this.groupOf(key), 'master');
+    if (!isRunning) throw new CacheError('CLOSED', `${name} is not running; await settled() first`);
+    return node;
+  }
+
+  protected async close(): Promise<void> {
+    await Promise.all([...this.formation.all.map(({ runner }) => runner.kill()), this.network.close()]);
+  }
+
+  private named(names: readonly NodeName[]): ClusterNode[] {
+    return names.flatMap((name) => nodesNamed(this.formation, name));
+  }
+}

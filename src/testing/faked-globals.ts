@@ -1,0 +1,29 @@
+/**
+ * The globals that a test runner may have replaced by fakes.
+ */
+import { realTimers } from '../base';
+
+const CHECK_EVERY_MS = 20;
+
+/** The time that the test itself sees. */
+export function fakedWallMs(): number {
+  return Date.now();
+}
+
+/**
+ * Keeps the process running, as a port would, until the returned function is called. It also runs the jobs of a faked
+ * `process.nextTick`, because Node's sockets and streams stand still without them.
+ */
+export function keepRunning(): () => void {
+  let cancel = realTimers.after(1, check, true);
+  function check(): void {
+    const { clock } = (process as { nextTick: { clock?: { runMicrotasks(): void } } }).nextTick;
+    cancel = realTimers.after(clock === undefined ? CHECK_EVERY_MS : 1, check, true);
+    clock?.runMicrotasks();
+  }
+  return () => cancel();
+}
+
+export function pause(delayMs: number): Promise<void> {
+  return new Promise((resolve) => realTimers.after(delayMs, resolve, true));
+}

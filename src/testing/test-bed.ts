@@ -1,0 +1,139 @@
+/**
+ * TestBed: what a test can do with a single server and with a cluster alike.
+ */
+import { CacheError, disposable, realClock, type Log } from '../base';
+import { addressText } from '../net';
+import { LocalClient, type DataNode } from '../server';
+import { ExpiryCycle } from '../storage';
+import { commandsOf, type Data } from './data';
+import { keepRunning, pause } from './faked-globals';
+import { Faults, type Fault } from './faults';
+import { HOST } from './runtime/endpoint';
+import { TestNetwork } from './runtime/test-network';
+import type { TestProcess } from './runtime/test-process';
+import { TestClock } from './test-clock';
+
+export interface CommonOptions {
+  /** The keys at the start. */
+  readonly data?: Data;
+  /** Takes the time from the global `Date`, which vitest, Jest and sinon fake. */
+  readonly followFakeTimers?: boolean;
+  /** Gets the lines that the daemons would log. */
+  readonly log?: Log;
+}
+
+const DELAY_MS_MAX = 2 ** 31 - 1;
+
+export abstract class TestBed {
+  host = HOST;
+  port = 0;
+  protected readonly network = new TestNetwork();
+  protected readonly faults = new Faults();
+  protected readonly clock: TestClock;
+  private release: (() => void) | null = null;
+  private stopped: Promise<void> | null = null;
+
+  constructor({ followFakeTimers }: CommonOptions) {
+    this.clock = new TestClock(followFakeTimers);
+  }
+
+  /** The running masters. */
+  protected abstract get masters(): readonly DataNode[];
+  protected abstract get serverProcesses(): readonly TestProcess[];
+  protected abstract masterOf(key: string): DataNode;
+  protected abstract close(): Promise<void>;
+
+  /** `redis://host:port`, for clients. */
+  get url(): string {
+    return `redis://${addressText(this)}`;
+  }
+
+  /**
+   * Stores keys in database 0, in place of those with the same names.
+   * @example
+   * server.seed({ greeting: 'hello', user: { name: 'Ada' }, queue: ['a', 'b'], tags: new Set(['x']) });
+   */
+  seed(data: Data): void {
+    const clients = new Map(this.masters.map((node) => [node, new LocalClient(node)]));
+    for (const words of commandsOf(data)) clients.get(this.masterOf(String(words[1])))!.run(words);
+  }
+
+  /**
+   * Removes all keys, and undoes `fail`, `delay` and `advance`. Clients, scripts and functions stay.
+   * @example
+   * beforeEach(() => server.flush());
+   */
+  async flush(): Promise<void> {
+    this.delay(0);
+    await this.network.quiet();
+    this.faults.rules.clear();
+    this.clock.offsetMs = 0;
+    await this.atMasters((client) => client.run(['FLUSHALL']));
+  }
+
+  /**
+   * Lets time pass at once: keys expire, and blocked commands time out. It first waits for commands that are on their
+   * way, which is all that `advance(0)` does.
+   * @example await redis.set('code', '1234', 'EX', 60); await server.advance(61_000);
+   */
+  async advance(durationMs: number): Promise<void> {
+    await this.network.quiet();
+    this.clock.advance(durationMs);
+    await this.atMasters((client, node) =>
+      client.betweenCommands(() => new ExpiryCycle(node.keyspace).run(() => false)),
+    );
+    await this.network.quiet();
+  }
+
+  /**
+   * Makes commands fail without running, until the returned function is called. Calls within scripts are not affected.
+   * @example
+   * server.fail({ command: 'GET', key: 'user:*', reply: 'ERR boom', times: 1 });
+   */
+  fail(fault: Fault = {}): () => void {
+    return this.faults.add(fault);
+  }
+
+  /**
+   * Holds each command for so many real milliseconds. 0 ends that, also for the commands that are held.
+   * @example
+   * server.delay(50);
+   */
+  delay(delayMs: number): void {
+    if (!(delayMs >= 0)) throw new CacheError('BAD_SETTING', `a delay is in milliseconds, not ${delayMs}`);
+    for (const each of this.serverProcesses) {
+      each.delayMs = Math.min(delayMs, DELAY_MS_MAX);
+      each.deliver();
+    }
+  }
+
+  /**
+   * Closes all ports and connections. `await using` calls it too.
+   * @example
+   * afterAll(() => server.stop());
+   */
+  stop(): Promise<void> {
+    return (this.stopped ??= this.close().finally(this.release));
+  }
+
+  /** If the start fails, nothing stays open. */
+  protected async begin(start: () => Promise<void>): Promise<this & AsyncDisposable> {
+    this.release = keepRunning();
+    try {
+      await start();
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
+    return disposable(this);
+  }
+
+  private async atMasters(work: (client: LocalClient, node: DataNode) => void): Promise<void> {
+    for (const node of this.masters) {
+      // A script that exceeds `busy-reply-threshold` makes the work throw.
+      const untilMs = realClock.monotonicMs() + node.settings.values['busy-reply-threshold'];
+      while (node.suspension.isActive && realClock.monotonicMs() < untilMs) await pause(1);
+      work(new LocalClient(node), node);
+    }
+  }
+}

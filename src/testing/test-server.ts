@@ -1,0 +1,177 @@
+/**
+ * TestServer: one data node for a test.
+ */
+import { tmpdir, platform } from 'node:os';
+import { join } from 'node:path';
+import { CacheError, Random, realTimers, type ReadableFile, type SettingsInput } from '../base';
+import { addressText, memoryPair, type MemoryEnd } from '../net';
+import type { CommandArgument, Reply } from '../resp';
+import { DataNode, LocalClient, serverSettings, type ServerSettings } from '../server';
+import { SimulatedDisk } from '../disk';
+import { RDB_VERSION_PACKED_SETS, RdbLoader, SnapshotStream } from '../storage';
+import { connectorClass, type ConnectorClass } from './connector';
+import { HOST } from './runtime/endpoint';
+import { acceptIn } from './runtime/test-network';
+import { TestProcess } from './runtime/test-process';
+import { TestBed, type CommonOptions } from './test-bed';
+
+/** Besides these, all settings of cache-server by their names. `port: 0` opens no port. */
+export type ServerOptions = CommonOptions & SettingsInput<ServerSettings['table']>;
+
+/** All keys and functions at one moment. Any server can restore it, any number of times. */
+export interface Snapshot {
+  /** In the format of an RDB file. */
+  readonly bytes: Buffer;
+  /** By how much the time had been advanced. */
+  readonly advancedMs: number;
+}
+
+/**
+ * Starts a real server in this process, on a free port of 127.0.0.1. Its files are in memory unless `dir` is set.
+ * @throws CacheError BAD_SETTING, LISTEN_FAILED (rejects)
+ * @example
+ * await using server = await startServer({ data: { greeting: 'hello' } });
+ * const redis = new Redis(server.url);
+ */
+export function startServer(options: ServerOptions = {}): Promise<TestServer & AsyncDisposable> {
+  return TestServer.start(options);
+}
+
+export class TestServer extends TestBed {
+  /** The node itself, for its keyspace and its statistics. */
+  readonly node: DataNode;
+  private readonly runner: TestProcess;
+  private readonly client: LocalClient;
+  private socketPath: Promise<string> | null = null;
+
+  private constructor(options: ServerOptions) {
+    super(options);
+    const { data: _data, followFakeTimers: _follows, log, ...given } = options;
+    const settings = serverSettings();
+    settings.assign({ bind: [HOST], save: [], port: 0 });
+    settings.assign(given);
+    const disk = (given.dir ?? given.aclfile) === undefined ? new SimulatedDisk(new Random(1)) : null;
+    this.runner = new TestProcess('server', this.network, this.clock, disk, log);
+    this.node = new DataNode(this.runner.world, settings);
+    this.node.dispatch.interceptor = this.faults.intercept;
+    this.node.once('shutdown', () => void this.stop());
+    this.client = new LocalClient(this.node);
+  }
+
+  static async start(options: ServerOptions): Promise<TestServer & AsyncDisposable> {
+    const server = new TestServer(options);
+    const { node } = server;
+    return server.begin(async () => {
+      await node.start();
+      const address =
+        options.port === undefined
+          ? await node.listen({ host: HOST, port: 0 })
+          : node.addresses.find((each) => 'port' in each);
+      Object.assign(server, address);
+      server.seed(options.data ?? {});
+    });
+  }
+
+  /**
+   * Runs a command at once, whatever passwords and faults there are. Not for scripts, transactions and subscriptions.
+   * @throws CacheError REPLY for an error reply
+   * @example
+   * expect(server.command('GET', 'greeting')).toBe('hello');
+   */
+  command(...words: readonly CommandArgument[]): Reply {
+    return this.client.run(words);
+  }
+
+  /**
+   * Connects ioredis in memory.
+   * @example
+   * const redis = new Redis({ Connector: server.connector() });
+   */
+  connector(): ConnectorClass {
+    const { serverSockets } = this.node;
+    const open = (): MemoryEnd => {
+      const [near, far] = memoryPair(realTimers);
+      far.attach(acceptIn(this.runner, far.connection, serverSockets.accept));
+      return near;
+    };
+    return connectorClass(open, () => serverSockets.isOpen);
+  }
+
+  /**
+   * Connects node-redis without a port. It accepts no stream, so this opens a unix socket, or a named pipe on Windows.
+   * @example
+   * const redis = await createClient({ socket: await server.socket() }).connect();
+   */
+  async socket(): Promise<{ path: string; tls: false }> {
+    const name = `slotcache-${this.node.runId.slice(0, 16)}`;
+    const path = platform() === 'win32' ? `\\\\.\\pipe\\${name}` : join(tmpdir(), `${name}.sock`);
+    return { path: await (this.socketPath ??= this.node.listen({ path }).then(addressText)), tls: false };
+  }
+
+  /**
+   * Copies all keys and functions.
+   * @example
+   * const saved = server.snapshot();
+   */
+  snapshot(): Snapshot {
+    const { keyspace, persistence } = this.node;
+    const parts: Buffer[] = [];
+    const sink = { isBehind: false, write: (bytes: Uint8Array) => parts.push(Buffer.from(bytes)) > 0 };
+    const format = {
+      aux: [],
+      checksum: true,
+      compresses: false,
+      functions: persistence.functions,
+      isWithoutKeys: false,
+      version: RDB_VERSION_PACKED_SETS,
+    };
+    this.client.betweenCommands(() => {
+      const stream = new SnapshotStream(keyspace, format, sink, (error) => {
+        if (error !== null) throw error;
+      });
+      while (stream.isWalking) stream.run(() => false);
+    });
+    return { bytes: Buffer.concat(parts), advancedMs: this.clock.offsetMs };
+  }
+
+  /**
+   * Returns to a snapshot, and undoes the calls of `advance` since then. Clients stay connected.
+   * @throws CacheError BAD_SETTING if the server has an append-only file or replicates, because those would miss it
+   * @example
+   * beforeEach(() => server.restore(saved));
+   */
+  restore({ advancedMs, bytes }: Snapshot): void {
+    const { journal, keyspace, persistence } = this.node;
+    if (journal.isActive || this.node.isReplica)
+      throw new CacheError('BAD_SETTING', 'restore() needs a server without appendonly and replication');
+    const file: ReadableFile = {
+      size: bytes.length,
+      read: (into, start, end, position) => bytes.copy(into, start, position, position + end - start),
+      close() {},
+    };
+    this.command('FLUSHALL');
+    this.clock.offsetMs = advancedMs;
+    this.client.betweenCommands(() => {
+      const loader = new RdbLoader(keyspace, file, { keepsExpired: false });
+      while (!loader.step(() => false));
+      persistence.functions = loader.functions;
+    });
+  }
+
+  protected get masters(): readonly DataNode[] {
+    return [this.node];
+  }
+
+  protected get serverProcesses(): readonly TestProcess[] {
+    return [this.runner];
+  }
+
+  protected masterOf(): DataNode {
+    return this.node;
+  }
+
+  protected async close(): Promise<void> {
+    await this.node.stop();
+    await this.runner.kill();
+  }
+}
