@@ -194,7 +194,7 @@ async function stop(exitCode: number): Promise<void> {
   if (isStopping) return;
   isStopping = true;
   await processes.stop(STOP_WITHIN_MS);
-  rmSync(directory, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
   process.exit(exitCode);
 }
 

@@ -3,7 +3,7 @@
  * after some seconds. None outlives `npm start`, however that ends (end-with-parent.ts).
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdirSync, openSync, readFileSync, realpathSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, realpathSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -75,6 +75,8 @@ export class Processes {
       detached: true,
       windowsHide: true,
     });
+    // Windows does not remove a folder with an open file.
+    closeSync(log);
     this.children.set(name, child);
     const untilMs = Date.now() + READY_WITHIN_MS;
     while (Date.now() < untilMs && isAlive(child)) {

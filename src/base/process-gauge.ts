@@ -36,8 +36,8 @@ export class ProcessGauge {
   }
 
   /**
-   * CPU time of the thread that runs JavaScript; null if it cannot be read. Older versions of Node have no function for it, so
-   * there it is read from Linux, in steps of 10 ms, and only outside of worker threads.
+   * CPU time of the thread that runs JavaScript; null if it cannot be read. Older versions of Node have no function for
+   * it, so there it is read from Linux, in steps of 10 ms, and only outside of worker threads.
    */
   mainThreadCpu(): { userMicroseconds: number; systemMicroseconds: number } | null {
     const { threadCpuUsage } = process as { threadCpuUsage?: () => NodeJS.CpuUsage };
@@ -71,6 +71,7 @@ export function openFilesMax(): number {
 }
 
 function readOpenFilesMax(): number {
+  if (process.platform === 'win32') return Infinity;
   try {
     const limits = readFileSync('/proc/self/limits', 'latin1');
     return limitOf(/^Max open files +(\w+)/m.exec(limits)?.[1]);

@@ -1,8 +1,8 @@
 /**
  * Formation: the nodes of a test cluster, how they are started, and their present roles.
  */
-import { CacheError, realClock, type SettingsInput, type World } from '../../base';
-import { ConfigNode, configSettings, type ClusterSettings } from '../../config';
+import { CacheError, realClock, realTimers, type SettingsInput, type World } from '../../base';
+import { ConfigNode, configSettings, type ClusterSettings, type ControlAnswer } from '../../config';
 import { addressText } from '../../net';
 import { ProxyNode, proxySettings, type ProxySettings } from '../../proxy';
 import { DataNode, serverSettings, type ServerSettings } from '../../server';
@@ -30,6 +30,7 @@ export interface ClusterOptions extends CommonOptions {
 
 const ZONES = ['a', 'b', 'c'];
 const COUNT_MAX = 32;
+const POLL_MS = 2;
 const WAIT_MS_MAX = 15_000;
 /** The limits on failovers protect a production cluster from flapping. A test causes them on purpose. */
 const SETTINGS = { 'failover-interval-ms': 0, 'failovers-at-once-percent': 100 };
@@ -91,14 +92,22 @@ export class Formation {
   }
 
   /** Sends a command to the control plane. */
-  request(...words: readonly (string | number)[]): Promise<unknown> {
+  async request(...words: readonly (string | number)[]): Promise<unknown> {
     const config = this.leader ?? this.configs.find((each) => this.hasQuorum(each));
-    return new Promise((resolve, reject) => {
-      if (config === undefined) throw new CacheError('REPLY', 'NOQUORUM most config servers are down or cut off');
-      config.node.plane.request(words.map(String), 'test', (answer) =>
-        answer.kind === 'error' ? reject(new CacheError('REPLY', answer.text)) : resolve(answer.value),
+    if (config === undefined) throw new CacheError('REPLY', 'NOQUORUM most config servers are down or cut off');
+    const { name, node, runner } = config;
+    let cancel = (): void => undefined;
+    const answer = await new Promise<ControlAnswer>((resolve) => {
+      cancel = realTimers.every(
+        POLL_MS,
+        () =>
+          runner.state === 'running' || resolve({ kind: 'error', text: `UNKNOWNOUTCOME ${name} is ${runner.state}` }),
       );
+      node.plane.request(words.map(String), 'test', resolve);
     });
+    cancel();
+    if (answer.kind === 'error') throw new CacheError('REPLY', answer.text);
+    return answer.value;
   }
 
   private get follower(): { 'config-servers': string[] } {
@@ -157,7 +166,7 @@ export class Formation {
 /** Waits until there is no obstacle. @throws CacheError TIMEOUT (rejects) with the last one */
 export async function waitFor(obstacle: () => string, timeoutMs = WAIT_MS_MAX): Promise<void> {
   const untilMs = realClock.monotonicMs() + timeoutMs;
-  for (let reason; (reason = obstacle()) !== ''; await pause(2)) {
+  for (let reason; (reason = obstacle()) !== ''; await pause(POLL_MS)) {
     if (realClock.monotonicMs() > untilMs)
       throw new CacheError('TIMEOUT', `the cluster has not settled within ${timeoutMs} ms: ${reason}`);
   }
