@@ -23,7 +23,7 @@ const keepConstants: NonNullable<Options['plugins']>[number] = {
 };
 
 /**
- * Comments are a fifth of the code that Node must parse at each start, and their characters beyond ASCII make it keep
+ * Comments are a sixth of the code that Node must parse at each start, and their characters beyond ASCII make it keep
  * the whole text with two bytes each. The second pass restores the lines, for stack traces.
  */
 const dropComments: typeof keepConstants = {

@@ -76,7 +76,7 @@ export async function hotKeyCounting(program: Program): Promise<string[][]> {
   const hitsOf = (name: RegExp) =>
     nodes.filter(({ callFrame }) => name.test(callFrame.functionName)).reduce((sum, node) => sum + hitsBelow(node), 0);
   return [
-    row('a key with 6 % of the requests replaces another as the hottest, ms (worst of 5)', Math.max(...delays), {
+    row('a key with 6 % of the clients replaces another as the hottest, ms (worst of 5)', Math.max(...delays), {
       must: 500,
       aim: 500,
     }),

@@ -21,6 +21,8 @@ import { Side } from './servers/side';
 import { checkSides } from './start-check';
 import { NO_VERIFICATION, Verifier } from './verifier';
 
+/** It comes from a server, and config servers refuse long requests. */
+const PROBLEM_CHARS_MAX = 256;
 const IDLE_MS = 5;
 const RETRY_MS = 250;
 const REFRESH_EVERY_MS = 1000;
@@ -105,7 +107,7 @@ export class Mirror {
     return {
       version: dualWrite.version,
       state: dualWrite.phase === 'starting' ? this.check : progress,
-      problem: this.problem || copier.problem || this.functionsProblem,
+      problem: (this.problem || copier.problem || this.functionsProblem).slice(0, PROBLEM_CHARS_MAX),
       feed: this.primary.isTracked ? 'tracking' : 'replication',
       drained: this.isDrained && isFollowing ? this.view.version : -1,
       lagMs: Math.round(nowMs - Math.min(this.followingMs, copier.oldestMs)),

@@ -71,14 +71,19 @@ export class DirectWriter {
     // The kernel may have refused some bytes and accepted them a moment later. Then none wait, but libuv
     // still holds the request.
     if (waiting === 0 && request.getAsyncId() < 0) return 0;
+    this.awaitCompletion(request, bytes, waiting > 0 ? sent : undefined);
+    return waiting;
+  }
+
+  /** Not within `write`, where the variables of its closure would be allocated for each call. */
+  private awaitCompletion(request: WriteRequest, bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): void {
     spareRequest = null;
     request.buffer = bytes;
     request.oncomplete = () => {
       request.buffer = null;
-      if (waiting > 0) sent?.(bytes);
+      sent?.(bytes);
       if (this.handle.writeQueueSize === 0) this.drained();
     };
-    return waiting;
   }
 }
 

@@ -36,10 +36,11 @@ class TcpConnection extends SocketConnection {
   /** Null as long as writes use `socket.write`. */
   private direct: DirectWriter | null = null;
   private stream: StreamWriter | null = null;
+  private readonly drained = (): void => this.handler.drained?.();
 
   override attach(handler: ConnectionHandler): void {
     super.attach(handler);
-    this.socket.on('drain', () => handler.drained?.());
+    this.socket.on('drain', this.drained);
   }
 
   get unsentBytes(): number {
@@ -57,9 +58,7 @@ class TcpConnection extends SocketConnection {
   write(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
     const { socket } = this;
     if (!this.isWritable) return true;
-    if (this.direct === null && socket.writableLength === 0) {
-      this.direct = DirectWriter.of(socket, () => this.handler.drained?.());
-    }
+    if (this.direct === null && socket.writableLength === 0) this.direct = DirectWriter.of(socket, this.drained);
     if (this.direct === null) return (this.stream ??= new StreamWriter(socket)).write(bytes, sent);
     const waiting = this.direct.write(bytes, sent);
     if (waiting < 0) {

@@ -59,8 +59,8 @@ export class Session extends ClientState implements ConnectionHandler {
   isClosed = false;
   lastSpec: CommandSpec | null = null;
   readonly createdMs: number;
-  /** When the last bytes arrived, monotonic ms. */
-  lastActiveMs: number;
+  /** When the last bytes arrived, monotonic ms. If it began as undefined, V8 would allocate each later value. */
+  lastActiveMs = 0;
   /** The command that is being dispatched, unless it only extends a run. */
   command: ReceivedCommand;
   /** Later commands are in `parser`. */
