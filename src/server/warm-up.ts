@@ -12,6 +12,7 @@ import { connect, type Connection } from '../net';
 import { encodeCommand } from '../resp';
 import { RdbFormat, SnapshotFile, SnapshotWalk } from '../storage';
 import { DataNode } from './data-node';
+import { LocalClient } from './local-client';
 import { rdbOptions } from './persistence/snapshot-options';
 import { SnapshotRun } from './persistence/snapshot-run';
 import { serverSettings } from './settings';
@@ -34,6 +35,8 @@ export async function warmUp(world: World): Promise<void> {
     const address = await node.listen({ host: '127.0.0.1', port: 0 });
     await Promise.all(Array.from({ length: CONNECTIONS }, () => converse(address, world)));
     warmSnapshots(node);
+    // The first checksum builds the tables of CRC-64.
+    new LocalClient(node).run(['FUNCTION', 'DUMP']);
   } catch (error) {
     world.log('debug', `No warm-up: ${(error as Error).message}`);
   }
