@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
 const source = fileURLToPath(new URL('./src', import.meta.url));
+const setupFiles = ['test/property-seed.ts'];
 
 /** `npm run test:slow` runs these, one at a time. `npm test` runs all others, and must take less than ten minutes. */
 const SLOW = [
@@ -39,8 +40,9 @@ export default defineConfig(({ mode }) => ({
   },
   test:
     mode === 'slow'
-      ? { include: SLOW, testTimeout: 600_000, hookTimeout: 600_000, maxWorkers: 1 }
+      ? { include: SLOW, setupFiles, testTimeout: 600_000, hookTimeout: 600_000, maxWorkers: 1 }
       : {
+          setupFiles,
           testTimeout: 60_000,
           hookTimeout: 60_000,
           maxWorkers: 2,

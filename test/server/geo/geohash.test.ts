@@ -49,12 +49,18 @@ describe('a score', () => {
 
   test('decodes to a place at most half a cell away', () => {
     fc.assert(
-      fc.property(longitude, latitude, (x, y) => {
+      fc.property(longitudeBelow, latitude, (x, y) => {
         const place = decode(encode(x, y), new Place());
         expect(Math.abs(place.longitude - x)).toBeLessThanOrEqual(COLUMN_DEGREES / 2 + SLACK);
         expect(Math.abs(place.latitude - y)).toBeLessThanOrEqual(ROW_DEGREES / 2 + SLACK);
       }),
     );
+  });
+
+  test('at the largest longitude has 54 bits and loses the last one, as in Redis', () => {
+    const { longitude: x, latitude: y } = decode(encode(180, -0.000001), new Place());
+    expect(x).toBe(180);
+    expect(y).toBeCloseTo(-1.5 * ROW_DEGREES, 12);
   });
 
   test('is the same for the place to which it decodes', () => {
