@@ -4,6 +4,7 @@
  */
 export { Backlog } from './backlog';
 export { Broadcast } from './broadcast';
+export { ExpiryWatch } from './expiry-watch';
 export { Feeds, type FeedSettings } from './feeds';
 export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET, NO_STREAM } from './history';

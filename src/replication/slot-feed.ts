@@ -5,27 +5,35 @@
  *   while (!feed.run(isTimeUp)) …              one slice between two turns, again and again
  *   feed.offset                                the sink has everything up to this offset of the journal
  *
- * The feed first sends the keys of the slots, by the same walk that writes snapshots. Then it sends their changes,
- * from the same journal that replicas read (slot-tail.ts). Both are commands, which the receiver runs in order. The
- * caller provides the sink, the slices of time and the back-pressure: data are sent only by `run`, and `pendingBytes`
- * shows how much waits for it.
+ * The feed sends the keys of the slots, by the same walk that writes snapshots, and their changes, from the same
+ * journal that replicas read (slot-tail.ts). A key is sent before its first change, so changes need not wait for the
+ * end of the copy. Both are commands, which the receiver runs in order. The caller provides the sink, the slices of
+ * time and the back-pressure: data are sent only by `run`, and `pendingBytes` shows how much waits for it.
  *
  * Some keys become stale, because the receiver cannot compute their values from the changes that it gets. The feed
  * sends these keys again with another small walk, followed by the changes after it. This may take several rounds.
- * Until then the receiver's state is between two offsets, and `offset` does not advance. If a change concerns whole
- * databases, the feed starts again, and announces this by `begin` of the sink.
+ * Until then the receiver's state is between two offsets, and `offset` does not advance. If whole databases
+ * are emptied or replaced, the feed starts again, and announces this by `begin` of the sink.
  *
  * What always holds: a receiver that has run everything that it was sent has these slots exactly as they are at
  * `offset` of the journal. For that it must not expire or evict their keys itself: the journal has a DEL for each of
- * them.
- *
- * Works on a master only, because the journal of a replica does not have these changes.
+ * them. A receiver that cannot be kept from expiring keys needs an ExpiryWatch.
  */
-import { assert, Output, type ByteSink } from '../base';
+import { assert, Output, type Bytes, type ByteSink } from '../base';
 import { SLOT_COUNT } from '../slots';
-import { LARGE_LIMITS, SnapshotWalk, TransferFormat, type Journal, type Keyspace, type LargeLimits } from '../storage';
+import {
+  LARGE_LIMITS,
+  SnapshotWalk,
+  TransferFormat,
+  type Database,
+  type Journal,
+  type Keyspace,
+  type KeyspaceObserver,
+  type LargeLimits,
+} from '../storage';
+import type { ExpiryWatch } from './expiry-watch';
 import { NO_OFFSET } from './history';
-import { SlotTail } from './slot-tail';
+import { PORTION_BYTES, SlotTail } from './slot-tail';
 
 /** Takes the data: whole commands in order, cut anywhere. Must not throw. */
 export interface SlotFeedSink extends ByteSink {
@@ -53,7 +61,7 @@ const FEED_LIMITS: LargeLimits = { ...LARGE_LIMITS, streamNodes: 256 };
 /** The slots of a walk to which single keys are added. */
 const NO_SLOTS = new Uint8Array(SLOT_COUNT);
 
-export class SlotFeed {
+export class SlotFeed implements KeyspaceObserver {
   /**
    * The journal's offset up to which everything about these slots has been sent; −1 until the copy and the changes
    * during it have been sent. Compare it with `journal.offset`.
@@ -63,6 +71,8 @@ export class SlotFeed {
   /** Progress of the copy: keys that were sent, and keys that existed at the start. */
   keysDone = 0;
   keysTotal = 0;
+  /** Must be set before the first change, if the receiver expires keys itself. */
+  expiries: ExpiryWatch | null = null;
 
   /** By slot: 1 if the feed sends it. */
   private readonly chosen = new Uint8Array(SLOT_COUNT);
@@ -89,6 +99,7 @@ export class SlotFeed {
     this.format = new TransferFormat(source.keyspace);
     source.journal.commit();
     this.tail = this.begin();
+    source.keyspace.observe(this);
   }
 
   /** Bytes of memory that wait for `run`: earlier values of changed keys, and entries of the journal. */
@@ -97,8 +108,8 @@ export class SlotFeed {
   }
 
   /**
-   * Sends data until `isTimeUp`, which is called repeatedly. Returns whether everything was sent for now. Entries
-   * that the journal has not committed yet are not included. Not while a command runs.
+   * Sends whole commands until `isTimeUp`, which is called repeatedly. Returns whether everything was sent for now.
+   * Entries that the journal has not committed yet are not included. Not while a command runs.
    * @throws CacheError FILE_FAILED if the journal's file does not take the pending bytes: call again later. After any
    * other error the feed is closed: there was not enough memory for the walk
    */
@@ -107,7 +118,7 @@ export class SlotFeed {
     const { journal } = this.source;
     for (;;) {
       if (this.tail.isVoid) this.restart();
-      if (this.walk !== null && !this.runWalk(this.walk, isTimeUp)) return false;
+      while (this.walk !== null && !this.runWalk(this.walk, isTimeUp)) if (isTimeUp()) return false;
       while (!this.tail.flushTo(this.sink)) if (isTimeUp()) return false;
       if (this.tail.stale.count === 0) {
         this.offset = journal.offset - journal.pendingBytes;
@@ -125,8 +136,24 @@ export class SlotFeed {
     if (this.phase === 'closed') return;
     this.phase = 'closed';
     this.source.journal.removeReader(this.tail);
+    this.source.keyspace.unobserve(this);
     this.walk?.abandon();
     this.walk = null;
+  }
+
+  keyChanging(database: Database, key: Bytes): void {
+    if (this.expiries === null) return;
+    const slot = this.source.keyspace.slots.of(key.buffer, key.start, key.end);
+    if (this.chosen[slot] === 1) this.expiries.keyChanging(database, slot, key, this.tail.stale);
+  }
+
+  /** A full synchronisation and DEBUG RELOAD replace the data without an entry in the journal. */
+  emptying(): void {
+    this.tail.isVoid = true;
+  }
+
+  swapping(): void {
+    this.tail.isVoid = true;
   }
 
   /** Call only if nothing is pending in the journal. */
@@ -137,7 +164,7 @@ export class SlotFeed {
     this.walk = new SnapshotWalk(keyspace, this.format, this.limits, this.chosen);
     this.keysDone = 0;
     this.keysTotal = this.walk.keysTotal;
-    const tail = new SlotTail(this.chosen, journal.selectedDatabase);
+    const tail = new SlotTail(keyspace.slots, this.chosen, journal.selectedDatabase);
     journal.addReader(tail);
     this.sink.begin();
     return tail;
@@ -151,21 +178,32 @@ export class SlotFeed {
     this.tail = this.begin();
   }
 
-  /** Continues a walk; returns whether it has ended. */
+  /** Continues a walk for one portion at most; returns whether it has ended. */
   private runWalk(walk: SnapshotWalk, isTimeUp: () => boolean): boolean {
     let isOver: boolean;
     try {
-      isOver = walk.run(isTimeUp);
+      isOver = walk.run(() => walk.out.length >= PORTION_BYTES || isTimeUp());
     } catch (error) {
       this.close();
       throw error;
     }
     if (this.phase === 'copying') this.keysDone = walk.keysDone;
     walk.out.flush(this.sink);
-    if (!isOver) return false;
+    if (!isOver) {
+      if (this.phase === 'copying' && walk.isBetweenValues) this.sendChangesDuring(walk, isTimeUp);
+      return false;
+    }
     this.phase = 'following';
+    this.tail.isCopying = false;
     this.walk = null;
     return true;
+  }
+
+  private sendChangesDuring(walk: SnapshotWalk, isTimeUp: () => boolean): void {
+    const { sink, tail } = this;
+    if (tail.pendingBytes === 0) return;
+    while (!tail.flushTo(sink) && !isTimeUp());
+    walk.interrupt();
   }
 
   /** Begins to send the current values of stale keys, as many as there is time for. */

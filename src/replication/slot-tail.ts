@@ -8,6 +8,8 @@
  *   RENAME, LMOVE). Such a key becomes *stale*: later entries for it are left out too, and finally its value is sent
  *   (slot-feed.ts). If an entry has a stale key, all keys that it writes become stale. So does the result of a SORT,
  *   whose patterns may read any key.
+ * While the copy is running, the receiver is sure to have only the keys that have changed. Then an entry that reads
+ * another key counts as one with a key outside.
  *
  * What always holds: a receiver that had the slots as they were at the start, and has run the copied entries, has
  * every key as it is at the end of what was read, except stale keys. If all keys of a database are deleted or swapped
@@ -28,12 +30,11 @@ import {
   writeCommand,
   writeHead,
 } from '../resp';
-import { slotOfBytes } from '../slots';
-import { fixedWord, type JournalSink } from '../storage';
+import { fixedWord, type JournalSink, type Keyspace } from '../storage';
 import { StaleKeys } from './stale-keys';
 
-/** Bytes that `flushTo` writes at once. */
-const PORTION_BYTES = 1024 * 1024;
+/** Bytes that are sent at once. Larger pieces cost the receiver up to four times as much CPU (measured). */
+export const PORTION_BYTES = 256 * 1024;
 /** The journal is our own: its entries have already passed the limits for clients. */
 const NO_LIMITS = { bulkBytesMax: Infinity, argumentsMax: 2 ** 31 - 1, inlineBytesMax: 64, queryBytesMax: Infinity };
 
@@ -51,12 +52,19 @@ const READS_UNNAMED: readonly boolean[] = commands.all.map(({ keyLayout }) =>
   keyLayout.specs.some(({ begin, flags }) => begin.kind === 'unknown' && flags[0] === 'RO'),
 );
 
+/** By command: whether it has keys that it only reads. */
+const READS_NAMED: readonly boolean[] = commands.all.map(({ keyLayout }) =>
+  keyLayout.specs.some(({ flags }) => flags[0] === 'RO'),
+);
+
 /** The state of a unit: there is none, the receiver has not been sent its MULTI yet, or it has. */
 type UnitState = 'none' | 'unsent' | 'sent';
 
 export class SlotTail implements JournalSink {
   readonly stale = new StaleKeys();
   isVoid = false;
+  /** The receiver lacks keys that have not changed yet. */
+  isCopying = true;
 
   private readonly parser = new CommandParser(NO_LIMITS);
   private readonly positions = new KeyPositions();
@@ -73,6 +81,7 @@ export class SlotTail implements JournalSink {
    * @param database the database that is selected in the journal where the tail begins
    */
   constructor(
+    private readonly slots: Keyspace['slots'],
     private readonly chosen: Uint8Array,
     private database: number,
   ) {}
@@ -82,7 +91,7 @@ export class SlotTail implements JournalSink {
     return this.portionsBytes + this.out.length;
   }
 
-  /** The receiver is going to be sent other commands. Call only if nothing is pending. */
+  /** The receiver may be sent other commands before the next entry. */
   interrupt(): void {
     this.receiverDatabase = UNKNOWN_DATABASE;
   }
@@ -92,6 +101,7 @@ export class SlotTail implements JournalSink {
     const portion = this.portions.shift();
     this.portionsBytes -= portion?.length ?? 0;
     (portion ?? this.out).flush(sink);
+    if (portion === undefined && this.isCopying) this.interrupt();
     return this.pendingBytes === 0;
   }
 
@@ -102,12 +112,18 @@ export class SlotTail implements JournalSink {
     if (this.isVoid) return;
     parser.feed(buffer, start, end);
     let answer = parser.next();
-    for (; answer === COMMAND && !this.isVoid; answer = parser.next()) this.take();
+    for (; answer === COMMAND && !this.isVoid; answer = parser.next()) {
+      this.take();
+      if (this.out.length >= PORTION_BYTES && this.unit === 'none') this.endPortion();
+    }
     assert(this.isVoid || (answer === NEED_MORE && parser.bufferedBytes === 0), 'the journal hands on whole commands');
-    if (this.out.length < PORTION_BYTES) return;
+  }
+
+  private endPortion(): void {
     this.portions.push(this.out);
     this.portionsBytes += this.out.length;
     this.out = new Output();
+    this.interrupt();
   }
 
   private take(): void {
@@ -121,11 +137,12 @@ export class SlotTail implements JournalSink {
     let inside = 0;
     for (let i = 0; i < count; i++) {
       const at = positions.positions[i];
-      inside += chosen[slotOfBytes(buffer, starts[at], ends[at])];
+      inside += chosen[this.slots.of(buffer, starts[at], ends[at])];
     }
     if (inside === 0) return;
-    if (inside === count && this.stale.count === 0 && !READS_UNNAMED[spec.id]) this.copyEntry();
-    else this.takeMixed(spec, inside === count);
+    const isInside = inside === count && !(this.isCopying && count > 1 && READS_NAMED[spec.id]);
+    if (isInside && this.stale.count === 0 && !READS_UNNAMED[spec.id]) this.copyEntry();
+    else this.takeMixed(spec, isInside);
   }
 
   private takeKeyless({ name }: CommandSpec): void {
@@ -226,7 +243,7 @@ export class SlotTail implements JournalSink {
   }
 
   private isChosen({ buffer, start, end }: Bytes): boolean {
-    return this.chosen[slotOfBytes(buffer, start, end)] === 1;
+    return this.chosen[this.slots.of(buffer, start, end)] === 1;
   }
 
   private argument(at: number): Bytes {

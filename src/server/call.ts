@@ -18,7 +18,6 @@ import {
   type CommandSpec,
 } from '../commands';
 import type { ProtocolLimits, ReceivedCommand } from '../resp';
-import { slotOfBytes } from '../slots';
 import {
   Draft,
   Dumps,
@@ -309,7 +308,7 @@ export class Call extends CommandCall {
   expiresAtOnce(whenMs: number): boolean {
     if (whenMs > this.keyspace.nowMs) return false;
     const { buffer, start, end } = this.arg(1);
-    return this.keyspace.expiredKeyPolicyOf(slotOfBytes(buffer, start, end)) === 'delete';
+    return this.keyspace.expiredKeyPolicyOf(this.keyspace.slots.of(buffer, start, end)) === 'delete';
   }
 
   // ── changes ──────────────────────────────────────────────────────────────────────────────────────────────────

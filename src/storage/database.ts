@@ -11,7 +11,7 @@
  * removals that no command asked for.
  */
 import { Bytes, copyBytes } from '../base';
-import { SLOT_COUNT, slotOfBytes } from '../slots';
+import { SLOT_COUNT } from '../slots';
 import type { Address } from './arena';
 import { KeyIndex } from './key-index';
 import type { Keyspace } from './keyspace';
@@ -46,8 +46,8 @@ export class Database {
    * refer to its own lookup.
    */
   lookups = 0;
-  /** Slot and hash of the last key that was looked up. */
-  private slot = 0;
+  /** Slot and hash of the last key that was looked up. Only this class changes them. */
+  slot = 0;
   private hash = 0;
 
   constructor(
@@ -57,6 +57,14 @@ export class Database {
   ) {
     this.records = keyspace.records;
     this.keys = new KeyIndex(keyspace.arena, this.records);
+  }
+
+  /** `size` without the keys of hidden slots. */
+  get visibleSize(): number {
+    const { hidden } = this.keyspace;
+    let { size } = this;
+    if (hidden !== null) for (let slot = 0; slot < SLOT_COUNT; slot++) size -= hidden[slot] * this.keys.count(slot);
+    return size;
   }
 
   /** Returns the record of a key, or 0. Counts as an access. */
@@ -75,7 +83,7 @@ export class Database {
       slot = lookahead.slots[lookahead.at];
       hash = lookahead.hashes[lookahead.at];
     } else {
-      slot = slotOfBytes(key.buffer, key.start, key.end);
+      slot = this.keyspace.slots.of(key.buffer, key.start, key.end);
       hash = this.keyspace.hash.of(key.buffer, key.start, key.end);
     }
     this.slot = slot;
@@ -249,13 +257,14 @@ export class Database {
 
   /** Returns the record of a random key, or 0 if the database is empty. All keys are about equally likely. */
   randomRecord(): Address {
-    const { random } = this.keyspace;
+    const { hidden, random } = this.keyspace;
     let expiredDraws = 0;
-    while (this.size > 0) {
-      let skip = random.below(this.size);
-      let slot = 0;
-      while (slot < SLOT_COUNT - 1 && skip >= this.keys.count(slot)) skip -= this.keys.count(slot++);
-      if (this.keys.count(slot) === 0) continue;
+    for (let visible = this.visibleSize; visible > 0; visible = this.visibleSize) {
+      let slot = -1;
+      for (let skip = random.below(visible); skip >= 0;) {
+        slot++;
+        if (hidden === null || hidden[slot] === 0) skip -= this.keys.count(slot);
+      }
       const record = this.keys.random(slot, random);
       // On a replica, all remaining keys may be expired ones that must stay. Then one of them is returned, as in Redis.
       const { size } = this;

@@ -151,19 +151,19 @@ export class Eviction {
         owner = database;
       }
     }
-    // If there is no victim, or it does not exist any more, expired keys were removed instead.
+    // If there is no victim, or it does not exist any more, expired keys were removed instead, or all are hidden.
     if (owner !== null && owner.evict(victim)) this.evictedKeys++;
-    return true;
+    return owner !== null || this.keyspace.hidden === null;
   }
 
   /** Draws a database, weighted by its number of keys that may be removed. */
   private drawDatabase(databases: readonly Database[]): Database | null {
     let total = 0;
-    for (const database of databases) total += this.isVolatile ? database.expiring : database.size;
+    for (const database of databases) total += this.isVolatile ? database.expiring : database.visibleSize;
     if (total === 0) return null;
     let skip = this.random.below(total);
     for (const database of databases) {
-      skip -= this.isVolatile ? database.expiring : database.size;
+      skip -= this.isVolatile ? database.expiring : database.visibleSize;
       if (skip < 0) return database;
     }
     return null;
@@ -185,7 +185,7 @@ export class Eviction {
     const first = this.random.below(SLOT_COUNT);
     for (let i = 0; i < SLOT_COUNT; i++) {
       const slot = (first + i) % SLOT_COUNT;
-      if (keys.soonest[slot] === Infinity || keys.count(slot) === 0) continue;
+      if (keys.soonest[slot] === Infinity || keys.count(slot) === 0 || this.keyspace.isHidden(slot)) continue;
       for (let hash = 0; hash < 2 ** 32;) {
         const page = keys.pageOf(slot, hash);
         if (keys.pages.soonest(page) !== Infinity) {

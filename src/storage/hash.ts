@@ -6,7 +6,6 @@
  */
 import { Bytes, widen, type Output, type Random } from '../base';
 import { writeBulk } from '../resp';
-import { slotOfBytes } from '../slots';
 import type { Address } from './arena';
 import { INTERNAL_DATABASE } from './database';
 import { HashFields, NO_FIELD } from './hash-fields';
@@ -93,7 +92,7 @@ export class Hash extends HashFields {
     const { keyspace, keyView } = this;
     if (expiryAtMs === NO_EXPIRY || expiryAtMs >= keyspace.nowMs || this.visible === 'all') return false;
     if (this.database.index === INTERNAL_DATABASE) return false;
-    return keyspace.expiredKeyPolicyOf(slotOfBytes(keyView.buffer, keyView.start, keyView.end)) !== 'keep';
+    return keyspace.expiredKeyPolicyOf(keyspace.slots.of(keyView.buffer, keyView.start, keyView.end)) !== 'keep';
   }
 
   /** The same for a field that a command has looked up; removes it if keys expire here. */

@@ -22,6 +22,7 @@ import { KeyHash } from './key-hash';
 import type { Collection } from './collection';
 import { Hash } from './hash';
 import type { KeyIndex } from './key-index';
+import { KeySlots } from './key-slots';
 import { DEFAULT_LIMITS, type PackingLimits } from './limits';
 import { List } from './list';
 import { Lookahead } from './lookahead';
@@ -87,6 +88,7 @@ export class Keyspace {
   readonly arena = new Arena();
   readonly records = new Records(this.arena);
   readonly hash: KeyHash;
+  readonly slots: KeySlots = new KeySlots(this);
   readonly random: Random;
   readonly databaseCount: number;
   /** Chooses the keys to remove when memory is full. */
@@ -121,6 +123,11 @@ export class Keyspace {
    * deleted; until then expired keys stay and are found. Null if no slot is being imported.
    */
   arriving: Uint8Array | null = null;
+  /**
+   * One byte per slot: 1 if the keys of the slot belong to another node. They are not listed, counted, drawn at random
+   * or evicted. Null if there are no such slots.
+   */
+  hidden: Uint8Array | null = null;
 
   private readonly databases: (Database | undefined)[] = [];
   /** Deleted values whose memory is not freed yet. */
@@ -312,6 +319,10 @@ export class Keyspace {
   /** Whether a slot is being imported from another node. */
   isArriving(slot: number): boolean {
     return this.arriving !== null && this.arriving[slot] === 1;
+  }
+
+  isHidden(slot: number): boolean {
+    return this.hidden !== null && this.hidden[slot] === 1;
   }
 
   /** What happens to expired keys of this slot. */

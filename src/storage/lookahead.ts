@@ -12,7 +12,6 @@
  * keyspace do not matter. The data is valid from `fetch` to `clear`, for keys in the same buffer.
  */
 import { EMPTY_BUFFER, type Bytes } from '../base';
-import { slotOfBytes } from '../slots';
 import type { Address } from './arena';
 import type { Database } from './database';
 import { FETCH_MAX } from './key-index';
@@ -65,7 +64,7 @@ export class Lookahead {
       const end = command.ends[1];
       starts[i] = start;
       ends[i] = end;
-      slots[i] = slotOfBytes(buffer, start, end);
+      slots[i] = this.keyspace.slots.of(buffer, start, end);
       hashes[i] = this.keyspace.hash.of(buffer, start, end);
     }
     database.keys.fetch(slots, hashes, count, addresses);

@@ -18,34 +18,45 @@ const END = SLOT_COUNT * HASH_LIMIT;
  * Visits about `count` keys, starting at `cursor` (0 to begin), but always all keys of one hash. Returns the next
  * cursor, or 0 at the end. `visit` receives a record that is valid during this call. It may remove this key, but
  * no other.
+ * @param skipped by slot: 1 if its keys are left out
  */
-export function scan(database: Database, cursor: number, count: number, visit: (record: Address) => void): number {
+export function scan(
+  database: Database,
+  cursor: number,
+  count: number,
+  visit: (record: Address) => void,
+  skipped: Uint8Array | null = null,
+): number {
   const records: Address[] = [];
   let position = cursor;
   let left = count;
   while (left > 0) {
-    position = skipEmpty(database, position);
+    position = skipEmpty(database, position, skipped);
     if (position >= END) return 0;
     const slot = Math.floor(position / HASH_LIMIT);
     position = slot * HASH_LIMIT + database.keys.collect(slot, position - slot * HASH_LIMIT, left, records);
     left -= records.length;
     for (const record of records) if (!database.removeIfExpired(record)) visit(record);
   }
-  position = skipEmpty(database, position);
+  position = skipEmpty(database, position, skipped);
   return position >= END ? 0 : position;
 }
 
 /** Visits every key of a database. `visit` may remove the key that it receives, but no other. */
-export function forEachKey(database: Database, visit: (record: Address) => void): void {
+export function forEachKey(
+  database: Database,
+  visit: (record: Address) => void,
+  skipped: Uint8Array | null = null,
+): void {
   let cursor = 0;
   do {
-    cursor = scan(database, cursor, 1000, visit);
+    cursor = scan(database, cursor, 1000, visit, skipped);
   } while (cursor !== 0);
 }
 
-function skipEmpty(database: Database, position: number): number {
-  let slot = Math.floor(position / HASH_LIMIT);
-  if (slot >= SLOT_COUNT || database.keys.count(slot) > 0) return position;
-  while (slot < SLOT_COUNT && database.keys.count(slot) === 0) slot++;
-  return slot * HASH_LIMIT;
+function skipEmpty({ keys }: Database, position: number, skipped: Uint8Array | null): number {
+  const first = Math.floor(position / HASH_LIMIT);
+  let slot = first;
+  while (slot < SLOT_COUNT && (keys.count(slot) === 0 || skipped?.[slot] === 1)) slot++;
+  return slot === first ? position : slot * HASH_LIMIT;
 }

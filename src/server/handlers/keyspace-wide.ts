@@ -19,7 +19,7 @@ export const databaseHandlers: Pick<
   'DBSIZE' | 'FLUSHALL' | 'FLUSHDB' | 'SWAPDB'
 > = {
   DBSIZE(call) {
-    call.reply.integer(call.database.size);
+    call.reply.integer(call.database.visibleSize);
   },
 
   FLUSHALL(call) {

@@ -21,7 +21,7 @@ export const scanHandlers: Pick<Handlers<typeof generic, Handler>, 'KEYS' | 'RAN
     const pattern = new NamePattern();
     pattern.set(call.arg(1));
     const filter = new KeyFilter(call, pattern);
-    forEachKey(call.database, filter.visit);
+    forEachKey(call.database, filter.visit, call.keyspace.hidden);
     filter.reply();
   },
 
@@ -41,7 +41,7 @@ export const scanHandlers: Pick<Handlers<typeof generic, Handler>, 'KEYS' | 'RAN
       const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name));
       filter.type = type < 0 ? UNKNOWN_TYPE : type;
     }
-    const next = scan(call.database, cursor, options.count, filter.visit);
+    const next = scan(call.database, cursor, options.count, filter.visit, call.keyspace.hidden);
     call.reply.array(2);
     call.reply.bulkInteger(next);
     filter.reply();

@@ -77,9 +77,11 @@ export class KeyEvents {
   }
 
   notify(event: KeyEvent, { index }: Database, key: Bytes): void {
-    const { broker, states } = this.node;
+    const { broker, keyspace, states } = this.node;
     const name = this.wanted.get(event);
     if (name === undefined || !broker.hasSubscribers || states.isLoading) return;
+    // A key that only moves between groups has not changed.
+    if (keyspace.hidden !== null && keyspace.isHidden(keyspace.slots.of(key.buffer, key.start, key.end))) return;
     if (this.letters.includes('K')) this.publish(`__keyspace@${index}__:`, key, name);
     if (this.letters.includes('E')) this.publish(`__keyevent@${index}__:`, name, key);
   }

@@ -7,7 +7,6 @@
  * time. This reduces the load time of a file of short strings by a fifth (measured).
  */
 import { type Bytes } from '../../base';
-import { slotOfBytes } from '../../slots';
 import type { Address } from '../arena';
 import type { Database } from '../database';
 import { FETCH_MAX } from '../key-index';
@@ -34,7 +33,7 @@ export class StringBatch {
   /** Adds a string and returns its record. No database contains it before `enter`. The batch must not be full. */
   add(key: Bytes, value: Bytes, expiryAtMs: number): Address {
     const record = this.strings.make(key, value, expiryAtMs);
-    this.slots[this.count] = slotOfBytes(key.buffer, key.start, key.end);
+    this.slots[this.count] = this.keyspace.slots.of(key.buffer, key.start, key.end);
     this.hashes[this.count] = this.keyspace.hash.of(key.buffer, key.start, key.end);
     this.made[this.count++] = record;
     return record;

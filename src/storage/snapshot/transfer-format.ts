@@ -32,6 +32,7 @@ import type { LargeValue, SnapshotFormat } from './format';
 const PAYLOAD_STRING_BYTES_MAX = 64 * 1024;
 
 const DEL = fixedWord('DEL');
+const ZREM = fixedWord('ZREM');
 const RESTORE = fixedWord('RESTORE');
 const REPLACE = fixedWord('REPLACE');
 const ABSTTL = fixedWord('ABSTTL');
@@ -39,12 +40,16 @@ const IDLETIME = fixedWord('IDLETIME');
 const FREQ = fixedWord('FREQ');
 /** The command name, key, time to live, payload and two options. */
 const RESTORE_WORDS = 6;
+/** Makes a member of 640 bytes, ten times the default of `zset-max-listpack-value`. */
+const FILLER_REPEATS = 16;
 
 export class TransferFormat implements SnapshotFormat {
   private readonly commands: CommandFormat;
   private readonly dumps: Dumps;
   private readonly key = new Bytes();
   private readonly text = new Bytes();
+  /** The last sorted set that the receiver was made to convert. */
+  private converted: LargeValue | null = null;
 
   constructor(private readonly keyspace: Keyspace) {
     this.commands = new CommandFormat(keyspace, []);
@@ -98,7 +103,16 @@ export class TransferFormat implements SnapshotFormat {
   }
 
   scored(out: Output, value: LargeValue, name: Bytes, score: number): void {
+    // A packed sorted set stores -0 as 0. A long member, which is removed again, makes the receiver convert it first.
+    const isConverting = Object.is(score, -0) && this.converted !== value;
+    if (!isConverting) return this.commands.scored(out, value, name, score);
+    this.converted = value;
+    const filler = Bytes.of(this.keyspace.random.identifier().repeat(FILLER_REPEATS));
+    this.commands.scored(out, value, filler, 0);
     this.commands.scored(out, value, name, score);
+    beginCommand(out, 3, ZREM);
+    writeText(out, value.key);
+    writeText(out, filler);
   }
 
   listNode(out: Output, value: LargeValue, listpack: Bytes): void {

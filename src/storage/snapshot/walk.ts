@@ -26,7 +26,7 @@
  * moment when the walk was created.
  */
 import { Output, type Bytes } from '../../base';
-import { SLOT_COUNT, slotOfBytes } from '../../slots';
+import { SLOT_COUNT } from '../../slots';
 import type { Address } from '../arena';
 import type { Database } from '../database';
 import type { KeyIndex } from '../key-index';
@@ -124,6 +124,16 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     return this.out.length + this.asideBytes + marks * MARK_BYTES;
   }
 
+  /** Whether all pre-images so far are complete and in `out`, so that the changes since then may follow them. */
+  get isBetweenValues(): boolean {
+    return this.current === null && this.waiting.length === 0;
+  }
+
+  /** The caller has taken the output, and sends other commands after it. They may select another database. */
+  interrupt(): void {
+    this.outDatabase = NO_DATABASE;
+  }
+
   /**
    * Continues until `isTimeUp` returns true. Returns whether everything is written. Throws the error if the
    * walk has failed; the caller must then abandon it.
@@ -169,7 +179,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
    * Must be called before the first `run`, not while a command is running, and only once for each key.
    */
   include(database: Database, key: Bytes): boolean {
-    const slot = slotOfBytes(key.buffer, key.start, key.end);
+    const slot = this.keyspace.slots.of(key.buffer, key.start, key.end);
     const record = database.keys.find(slot, this.keyspace.hash.of(key.buffer, key.start, key.end), key);
     if (record === 0) return false;
     if (this.outDatabase !== database.index) this.format.database(this.out, database.index, null);
@@ -291,7 +301,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   keyChanging(database: Database, key: Bytes): void {
     const walked = this.walkedOf(database);
     if (walked === null) return;
-    const slot = slotOfBytes(key.buffer, key.start, key.end);
+    const slot = this.keyspace.slots.of(key.buffer, key.start, key.end);
     if (!this.isChosen(slot)) return;
     const isCurrentDatabase = walked === this.databases[this.at];
     if (isCurrentDatabase && slot < this.slot) return;
