@@ -1,7 +1,7 @@
 /**
  * `npx slotcache` and `npm start`: a whole cluster on this machine. It runs three config servers, some groups of a
- * master and a replica, and one proxy. Each daemon is a process of its own, as in production. The program prints where
- * everything listens, then every event, and stops all processes on Ctrl-C.
+ * master and a replica, one proxy, and a spare server to scale out with. Each daemon is a process of its own, as in
+ * production. The program prints where everything listens, then every event, and stops all processes on Ctrl-C.
  *
  * A daemon that dies is restarted after some seconds, so that a failover can be watched from both sides: kill a master,
  * see its replica take over within a second or two, and see the former master return as a replica. The data are in a
@@ -14,7 +14,7 @@ import { realTimers } from '../src/base';
 import { Client, type Address } from '../src/net';
 import type { PushReply, Reply } from '../src/resp';
 import { ClusterView } from '../src/slots';
-import { readOptions } from './cluster/options';
+import { CONFIG_PORT, readOptions } from './cluster/options';
 import { HOST, Processes, type Plan } from './cluster/processes';
 
 /** Ctrl-C is promised to take at most two seconds. Processes that still run after this time are killed. */
@@ -59,44 +59,40 @@ async function planConfigs(): Promise<Plan[]> {
   }));
 }
 
-async function planServers(configServers: readonly string[]): Promise<Server[]> {
-  const servers: Server[] = [];
-
-  for (let group = 1; group <= options.groups; group++) {
-    for (let i = 0; i <= options.replicas; i++) {
-      servers.push({
-        name: `server ${group}.${i + 1}`,
-        program: 'cache-server',
-        port: await processes.freePort(options['server-port']),
-        args: [
-          '--save',
-          '',
-          '--appendonly',
-          'yes',
-          '--repl-diskless-sync-delay',
-          '0',
-          '--config-servers',
-          ...configServers,
-        ],
-        group,
-        zone: ZONES[(group - 1 + i) % ZONES.length],
-      });
-    }
-  }
-  return servers;
+async function planServer(group: number, index: number, configServers: readonly string[]): Promise<Server> {
+  return {
+    name: `server ${group}.${index + 1}`,
+    program: 'cache-server',
+    port: await processes.freePort(options['server-port']),
+    args: [
+      '--save',
+      '',
+      '--appendonly',
+      'yes',
+      '--repl-diskless-sync-delay',
+      '0',
+      '--config-servers',
+      ...configServers,
+    ],
+    group,
+    zone: ZONES[(group - 1 + index) % ZONES.length],
+  };
 }
 
 async function run(): Promise<void> {
   const configs = await planConfigs();
   const configServers = configs.map(({ port }) => `${HOST}:${port}`);
-  const servers = await planServers(configServers);
+  const servers: Server[] = [];
+  for (let group = 1; group <= options.groups; group++)
+    for (let i = 0; i <= options.replicas; i++) servers.push(await planServer(group, i, configServers));
+  const spare = await planServer(options.groups + 1, 0, configServers);
   const proxy: Plan = {
     name: 'proxy',
     program: 'cache-proxy',
     port: await processes.freePort(options['proxy-port']),
     args: ['--zone', ZONES[0], '--config-servers', ...configServers],
   };
-  await Promise.all([...configs, ...servers].map((plan) => processes.start(plan)));
+  await Promise.all([...configs, ...servers, spare].map((plan) => processes.start(plan)));
   const operator = await connectTo(configs[0].port);
   for (const { group, port, zone } of servers) {
     const isFirst = servers.find((server) => server.group === group)?.port === port;
@@ -124,6 +120,7 @@ async function run(): Promise<void> {
       const role = isMaster ? 'master' : 'replica';
       return row(`group ${group.id} ${role}`, server, server.zone, isMaster ? `slots ${slots.join(', ')}` : '');
     }),
+    row('spare', spare, spare.zone, 'in no group'),
   ]);
   const victim = servers.find(({ port }) => view.groups[0].master?.port === port)!;
   console.log(`\n  redis-cli -p ${proxy.port} SET greeting hello`);
@@ -131,8 +128,15 @@ async function run(): Promise<void> {
     console.log(
       `  ${process.platform === 'win32' ? 'taskkill /f /pid' : 'kill -9'} ${processes.pidOf(victim.name)}   and watch its replica take over`,
     );
+  console.log(`\n  Add a group and move slots to it, under load:\n  ${scaleOutLine(proxy, configs[0], spare)}`);
   console.log(`\n  Logs: ${directory}. Ctrl-C stops everything.\n`);
   followEvents(configs.map(({ port }) => ({ host: HOST, port })));
+}
+
+function scaleOutLine(proxy: Plan, config: Plan, { group, port }: Server): string {
+  const cachectl = `npx cachectl${config.port === CONFIG_PORT ? '' : ` --servers ${HOST}:${config.port}`}`;
+  const steps = [`groups create ${group}`, `groups add ${group} ${HOST}:${port}`, 'rebalance --yes'];
+  return `redis-benchmark -p ${proxy.port} -t set,get -r 100000 -n 200000 -q & ${steps.map((step) => `${cachectl} ${step}`).join(' && ')}`;
 }
 
 async function connectTo(port: number): Promise<Client> {

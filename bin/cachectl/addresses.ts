@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import { addressText } from '../../src/net';
 
-const OPTIONS = ['--servers', '--to'];
+const OPTIONS = ['--servers', '--to', '--via'];
 
 /** Returns the arguments of a command, each address as one word. Ends with an error if their number is wrong. */
 export function joinAddresses(command: Command): string[] {

@@ -12,11 +12,12 @@ import { clientTls, listenerSettings, type Address, type TlsContext } from '../.
 import { joinAddresses, joinOptionAddresses } from './addresses';
 import { Caller, type CallerOptions, type Retry } from './caller';
 import { completionScript, SHELLS, type Shell } from './completion';
+import type { Dialogue } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { followEvents, showProgress } from './follow';
 import { plainOf, textOf, type Plain } from './present';
-import { VERBS, type Verb, type VerbOptions } from './verbs';
-import { awaitVerification, verificationText } from './verification';
+import type { Verb, VerbOptions } from './verb';
+import { VERBS } from './verbs';
 
 /** The options of every command. */
 interface CommonOptions {
@@ -39,6 +40,7 @@ const EVENTS_SHOWN = 20;
 const PARENTS: Readonly<Record<string, string>> = {
   groups: 'groups of servers: one master, its replicas',
   slots: 'slots, and which group owns them',
+  moves: 'slots on their way to another group',
   nodes: 'data nodes, and their health',
   proxies: 'proxies that follow the view',
   users: 'users of the proxies',
@@ -52,6 +54,8 @@ const PARENTS: Readonly<Record<string, string>> = {
 export interface Terminal {
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
+  /** Asks for a line; missing if the input is not a terminal. */
+  readonly question?: (text: string) => Promise<string>;
 }
 
 /** Runs one call. Resolves with the exit code; rejects only because of a bug. */
@@ -148,26 +152,27 @@ async function perform(
     await followEvents(calling, count, (event) => show(terminal, event, common));
   }
   const words = verb.words(args, options);
+  if (verb.steps !== undefined) return verb.steps(dialogueOf(terminal, calling, common), words, options);
   const sayProgress = (text: string): void => terminal.err(`${text}\n`);
   const endProgress =
     verb.kind === 'long' && words[0] !== 'DUALWRITE' ? showProgress(calling, words, sayProgress) : null;
   try {
     const answer = await ask(calling, words, verb.kind === 'read' ? 'always' : 'with-id');
-    if (verb.name === 'dualwrite verify') return await showVerification(terminal, calling, common);
     show(terminal, verb.name === 'settings get' && args.length > 0 ? settingOf(answer, args[0]) : answer, common, verb);
   } finally {
     endProgress?.();
   }
 }
 
-async function showVerification(terminal: Terminal, calling: CallerOptions, common: CommonOptions): Promise<void> {
-  const result = await awaitVerification(
-    () => ask(calling, ['DUALWRITE', 'SHOW'], 'always'),
-    (line) => terminal.err(`${line}\n`),
-    calling.timeoutMs,
-  );
-  show(terminal, common.json === true ? result : verificationText(result), common);
-  if (result.differing > 0) throw new Failure(EXIT.refused, 'the differing keys are copied again; verify once more');
+function dialogueOf(terminal: Terminal, calling: CallerOptions, common: CommonOptions): Dialogue {
+  return {
+    ask: (words, retry) => ask(calling, words, retry),
+    show: (value, text) => show(terminal, common.json === true ? value : text, common),
+    say: (line) => terminal.err(`${line}\n`),
+    confirm: async (question) =>
+      terminal.question ? /^y(?:es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim()) : null,
+    timeoutMs: calling.timeoutMs,
+  };
 }
 
 async function ask(options: CallerOptions, words: readonly string[], retry: Retry): Promise<Plain> {

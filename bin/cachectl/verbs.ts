@@ -7,26 +7,10 @@
  * The config server decides what the words mean and whether they are valid. Only different notations are
  * translated here (an address into host and port).
  */
-
-/** The options of a verb by their long names. Options that were not given are absent. */
-export type VerbOptions = Readonly<Record<string, string | boolean | undefined>>;
-
-export interface Verb {
-  /** One word or two. */
-  readonly name: string;
-  /** Arguments in the form of commander: `<needed> [optional] <several...>`. */
-  readonly syntax: string;
-  readonly description: string;
-  /** Flags in the form of commander, each with its description. */
-  readonly options?: readonly (readonly [flags: string, description: string])[];
-  /**
-   * `read`: may be repeated at any server. `change`: applied once. `long`: a change that replies when it is
-   * complete, with progress shown.
-   */
-  readonly kind: 'read' | 'change' | 'long';
-  /** The words of the API. */
-  readonly words: (args: readonly string[], options: VerbOptions) => string[];
-}
+import { IMPORT_VERB } from './import';
+import { MOVE_VERBS } from './move-verbs';
+import { flag, named, type Verb } from './verb';
+import { verify } from './verification';
 
 const FORCE = ['--force', 'even if data may be lost'] as const;
 const TARGET = ['--to <address>', 'the new master (default: the best replica)'] as const;
@@ -95,9 +79,9 @@ export const VERBS: readonly Verb[] = [
     name: 'groups switch',
     syntax: '<group>',
     description: 'change the master of a healthy group without loss of data',
-    options: [TARGET],
+    options: [TARGET, ['--force', 'even if the group moves slots; that copy begins anew']],
     kind: 'long',
-    words: ([group], { to }) => ['GROUP', 'SWITCH', group, ...named('TO', to)],
+    words: ([group], { to, force }) => ['GROUP', 'SWITCH', group, ...named('TO', to), ...flag('FORCE', force)],
   },
   {
     name: 'groups failover',
@@ -130,6 +114,7 @@ export const VERBS: readonly Verb[] = [
     kind: 'change',
     words: (groups, { force }) => ['SLOTS', 'SPREAD', ...groups, ...flag('FORCE', force)],
   },
+  ...MOVE_VERBS,
   {
     name: 'slots rules',
     syntax: '',
@@ -166,6 +151,7 @@ export const VERBS: readonly Verb[] = [
     kind: 'change',
     words: (args) => ['USER', 'DELETE', ...args],
   },
+  IMPORT_VERB,
   {
     name: 'dualwrite show',
     syntax: '',
@@ -197,6 +183,7 @@ export const VERBS: readonly Verb[] = [
     description: 'compare all keys of both sides; names and repairs those that differ',
     kind: 'change',
     words: () => ['DUALWRITE', 'VERIFY'],
+    steps: verify,
   },
   {
     name: 'dualwrite set-mode',
@@ -322,14 +309,6 @@ export const VERBS: readonly Verb[] = [
     words: () => ['VIEW', 'GET'],
   },
 ];
-
-function named(name: string, value: string | boolean | undefined): string[] {
-  return typeof value === 'string' ? [name, value] : [];
-}
-
-function flag(name: string, isGiven: string | boolean | undefined): string[] {
-  return isGiven === true ? [name] : [];
-}
 
 /**
  * Splits `host:port` and `[host]:port` into host and port. Any other text stays as it is; the config server

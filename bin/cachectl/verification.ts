@@ -1,12 +1,11 @@
 /**
- * Waits for the end of a verification of a dual write, and shows its progress.
+ * Verifies a dual write, and shows the progress and the result.
  */
 import { pause } from './caller';
+import { progressOf, type Dialogue } from './dialogue';
 import { EXIT, Failure } from './failure';
-import type { Plain } from './present';
 
 const POLL_MS = 250;
-const PROGRESS_EVERY_MS = 2000;
 
 /** The fields of DUALWRITE SHOW. */
 type Result = Readonly<{
@@ -18,29 +17,31 @@ type Result = Readonly<{
 }>;
 type Shown = Readonly<{ mode: string; state: string; problem: string; verification?: Result }>;
 
-/** @param patienceMs for how long the mirror may have a problem and make no progress */
-export async function awaitVerification(
-  show: () => Promise<Plain>,
-  progress: (line: string) => void,
-  patienceMs: number,
-): Promise<Result> {
-  let [shownMs, advancedMs, before] = [performance.now(), performance.now(), ''];
+export async function verify(dialogue: Dialogue, words: readonly string[]): Promise<void> {
+  await dialogue.ask(words, 'with-id');
+  const result = await awaitVerification(dialogue);
+  dialogue.show(result, verificationText(result));
+  if (result.differing > 0) throw new Failure(EXIT.refused, 'the differing keys are copied again; verify once more');
+}
+
+/** Gives up if the mirror has a problem and makes no progress. */
+async function awaitVerification(dialogue: Dialogue): Promise<Result> {
+  const sayProgress = progressOf(dialogue);
+  let [advancedMs, before] = [performance.now(), ''];
   for (; ; await pause(POLL_MS)) {
-    const { mode, problem, state, verification } = (await show()) as Shown;
+    const { mode, problem, state, verification } = (await dialogue.ask(['DUALWRITE', 'SHOW'], 'always')) as Shown;
     if (verification?.state === 'complete') return verification;
     if (mode === 'off') throw new Failure(EXIT.refused, 'the dual write was stopped');
     const nowMs = performance.now();
     const line =
       verification?.state === 'running' ? `${verification.checked} keys checked` : `waiting: the mirror is ${state}`;
     if (problem === '' || line !== before) [advancedMs, before] = [nowMs, line];
-    if (nowMs - advancedMs > patienceMs) throw new Failure(EXIT.refused, problem);
-    if (nowMs - shownMs < PROGRESS_EVERY_MS) continue;
-    shownMs = nowMs;
-    progress(line);
+    if (nowMs - advancedMs > dialogue.timeoutMs) throw new Failure(EXIT.refused, problem);
+    sayProgress(line);
   }
 }
 
-export function verificationText({ changing, checked, differing, keys }: Result): string {
+function verificationText({ changing, checked, differing, keys }: Result): string {
   const more =
     differing > keys.length ? [`and ${differing - keys.length} more, which are in the log of the mirror`] : [];
   const note = changing > 0 ? ` (${changing} were being written, and were copied instead)` : '';

@@ -18,6 +18,7 @@ const USAGE = `Usage: slotcache [options]                                    a w
 Ports in use are skipped. The data are removed at the end.`;
 
 const PROXY_PORT = 6380;
+export const CONFIG_PORT = 6390;
 const TEXT = { type: 'string' } as const;
 const OPTIONS = {
   groups: TEXT,
@@ -61,7 +62,7 @@ function parseOptions() {
     groups: integer('groups', 2, 1, 16),
     replicas: integer('replicas', 1, 0, 8),
     'proxy-port': integer('proxy-port', PROXY_PORT + shift),
-    'config-port': integer('config-port', 6390 + shift),
+    'config-port': integer('config-port', CONFIG_PORT + shift),
     'server-port': integer('server-port', 7001 + shift),
   };
 }

@@ -125,3 +125,4 @@ export { string } from './string';
 export { ARGC_UNLIMITED, CommandSpec, CommandTable, compile, findKeys, resolve } from './table';
 export { transactions } from './transactions';
 export { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';
+export { needsAllSlots } from './all-slots';

@@ -51,6 +51,42 @@ const TABLE = {
     most: 60_000,
     does: 'Milliseconds after which a planned switch is given up; commands are held back for as long.',
   },
+  'moves-at-once': {
+    initial: 4,
+    least: 1,
+    most: 64,
+    does: 'How many batches of slots may be copied at the same time.',
+  },
+  'move-batch-slots': {
+    initial: 16,
+    least: 1,
+    most: 1024,
+    does: 'The most slots that move together.',
+  },
+  'move-batch-mb': {
+    initial: 256,
+    least: 1,
+    most: 1_048_576,
+    does: 'The most megabytes that move together, unless one slot has more.',
+  },
+  'move-hold-ms': {
+    initial: 200,
+    least: 10,
+    most: 5000,
+    does: 'Milliseconds after which a hand-over is put off; commands for its slots are held back for as long.',
+  },
+  'move-latency-percent': {
+    initial: 150,
+    least: 101,
+    most: 10_000,
+    does: 'A move slows down if the latency of a master exceeds this percentage of what it was before.',
+  },
+  'move-pending-mb': {
+    initial: 256,
+    least: 1,
+    most: 65_536,
+    does: 'Megabytes of changes that may wait at the source of a move. Above that, the batch is halved.',
+  },
 } as const satisfies Record<string, ClusterSetting>;
 
 export type ClusterSettingName = keyof typeof TABLE;
@@ -83,6 +119,11 @@ export function withSetting(settings: ClusterSettings, name: ClusterSettingName,
   const wasLongest = settings['lease-ms'] === longestLeaseMs(settings['down-after-ms']);
   const leaseMs = wasLongest ? leaseMsMax : Math.min(settings['lease-ms'], leaseMsMax);
   return { ...settings, 'down-after-ms': value, 'lease-ms': leaseMs };
+}
+
+/** Older config servers do not know these. */
+export function isMoveSetting(name: string): boolean {
+  return Object.hasOwn(TABLE, name) && name.startsWith('move');
 }
 
 function longestLeaseMs(downAfterMs: number): number {

@@ -34,6 +34,8 @@ export interface ClusterStatus {
   /** The phase of the change of master in a group; '' if unknown. */
   readonly phase: (group: number) => string;
   readonly mirror?: () => MirrorReport | null;
+  /** The reply to MOVE LIST. */
+  readonly moves?: () => ReplyValue;
 }
 
 /** For config servers that know no live status. */

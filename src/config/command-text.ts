@@ -4,9 +4,14 @@
  * Commands that only the control plane itself proposes cannot be typed, but are written in the same style.
  */
 import { decodeUtf8 } from '../base';
+import type { ClusterView } from '../slots';
+import { moveCommandText } from './moves/command-text';
+import { isMoveCommand } from './moves/records';
 import type { ConfigCommand } from './records';
 
-export function commandText(command: ConfigCommand): string {
+/** @param before the view to which the command was applied */
+export function commandText(command: ConfigCommand, before: ClusterView): string {
+  if (isMoveCommand(command)) return moveCommandText(command, before);
   switch (command.does) {
     case 'create-group':
       return `GROUP CREATE ${command.group}`;

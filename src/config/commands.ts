@@ -9,7 +9,17 @@
  * names and values in RESP2.
  */
 import type { ClusterView, Engine, MemberParts, Role } from '../slots';
-import { error, operate, printable, propose, value, type ConfigReply } from './config-reply';
+import {
+  error,
+  integer,
+  notAnInteger,
+  operate,
+  printable,
+  propose,
+  value,
+  withInteger,
+  type ConfigReply,
+} from './config-reply';
 import {
   describeConfigs,
   describeFailovers,
@@ -19,9 +29,10 @@ import {
   describeReports,
   describeStatus,
 } from './descriptions';
-import type { ClusterSettingName } from './cluster-settings';
+import { isMoveSetting, type ClusterSettingName } from './cluster-settings';
 import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status';
 import { DUAL_WRITE_COMMANDS } from './dual-write/commands';
+import { changeMoves, MOVE_COMMANDS } from './moves/commands';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
 import type { ConfigState } from './state';
 import { ALL_GROUPS, type ConfigEvent } from './state-parts';
@@ -112,8 +123,8 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ state }) => value(describeGroups(state)),
   },
   'GROUP SWITCH': {
-    usage: 'id [TO host:port]',
-    does: 'Changes the master of a healthy group without losing data. Replies when that has ended.',
+    usage: 'id [TO host:port] [FORCE]',
+    does: 'Changes the master of a healthy group without losing data. Replies at the end. FORCE: even if it moves slots.',
     patienceMs: LONG_PATIENCE_MS,
     run: (call) => changeMaster(call, 'planned'),
   },
@@ -139,6 +150,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     isRead: true,
     run: ({ state }) => value(state.view.ranges().map(([from, to, group]) => ({ from, to, group }))),
   },
+  ...MOVE_COMMANDS,
   ...PROXY_RULE_COMMANDS,
   ...DUAL_WRITE_COMMANDS,
   'NODE LIST': {
@@ -209,11 +221,12 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   SET: {
     usage: 'name value',
     does: 'Changes a setting of the cluster.',
-    run: ({ args }) =>
+    run({ args }) {
       // The state checks the name.
-      withInteger(args[1], 0, (number) =>
-        propose({ does: 'set', name: args[0].toLowerCase() as ClusterSettingName, value: number }),
-      ),
+      const name = args[0].toLowerCase() as ClusterSettingName;
+      const change = isMoveSetting(name) ? changeMoves : propose;
+      return withInteger(args[1], 0, (number) => change({ does: 'set', name, value: number }));
+    },
   },
   SETTINGS: {
     usage: '',
@@ -346,7 +359,13 @@ function addMember({ state, args, options }: Call): ConfigReply {
 
 function changeMaster({ args, options }: Call, kind: 'planned' | 'forced'): ConfigReply {
   return withInteger(args[0], 0, (group) =>
-    operate({ does: 'change-master', kind, group, target: options.get('TO') ?? '' }),
+    operate({
+      does: 'change-master',
+      kind,
+      group,
+      target: options.get('TO') ?? '',
+      ...(kind === 'planned' && options.has('FORCE') && { isForced: true }),
+    }),
   );
 }
 
@@ -398,19 +417,6 @@ function lastOf<Item>(list: readonly Item[], count: number): Item[] {
   return count === 0 ? [] : list.slice(-count).reverse();
 }
 
-function withInteger(text: string, least: number, then: (value: number) => ConfigReply): ConfigReply {
-  const number = integer(text);
-  return number >= least ? then(number) : notAnInteger();
-}
-
 function withGroup(text: string | undefined, then: (group: number) => ConfigReply): ConfigReply {
   return text === undefined ? then(ALL_GROUPS) : withInteger(text, 0, then);
-}
-
-function integer(text: string): number {
-  return /^(0|-?[1-9][0-9]{0,14})$/.test(text) ? Number(text) : NaN;
-}
-
-function notAnInteger(): ConfigReply {
-  return error('ERR value is not an integer or out of range');
 }

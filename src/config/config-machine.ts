@@ -11,6 +11,7 @@
 import { CacheError } from '../base';
 import type { Entry, StateMachine } from '../raft';
 import { JsonFields } from './json-fields';
+import { MOVE_COMMAND_NAMES } from './moves/records';
 import type { ConfigCommand } from './records';
 import { ConfigState, type Acceptance, type Refusal } from './state';
 import type { ConfigEvent, Stamp } from './state-parts';
@@ -60,6 +61,7 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   'name-cluster': true,
   'add-config': true,
   'remove-config': true,
+  ...MOVE_COMMAND_NAMES,
 };
 
 export class ConfigMachine implements StateMachine {

@@ -7,6 +7,7 @@
  */
 import type { Engine, MemberParts } from '../slots';
 import type { DualWriteRequest } from './dual-write/commands';
+import type { MoveRequest } from './moves/commands';
 import type { ConfigCommand, ConfigMember, FailoverKind } from './records';
 import type { ReplyValue } from './cluster-status';
 import type { Refusal } from './state';
@@ -29,6 +30,8 @@ export type Operation =
       readonly kind: Exclude<FailoverKind, 'automatic'>;
       readonly group: number;
       readonly target: string;
+      /** Also while the group moves slots. */
+      readonly isForced?: boolean;
     }
   | {
       readonly does: 'renew';
@@ -38,6 +41,7 @@ export type Operation =
       readonly report?: string;
     }
   | { readonly does: 'dual-write'; readonly request: DualWriteRequest }
+  | { readonly does: 'moves'; readonly request: MoveRequest }
   | { readonly does: 'add-config'; readonly member: ConfigMember }
   | { readonly does: 'remove-config'; readonly id: number }
   | { readonly does: 'lead'; readonly id: number };
@@ -80,4 +84,17 @@ export function propose(command: ConfigCommand): ConfigReply {
 
 export function operate(operation: Operation): ConfigReply {
   return { kind: 'operate', operation };
+}
+
+export function withInteger(text: string, least: number, then: (value: number) => ConfigReply): ConfigReply {
+  const number = integer(text);
+  return number >= least ? then(number) : notAnInteger();
+}
+
+export function integer(text: string): number {
+  return /^(0|-?[1-9][0-9]{0,14})$/.test(text) ? Number(text) : NaN;
+}
+
+export function notAnInteger(): ConfigReply {
+  return error('ERR value is not an integer or out of range');
 }

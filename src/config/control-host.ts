@@ -8,6 +8,7 @@ import type { World } from '../base';
 import type { Message, NodeId } from '../raft';
 import type { ClusterView } from '../slots';
 import type { DualWriteDriver } from './dual-write/driver';
+import type { MoveDriver } from './moves/driver';
 import type { ConfigCommand, FailoverKind } from './records';
 import type { Acceptance, ConfigState, Refusal } from './state';
 
@@ -173,6 +174,8 @@ export interface ControlParts {
   readonly driver: FailoverDriverPart;
   /** Without it, dual write is refused. */
   readonly dualWrite?: DualWriteDriver;
+  /** Without it, moves are refused. */
+  readonly moves?: MoveDriver;
   /** All parts, in the order in which they are started and notified. */
   readonly all: readonly ControlPart[];
 }

@@ -9,6 +9,7 @@ import { DualWriteDriver } from './dual-write/driver';
 import { FailoverDriver } from './failover-driver';
 import { LeaseManager } from './lease-manager';
 import { Monitor } from './monitor';
+import { MoveDriver } from './moves/driver';
 import { Reconciler } from './reconciler';
 
 /** Creates the parts; the host starts them later. */
@@ -18,5 +19,6 @@ export function controlParts(host: ControlHost): ControlParts {
   const driver = new FailoverDriver(host, monitor, leases);
   const reconciler = new Reconciler(host, monitor);
   const dualWrite = new DualWriteDriver(host, leases);
-  return { monitor, leases, driver, dualWrite, all: [monitor, leases, driver, reconciler, dualWrite] };
+  const moves = new MoveDriver(host, monitor, leases);
+  return { monitor, leases, driver, dualWrite, moves, all: [monitor, leases, driver, reconciler, dualWrite, moves] };
 }

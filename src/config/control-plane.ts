@@ -43,6 +43,7 @@ import type {
   ServerDialer,
 } from './control-host';
 import { MembershipReconciler } from './membership-reconciler';
+import { KNOWS_MOVES } from './moves/requests';
 import { Operations } from './operations';
 import { RequestForwarder, type ControlAnswer, type Verdict } from './request-forwarder';
 import type { ConfigCommand } from './records';
@@ -129,7 +130,7 @@ export class ControlPlane implements ControlHost {
     );
     this.forwarder = new RequestForwarder(this);
     this.peerDirectory = new PeerDirectory(this, identity, this.forwarder);
-    this.operations = new Operations(this);
+    this.operations = new Operations(this, this.forwarder);
     this.membershipReconciler = new MembershipReconciler(world, this.raft, () => this.state);
     this.parts = ports.makeParts(this);
     this.status = this.makeStatus();
@@ -256,6 +257,7 @@ export class ControlPlane implements ControlHost {
    * @param from the config server that forwarded it
    */
   carryOut(request: ForwardedRequest, from: NodeId, answered: (verdict: Verdict) => void): void {
+    if (request.words.join(' ') === KNOWS_MOVES) return answered({ kind: 'value', value: 1 });
     if (!this.isRunning || !this.raft.isLeader) return answered({ kind: 'not-leader' });
     this.raft.read((isCurrent) => {
       if (isCurrent) this.execute(request, from, answered);
@@ -331,6 +333,7 @@ export class ControlPlane implements ControlHost {
       lease: (runId) => parts.leases.describe(runId),
       phase: (group) => parts.driver.phase(group),
       mirror: () => parts.dualWrite?.report ?? null,
+      moves: () => parts.moves?.progress.describe() ?? null,
     };
   }
 

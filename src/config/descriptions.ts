@@ -5,6 +5,7 @@
  * durations in `ms`. Unknown values are '' or null.
  */
 import type { Group } from '../slots';
+import { movesOf, weightOf } from './moves/records';
 import type { FailoverReport, RunningFailover } from './records';
 import type { ReplyValue, ClusterStatus } from './cluster-status';
 import type { ConfigState } from './state';
@@ -17,6 +18,7 @@ export function describeGroups(state: ConfigState): ReplyValue {
     state: group.state,
     epoch: group.epoch,
     slots: state.view.slotsOf(group.id).length,
+    weight: weightOf(movesOf(state), group.id),
     'automatic-failover': onOff(!state.isPaused(group.id)),
     members: group.members.map(({ id, role, zone }) => ({ id, role, zone })),
   }));

@@ -17,6 +17,8 @@ export interface NodeInfo {
   readonly duty: string;
   /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
   readonly replicationError: string;
+  /** `maxBytes` is 0 without a limit. */
+  readonly memory: { readonly usedBytes: number; readonly maxBytes: number; readonly evicts: boolean };
 }
 
 /** Parses the text of an INFO reply. Returns null if it has no role, because then it is not an INFO reply. */
@@ -45,7 +47,9 @@ export function readInfo(text: string): NodeInfo | null {
     isPending: word('slotcache_pending') === '1',
     hasKeys: /^db\d+:keys=[1-9]/m.test(text),
   };
-  return { report, duty: word('slotcache_duty'), replicationError: word('slotcache_replication_error') };
+  const evicts = word('maxmemory_policy') !== 'noeviction';
+  const memory = { usedBytes: number('used_memory', 0), maxBytes: number('maxmemory', 0), evicts };
+  return { report, duty: word('slotcache_duty'), replicationError: word('slotcache_replication_error'), memory };
 }
 
 /** The value of a field; '' if it is missing. */

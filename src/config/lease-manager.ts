@@ -29,6 +29,8 @@ import { MemberIndex } from './member-index';
 const FROM_SNAPSHOT = -1;
 /** The same for the last change of a dual write, which is fenced like a change of master. */
 const DUAL_WRITE = -2;
+/** And for the last hold of moving slots. */
+const HOLD = -3;
 
 export class LeaseManager implements LeaseManagerPart {
   /** A proxy has reported that a newer view is in force there. */
@@ -84,6 +86,8 @@ export class LeaseManager implements LeaseManagerPart {
     }
     if (view.dualWrite !== null && this.begun.get(DUAL_WRITE)?.version !== view.dualWrite.version)
       this.begun.set(DUAL_WRITE, { epoch: 0, version: view.dualWrite.version, atMs });
+    for (const { hold } of isFailpointOn('lease-for-old-view-after-hold') ? [] : view.moves)
+      if (hold > (this.begun.get(HOLD)?.version ?? 0)) this.begun.set(HOLD, { epoch: 0, version: hold, atMs });
     const runs = new Set([...proxies.values()].map(({ runId }) => runId));
     this.proxies.forgetLapsed(this.nowMs, (holder) => runs.has(holder));
   }

@@ -12,7 +12,8 @@ import type { Applied } from './config-machine';
 import type { ControlParts, LeaseAnswer, ServerDialer } from './control-host';
 import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from './dual-write/commands';
 import { checkNewMember } from './new-member-check';
-import type { Verdict } from './request-forwarder';
+import { carryOutMoveRequest } from './moves/requests';
+import type { RequestForwarder, Verdict } from './request-forwarder';
 import type { ConfigCommand, ConfigMember } from './records';
 import type { ConfigState } from './state';
 
@@ -45,7 +46,10 @@ export class Operations {
   /** Request ids of the changes of master that operators requested, by group. */
   private readonly switching = new Map<number, string>();
 
-  constructor(private readonly host: OperationsHost) {}
+  constructor(
+    private readonly host: OperationsHost,
+    private readonly forwarder: RequestForwarder,
+  ) {}
 
   /** The request id for the `begin-failover` of a group; '' if no operator requested it. */
   requestIdOf(group: number): string {
@@ -62,6 +66,8 @@ export class Operations {
         return this.changeMaster(operation, by, requestId, answered);
       case 'dual-write':
         return this.changeDualWrite(operation.request, by, requestId, answered);
+      case 'moves':
+        return this.changeMoves(operation, by, requestId, answered);
       case 'add-config':
         return this.addConfig(operation.member, by, requestId, answered);
       case 'remove-config':
@@ -93,10 +99,12 @@ export class Operations {
   }
 
   private leaseFor({ holder, report, runId, version }: Of<'renew'>): LeaseAnswer {
-    const { dualWrite, leases } = this.host.parts;
+    const { dualWrite, leases, moves } = this.host.parts;
     if (holder === 'SERVER') return leases.renewServer(runId, version);
     if (holder === 'MIRROR') return dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
-    return dualWrite?.renewProxy(runId, version, report ?? null) ?? leases.renewProxy(runId, version);
+    const answer = dualWrite?.renewProxy(runId, version, report ?? null) ?? leases.renewProxy(runId, version);
+    if ('values' in answer) moves?.proxyRenewed(runId, report ?? null);
+    return answer;
   }
 
   private addMember(operation: Of<'add-member'>, by: string, requestId: string, answered: Answered): void {
@@ -125,6 +133,11 @@ export class Operations {
     if (this.switching.get(group) === requestId) return this.awaitChangeOfMaster(operation, requestId, answered);
     if (this.switching.has(group)) {
       const message = `a change of master in group ${group} is being made`;
+      return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+    }
+    const move = this.host.state.view.moves.find((each) => each.source === group || each.target === group);
+    if (move !== undefined && kind === 'planned' && operation.isForced !== true) {
+      const message = `group ${group} moves slots (move ${move.id}), and a switch would begin that copy anew; FORCE does it anyway`;
       return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
     }
     this.switching.set(group, requestId);
@@ -177,6 +190,16 @@ export class Operations {
         });
       },
     );
+  }
+
+  private changeMoves({ request }: Of<'moves'>, by: string, requestId: string, answered: Answered): void {
+    const { moves } = this.host.parts;
+    if (moves === undefined) return answered({ kind: 'error', text: 'ERR this config server has no part for moves' });
+    carryOutMoveRequest(moves.around, request, {
+      askPeer: (id, words, done) => this.forwarder.askPeer(id, words, done),
+      propose: (command) => this.propose(command, by, requestId, answered),
+      answered,
+    });
   }
 
   private addConfig(member: ConfigMember, by: string, requestId: string, answered: Answered): void {

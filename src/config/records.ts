@@ -8,6 +8,7 @@
 import type { HistoryEntry } from '../failover';
 import type { DualWrite, Engine, MemberParts } from '../slots';
 import type { ClusterSettingName } from './cluster-settings';
+import type { MoveCommand } from './moves/records';
 
 /** Limit for the length of a replication id; those of Redis have 40 characters. */
 export const STREAM_CHARS_MAX = 64;
@@ -106,6 +107,7 @@ export interface FailoverReport extends RunningFailover {
 
 /** The commands that change the state. The Raft log has them as JSON. */
 export type ConfigCommand =
+  | MoveCommand
   | { readonly does: 'create-group'; readonly group: number }
   | { readonly does: 'delete-group'; readonly group: number }
   | {

@@ -54,12 +54,15 @@ interface Pending {
 const TICK_MS = 50;
 const REPEAT_MS = 500;
 const PENDING_MAX = 20_000;
+const QUESTION_MS_MAX = 1000;
 const NOT_RUNNING = 'this config server is not running';
 
 export class RequestForwarder {
   private readonly pending = new Map<number, Pending>();
   /** Requests of other config servers that are being carried out here, as `node:number`. */
   private readonly remoteRequests = new Set<string>();
+  /** See `askPeer`. */
+  private readonly questions = new Map<number, (verdict: Verdict | null) => void>();
   private next: number;
   private cancelTick: (() => void) | null = null;
 
@@ -102,6 +105,16 @@ export class RequestForwarder {
     this.forward(pending);
   }
 
+  /** Asks one config server, whether it leads or not. `done` gets null if it does not answer. */
+  askPeer(to: NodeId, words: readonly string[], done: (verdict: Verdict | null) => void): void {
+    const { node, questions } = this;
+    const number = this.next++;
+    const end = (verdict: Verdict | null): void => (questions.delete(number) ? done(verdict) : undefined);
+    questions.set(number, end);
+    node.world.timers.after(QUESTION_MS_MAX, () => end(null));
+    node.send(to, { kind: 'request', number, request: { words, by: `config server ${node.id}`, requestId: '' } });
+  }
+
   /** The leader has changed, or is no longer known. */
   leaderChanged(): void {
     for (const pending of this.pending.values()) {
@@ -125,6 +138,7 @@ export class RequestForwarder {
 
   /** Another config server answers a request. @throws CacheError BAD_MESSAGE */
   answered(from: NodeId, number: number, answer: string): void {
+    this.questions.get(number)?.(readVerdict(answer));
     const pending = this.pending.get(number);
     if (pending === undefined) return;
     const verdict = readVerdict(answer);

@@ -11,7 +11,9 @@
  */
 import { CacheError, isFailpointOn } from '../base';
 import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../failover';
-import { withSetting } from './cluster-settings';
+import { isMoveSetting, withSetting } from './cluster-settings';
+import { checkAgainstMoves, movesChangedBy, withoutStaleAttempts } from './moves/changes';
+import { isMoveCommand, movesOf, type MoveCommand } from './moves/records';
 import { spread, type ClusterView, type Group } from '../slots';
 import {
   STREAM_CHARS_MAX,
@@ -35,6 +37,13 @@ const CONFIG_ID_MAX = 4294967295;
  * @throws CacheError BAD_VIEW if the command is refused; the message has the reason
  */
 export function changedBy(state: StateParts, command: ConfigCommand, atMs: number): Changes {
+  if (isMoveCommand(command)) return movesChangedBy(state, command, atMs);
+  checkAgainstMoves(state, command);
+  const changes = directChangesBy(state, command, atMs);
+  return { ...changes, ...withoutStaleAttempts(state, { ...state, ...changes }) };
+}
+
+function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, MoveCommand>, atMs: number): Changes {
   const { view } = state;
   switch (command.does) {
     case 'create-group':
@@ -81,7 +90,10 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
       if (command.group !== ALL_GROUPS) requireGroup(view, command.group);
       return { paused: new Set([...state.paused].filter((group) => group !== command.group)) };
     case 'set':
-      return { settings: withSetting(state.settings, command.name, command.value) };
+      return {
+        settings: withSetting(state.settings, command.name, command.value),
+        ...(isMoveSetting(command.name) && { moves: movesOf(state) }),
+      };
     case 'name-cluster':
       if (state.clusterId !== '') refuse(`the cluster is named ${state.clusterId}`);
       return {

@@ -10,21 +10,22 @@ import { CacheError } from '../base';
 import { ClusterView } from '../slots';
 import { JsonFields } from './json-fields';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings';
+import { readMoveState } from './moves/json';
 import type { FailoverKind, FailoverReport, RunningFailover } from './records';
 import type { ConfigEvent, StateParts } from './state-parts';
 
 /**
- * Form 2 has slot rules or users in its view, and form 3 a dual write, which an older version would drop. The oldest form
- * that can hold the state is written.
+ * Form 2 has slot rules or users in its view, form 3 a dual write, and form 4 moves, which an older version would drop.
+ * The oldest form that can hold the state is written.
  */
-const FORM = 3;
+const FORM = 4;
 const KINDS: readonly string[] = ['automatic', 'forced', 'planned'] satisfies readonly FailoverKind[];
 const OUTCOMES: readonly string[] = ['promoted', 'abandoned'];
 
 /** The value for `JSON.stringify`. */
 export function stateJson(state: StateParts): object {
   return {
-    v: formOf(state.view),
+    v: formOf(state),
     view: state.view,
     events: state.events,
     clusterId: state.clusterId,
@@ -38,6 +39,7 @@ export function stateJson(state: StateParts): object {
     paused: [...state.paused],
     configs: state.configs,
     requests: Array.from(state.requests, ([id, outcome]) => ({ id, outcome })),
+    moves: state.moves,
   };
 }
 
@@ -51,7 +53,7 @@ export function readState(text: string, initial: StateParts): StateParts {
   const view = ClusterView.parse(fields.any('view'));
   const events = fields.items('events').map(readEvent);
   if (!fields.has('v')) return { ...initial, view, events, members: membersOf(view) };
-  if (![1, 2, FORM].includes(fields.number('v'))) {
+  if (![1, 2, 3, FORM].includes(fields.number('v'))) {
     throw new CacheError('BAD_MESSAGE', `the state has the form ${fields.number('v')}; this version knows ${FORM}`);
   }
   return {
@@ -82,11 +84,13 @@ export function readState(text: string, initial: StateParts): StateParts {
       (each) => each.text('id'),
       (each) => each.text('outcome'),
     ),
+    moves: fields.has('moves') ? readMoveState(fields.fields('moves')) : undefined,
   };
 }
 
-function formOf({ dualWrite, rules, users }: ClusterView): number {
-  if (dualWrite !== null) return FORM;
+function formOf({ moves, view: { dualWrite, rules, users } }: StateParts): number {
+  if (moves !== undefined) return FORM;
+  if (dualWrite !== null) return 3;
   return rules.texts.length + users.length > 0 ? 2 : 1;
 }
 

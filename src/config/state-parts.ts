@@ -8,6 +8,7 @@
 import type { ReplicationHistory } from '../failover';
 import { ClusterView } from '../slots';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
+import type { MoveState } from './moves/records';
 import {
   type ConfigMember,
   type FailoverReport,
@@ -60,10 +61,12 @@ export interface StateParts {
   readonly configs: readonly ConfigMember[];
   /** Outcomes by request id, oldest first, as the text of the reply: `:17`, `-REFUSED …`. */
   readonly requests: ReadonlyMap<string, string>;
+  /** Missing until the first command for moves, which older config servers do not know. */
+  readonly moves?: MoveState | undefined;
 }
 
 /** Limits for remembered events, reports, and requests. */
-export const EVENTS_MAX = 1000;
+export const EVENTS_MAX = 5000;
 export const REPORTS_MAX = 100;
 export const REQUESTS_MAX = 1000;
 /** Stands for all groups in place of a group number. */

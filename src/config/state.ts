@@ -62,6 +62,7 @@ export class ConfigState implements StateParts {
   readonly paused: StateParts['paused'];
   readonly configs: StateParts['configs'];
   readonly requests: StateParts['requests'];
+  readonly moves: StateParts['moves'];
 
   constructor(parts: StateParts) {
     this.view = parts.view;
@@ -77,6 +78,7 @@ export class ConfigState implements StateParts {
     this.paused = parts.paused;
     this.configs = parts.configs;
     this.requests = parts.requests;
+    this.moves = parts.moves;
   }
 
   /**
@@ -114,7 +116,8 @@ export class ConfigState implements StateParts {
     const routing = changes.view ?? this.view;
     const version = this.view.version + 1;
     const view = routing.version === version ? routing : new ClusterView({ ...routing.toJSON(), version });
-    const strandedCount = changes.view === undefined ? 0 : countStranded(this.view, view);
+    const strandedCount =
+      changes.view === undefined || command.does === 'give-slots' ? 0 : countStranded(this.view, view);
     if (strandedCount > 0 && !('force' in command && command.force)) {
       const message = `${strandedCount} slots would change owner but their data would stay behind; FORCE does it anyway`;
       return { accepted: false, code: 'UNSAFE', message };
@@ -126,7 +129,7 @@ export class ConfigState implements StateParts {
         message: 'existing keys with a changed prefix would not be found any more; FORCE does it anyway',
       };
     }
-    const event: ConfigEvent = { version, atMs, by, text: commandText(command) };
+    const event: ConfigEvent = { version, atMs, by, text: commandText(command, this.view) };
     const events = [...this.events.slice(-EVENTS_MAX + 1), event];
     return { accepted: true, state: this.with({ ...changes, view, events }), event };
   }

@@ -28,6 +28,7 @@ export interface ControlPlaneHost {
   readonly runId: string;
   readonly workers: { readonly number: number };
   readonly external: { readonly report: string | null };
+  readonly heldSlots: { readonly report: string | null };
   /** The addresses on which the proxy listens. */
   readonly addresses: readonly Address[];
   /** The version of the newest view; −1 for none. */
@@ -153,7 +154,7 @@ export class ControlPlaneClient implements ViewFollower {
   }
 
   report(): string | null {
-    return this.host.external.report;
+    return this.host.external.report ?? this.host.heldSlots.report;
   }
 
   /** Must be called when the address or the zone has changed. */

@@ -12,6 +12,7 @@ import {
   FLAG_NO_AUTH,
   FLAG_PROTECTED,
   FLAG_READONLY,
+  needsAllSlots,
   NO_AUTH,
   replyName,
   type CommandArguments,
@@ -149,6 +150,8 @@ export class Dispatch {
     const { node } = this;
     const { localCache, replicas, route, tracing } = node;
     if (session.transaction?.queues(spec) === true) return session.transaction.queue(spec);
+    const held = node.backends.held(session.reply.protocol);
+    if (held !== null && needsAllSlots(spec)) return session.forward(held, session.command);
     if (localCache.mode !== 'off' && localCache.intercepts(session, spec, decision)) return;
     if (!replicas.keepsOrder(session, spec, decision)) return;
     if (session.tracker !== null) tracing.tracking.beforeRead(session, spec, session.command);

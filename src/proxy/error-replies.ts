@@ -54,3 +54,5 @@ export function tooManyPinned(server: string): string {
 }
 
 export const TOO_MANY_NEW_CLIENTS = 'ERR too many new connections; see the setting accept-rate-max';
+
+export const SLOT_MOVING = 'CLUSTERDOWN the slot is moving to another group; the command was not sent';

@@ -34,6 +34,7 @@ import { ControlPlaneClient } from './control-plane-client';
 import { Dispatch } from './dispatch';
 import { ExternalServer, routingViewOf } from './dual-write';
 import { followView } from './follow-view';
+import { HeldSlots } from './held-slots';
 import { Broker } from './pushes/broker';
 import { Monitors } from './pushes/monitors';
 import { Tracking } from './pushes/tracking';
@@ -85,6 +86,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   readonly dispatch: Dispatch = new Dispatch(this);
   readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
   readonly retries: Retries = new Retries(this);
+  readonly heldSlots: HeldSlots = new HeldSlots(this);
   readonly sideLinks: SideLinks = new SideLinks(this);
   readonly pinned: PinnedPool = new PinnedPool(this);
   readonly replicas: Replicas = new Replicas(this);
@@ -398,7 +400,10 @@ export class ProxyNode extends DeprecatedProxyNode {
   endTurn(): void {
     const { controlPlane, knownVersion } = this;
     if (controlPlane !== null && controlPlane.versionInForce < knownVersion)
-      controlPlane.viewInForce(knownVersion, this.backends.isSettled && this.pinned.isSettled);
+      controlPlane.viewInForce(
+        knownVersion,
+        this.backends.isSettled && this.pinned.isSettled && this.heldSlots.isSettled,
+      );
     const nowMs = this.world.clock.monotonicMs();
     this.statistics.sawTurn(nowMs - this.turnStartMs);
     this.tracing.slowLog.endTurn(this.turnStartMs, nowMs);

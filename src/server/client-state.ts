@@ -2,6 +2,7 @@
  * ClientState: the properties and modes that a client has chosen with its commands. A Session has them.
  */
 import type { User } from '../acl';
+import type { ConnectionHandler } from '../net';
 import type { Subscriptions, Tracker } from '../sessions';
 import type { Transaction } from './transaction';
 import type { Watcher } from './watch';
@@ -20,6 +21,8 @@ export class ClientState {
   subscriptions: Subscriptions | null = null;
   tracker: Tracker | null = null;
   isMonitor = false;
+  /** Gets all further bytes, because slots arrive over this connection; see Importer. */
+  diverted: ConnectionHandler['received'] | null = null;
 
   constructor(public user: User) {}
 

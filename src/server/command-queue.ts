@@ -52,7 +52,21 @@ export class CommandQueue {
       return null;
     }
     const chunk = this.chunks[0];
-    const { bytes, start } = chunk;
+    const spec = this.read(chunk.bytes, chunk.start);
+    chunk.start = this.args.commandEnd;
+    if (chunk.start === chunk.end) this.chunks.shift();
+    return spec;
+  }
+
+  /** Whether any command passes the test. Not while a command from `shift` runs. */
+  some(test: (spec: CommandSpec, args: ReceivedCommand) => boolean): boolean {
+    for (const { bytes, end, start } of this.chunks)
+      for (let at = start; at < end; at = this.args.commandEnd) if (test(this.read(bytes, at), this.args)) return true;
+    return false;
+  }
+
+  /** Points `args` at the command that is stored there. */
+  private read(bytes: Uint8Array, start: number): CommandSpec {
     const words = wordsOf(bytes)!;
     const argc = words.getInt32(start + 4);
     const args = (this.args = argc <= sharedCommand.starts.length ? sharedCommand : new BatchedCommand(argc));
@@ -64,8 +78,7 @@ export class CommandQueue {
     args.buffer = bytes;
     args.argc = argc;
     args.commandStart = at;
-    args.commandEnd = chunk.start = words.getInt32(start + 8);
-    if (chunk.start === chunk.end) this.chunks.shift();
+    args.commandEnd = words.getInt32(start + 8);
     return commands.all[words.getInt32(start)];
   }
 }

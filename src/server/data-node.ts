@@ -32,6 +32,8 @@ import { DeprecatedDataNode } from './deprecated';
 import { Dispatch } from './dispatch';
 import { Gate } from './gate';
 import { MemoryGauge } from './memory-gauge';
+import type { SlotGate } from './moves/slot-gate';
+import { SlotMoves } from './moves/slot-moves';
 import { isOverOutputLimit } from './output-limit';
 import { Persistence } from './persistence/persistence';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
@@ -102,12 +104,16 @@ export class DataNode extends DeprecatedDataNode {
   downgrader: Downgrader | null = null;
   /** The connection to the config servers; null if the node has none. */
   readonly controlPlane: ControlPlaneClient | null;
+  /** Null without config servers. */
+  readonly moves: SlotMoves | null;
   /** Prepares the end of the node. */
   readonly gracefulShutdown: Shutdown;
   /** The states in which commands are refused. Call `statesChanged` after changing one. */
   readonly states = new Gate();
   /** `states` if commands are refused at present; else null. */
   gate: Gate | null = null;
+  /** Null unless slots of this node are moving or have just left. */
+  slotGate: SlotGate | null = null;
   readonly processGauge = new ProcessGauge();
   readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
@@ -180,6 +186,7 @@ export class DataNode extends DeprecatedDataNode {
     this.persistence = new Persistence(this);
     this.replication = new Replication(this);
     this.controlPlane = values['config-servers'].length > 0 ? new ControlPlaneClient(this) : null;
+    this.moves = this.controlPlane === null ? null : new SlotMoves(this);
     this.replyGate = new ReplyGate(this.controlPlane?.guard ?? null);
     this.gracefulShutdown = new Shutdown(this);
     this.keyEvents = new KeyEvents(this);
@@ -339,6 +346,8 @@ export class DataNode extends DeprecatedDataNode {
 
   isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
     if (this.suspension.isActive) return this.suspension.holds(session, spec);
+    if (this.slotGate !== null && args !== undefined && this.slotGate.holds(spec, args, session.transaction))
+      return true;
     if (this.pauses.mode === 'none') return false;
     const runsScript = (spec.flags & FLAG_RUNS_SCRIPT) !== 0 && args !== undefined;
     return this.pauses.holds(session, spec, runsScript ? this.scripting.flagsOf(spec, args) : spec.flags);
@@ -412,7 +421,9 @@ export class DataNode extends DeprecatedDataNode {
   }
 
   private measureTurn(): void {
-    this.statistics.sawTurn(this.world.clock.monotonicMs() - this.turnStartMs);
+    const durationMs = this.world.clock.monotonicMs() - this.turnStartMs;
+    this.statistics.sawTurn(durationMs);
+    this.moves?.meter.sawTurn(durationMs, this.statistics.commands, this.dispatch.lastSession);
   }
 
   /**

@@ -2,7 +2,7 @@
  * Dispatch: the only path from a parsed command to its handler.
  *
  * Commands of clients, of a file that is loaded, and of the master's stream all take this path. The checks come in
- * Redis' order: the command exists, arity, permission, authentication, ACL, state of the node, memory. A command that
+ * Redis' order: the command exists, arity, permission, authentication, ACL, state of the node, slot, memory. A command that
  * passes runs, or is queued after MULTI. EXEC runs the queued commands after only the check of the ACL. Commands from a
  * file or from the master (`replay`, see replay.ts) passed them where they first ran.
  *
@@ -141,6 +141,7 @@ export class Dispatch {
         return;
       }
     }
+    if (node.slotGate !== null && this.isMisplaced(session, spec, args)) return;
     const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
     if (needsMemory && node.isOutOfMemory()) {
       this.reject(session, spec, OUT_OF_MEMORY);
@@ -172,6 +173,13 @@ export class Dispatch {
   private isDenied(session: Session, spec: CommandSpec, args: ReceivedCommand, prefix = 'NOPERM'): boolean {
     const reason = this.node.access.reasonAgainst(session, spec, args);
     if (reason !== null) this.reject(session, spec, `${prefix} ${reason}`);
+    return reason !== null;
+  }
+
+  /** Refuses a command for a slot that is moving, or has moved. */
+  private isMisplaced(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
+    const reason = this.node.slotGate?.reasonAgainst(spec, args, session.transaction) ?? null;
+    if (reason !== null) this.reject(session, spec, reason);
     return reason !== null;
   }
 
@@ -239,7 +247,7 @@ export class Dispatch {
   retry(session: Session, parked: Parked): void {
     const { spec, args } = parked;
     this.node.pushes.flush();
-    if (this.isDenied(session, spec, args)) return;
+    if (this.isDenied(session, spec, args) || this.isMisplaced(session, spec, args)) return;
     if ((spec.flags & FLAG_DENYOOM) !== 0 && this.node.isOutOfMemory()) {
       this.reject(session, spec, OUT_OF_MEMORY);
       return;

@@ -226,3 +226,4 @@ export function tooLongAddress(bytes: number): string {
 export const RULES_CHANGED =
   'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. ' +
   'This command is no longer allowed for the following reason:';
+export const NOT_MANAGED = 'ERR This server is not managed by config servers.';

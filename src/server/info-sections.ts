@@ -25,6 +25,7 @@ import {
   type Sections,
 } from '../metrics';
 import { controlPlaneFields } from './control/info';
+import { moveFields } from './moves/info';
 import type { DataNode } from './data-node';
 import { persistenceFields } from './persistence/info';
 import { replicationFields, replicationMemoryFields } from './replication/info';
@@ -255,6 +256,7 @@ function slotcacheFields(node: DataNode): Fields {
     ...ownFields(node, node.statistics),
     slotcache_arena_used_bytes: usedBytes,
     slotcache_arena_committed_bytes: committedBytes,
+    ...(node.moves !== null && moveFields(node.moves)),
   };
 }
 

@@ -84,7 +84,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   }
 
   received(buffer: Uint8Array, start: number, end: number): void {
-    if (this.closing) return;
+    if (this.closing) return this.diverted?.(buffer, start, end);
     const { node } = this;
     const startMs = node.beginBatch();
     this.lastActiveMs = startMs;
@@ -376,7 +376,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     node.statistics.outputBytes += out.length;
     node.statistics.writes++;
     out.flush(connection);
-    if (this.closing) {
+    if (this.closing && this.diverted === null) {
       connection.end();
     } else if (connection.unsentBytes > 0) {
       node.checkOutputLimit(this);

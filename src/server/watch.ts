@@ -71,6 +71,12 @@ export class Watches implements KeyspaceObserver {
     return watcher.isTouched;
   }
 
+  /** Counts the watched keys that pass the test as changed. */
+  touchWhere(test: (key: Uint8Array) => boolean): void {
+    for (const names of this.watchersOf)
+      for (const [name, watchers] of names) if (test(Buffer.from(name, 'latin1'))) this.touch(watchers);
+  }
+
   keyChanging(database: Database, key: Bytes): void {
     const names = this.watchersOf[database.index];
     if (names.size > 0) this.touch(names.get(key.toLatin1()));

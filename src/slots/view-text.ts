@@ -7,6 +7,7 @@
  * control plane. Any fault raises a CacheError BAD_VIEW that names the path of the value.
  */
 import { DUAL_WRITE_MODES, DUAL_WRITE_PHASES, type DualWrite } from './dual-write';
+import type { Leftovers, SlotMove } from './moves';
 import { SLOT_COUNT } from './slot-of';
 import {
   GROUP_MEMBERS_MAX,
@@ -31,6 +32,13 @@ export interface ViewParts {
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users?: readonly string[];
   readonly dualWrite?: DualWrite | null;
+  /**
+   * The owners of held slots. They are not in `slots`, so that a proxy that cannot hold slots refuses their commands,
+   * and does not write to a former owner.
+   */
+  readonly held?: readonly SlotRange[];
+  readonly moves?: readonly SlotMove[];
+  readonly leftovers?: readonly Leftovers[];
 }
 
 /** An owner needs at least one slot, so more groups than slots make no sense. */
@@ -49,6 +57,9 @@ export function readViewParts(source: unknown): ViewParts {
     rules: texts(view['rules'], 'rules'),
     users: texts(view['users'], 'users'),
     dualWrite: view['dualWrite'] === undefined ? null : readDualWrite(record(view['dualWrite'], 'dualWrite')),
+    held: list(view['held'] ?? [], 'held', SLOT_COUNT).map(readRange),
+    moves: list(view['moves'] ?? [], 'moves', SLOT_COUNT).map(readMove),
+    leftovers: list(view['leftovers'] ?? [], 'leftovers', GROUPS_MAX).map(readLeftovers),
   };
 }
 
@@ -94,6 +105,31 @@ function readDualWrite(fields: Record<string, unknown>): DualWrite {
     verification: number(fields['verification'], 'dualWrite.verification'),
     version: number(fields['version'], 'dualWrite.version'),
   };
+}
+
+function readMove(value: unknown, index: number): SlotMove {
+  const path = `moves[${index}]`;
+  const move = record(value, path);
+  const numberAt = (name: string): number => number(move[name], `${path}.${name}`);
+  const textAt = (name: string): string => text(move[name], `${path}.${name}`);
+  return {
+    id: numberAt('id'),
+    attempt: numberAt('attempt'),
+    hold: numberAt('hold'),
+    slots: textAt('slots'),
+    source: numberAt('source'),
+    target: numberAt('target'),
+    exporter: textAt('exporter'),
+    importer: textAt('importer'),
+    latencyPercent: numberAt('latencyPercent'),
+    pendingMb: numberAt('pendingMb'),
+  };
+}
+
+function readLeftovers(value: unknown, index: number): Leftovers {
+  const path = `leftovers[${index}]`;
+  const { group, slots } = record(value, path);
+  return { group: number(group, `${path}.group`), slots: text(slots, `${path}.slots`) };
 }
 
 function readRange(value: unknown, index: number): SlotRange {

@@ -10,6 +10,7 @@
  * - A group has exactly one master, or no members at all. A group that owns slots has a master, so
  *   requests for an assigned slot always have a destination.
  * - A slot has one owner or none.
+ * - A moving slot belongs to the source of its one move, and a group has no leftovers in slots that it owns or receives.
  * - While a change of master is in progress, the group's state is not `serving`. The epoch grew when
  *   the change began, which ended the rights of the former master.
  * - No epoch is greater than the version. A new group starts with the version as its epoch. Thus, if the number
@@ -30,7 +31,9 @@ import {
   type Member,
   type MemberParts,
 } from './groups';
+import type { Leftovers, SlotMove } from './moves';
 import { SlotRules } from './rules';
+import { parseSlots } from './slot-list';
 import { SLOT_COUNT, type SlotId } from './slot-of';
 import { GROUPS_MAX, readViewParts, USERS_MAX, type SlotRange, type ViewParts } from './view-text';
 
@@ -50,11 +53,24 @@ export class ClusterView {
   readonly dualWrite: DualWrite | null;
   /** The external server of the dual write. It is not among `groups`. */
   readonly external: Group | null;
+  readonly moves: readonly SlotMove[];
+  readonly leftovers: readonly Leftovers[];
   private readonly groupsById = new Map<number, Group>();
   private readonly owners = new Int16Array(SLOT_COUNT).fill(GROUP_NONE);
 
   /** @throws CacheError BAD_VIEW if the parts are inconsistent */
-  constructor({ version, groups, slots, rules, users = [], dualWrite = null }: ViewParts) {
+  constructor(parts: ViewParts) {
+    const {
+      version,
+      groups,
+      slots,
+      rules,
+      users = [],
+      dualWrite = null,
+      held = [],
+      moves = [],
+      leftovers = [],
+    } = parts;
     if (!Number.isSafeInteger(version) || version < 0) refuse(`a view cannot have the version ${version}`);
     if (groups.length > GROUPS_MAX) refuse(`a view has at most ${GROUPS_MAX} groups`);
     if (users.length > USERS_MAX) refuse(`a cluster has at most ${USERS_MAX} users`);
@@ -73,7 +89,10 @@ export class ClusterView {
         groupByMember.set(member.id, group.id);
       }
     }
-    for (const range of slots) this.assign(range);
+    for (const range of [...slots, ...held]) this.assign(range);
+    this.moves = moves;
+    this.leftovers = leftovers;
+    this.checkMoves();
     this.dualWrite = dualWrite;
     this.external = dualWrite === null ? null : externalGroupOf(dualWrite, slots);
     if (groupByMember.has(this.external?.master!.id ?? ''))
@@ -90,6 +109,14 @@ export class ClusterView {
 
   /** The parts in canonical form: equal views produce equal JSON text. */
   toJSON(): ViewParts {
+    const { heldSlots, owners } = this;
+    if (heldSlots.length === 0) return this.parts();
+    const rangesWhere = (isHeld: boolean): SlotRange[] =>
+      rangesOf(owners.map((owner, slot) => (heldSlots.includes(slot as SlotId) === isHeld ? owner : GROUP_NONE)));
+    return { ...this.parts(), slots: rangesWhere(false), held: rangesWhere(true) };
+  }
+
+  private parts(): ViewParts {
     return {
       version: this.version,
       groups: this.groups.map(({ id, epoch, engine, state, members }) => ({
@@ -103,12 +130,14 @@ export class ClusterView {
       ...(this.rules.texts.length > 0 ? { rules: this.rules.texts } : {}),
       ...(this.users.length > 0 ? { users: this.users } : {}),
       ...(this.dualWrite === null ? {} : { dualWrite: this.dualWrite }),
+      ...(this.moves.length > 0 ? { moves: this.moves } : {}),
+      ...(this.leftovers.length > 0 ? { leftovers: this.leftovers } : {}),
     };
   }
 
   /** The next view, with these parts replaced. */
   with(changes: Partial<ViewParts>): ClusterView {
-    return new ClusterView({ ...this.toJSON(), version: this.version + 1, ...changes });
+    return new ClusterView({ ...this.parts(), version: this.version + 1, ...changes });
   }
 
   /** The group with that number, or null. */
@@ -131,6 +160,15 @@ export class ClusterView {
     const slots: SlotId[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) if (this.owners[slot] === group) slots.push(slot as SlotId);
     return slots;
+  }
+
+  /** The slots whose commands proxies must hold back. */
+  get heldSlots(): SlotId[] {
+    return this.moves.flatMap(({ hold, slots }) => (hold === 0 ? [] : parseSlots(slots)));
+  }
+
+  leftoversOf(group: number): SlotId[] {
+    return this.leftovers.flatMap((each) => (each.group === group ? parseSlots(each.slots) : []));
   }
 
   /** Adds an empty group. */
@@ -240,6 +278,23 @@ export class ClusterView {
 
   private requireGroup(id: number): Group {
     return this.groupsById.get(groupId(id)) ?? refuse(`there is no group ${id}`);
+  }
+
+  private checkMoves(): void {
+    const targets = new Map<SlotId, number>();
+    for (const { slots, source, target } of this.moves) {
+      if (this.requireGroup(target).master === null || source === target)
+        refuse(`group ${target} cannot receive slots`);
+      for (const slot of parseSlots(slots)) {
+        if (this.owners[slot] !== source || targets.has(slot)) refuse(`slot ${slot} cannot move from group ${source}`);
+        targets.set(slot, target);
+      }
+    }
+    for (const { group, slots } of this.leftovers) {
+      this.requireGroup(group);
+      const own = parseSlots(slots).find((slot) => this.owners[slot] === group || targets.get(slot) === group);
+      if (own !== undefined) refuse(`group ${group} is still removing former keys of slot ${own}`);
+    }
   }
 
   private assign([from, to, id]: SlotRange): void {

@@ -25,3 +25,4 @@ export {
 } from './settings';
 export { ViewLink, type ViewFollower } from './view-link';
 export { EXTERNAL_REACHABLE, MIRROR_STATES, type MirrorReport, type Verification } from './mirror-report';
+export { EXPORT_PHASES, HOLDS_SLOTS, WAIT_KEY, type ExportReport, type LeftoversReport } from './move-reports';

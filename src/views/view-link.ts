@@ -55,7 +55,7 @@ export interface ViewFollower {
   knownVersion(): number;
   /** The password for the config servers; empty for none. */
   password(): string;
-  /** What it has to say about a dual write; null if it knows of none, because older config servers refuse it. */
+  /** What it has to say about a dual write or a move; null if it knows of none, because older config servers refuse it. */
   report?(): string | null;
   /**
    * Returns the command that registers the follower; null if it need not register. It is sent over the first

@@ -12,6 +12,7 @@ import { discoveryCommands } from './discovery';
 import { toAnyGroup } from './fan-out';
 import { orChangeListeners } from './listener-config';
 import type { LocalCommand, LocalCommands } from './local-call';
+import { keys } from './own-keys';
 import { publisherCommands, subscriberCommands } from './pubsub';
 import { scan } from './scan';
 import { runScript, scriptCommands } from './scripts';
@@ -62,7 +63,7 @@ const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
       EXEC: exec,
     },
   ],
-  ['all_groups', { ...allGroupCommands, ...scriptCommands, ...subscriberCommands, SCAN: scan }],
+  ['all_groups', { ...allGroupCommands, ...scriptCommands, ...subscriberCommands, KEYS: keys, SCAN: scan }],
   [
     'pinned',
     { ...forAll(({ flags }) => (flags & FLAG_BLOCKING) !== 0, block), WAIT: wait, WAITAOF: wait, WATCH: watch },

@@ -1,54 +1,127 @@
 /**
- * SCAN over all groups, one after the other in the order of their numbers.
+ * SCAN over all groups.
  *
  * A cursor has three parts: the number of the group, the lowest three bits of its epoch, and the server's cursor in 42
  * bits. So the proxy keeps no state, and a scan can continue through another proxy. A server's cursor means nothing to
- * its successor, so after a change of master the group is scanned again: keys may come twice, but none is missed. If
- * the group is gone, the scan continues with the next one. After a switch of a dual write it begins again.
+ * another server, so after a change of master a part is scanned again: keys may come twice, but none is missed.
+ *
+ * Our own servers scan slot by slot, and their cursor shows the slot. So a cluster of them is scanned in the order of the
+ * slots, whichever group has them, and misses no key while slots move. With stock servers the groups are scanned in the
+ * order of their numbers. After a switch of a dual write, the scan begins again.
  */
 import { ascii, stringOfBytes } from '../../base';
 import { encodeCommand, type ReplyWriter } from '../../resp';
-import type { Group } from '../../slots';
+import type { Group, SlotId } from '../../slots';
 import { argumentsOf } from '../clients/well-formed';
 import { BAD_PART, INVALID_CURSOR } from '../error-replies';
+import type { ProxyNode } from '../proxy-node';
+import type { Backend } from '../servers/backend';
 import { contentOf, elementsOf, errorTextOf, isError } from '../servers/replies';
 import { ask } from './fan-out';
 import type { LocalCall } from './local-call';
+import { arrayOf, keysWhere, showsForeignKeys } from './own-keys';
 import type { Merger } from './split';
 
 /** Cursors of our servers, and of any Redis outside a Redis Cluster, are below this. */
 const SERVER_CURSORS = 2n ** 42n;
+/** Those of one slot at our servers. */
+const SLOT_CURSORS = 2n ** 32n;
 /** With group numbers below 256 the whole cursor fits into a double, in which node-redis 4 keeps it. */
 const STAMPS = 8;
 /** Clients read a cursor as an unsigned integer of 64 bits. */
 const CURSORS = 2n ** 64n;
 const NO_KEYS = ascii('*0\r\n');
 
+/** The part of a scan that one server answers. Cursors are those of the server, except for `after`. */
+interface Stretch {
+  readonly server: Backend;
+  readonly first: bigint;
+  readonly from: bigint;
+  readonly end: bigint;
+  /** The client's cursor for the next stretch. */
+  readonly after: bigint;
+  /** Null if all keys of the server belong to it. */
+  readonly includes: ((slot: SlotId) => boolean) | null;
+}
+
 export function scan(call: LocalCall): void {
   const { node, reply, session } = call;
+  const { view } = node.router;
   const words = argumentsOf(call.args);
   const cursor = cursorOf(words[1], CURSORS);
-  const owners = [...node.backends.owners(reply.protocol)].sort((a, b) => a.group.id - b.group.id);
+  const owners = node.backends.owners(reply.protocol);
   if (cursor === null || owners.length === 0) return session.refuse(cursor === null ? INVALID_CURSOR : node.noOwner);
-  const found = owners.findIndex(({ group }) => group.id >= Math.floor(Number(cursor / SERVER_CURSORS) / STAMPS));
-  if (found < 0 && node.external.group === null) return replyPage(reply, 0n, NO_KEYS);
-  const at = Math.max(0, found);
-  const start = startOf(owners[at].group);
-  const nextStart = at + 1 < owners.length ? startOf(owners[at + 1].group) : 0n;
-  // An external server may be the proxy of another cluster.
-  const limit = node.external.isAt(owners[at].member) ? CURSORS - start : SERVER_CURSORS;
-  const ofServer = cursor >= start && cursor < start + limit ? cursor - start : 0n;
+  const areAllOurs = node.external.group === null && owners.every(({ group }) => group.engine === 'slotcache');
+  // A cursor of a group that owns no slots may be one of a stock server, which shows no slot.
+  const isOfStock = view.group(groupOf(cursor))?.engine === 'redis';
+  const stretch = areAllOurs
+    ? stretchBySlot(node, reply.protocol, isOfStock ? 0n : cursor)
+    : stretchByGroup(node, owners, cursor);
+  if (stretch === null) return replyPage(reply, 0n, NO_KEYS);
+  const { after, end, first, from, includes, server } = stretch;
+  const start = startOf(server.group);
   const merge: Merger = ([part], writer) => {
     const [text, keys] = elementsOf(part);
-    const next = cursorOf(contentOf(text), limit);
+    // An external server may be the proxy of another cluster.
+    const next = cursorOf(contentOf(text), node.external.isAt(server.member) ? CURSORS - start : SERVER_CURSORS);
     // An empty page makes the client ask the next master.
     if (errorTextOf(part).startsWith('UNKNOWNOUTCOME') && node.isFollower && start > 0n)
-      replyPage(writer, start, NO_KEYS);
-    else if (isError(part)) writer.raw(part);
-    else if (next === null || keys === undefined) writer.error(BAD_PART);
-    else replyPage(writer, next === 0n ? nextStart : start + next, keys);
+      return replyPage(writer, start + first, NO_KEYS);
+    if (isError(part)) return writer.raw(part);
+    if (next === null || keys === undefined) return writer.error(BAD_PART);
+    const isLast = next === 0n || next >= end;
+    const isFiltered = includes !== null && (isLast || !areAllOurs);
+    replyPage(writer, isLast ? after : start + next, isFiltered ? arrayOf(keysWhere(view, keys, includes)) : keys);
   };
-  ask(session, [owners[at]], merge, encodeCommand(['SCAN', String(ofServer), ...words.slice(2)]));
+  ask(session, [server], merge, encodeCommand(['SCAN', String(from), ...words.slice(2)]));
+}
+
+/** Consecutive slots of one group. */
+function stretchBySlot({ backends, router }: ProxyNode, protocol: 2 | 3, cursor: bigint): Stretch | null {
+  const ranges = router.view.ranges();
+  const slot = Number((cursor % SERVER_CURSORS) / SLOT_CURSORS);
+  const at = ranges.findIndex(([, to]) => to >= slot);
+  if (at < 0) return null;
+  const [from, to, group] = ranges[at];
+  const server = backends.ofGroup(group, protocol)!;
+  const first = BigInt(Math.max(from, slot)) * SLOT_CURSORS;
+  const ofServer = cursor - startOf(server.group);
+  const next = ranges.at(at + 1);
+  return {
+    server,
+    first,
+    from: ofServer >= first && ofServer < SERVER_CURSORS ? ofServer : first,
+    end: BigInt(to + 1) * SLOT_CURSORS,
+    after: next === undefined ? 0n : startOf(router.view.group(next[2])!) + BigInt(next[0]) * SLOT_CURSORS,
+    includes: ranges.slice(at + 1).some((range) => range[2] === group) ? (each) => each <= to : null,
+  };
+}
+
+/** If the group of the cursor is gone, the next one. */
+function stretchByGroup(
+  { external, router: { view } }: ProxyNode,
+  servers: readonly Backend[],
+  cursor: bigint,
+): Stretch | null {
+  const owners = [...servers].sort((a, b) => a.group.id - b.group.id);
+  const found = owners.findIndex(({ group }) => group.id >= groupOf(cursor));
+  if (found < 0 && external.group === null) return null;
+  const at = Math.max(0, found);
+  const server = owners[at];
+  const ofServer = cursor - startOf(server.group);
+  const end = external.isAt(server.member) ? CURSORS : SERVER_CURSORS;
+  return {
+    server,
+    first: 0n,
+    from: ofServer >= 0n && ofServer < end ? ofServer : 0n,
+    end,
+    after: at + 1 < owners.length ? startOf(owners[at + 1].group) : 0n,
+    includes: showsForeignKeys(view, server.group) ? (slot) => view.ownerOf(slot)?.id === server.group.id : null,
+  };
+}
+
+function groupOf(cursor: bigint): number {
+  return Math.floor(Number(cursor / SERVER_CURSORS) / STAMPS);
 }
 
 function startOf({ epoch, id }: Group): bigint {

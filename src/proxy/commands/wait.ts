@@ -5,17 +5,16 @@
  * must not block. So a pinned connection first makes a write of its own, which is later in the stream and leaves no
  * key. If a group has failed over since the client wrote, the write may be lost, and the result is 0.
  */
+import { WAIT_KEY } from '../../views';
 import type { BlockingTask, Session } from '../clients/session';
 import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
-import { OWN_PREFIX } from '../pushes/broker';
 import type { Backend } from '../servers/backend';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { elementsOf, errorLine, integerOf, isError } from '../servers/replies';
 import type { LocalCall } from './local-call';
 
-const KEY = `${OWN_PREFIX}wait`;
-const EMPTY_WRITE = [['MULTI'], ['SET', KEY, ''], ['DEL', KEY], ['EXEC']];
+const EMPTY_WRITE = [['MULTI'], ['SET', WAIT_KEY, ''], ['DEL', WAIT_KEY], ['EXEC']];
 
 export function wait(call: LocalCall): void {
   const { node, reply, session } = call;
@@ -44,10 +43,10 @@ class Wait implements BlockingTask {
   }
 
   begin(message: Uint8Array): void {
-    const { pinned, router } = this.node;
+    const { pinned } = this.node;
     this.session.beginTask(this);
     for (const { group } of this.masters) {
-      pinned.acquire(this.session, router.view.slotsOf(group.id)[0], (link) =>
+      pinned.acquire(this.session, group, (link) =>
         typeof link === 'string' ? this.answered(errorLine(link)) : this.send(link, message),
       );
     }

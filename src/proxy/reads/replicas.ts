@@ -21,6 +21,8 @@ export class Replicas {
   isForAllClients = false;
   private readonly groups = new Map<number, ReplicaGroup>();
   private patterns: readonly Uint8Array[] = [];
+  /** A replica that is not current since then may lack keys that have moved to its group. */
+  private layoutMs = -Infinity;
   /** Null until a read could have used a replica. */
   private cancelMeasuring: (() => void) | null = null;
 
@@ -57,12 +59,14 @@ export class Replicas {
     const { backends, settings, statistics, world } = this.node;
     const master = backends.of(slot, reply.protocol);
     if (reader === null || !reader.mayUseReplica || master === null || master.group.members.length === 1) return master;
+    if (master === backends.held(reply.protocol)) return master;
     const { near, remote } = this.groups.get(master.group.id) ?? this.add(master.group);
     const writtenMs = reader.writtenByMs(slot, world.clock);
     const needsWrites = writtenMs === Infinity || (reader.readsOwnWrites ?? settings.values['read-your-writes']);
     const sinceMs = Math.max(
       this.node.beginTurn() - settings.values['read-lag-max'],
       needsWrites ? writtenMs : -Infinity,
+      this.layoutMs,
     );
 
     const replica =
@@ -85,6 +89,10 @@ export class Replicas {
       this.groups.delete(id);
       for (const backend of backends) backend.close();
     }
+  }
+
+  layoutChanged(): void {
+    this.layoutMs = this.node.world.clock.monotonicMs();
   }
 
   stop(): void {

@@ -16,7 +16,7 @@
 import { isFailpointOn } from '../../base';
 import type { ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
-import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, unreachable } from '../error-replies';
+import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, SLOT_MOVING, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { epochOf, errorOf, greetingOf, Link, type LinkOwner } from './link';
 import { Pipeline } from './pipeline';
@@ -35,6 +35,10 @@ const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
 const HEARTBEAT_MS = 1000;
 /** Masks of groups must be small integers. Groups may share a bit. */
 const GROUP_BITS = 30;
+
+export function groupBitOf(group: number): number {
+  return 1 << (group % GROUP_BITS);
+}
 
 export class Backend extends Pipeline implements LinkOwner {
   state: BackendState = 'idle';
@@ -77,7 +81,7 @@ export class Backend extends Pipeline implements LinkOwner {
     readonly protocol: 2 | 3,
   ) {
     super(node, member.id);
-    this.groupBit = 1 << (group.id % GROUP_BITS);
+    this.groupBit = groupBitOf(group.id);
   }
 
   // ── commands and replies ─────────────────────────────────────────────────────────────────────────────────────
@@ -89,6 +93,7 @@ export class Backend extends Pipeline implements LinkOwner {
 
   private whyNotReady(): string {
     if (!this.node.mayServe) return NO_LEASE;
+    if (this === this.node.backends.held(this.protocol)) return SLOT_MOVING;
     return this.group.state === 'serving' ? unreachable(this.id) : masterChanging(this.group.id);
   }
 

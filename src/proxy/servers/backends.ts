@@ -4,7 +4,7 @@
  * The table is rebuilt for each new view, so that routing a command is one array access. Connections are kept if the
  * new view still has their server as a master, with all commands in flight. Other connections are retired: their
  * commands may finish. But if a group has replaced its master, the connection to the former one is closed at once,
- * because its replies are not valid any more.
+ * because its replies are not valid any more. Held slots have a stand-in, which never connects (held-slots.ts).
  */
 import { isFailpointOn } from '../../base';
 import { SLOT_COUNT, type ClusterView, type Group, type Member, type SlotId, type SlotRouter } from '../../slots';
@@ -24,6 +24,11 @@ export class Backends {
   private readonly byName = new Map<string, Backend>();
   private owners2: readonly Backend[] = [];
   private owners3: readonly Backend[] = [];
+  /** By protocol; empty unless slots are held. */
+  private readonly standIns = new Map<2 | 3, Backend>();
+  private standInHold = 0;
+  /** By group: the `layout` in which it last lost keys. */
+  private readonly losses = new Map<number, number>();
 
   constructor(private readonly node: ProxyNode) {}
 
@@ -35,6 +40,16 @@ export class Backends {
   /** Returns the connections to the masters of all groups that own slots. Keys in other groups cannot be read. */
   owners(protocol: 2 | 3): readonly Backend[] {
     return protocol === 3 ? this.owners3 : this.owners2;
+  }
+
+  /** The stand-in for the held slots; null if there are none. */
+  held(protocol: 2 | 3): Backend | null {
+    return this.standIns.get(protocol) ?? null;
+  }
+
+  /** Whether the group still has all keys that it had in that layout. */
+  hasKept(group: number, layout: number): boolean {
+    return (this.losses.get(group) ?? 0) <= layout;
   }
 
   ofGroup(id: number, protocol: 2 | 3): Backend | null {
@@ -63,10 +78,10 @@ export class Backends {
   }
 
   /** Applies the router's new view. Connects at once to new masters, in the versions of RESP that clients use. */
-  follow(router: SlotRouter): void {
+  follow(router: SlotRouter, before: ClusterView): void {
     const ranges = router.view.ranges();
     const layoutText = JSON.stringify([ranges, router.view.rules.texts]);
-    if (layoutText !== this.layoutText) this.layout++;
+    if (layoutText !== this.layoutText) this.changeLayout(before, router.view);
     this.layoutText = layoutText;
     this.firstSlot = (ranges.at(0)?.[0] ?? 0) as SlotId;
     const unused = new Set(this.byName.values());
@@ -74,12 +89,36 @@ export class Backends {
     const isUsed3 = isUsed(this.owners3);
     this.owners2 = this.assignSlots(router, 2, this.bySlot2, unused);
     this.owners3 = this.assignSlots(router, 3, this.bySlot3, unused);
+    this.holdSlots(router.view);
     for (const backend of unused) {
       if (isReplaced(backend, router.view) && !isFailpointOn('stale-epoch-reply-accepted')) backend.close();
       else backend.retire();
     }
     if (isUsed2) for (const backend of this.owners2) backend.open();
     if (isUsed3) for (const backend of this.owners3) backend.open();
+  }
+
+  private changeLayout(before: ClusterView, view: ClusterView): void {
+    const hasNewRules = String(before.rules.texts) !== String(view.rules.texts);
+    this.layout++;
+    for (const { id } of before.groups)
+      if (hasNewRules || before.slotsOf(id).some((slot) => view.ownerOf(slot)?.id !== id))
+        this.losses.set(id, this.layout);
+  }
+
+  private holdSlots(view: ClusterView): void {
+    const { standIns } = this;
+    const move = view.moves.find(({ hold }) => hold !== 0);
+    if ((move?.hold ?? 0) !== this.standInHold) {
+      this.standInHold = move?.hold ?? 0;
+      for (const [protocol, standIn] of standIns) if (standIns.delete(protocol)) standIn.close();
+    }
+    if (move === undefined || isFailpointOn('slots-not-held')) return;
+    const group: Group = { ...view.group(move.source)!, state: 'switching' };
+    for (const protocol of [2, 3] as const) {
+      if (!standIns.has(protocol)) standIns.set(protocol, new Backend(this.node, group.master!, group, protocol));
+      for (const slot of view.heldSlots) (protocol === 3 ? this.bySlot3 : this.bySlot2)[slot] = standIns.get(protocol)!;
+    }
   }
 
   /**
@@ -148,7 +187,7 @@ export class Backends {
   }
 
   close(): void {
-    for (const backend of this.all) backend.close();
+    for (const backend of [...this.all, ...this.standIns.values()]) backend.close();
   }
 }
 

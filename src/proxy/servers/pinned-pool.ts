@@ -2,8 +2,9 @@
  * PinnedPool: connections that one client uses alone for a while: for WATCH, blocking commands and WAIT.
  *
  * They are fenced like shared connections. If a master is lost or the lease has lapsed, they are closed at once. Before
- * a planned change, and shortly before the lease ends, they are *retired*: a command in flight may finish, and a
- * blocked one is interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an element.
+ * a planned change, before their slot moves, and shortly before the lease ends, they are *retired*: a command in flight
+ * may finish, and a blocked one is interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an
+ * element.
  */
 import type { Group, Member, SlotId } from '../../slots';
 import type { Session } from '../clients/session';
@@ -30,6 +31,8 @@ export class PinnedLink extends SideLink {
   idleSinceMs = 0;
   /** It only holds a WATCH, or is in the pool. */
   isAtRest = false;
+  /** The slot for which it is in use; null in the pool, and for WAIT. */
+  slot: SlotId | null = null;
 
   constructor(
     node: ProxyNode,
@@ -48,7 +51,6 @@ interface ServerPool {
 
 export class PinnedPool {
   private readonly servers = new Map<string, ServerPool>();
-  private layout = 0;
 
   constructor(private readonly node: ProxyNode) {}
 
@@ -62,11 +64,17 @@ export class PinnedPool {
   }
 
   /**
-   * Finds an open connection to the owner of the slot, in the client's protocol and database. Waits for `hold-timeout`
+   * Finds an open connection to the owner of a slot or to a group, in the client's protocol and database. Waits for `hold-timeout`
    * at most; then the result is an error. `done` is not called if the client has disconnected.
    */
-  acquire(session: Session, slot: SlotId, done: (link: PinnedLink | string) => void): void {
+  acquire(session: Session, where: SlotId | Group, done: (link: PinnedLink | string) => void): void {
     const { backends, settings, world } = this.node;
+    const slot = typeof where === 'number' ? where : null;
+    const { protocol } = session.reply;
+    const serverNow = (): Backend | null =>
+      typeof where === 'number'
+        ? backends.of(where, protocol)
+        : (backends.ofGroup(where.id, protocol) ?? backends.any(protocol));
     const untilMs = world.clock.monotonicMs() + settings.values['hold-timeout'];
     const found = (link: PinnedLink | string): void => {
       if (typeof link === 'string') {
@@ -74,8 +82,13 @@ export class PinnedPool {
         else done(link);
       } else if (session.isClosed) {
         this.release(link);
+      } else if (serverNow()?.id !== link.member.id || serverNow() === backends.held(protocol)) {
+        // The slot has begun to move while the link was being opened.
+        this.release(link);
+        attempt();
       } else {
         link.isAtRest = false;
+        link.slot = slot;
         link.select(session.database);
         done(link);
       }
@@ -83,7 +96,7 @@ export class PinnedPool {
     const attempt = (): void => {
       if (session.isClosed) return;
       this.node.beginTurn();
-      const backend = backends.of(slot, session.reply.protocol);
+      const backend = serverNow();
       if (backend === null) done(this.node.noOwner);
       else if (backend.isAllowed && backend.state !== 'broken') this.take(backend, found);
       else (backend.isParking ? found : done)(backend.refusal());
@@ -95,6 +108,7 @@ export class PinnedPool {
   release(link: PinnedLink): void {
     if (link.isRetired || link.isClosed) return link.close();
     link.isBlocked = false;
+    link.slot = null;
     link.isAtRest = true;
     link.idleSinceMs = this.node.world.clock.monotonicMs();
     this.servers.get(link.member.id)!.idle.push(link);
@@ -119,16 +133,18 @@ export class PinnedPool {
   }
 
   /** Must be called when the view or the lease has changed. */
-  review(): void {
-    const { backends, mayServe, router } = this.node;
+  review(hasNewRules = false): void {
+    const { mayServe, router } = this.node;
+    const { heldSlots } = router.view;
+    const isLeaving = ({ group, slot }: PinnedLink): boolean =>
+      slot !== null && (hasNewRules || heldSlots.includes(slot) || router.groupOf(slot)?.id !== group.id);
     for (const link of this.all) {
       const now = router.view.group(link.group.id);
       const isSwitching = now?.state === 'switching';
       if (now === null || now.master?.id !== link.member.id || now.epoch > link.group.epoch + Number(isSwitching))
         link.close();
-      else if (now.state !== 'serving' || !mayServe || this.layout !== backends.layout) this.retire(link);
+      else if (now.state !== 'serving' || !mayServe || isLeaving(link)) this.retire(link);
     }
-    this.layout = backends.layout;
   }
 
   closeAllTo({ id }: Member): void {

@@ -39,9 +39,14 @@ export class PushLinks {
 
   /** @param isLate whether clients already rely on the links that are missing */
   follow(isLate = true): void {
-    const masters = this.isWanted ? this.node.backends.masters : [];
+    const { backends, router } = this.node;
+    // Another proxy may publish at a new owner before this one has the view that says so.
+    const future = router.view.moves
+      .filter(({ target }) => backends.ofGroup(target, 2) === null)
+      .map(({ target }) => router.view.group(target)!.master!);
+    const masters = this.isWanted ? [...backends.masters, ...future] : [];
     for (const [id, link] of this.links) if (!masters.some((master) => master.id === id)) link.close();
-    for (const master of masters) if (!this.links.has(master.id)) this.open(master, isLate);
+    for (const master of masters) if (!this.links.has(master.id)) this.open(master, isLate && !future.includes(master));
   }
 
   /** Whether the link to this server is new, and will probably be ready soon. */

@@ -100,12 +100,17 @@ export class Retries {
       this.waiting.add({ from, layout: this.node.backends.layout, retries: retries.filter(({ isOver }) => !isOver) });
   }
 
+  /** Whether commands wait to be sent to this group again. */
+  waitFor(group: number): boolean {
+    return [...this.waiting].some(({ from }) => from.group.id === group);
+  }
+
   /** Must be called when a server has become ready or has stopped parking commands, before clients send to it. */
   review(): void {
     const { backends } = this.node;
     for (const loss of this.waiting) {
       const { from, layout, retries } = loss;
-      const master = layout === backends.layout ? backends.ofGroup(from.group.id, from.protocol) : null;
+      const master = backends.hasKept(from.group.id, layout) ? backends.ofGroup(from.group.id, from.protocol) : null;
       if (master !== null && !master.isReady && master.isParking) {
         master.commandWaits();
         continue;

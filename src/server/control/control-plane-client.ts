@@ -49,6 +49,8 @@ export class ControlPlaneClient implements ViewFollower {
   epoch = 0;
   /** Version of the newest known view; −1 for none. */
   viewVersion = -1;
+  /** It is older than `viewVersion` while the answer to a renewal has overtaken a view. */
+  newestView: ClusterView | null = null;
   /** The writes that were discarded by the last demotion since the start; null if there was none. */
   lastDemotion: Demotion | null = null;
   /** How connections to config servers are opened. A simulation replaces it. */
@@ -83,11 +85,13 @@ export class ControlPlaneClient implements ViewFollower {
     this.guard.start();
     this.link = new ViewLink(world, servers, this, this.connect);
     this.link.start();
+    this.node.moves!.start();
   }
 
   stop(): void {
     this.guard.stop();
     this.writeFreeze.end();
+    this.node.moves!.stop();
     this.link?.stop(null, () => undefined);
   }
 
@@ -104,6 +108,10 @@ export class ControlPlaneClient implements ViewFollower {
     return this.link?.connectedTo ?? null;
   }
 
+  renewNow(): void {
+    this.link?.renewNow();
+  }
+
   // ── ViewFollower ─────────────────────────────────────────────────────────────────────────────────────────────
 
   get runId(): string {
@@ -111,7 +119,7 @@ export class ControlPlaneClient implements ViewFollower {
   }
 
   knownVersion(): number {
-    return this.viewVersion;
+    return this.newestView?.version ?? -1;
   }
 
   password(): string {
@@ -131,6 +139,8 @@ export class ControlPlaneClient implements ViewFollower {
     const { version } = view;
     const state = view.group(this.group)?.state ?? 'serving';
     this.viewVersion = Math.max(this.viewVersion, version);
+    if (version > this.knownVersion()) this.newestView = view;
+    this.node.moves!.review();
     this.link?.viewInForce(version, state === 'serving');
   }
 
@@ -142,6 +152,7 @@ export class ControlPlaneClient implements ViewFollower {
     }
     this.guard.answered(sentMs);
     this.consider(answer, sentMs, arrivedMs);
+    if (answer.viewVersion <= this.node.moves!.view.version) this.node.moves!.viewConfirmed(sentMs);
   }
 
   private consider(answer: ServerLeaseAnswer, sentMs: number, arrivedMs: number): void {
@@ -165,6 +176,8 @@ export class ControlPlaneClient implements ViewFollower {
       this.epoch = answer.epoch;
     }
     this.setDuty(answer.duty);
+    // Before the lease, under which waiting commands and the removal of leftovers go on.
+    this.node.moves!.review();
     if (answer.duty === 'serve') {
       this.serve();
       this.guard.renewed(sentMs, answer.leaseMs, arrivedMs);
@@ -234,6 +247,7 @@ export class ControlPlaneClient implements ViewFollower {
   roleChanged(): void {
     this.ignoreBeforeMs = this.node.world.clock.monotonicMs();
     this.waitsForRole = false;
+    this.node.tasks.betweenCommands(() => this.node.moves!.review());
     if (!this.node.replication.isReplica) {
       this.guard.awaitFirstLease();
       return;
@@ -251,7 +265,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (epoch < this.epoch) return `the epoch of group ${this.group} is ${this.epoch}, not ${epoch}`;
     if (epoch > this.epoch) {
       this.guard.suspend();
-      this.link?.renewNow();
+      this.renewNow();
     }
     return null;
   }

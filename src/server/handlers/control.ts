@@ -8,9 +8,9 @@
  */
 import { containerHelp, type Handlers, type server } from '../../commands';
 import type { ControlPlaneClient } from '../control/control-plane-client';
+import { NOT_MANAGED } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
 
-const NOT_MANAGED = 'ERR This server is not managed by config servers.';
 const NOT_A_MASTER = 'ERR This server is not a master.';
 const HOLD_MS_MAX = 600_000;
 

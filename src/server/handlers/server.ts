@@ -15,6 +15,7 @@ import { databaseHandlers } from './keyspace-wide';
 import { latencyHandlers } from './latency';
 import { memoryHandlers } from './memory';
 import { memoryReportHandlers } from './memory-reports';
+import { moveHandlers } from './moves';
 import { persistenceHandlers } from './persistence';
 import { replicasHandlers } from './replicas';
 import { rolesHandlers } from './roles';
@@ -34,6 +35,7 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...latencyHandlers,
   ...memoryHandlers,
   ...memoryReportHandlers,
+  ...moveHandlers,
   ...persistenceHandlers,
   ...replicasHandlers,
   ...rolesHandlers,

@@ -170,6 +170,7 @@ export class Replication {
   private acknowledged(): void {
     this.quorum.acknowledged();
     this.waits.check();
+    this.node.moves?.importer?.flush();
     this.node.tasks.outsideScripts(this.checkFailover);
     this.node.gracefulShutdown.check();
   }

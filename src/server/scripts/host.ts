@@ -11,6 +11,7 @@ import type { BackgroundTasks } from '../background-tasks';
 import type { Blocking } from '../blocking';
 import type { Gate } from '../gate';
 import type { MemoryGauge } from '../memory-gauge';
+import type { SlotGate } from '../moves/slot-gate';
 import type { Pauses } from '../pauses';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
@@ -28,6 +29,7 @@ export interface ScriptHost {
   readonly tracing: Tracing;
   readonly access: AccessControl;
   readonly memory: MemoryGauge;
+  readonly slotGate: SlotGate | null;
   readonly blocking: Blocking;
   readonly pauses: Pauses;
   readonly tasks: BackgroundTasks;

@@ -1,0 +1,65 @@
+/**
+ * `cachectl import`: moves a whole Redis into the cluster by the steps of a dual write: start, copy, verify, and on request
+ * the switch. The old server keeps its data. Each step is read from the cluster, so the command can be repeated.
+ */
+import { pause } from './caller';
+import { progressOf, type Dialogue } from './dialogue';
+import { EXIT, Failure } from './failure';
+import { countText } from './move-texts';
+import { flag, type Verb, type VerbOptions } from './verb';
+import { verify } from './verification';
+
+const POLL_MS = 250;
+
+/** The fields of DUALWRITE SHOW. */
+type Shown = Readonly<{
+  mode: string;
+  source?: string;
+  state: string;
+  problem: string;
+  scanned: number;
+  copied: number;
+  queued: number;
+}>;
+
+export const IMPORT_VERB: Verb = {
+  name: 'import',
+  syntax: '<address>',
+  description: 'copy a whole Redis into this cluster, keep the copy current, and verify it; needs a cache-mirror',
+  options: [
+    ['--switch', 'then let this cluster answer, and end the import; all clients must use the proxies by then'],
+    ['--force', 'even if this cluster has keys, which will be replaced'],
+  ],
+  kind: 'long',
+  words: ([address], { force }) => ['DUALWRITE', 'START', 'FROM', address, ...flag('FORCE', force)],
+  steps: importAll,
+};
+
+async function importAll(dialogue: Dialogue, start: readonly string[], options: VerbOptions): Promise<void> {
+  const address = start[3];
+  const show = async (): Promise<Shown> => (await dialogue.ask(['DUALWRITE', 'SHOW'], 'always')) as Shown;
+  if ((await show()).source !== address) await dialogue.ask(start, 'with-id');
+  await awaitCopy(dialogue, show);
+  await verify(dialogue, ['DUALWRITE', 'VERIFY']);
+  if (options.switch !== true)
+    return dialogue.say(
+      `The proxies use ${address}, and its changes are copied. When all clients use the proxies: cachectl import ${address} --switch`,
+    );
+  await dialogue.ask(['DUALWRITE', 'SET-MODE', 'target-first'], 'with-id');
+  await dialogue.ask(['DUALWRITE', 'STOP'], 'with-id');
+  dialogue.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
+}
+
+async function awaitCopy(dialogue: Dialogue, show: () => Promise<Shown>): Promise<void> {
+  const sayProgress = progressOf(dialogue);
+  let [advancedMs, before] = [performance.now(), 0];
+  for (let shown = await show(); shown.state !== 'following'; shown = await show()) {
+    const { copied = 0, mode, problem, queued = 0, scanned = 0, state } = shown;
+    if (mode === 'off') throw new Failure(EXIT.refused, 'the import was stopped');
+    if (problem === '' || copied !== before) [advancedMs, before] = [performance.now(), copied];
+    if (performance.now() - advancedMs > dialogue.timeoutMs) throw new Failure(EXIT.refused, problem);
+    const counts = `${countText(scanned)} keys compared, ${countText(copied)} copied, ${countText(queued)} differ and wait`;
+    sayProgress(`${state}: ${counts}${problem === '' ? '' : `; ${problem}`}`);
+    await pause(POLL_MS);
+  }
+}

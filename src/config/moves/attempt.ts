@@ -1,0 +1,199 @@
+/**
+ * Attempt: leads one attempt of a move to its end, on the leader. The masters copy by themselves; this class asks how
+ * far they are, and makes the hand-over:
+ *
+ *   1. When the target lags by milliseconds, `hold-slots`. Proxies hold commands for the slots back.
+ *   2. Each proxy reports the view when its earlier commands are answered, or its lease has lapsed.
+ *   3. SLOTCACHE SEAL: the source closes the slots, and the target and its replicas confirm that they have everything.
+ *   4. `give-slots`.
+ *
+ * If that takes too long, the hold is released and tried again later. Nothing here is needed by a later leader: it
+ * begins at the step that the view shows.
+ */
+import { isFailpointOn } from '../../base';
+import { parseSlots, type SlotMove } from '../../slots';
+import type { ExportReport } from '../../views';
+import { readInfo } from '../info-reader';
+import { readExportReport } from './json';
+import { movesOf, type MoveCommand } from './records';
+import type { Surroundings } from './surroundings';
+
+const POLL_MS_MIN = 2;
+const POLL_MS_MAX = 100;
+/** The pause between two questions, as a share of the time since the attempt began. */
+const POLL_SHARE = 1 / 16;
+const SEAL_POLL_MS = 1;
+/** A hold begins at a lag of this share of `move-hold-ms`. The second applies if the first is not reached in time. */
+const LAG_SHARE = 0.1;
+const LAG_SHARE_LATE = 0.5;
+const LAG_PATIENCE_MS = 1000;
+/** The share of `move-hold-ms` that the proxies may take. */
+const PROXIES_SHARE = 0.5;
+const RETRY_MS_MIN = 250;
+const RETRY_MS_MAX = 30_000;
+
+export class Attempt {
+  report: ExportReport | null = null;
+  /** Why it does not advance; else ''. */
+  why = '';
+  private readonly beganMs: number;
+  private followsSinceMs = Infinity;
+  /** When this leader proposed the present hold, or first saw it; null without one. */
+  private heldSinceMs: number | null = null;
+  private releases = 0;
+  private nextHoldMs = 0;
+  private sealedHold = 0;
+  /** For a relay: the position of the stock master's stream after the proxies have let go. */
+  private position: { readonly hold: number; readonly words: readonly (string | number)[] } | null = null;
+  private isAsking = false;
+  private askAtMs = 0;
+  private isProposing = false;
+  private cancelTimer: (() => void) | null = null;
+
+  /** @param move replaced by the driver when the view changes */
+  constructor(
+    private readonly around: Surroundings,
+    public move: SlotMove,
+    private readonly via: string,
+  ) {
+    this.beganMs = around.nowMs;
+  }
+
+  get heldMs(): number {
+    return this.heldSinceMs === null ? 0 : this.around.nowMs - this.heldSinceMs;
+  }
+
+  /** May be called at any time. */
+  advance(): void {
+    const { host } = this.around;
+    if (this.isProposing || !host.isLeader || !host.state.view.moves.includes(this.move)) return;
+    if (this.move.hold === 0) this.advanceCopy();
+    else this.advanceHold();
+  }
+
+  stop(): void {
+    this.cancelTimer?.();
+  }
+
+  private advanceCopy(): void {
+    const { around, move, report, via } = this;
+    const { nowMs } = around;
+    this.heldSinceMs = null;
+    const relay = around.relayInfo(via)?.report.runId ?? move.exporter;
+    if (relay !== move.exporter) return this.requeue(`the relay ${via} was restarted`);
+    if (report?.phase === 'broken') return this.requeue(report.problem);
+    if (report?.phase === 'overrun' && parseSlots(move.slots).length > 1) return this.requeue(report.problem, true);
+    if (report?.phase === 'overrun' || report?.phase === 'refused') return this.fail(report);
+    if (report?.phase === 'following') {
+      this.followsSinceMs = Math.min(this.followsSinceMs, nowMs);
+      this.why = report.problem || this.againstHold(report);
+      if (this.why === '') {
+        this.heldSinceMs = nowMs;
+        return this.propose({ does: 'hold-slots', attempt: move.attempt });
+      }
+    }
+    const pauseMs = Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (nowMs - this.beganMs) * POLL_SHARE));
+    this.ask(['EXPORT', move.attempt], pauseMs);
+  }
+
+  private againstHold({ lagMs }: ExportReport): string {
+    const { around, move } = this;
+    const { settings, view } = around.host.state;
+    const { nowMs } = around;
+    const share = nowMs - this.followsSinceMs < LAG_PATIENCE_MS ? LAG_SHARE : LAG_SHARE_LATE;
+    if (nowMs < this.nextHoldMs) {
+      const { reason } = movesOf(around.host.state).queue.find(({ id }) => id === move.id)!;
+      return `hold ${this.releases} was released: ${reason}; again in ${Math.ceil((this.nextHoldMs - nowMs) / 1000)} s`;
+    }
+    if (lagMs < 0) return `group ${move.target} has not confirmed the copy yet`;
+    if (lagMs > share * settings['move-hold-ms']) return `group ${move.target} lags by ${lagMs} ms`;
+    if (view.moves.some(({ hold }) => hold !== 0)) return 'another move is being handed over';
+    const proxies = isFailpointOn('old-proxy-admitted') ? '' : around.againstProxies(view.version);
+    return around.againstGroup(move.source) || around.againstGroup(move.target) || proxies;
+  }
+
+  private advanceHold(): void {
+    const { around, move } = this;
+    const { attempt, hold } = move;
+    if (this.heldSinceMs === null && isFailpointOn('hold-forgotten-by-new-leader')) return;
+    this.heldSinceMs ??= around.nowMs;
+    this.why = '';
+    const isSettled = around.leases.proxiesBehind(hold) === 0 || isFailpointOn('give-before-proxies-settled');
+    if (isSettled && (this.sealedHold === hold || isFailpointOn('give-without-seal')))
+      return this.propose({ does: 'give-slots', hold, keys: this.report?.keys ?? 0, holdMs: Math.round(this.heldMs) });
+    const limitMs = around.host.state.settings['move-hold-ms'] * (isSettled ? 1 : PROXIES_SHARE);
+    if (this.heldMs >= limitMs) {
+      const late = isSettled ? `group ${move.target} has not confirmed the end` : around.againstProxies(hold);
+      this.nextHoldMs = around.nowMs + Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.releases++);
+      return this.propose({ does: 'release-slots', hold, reason: `${late} within ${limitMs} ms` });
+    }
+    this.advanceAfter(limitMs - this.heldMs);
+    if (!isSettled) return;
+    if (this.via !== '' && this.position?.hold !== hold) return this.askPosition(hold);
+    this.ask(['SEAL', attempt, hold, ...(this.position?.words ?? [])], SEAL_POLL_MS, hold);
+  }
+
+  private get master(): string {
+    return this.around.host.state.view.group(this.move.source)!.master!.id;
+  }
+
+  /** Asks the exporter, unless the last answer is younger than `pauseMs`. */
+  private ask(words: readonly (string | number)[], pauseMs: number, hold = 0): void {
+    const { around } = this;
+    const address = this.via || this.master;
+    if (this.isAsking) return;
+    if (around.nowMs < this.askAtMs) return this.advanceAfter(this.askAtMs - around.nowMs);
+    this.isAsking = true;
+    around.ask(address, ['SLOTCACHE', ...words], (reply) => {
+      const report = readExportReport(reply);
+      this.isAsking = false;
+      this.askAtMs = around.nowMs + pauseMs;
+      this.why = typeof report === 'string' ? `${address}: ${report}` : report.problem;
+      this.report = typeof report === 'string' ? null : report;
+      if (this.report?.phase === 'sealed' && hold !== 0) this.sealedHold = hold;
+      this.advance();
+    });
+  }
+
+  private askPosition(hold: number): void {
+    if (this.isAsking) return;
+    this.isAsking = true;
+    this.around.ask(this.master, ['INFO', 'replication'], (reply) => {
+      const report = typeof reply === 'string' ? readInfo(reply)?.report : undefined;
+      this.isAsking = false;
+      if (report?.role !== 'master' || report.offset < 0) return;
+      this.position = { hold, words: [report.stream, report.offset] };
+      this.advance();
+    });
+  }
+
+  private requeue(reason: string, halves = false): void {
+    this.propose({ does: 'requeue-move', attempt: this.move.attempt, reason, halves });
+  }
+
+  /** A target that has refused one move would refuse the others too. */
+  private fail({ phase, problem }: ExportReport): void {
+    const { id, target } = this.move;
+    const { queue } = movesOf(this.around.host.state);
+    const ids = queue
+      .filter((move) => move.id === id || (phase === 'refused' && move.target === target))
+      .map((move) => move.id);
+    this.propose({ does: 'cancel-moves', ids, outcome: 'failed', reason: problem });
+  }
+
+  private propose(command: MoveCommand): void {
+    this.isProposing = true;
+    this.askAtMs = 0;
+    this.around.propose(command, () => {
+      this.isProposing = false;
+      // A report from before a hold does not justify another one.
+      if (command.does === 'release-slots' && this.report !== null) this.report = { ...this.report, lagMs: -1 };
+      this.advanceAfter(POLL_MS_MIN);
+    });
+  }
+
+  private advanceAfter(delayMs: number): void {
+    this.cancelTimer?.();
+    this.cancelTimer = this.around.host.world.timers.after(Math.ceil(delayMs), () => this.advance());
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * The commands for moving slots. commands.ts adds them to its table, and requests.ts carries them out.
+ */
+import { isAddress } from '../../views';
+import type { Declaration } from '../commands';
+import { error, operate, value, withInteger, type ConfigReply } from '../config-reply';
+import type { ConfigCommand } from '../records';
+import { MEASURES, parsePlan, type Measure } from './planning';
+import { describeMoveReport } from './progress';
+import { movesOf, type PlannedMove } from './records';
+
+/** How the moves of a request reach their targets. */
+export interface MoveRoute {
+  readonly via: string;
+  readonly clears: boolean;
+}
+
+export type MoveRequest =
+  | { readonly verb: 'change'; readonly command: ConfigCommand }
+  | { readonly verb: 'plan'; readonly by: Measure; readonly groups: readonly number[] | null }
+  | ({ readonly verb: 'move'; readonly slots: string; readonly target: number } & MoveRoute)
+  | ({ readonly verb: 'drain'; readonly group: number } & MoveRoute)
+  | ({ readonly verb: 'start'; readonly basis: string; readonly moves: readonly PlannedMove[] } & MoveRoute);
+
+const ROUTE = '[VIA host:port] [CLEAR]';
+const REPORTS_SHOWN = 20;
+/** For the measures of the masters and the question to the other config servers. */
+const PATIENCE_MS = 6000;
+
+const request = (parsed: MoveRequest): ConfigReply => operate({ does: 'moves', request: parsed });
+
+/** A change that older config servers do not know. */
+export function changeMoves(command: ConfigCommand): ConfigReply {
+  return request({ verb: 'change', command });
+}
+
+export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
+  'SLOTS MOVE': {
+    usage: `slots group ${ROUTE}`,
+    does:
+      'Moves slots (0-15,40) with their keys. VIA: the relay for a source of stock servers. CLEAR: the target first ' +
+      'removes what it has in these slots.',
+    patienceMs: PATIENCE_MS,
+    run: ({ args: [slots, group], options }) =>
+      withInteger(group, 0, (target) =>
+        withRoute(options, (route) => request({ verb: 'move', slots, target, ...route })),
+      ),
+  },
+  'REBALANCE PLAN': {
+    usage: '[BY slots|bytes|load] [GROUPS id,id,...]',
+    does: 'The moves that give each group its share by weight. Changes nothing.',
+    isRead: true,
+    patienceMs: PATIENCE_MS,
+    run({ options }) {
+      const by = MEASURES.find((each) => each === (options.get('BY') ?? 'slots').toLowerCase());
+      const groups = options.get('GROUPS');
+      if (by === undefined) return error('ERR a plan is by slots, bytes or load');
+      if (groups !== undefined && !/^\d{1,4}(?:, ?\d{1,4}){0,1023}$/.test(groups))
+        return error('ERR groups are written like 1,2,3');
+      return request({ verb: 'plan', by, groups: groups?.split(',').map(Number) ?? null });
+    },
+  },
+  'REBALANCE START': {
+    usage: `basis plan ${ROUTE}`,
+    does: 'Queues the moves of REBALANCE PLAN, unless the cluster has changed since.',
+    patienceMs: PATIENCE_MS,
+    run({ args: [basis, plan], options }) {
+      const moves = parsePlan(plan);
+      if (moves === null || !/^[0-9a-f]{12}$/.test(basis))
+        return error('ERR basis and plan must be those of REBALANCE PLAN');
+      return withRoute(options, (route) => request({ verb: 'start', basis, moves, ...route }));
+    },
+  },
+  'GROUP WEIGHT': {
+    usage: 'id weight',
+    does: 'Sets the share of a group in later plans: 0 to 1000; 100 by default.',
+    run: ({ args }) =>
+      withInteger(args[0], 0, (group) =>
+        withInteger(args[1], 0, (weight) => changeMoves({ does: 'set-weight', group, weight })),
+      ),
+  },
+  'GROUP DRAIN': {
+    usage: `id ${ROUTE}`,
+    does: 'Sets the weight of a group to 0, and moves all its slots to the others.',
+    patienceMs: PATIENCE_MS,
+    run: ({ args, options }) =>
+      withInteger(args[0], 0, (group) => withRoute(options, (route) => request({ verb: 'drain', group, ...route }))),
+  },
+  'MOVE LIST': {
+    usage: '',
+    does: 'The progress of all moves, and why they wait.',
+    isRead: true,
+    run: ({ status }) => value(status.moves?.() ?? null),
+  },
+  'MOVE REPORTS': {
+    usage: '[count]',
+    does: `The last moves that have ended (${REPORTS_SHOWN}), newest first.`,
+    isRead: true,
+    run: ({ args, state }) =>
+      withInteger(args[0] ?? String(REPORTS_SHOWN), 0, (count) =>
+        value([...movesOf(state).reports].reverse().slice(0, count).map(describeMoveReport)),
+      ),
+  },
+  'MOVE CANCEL': {
+    usage: 'id|ALL',
+    does: 'Ends moves. Their slots stay where they are, and the targets remove what they have received.',
+    run({ args: [id] }) {
+      const cancel = (ids: number[] | null): ConfigReply =>
+        changeMoves({ does: 'cancel-moves', ids, outcome: 'cancelled', reason: 'by request' });
+      return id.toUpperCase() === 'ALL' ? cancel(null) : withInteger(id, 1, (number) => cancel([number]));
+    },
+  },
+  'MOVE PAUSE': {
+    usage: '[NOW]',
+    does: 'No more moves begin. NOW: the running ones go back into the queue.',
+    run: ({ options }) => changeMoves({ does: 'pause-moves', isAtOnce: options.has('NOW') }),
+  },
+  'MOVE RESUME': {
+    usage: '',
+    does: 'Ends MOVE PAUSE.',
+    run: () => changeMoves({ does: 'resume-moves' }),
+  },
+};
+
+function withRoute(options: ReadonlyMap<string, string>, then: (route: MoveRoute) => ConfigReply): ConfigReply {
+  const via = options.get('VIA');
+  if (via !== undefined && !(/^[\w.:%[\]-]{3,260}$/.test(via) && isAddress(via)))
+    return error('ERR a relay is written as host:port');
+  return then({ via: via ?? '', clears: options.has('CLEAR') });
+}

@@ -1,0 +1,171 @@
+/**
+ * Turns the requests that move slots into plans, and those into commands for the log.
+ */
+import { CacheError } from '../../base';
+import {
+  batchesOf,
+  parseSlots,
+  planByCount,
+  planBySize,
+  SLOT_COUNT,
+  slotsText,
+  type GroupShare,
+  type Move,
+} from '../../slots';
+import type { ReplyValue } from '../cluster-status';
+import type { ConfigState } from '../state';
+import { basisOf } from './basis';
+import { movesOf, weightOf, type PlannedMove } from './records';
+import type { Surroundings } from './surroundings';
+
+export const MEASURES = ['slots', 'bytes', 'load'] as const;
+export type Measure = (typeof MEASURES)[number];
+
+/** By slot: estimated bytes, and commands in the last minutes. */
+export type SlotMeasures = Readonly<Record<'bytes' | 'load', readonly number[]>>;
+
+/** A master samples keys of so many slots for one command, which takes about a millisecond. */
+const SLOTS_PER_QUESTION = 64;
+const MEASURE_MS_MAX = 1500;
+
+/** Asks the masters. A slot of stock servers, or of a master that does not answer, counts as the mean of the others. */
+export function measureSlots(around: Surroundings, done: (measures: SlotMeasures) => void): void {
+  const { state, world } = around.host;
+  const { view } = state;
+  const measures = { bytes: Array<number>(SLOT_COUNT).fill(NaN), load: Array<number>(SLOT_COUNT).fill(NaN) };
+  const groups = view.groups.filter(({ engine, id }) => engine === 'slotcache' && view.slotsOf(id).length > 0);
+  for (const { engine, id, master } of view.groups) {
+    const slots = engine === 'redis' ? view.slotsOf(id) : [];
+    for (const slot of slots)
+      measures.bytes[slot] = (around.monitor.info(master!.id)?.memory.usedBytes ?? NaN) / slots.length;
+  }
+  let missing = groups.length;
+  const end = (): void => {
+    missing = -1;
+    cancel();
+    done({ bytes: withMean(measures.bytes), load: withMean(measures.load) });
+  };
+  const cancel = world.timers.after(MEASURE_MS_MAX, end);
+  const ask = (address: string, slots: number[]): void => {
+    const asked = slots.splice(0, SLOTS_PER_QUESTION);
+    if (asked.length === 0) return --missing === 0 ? end() : undefined;
+    around.ask(address, ['SLOTCACHE', 'SLOTS', slotsText(asked)], (reply) => {
+      if (!Array.isArray(reply)) return ask(address, []);
+      for (const [i, slot] of asked.entries())
+        [measures.bytes[slot], measures.load[slot]] = [Number(reply[2 * i]), Number(reply[2 * i + 1])];
+      ask(address, slots);
+    });
+  };
+  if (missing === 0) end();
+  for (const { id, master } of groups) ask(master!.id, view.slotsOf(id));
+}
+
+/** Slots that the target has already are left out. @throws CacheError BAD_VIEW */
+export function planMove(state: ConfigState, slots: string, target: number, measures: SlotMeasures): PlannedMove[] {
+  const { id } = state.view.group(target) ?? refuse(`there is no group ${target}`);
+  const moves = parseSlots(slots).map((slot) => {
+    const source = state.view.ownerOf(slot)?.id ?? refuse(`slot ${slot} has no group and no data; use SLOTS ASSIGN`);
+    return { slot, source, target: id };
+  });
+  return inBatches(
+    state,
+    moves.filter(({ source }) => source !== id),
+    measures,
+  );
+}
+
+/** @param ids the groups that take part; null for all that have servers. @throws CacheError BAD_VIEW */
+export function planShares(
+  state: ConfigState,
+  by: Measure,
+  ids: readonly number[] | null,
+  measures: SlotMeasures,
+): PlannedMove[] {
+  const shares = sharesOf(state, ids);
+  return inBatches(state, by === 'slots' ? planByCount(shares) : planBySize(shares, measures[by]), measures);
+}
+
+/** Only slots of that group move, each to the group that has the fewest for its weight. @throws CacheError BAD_VIEW */
+export function planDrain(state: ConfigState, drained: number, measures: SlotMeasures): PlannedMove[] {
+  const { id: source } = state.view.group(drained) ?? refuse(`there is no group ${drained}`);
+  const slots = state.view.slotsOf(source);
+  const others = sharesOf(state, null, source)
+    .filter(({ weight }) => weight > 0)
+    .map((share) => ({ ...share, gains: 0 }));
+  const fillOf = (each: (typeof others)[number]): number => (each.slots.length + each.gains + 0.5) / each.weight;
+  for (let left = slots.length; left > 0; left--) others.reduce((a, b) => (fillOf(b) < fillOf(a) ? b : a)).gains++;
+  const moves = others.flatMap(({ gains, id }) => slots.splice(0, gains).map((slot) => ({ slot, source, target: id })));
+  return inBatches(state, moves, measures);
+}
+
+/** The reply to REBALANCE PLAN. `basis` and `plan` are the arguments of REBALANCE START. */
+export function describePlan(state: ConfigState, plan: readonly PlannedMove[], measures: SlotMeasures): ReplyValue {
+  const groups = state.view.groups.map(({ id }) => {
+    const before = state.view.slotsOf(id);
+    const slotsWith = (side: 'source' | 'target'): number[] =>
+      plan.flatMap((move) => (move[side] === id ? parseSlots(move.slots) : []));
+    const gone = new Set(slotsWith('source'));
+    const after = [...before.filter((slot) => !gone.has(slot)), ...slotsWith('target')];
+    const sum = (name: keyof SlotMeasures, slots: readonly number[]): number =>
+      Math.round(slots.reduce((total, slot) => total + measures[name][slot], 0));
+    return {
+      id,
+      weight: weightOf(movesOf(state), id),
+      slots: before.length,
+      'slots-after': after.length,
+      bytes: sum('bytes', before),
+      'bytes-after': sum('bytes', after),
+      load: sum('load', before),
+      'load-after': sum('load', after),
+    };
+  });
+  return {
+    basis: basisOf(state),
+    plan: plan.map(({ bytes, slots, source, target }) => `${slots}:${source}:${target}:${bytes}`).join('/'),
+    groups,
+    moves: plan.map(({ bytes, slots, source, target }) => ({ slots, from: source, to: target, bytes })),
+  };
+}
+
+/** Reads `plan` of {@link describePlan}; null if it is not one. */
+export function parsePlan(text: string): PlannedMove[] | null {
+  const moves = text
+    .split('/', SLOT_COUNT + 1)
+    .map((part) => /^([\d,-]{1,5000}):(\d{1,4}):(\d{1,4}):(\d{1,15})$/.exec(part));
+  if (moves.length > SLOT_COUNT || moves.includes(null)) return null;
+  return moves.map((found) => ({
+    slots: found![1],
+    source: Number(found![2]),
+    target: Number(found![3]),
+    bytes: Number(found![4]),
+  }));
+}
+
+function sharesOf(state: ConfigState, ids: readonly number[] | null, without = -1): GroupShare[] {
+  const { view } = state;
+  const moves = movesOf(state);
+  if (moves.queue.length > 0) refuse('slots are moving; wait for the end, or cancel the moves');
+  for (const id of ids ?? []) if (view.group(id)?.master == null) refuse(`there is no group ${id} with servers`);
+  const shares = view.groups
+    .filter(({ id, master }) => master !== null && id !== without && (ids?.includes(id) ?? true))
+    .map(({ id }) => ({ id, weight: weightOf(moves, id), slots: view.slotsOf(id) }));
+  return shares.some(({ weight }) => weight > 0)
+    ? shares
+    : refuse('no group with servers and a weight above 0 can take the slots');
+}
+
+function inBatches({ settings }: ConfigState, moves: readonly Move[], { bytes }: SlotMeasures): PlannedMove[] {
+  const batches = batchesOf(moves, bytes, settings['move-batch-slots'], settings['move-batch-mb'] * 2 ** 20);
+  return batches.map((batch) => ({ ...batch, slots: slotsText(batch.slots), bytes: Math.round(batch.bytes) }));
+}
+
+function withMean(values: readonly number[]): number[] {
+  const isKnown = (value: number): boolean => value >= 0 && value < 2 ** 48;
+  const known = values.filter(isKnown);
+  const mean = known.reduce((sum, value) => sum + value, 0) / Math.max(1, known.length);
+  return values.map((value) => (isKnown(value) ? value : mean));
+}
+
+function refuse(message: string): never {
+  throw new CacheError('BAD_VIEW', message);
+}

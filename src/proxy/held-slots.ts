@@ -1,0 +1,50 @@
+/**
+ * HeldSlots: the proxy's part in the hand-over of moving slots (docs/MOVING.md).
+ *
+ * While the view holds slots, `Backends` has a stand-in for their master that is never ready. So their commands are
+ * parked like those for a master that changes, and other slots of the same server are not affected. The view is in force
+ * when all that was sent to the two groups before it is answered. A connection does not know the slots of its commands,
+ * so it is only asked for their number.
+ */
+import { isFailpointOn } from '../base';
+import type { ClusterView, SlotMove } from '../slots';
+import { HOLDS_SLOTS } from '../views';
+import type { ProxyNode } from './proxy-node';
+import type { Backend } from './servers/backend';
+
+export class HeldSlots {
+  /** Null unless slots are held. */
+  move: SlotMove | null = null;
+  /** The durations of the last hold and of the longest, ms. */
+  lastMs = 0;
+  longestMs = 0;
+  private sinceMs = 0;
+  /** For each connection: how many commands must be answered. */
+  private marks = new Map<Backend, number>();
+
+  constructor(private readonly node: ProxyNode) {}
+
+  /** For the config servers. Older ones refuse a report, but they have no moves. */
+  get report(): string | null {
+    return this.node.router.view.moves.length > 0 ? HOLDS_SLOTS : null;
+  }
+
+  get isSettled(): boolean {
+    const { marks, move, node } = this;
+    if (move === null || isFailpointOn('hold-acked-before-drained')) return true;
+    for (const [backend, count] of marks) if (backend.answered < count) return false;
+    return !node.retries.waitFor(move.source) && !node.retries.waitFor(move.target);
+  }
+
+  follow(view: ClusterView): void {
+    const { backends, world } = this.node;
+    const move = view.moves.find(({ hold }) => hold !== 0) ?? null;
+    if (move?.hold === this.move?.hold) return;
+    const nowMs = world.clock.monotonicMs();
+    if (this.move !== null) this.longestMs = Math.max(this.longestMs, (this.lastMs = nowMs - this.sinceMs));
+    this.move = move;
+    this.sinceMs = nowMs;
+    const concerned = [...backends.all].filter(({ group }) => group.id === move?.source || group.id === move?.target);
+    this.marks = new Map(concerned.map((backend) => [backend, backend.answered + backend.owed]));
+  }
+}

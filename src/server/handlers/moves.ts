@@ -1,0 +1,105 @@
+/**
+ * The subcommands of SLOTCACHE for moving slots, which the leader of the config servers and other data nodes send.
+ * server.ts adds them to its handlers.
+ */
+import { CacheError } from '../../base';
+import type { Handlers, server } from '../../commands';
+import { parseSlots, type SlotId } from '../../slots';
+import { memoryUsage } from '../../storage';
+import type { ExportReport, LeftoversReport } from '../../views';
+import { NOT_MANAGED } from '../error-replies';
+import type { SlotMoves } from '../moves/slot-moves';
+import type { NodeCall, NodeHandler } from '../node-call';
+
+const KEYS_SAMPLED = 32;
+const ELEMENTS_SAMPLED = 5;
+const NO_VIEW = 'it does not have the view with this move yet';
+const WAITING: ExportReport = {
+  phase: 'waiting',
+  keys: 0,
+  keysTotal: 0,
+  bytes: 0,
+  lagBytes: 0,
+  lagMs: -1,
+  problem: NO_VIEW,
+};
+
+type Names = `SLOTCACHE ${'EXPORT' | 'IMPORT' | 'LEFTOVERS' | 'SEAL' | 'SLOTS'}`;
+
+export const moveHandlers: Pick<Handlers<typeof server, NodeHandler>, Names> = {
+  'SLOTCACHE EXPORT': managed(1, (call, { exporter }, [attempt]) => {
+    replyJson(call, exporter?.move.attempt === attempt ? exporter.report() : WAITING);
+  }),
+
+  'SLOTCACHE IMPORT': managed(1, ({ reply, session }, { importer }, [attempt]) => {
+    const error = importer?.move.attempt === attempt ? importer.accept(session) : `AGAIN ${NO_VIEW}`;
+    if (error !== null) reply.error(error);
+  }),
+
+  'SLOTCACHE LEFTOVERS': managed(2, (call, moves, [group, version]) => {
+    replyJson(
+      call,
+      moves.view.version >= version ? moves.reportLeftovers(group) : { cleared: '', keys: -1, problem: '' },
+    );
+  }),
+
+  'SLOTCACHE SEAL': managed(2, (call, moves, [attempt, hold]) => {
+    const { exporter } = moves;
+    const offset = call.argc > 4 ? call.integer(5) : 0;
+    if (Number.isNaN(offset)) return;
+    if (exporter?.move.attempt !== attempt) return replyJson(call, WAITING);
+    if (hold > exporter.closedHold && !moves.isHoldOver(exporter.move, hold)) {
+      exporter.seal(hold, call.argc > 4 ? { id: call.arg(4).toLatin1(), offset } : null);
+      moves.updateGate();
+    }
+    replyJson(call, exporter.report(hold));
+  }),
+
+  'SLOTCACHE SLOTS': managed(0, (call, { meter }) => {
+    let slots: SlotId[];
+    try {
+      slots = parseSlots(call.arg(2).toLatin1());
+    } catch (error) {
+      if (!(error instanceof CacheError)) throw error;
+      return call.reply.error(`ERR ${error.message}`);
+    }
+    call.reply.array(2 * slots.length);
+    for (const slot of slots) {
+      call.reply.integer(bytesOf(call, slot));
+      call.reply.integer(meter.loadOf(slot));
+    }
+  }),
+};
+
+/** A handler for a managed node, whose first `count` arguments are integers. */
+function managed(
+  count: number,
+  run: (call: NodeCall, moves: SlotMoves, numbers: readonly number[]) => void,
+): NodeHandler {
+  return (call) => {
+    const numbers: number[] = [];
+    while (numbers.length < count)
+      if (Number.isNaN((numbers[numbers.length] = call.integer(2 + numbers.length)))) return;
+    if (call.node.moves === null) call.reply.error(NOT_MANAGED);
+    else run(call, call.node.moves, numbers);
+  };
+}
+
+function replyJson({ reply }: NodeCall, report: ExportReport | LeftoversReport): void {
+  reply.text(JSON.stringify(report));
+}
+
+/** An estimate from the first keys in the order of their hashes, which is a random sample. */
+function bytesOf(call: NodeCall, slot: number): number {
+  const records: number[] = [];
+  let bytes = 0;
+  for (const database of call.keyspace.usedDatabases()) {
+    const count = database.keys.count(slot);
+    if (count === 0) continue;
+    database.keys.collect(slot, 0, KEYS_SAMPLED, records);
+    bytes +=
+      (records.reduce((sum, record) => sum + memoryUsage(call, database, record, ELEMENTS_SAMPLED), 0) * count) /
+      records.length;
+  }
+  return Math.round(bytes);
+}

@@ -1,0 +1,229 @@
+/**
+ * Importer: receives the slots of one attempt of a move, at the master of the target. Clients do not see them yet.
+ *
+ * After SLOTCACHE IMPORT the connection is no longer that of a client:
+ *
+ *   the reply to IMPORT     +READY, when the slots are empty
+ *   commands of the feed    run as those of a master do, without a reply, and go into this node's journal
+ *   SLOTCACHE MARK urgent   +OK, when all before it has run
+ *   SLOTCACHE SYNC hold     :1 when replicas have that too, else :0. A hold other than 0 is the seal
+ *   -AGAIN reason           the exporter must connect again
+ *   -IMPORTFAILED reason    that would not help
+ *
+ * After a seal, this node may be the owner without knowing it. So it takes no new copy until its view says otherwise.
+ */
+import Denque from 'denque';
+import { ascii, isFailpointOn, parseIntegerAt } from '../../base';
+import { SlotSweep, STREAM_LIMITS } from '../../replication';
+import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../resp';
+import { parseSlots, type SlotId, type SlotMove } from '../../slots';
+import type { KeyspaceObserver } from '../../storage';
+import type { DataNode } from '../data-node';
+import { isNamed, Replayer } from '../replay';
+import type { Session } from '../session';
+import type { PacedJob } from './pacer';
+import type { SlotMoves } from './slot-moves';
+
+/** Above the exporter's window, which one large value may exceed. */
+const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
+const SYNC_MS_MAX = 100;
+const UPPER_S = 83;
+
+/** One connection, and what has come over it. */
+class Copy {
+  sweep: SlotSweep | null = null;
+  readonly chunks = new Denque<Buffer>();
+  /** Including the chunk that the parser is reading, which has `chunkBytes`. */
+  queuedBytes = 0;
+  chunkBytes = 0;
+  isPaused = false;
+  readonly parser = new CommandParser(STREAM_LIMITS);
+  /** The requests that are not answered yet; `offset` is null for a MARK. */
+  readonly requests = new Denque<{ readonly offset: number | null; readonly untilMs: number }>();
+
+  constructor(
+    readonly session: Session,
+    readonly replayer: Replayer,
+  ) {}
+
+  reply(line: string): void {
+    this.session.connection.write(ascii(`${line.replace(/[^ -~]/g, '.')}\r\n`));
+  }
+}
+
+export class Importer implements PacedJob, KeyspaceObserver {
+  /** The hold that was sealed, while its end is unknown; else 0. */
+  sealedHold = 0;
+  readonly slots: readonly SlotId[];
+  inTurn = false;
+  private copy: Copy | null = null;
+  private isExporterUrgent = false;
+
+  constructor(
+    private readonly node: DataNode,
+    private readonly moves: SlotMoves,
+    public move: SlotMove,
+  ) {
+    this.slots = parseSlots(move.slots);
+  }
+
+  get isUrgent(): boolean {
+    return this.copy !== null && (this.isExporterUrgent || this.move.hold !== 0);
+  }
+
+  /** Takes over the connection of a client. Returns an error reply, or null. */
+  accept(session: Session): string | null {
+    const { moves, node } = this;
+    const obstacle = this.sealedHold === 0 ? this.obstacle : 'the slots are being handed over';
+    if (obstacle !== null) return `AGAIN ${obstacle}`;
+    this.stop();
+    const copy = (this.copy = new Copy(session, new Replayer(node, true)));
+    copy.sweep = new SlotSweep(node.keyspace, isFailpointOn('copy-not-emptied-first') ? [] : this.slots);
+    this.isExporterUrgent = false;
+    // The session reads no more commands.
+    session.closing = true;
+    session.diverted = (buffer, start, end) => {
+      if (this.copy !== copy) return;
+      session.lastActiveMs = moves.clock.monotonicMs();
+      copy.chunks.push(Buffer.from(buffer.subarray(start, end)));
+      copy.queuedBytes += end - start;
+      this.regulateReading(copy);
+      moves.pacer.wake();
+    };
+    node.keyspace.observe(this);
+    moves.pacer.wake();
+    return null;
+  }
+
+  /** Must be called regularly. */
+  tick(): void {
+    const { copy, obstacle } = this;
+    if (copy === null) return;
+    if (obstacle !== null) return this.stop(`AGAIN ${obstacle}`);
+    this.flush();
+    if (copy.sweep !== null || copy.queuedBytes > 0) this.moves.pacer.wake();
+  }
+
+  run(isTimeUp: () => boolean): boolean {
+    const { copy, node } = this;
+    if (copy === null || node.isKeyspaceFrozen || this.obstacle !== null) return false;
+    if (copy.sweep !== null) {
+      if (!copy.sweep.run(isTimeUp)) return true;
+      copy.sweep = null;
+      copy.reply('+READY');
+    }
+    do {
+      if (node.isOutOfMemory()) this.stop('IMPORTFAILED it has reached its maxmemory');
+      if (this.copy !== copy || !this.runSome(copy)) return false;
+    } while (!isTimeUp());
+    return true;
+  }
+
+  /** Sends the replies that are due. Called at the end of a turn, and when a replica has acknowledged. */
+  flush(): void {
+    const { copy, node } = this;
+    for (let request; (request = copy?.requests.peekFront()) !== undefined; copy!.requests.shift()) {
+      if (request.offset === null) copy!.reply('+OK');
+      else if (this.isSafe(request.offset)) copy!.reply(':1');
+      else if (node.world.clock.monotonicMs() >= request.untilMs) copy!.reply(':0');
+      else return;
+    }
+  }
+
+  /** @param error the last reply */
+  stop(error: string | null = null): void {
+    const { copy } = this;
+    if (copy === null) return;
+    this.copy = null;
+    this.node.keyspace.unobserve(this);
+    if (error === null) return copy.session.connection.destroy();
+    copy.reply(`-${error}`);
+    // The exporter is still sending. A reset of the connection could overtake the error.
+    copy.session.connection.resumeReading();
+    copy.session.connection.finish();
+  }
+
+  keyChanging(): void {}
+
+  /** The keys that have arrived are flushed too, so the copy must begin again. */
+  emptying(): void {
+    if (!isFailpointOn('flush-reaches-arriving')) this.stop('AGAIN a database was flushed');
+  }
+
+  swapping(): void {
+    this.emptying();
+  }
+
+  private get obstacle(): string | null {
+    const { moves, node } = this;
+    if (!node.keyspace.slots.follows(moves.rules)) return 'it is applying new slot rules';
+    return node.isReplica ? 'it is a replica' : (node.gate?.reasonAgainstWrites ?? null);
+  }
+
+  /** Runs a few commands. Returns false if there are none. */
+  private runSome(copy: Copy): boolean {
+    const { batch, keyspace } = this.node;
+    const { chunks, parser, replayer } = copy;
+    const count = parser.nextBatch(batch);
+    if (count > 0) {
+      keyspace.lookahead.fetch(replayer.database, batch, count);
+      for (let i = 0; i < count && this.copy === copy; keyspace.lookahead.at = ++i) this.runCommand(copy, batch[i]);
+      keyspace.lookahead.clear();
+      return true;
+    }
+    const answer = parser.next();
+    if (answer === COMMAND) this.runCommand(copy, parser);
+    else if (answer !== NEED_MORE) this.stop(`IMPORTFAILED ${parser.errorText}`);
+    if (answer !== NEED_MORE) return true;
+    const chunk = chunks.shift();
+    copy.queuedBytes -= copy.chunkBytes;
+    copy.chunkBytes = chunk?.length ?? 0;
+    this.regulateReading(copy);
+    if (chunk !== undefined) parser.feed(chunk, 0, chunk.length);
+    return chunk !== undefined;
+  }
+
+  private runCommand(copy: Copy, command: ReceivedCommand): void {
+    if (isNamed(command, 'slotcache')) return this.takeRequest(copy, command);
+    const error = copy.replayer.execute(command);
+    if (error !== null && !isFailpointOn('import-error-passed-over')) this.stop(`IMPORTFAILED ${error}`);
+  }
+
+  private takeRequest(copy: Copy, { argc, buffer, ends, starts }: ReceivedCommand): void {
+    const { moves, node } = this;
+    const number = argc === 3 ? parseIntegerAt(buffer, starts[2], ends[2]) : NaN;
+    if (!(number >= 0)) return this.stop('IMPORTFAILED the request is invalid');
+    const isSync = buffer[starts[1]] === UPPER_S;
+    this.isExporterUrgent = isSync || number === 1;
+    if (isSync && number !== 0 && !moves.isHoldOver(this.move, number)) {
+      this.sealedHold = number;
+      moves.updateGate();
+    }
+    copy.requests.push({
+      offset: isSync ? node.journal.offset : null,
+      untilMs: node.world.clock.monotonicMs() + SYNC_MS_MAX,
+    });
+    if (isSync && !this.isSafe(node.journal.offset)) node.replication.waits.needsRequest = true;
+    node.turn.join(this);
+  }
+
+  /** Whether the data up to this offset would survive the loss of this process. */
+  private isSafe(offset: number): boolean {
+    const { journal, persistence, replication, settings } = this.node;
+    const { values } = settings;
+    const hasReplicas = this.moves.view.group(this.move.target)!.members.length > 1;
+    const isAlwaysSynced = values['appendonly'] && values['appendfsync'] === 'always';
+    return (
+      journal.offset - journal.pendingBytes >= offset &&
+      (!isAlwaysSynced || persistence.appendOnly.syncedOffset >= offset) &&
+      replication.feeds.countAcknowledged(offset) >= Math.max(Number(hasReplicas), values['write-quorum'])
+    );
+  }
+
+  private regulateReading(copy: Copy): void {
+    if (copy.queuedBytes > QUEUED_BYTES_MAX === copy.isPaused) return;
+    copy.isPaused = !copy.isPaused;
+    if (copy.isPaused) copy.session.connection.pauseReading();
+    else copy.session.connection.resumeReading();
+  }
+}
