@@ -1,27 +1,17 @@
 /**
  * A move from a redis-server into a cluster: how fast the mirror copies, and what clients notice.
  */
-import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { realTimers } from '../src/base';
 import { Client } from '../src/net';
-import { BenchError, run, scratchDirectory, ServerProcess, type Program } from './processes';
-import { CACHE_SERVER, REDIS_SERVER } from './programs';
+import { BenchError, run, ServerProcess, type Program } from './processes';
+import { CACHE_SERVER, daemon, REDIS_SERVER } from './programs';
 import { redisBenchmark } from './redis-benchmark';
 import { circumstances, figure, median, row, type Options, type Report } from './table';
 
 const HOST = '127.0.0.1';
 const SWITCHES = 20;
 const WRITERS = 4;
-
-function daemon(name: string, portSetting: string, ...args: string[]): Program {
-  return {
-    ...CACHE_SERVER,
-    name,
-    script: resolve(`dist/bin/${name}.js`),
-    serve: (port) => [portSetting, String(port), '--dir', scratchDirectory(), ...args],
-  };
-}
 
 export async function benchDualWrite(options: Options): Promise<Report> {
   const started: ServerProcess[] = [];

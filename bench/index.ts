@@ -12,6 +12,7 @@ import { benchControl } from './control';
 import { benchDualWrite } from './dual-write';
 import { benchLarge } from './large';
 import { benchMemory } from './memory';
+import { benchMoves } from './moves';
 import { BenchError, stopAll } from './processes';
 import { benchProxy } from './proxy';
 import { benchReclaim } from './reclaim';
@@ -36,6 +37,7 @@ Questions
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
   gateway      cache-proxy over two groups: MGET, p99, a frozen server, 10,000 clients, a hot key
   dualwrite    cache-mirror: copying, verifying, and what clients notice of a switch
+  moves        moving slots: rate, CPU per key beside MIGRATE, and what clients notice
   features     CPU of PUBLISH, and of GET with tracking or key patterns: cache-server and redis-server
   scripts      CPU per script and per job of BullMQ: cache-server and redis-server; pure computing: lua5.1
   large        memory and pauses of collections of millions of elements: cache-server and redis-server
@@ -60,6 +62,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['collections', benchCollections],
   ['gateway', benchGateway],
   ['dualwrite', benchDualWrite],
+  ['moves', benchMoves],
   ['features', benchFeatures],
   ['scripts', benchScripts],
   ['large', benchLarge],

@@ -53,6 +53,16 @@ export const REDIS_SERVER: Program = {
   remedy: 'install Redis (Debian package redis-server)',
 };
 
+/** Any of our daemons, with its files in the scratch directory. */
+export function daemon(name: string, portSetting: string, ...args: string[]): Program {
+  return {
+    ...CACHE_SERVER,
+    name,
+    script: resolve(`dist/bin/${name}.js`),
+    serve: (port) => [portSetting, String(port), '--dir', scratchDirectory(), ...args],
+  };
+}
+
 /** Returns a data server that keeps its files in `directory`. If a setting is given twice, the last one applies. */
 export function inDirectory(program: Program, directory: string, ...settings: string[]): Program {
   return { ...program, serve: (port) => [...program.serve(port), '--dir', directory, ...settings] };

@@ -40,6 +40,7 @@ type Of<Does extends Operation['does']> = Extract<Operation, { does: Does }>;
 /** Time between two checks of an awaited condition, and the longest wait, ms. */
 const POLL_MS = 50;
 const WAIT_MS_MAX = 50_000;
+const MIRROR_START_MS_MAX = 2000;
 const NO_DUAL_WRITE = 'ERR this config server has no part for dual write';
 
 export class Operations {
@@ -65,7 +66,12 @@ export class Operations {
       case 'change-master':
         return this.changeMaster(operation, by, requestId, answered);
       case 'dual-write':
-        return this.changeDualWrite(operation.request, by, requestId, answered);
+        // A mirror that was started a moment ago has not renewed its lease yet.
+        return this.waitUntil(
+          () => operation.request.verb !== 'START' || !this.host.parts.dualWrite?.againstStart(),
+          () => this.changeDualWrite(operation.request, by, requestId, answered),
+          MIRROR_START_MS_MAX,
+        );
       case 'moves':
         return this.changeMoves(operation, by, requestId, answered);
       case 'add-config':
@@ -238,12 +244,12 @@ export class Operations {
   }
 
   /**
-   * Calls `done(true)` when the condition is true, and `done(false)` if this node no longer leads or WAIT_MS_MAX have
-   * passed.
+   * Calls `done(true)` when the condition is true, and `done(false)` if this node no longer leads or the time is
+   * over.
    */
-  private waitUntil(isTrue: () => boolean, done: (isTrue: boolean) => void): void {
+  private waitUntil(isTrue: () => boolean, done: (isTrue: boolean) => void, limitMs = WAIT_MS_MAX): void {
     const { world, raft } = this.host;
-    const untilMs = world.clock.monotonicMs() + WAIT_MS_MAX;
+    const untilMs = world.clock.monotonicMs() + limitMs;
     const poll = (): void => {
       if (isTrue()) done(true);
       else if (!raft.isLeader || world.clock.monotonicMs() >= untilMs) done(false);

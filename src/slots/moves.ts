@@ -11,6 +11,8 @@ export interface SlotMove {
   readonly attempt: number;
   /** While it is not 0, proxies hold commands for the slots back. */
   readonly hold: number;
+  /** False until a target of stock servers was found empty. Before that, keys that it has in the slots are its own. */
+  readonly mayCopy: boolean;
   /** See slot-list.ts. */
   readonly slots: string;
   readonly source: number;

@@ -116,6 +116,7 @@ function readMove(value: unknown, index: number): SlotMove {
     id: numberAt('id'),
     attempt: numberAt('attempt'),
     hold: numberAt('hold'),
+    mayCopy: move['mayCopy'] === true,
     slots: textAt('slots'),
     source: numberAt('source'),
     target: numberAt('target'),

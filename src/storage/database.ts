@@ -11,7 +11,6 @@
  * removals that no command asked for.
  */
 import { Bytes, copyBytes } from '../base';
-import { SLOT_COUNT } from '../slots';
 import type { Address } from './arena';
 import { KeyIndex } from './key-index';
 import type { Keyspace } from './keyspace';
@@ -61,9 +60,8 @@ export class Database {
 
   /** `size` without the keys of hidden slots. */
   get visibleSize(): number {
-    const { hidden } = this.keyspace;
     let { size } = this;
-    if (hidden !== null) for (let slot = 0; slot < SLOT_COUNT; slot++) size -= hidden[slot] * this.keys.count(slot);
+    for (const slot of this.keyspace.hiddenSlots) size -= this.keys.count(slot);
     return size;
   }
 

@@ -123,10 +123,8 @@ export class Keyspace {
    * deleted; until then expired keys stay and are found. Null if no slot is being imported.
    */
   arriving: Uint8Array | null = null;
-  /**
-   * One byte per slot: 1 if the keys of the slot belong to another node. They are not listed, counted, drawn at random
-   * or evicted. Null if there are no such slots.
-   */
+  /** Set by `hide`: as a list, and as one byte per slot, which is null if the list is empty. */
+  hiddenSlots: readonly number[] = [];
   hidden: Uint8Array | null = null;
 
   private readonly databases: (Database | undefined)[] = [];
@@ -319,6 +317,13 @@ export class Keyspace {
   /** Whether a slot is being imported from another node. */
   isArriving(slot: number): boolean {
     return this.arriving !== null && this.arriving[slot] === 1;
+  }
+
+  /** The keys of these slots, and no others, belong to another node. They are not listed, counted, drawn or evicted. */
+  hide(slots: readonly number[]): void {
+    this.hiddenSlots = slots;
+    this.hidden = slots.length === 0 ? null : new Uint8Array(SLOT_COUNT);
+    for (const slot of slots) this.hidden![slot] = 1;
   }
 
   isHidden(slot: number): boolean {

@@ -9,10 +9,19 @@ export const HOLDS_SLOTS = 'holds-slots';
 export const WAIT_KEY = '__slotcache:wait';
 
 /**
- * `waiting`: for the view or the target. `sealed`: the target has everything up to the hold that the request named.
+ * `waiting`: for the view or the target. `prepared`: for `mayCopy`. `sealed`: the target has everything up to the hold.
  * The last three end the attempt: `broken` may succeed the next time, `overrun` with fewer slots, `refused` never.
  */
-export const EXPORT_PHASES = ['waiting', 'copying', 'following', 'sealed', 'broken', 'overrun', 'refused'] as const;
+export const EXPORT_PHASES = [
+  'waiting',
+  'prepared',
+  'copying',
+  'following',
+  'sealed',
+  'broken',
+  'overrun',
+  'refused',
+] as const;
 
 /** The reply to SLOTCACHE EXPORT and SLOTCACHE SEAL. */
 export interface ExportReport {

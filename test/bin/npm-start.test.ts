@@ -1,6 +1,7 @@
 /**
  * `npm start`: the table that it prints, the loss of a master, and the end of all processes, however `npm start` ends.
  */
+import { execSync } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -57,8 +58,8 @@ test('starts a cluster, prints its addresses, survives the loss of a master, and
   const rows = [...cluster.stdout.matchAll(/^ {2}(\S.*?) {2,}127\.0\.0\.1:(\d+) +(\d+) +([abc])(?: +(.*))?$/gm)];
   const [names, listening, processes, zones, notes] = [1, 2, 3, 4, 5].map((column) => rows.map((row) => row[column]));
   const groups = ['group 1 master', 'group 1 replica', 'group 2 master', 'group 2 replica'];
-  expect(names).toEqual(['proxy', 'config 1', 'config 2', 'config 3', ...groups]);
-  expect(zones).toEqual(['a', 'a', 'b', 'c', 'a', 'b', 'b', 'c']);
+  expect(names).toEqual(['proxy', 'config 1', 'config 2', 'config 3', ...groups, 'spare']);
+  expect(zones).toEqual(['a', 'a', 'b', 'c', 'a', 'b', 'b', 'c', 'c']);
   expect([notes[4], notes[6]]).toEqual(['slots 0–511', 'slots 512–1023']);
   expect(notes.slice(1, 4).filter((note) => note?.startsWith('leader'))).toHaveLength(1);
   expect(cluster.stdout).toContain(`redis-cli -p ${listening[0]} SET greeting hello`);
@@ -79,6 +80,10 @@ test('starts a cluster, prints its addresses, survives the loss of a master, and
   // The events of the config servers are printed too.
   await cluster.says(new RegExp(`127\\.0\\.0\\.1:${listening[5]} .*\\(by `));
   await client.close();
+
+  const [, scaleOut] = /^ {2}redis-benchmark .* & (.*)$/m.exec(cluster.stdout)!;
+  expect(execSync(scaleOut, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' })).toMatch(/22 of 22 moves done/);
+  expect(await sizeOf(listening[8])).toBeGreaterThan(0);
 
   const ending = await cluster.kill('SIGINT');
   expect(ending).toMatchObject({ code: 0, signal: null });

@@ -6,7 +6,7 @@
  * figures. If a promise was broken, the exit status is 1 and the output names a directory with the evidence.
  *
  * `--policy` selects variants of the drills, separated by commas. For most drills they are fsync policies; for
- * flips they are kinds of files, for sync faults, for replicas formations, and for control failures, where
+ * flips they are kinds of files, for sync faults, for replicas formations, and for control and moves failures, where
  * `-redis` means stock Redis servers. `--peer` runs the same drills with redis-server, only to measure it.
  */
 import { dirname, resolve } from 'node:path';
@@ -18,6 +18,7 @@ import { serveInZone } from './control/zone-process';
 import { drillFlips, FILE_KINDS } from './flips';
 import { drillFull } from './full';
 import { drillKill } from './kill';
+import { drillMoves, MOVE_VARIANTS } from './moves/moves';
 import { drillPower } from './power';
 import { drillQuorum, QUORUMS, type Quorum } from './quorum';
 import { drillReplicas, FORMATION_NAMES } from './replicas';
@@ -40,6 +41,7 @@ Drills (default: all), each with its policies
   replicas  broken links, restarts and promotions: ${FORMATION_NAMES.join(', ')}
   quorum    the master is killed and its replica promoted: ${QUORUMS.join(', ')}
   control   faults of a cluster in three zones (root on Linux): ${CONTROL_VARIANTS.join(', ')}
+  moves     faults at each step of a move of slots (root on Linux): ${MOVE_VARIANTS.join(', ')}
 
 Options
   --rounds N       how often each fault is tried
@@ -108,6 +110,11 @@ const DRILLS: Readonly<Record<string, Drill>> = {
     rounds: 50,
     variants: CONTROL_VARIANTS,
     run: (_target, kind, rounds, seed) => drillControl(resolve(dirname(values.server)), kind, { rounds, seed }),
+  },
+  moves: {
+    rounds: 50,
+    variants: MOVE_VARIANTS,
+    run: (_target, kind, rounds) => drillMoves(resolve(dirname(values.server)), kind, rounds),
   },
 };
 

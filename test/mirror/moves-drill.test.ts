@@ -8,7 +8,7 @@ import { installedPeers } from '../peers/installed';
 import { contentsOf, write } from '../peers/workload';
 import { startPeers } from '../proxy/over-tcp';
 import { infoOf, RedisPeer, stopAll, stopLater, type Peer } from '../server/replicas';
-import { startStage, startWriters } from './stage';
+import { addressOf, startControl, startMirror, startStage, startWriters } from './stage';
 
 const MANAGED = ['PSYNC', 'SYNC', 'CONFIG'].flatMap((name) => ['--rename-command', name, '']);
 const LIBRARY = "#!lua name=answers\nredis.register_function('answer', function() return 42 end)";
@@ -95,6 +95,28 @@ for (const { feed, level, name, start } of KINDS) {
 function withoutTimes(contents: Record<string, string>): Record<string, string> {
   return Object.fromEntries(Object.entries(contents).map(([key, text]) => [key, text.replaceAll(/\d{13,}/g, 'time')]));
 }
+
+test('cachectl import copies, verifies and switches, and can be repeated', async () => {
+  const [[external], { ctl, proxies }] = [await startPeers(1), await startStage()];
+  await external.say('DEBUG', 'POPULATE', '3000');
+  const line = `import ${addressOf(external)}`;
+  expect(await ctl(line)).toMatch(/^0 (?:.*\n)*0 differing keys of 3000\nThe proxies use .* --switch$/);
+  await proxies[0].say('SET', 'later', 'yes');
+  expect(await ctl(`${line} --switch`)).toMatch(/0 differing keys of 3001\nThis cluster answers now/);
+  await proxies[0].say('SET', 'last', 'yes');
+  expect([await proxies[1].say('DBSIZE'), await external.say('DBSIZE')]).toEqual([3002, 3001]);
+  expect(await ctl(line)).toMatch(/^1 .*has keys/);
+});
+
+test('a dual write waits for a mirror that is just starting', async () => {
+  const [[external], { follows, must }] = [await startPeers(1), await startControl()];
+  const [server] = await startPeers(1, follows);
+  for (const line of ['groups create 1', `groups add 1 ${addressOf(server)}`, 'slots spread 1']) await must(line);
+  const started = must(`dualwrite start --from ${addressOf(external)}`);
+  await new Promise((resolve) => setTimeout(resolve, 300));
+  await startMirror(follows);
+  await started;
+});
 
 test('changes of a large value are replayed, not copied', async () => {
   const [[external], { begin, proxies }] = [await startPeers(1), await startStage()];

@@ -24,7 +24,14 @@ async function run<Node extends { start(): Promise<void>; stop(): Promise<void> 
   return node;
 }
 
-export async function startStage(given: { mirror?: Settings; proxy?: Settings; isPatient?: boolean } = {}) {
+export function startMirror(given: Settings) {
+  const settings = mirrorSettings();
+  settings.assign({ dir: folder(), ...given });
+  return run(new MirrorNode(realWorld(), settings));
+}
+
+/** A config server, and cachectl for it. */
+export async function startControl(given: { proxy?: Settings; isPatient?: boolean } = {}) {
   const [ofConfig, configPort] = [configSettings(), await freePort()];
   ofConfig.assign({ port: configPort, bind: '127.0.0.1', dir: folder() });
   const config = await run(new ConfigNode(realWorld(), ofConfig));
@@ -38,14 +45,6 @@ export async function startStage(given: { mirror?: Settings; proxy?: Settings; i
     return `${code} ${text.trim()}`;
   }
   const must = async (line: string) => expect(await ctl(line)).toMatch(/^0 /);
-  const show = async () => JSON.parse((await ctl('dualwrite show --json')).slice(2));
-  const shows = (fields: object) => expect.poll(show, { timeout: 20_000 }).toMatchObject(fields);
-
-  function startMirror() {
-    const settings = mirrorSettings();
-    settings.assign({ ...follows, dir: folder(), ...given.mirror });
-    return run(new MirrorNode(realWorld(), settings));
-  }
 
   async function startProxy() {
     const [settings, port] = [proxySettings(), await freePort()];
@@ -59,8 +58,18 @@ export async function startStage(given: { mirror?: Settings; proxy?: Settings; i
 
   // All nodes share this process, which a large workload stops for longer than a usual lease.
   if (given.isPatient) await must('settings set down-after-ms 10000');
+  return { config, configPort, ctl, follows, must, startProxy };
+}
+
+export async function startStage(given: { mirror?: Settings; proxy?: Settings; isPatient?: boolean } = {}) {
+  const { config, configPort, ctl, follows, must, startProxy } = await startControl(given);
+  const show = async () => JSON.parse((await ctl('dualwrite show --json')).slice(2));
+  const shows = (fields: object) => expect.poll(show, { timeout: 20_000 }).toMatchObject(fields);
+
+  const addMirror = () => startMirror({ ...follows, ...given.mirror });
+
   // The third server is the replica of the first.
-  const [mirror, servers] = [await startMirror(), await startPeers(3, follows)];
+  const [mirror, servers] = [await addMirror(), await startPeers(3, follows)];
   for (const group of [1, 2]) await must(`groups create ${group}`);
   for (const [i, server] of servers.entries()) await must(`groups add ${1 + (i % 2)} ${addressOf(server)}`);
   await must('slots spread 1 2');
@@ -72,7 +81,20 @@ export async function startStage(given: { mirror?: Settings; proxy?: Settings; i
     await shows({ state: 'following', problem: '' });
   }
   const isVerified = async () => expect(await ctl('dualwrite verify')).toMatch(/^0 (?:.*\n)*0 differing keys of [1-9]/);
-  return { begin, config, configPort, ctl, isVerified, mirror, must, proxies, servers, show, shows, startMirror };
+  return {
+    begin,
+    config,
+    configPort,
+    ctl,
+    isVerified,
+    mirror,
+    must,
+    proxies,
+    servers,
+    show,
+    shows,
+    startMirror: addMirror,
+  };
 }
 
 /**

@@ -7,8 +7,13 @@
  * Exit status: 128 if a pending request did not finish, 129 if a result was wrong, 130 if a seed had two different
  * hashes, 131 if a required rare event never occurred in a long run.
  */
-import { PROBES, simulate, STAGES, type Stage, type Verdict } from '../../src/sim';
+import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/sim';
 import { failUsage, readArguments } from '../program-arguments';
+import { MOVE_PROBES, simulateMoves, type MoveVerdict } from './moves/simulation';
+
+/** The stage `moves` runs real nodes, and is a hundred times slower. So it runs only on request. */
+type Stage = ModelStage | 'moves';
+const PROBES = { ...MODEL_PROBES, moves: MOVE_PROBES };
 
 const EXIT = { liveness: 128, correctness: 129, repetition: 130, rarity: 131 } as const;
 const REPORT_EVERY_MS = 10_000;
@@ -23,8 +28,9 @@ Options
   --minutes N   how long it runs (${DEFAULT_MINUTES})
   --seeds N     how many seeds it runs, instead of --minutes
   --seed S      the first seed (default: from the clock); alone: only this one
-  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: all)
+  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or moves
   --events N    how many events a seed has (5000)
+  --log         print the log of all nodes, for moves
   --help        this text`;
 
 const { values } = readArguments(USAGE, ['seed', 'seeds', 'minutes', 'events'], {
@@ -34,9 +40,10 @@ const { values } = readArguments(USAGE, ['seed', 'seeds', 'minutes', 'events'], 
     minutes: { type: 'string' },
     stage: { type: 'string', multiple: true },
     events: { type: 'string', default: '5000' },
+    log: { type: 'boolean', default: false },
   },
 });
-const unknown = values.stage?.find((name) => !STAGES.includes(name as Stage));
+const unknown = values.stage?.find((name) => !Object.hasOwn(PROBES, name));
 if (unknown !== undefined) failUsage(USAGE, `no such stage: ${unknown}`);
 const stages = (values.stage ?? STAGES) as readonly Stage[];
 const events = Number(values.events);
@@ -53,15 +60,19 @@ const probes = new Map<string, number>();
 let reportMs = startMs;
 
 for (let seed = firstSeed; totals.seeds < seedsMax && Date.now() < deadlineMs; seed++) {
-  for (const stage of stages) look(simulate(stage, seed, events));
+  for (const stage of stages) await look(stage, await run(stage, seed));
   totals.seeds++;
   if (Date.now() - reportMs >= REPORT_EVERY_MS) report();
 }
 report();
 if (!isOne) reportProbes();
 
-function look(verdict: Verdict): void {
-  const { stage, seed, fault } = verdict;
+async function run(stage: Stage, seed: number): Promise<MoveVerdict> {
+  return stage === 'moves' ? simulateMoves(seed, values.log ? console.log : null) : simulate(stage, seed, events);
+}
+
+async function look(stage: Stage, verdict: MoveVerdict): Promise<void> {
+  const { seed, fault } = verdict;
   totals.events += verdict.events;
   totals.virtualMs += verdict.virtualMs;
   for (const [name, count] of verdict.probes) {
@@ -75,7 +86,7 @@ function look(verdict: Verdict): void {
     console.log(`  repeat with: npm run sim -- --seed ${seed} --stage ${stage} --events ${events}`);
   }
   if (seed % SEEDS_PER_REPETITION !== 0) return;
-  const { hash } = simulate(stage, seed, events);
+  const { hash } = await run(stage, seed);
   if (hash === verdict.hash) return;
   process.exitCode = EXIT.repetition;
   console.log(`seed ${seed}, ${stage}: not deterministic: hash ${verdict.hash}, then ${hash}`);

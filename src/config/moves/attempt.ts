@@ -81,6 +81,8 @@ export class Attempt {
     this.heldSinceMs = null;
     const relay = around.relayInfo(via)?.report.runId ?? move.exporter;
     if (relay !== move.exporter) return this.requeue(`the relay ${via} was restarted`);
+    if (report?.phase === 'prepared' && !move.mayCopy)
+      return this.propose({ does: 'allow-copy', attempt: move.attempt });
     if (report?.phase === 'broken') return this.requeue(report.problem);
     if (report?.phase === 'overrun' && parseSlots(move.slots).length > 1) return this.requeue(report.problem, true);
     if (report?.phase === 'overrun' || report?.phase === 'refused') return this.fail(report);

@@ -40,6 +40,8 @@ export function movesChangedBy(state: StateParts, command: MoveCommand, atMs: nu
       return queueMoves(state, command);
     case 'begin-move':
       return beginMove(state, command);
+    case 'allow-copy':
+      return { moves, view: withMove(view, attemptOf(view, command.attempt), { mayCopy: true }) };
     case 'requeue-move': {
       const move = attemptOf(view, command.attempt);
       const requeued = requeue(now, move, command.reason);
@@ -47,10 +49,10 @@ export function movesChangedBy(state: StateParts, command: MoveCommand, atMs: nu
     }
     case 'hold-slots':
       if (view.moves.some(({ hold }) => hold !== 0)) refuse('slots are held already');
-      return { moves, view: withHold(view, attemptOf(view, command.attempt), view.version + 1) };
+      return { moves, view: withMove(view, attemptOf(view, command.attempt), { hold: view.version + 1 }) };
     case 'release-slots': {
       const move = holdOf(view, command.hold);
-      return { view: withHold(view, move, 0), moves: changed(moves, move.id, { reason: command.reason }) };
+      return { view: withMove(view, move, { hold: 0 }), moves: changed(moves, move.id, { reason: command.reason }) };
     }
     case 'give-slots':
       return giveSlots(now, command, atMs);
@@ -161,7 +163,19 @@ function beginMove(state: StateParts, { exporter, id, importer }: Command<'begin
     refuse('a master was restarted meanwhile');
   const [latencyPercent, pendingMb] = [settings['move-latency-percent'], settings['move-pending-mb']];
   const attempt = view.version + 1;
-  const move = { id, attempt, hold: 0, slots, source, target, exporter, importer, latencyPercent, pendingMb };
+  const move = {
+    id,
+    attempt,
+    hold: 0,
+    mayCopy: to.engine === 'slotcache',
+    slots,
+    source,
+    target,
+    exporter,
+    importer,
+    latencyPercent,
+    pendingMb,
+  };
   return { view: view.with({ moves: [...view.moves, move] }), moves: changed(moves, id, { attempts: attempts + 1 }) };
 }
 
@@ -193,9 +207,10 @@ function clearLeftovers(view: ClusterView, { epoch, group, slots }: Command<'cle
 }
 
 function requeue({ moves, view }: Moving, move: SlotMove, reason: string): Moving {
-  const leftovers = isFailpointOn('abandoned-copy-forgotten')
-    ? view.leftovers
-    : leftoversWith(view, move.target, move.slots);
+  const leftovers =
+    !move.mayCopy || isFailpointOn('abandoned-copy-forgotten')
+      ? view.leftovers
+      : leftoversWith(view, move.target, move.slots);
   return { view: withoutAttempt(view, move).with({ leftovers }), moves: changed(moves, move.id, { reason }) };
 }
 
@@ -216,8 +231,8 @@ function withWeight({ moves, view }: Moving, group: number, weight: number): Mov
   return { ...moves, weights: weight === WEIGHT_DEFAULT ? others : [...others, { group, weight }] };
 }
 
-function withHold(view: ClusterView, move: SlotMove, hold: number): ClusterView {
-  return view.with({ moves: view.moves.map((each) => (each === move ? { ...move, hold } : each)) });
+function withMove(view: ClusterView, move: SlotMove, changes: Partial<SlotMove>): ClusterView {
+  return view.with({ moves: view.moves.map((each) => (each === move ? { ...move, ...changes } : each)) });
 }
 
 function withoutAttempt(view: ClusterView, { id }: SlotMove): ClusterView {

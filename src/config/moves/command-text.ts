@@ -17,6 +17,8 @@ export function moveCommandText(command: MoveCommand, before: ClusterView): stri
     }
     case 'begin-move':
       return `MOVE BEGIN ${command.id}`;
+    case 'allow-copy':
+      return `MOVE COPY ${moveWith('attempt', command.attempt).id}`;
     case 'requeue-move':
       return `MOVE QUEUE ${moveWith('attempt', command.attempt).id} AGAIN (${command.reason})`;
     case 'hold-slots':

@@ -86,8 +86,8 @@ export class Progress {
   /** How much of it is copied, 0 … 1. One large value is a single key, so the bytes count too. */
   private shareOf({ bytes, id }: QueuedMove): number {
     const report = this.driver.attempts.get(id)?.report;
-    if (report == null || report.phase === 'waiting') return 0;
-    if (report.phase !== 'copying') return 1;
+    if (report?.phase === 'following' || report?.phase === 'sealed') return 1;
+    if (report?.phase !== 'copying') return 0;
     return Math.min(0.99, report.keys / Math.max(1, report.keysTotal), bytes === 0 ? 1 : report.bytes / bytes);
   }
 

@@ -78,6 +78,7 @@ export type MoveCommand =
     }
   /** Refused unless both groups serve. `exporter` and `importer` are run ids. */
   | { readonly does: 'begin-move'; readonly id: number; readonly exporter: string; readonly importer: string }
+  | { readonly does: 'allow-copy'; readonly attempt: number }
   /** @param halves whether it becomes two moves */
   | { readonly does: 'requeue-move'; readonly attempt: number; readonly reason: string; readonly halves: boolean }
   | { readonly does: 'hold-slots'; readonly attempt: number }
@@ -102,6 +103,7 @@ export type MoveCommand =
 export const MOVE_COMMAND_NAMES: Readonly<Record<MoveCommand['does'], true>> = {
   'queue-moves': true,
   'begin-move': true,
+  'allow-copy': true,
   'requeue-move': true,
   'hold-slots': true,
   'release-slots': true,

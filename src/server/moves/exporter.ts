@@ -35,6 +35,8 @@ type Position = Pick<StreamPosition, 'id' | 'offset'>;
 class Copy implements SlotFeedSink {
   feed: SlotFeed | null = null;
   begins = 0;
+  /** The target waits for the feed. */
+  isPrepared = false;
   sentBytes = 0;
   markedBytes = 0;
   acknowledgedBytes = 0;
@@ -95,8 +97,9 @@ export class Exporter implements PacedJob {
     const { copy, ending, problem } = this;
     const { keysDone = 0, keysTotal = 0, pendingBytes = 0, phase = 'closed' } = copy?.feed ?? {};
     const isSealed = hold !== 0 && copy?.sealed === hold;
+    const before = copy?.isPrepared === true ? 'prepared' : 'waiting';
     return {
-      phase: ending ?? (isSealed ? 'sealed' : phase === 'closed' ? 'waiting' : phase),
+      phase: ending ?? (isSealed ? 'sealed' : phase === 'closed' ? before : phase),
       keys: keysDone,
       keysTotal,
       bytes: copy?.sentBytes ?? 0,
@@ -131,6 +134,8 @@ export class Exporter implements PacedJob {
 
   run(isTimeUp: () => boolean): boolean {
     const { closedHold, copy } = this;
+    if (copy?.feed === null && copy.isPrepared && this.move.mayCopy && this.node.replication.commitPending())
+      this.beginFeed(copy);
     if (copy?.feed == null || copy.isWindowFull) return false;
     if (closedHold !== 0 && copy.sealSent === closedHold) {
       if (copy.sealed !== closedHold) this.confirm(copy, closedHold);
@@ -182,15 +187,18 @@ export class Exporter implements PacedJob {
     );
     const target = connection.isStock ? new StockTarget(connection, moves, slots) : ownTarget(connection, move);
     const copy = (this.copy = new Copy(connection, target));
-    const begin = (): void => {
-      if (this.copy !== copy) return;
-      if (!node.replication.commitPending()) return this.lose('the append-only file cannot be written', false);
-      copy.feed = new SlotFeed(node, slots, copy);
-      if (connection.isStock) copy.feed.expiries = new ExpiryWatch(node.keyspace);
+    const prepared = (): void => {
+      copy.isPrepared = true;
       this.problem = '';
       moves.pacer.wake();
     };
-    connection.open(() => target.prepare(() => node.tasks.outsideScripts(begin)));
+    connection.open(() => target.prepare(prepared));
+  }
+
+  private beginFeed(copy: Copy): void {
+    const { node, slots } = this;
+    copy.feed = new SlotFeed(node, slots, copy);
+    if (copy.connection.isStock) copy.feed.expiries = new ExpiryWatch(node.keyspace);
   }
 
   private lose(reason: string, isFinal: boolean): void {

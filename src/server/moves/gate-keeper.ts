@@ -3,7 +3,7 @@
  * when that changes. Replicas do the same as their masters.
  */
 import { isFailpointOn } from '../../base';
-import { parseSlots, SLOT_COUNT, type SlotId } from '../../slots';
+import { parseSlots, type SlotId } from '../../slots';
 import type { DataNode } from '../data-node';
 import { AWAY, CLOSED, SlotGate } from './slot-gate';
 import type { SlotMoves } from './slot-moves';
@@ -67,12 +67,10 @@ export class GateKeeper {
   private hide(slots: readonly SlotId[], gate: SlotGate): void {
     const { keyspace, sessions, watches } = this.node;
     const isNew = slots.some((slot) => !keyspace.isHidden(slot));
-    const hidden = slots.length === 0 ? null : new Uint8Array(SLOT_COUNT);
-    for (const slot of slots) hidden![slot] = 1;
-    keyspace.hidden = isFailpointOn('moving-keys-counted') ? null : hidden;
-    keyspace.arriving = isFailpointOn('arriving-expires-by-itself') ? null : hidden;
+    keyspace.hide(isFailpointOn('moving-keys-counted') ? [] : slots);
+    keyspace.arriving = isFailpointOn('arriving-expires-by-itself') ? null : keyspace.hidden;
     if (!isNew) return;
-    watches.touchWhere((key) => hidden![this.moves.rules.slotOf(key, 0, key.length)] === 1);
+    watches.touchWhere((key) => keyspace.isHidden(this.moves.rules.slotOf(key, 0, key.length)));
     for (const session of sessions.values())
       if (session.parked !== null && gate.concerns(session.parked.spec, session.parked.args))
         session.unblock(SLOT_MOVED);

@@ -6,7 +6,7 @@
  */
 import { isFailpointOn, type Clock } from '../../base';
 import type { Reply } from '../../resp';
-import type { SlotId, SlotRules } from '../../slots';
+import type { ClusterView, SlotId } from '../../slots';
 import { claim, fieldOf, scanAll, textOf, type ViewSource } from './stock-server';
 import type { Target } from './target';
 import type { TargetConnection } from './target-connection';
@@ -28,7 +28,7 @@ export interface Survey {
 
 export interface StockTargetHost extends ViewSource {
   readonly clock: Clock;
-  readonly rules: SlotRules;
+  readonly view: ClusterView;
   /** By group. */
   readonly surveys: Map<number, Survey>;
 }
@@ -65,7 +65,7 @@ export class StockTarget implements Target {
 
   confirm(_hold: number, done: (isReplicated: boolean) => void): void {
     const { connection } = this;
-    const members = connection.group.members.length - 1;
+    const members = this.host.view.group(connection.group.id)!.members.length - 1;
     // WAIT also counts a relay, which can never become master.
     const needed = members === 0 ? 0 : 1 + Math.max(0, Number(fieldOf(this.latest, 'connected_slaves')) - members);
     let count: Reply = 0;
@@ -99,7 +99,7 @@ export class StockTarget implements Target {
 
   private checkEmpty(ready: () => void): void {
     const { connection, slots } = this;
-    const { clock, rules, surveys } = this.host;
+    const { clock, surveys, view } = this.host;
     const [runId, atMs] = [fieldOf(this.before, 'run_id'), clock.monotonicMs()];
     const judge = (survey: Survey): void => {
       const slot = slots.find((each) => survey.occupied.has(each));
@@ -114,7 +114,7 @@ export class StockTarget implements Target {
     const occupied = new Set<number>();
     scanAll(
       connection,
-      rules,
+      view.rules,
       (keys) => keys.forEach(({ slot }) => occupied.add(slot)),
       () => judge({ runId, atMs, occupied }),
     );

@@ -1,0 +1,253 @@
+/**
+ * Moving slots between groups: the rate, its cost beside MIGRATE, and what clients notice.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from '../src/net';
+import type { Reply } from '../src/resp';
+import { slotOf } from '../src/slots';
+import { ConfigTrio, connectTo } from './config-trio';
+import { load, NUMBERS_MAX, Template } from './loader';
+import { BenchError, ServerProcess, type Program } from './processes';
+import { CACHE_SERVER, daemon, REDIS_SERVER } from './programs';
+import { redisBenchmark } from './redis-benchmark';
+import { circumstances, figure, median, row, type Options, type Report } from './table';
+
+const HOST = '127.0.0.1';
+const KEY = new Template('SET', 'key:#######', 'v'.repeat(100));
+const ALL = '0-1023';
+const MIGRATE_KEYS = 100;
+const ROUNDS = 3;
+const READS_PER_MS = 5;
+const CALM_MS = 4000;
+
+export async function benchMoves(options: Options): Promise<Report> {
+  const keys = options.quick ? 200_000 : 1_000_000;
+  const peer = await migrate(keys);
+  const stage = new Stage(await ConfigTrio.start());
+  try {
+    await stage.start();
+    await load(stage.proxy.port, KEY, 0, keys, NUMBERS_MAX);
+    return {
+      name: 'moves',
+      title: 'Moving slots between two groups of cache-servers',
+      method: [
+        `${figure(keys)} keys with values of 100 bytes. Three config servers, a proxy and the load share the cores with the servers. Rates and CPU last from the request until the source has removed the keys. Rates, CPU and ratios are medians of ${ROUNDS} moves of all slots. MIGRATE: one client, ${MIGRATE_KEYS} keys per command, between two redis-servers.`,
+        `Traffic: ${READS_PER_MS},000 GET per second through the proxy. Holds: the longest wait of a client that reads a key of one slot without a pause, while that slot moves between groups with a replica each.`,
+        ...(await circumstances([CACHE_SERVER, REDIS_SERVER], options)),
+      ],
+      columns: ['case', 'result', 'must', 'aim', ''],
+      rows: [
+        ...(await stage.atRest(keys)),
+        ...peer,
+        ...(await stage.underTraffic(keys)),
+        ...(await stage.saturated()),
+        ...(await stage.largeHash(5 * keys)),
+        ...(await stage.holds(options.quick ? 30 : 200)),
+      ],
+    };
+  } finally {
+    await stage.stop();
+  }
+}
+
+async function migrate(keys: number): Promise<string[][]> {
+  const servers = [await ServerProcess.start(REDIS_SERVER), await ServerProcess.start(REDIS_SERVER)];
+  await load(servers[0].port, KEY, 0, keys, NUMBERS_MAX);
+  const client = await connectTo(servers[0].port);
+  const [startMs, cpuBefore] = [performance.now(), cpuOf(servers)];
+  let cursor = '0';
+  do {
+    const page = (await client.command('SCAN', cursor, 'COUNT', MIGRATE_KEYS)) as [string, string[]];
+    [cursor] = page;
+    if (page[1].length > 0) await client.command('MIGRATE', HOST, servers[1].port, '', 0, 5000, 'KEYS', ...page[1]);
+  } while (cursor !== '0');
+  const rows = [
+    row('MIGRATE, keys/s', (1000 * keys) / (performance.now() - startMs), null),
+    row('… CPU per key, source + target, µs', (cpuOf(servers) - cpuBefore) / keys, null),
+  ];
+  for (const server of servers) await server.kill();
+  return rows;
+}
+
+function cpuOf(servers: readonly ServerProcess[]): number {
+  return servers.reduce((sum, server) => sum + server.cpuMicros(), 0);
+}
+
+function p99(values: readonly number[]): number {
+  return [...values].sort((a, b) => a - b)[Math.floor(0.99 * (values.length - 1))];
+}
+
+class Stage {
+  proxy!: ServerProcess;
+  private operator!: Client;
+  private client!: Client;
+  private readonly started: ServerProcess[] = [];
+  private readonly masters: ServerProcess[] = [];
+  private owner = 1;
+
+  constructor(private readonly configs: ConfigTrio) {}
+
+  async start(): Promise<void> {
+    this.operator = await this.configs.connect(await this.configs.leader());
+    for (const group of [1, 2]) {
+      await this.operator.command('GROUP', 'CREATE', group);
+      this.masters.push(await this.addServer(group));
+    }
+    await this.operator.command('SLOTS', 'SPREAD', this.owner);
+    this.proxy = await this.run(daemon('cache-proxy', '--port', ...this.follows));
+    this.client = await connectTo(this.proxy.port);
+  }
+
+  async stop(): Promise<void> {
+    for (const each of this.started.reverse()) await each.kill();
+    await this.configs.stop();
+  }
+
+  async atRest(keys: number): Promise<string[][]> {
+    const [rates, costs]: number[][] = [[], []];
+    for (let round = 0; round < ROUNDS; round++) {
+      const cpuBefore = cpuOf(this.masters);
+      rates.push((1000 * keys) / (await this.move(ALL)));
+      costs.push((cpuOf(this.masters) - cpuBefore) / keys);
+    }
+    if ((await this.client.command('DBSIZE')) !== keys)
+      throw new BenchError('the moves have changed the number of keys');
+    return [
+      row('at rest, keys/s', median(rates), { must: 150_000, aim: 300_000 }),
+      row('… CPU per key, source + target, µs', median(costs), { must: 5, aim: 3 }),
+    ];
+  }
+
+  async underTraffic(keys: number): Promise<string[][]> {
+    const [calms, ratios, rates]: number[][] = [[], [], []];
+    await this.readDuring(() => sleep(CALM_MS));
+    for (let round = 0; round < ROUNDS; round++) {
+      calms.push(p99(await this.readDuring(() => sleep(CALM_MS))));
+      ratios.push(
+        p99(await this.readDuring(async () => void rates.push((1000 * keys) / (await this.move(ALL))))) / calms[round],
+      );
+    }
+    return [
+      row('p99 of the traffic before the move, ms', median(calms), null),
+      row('… during the move ÷ before', median(ratios), { must: 2, aim: 1.5 }),
+      row('… keys/s meanwhile', median(rates), null),
+    ];
+  }
+
+  async saturated(): Promise<string[][]> {
+    let isOver = false;
+    const writing = (async () => {
+      const words = ['SET', '{hot}__rand_int__', 'v'];
+      while (!isOver)
+        await redisBenchmark(this.proxy.port, { words, requests: 200_000, pipeline: 16, range: 100_000, clients: 20 });
+    })();
+    await sleep(1000);
+    const ms = await this.moveAndBack(slotOf('hot'));
+    isOver = true;
+    await writing;
+    return [row('a slot to which 20 clients write at full speed, s', ms / 1000, null)];
+  }
+
+  async largeHash(fields: number): Promise<string[][]> {
+    await load(this.proxy.port, new Template('HSET', 'large', 'field:#######', 'value'), 0, fields, NUMBERS_MAX);
+    let [ms, count] = [0, 0];
+    const waits = await this.repeatDuring(
+      () => ['HSET', 'large', `new:${count++}`, 'v'],
+      async () => void (ms = await this.moveAndBack(slotOf('large'))),
+    );
+    if ((await this.client.command('HLEN', 'large')) !== fields + count)
+      throw new BenchError('the large hash has lost fields');
+    await this.client.command('DEL', 'large');
+    return [
+      row(`a hash of ${figure(fields)} fields under writes, s`, ms / 1000, null),
+      row(
+        '… longest wait of its writer, ms',
+        waits.reduce((a, b) => Math.max(a, b)),
+        null,
+      ),
+    ];
+  }
+
+  async holds(count: number): Promise<string[][]> {
+    for (const group of [1, 2]) await this.addServer(group);
+    await this.client.command('SET', 'held', 1);
+    await this.client.command('WAIT', 1, 0);
+    const longest: number[] = [];
+    for (let i = 0; i < count; i++) {
+      const waits = await this.repeatDuring(
+        () => ['GET', 'held'],
+        async () => void (await this.move(String(slotOf('held')))),
+      );
+      longest.push(waits.reduce((a, b) => Math.max(a, b)));
+    }
+    return [
+      row('hold as a client feels it, ms (median)', median(longest), null),
+      row(`… p99 of ${count}`, p99(longest), { must: 50, aim: 25 }),
+    ];
+  }
+
+  private get follows(): string[] {
+    return ['--config-servers', ...this.configs.ids.map((id) => `${HOST}:${this.configs.process(id).port}`)];
+  }
+
+  private async run(program: Program): Promise<ServerProcess> {
+    return this.started[this.started.push(await ServerProcess.start(program)) - 1];
+  }
+
+  private async addServer(group: number): Promise<ServerProcess> {
+    const own = ['--save', '', '--dbfilename', `${this.started.length}.rdb`, '--repl-diskless-sync-delay', '0'];
+    const server = await this.run(daemon('cache-server', '--port', ...own, ...this.follows));
+    await this.operator.command('GROUP', 'ADD', group, HOST, server.port);
+    return server;
+  }
+
+  /** Moves slots to the other group. Returns how long that took, ms. */
+  private async move(slots: string): Promise<number> {
+    const startMs = performance.now();
+    await this.operator.command('SLOTS', 'MOVE', slots, (this.owner = 3 - this.owner));
+    for (; ; await sleep(100)) {
+      const list = (await this.operator.command('MOVE', 'LIST')) as Map<Reply, Reply>;
+      if (list.get('failed') !== 0) throw new BenchError('a move has failed');
+      if (list.get('state') === 'idle') return performance.now() - startMs;
+    }
+  }
+
+  private async moveAndBack(slot: number): Promise<number> {
+    return Math.max(await this.move(String(slot)), await this.move(String(slot)));
+  }
+
+  /** The latencies of reads that are sent at a fixed rate, whether earlier ones are answered or not. */
+  private async readDuring(work: () => Promise<unknown>): Promise<number[]> {
+    const clients = await Promise.all(Array.from({ length: 50 }, () => connectTo(this.proxy.port)));
+    const latencies: number[] = [];
+    let sent = 0;
+    const timer = setInterval(() => {
+      const startMs = performance.now();
+      for (let i = 0; i < READS_PER_MS; i++) {
+        const key = `key:${String(Math.floor(Math.random() * NUMBERS_MAX)).padStart(7, '0')}`;
+        void clients[sent++ % clients.length]
+          .command('GET', key)
+          .then(() => latencies.push(performance.now() - startMs));
+      }
+    }, 1);
+    await work().finally(() => clearInterval(timer));
+    while (latencies.length < sent) await sleep(10);
+    for (const client of clients) await client.close();
+    return latencies;
+  }
+
+  /** The latencies of commands that one client sends one after the other. */
+  private async repeatDuring(next: () => readonly string[], work: () => Promise<void>): Promise<number[]> {
+    const latencies: number[] = [];
+    let isOver = false;
+    const repeat = async (): Promise<void> => {
+      while (!isOver) {
+        const startMs = performance.now();
+        await this.client.command(...next());
+        latencies.push(performance.now() - startMs);
+      }
+    };
+    await Promise.all([repeat(), work().finally(() => (isOver = true))]);
+    return latencies;
+  }
+}

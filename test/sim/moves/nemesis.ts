@@ -1,0 +1,172 @@
+/**
+ * The operator and the faults of a simulation of moves. One fault happens at a time, mostly at a step of a move and to a
+ * process that takes part in it.
+ */
+import { Violation } from '../../../src/sim';
+import { slotsText, type SlotMove } from '../../../src/slots';
+import { SLOTS, type Clients } from './clients';
+import { GROUPS, type Cluster } from './cluster';
+
+const MOMENTS = ['copy', 'hold', 'seal', 'give', 'removal'] as const;
+const VICTIMS = ['source', 'target', 'replica of target', 'replica of source', 'leader', 'follower', 'proxy'] as const;
+const HARMLESS = ['cancel', 'pause', 'reset link', 'cut link', 'slow', 'flush', 'new leader', 'old plan'] as const;
+const HARMFUL = [
+  'kill',
+  'kill',
+  'freeze',
+  'isolate',
+  'slow',
+  'switch',
+  'kill both',
+  'lose replica and master',
+  'no views',
+] as const;
+const MOMENT_MS_MAX = 2000;
+export const FAULT_PROBES = [...new Set([...HARMLESS, ...HARMFUL]), ...MOMENTS.map((moment) => `at ${moment}`)];
+
+export class Nemesis {
+  /** Since when nothing is disturbed; Infinity during a fault. */
+  calmSinceMs = 0;
+  readonly probes = new Map<string, number>();
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly clients: Clients,
+  ) {}
+
+  /** Moves some slots with keys to any group, disturbs that, and waits until the cluster has recovered. */
+  async round(): Promise<void> {
+    const { cluster } = this;
+    const { network, random, swarm, time } = cluster;
+    const slots = SLOTS.filter(() => random.below(2) === 0);
+    cluster.request(['SLOTS', 'MOVE', slotsText(slots.length > 0 ? slots : SLOTS), this.any(GROUPS)]);
+    const moment = this.any(MOMENTS);
+    const untilMs = time.nowMs + MOMENT_MS_MAX;
+    let move: SlotMove | undefined;
+    await cluster.runUntil(
+      () => this.isAt(moment, (move = cluster.view.moves[0] ?? move)) || time.nowMs > untilMs,
+      Infinity,
+      () => '',
+    );
+    if (move === undefined) return;
+    const fault = this.any(swarm.isCalm || random.below(4) === 0 ? HARMLESS : HARMFUL);
+    const victim = this.any(VICTIMS);
+    for (const name of [fault, `at ${moment}`]) this.probes.set(name, (this.probes.get(name) ?? 0) + 1);
+    cluster.trace(`FAULT ${fault}, ${victim}, at ${moment}`);
+    this.calmSinceMs = Infinity;
+    await this.inflict(fault, victim, move);
+    network.heal();
+    for (const each of [...cluster.configs, ...cluster.servers, ...cluster.proxies])
+      if (!each.machine.isUp) each.start();
+    await cluster.runUntil(
+      () => cluster.isWell,
+      20_000,
+      () => `the cluster does not recover from ${fault}`,
+    );
+    cluster.request(['MOVE', 'RESUME']);
+    this.calmSinceMs = time.nowMs;
+    await cluster.runFor(random.below(400));
+  }
+
+  private any<Item>(items: readonly Item[]): Item {
+    return items[this.cluster.random.below(items.length)];
+  }
+
+  private isAt(moment: (typeof MOMENTS)[number], move: SlotMove | undefined): boolean {
+    const { cluster } = this;
+    if (move === undefined) return false;
+    const isOver = !cluster.view.moves.includes(move) && !cluster.view.moves.some(({ id }) => id === move.id);
+    const [source, target] = [move.source, move.target].map((group) => cluster.masterOf(group).node);
+    if (moment === 'copy') return (source.moves!.exporter?.report().bytes ?? 0) > 0;
+    if (moment === 'hold') return move.hold !== 0;
+    if (moment === 'seal') return (target.moves!.importer?.sealedHold ?? 0) !== 0;
+    return isOver && (moment === 'give' || source.moves!.view.version >= cluster.view.version);
+  }
+
+  private async inflict(
+    fault: (typeof HARMLESS | typeof HARMFUL)[number],
+    victim: (typeof VICTIMS)[number],
+    move: SlotMove,
+  ): Promise<void> {
+    const { cluster } = this;
+    const { configs, network, proxies, random, servers, swarm } = cluster;
+    const [source, target] = [cluster.masterOf(move.source), cluster.masterOf(move.target)];
+    const leader = cluster.leader ?? configs[0];
+    const [replica] = cluster.membersOf(move.target, 'replica');
+    const chosen = {
+      source,
+      target,
+      leader,
+      follower: configs.find((each) => each !== leader)!,
+      proxy: this.any(proxies),
+      'replica of target': replica,
+      'replica of source': cluster.membersOf(move.source, 'replica')[0],
+    }[victim];
+    const durationMs = this.any([30, 300, 2500]);
+    switch (fault) {
+      case 'cancel':
+        return cluster.request(['MOVE', 'CANCEL', move.id]);
+      case 'pause':
+        cluster.request(['MOVE', 'PAUSE', 'NOW']);
+        return cluster.runFor(100);
+      case 'reset link':
+        network.cut(source.name, target.name);
+        await cluster.runFor(100);
+        return network.reset(source.name, target.name);
+      case 'cut link':
+        network.cut(source.name, target.name);
+        break;
+      case 'flush':
+        return this.clients.flushAt(random.below(3) === 0 ? move.source : move.target);
+      case 'new leader':
+        return cluster.request(['CONFIG', 'LEADER', 1 + random.below(3)]);
+      case 'old plan':
+        return this.startOldPlan();
+      case 'slow':
+        network.delays.set(chosen.name, swarm.isCalm ? 40 : this.any([40, 120, 400]));
+        break;
+      case 'kill':
+        chosen.kill();
+        break;
+      case 'kill both':
+        source.kill();
+        target.kill();
+        break;
+      case 'freeze':
+        chosen.machine.pause(durationMs);
+        break;
+      case 'isolate':
+        for (const { name } of [...configs, ...servers, ...proxies])
+          if (name !== chosen.name) network.cut(chosen.name, name);
+        break;
+      case 'no views':
+        for (const { name } of configs) if (name !== chosen.name) network.cut(chosen.name, name);
+        break;
+      case 'switch':
+        cluster.request(['GROUP', 'SWITCH', random.below(2) === 0 ? move.source : move.target, 'FORCE']);
+        break;
+      case 'lose replica and master':
+        network.cut(replica.name, target.name);
+        await cluster.runFor(700);
+        target.kill();
+        return cluster.runFor(2500);
+    }
+    await cluster.runFor(durationMs);
+  }
+
+  private async startOldPlan(): Promise<void> {
+    const { cluster } = this;
+    await cluster.runFor(300);
+    cluster.request(['REBALANCE', 'PLAN'], (plan) => {
+      if (plan.kind !== 'value') return;
+      const { basis, plan: moves } = plan.value as Record<string, string>;
+      cluster.request(['GROUP', 'WEIGHT', 3, 101 + (cluster.view.version % 800)], (changed) => {
+        if (changed.kind !== 'value') return;
+        cluster.request(['REBALANCE', 'START', basis, moves], ({ kind }) => {
+          if (kind === 'value') throw new Violation('M7', 'a plan runs although the weights have changed');
+        });
+      });
+    });
+    await cluster.runFor(300);
+  }
+}
