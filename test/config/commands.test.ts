@@ -83,7 +83,7 @@ describe('the commands', () => {
         VIEW GET`),
     ).toMatchInlineSnapshot(`
       "GROUP LIST
-        [{"id":1,"engine":"redis","state":"serving","epoch":1,"slots":512,"automatic-failover":"on","members":[{"id":"10.0.0.1:6379","role":"master","zone":"a"},{"id":"10.0.0.2:6379","role":"replica","zone":"b"}]},{"id":2,"engine":"redis","state":"serving","epoch":2,"slots":512,"automatic-failover":"on","members":[{"id":"10.0.0.3:6379","role":"master","zone":""}]}]
+        [{"id":1,"engine":"redis","state":"serving","epoch":1,"slots":512,"weight":100,"automatic-failover":"on","members":[{"id":"10.0.0.1:6379","role":"master","zone":"a"},{"id":"10.0.0.2:6379","role":"replica","zone":"b"}]},{"id":2,"engine":"redis","state":"serving","epoch":2,"slots":512,"weight":100,"automatic-failover":"on","members":[{"id":"10.0.0.3:6379","role":"master","zone":""}]}]
       SLOTS LIST
         [{"from":0,"to":511,"group":1},{"from":512,"to":1023,"group":2}]
       SLOTS ASSIGN 0-9 2
@@ -257,11 +257,21 @@ describe('the commands', () => {
         "GROUP ADD id host port [ZONE zone] [ROLE master|replica] [ENGINE slotcache|redis] [FORCE] [NOCHECK]",
         "GROUP REMOVE id host:port",
         "GROUP LIST",
-        "GROUP SWITCH id [TO host:port]",
+        "GROUP SWITCH id [TO host:port] [FORCE]",
         "GROUP FAILOVER id [TO host:port] [FORCE]",
         "SLOTS ASSIGN from-to group [FORCE]",
         "SLOTS SPREAD group [group ...] [FORCE]",
         "SLOTS LIST",
+        "SLOTS MOVE slots group [VIA host:port] [CLEAR]",
+        "REBALANCE PLAN [BY slots|bytes|load] [GROUPS id,id,...]",
+        "REBALANCE START basis plan [VIA host:port] [CLEAR]",
+        "GROUP WEIGHT id weight",
+        "GROUP DRAIN id [VIA host:port] [CLEAR]",
+        "MOVE LIST",
+        "MOVE REPORTS [count]",
+        "MOVE CANCEL id|ALL",
+        "MOVE PAUSE [NOW]",
+        "MOVE RESUME",
         "SLOTS RULES",
         "SLOTS SET-RULES [rule ...] [FORCE]",
         "USER LIST",

@@ -90,6 +90,43 @@ describe('a copy', () => {
     expect(keeper.entries().filter(([name]) => name === 'SET')).toHaveLength(1);
   });
 
+  test('sends changes while it runs, in pieces of a bounded size', () => {
+    const owner = new JournaledNode();
+    const [client, value] = [owner.client(), 'v'.repeat(16_000)];
+    for (const i of numbers(400)) client.say('SET', `{t}${i}`, value);
+    let [sentBytes, mostSent, mostPending] = [0, 0, 0];
+    const feed = new SlotFeed(owner.node, [SLOT], { begin() {}, write: ({ length }) => (sentBytes += length) > 0 });
+    for (let before = 0; !feed.run(ALWAYS); before = sentBytes) {
+      [mostSent, mostPending] = [Math.max(mostSent, sentBytes - before), Math.max(mostPending, feed.pendingBytes)];
+      for (let i = 0; i < 5 && feed.phase === 'copying'; i++) client.say('SET', '{t}hot', value);
+      owner.node.journal.commit();
+    }
+    expect(sentBytes).toBeGreaterThan(9_000_000);
+    expect(mostPending).toBeLessThan(100_000);
+    expect(mostSent).toBeLessThan(300_000);
+  });
+
+  test('begins again when the data are replaced without an entry in the journal', () => {
+    const owner = new JournaledNode();
+    const receiver = new SlotReceiver([SLOT], {});
+    owner.client().say('SET', '{t}', 'v');
+    const feed = new SlotFeed(owner.node, [SLOT], receiver);
+    feed.run(NEVER);
+    owner.node.keyspace.flushAll();
+    feed.run(NEVER);
+    expect([receiver.copies, receiver.subject.client().say('DBSIZE')]).toEqual([2, ':0\r\n']);
+  });
+
+  test('keeps a score of -0 in a large sorted set', () => {
+    const owner = new JournaledNode();
+    const [client, receiver] = [owner.client(), new SlotReceiver([SLOT], {})];
+    for (const i of numbers(2000)) client.say('ZADD', '{t}', '1', i);
+    client.say('ZADD', '{t}', '-0', 'zero');
+    new SlotFeed(owner.node, [SLOT], receiver).run(NEVER);
+    const other = receiver.subject.client();
+    expect([other.say('ZSCORE', '{t}', 'zero'), other.say('ZCARD', '{t}')]).toEqual(['$2\r\n-0\r\n', ':2001\r\n']);
+  });
+
   test('releases everything when it is closed', () => {
     const owner = new JournaledNode();
     const client = owner.client();

@@ -261,6 +261,10 @@ export class ControlPlaneClient implements ViewFollower {
    * it may be.
    */
   checkEpoch(group: number, epoch: number): string | null {
+    const { leftovers, moves } = this.newestView ?? {};
+    // Without its group, a restarted node cannot hide the keys that it has of moving slots.
+    if (this.group < 0 && this.node.moves!.hasKeys && (moves?.length !== 0 || leftovers?.length !== 0))
+      return 'this server does not know its group yet';
     if (this.group >= 0 && group !== this.group) return `this server is in group ${this.group}, not ${group}`;
     if (epoch < this.epoch) return `the epoch of group ${this.group} is ${this.epoch}, not ${epoch}`;
     if (epoch > this.epoch) {

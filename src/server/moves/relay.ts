@@ -10,15 +10,11 @@ import type { DataNode } from '../data-node';
 const LINGER_MS = 30_000;
 
 export class Relay {
-  private isRelaying = false;
+  /** Its data are those of a stock master. */
+  isRelaying = false;
   private neededMs = 0;
 
   constructor(private readonly node: DataNode) {}
-
-  /** Whether it may replace the data that it has. */
-  get isAvailable(): boolean {
-    return this.isRelaying || this.node.keyspace.usedDatabases().every(({ size }) => size === 0);
-  }
 
   /** Follows this master. Returns why it does not have the master's data yet; else ''. */
   follow({ host, id, port }: Member): string {

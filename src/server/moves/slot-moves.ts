@@ -97,6 +97,10 @@ export class SlotMoves implements StockTargetHost {
     this.node.controlPlane!.renewNow();
   }
 
+  get hasKeys(): boolean {
+    return this.node.keyspace.usedDatabases().some(({ size }) => size > 0);
+  }
+
   isHoldOver({ hold: present }: SlotMove, hold: number): boolean {
     return this.view.version >= hold && present !== hold;
   }
@@ -199,7 +203,7 @@ export class SlotMoves implements StockTargetHost {
     if (group === source.id) return node.isReplica || node.controlPlane!.isPending ? 'the source is not a master' : '';
     if (source.engine !== 'redis' || node.controlPlane!.duty !== 'unassigned')
       return 'the exporter is not in its group, or is a relay in a group';
-    if (relay.isAvailable) return relay.follow(source.master!);
+    if (relay.isRelaying || !this.hasKeys) return relay.follow(source.master!);
     if (exporter.report().phase !== 'refused')
       exporter.end('refused', 'the relay has keys; start it with an empty directory');
     return '';

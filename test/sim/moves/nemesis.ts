@@ -24,23 +24,30 @@ const HARMFUL = [
 const MOMENT_MS_MAX = 2000;
 export const FAULT_PROBES = [...new Set([...HARMLESS, ...HARMFUL]), ...MOMENTS.map((moment) => `at ${moment}`)];
 
+type Fault = (typeof HARMLESS | typeof HARMFUL)[number];
+
 export class Nemesis {
   /** Since when nothing is disturbed; Infinity during a fault. */
   calmSinceMs = 0;
   readonly probes = new Map<string, number>();
+  /** Used in half of the rounds, because some bugs need several tries of one fault. */
+  private readonly favourite: { readonly fault: Fault; readonly moment: (typeof MOMENTS)[number] };
 
   constructor(
     private readonly cluster: Cluster,
     private readonly clients: Clients,
-  ) {}
+  ) {
+    this.favourite = { fault: this.anyFault(), moment: cluster.random.below(2) === 0 ? 'copy' : this.any(MOMENTS) };
+  }
 
   /** Moves some slots with keys to any group, disturbs that, and waits until the cluster has recovered. */
   async round(): Promise<void> {
     const { cluster } = this;
-    const { network, random, swarm, time } = cluster;
+    const { network, random, time } = cluster;
     const slots = SLOTS.filter(() => random.below(2) === 0);
     cluster.request(['SLOTS', 'MOVE', slotsText(slots.length > 0 ? slots : SLOTS), this.any(GROUPS)]);
-    const moment = this.any(MOMENTS);
+    const isFavourite = random.below(2) === 0;
+    const moment = isFavourite ? this.favourite.moment : this.any(MOMENTS);
     const untilMs = time.nowMs + MOMENT_MS_MAX;
     let move: SlotMove | undefined;
     await cluster.runUntil(
@@ -49,7 +56,7 @@ export class Nemesis {
       () => '',
     );
     if (move === undefined) return;
-    const fault = this.any(swarm.isCalm || random.below(4) === 0 ? HARMLESS : HARMFUL);
+    const fault = isFavourite ? this.favourite.fault : this.anyFault();
     const victim = this.any(VICTIMS);
     for (const name of [fault, `at ${moment}`]) this.probes.set(name, (this.probes.get(name) ?? 0) + 1);
     cluster.trace(`FAULT ${fault}, ${victim}, at ${moment}`);
@@ -72,6 +79,11 @@ export class Nemesis {
     return items[this.cluster.random.below(items.length)];
   }
 
+  private anyFault(): Fault {
+    const { random, swarm } = this.cluster;
+    return this.any(swarm.isCalm || random.below(4) === 0 ? HARMLESS : HARMFUL);
+  }
+
   private isAt(moment: (typeof MOMENTS)[number], move: SlotMove | undefined): boolean {
     const { cluster } = this;
     if (move === undefined) return false;
@@ -83,11 +95,7 @@ export class Nemesis {
     return isOver && (moment === 'give' || source.moves!.view.version >= cluster.view.version);
   }
 
-  private async inflict(
-    fault: (typeof HARMLESS | typeof HARMFUL)[number],
-    victim: (typeof VICTIMS)[number],
-    move: SlotMove,
-  ): Promise<void> {
+  private async inflict(fault: Fault, victim: (typeof VICTIMS)[number], move: SlotMove): Promise<void> {
     const { cluster } = this;
     const { configs, network, proxies, random, servers, swarm } = cluster;
     const [source, target] = [cluster.masterOf(move.source), cluster.masterOf(move.target)];
