@@ -15,6 +15,7 @@ import { circumstances, figure, median, row, type Options, type Report } from '.
 const HOST = '127.0.0.1';
 const KEY = new Template('SET', 'key:#######', 'v'.repeat(100));
 const ALL = '0-1023';
+const EIGHTH = '0-127';
 const MIGRATE_KEYS = 100;
 const ROUNDS = 3;
 const READS_PER_MS = 5;
@@ -26,19 +27,20 @@ export async function benchMoves(options: Options): Promise<Report> {
   const stage = new Stage(await ConfigTrio.start());
   try {
     await stage.start();
-    await load(stage.proxy.port, KEY, 0, keys, NUMBERS_MAX);
+    const loading = await stage.load(keys);
     return {
       name: 'moves',
       title: 'Moving slots between two groups of cache-servers',
       method: [
-        `${figure(keys)} keys with values of 100 bytes. Three config servers, a proxy and the load share the cores with the servers. Rates and CPU last from the request until the source has removed the keys. Rates, CPU and ratios are medians of ${ROUNDS} moves of all slots. MIGRATE: one client, ${MIGRATE_KEYS} keys per command, between two redis-servers.`,
-        `Traffic: ${READS_PER_MS},000 GET per second through the proxy. Holds: the longest wait of a client that reads a key of one slot without a pause, while that slot moves between groups with a replica each.`,
+        `${figure(keys)} keys with values of 100 bytes. Three config servers, a proxy and the load share the cores with the servers. Rates and CPU last from the request until the source has removed the keys. Rates and CPU at rest are medians of ${ROUNDS} moves of all slots. MIGRATE: one client, ${MIGRATE_KEYS} keys per command, between two redis-servers.`,
+        `Traffic: ${READS_PER_MS},000 GET per second through the proxy, medians of ${2 * ROUNDS} moves of an eighth of the slots. Holds: the longest wait of a client that reads a key of one slot without a pause, while that slot moves between groups with a replica each.`,
         ...(await circumstances([CACHE_SERVER, REDIS_SERVER], options)),
       ],
       columns: ['case', 'result', 'must', 'aim', ''],
       rows: [
         ...(await stage.atRest(keys)),
         ...peer,
+        ...loading,
         ...(await stage.underTraffic(keys)),
         ...(await stage.saturated()),
         ...(await stage.largeHash(5 * keys)),
@@ -103,6 +105,12 @@ class Stage {
     await this.configs.stop();
   }
 
+  async load(keys: number): Promise<string[][]> {
+    const cpuBefore = cpuOf(this.masters);
+    await load(this.masters[0].port, KEY, 0, keys, NUMBERS_MAX);
+    return [row('for scale: CPU of the SET that made a key, µs', (cpuOf(this.masters) - cpuBefore) / keys, null)];
+  }
+
   async atRest(keys: number): Promise<string[][]> {
     const [rates, costs]: number[][] = [[], []];
     for (let round = 0; round < ROUNDS; round++) {
@@ -120,11 +128,12 @@ class Stage {
 
   async underTraffic(keys: number): Promise<string[][]> {
     const [calms, ratios, rates]: number[][] = [[], [], []];
-    await this.readDuring(() => sleep(CALM_MS));
-    for (let round = 0; round < ROUNDS; round++) {
+    for (let round = 0; round < 2 * ROUNDS; round++) {
+      await this.readDuring(() => sleep(CALM_MS));
       calms.push(p99(await this.readDuring(() => sleep(CALM_MS))));
       ratios.push(
-        p99(await this.readDuring(async () => void rates.push((1000 * keys) / (await this.move(ALL))))) / calms[round],
+        p99(await this.readDuring(async () => void rates.push((1000 * keys) / 8 / (await this.move(EIGHTH))))) /
+          calms[round],
       );
     }
     return [

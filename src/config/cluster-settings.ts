@@ -58,7 +58,7 @@ const TABLE = {
     does: 'How many batches of slots may be copied at the same time.',
   },
   'move-batch-slots': {
-    initial: 16,
+    initial: 64,
     least: 1,
     most: 1024,
     does: 'The most slots that move together.',

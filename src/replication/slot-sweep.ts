@@ -22,6 +22,8 @@ export class SlotSweep {
   private keys: Database['keys'] | null = null;
   private slot = 0;
   private from = 0;
+  /** Stored so that V8 does not optimize the prefetch away. */
+  private fetched = 0;
 
   /** @param slots numbers of slots, 0 … 1023 */
   constructor(
@@ -54,6 +56,7 @@ export class SlotSweep {
     keyspace.expiredKeyPolicy = 'keep';
     const next = database.keys.collect(slot, this.from, KEYS_AT_ONCE, records);
     this.from = next < HASH_LIMIT ? next : 0;
+    this.fetched ^= keyspace.records.fetch(records, records.length);
     for (const record of records) if (database.evict(record)) this.keysDone++;
     keyspace.expiredKeyPolicy = expiredKeyPolicy;
   }

@@ -7,15 +7,16 @@ import { SLOT_COUNT, type SlotId } from './slot-of';
 /** The slots in ascending order, each once. @throws CacheError BAD_VIEW */
 export function parseSlots(text: string): SlotId[] {
   const parts = text.split(',', SLOT_COUNT + 1);
-  const isChosen = new Uint8Array(SLOT_COUNT);
+  const ranges: [number, number][] = [];
   for (const part of parts) {
     const [, from, to = from] = /^\s*(\d{1,4})(?:-(\d{1,4}))?\s*$/.exec(part) ?? [];
     if (!(Number(from) <= Number(to) && Number(to) < SLOT_COUNT) || parts.length > SLOT_COUNT)
       refuse(`slots are 0 to ${SLOT_COUNT - 1}, written like 17 or 0-15,40`);
-    isChosen.fill(1, Number(from), Number(to) + 1);
+    ranges.push([Number(from), Number(to)]);
   }
   const slots: SlotId[] = [];
-  for (let slot = 0; slot < SLOT_COUNT; slot++) if (isChosen[slot] === 1) slots.push(slot as SlotId);
+  for (const [from, to] of ranges.sort(([a], [b]) => a - b))
+    for (let slot = Math.max(from, (slots.at(-1) ?? -1) + 1); slot <= to; slot++) slots.push(slot as SlotId);
   return slots;
 }
 

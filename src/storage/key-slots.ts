@@ -33,7 +33,8 @@ export class KeySlots {
 
   /** Whether all keys are in the tables of these rules. */
   follows(rules: SlotRules): boolean {
-    return this.doneSlots === SLOT_COUNT && String(rules.texts) === String(this.rules.texts);
+    if (rules !== this.rules && String(rules.texts) === String(this.rules.texts)) this.rules = rules;
+    return this.doneSlots === SLOT_COUNT && rules === this.rules;
   }
 
   /**

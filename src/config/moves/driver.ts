@@ -70,7 +70,8 @@ export class MoveDriver implements ControlPart {
   /** Why a move that has not begun waits; '' if it is about to begin. */
   whyQueued(move: QueuedMove): string {
     const isEarly = this.around.nowMs - (this.begunMs.get(move.id) ?? -Infinity) < ATTEMPT_EVERY_MS;
-    return againstBeginning(this.around, move) || (isEarly ? `the last attempt has ended: ${move.reason}` : '');
+    const cause = move.reason === '' ? '' : `, and has ended: ${move.reason}`;
+    return againstBeginning(this.around, move) || (isEarly ? `an attempt began less than a second ago${cause}` : '');
   }
 
   private tick(): void {

@@ -9,16 +9,22 @@ import { movesOf } from './records';
 import { againstRelay } from './schedule';
 import type { Surroundings } from './surroundings';
 
+/** Each answer may become an entry of the log, and so a view for all nodes. */
+const PARTIAL_EVERY_MS = 1000;
+
 export class Removal {
   /** Still to be removed; -1 if unknown. */
   keys = -1;
   why = '';
   private isBusy = false;
+  private recordedMs: number;
 
   constructor(
     private readonly around: Surroundings,
     private readonly groupId: number,
-  ) {}
+  ) {
+    this.recordedMs = around.nowMs;
+  }
 
   /** Must be called regularly. */
   advance(): void {
@@ -37,8 +43,10 @@ export class Removal {
       const isValid = typeof report !== 'string';
       this.keys = isValid ? report.keys : -1;
       this.why = isValid ? report.problem : `${remover}: ${report}`;
-      this.isBusy = isValid && report.cleared !== '';
+      const isDue = this.keys === 0 || around.nowMs - this.recordedMs >= PARTIAL_EVERY_MS;
+      this.isBusy = isValid && report.cleared !== '' && isDue;
       if (!isValid || !this.isBusy) return;
+      this.recordedMs = around.nowMs;
       const command = { does: 'clear-leftovers', group: groupId, epoch: group.epoch, slots: report.cleared } as const;
       around.propose(command, () => (this.isBusy = false));
     });

@@ -19,16 +19,19 @@ const SLICE_MS_MIN = 0.05;
 const SLICE_MS_MAX = 1;
 /** A client's latency is never below this, however short the turns are. */
 const LATENCY_MS_MIN = 0.1;
-const SHARE_MIN = 0.02;
-const SHARE_INITIAL = 0.1;
-const SHARE_MAX = 0.9;
+/** The latency may have risen for other reasons, and the move must end then too. */
+const SHARE_MIN = 0.1;
+const SHARE_INITIAL = 0.2;
+const SHARE_MAX = 0.5;
 const SHARE_GROWTH = 1.1;
 /** Unused time is kept only for one wait of a timer. */
 const CREDIT_MS_MAX = 2;
 const CLIENTS_GONE_MS = 100;
 /** Between two moves of a plan, the latency is not yet that of a calm node. */
 const CALM_AFTER_MS = 2000;
-const BASELINE_WEIGHT = 0.1;
+/** The baseline rises slowly and falls fast, so that a burst before the move does not count as normal. */
+const RISE_WEIGHT = 0.1;
+const FALL_WEIGHT = 0.5;
 
 export class Pacer {
   latencyPercent = 150;
@@ -68,7 +71,8 @@ export class Pacer {
     const latencyMs = (this.latencyMs = this.meter.takeLatencyMs());
     if (latencyMs === 0) return;
     if (this.nowMs - this.lastSliceMs > CALM_AFTER_MS) {
-      this.baselineMs += (latencyMs - this.baselineMs) * (this.baselineMs === 0 ? 1 : BASELINE_WEIGHT);
+      const weight = this.baselineMs === 0 ? 1 : latencyMs > this.baselineMs ? RISE_WEIGHT : FALL_WEIGHT;
+      this.baselineMs += (latencyMs - this.baselineMs) * weight;
       this.share = SHARE_INITIAL;
     } else if (latencyMs > (this.floorMs * this.latencyPercent) / 100) {
       this.share = Math.max(SHARE_MIN, this.share / 2);
