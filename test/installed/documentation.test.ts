@@ -17,6 +17,7 @@ const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'docs/CONTROL.md': /^OK$/,
   'docs/REPLICATION.md': /^master$/,
   'docs/DUAL-WRITE.md': /^done/,
+  'docs/MOVING.md': /moves done/,
 };
 
 const project = emptyProject();
@@ -66,11 +67,13 @@ describe.skipIf(!hasMachines)('on a machine', () => {
 
   test.each(['README.md', 'docs/REPLICATION.md'])('the commands of %s', async (page) => void (await follow(page)));
 
-  test('the commands of docs/CONTROL.md and docs/DUAL-WRITE.md, and then every cachectl in the text of a page', async () => {
+  test('the commands of docs/CONTROL.md, DUAL-WRITE.md and MOVING.md, and then every cachectl in the text of a page', async () => {
     const machine = await follow('docs/CONTROL.md');
     await machine.run('redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes');
     const moved = await machine.run(blocksOf(textOf('docs/DUAL-WRITE.md'), 'sh').join(''));
     expect(moved.split('\n').at(-1)).toMatch(LAST_LINES['docs/DUAL-WRITE.md']);
+    const drained = await machine.run(blocksOf(textOf('docs/MOVING.md'), 'sh').join(''));
+    expect(drained.split('\n').at(-1)).toMatch(LAST_LINES['docs/MOVING.md']);
     expect(await machine.run('redis-cli -p 6380 GET moved')).toBe('yes');
     const lines = inlineCode(/^cachectl /);
     expect(lines.length).toBeGreaterThan(10);
