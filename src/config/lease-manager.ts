@@ -86,7 +86,7 @@ export class LeaseManager implements LeaseManagerPart {
     }
     if (view.dualWrite !== null && this.begun.get(DUAL_WRITE)?.version !== view.dualWrite.version)
       this.begun.set(DUAL_WRITE, { epoch: 0, version: view.dualWrite.version, atMs });
-    for (const { hold } of isFailpointOn('lease-for-old-view-after-hold') ? [] : view.moves)
+    for (const { hold } of view.moves)
       if (hold > (this.begun.get(HOLD)?.version ?? 0)) this.begun.set(HOLD, { epoch: 0, version: hold, atMs });
     const runs = new Set([...proxies.values()].map(({ runId }) => runId));
     this.proxies.forgetLapsed(this.nowMs, (holder) => runs.has(holder));

@@ -82,7 +82,7 @@ test('starts a cluster, prints its addresses, survives the loss of a master, and
   await client.close();
 
   const [, scaleOut] = /^ {2}redis-benchmark .* & (.*)$/m.exec(cluster.stdout)!;
-  expect(execSync(scaleOut, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' })).toMatch(/22 of 22 moves done/);
+  expect(execSync(scaleOut, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' })).toMatch(/6 of 6 moves done/);
   expect(await sizeOf(listening[8])).toBeGreaterThan(0);
 
   const ending = await cluster.kill('SIGINT');
@@ -108,7 +108,7 @@ test('names the program on a port that is in use, and leaves no process behind a
   const [before, table] = cluster.stdout.split('listens on');
   expect(before).toMatch(new RegExp(`port ${proxy} is in use: .*\\(process ${process.pid}\\)`));
   const processes = Array.from(table.matchAll(/127\.0\.0\.1:\d+ +(\d+)/g), ([, pid]) => Number(pid));
-  expect(processes.map(isAlive)).toEqual([true, true, true]);
+  expect(processes.map(isAlive)).toEqual([true, true, true, true]);
   await cluster.kill('SIGKILL');
   await vi.waitFor(() => expect(processes.filter(isAlive)).toEqual([]), PATIENCE);
 });

@@ -133,3 +133,18 @@ test('fencing also waits for deregistered proxies, and for those that only a for
   host.time.run(900);
   expect(host.leases.proxiesBehind(version + 1)).toBe(0);
 });
+
+test('a proxy without a lease gets none for a view from before a hold', () => {
+  const host = leading();
+  host.time.run(1000);
+  host.group(2, 'slotcache', 1);
+  host.decide({ does: 'spread-slots', groups: [1], force: false });
+  const moves = [{ slots: '0', source: 1, target: 2, bytes: 0 }];
+  host.decide({ does: 'queue-moves', basis: '', via: '', clears: false, drained: null, moves });
+  host.decide({ does: 'begin-move', id: 1, exporter: 'run of 10.0.0.1:7010', importer: 'run of 10.0.0.1:7020' });
+  host.decide({ does: 'hold-slots', attempt: host.state.view.version });
+  const [{ hold }] = host.state.view.moves;
+  const refusal = `the view ${hold} is not in force at this proxy`;
+  expect(valuesOf(host.leases.renewProxy(PROXY, hold - 1))).toContain(refusal);
+  expect(valuesOf(host.leases.renewProxy(PROXY, hold))).not.toContain(refusal);
+});

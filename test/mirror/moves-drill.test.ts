@@ -98,7 +98,7 @@ function withoutTimes(contents: Record<string, string>): Record<string, string> 
 
 test('cachectl import copies, verifies and switches, and can be repeated', async () => {
   const [[external], { ctl, proxies }] = [await startPeers(1), await startStage()];
-  await external.say('DEBUG', 'POPULATE', '3000');
+  await Promise.all(Array.from({ length: 3000 }, (_, i) => external.say('SET', `key:${i}`, 'v')));
   const line = `import ${addressOf(external)}`;
   expect(await ctl(line)).toMatch(/^0 (?:.*\n)*0 differing keys of 3000\nThe proxies use .* --switch$/);
   await proxies[0].say('SET', 'later', 'yes');

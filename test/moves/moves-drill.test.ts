@@ -4,6 +4,7 @@
 import { describe, expect, test } from 'vitest';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
+import { LeftoverRemoval } from '../../src/server/moves/leftovers';
 import { slotOf, SlotRules } from '../../src/slots';
 import { connectTo } from '../bin/daemon';
 import { addressOf, startWriters } from '../mirror/stage';
@@ -312,6 +313,20 @@ test('a value above the proto-max-bulk-len of the target arrives, and the source
   await source.say('CONFIG', 'SET', 'masteruser', 'mover', 'masterauth', 'secret');
   await must(`slots move ${SLOT} 2`);
   expect(await target.say('STRLEN', 't')).toBe(3_000_000);
+});
+
+test('a master removes no leftovers by a view that it knows to be old, because the slots may have returned', async () => {
+  const { proxies, source } = await twoGroups();
+  await fill(proxies[0], 10, '{t}');
+  const moves = source.node.moves!;
+  const removal = new LeftoverRemoval(source.node, moves);
+  removal.follow([SLOT]);
+  const keysAfterRun = (isBehind: boolean): number => {
+    moves.isBehind = isBehind;
+    removal.run(() => false);
+    return moves.countKeys([SLOT]);
+  };
+  expect([keysAfterRun(true), keysAfterRun(false)]).toEqual([10, 0]);
 });
 
 test('a replica is not read from before it has the keys that have moved to its group', async () => {

@@ -186,7 +186,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
   private runCommand(copy: Copy, command: ReceivedCommand): void {
     if (isNamed(command, 'slotcache')) return this.takeRequest(copy, command);
     const error = copy.replayer.execute(command);
-    if (error !== null && !isFailpointOn('import-error-passed-over')) this.stop(`IMPORTFAILED ${error}`);
+    if (error !== null) this.stop(`IMPORTFAILED ${error}`);
   }
 
   private takeRequest(copy: Copy, { argc, buffer, ends, starts }: ReceivedCommand): void {

@@ -4,7 +4,6 @@
  * The slots may have come back since that view was made, and removing them then would lose their only copy. So each slice
  * needs the lease, and a view that is as new as the one on which the lease is based.
  */
-import { isFailpointOn } from '../../base';
 import { SlotSweep } from '../../replication';
 import { slotsText, type SlotId } from '../../slots';
 import type { LeftoversReport } from '../../views';
@@ -62,8 +61,6 @@ export class LeftoverRemoval implements PacedJob {
   private get mayRemove(): boolean {
     const { moves, node } = this;
     if (node.isReplica || node.isKeyspaceFrozen || node.states.isLoading) return false;
-    return (
-      node.keyspace.slots.follows(moves.rules) && (!moves.isBehind || isFailpointOn('late-sweep-of-returned-slots'))
-    );
+    return node.keyspace.slots.follows(moves.rules) && !moves.isBehind;
   }
 }

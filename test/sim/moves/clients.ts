@@ -9,7 +9,7 @@ import type { Connection } from '../../../src/net';
 import { decodeReply, encodeCommand, REPLY, ReplyParser, type Reply } from '../../../src/resp';
 import { Violation } from '../../../src/sim';
 import { slotOf } from '../../../src/slots';
-import { EARLY_GROUP, type Cluster } from './cluster';
+import { EARLY_GROUP, GROUPS, type Cluster } from './cluster';
 import { HOST } from './network';
 
 type Words = readonly (string | number)[];
@@ -183,6 +183,9 @@ export class Clients {
       yield this.cluster.random.below(20);
       if (this.cluster.random.below(8) > 0) continue;
       const seen = new Set<string>();
+      const masters = GROUPS.map((group) => this.cluster.masterOf(group)).map(
+        (master) => [master, master.node] as const,
+      );
       let cursor = '0';
       do {
         const page = yield ['SCAN', cursor, 'COUNT', 4];
@@ -190,6 +193,13 @@ export class Clients {
         [cursor] = page as [string];
         yield this.cluster.random.below(20);
       } while (cursor !== '0');
+      // As with Redis, a cursor does not survive a restart of the same master.
+      if (
+        GROUPS.some(
+          (group, i) => this.cluster.masterOf(group) === masters[i][0] && masters[i][0].node !== masters[i][1],
+        )
+      )
+        continue;
       if (seen.size !== COLD_KEYS) throw new Violation('M4', `SCAN has found ${seen.size} keys, not ${COLD_KEYS}`);
     }
   }

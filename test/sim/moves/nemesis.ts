@@ -26,18 +26,33 @@ export const FAULT_PROBES = [...new Set([...HARMLESS, ...HARMFUL]), ...MOMENTS.m
 
 type Fault = (typeof HARMLESS | typeof HARMFUL)[number];
 
+/** The same fault in every round, instead of random ones. */
+export interface Aim {
+  readonly fault: Fault;
+  readonly moment: (typeof MOMENTS)[number];
+  readonly victim?: (typeof VICTIMS)[number];
+}
+
+export function isHarmless(fault: Fault): boolean {
+  return HARMLESS.some((each) => each === fault);
+}
+
 export class Nemesis {
   /** Since when nothing is disturbed; Infinity during a fault. */
   calmSinceMs = 0;
   readonly probes = new Map<string, number>();
   /** Used in half of the rounds, because some bugs need several tries of one fault. */
-  private readonly favourite: { readonly fault: Fault; readonly moment: (typeof MOMENTS)[number] };
+  private readonly favourite: Aim;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly clients: Clients,
+    private readonly aim?: Aim,
   ) {
-    this.favourite = { fault: this.anyFault(), moment: cluster.random.below(2) === 0 ? 'copy' : this.any(MOMENTS) };
+    this.favourite = aim ?? {
+      fault: this.anyFault(),
+      moment: cluster.random.below(2) === 0 ? 'copy' : this.any(MOMENTS),
+    };
   }
 
   /** Moves some slots with keys to any group, disturbs that, and waits until the cluster has recovered. */
@@ -46,7 +61,7 @@ export class Nemesis {
     const { network, random, time } = cluster;
     const slots = SLOTS.filter(() => random.below(2) === 0);
     cluster.request(['SLOTS', 'MOVE', slotsText(slots.length > 0 ? slots : SLOTS), this.any(GROUPS)]);
-    const isFavourite = random.below(2) === 0;
+    const isFavourite = this.aim !== undefined || random.below(2) === 0;
     const moment = isFavourite ? this.favourite.moment : this.any(MOMENTS);
     const untilMs = time.nowMs + MOMENT_MS_MAX;
     let move: SlotMove | undefined;
@@ -57,7 +72,7 @@ export class Nemesis {
     );
     if (move === undefined) return;
     const fault = isFavourite ? this.favourite.fault : this.anyFault();
-    const victim = this.any(VICTIMS);
+    const victim = this.aim?.victim ?? this.any(VICTIMS);
     for (const name of [fault, `at ${moment}`]) this.probes.set(name, (this.probes.get(name) ?? 0) + 1);
     cluster.trace(`FAULT ${fault}, ${victim}, at ${moment}`);
     this.calmSinceMs = Infinity;

@@ -6,7 +6,7 @@ import { Violation, type Verdict } from '../../../src/sim';
 import { GROUP_NONE, SLOT_COUNT, type SlotId } from '../../../src/slots';
 import { Clients } from './clients';
 import { Cluster, GROUPS } from './cluster';
-import { FAULT_PROBES, Nemesis } from './nemesis';
+import { FAULT_PROBES, isHarmless, Nemesis, type Aim } from './nemesis';
 
 const ROUNDS = 8;
 /** `move-hold-ms` and a margin, and the same with an election. */
@@ -18,9 +18,13 @@ export type MoveVerdict = Omit<Verdict, 'stage'>;
 export const MOVE_PROBES = [...FAULT_PROBES, 'moves done', 'writes'];
 
 /** @param print gets the log of all nodes */
-export async function simulateMoves(seed: number, print: ((line: string) => void) | null = null): Promise<MoveVerdict> {
+export async function simulateMoves(
+  seed: number,
+  print: ((line: string) => void) | null = null,
+  aim?: Aim,
+): Promise<MoveVerdict> {
   const random = new Random(seed);
-  const isCalm = seed % 3 === 0;
+  const isCalm = seed % 3 === 0 && (aim === undefined || isHarmless(aim.fault));
   const swarm = {
     isCalm,
     hasOldProxy: seed % 12 === 0,
@@ -29,7 +33,7 @@ export async function simulateMoves(seed: number, print: ((line: string) => void
   };
   const cluster = new Cluster(random, swarm, print);
   const clients = new Clients(cluster);
-  const nemesis = new Nemesis(cluster, clients);
+  const nemesis = new Nemesis(cluster, clients, aim);
   let fault: Verdict['fault'] = null;
   try {
     await run(cluster, clients, nemesis);
