@@ -17,9 +17,9 @@ type Shown = Readonly<{
   source?: string;
   state: string;
   problem: string;
-  scanned: number;
-  copied: number;
-  queued: number;
+  scanned?: number;
+  copied?: number;
+  queued?: number;
 }>;
 
 export const IMPORT_VERB: Verb = {
