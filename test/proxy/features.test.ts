@@ -98,9 +98,10 @@ for (const program of programs) {
   });
 }
 
-test('at most 5 % of the commands are refused', async () => {
+test('at most 5 % of the commands of Redis are refused', async () => {
   const { node } = await startProxy(await startPeers(1));
-  const all = commands.all.filter(({ container }) => container === null);
+  // SLOTCACHE is the protocol between our own nodes.
+  const all = commands.all.filter(({ container, name }) => container === null && !name.startsWith('SLOTCACHE '));
   const refused = all.filter((spec) => node.dispatch.handlingOf(spec) === 'refused').map(({ name }) => name);
   expect(refused.length / all.length, String(refused)).toBeLessThanOrEqual(0.05);
 });
