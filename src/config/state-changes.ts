@@ -9,12 +9,12 @@
  * The text of a refusal is stored in the state, as the outcome of its request. If a new version changed these texts,
  * config servers of both versions would have different states during an update.
  */
-import { CacheError, isFailpointOn } from '../base';
+import { isFailpointOn } from '../base';
 import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../failover';
 import { isMoveSetting, withSetting } from './cluster-settings';
 import { checkAgainstMoves, movesChangedBy, withoutStaleAttempts } from './moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from './moves/records';
-import { spread, type ClusterView, type Group } from '../slots';
+import { spread, type ClusterView } from '../slots';
 import {
   STREAM_CHARS_MAX,
   type ConfigCommand,
@@ -23,6 +23,7 @@ import {
   type RunningFailover,
 } from './records';
 import { ALL_GROUPS, REPORTS_MAX, type StateParts } from './state-parts';
+import { refuse, requireGroup } from './refuse';
 
 type Changes = Partial<StateParts>;
 type Command<Does extends ConfigCommand['does']> = Extract<ConfigCommand, { does: Does }>;
@@ -274,10 +275,6 @@ function configsWithout(configs: readonly ConfigMember[], id: number): ConfigMem
   return left;
 }
 
-function requireGroup(view: ClusterView, group: number): Group {
-  return view.group(group) ?? refuse(`there is no group ${group}`);
-}
-
 /** Refuses the command while a change of master is running in the group. */
 function requireServing({ view }: StateParts, group: number): void {
   const { state } = requireGroup(view, group);
@@ -310,8 +307,4 @@ function without<Key, Value>(map: ReadonlyMap<Key, Value>, ...keys: readonly Key
   const rest = new Map(map);
   for (const key of keys) rest.delete(key);
   return rest;
-}
-
-function refuse(message: string): never {
-  throw new CacheError('BAD_VIEW', message);
 }

@@ -38,7 +38,7 @@ export class HeldSlots {
 
   follow(view: ClusterView): void {
     const { backends, world } = this.node;
-    const move = view.moves.find(({ hold }) => hold !== 0) ?? null;
+    const move = view.heldMove;
     if (move?.hold === this.move?.hold) return;
     const nowMs = world.clock.monotonicMs();
     if (this.move !== null) this.longestMs = Math.max(this.longestMs, (this.lastMs = nowMs - this.sinceMs));

@@ -162,6 +162,11 @@ export class ClusterView {
     return slots;
   }
 
+  /** The log allows one hold at a time. */
+  get heldMove(): SlotMove | null {
+    return this.moves.find(({ hold }) => hold !== 0) ?? null;
+  }
+
   /** The slots whose commands proxies must hold back. */
   get heldSlots(): SlotId[] {
     return this.moves.flatMap(({ hold, slots }) => (hold === 0 ? [] : parseSlots(slots)));

@@ -109,7 +109,7 @@ export class Attempt {
     }
     if (lagMs < 0) return `group ${move.target} has not confirmed the copy yet`;
     if (lagMs > share * settings['move-hold-ms']) return `group ${move.target} lags by ${lagMs} ms`;
-    if (view.moves.some(({ hold }) => hold !== 0)) return 'another move is being handed over';
+    if (view.heldMove !== null) return 'another move is being handed over';
     const proxies = isFailpointOn('old-proxy-admitted') ? '' : around.againstProxies(view.version);
     return around.againstGroup(move.source) || around.againstGroup(move.target) || proxies;
   }

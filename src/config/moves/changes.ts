@@ -6,10 +6,11 @@
  * attempt ends, the group that does not get the slots has leftovers in them, and nothing is copied there before it has
  * removed them.
  */
-import { CacheError, isFailpointOn } from '../../base';
+import { isFailpointOn } from '../../base';
 import { parseSlots, slotsText, type ClusterView, type Group, type Leftovers, type SlotMove } from '../../slots';
 import type { ConfigCommand } from '../records';
 import type { StateParts } from '../state-parts';
+import { refuse, requireGroup } from '../refuse';
 import { basisOf } from './basis';
 import {
   MOVE_REPORTS_MAX,
@@ -48,7 +49,7 @@ export function movesChangedBy(state: StateParts, command: MoveCommand, atMs: nu
       return command.halves ? halve(requeued, move.id) : requeued;
     }
     case 'hold-slots':
-      if (view.moves.some(({ hold }) => hold !== 0)) refuse('slots are held already');
+      if (view.heldMove !== null) refuse('slots are held already');
       return { moves, view: withMove(view, attemptOf(view, command.attempt), { hold: view.version + 1 }) };
     case 'release-slots': {
       const move = holdOf(view, command.hold);
@@ -134,8 +135,8 @@ function queueMoves(state: StateParts, command: Command<'queue-moves'>): Moving 
   const moving = new Map(queue.flatMap((move) => parseSlots(move.slots).map((slot) => [slot, move] as const)));
   let { nextId } = moves;
   for (const { bytes, slots, source, target } of command.moves) {
-    const needsRelay = groupOf(view, source).engine === 'redis';
-    if (groupOf(view, target).master === null) refuse(`group ${target} has no servers`);
+    const needsRelay = requireGroup(view, source).engine === 'redis';
+    if (requireGroup(view, target).master === null) refuse(`group ${target} has no servers`);
     if (source === target) refuse(`group ${target} owns the slots ${slots} already`);
     if (needsRelay && via === '')
       refuse(`group ${source} is of stock servers; start a cache-server that is in no group and name it with --via`);
@@ -225,7 +226,7 @@ function halve({ moves, view }: Moving, id: number): Moving {
 }
 
 function withWeight({ moves, view }: Moving, group: number, weight: number): MoveState {
-  groupOf(view, group);
+  requireGroup(view, group);
   if (!Number.isInteger(weight) || weight < 0 || weight > WEIGHT_MAX) refuse(`a weight is 0 to ${WEIGHT_MAX}`);
   const others = moves.weights.filter((each) => each.group !== group);
   return { ...moves, weights: weight === WEIGHT_DEFAULT ? others : [...others, { group, weight }] };
@@ -276,12 +277,8 @@ function holdOf({ moves }: ClusterView, hold: number): SlotMove {
   return moves.find((move) => move.hold === hold) ?? refuse(`the hold ${hold} is over`);
 }
 
-function groupOf(view: ClusterView, id: number): Group {
-  return view.group(id) ?? refuse(`there is no group ${id}`);
-}
-
 function servingGroupOf(view: ClusterView, id: number): Group {
-  const group = groupOf(view, id);
+  const group = requireGroup(view, id);
   return group.state === 'serving' ? group : refuse(`group ${id} is ${group.state}`);
 }
 
@@ -296,8 +293,4 @@ function refuseIfTarget(queue: readonly QueuedMove[], group: number): void {
 
 function refuseMoving(slot: number, { id, target }: QueuedMove): never {
   return refuse(`slot ${slot} moves to group ${target} already (move ${id})`);
-}
-
-function refuse(message: string): never {
-  throw new CacheError('BAD_VIEW', message);
 }

@@ -106,7 +106,7 @@ export class MoveDriver implements ControlPart {
     const { state } = this.host;
     for (const attempt of this.attempts.values()) attempt.advance();
     // A proposal now would delay the hand-over.
-    if (this.isBeginning || state.view.moves.some(({ hold }) => hold !== 0)) return;
+    if (this.isBeginning || state.view.heldMove !== null) return;
     const move = movesOf(state).queue.find((each) => !this.attempts.has(each.id) && this.whyQueued(each) === '');
     if (move === undefined) return;
     const [ofSource, importer] = [move.source, move.target].map((id) => runIdOf(state, state.view.group(id)!));

@@ -1,7 +1,6 @@
 /**
  * Turns the requests that move slots into plans, and those into commands for the log.
  */
-import { CacheError } from '../../base';
 import {
   batchesOf,
   parseSlots,
@@ -13,6 +12,7 @@ import {
   type Move,
 } from '../../slots';
 import type { ReplyValue } from '../cluster-status';
+import { refuse, requireGroup } from '../refuse';
 import type { ConfigState } from '../state';
 import { basisOf } from './basis';
 import { movesOf, weightOf, type PlannedMove } from './records';
@@ -62,7 +62,7 @@ export function measureSlots(around: Surroundings, done: (measures: SlotMeasures
 
 /** Slots that the target has already are left out. @throws CacheError BAD_VIEW */
 export function planMove(state: ConfigState, slots: string, target: number, measures: SlotMeasures): PlannedMove[] {
-  const { id } = state.view.group(target) ?? refuse(`there is no group ${target}`);
+  const { id } = requireGroup(state.view, target);
   const moves = parseSlots(slots).map((slot) => {
     const source = state.view.ownerOf(slot)?.id ?? refuse(`slot ${slot} has no group and no data; use SLOTS ASSIGN`);
     return { slot, source, target: id };
@@ -87,7 +87,7 @@ export function planShares(
 
 /** Only slots of that group move, each to the group that has the fewest for its weight. @throws CacheError BAD_VIEW */
 export function planDrain(state: ConfigState, drained: number, measures: SlotMeasures): PlannedMove[] {
-  const { id: source } = state.view.group(drained) ?? refuse(`there is no group ${drained}`);
+  const { id: source } = requireGroup(state.view, drained);
   const slots = state.view.slotsOf(source);
   const others = sharesOf(state, null, source)
     .filter(({ weight }) => weight > 0)
@@ -164,8 +164,4 @@ function withMean(values: readonly number[]): number[] {
   const known = values.filter(isKnown);
   const mean = known.reduce((sum, value) => sum + value, 0) / Math.max(1, known.length);
   return values.map((value) => (isKnown(value) ? value : mean));
-}
-
-function refuse(message: string): never {
-  throw new CacheError('BAD_VIEW', message);
 }

@@ -108,12 +108,12 @@ export class Backends {
 
   private holdSlots(view: ClusterView): void {
     const { standIns } = this;
-    const move = view.moves.find(({ hold }) => hold !== 0);
+    const move = view.heldMove;
     if ((move?.hold ?? 0) !== this.standInHold) {
       this.standInHold = move?.hold ?? 0;
       for (const [protocol, standIn] of standIns) if (standIns.delete(protocol)) standIn.close();
     }
-    if (move === undefined || isFailpointOn('slots-not-held')) return;
+    if (move === null || isFailpointOn('slots-not-held')) return;
     const group: Group = { ...view.group(move.source)!, state: 'switching' };
     for (const protocol of [2, 3] as const) {
       if (!standIns.has(protocol)) standIns.set(protocol, new Backend(this.node, group.master!, group, protocol));
