@@ -47,6 +47,10 @@ export default defineConfig([
     ...common,
     entry: Object.fromEntries(entryPoints.map((path) => [path, `src/${path}.ts`])),
     format: ['esm', 'cjs'],
+    // The addon is found by `createRequire`, which takes a URL or a path.
+    esbuildOptions(options, { format }) {
+      if (format === 'cjs') options.define = { ...options.define, 'import.meta.url': '__filename' };
+    },
     splitting: true,
     // TypeScript 6 objects to an option that tsup's declaration build sets by itself.
     dts: process.env.SLOTCACHE_DECLARATIONS !== 'no' && { compilerOptions: { ignoreDeprecations: '6.0' } },

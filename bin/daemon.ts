@@ -29,7 +29,14 @@ import {
   type World,
 } from '../src/base';
 import type { MetricsSource } from '../src/metrics';
-import { addressText, fitClientsToOpenFiles, type Address, type ListenerSettings } from '../src/net';
+import {
+  addressText,
+  fitClientsToOpenFiles,
+  useTransport,
+  type Address,
+  type ListenerSettings,
+  type Transport,
+} from '../src/net';
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground } from './background';
 import { writePidFile } from './pid-file';
 import { WORKER_STDIN } from './workers/messages';
@@ -47,6 +54,7 @@ interface CommonValues {
   readonly pidfile: string;
   readonly 'metrics-port': number;
   readonly 'metrics-bind': string;
+  readonly transport: Transport | 'auto';
   readonly workers?: number;
   readonly supervised?: string;
 }
@@ -181,7 +189,7 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
       ? null
       : fitClientsToOpenFiles(settings as unknown as ListenerSettings, log, daemon.hasServers)) ??
     daemon.check?.(settings, log) ??
-    null;
+    chooseTransport(values.transport, log);
   if (refusal !== null) {
     log('warning', refusal);
     exitWithFailure();
@@ -234,6 +242,16 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
   log('notice', 'Server initialized');
   for (const address of node.addresses) {
     log('notice', `Ready to accept connections ${'path' in address ? 'unix' : 'tcp'} ${addressText(address)}`);
+  }
+}
+
+/** Returns a reason not to start, or null. */
+function chooseTransport(wanted: Transport | 'auto', log: Log): string | null {
+  try {
+    useTransport(wanted, log);
+    return null;
+  } catch (error) {
+    return (error as Error).message;
   }
 }
 

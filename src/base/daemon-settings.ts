@@ -1,5 +1,5 @@
 /**
- * Settings of the process that all daemons have. Names and meanings are Redis', except for those of the metrics.
+ * Settings of the process that all daemons have. Names and meanings are Redis', except for the metrics and the transport.
  */
 import { integer, oneOf, text, yesNo } from './settings-kinds';
 
@@ -19,6 +19,10 @@ export function daemonSettings() {
       does: 'HTTP port of the daemon for /metrics, /ready and /live; 0 for none.',
     }),
     'metrics-bind': text('127.0.0.1', { immutable: true, does: 'Address of `metrics-port`, which has no password.' }),
+    transport: oneOf('auto', ['auto', 'native', 'node'], {
+      immutable: true,
+      does: 'Sockets of the daemon: the prebuilt addon for Linux, or node:net. `auto` uses the addon where it can be loaded.',
+    }),
     loglevel: oneOf('notice', ['debug', 'verbose', 'notice', 'warning', 'nothing'], {
       does: 'Least level that is logged.',
     }),

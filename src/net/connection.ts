@@ -4,7 +4,7 @@
  * The interface lets a transport combine many reads into one call and many writes into one. `received`
  * lends a range of a buffer that all connections of the process share and that the next read
  * overwrites. `write` returns whether the transport has taken the bytes, so that buffers can return to
- * their pool. A native transport could replace node:net without changes above this interface.
+ * their pool.
  */
 import type { ByteSink } from '../base';
 

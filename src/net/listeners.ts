@@ -13,7 +13,7 @@ import { memoryPair, type MemoryEnd } from './memory';
 import { networkOf } from './network';
 import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
-import { connect, listen } from './tcp';
+import { connect, currentTransport, listen } from './transport';
 import { listenForTls, TlsGate } from './tls';
 import { followTls, serverTls } from './tls-context';
 
@@ -142,9 +142,10 @@ export class Listeners {
     return this.listeners.map((listener) => listener.address);
   }
 
-  /** The listeners as fields of the section "server" of INFO. */
+  /** The listeners and their transport, as fields of the section "server" of INFO. */
   get infoFields(): Record<string, string> {
-    return Object.fromEntries(this.listeners.map((listener, i) => [`listener${i}`, listenerText(listener)]));
+    const listeners = this.listeners.map((listener, i) => [`listener${i}`, listenerText(listener)] as const);
+    return { ...Object.fromEntries(listeners), transport: currentTransport() };
   }
 
   /** Stops accepting connections. Open connections stay. */

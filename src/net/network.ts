@@ -3,7 +3,7 @@
  * `network` of its own, as in the test kit. Unix sockets and TLS ports of the settings always use the system.
  */
 import type { World } from '../base';
-import { connect, listen } from './tcp';
+import { connect, listen } from './transport';
 
 export interface Network {
   readonly connect: typeof connect;

@@ -4,9 +4,10 @@
  *
  * All sockets of the process read into one buffer. Its content is valid only until the handler returns.
  */
+import { chmodSync } from 'node:fs';
 import type * as net from 'node:net';
 import { CacheError, widen } from '../base';
-import { addressText, type Address, type Connection, type ConnectionHandler } from './connection';
+import { addressText, type Address, type Connection, type ConnectionHandler, type Listener } from './connection';
 
 const READ_BUFFER_BYTES = 64 * 1024;
 export const readBuffer = widen(Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
@@ -106,6 +107,17 @@ export function startListening(server: net.Server, address: Address, backlog = B
   });
 }
 
+/** The listener of a server that has begun to listen. Sets the permissions of a unix socket. */
+export function listenerOf(server: net.Server, address: Address, { mode }: ListenOptions): Listener {
+  const path = pathOf(address);
+  if (path !== null && mode !== undefined) chmodSync(path, mode);
+  return {
+    kind: path === null ? 'tcp' : 'unix',
+    address,
+    close: () => new Promise((closed) => server.close(() => closed())),
+  };
+}
+
 /**
  * Calls `opened` at the event by which a socket reports that it is connected. If it fails earlier, the
  * handler's `closed` is called.
@@ -136,6 +148,11 @@ export function tune(socket: net.Socket, { keepAliveSeconds = 0 }: ListenOptions
   if (keepAliveSeconds > 0) socket.setKeepAlive(true, keepAliveSeconds * 1000);
 }
 
+/** The path of a unix socket; null for TCP. */
+export function pathOf(address: Address): string | null {
+  return 'path' in address ? address.path : null;
+}
+
 /** An address in the form that node:net expects. */
 export function toNodeAddress(address: Address): { path: string } | { host: string; port: number } {
   return 'path' in address ? { path: address.path } : { host: address.host, port: address.port };
@@ -146,6 +163,6 @@ export function hostAndPort(host: string | undefined, port: number | undefined):
   return host === undefined || port === undefined ? '?:0' : addressText({ host, port });
 }
 
-function isLoopback(host: string): boolean {
+export function isLoopback(host: string): boolean {
   return host === '::1' || host.startsWith('127.') || host.startsWith('::ffff:127.');
 }

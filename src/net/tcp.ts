@@ -9,13 +9,14 @@
  * internals differ from what this code expects, 'data' events are used instead.
  */
 import * as net from 'node:net';
-import { chmodSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import { asBuffer, copyBytes, widen } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
 import { DirectWriter } from './direct-writer';
 import {
   awaitOpening,
+  listenerOf,
+  pathOf,
   readBuffer,
   SocketConnection,
   startListening,
@@ -24,8 +25,6 @@ import {
   type ListenOptions,
 } from './sockets';
 import { StreamWriter } from './stream-writer';
-import { connectUnderTls } from './tls';
-import type { TlsContext } from './tls-context';
 
 /** Up to this length, a copy costs less than a new view. */
 const SHORT_BYTES_MAX = 128;
@@ -69,16 +68,12 @@ class TcpConnection extends SocketConnection {
   }
 }
 
-/**
- * Listens, and calls `accept` for each connection; the handler that it returns receives the connection's events.
- * @throws CacheError LISTEN_FAILED (rejects)
- */
-export async function listen(
+export async function listenOverNode(
   address: Address,
   options: ListenOptions,
   accept: (connection: Connection) => ConnectionHandler,
 ): Promise<Listener> {
-  const path = 'path' in address ? address.path : null;
+  const path = pathOf(address);
   const handleSocket = (socket: net.Socket, onRead: { to: TcpConnection | null } | null): void => {
     if (path === null) tune(socket, options);
     const connection = new TcpConnection(socket, path);
@@ -87,30 +82,16 @@ export async function listen(
     if (onRead === null) socket.on('data', (chunk: Buffer) => connection.handler.received(chunk, 0, chunk.length));
   };
   const server = net.createServer((socket) => handleSocket(socket, null));
-  const bound = await startListening(server, address, options.backlog);
-  if (path !== null && options.mode !== undefined) chmodSync(path, options.mode);
+  const listener = listenerOf(server, await startListening(server, address, options.backlog), options);
   acceptWithSharedBuffer(server, handleSocket);
-  return {
-    kind: path === null ? 'tcp' : 'unix',
-    address: bound,
-    close: () => new Promise((closed) => server.close(() => closed())),
-  };
+  return listener;
 }
 
-/**
- * Opens a connection. `opened` is called once it is open: with `tls`, after the handshake, if the peer's
- * certificate is valid (see {@link TlsContext}). If connecting fails, the handler's `closed` is called.
- */
-export function connect(
+export function connectOverNode(
   address: Address,
   handler: ConnectionHandler,
   opened: (connection: Connection) => void,
-  tls: TlsContext | null = null,
 ): void {
-  if (tls !== null) {
-    connectUnderTls(address, handler, opened, tls);
-    return;
-  }
   const socket = net.connect({
     ...toNodeAddress(address),
     noDelay: true,
@@ -123,7 +104,7 @@ export function connect(
     },
   });
   awaitOpening(socket, 'connect', handler, () => {
-    const connection = new TcpConnection(socket, 'path' in address ? address.path : null);
+    const connection = new TcpConnection(socket, pathOf(address));
     connection.attach(handler);
     opened(connection);
   });

@@ -1,0 +1,64 @@
+/**
+ * The addon native/sockets.c: its functions, and where its prebuilt file is.
+ *
+ * No function blocks. A negative result is an errno.
+ */
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { getSystemErrorName } from 'node:util';
+
+/** What a socket is watched for, and what it is ready for. */
+export const READ = 1;
+export const WRITE = 2;
+
+/** The result of an operation that would have to wait. */
+export const WOULD_BLOCK = -11;
+
+export interface Addon {
+  /** Returns a copy of a descriptor, which is watched for READ. The caller must close the original. */
+  adopt(fd: number): number;
+  /** Returns the descriptor of a new connection, which is watched for READ. */
+  accept(listenerFd: number): number;
+  /** Writes pairs of a descriptor and what it is ready for. Returns the number of pairs. */
+  collect(events: Int32Array): number;
+  /** Returns the number of bytes; 0 if the peer sends no more. */
+  receive(fd: number, buffer: Uint8Array): number;
+  /** Returns how many bytes the kernel has taken. The range must not be empty. */
+  send(fd: number, buffer: Uint8Array, start: number, end: number): number;
+  watch(fd: number, events: number): number;
+  /** Sets TCP_NODELAY and the keep-alive, which is off with 0. Connections inherit both from their listener. */
+  tune(fd: number, keepAliveSeconds: number): number;
+  /** Undefined for a unix socket, and for the peer of a connection that was reset. */
+  address(fd: number, isOfPeer: boolean): [host: string, port: number] | undefined;
+  /** Ends the sending direction. */
+  shutDown(fd: number): number;
+  close(fd: number): number;
+}
+
+/**
+ * Loads the addon. It calls `onReady` in each iteration of the event loop in which a socket is ready.
+ * @param file instead of the prebuilt one
+ * @throws Error if the addon does not run here
+ */
+export function loadAddon(onReady: () => void, file = prebuiltFile()): Addon {
+  const module = { exports: {} as { start(onReady: () => void): Addon } };
+  process.dlopen(module, file);
+  return module.exports.start(onReady);
+}
+
+function prebuiltFile(): string {
+  const { arch, platform, versions } = process;
+  if (platform !== 'linux' || (arch !== 'x64' && arch !== 'arm64'))
+    throw new Error(`it is built for Linux on x64 and arm64, not for ${platform} on ${arch}`);
+  // These load addons, but have no libuv, or do not run it as Node does.
+  const runtime = ['bun', 'deno', 'electron'].find((name) => name in versions);
+  if (runtime !== undefined) throw new Error(`it is built for Node, not for ${runtime}`);
+  const manifest = createRequire(import.meta.url).resolve('slotcache/package.json');
+  return join(dirname(manifest), 'native', `linux-${arch}.node`);
+}
+
+/** An error in the form of those of node:net. */
+export function systemError(syscall: string, errno: number): NodeJS.ErrnoException {
+  const code = getSystemErrorName(errno);
+  return Object.assign(new Error(`${syscall} ${code}`), { code, errno, syscall });
+}

@@ -1,0 +1,65 @@
+/**
+ * NativeNetwork: TCP and unix sockets over the addon.
+ *
+ * node:net opens each socket, and the addon takes it over. So names, errors and the files of unix sockets are the same
+ * on both transports, and the addon parses no address.
+ */
+import cluster from 'node:cluster';
+import * as net from 'node:net';
+import type { Address, Connection, ConnectionHandler, Listener } from '../connection';
+import { awaitOpening, listenerOf, pathOf, startListening, toNodeAddress, tune, type ListenOptions } from '../sockets';
+import { systemError } from './addon';
+import { NativeConnection } from './connection';
+import { NativeListener } from './listener';
+import { Poller } from './poller';
+
+export class NativeNetwork {
+  private readonly poller: Poller;
+
+  /**
+   * @param file an addon instead of the prebuilt one
+   * @throws Error if the addon does not run here
+   */
+  constructor(file?: string) {
+    this.poller = new Poller(file);
+  }
+
+  async listen(
+    address: Address,
+    options: ListenOptions,
+    accept: (connection: Connection) => ConnectionHandler,
+  ): Promise<Listener> {
+    const path = pathOf(address);
+    const server = net.createServer({ pauseOnConnect: true }, (socket) => {
+      if (path === null) tune(socket, options);
+      const fd = this.takeOver(socket);
+      if (fd < 0) return;
+      const connection = new NativeConnection(this.poller, fd, path);
+      connection.handler = accept(connection);
+    });
+    const listener = listenerOf(server, await startListening(server, address, options.backlog), options);
+    // The server goes on accepting if closing it would remove its file, or if the primary of a cluster owns the port.
+    const fd = path === null && !cluster.isWorker ? this.poller.adopt(server) : -1;
+    if (fd < 0) return listener;
+    server.close();
+    return new NativeListener(this.poller, fd, listener.address, options, accept);
+  }
+
+  connect(address: Address, handler: ConnectionHandler, opened: (connection: Connection) => void): void {
+    const socket = net.connect({ ...toNodeAddress(address), noDelay: true });
+    awaitOpening(socket, 'connect', handler, () => {
+      const fd = this.takeOver(socket);
+      if (fd < 0) return handler.closed(systemError('connect', fd));
+      const connection = new NativeConnection(this.poller, fd, pathOf(address));
+      connection.handler = handler;
+      opened(connection);
+    });
+  }
+
+  /** For a socket that has not read anything. Returns its new descriptor, or an errno; then the connection is closed. */
+  private takeOver(socket: net.Socket): number {
+    const fd = this.poller.adopt(socket);
+    socket.destroy();
+    return fd;
+  }
+}
