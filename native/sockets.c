@@ -26,12 +26,23 @@
 
 #define EVENTS_MAX 1024
 #define ARGUMENTS_MAX 4
+/* Every read has this much room, so that a shorter result means that the socket is empty. */
+#define READ_BYTES (64 * 1024)
 /* The keep-alive of libuv: after the idle time, ten probes one second apart. */
 #define PROBE_SECONDS 1
 #define PROBES 10
 
 /* The bits of a descriptor's state. The first two are also those of an event. */
-enum { READ = 1, WRITE = 2, OWNED = 4 };
+enum { READ = 1, WRITE = 2, OWNED = 4, LISTENER = 8 };
+
+/* The rows of the tables that `collect` writes and `sendAll` reads. `result` is that of recv or send. */
+typedef struct {
+  int32_t fd, events, start, result;
+} Event;
+typedef struct {
+  int32_t fd, start, end, result;
+} Send;
+#define ROW_WORDS 4
 
 /* One for each thread of JavaScript. */
 typedef struct {
@@ -61,8 +72,8 @@ static napi_value number(napi_env env, int32_t value) {
   return result;
 }
 
-/* The result of a system call, which is -1 after an error. */
-static napi_value outcome(napi_env env, ssize_t result) { return number(env, result < 0 ? -errno : (int32_t)result); }
+/* The result of a system call, or the negative errno. Linux transfers less than 2^31 bytes in one call. */
+static int32_t resultOf(ssize_t result) { return result < 0 ? -errno : (int32_t)result; }
 
 /* -1 if the value is not a number. */
 static int64_t integer(napi_env env, napi_value value) {
@@ -84,10 +95,14 @@ static void readCall(napi_env env, napi_callback_info info, size_t count, Call *
   call->fd = fd >= 0 && fd <= INT32_MAX ? (int)fd : -1;
 }
 
+static bool isOwned(Poller *poller, int fd) {
+  return fd >= 0 && (size_t)fd < poller->stateCount && poller->states[fd] != 0;
+}
+
 /* Reads the arguments of a function for a socket of ours. Returns false if the descriptor is any other. */
 static bool readSocketCall(napi_env env, napi_callback_info info, size_t count, Call *call) {
   readCall(env, info, count, call);
-  return call->fd >= 0 && (size_t)call->fd < call->poller->stateCount && call->poller->states[call->fd] != 0;
+  return isOwned(call->poller, call->fd);
 }
 
 /* ── descriptors ── */
@@ -99,7 +114,7 @@ static int setWatched(Poller *poller, int fd, int wanted) {
   /* A socket that waits for nothing is removed, because epoll would still report its hang-up in every iteration. */
   int operation = wanted == 0 ? EPOLL_CTL_DEL : before == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
   if (epoll_ctl(poller->epoll, operation, fd, &event) < 0) return -errno;
-  poller->states[fd] = (uint8_t)(OWNED | wanted);
+  poller->states[fd] = (uint8_t)(poller->states[fd] - before + wanted);
   /* As with node:net, only sockets that wait for something keep the process alive. */
   if (before == 0 && poller->watchedCount++ == 0) uv_ref((uv_handle_t *)poller->poll);
   if (wanted == 0 && --poller->watchedCount == 0) uv_unref((uv_handle_t *)poller->poll);
@@ -138,7 +153,12 @@ static int own(Poller *poller, int fd) {
 static napi_value adoptSocket(napi_env env, napi_callback_info info) {
   Call call;
   readCall(env, info, 1, &call);
-  return number(env, own(call.poller, fcntl(call.fd, F_DUPFD_CLOEXEC, 0)));
+  int isListening;
+  socklen_t length = sizeof isListening;
+  if (getsockopt(call.fd, SOL_SOCKET, SO_ACCEPTCONN, &isListening, &length) < 0) return number(env, -errno);
+  int fd = own(call.poller, fcntl(call.fd, F_DUPFD_CLOEXEC, 0));
+  if (fd >= 0 && isListening) call.poller->states[fd] |= LISTENER;
+  return number(env, fd);
 }
 
 static napi_value acceptSocket(napi_env env, napi_callback_info info) {
@@ -149,19 +169,28 @@ static napi_value acceptSocket(napi_env env, napi_callback_info info) {
 
 static napi_value collectEvents(napi_env env, napi_callback_info info) {
   Call call;
-  readCall(env, info, 1, &call);
-  size_t length;
-  int32_t *table = elements(env, call.values[0], napi_int32_array, &length);
-  if (table == NULL) return number(env, -EINVAL);
+  readCall(env, info, 2, &call);
+  size_t words, length, used = 0;
+  Event *table = elements(env, call.values[0], napi_int32_array, &words);
+  uint8_t *bytes = elements(env, call.values[1], napi_uint8_array, &length);
+  if (table == NULL || bytes == NULL || length > INT32_MAX) return number(env, -EINVAL);
   struct epoll_event events[EVENTS_MAX];
-  int count = epoll_wait(call.poller->epoll, events, length / 2 < EVENTS_MAX ? (int)(length / 2) : EVENTS_MAX, 0);
+  size_t rows = words / ROW_WORDS;
+  int count = resultOf(epoll_wait(call.poller->epoll, events, rows < EVENTS_MAX ? (int)rows : EVENTS_MAX, 0));
   for (int i = 0; i < count; i++) {
     /* After an error or a hang-up, the next read or write returns the reason. */
     uint32_t what = events[i].events & (EPOLLERR | EPOLLHUP) ? EPOLLIN | EPOLLOUT : events[i].events;
-    table[2 * i] = events[i].data.fd;
-    table[2 * i + 1] = (what & EPOLLIN ? READ : 0) | (what & EPOLLOUT ? WRITE : 0);
+    Event event = {.fd = events[i].data.fd, .start = -1};
+    uint8_t state = call.poller->states[event.fd];
+    event.events = state & ((what & EPOLLIN ? READ : 0) | (what & EPOLLOUT ? WRITE : 0));
+    if (event.events & READ && !(state & LISTENER) && used + READ_BYTES <= length) {
+      event.start = (int32_t)used;
+      event.result = resultOf(recv(event.fd, bytes + used, READ_BYTES, MSG_DONTWAIT));
+      if (event.result > 0) used += (size_t)event.result;
+    }
+    table[i] = event;
   }
-  return outcome(env, count);
+  return number(env, count);
 }
 
 static napi_value receiveBytes(napi_env env, napi_callback_info info) {
@@ -170,19 +199,35 @@ static napi_value receiveBytes(napi_env env, napi_callback_info info) {
   size_t length;
   uint8_t *bytes = elements(env, call.values[1], napi_uint8_array, &length);
   if (bytes == NULL) return number(env, -EINVAL);
-  return outcome(env, recv(call.fd, bytes, length, MSG_DONTWAIT));
+  return number(env, resultOf(recv(call.fd, bytes, length, MSG_DONTWAIT)));
+}
+
+static int32_t sendRange(Poller *poller, int fd, const uint8_t *bytes, size_t length, int64_t start, int64_t end) {
+  if (!isOwned(poller, fd)) return -EBADF;
+  if (bytes == NULL || start < 0 || start >= end || (uint64_t)end > length) return -EINVAL;
+  return resultOf(send(fd, bytes + start, (size_t)(end - start), MSG_DONTWAIT | MSG_NOSIGNAL));
 }
 
 static napi_value sendBytes(napi_env env, napi_callback_info info) {
   Call call;
-  if (!readSocketCall(env, info, 4, &call)) return number(env, -EBADF);
-  size_t length;
+  readCall(env, info, 4, &call);
+  size_t length = 0;
   uint8_t *bytes = elements(env, call.values[1], napi_uint8_array, &length);
   int64_t start = integer(env, call.values[2]);
-  int64_t end = integer(env, call.values[3]);
-  if (bytes == NULL || start < 0 || start >= end || (uint64_t)end > length) return number(env, -EINVAL);
-  /* Linux sends less than 2^31 bytes in one call, so the result fits. */
-  return outcome(env, send(call.fd, bytes + start, (size_t)(end - start), MSG_DONTWAIT | MSG_NOSIGNAL));
+  return number(env, sendRange(call.poller, call.fd, bytes, length, start, integer(env, call.values[3])));
+}
+
+static napi_value sendTable(napi_env env, napi_callback_info info) {
+  Call call;
+  readCall(env, info, 3, &call);
+  size_t words, length = 0;
+  int64_t count = integer(env, call.values[0]);
+  Send *table = elements(env, call.values[1], napi_int32_array, &words);
+  uint8_t *bytes = elements(env, call.values[2], napi_uint8_array, &length);
+  if (table == NULL || count < 0 || (uint64_t)count > words / ROW_WORDS) return number(env, -EINVAL);
+  for (Send *row = table; row < table + count; row++)
+    row->result = sendRange(call.poller, row->fd, bytes, length, row->start, row->end);
+  return number(env, 0);
 }
 
 static napi_value watchSocket(napi_env env, napi_callback_info info) {
@@ -207,7 +252,7 @@ static napi_value tuneSocket(napi_env env, napi_callback_info info) {
     setOption(call.fd, IPPROTO_TCP, TCP_KEEPCNT, PROBES);
   }
   setOption(call.fd, SOL_SOCKET, SO_KEEPALIVE, seconds > 0);
-  return outcome(env, setOption(call.fd, IPPROTO_TCP, TCP_NODELAY, 1));
+  return number(env, resultOf(setOption(call.fd, IPPROTO_TCP, TCP_NODELAY, 1)));
 }
 
 static napi_value addressOfSocket(napi_env env, napi_callback_info info) {
@@ -238,7 +283,7 @@ static napi_value addressOfSocket(napi_env env, napi_callback_info info) {
 static napi_value shutDownSocket(napi_env env, napi_callback_info info) {
   Call call;
   if (!readSocketCall(env, info, 1, &call)) return number(env, -EBADF);
-  return outcome(env, shutdown(call.fd, SHUT_WR));
+  return number(env, resultOf(shutdown(call.fd, SHUT_WR)));
 }
 
 static napi_value closeSocket(napi_env env, napi_callback_info info) {
@@ -327,7 +372,7 @@ static napi_value start(napi_env env, napi_callback_info info) {
       METHOD("adopt", adoptSocket),    METHOD("accept", acceptSocket),     METHOD("collect", collectEvents),
       METHOD("receive", receiveBytes), METHOD("send", sendBytes),          METHOD("watch", watchSocket),
       METHOD("tune", tuneSocket),      METHOD("address", addressOfSocket), METHOD("shutDown", shutDownSocket),
-      METHOD("close", closeSocket),
+      METHOD("close", closeSocket),    METHOD("sendAll", sendTable),
   };
   napi_value sockets = NULL;
   napi_create_object(env, &sockets);

@@ -3,7 +3,7 @@
  *
  * The choice applies to the whole thread, and to sockets that are opened after it. TLS always uses node:tls.
  */
-import { CacheError, type Log } from '../base';
+import { CacheError, realTimers, type Log, type Timers } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
 import { NativeNetwork } from './native/network';
 import type { ListenOptions } from './sockets';
@@ -37,6 +37,11 @@ export function useTransport(wanted: Transport | 'auto', log?: Log): Transport {
 
 export function currentTransport(): Transport {
   return chosen === null ? 'node' : 'native';
+}
+
+/** As `timers.endOfTurn`. The native transport knows when its last socket is read, which saves a `setImmediate`. */
+export function atEndOfTurn(timers: Timers, task: () => void): void {
+  if (timers !== realTimers || loaded?.poller.deferToEnd(task) !== true) timers.endOfTurn(task);
 }
 
 /**

@@ -8,6 +8,7 @@
  */
 import Denque from 'denque';
 import type { Timers } from '../base';
+import { atEndOfTurn } from './transport';
 
 export interface Flushable {
   /** Whether it has joined a turn and waits to be flushed. Only Turn changes this. */
@@ -32,7 +33,7 @@ export class Turn {
     this.joined.push(item);
     if (!this.scheduled) {
       this.scheduled = true;
-      this.timers.endOfTurn(this.end);
+      atEndOfTurn(this.timers, this.end);
     }
   }
 

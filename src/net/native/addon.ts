@@ -14,17 +14,25 @@ export const WRITE = 2;
 /** The result of an operation that would have to wait. */
 export const WOULD_BLOCK = -11;
 
+/** The width of the tables of `collect` and `sendAll`. */
+export const ROW_WORDS = 4;
+
 export interface Addon {
   /** Returns a copy of a descriptor, which is watched for READ. The caller must close the original. */
   adopt(fd: number): number;
   /** Returns the descriptor of a new connection, which is watched for READ. */
   accept(listenerFd: number): number;
-  /** Writes pairs of a descriptor and what it is ready for. Returns the number of pairs. */
-  collect(events: Int32Array): number;
+  /**
+   * Writes a row for each ready socket, and returns their number: descriptor, events, start, result. While `buffer` has
+   * room for 64 KiB, readable connections are read into it at `start`, with the `result` of `receive`. Else `start` is −1.
+   */
+  collect(table: Int32Array, buffer: Uint8Array): number;
   /** Returns the number of bytes; 0 if the peer sends no more. */
   receive(fd: number, buffer: Uint8Array): number;
   /** Returns how many bytes the kernel has taken. The range must not be empty. */
   send(fd: number, buffer: Uint8Array, start: number, end: number): number;
+  /** `send` for each of `count` rows: descriptor, start, end, result. Writes the results. */
+  sendAll(count: number, table: Int32Array, buffer: Uint8Array): number;
   watch(fd: number, events: number): number;
   /** Sets TCP_NODELAY and the keep-alive, which is off with 0. Connections inherit both from their listener. */
   tune(fd: number, keepAliveSeconds: number): number;

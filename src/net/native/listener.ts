@@ -17,6 +17,7 @@ const PAUSE_MS = 50;
 
 export class NativeListener implements Listener, Polled {
   readonly kind = 'tcp';
+  addedInTurn = 0;
   private isOpen = true;
   private keepAliveSeconds: number | null = null;
   /** False while connections may be waiting that have inherited other options. */

@@ -14,7 +14,7 @@ import { NativeListener } from './listener';
 import { Poller } from './poller';
 
 export class NativeNetwork {
-  private readonly poller: Poller;
+  readonly poller: Poller;
 
   /**
    * @param file an addon instead of the prebuilt one

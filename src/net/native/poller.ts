@@ -1,29 +1,45 @@
 /**
- * Poller: passes the events of the addon's epoll instance to the sockets, in one call into JavaScript for all of them.
+ * Poller: runs one turn of the native transport. It reads all ready sockets, calls their handlers, runs what they have
+ * left for the end of the turn, and sends their short writes.
  *
- * Events are level-triggered. So if a handler throws, the sockets after it lose nothing: they are reported again.
+ * Events are level-triggered, so bytes that are not read in this turn are reported again in the next.
  */
 import type * as net from 'node:net';
-import { loadAddon, type Addon } from './addon';
+import { widen } from '../../base';
+import { loadAddon, ROW_WORDS, type Addon } from './addon';
+import { Outbox } from './outbox';
 
 const EVENTS_MAX = 1024;
+/** Sockets that find no room here are read one by one. */
+const INBOX_BYTES = 256 * 1024;
 /** The errno for a socket without a descriptor. */
 const BAD_DESCRIPTOR = -9;
 
 export interface Polled {
-  /** `events` may be out of date, because the handler of another socket has run since they were collected. */
-  ready(events: number): void;
+  /** The turn in which it was added. Only Poller changes this. */
+  addedInTurn: number;
+  /** Unless `start` is −1, the socket was read already: `result` is that of `receive`, and the bytes are in `buffer`. */
+  ready(events: number, buffer: Uint8Array, start: number, result: number): void;
 }
 
 export class Poller {
   readonly addon: Addon;
-  /** By descriptor. A new socket may get an event of the closed one that had its number; it then finds nothing to do. */
+  readonly outbox: Outbox;
+  /** Whether handlers are running, and the outbox will be flushed after them. */
+  isInTurn = false;
+  /** By descriptor. */
   private readonly sockets: (Polled | null)[] = [];
-  private readonly events = new Int32Array(2 * EVENTS_MAX);
+  private readonly events = new Int32Array(EVENTS_MAX * ROW_WORDS);
+  private readonly inbox = widen(Buffer.allocUnsafeSlow(INBOX_BYTES));
+  private turn = 0;
+  /** Null while no task can be added. */
+  private endTasks: (() => void)[] | null = null;
+  private readonly taskList: (() => void)[] = [];
 
   /** @throws Error if the addon does not run here */
   constructor(file?: string) {
-    this.addon = loadAddon(() => this.dispatch(), file);
+    this.addon = loadAddon(() => this.runTurn(), file);
+    this.outbox = new Outbox(this.addon);
   }
 
   /** Copies the descriptor of a socket or a server, which the caller must close next. Returns the copy, or an errno. */
@@ -35,6 +51,7 @@ export class Poller {
   add(fd: number, socket: Polled): void {
     while (this.sockets.length <= fd) this.sockets.push(null);
     this.sockets[fd] = socket;
+    socket.addedInTurn = this.turn;
   }
 
   close(fd: number): void {
@@ -42,9 +59,44 @@ export class Poller {
     this.addon.close(fd);
   }
 
-  private dispatch(): void {
-    const { events, sockets } = this;
-    const count = this.addon.collect(events);
-    for (let i = 0; i < count; i++) sockets[events[2 * i]]?.ready(events[2 * i + 1]);
+  /** Runs a task after the last handler of this turn. Returns false if no handler is running. */
+  deferToEnd(task: () => void): boolean {
+    this.endTasks?.push(task);
+    return this.endTasks !== null;
   }
+
+  private runTurn(): void {
+    const { events, inbox, sockets, taskList } = this;
+    const turn = ++this.turn;
+    const end = this.addon.collect(events, inbox) * ROW_WORDS;
+    this.isInTurn = true;
+    this.endTasks = taskList;
+    for (let row = 0; row < end; row += ROW_WORDS) {
+      const socket = sockets[events[row]];
+      // A socket of this turn has the descriptor of one that was just closed. The event is not for it.
+      if (socket === null || socket.addedInTurn === turn) continue;
+      try {
+        socket.ready(events[row + 1], inbox, events[row + 2], events[row + 3]);
+      } catch (error) {
+        throwLater(error);
+      }
+    }
+    this.endTasks = null;
+    for (let task = taskList.shift(); task !== undefined; task = taskList.shift()) {
+      try {
+        task();
+      } catch (error) {
+        throwLater(error);
+      }
+    }
+    this.isInTurn = false;
+    this.outbox.flush();
+  }
+}
+
+/** Makes it an uncaught exception, as with node:net, after the other sockets have received what was read for them. */
+function throwLater(error: unknown): void {
+  queueMicrotask(() => {
+    throw error;
+  });
 }
