@@ -8,6 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 import { benchCollections } from './collections';
+import { benchCommands } from './commands';
 import { benchControl } from './control';
 import { benchDualWrite } from './dual-write';
 import { benchLarge } from './large';
@@ -35,6 +36,7 @@ Questions
   memory       bytes per key, V8 heap, pauses while loading: cache-server and redis-server
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
+  commands     CPU per operation on bitmaps, payloads, streams, places, pairs of sets: cache-server and redis-server
   gateway      cache-proxy over two groups: MGET, p99, a frozen server, 10,000 clients, a hot key
   dualwrite    cache-mirror: copying, verifying, and what clients notice of a switch
   moves        moving slots: rate, CPU per key beside MIGRATE, and what clients notice
@@ -60,6 +62,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['memory', benchMemory],
   ['reclaim', benchReclaim],
   ['collections', benchCollections],
+  ['commands', benchCommands],
   ['gateway', benchGateway],
   ['dualwrite', benchDualWrite],
   ['moves', benchMoves],
