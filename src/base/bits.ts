@@ -138,13 +138,11 @@ function skipBytes(buffer: Uint8Array, start: number, end: number, byte: number)
 export function readBits(value: Bytes, from: number, count: number): number {
   const { buffer, start, end } = value;
   let bits = 0;
-  while (count > 0) {
-    const at = start + Math.floor(from / 8);
-    const left = 8 - (from & 7);
+  let at = start + Math.floor(from / 8);
+  for (let left = 8 - (from & 7); count > 0; left = 8, at++) {
     const taken = Math.min(left, count);
     const byte = at < end ? buffer[at] : 0;
     bits = (bits << taken) | ((byte >>> (left - taken)) & (0xff >>> (8 - taken)));
-    from += taken;
     count -= taken;
   }
   return bits;
@@ -156,14 +154,12 @@ export function readBits(value: Bytes, from: number, count: number): number {
  */
 export function writeBits(value: Bytes, from: number, count: number, bits: number): void {
   const { buffer, start } = value;
-  while (count > 0) {
-    const at = start + Math.floor(from / 8);
-    const left = 8 - (from & 7);
+  let at = start + Math.floor(from / 8);
+  for (let left = 8 - (from & 7); count > 0; left = 8, at++) {
     const taken = Math.min(left, count);
     const mask = 0xff >>> (8 - taken);
     const shift = left - taken;
     buffer[at] = (buffer[at] & ~(mask << shift)) | (((bits >>> (count - taken)) & mask) << shift);
-    from += taken;
     count -= taken;
   }
 }
