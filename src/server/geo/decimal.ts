@@ -27,11 +27,17 @@ export function writeDistance(distance: number, target: Uint8Array): number {
   const floor = Math.floor(scaled);
   const rest = scaled - floor;
   const rounded = rest > 0.5 || (rest === 0.5 && floor % 2 === 1) ? floor + 1 : floor;
-  const pointAt = writeInteger(target, 0, Math.floor(rounded / DISTANCE_SCALE));
+  const whole = Math.floor(rounded / DISTANCE_SCALE);
+  const pointAt = writeInteger(target, 0, whole);
   const end = pointAt + 1 + DISTANCE_PLACES;
   target[pointAt] = POINT;
-  for (let at = end - 1, fraction = rounded % DISTANCE_SCALE; at > pointAt; at--, fraction = Math.floor(fraction / 10))
-    target[at] = ZERO + (fraction % 10);
+  // As a 32-bit integer, because the remainder of a double needs a call of fmod.
+  let fraction = (rounded - whole * DISTANCE_SCALE) | 0;
+  for (let at = end - 1; at > pointAt; at--) {
+    const quotient = (fraction / 10) | 0;
+    target[at] = ZERO + fraction - quotient * 10;
+    fraction = quotient;
+  }
   return end;
 }
 

@@ -22,6 +22,8 @@ const LONGITUDE_RANGE = LONGITUDE_MAX - -LONGITUDE_MAX;
 const LATITUDE_RANGE = LATITUDE_MAX - -LATITUDE_MAX;
 
 const TWO_32 = 2 ** 32;
+/** Number of intervals of each coordinate in a score. */
+const INTERVALS = 2 ** STEP_MAX;
 
 /** For textual geohashes. */
 const POLE = 90;
@@ -70,15 +72,22 @@ export function encode(longitude: number, latitude: number): number {
 
 /** Decodes a score to the middle of its cell. As in Redis, scores of any size and sign have a cell. */
 export function decode(score: number, into: Place): Place {
-  const low = isInteger64(score) ? score >>> 0 : 0;
-  const high = isInteger64(score) ? Math.floor(Math.trunc(score) / TWO_32) >>> 0 : score < 0 ? 0x80000000 : 0;
+  const isInteger = isInteger64(score);
+  const low = isInteger ? score | 0 : 0;
+  const high = isInteger ? Math.floor(Math.trunc(score) / TWO_32) | 0 : score < 0 ? 1 << 31 : 0;
   const row = (evenBits(low) | (evenBits(high) << 16)) >>> 0;
   const column = (evenBits(low >>> 1) | (evenBits(high >>> 1) << 16)) >>> 0;
-  const longitude = (longitudeAt(column, STEP_MAX) + longitudeAt((column + 1) >>> 0, STEP_MAX)) / 2;
-  const latitude = (latitudeAt(row, STEP_MAX) + latitudeAt((row + 1) >>> 0, STEP_MAX)) / 2;
-  into.longitude = Math.max(-LONGITUDE_MAX, Math.min(LONGITUDE_MAX, longitude));
-  into.latitude = Math.max(-LATITUDE_MAX, Math.min(LATITUDE_MAX, latitude));
+  into.longitude = middleOf(column, LONGITUDE_MAX, LONGITUDE_RANGE);
+  into.latitude = middleOf(row, LATITUDE_MAX, LATITUDE_RANGE);
   return into;
+}
+
+/** The degrees in the middle of an interval of a score, limited to ±`max`. */
+function middleOf(interval: number, max: number, range: number): number {
+  const from = -max + (interval / INTERVALS) * range;
+  const to = -max + (((interval + 1) >>> 0) / INTERVALS) * range;
+  const middle = (from + to) / 2;
+  return middle > max ? max : middle < -max ? -max : middle;
 }
 
 /**

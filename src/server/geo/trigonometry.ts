@@ -39,10 +39,12 @@ fillTables();
 
 /** The sine of an angle in radians within ±π. */
 export function sine(angle: number): number {
-  if (angle < 0) return -sine(-angle);
-  if (angle < QUARTER_PI) return sineNear(angle, 0, 0);
-  if (angle < 3 * QUARTER_PI) return cosineNear(angle - HALF_PI, -HALF_PI_LOW);
-  return angle <= 2 * HALF_PI ? sineNear(2 * HALF_PI - angle, 2 * HALF_PI_LOW, 0) : NaN;
+  const size = Math.abs(angle);
+  let result = NaN;
+  if (size < QUARTER_PI) result = sineNear(size, 0, 0);
+  else if (size < 3 * QUARTER_PI) result = cosineNear(size - HALF_PI, -HALF_PI_LOW);
+  else if (size <= 2 * HALF_PI) result = sineNear(2 * HALF_PI - size, 2 * HALF_PI_LOW, 0);
+  return angle < 0 ? -result : result;
 }
 
 /** The cosine of an angle in radians within ±π/2. */
@@ -88,7 +90,10 @@ function sineNear(angle: number, low: number, subtrahend: number): number {
 
 /** cos(angle + low), for an angle within ±π/4. */
 function cosineNear(angle: number, low: number): number {
-  if (angle < 0) return cosineNear(-angle, -low);
+  if (angle < 0) {
+    angle = -angle;
+    low = -low;
+  }
   const step = Math.round(angle * STEPS_PER_RADIAN);
   const rest = angle - step / STEPS_PER_RADIAN;
   return fromTable(cosines[step], cosinesLow[step], -sines[step], -sinesLow[step], rest, low, 0);

@@ -6,6 +6,7 @@
  * are replied or stored. The destination can be the set that is searched, so a result is complete before its
  * destination is changed.
  */
+import { widen } from '../../base';
 import type { SortedSet } from '../../storage';
 import type { Call } from '../call';
 import { degreesText, writeDistance } from '../geo/decimal';
@@ -18,7 +19,7 @@ const query = new GeoQuery();
 const matches = new Matches();
 
 /** Buffer for the text of a distance. */
-const digits = new Uint8Array(32);
+const digits = widen(new Uint8Array(32));
 
 /**
  * Executes a search in the sorted set whose key is argument `sourceAt`.
