@@ -25,6 +25,7 @@ export { Output, type ByteSink } from './output';
 export { openFilesMax, ProcessGauge } from './process-gauge';
 export { quote, splitArguments } from './quoting';
 export { Random } from './random';
+export { copyShort, sameShort } from './short-ranges';
 export { RealFiles } from './real-files';
 export { type Processes } from './directory-claim';
 export {

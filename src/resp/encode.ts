@@ -5,7 +5,7 @@
  * an Output. Both write an array of bulk strings, the only form that every server accepts. Text is
  * encoded as UTF-8, numbers as decimal text.
  */
-import { copyBytes, integerLength, widen, wordsOf, writeInteger, type Output } from '../base';
+import { copyBytes, copyShort, integerLength, widen, wordsOf, writeInteger, type Output } from '../base';
 
 export type CommandArgument = string | number | Uint8Array;
 
@@ -65,7 +65,7 @@ export function writeBulk(out: Output, source: Uint8Array, start: number, end: n
     const from = wordsOf(source);
     const to = wordsOf(out.buffer);
     if (from !== undefined && to !== undefined) {
-      writeShortBulk(out, to, source, from, start, length);
+      writeShortBulk(out, to, from, start, length);
       return;
     }
   }
@@ -84,22 +84,13 @@ export function writeBulk(out: Output, source: Uint8Array, start: number, end: n
 }
 
 /** The same if both buffers can be accessed by 32-bit words, which is the case for most replies. */
-function writeShortBulk(
-  out: Output,
-  to: DataView,
-  source: Uint8Array,
-  from: DataView,
-  start: number,
-  length: number,
-): void {
-  const { buffer } = out;
+function writeShortBulk(out: Output, to: DataView, from: DataView, start: number, length: number): void {
   let at = out.position;
   to.setInt32(at, SHORT_HEADS[length]);
   at += 4;
-  if (length >= 10) buffer[at++] = LF;
-  const end = start + length;
-  for (; start + 4 <= end; start += 4, at += 4) to.setInt32(at, from.getInt32(start));
-  while (start < end) buffer[at++] = source[start++];
+  if (length >= 10) to.setUint8(at++, LF);
+  copyShort(from, start, to, at, length);
+  at += length;
   to.setInt16(at, CR_LF);
   out.position = at + 2;
 }

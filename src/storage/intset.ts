@@ -17,6 +17,8 @@ export const INTSET_HEADER_BYTES = 8;
 
 const WIDTH_MIN = 2;
 const WIDTH_MAX = 8;
+/** If a set has more elements than this for each one that is looked up, binary searches are faster than a merge. */
+const MERGE_RATIO_MAX = 16;
 
 /** The value that is searched or inserted. */
 const wanted = new Int64();
@@ -77,6 +79,27 @@ export class Intset {
     return widthOf(wanted) <= width && this.search(width) >= 0;
   }
 
+  /**
+   * Looks up elements of another set: `found[i]` becomes 1 if this set contains element `indexes[i]`, else 0. The
+   * first `count` indexes must ascend, and this set must not be empty.
+   */
+  findAll(other: Intset, indexes: Uint32Array, count: number, found: Uint8Array): void {
+    const { u8, length, widthBytes: width } = this;
+    const otherWidth = other.widthBytes;
+    if (width === WIDTH_MAX || otherWidth === WIDTH_MAX || length > count * MERGE_RATIO_MAX) {
+      for (let i = 0; i < count; i++) found[i] = this.hasElementOf(other, indexes[i]) ? 1 : 0;
+      return;
+    }
+    const end = this.placeOf(length, width);
+    let place = this.placeOf(0, width);
+    let value = readNarrow(u8, place, width);
+    for (let i = 0; i < count; i++) {
+      const sought = readNarrow(other.u8, other.placeOf(indexes[i], otherWidth), otherWidth);
+      while (value < sought && place + width < end) value = readNarrow(u8, (place += width), width);
+      found[i] = value === sought ? 1 : 0;
+    }
+  }
+
   /** The text of element `index`, below `length`. It is valid until the second call after this one. */
   at(index: number, into: Bytes): Bytes {
     this.spelling = 1 - this.spelling;
@@ -88,7 +111,9 @@ export class Intset {
 
   /** Element `index`, below `length`, if it is a safe integer, else NaN. */
   integerAt(index: number): number {
-    this.read(index, this.widthBytes);
+    const width = this.widthBytes;
+    if (width !== WIDTH_MAX) return readNarrow(this.u8, this.placeOf(index, width), width);
+    this.read(index, width);
     return present.number;
   }
 
@@ -158,7 +183,7 @@ export class Intset {
         order = readInt32(u8, place + 4) - wantedHigh;
         if (order === 0) order = (readInt32(u8, place) >>> 0) - (wantedLow >>> 0);
       } else {
-        order = (width === 4 ? readInt32(u8, place) : readInt16(u8, place)) - wantedLow;
+        order = readNarrow(u8, place, width) - wantedLow;
       }
       if (order === 0) return middle;
       if (order < 0) from = middle + 1;
@@ -184,7 +209,7 @@ export class Intset {
     if (width === WIDTH_MAX) {
       present.read(this.u8, place);
     } else {
-      present.low = width === 4 ? readInt32(this.u8, place) : readInt16(this.u8, place);
+      present.low = readNarrow(this.u8, place, width);
       present.high = present.low >> 31;
     }
   }
@@ -242,6 +267,11 @@ function widthOf(value: Int64): number {
   const { low, high } = value;
   if (high !== low >> 31) return WIDTH_MAX;
   return low >= -0x8000 && low < 0x8000 ? WIDTH_MIN : 4;
+}
+
+/** Reads an element of 2 or 4 bytes. */
+function readNarrow(u8: Uint8Array, at: number, width: number): number {
+  return width === 4 ? readInt32(u8, at) : readInt16(u8, at);
 }
 
 function readInt16(u8: Uint8Array, at: number): number {

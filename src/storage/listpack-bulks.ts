@@ -3,14 +3,14 @@
  *
  * For replies with many small elements (LRANGE, HGETALL, SMEMBERS), the cost per element matters: with
  * `Listpack.read` and `writeBulk` about 50 ns, here 20 (14 bytes; measured, Node 20). Nearly all elements are
- * short strings. They are copied four bytes at a time, and so are their headers: "$14\r" is one word. Longer
+ * short strings. They are copied by words, and so are their headers: "$14\r" is one word. Longer
  * strings and integers use the normal functions.
  */
-import { Bytes, wordsOf, type Output } from '../base';
+import { Bytes, copyShort, wordsOf, type Output } from '../base';
 import { writeBulk } from '../resp';
 import { writeIntegerBulk } from './intset-bulks';
 import { Listpack, LISTPACK_HEADER_BYTES } from './listpack';
-import { END, SHORT_STRING, SHORT_STRING_LIMIT } from './listpack-elements';
+import { elementBytes, END, integerAt, isString, SHORT_STRING, SHORT_STRING_LIMIT } from './listpack-elements';
 
 const CR_LF = 0x0d0a;
 const LF = 0x0a;
@@ -52,12 +52,10 @@ export function writeBulks(out: Output, u8: Uint8Array, base: number, at: number
       to.setInt32(position, HEADS[length]);
       position += 4;
       if (length >= TWO_DIGITS_FROM) buffer[position++] = LF;
-      const end = ++place + length;
-      for (; place + 4 <= end; place += 4, position += 4) to.setInt32(position, from.getInt32(place));
-      while (place < end) buffer[position++] = u8[place++];
-      to.setInt16(position, CR_LF);
-      position += 2;
-      place++;
+      copyShort(from, place + 1, to, position, length);
+      to.setInt16(position + length, CR_LF);
+      position += length + 2;
+      place += length + 2;
       if (--left === 0 || position > last) break;
     }
     out.position = position;
@@ -65,16 +63,35 @@ export function writeBulks(out: Output, u8: Uint8Array, base: number, at: number
   return count - left;
 }
 
+/** Appends the element at `u8[place]` to `out`. Returns the position after it. */
+export function writeElementBulk(out: Output, u8: Uint8Array, place: number): number {
+  const first = u8[place];
+  out.reserve(SHORT_BULK_BYTES_MAX);
+  const { buffer } = out;
+  const from = wordsOf(u8);
+  const to = wordsOf(buffer);
+  if (from === undefined || to === undefined || (first & 0xc0) !== SHORT_STRING) return writeAny(out, u8, place);
+  const length = first & (SHORT_STRING_LIMIT - 1);
+  let { position } = out;
+  to.setInt32(position, HEADS[length]);
+  position += 4;
+  if (length >= TWO_DIGITS_FROM) to.setUint8(position++, LF);
+  copyShort(from, place + 1, to, position, length);
+  to.setInt16(position + length, CR_LF);
+  out.position = position + length + 2;
+  return place + length + 2;
+}
+
 /** Appends one element of any kind; returns the position after it. */
 function writeAny(out: Output, u8: Uint8Array, place: number): number {
-  reader.u8 = u8;
-  reader.base = place - LISTPACK_HEADER_BYTES;
-  const integer = reader.integerAt(LISTPACK_HEADER_BYTES);
+  const integer = isString(u8[place]) ? NaN : integerAt(u8, place);
   if (Number.isNaN(integer)) {
+    reader.u8 = u8;
+    reader.base = place - LISTPACK_HEADER_BYTES;
     const { buffer, start, end } = reader.read(LISTPACK_HEADER_BYTES, text);
     writeBulk(out, buffer, start, end);
   } else {
     writeIntegerBulk(out, integer);
   }
-  return place + reader.sizeAt(LISTPACK_HEADER_BYTES);
+  return place + elementBytes(u8, place);
 }
