@@ -27,6 +27,8 @@ const ZERO = 48;
 const TEXT_BYTES_MAX = 127;
 /** Any number with this many digits is a safe integer. */
 const PLAIN_DIGITS_MAX = 15;
+/** Milliseconds that are less than this after those that were spelled last are spelled by an addition to their digits. */
+const NEAR_MS = 1e9;
 const UINT64_MAX = 2n ** 64n - 1n;
 
 /** The result of `parseUnsigned`. */
@@ -296,11 +298,24 @@ const spelled = widen(new Uint8Array(SPELLING_BYTES_MAX));
 spellMs(0, 0);
 
 function spellMs(high: number, low: number): void {
+  const step = (low - spelledLow) | 0;
+  const isNear = high === spelledHigh && (low ^ spelledLow) >= 0 && step > 0 && step < NEAR_MS;
   spelledHigh = high;
   spelledLow = low;
+  if (isNear && addToDigits(spelledBytes - 2, step)) return;
   const end = spellUnsigned(spelled, 0, high, low);
   spelled[end] = DASH;
   spelledBytes = end + 1;
+}
+
+/** Adds to the number in `spelled` whose last digit is at `at`. Returns false if the sum needs more digits. */
+function addToDigits(at: number, carry: number): boolean {
+  for (; carry > 0 && at >= 0; at--) {
+    const sum = spelled[at] - ZERO + carry;
+    carry = (sum / 10) | 0;
+    spelled[at] = ZERO + sum - carry * 10;
+  }
+  return carry === 0;
 }
 
 function spellUnsigned(target: Uint8Array, at: number, high: number, low: number): number {

@@ -16,11 +16,12 @@
  * Names and values can be read only once, in order. The step to the next entry continues from the last one that
  * was read. The cursor is valid until the node changes.
  */
-import type { Bytes } from '../base';
+import type { Bytes, Output } from '../base';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import { Int64 } from './int64';
 import { Listpack, LISTPACK_HEADER_BYTES } from './listpack';
-import { integerAt, SHORT_STRING } from './listpack-elements';
+import { writeElementBulk } from './listpack-bulks';
+import { elementBytes, END, integerAt, SHORT_STRING } from './listpack-elements';
 import { StreamId } from './stream-id';
 
 /** Flags of entries. */
@@ -34,6 +35,8 @@ export const NODE_LISTPACK_AT = NODE_ID_AT + 16;
 
 /** The position of the first count of the master entry. */
 export const COUNT_AT = LISTPACK_HEADER_BYTES;
+
+const HALF = 0x1_0000_0000;
 
 /** The difference between IDs that was read last. */
 const difference = new Int64();
@@ -131,6 +134,35 @@ export class StreamNode {
     return true;
   }
 
+  /**
+   * Passes over entries whose IDs are below `id`, faster than `next`. It may stop early. The cursor must be before the
+   * first entry.
+   */
+  passBelow(id: StreamId): void {
+    const { master, masterFieldCount } = this;
+    const { u8, base } = this.listpack;
+    // These numbers are rounded only if they are far from every difference of 32 bits.
+    const ms = distance(master.msHigh, master.msLow, id.msHigh, id.msLow);
+    const sequence = distance(master.seqHigh, master.seqLow, id.seqHigh, id.seqLow);
+    const sequenceMin = distance(master.seqHigh, master.seqLow, 0, 0);
+    let place = base + this.firstAt;
+    while (u8[place] !== END) {
+      const msAt = place + elementBytes(u8, place);
+      const sequenceAt = msAt + elementBytes(u8, msAt);
+      const entryMs = integerAt(u8, msAt);
+      if (!(entryMs >= 0 && entryMs <= ms && entryMs < HALF)) break;
+      if (entryMs === ms) {
+        const entrySequence = integerAt(u8, sequenceAt);
+        if (!(entrySequence >= sequenceMin && entrySequence < sequence && Math.abs(entrySequence) < HALF)) break;
+      }
+      const hasMasterNames = (integerAt(u8, place) & ENTRY_HAS_MASTER_NAMES) !== 0;
+      place = sequenceAt + elementBytes(u8, sequenceAt);
+      let elements = hasMasterNames ? masterFieldCount + 1 : integerAt(u8, place) * 2 + 2;
+      for (; elements > 0; elements--) place += elementBytes(u8, place);
+    }
+    this.elementAt = place - base;
+  }
+
   /** Moves to the previous entry, deleted or not. Returns false before the first one. */
   previous(): boolean {
     const { listpack } = this;
@@ -154,6 +186,21 @@ export class StreamNode {
   /** Points `into` at the value of the field whose name was read last. */
   value(into: Bytes): Bytes {
     return this.element(into);
+  }
+
+  /** Appends the names and values of the entry to `out` as bulk strings. None of them may have been read. */
+  writeFields(out: Output): void {
+    const { u8, base } = this.listpack;
+    const hasMasterNames = (this.flags & ENTRY_HAS_MASTER_NAMES) !== 0;
+    let name = base + this.masterNamesAt;
+    let place = base + this.elementAt;
+    for (let left = this.fieldCount; left > 0; left--) {
+      if (hasMasterNames) name = writeElementBulk(out, u8, name);
+      else place = writeElementBulk(out, u8, place);
+      place = writeElementBulk(out, u8, place);
+    }
+    this.elementAt = place - base;
+    this.elementsLeft = 1;
   }
 
   private element(into: Bytes): Bytes {
@@ -214,4 +261,9 @@ export class StreamNode {
     for (; elements > 0; elements--) at += listpack.sizeAt(at);
     return at;
   }
+}
+
+/** The second minus the first of two unsigned 64-bit integers, which are given as halves. */
+function distance(fromHigh: number, fromLow: number, toHigh: number, toLow: number): number {
+  return ((toHigh >>> 0) - (fromHigh >>> 0)) * HALF + ((toLow >>> 0) - (fromLow >>> 0));
 }

@@ -61,7 +61,9 @@ export class StreamWalk {
     // The entry is in the previous node. If there is none, the first node has only greater IDs, which matters only
     // to a walk forwards.
     this.isOver = !cursor.previous() && (isBackwards || !cursor.next());
-    if (!this.isOver) this.enter();
+    if (this.isOver) return;
+    this.enter();
+    if (!isBackwards) this.node.passBelow(first);
   }
 
   /** Moves to the next entry. Returns false after the last one. */

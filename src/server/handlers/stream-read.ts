@@ -28,7 +28,7 @@ import {
   replyEntry,
   replyEntryOf,
   replyId,
-  replyRange,
+  replyRest,
 } from './stream-replies';
 
 /** The timeout of a command without BLOCK. */
@@ -177,10 +177,12 @@ function readStream(call: Call, stream: Stream, i: number): boolean {
   const idAt = i + options.keyCount;
   if (isSign(call, idAt, '$')) return false;
   after.parse(call.arg(idAt));
-  if (!stream.hasAfter(after)) return false;
-  replyKey(call, i);
+  if (stream.length === 0 || stream.lastId(other).compare(after) <= 0) return false;
   after.increment();
-  replyRange(call.reply, stream, after, LARGEST_ID, options.limit, false);
+  const walk = stream.range(after, LARGEST_ID, false);
+  if (!walk.next()) return false;
+  replyKey(call, i);
+  replyRest(call.reply, walk, options.limit);
   return true;
 }
 

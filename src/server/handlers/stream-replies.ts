@@ -25,12 +25,8 @@ export function replyId(reply: ReplyWriter, id: StreamId): void {
 export function replyEntry(reply: ReplyWriter, walk: StreamWalk): void {
   reply.array(2);
   replyId(reply, walk.id);
-  const count = walk.fieldCount;
-  reply.array(count * 2);
-  for (let i = 0; i < count; i++) {
-    reply.bulk(walk.name(text));
-    reply.bulk(walk.value(text));
-  }
+  reply.array(walk.fieldCount * 2);
+  walk.node.writeFields(reply.out);
 }
 
 /** Replies the entries from `first` to `last`, at most `limit` of them; 0 for all. */
@@ -43,12 +39,16 @@ export function replyRange(
   isBackwards: boolean,
 ): void {
   const walk = stream.range(first, last, isBackwards);
+  if (walk.next()) replyRest(reply, walk, limit);
+  else reply.emptyArray();
+}
+
+/** Replies the current entry of an iteration and those after it, at most `limit` of them; 0 for all. */
+export function replyRest(reply: ReplyWriter, walk: StreamWalk, limit: number): void {
   const out = beginAside(reply);
   let count = 0;
-  while (walk.next()) {
-    replyEntry(reply, walk);
-    if (++count === limit) break;
-  }
+  do replyEntry(reply, walk);
+  while (++count !== limit && walk.next());
   const aside = endAside(reply, out);
   reply.array(count);
   appendAside(reply, aside);
