@@ -17,16 +17,20 @@ import { writeBulk } from '../resp';
 import type { Address } from './arena';
 import { Collection } from './collection';
 import { Intset, INTSET_HEADER_BYTES } from './intset';
-import { writeIntegerBulks } from './intset-bulks';
+import { writeIntegerBulks, writeIntsetBulk } from './intset-bulks';
 import type { Keyspace } from './keyspace';
 import { elementSize, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES, NO_POSITION } from './listpack';
 import { writeBulks } from './listpack-bulks';
 import { Members } from './members';
 import type { ReclaimJob } from './reclaimer';
 import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from './records';
+import { addPage, BATCH_MAX, findInListpack, findInTable, FOUND, keepFound, POSITIONS } from './set-batch';
 import { TableRoots } from './table-roots';
 import { TableWalk } from './table-walk';
-import { Tables } from './tables';
+import { HASH_LIMIT, Tables } from './tables';
+
+/** For fewer members, searching a listpack for each is faster than an index of the batch. */
+const INDEXED_BATCH_MIN = 8;
 
 export class MemberSet extends Collection {
   private readonly members: Members;
@@ -177,9 +181,55 @@ export class MemberSet extends Collection {
 
   /** Points `into` at the current member. The text of an integer is valid until the second call after this one. */
   name(into: Bytes): Bytes {
-    if (this.root !== 0) return this.members.key(this.position, into);
-    if (this.encoding === ENCODING_INTSET) return this.intset.at(this.position, into);
-    return this.listpack.read(this.position, into);
+    return this.nameAt(this.position, into);
+  }
+
+  private nameAt(position: number, into: Bytes): Bytes {
+    if (this.root !== 0) return this.members.key(position, into);
+    return this.encoding === ENCODING_INTSET ? this.intset.at(position, into) : this.listpack.read(position, into);
+  }
+
+  /**
+   * The positions of this set's members that are in all other sets (`shared`) or in none of them, in the order of a
+   * walk. `sets` begins with this one. Null if a page is too large for a batch, which takes billions of members.
+   */
+  positionsWhere(sets: readonly MemberSet[], shared: boolean): number[] | null {
+    const positions: number[] = [];
+    const { tables } = this;
+    this.start();
+    for (let from = 0, to = 0; from < HASH_LIMIT; from = to) {
+      let count = 0;
+      if (this.root === 0) {
+        while (count < BATCH_MAX && this.next()) POSITIONS[count++] = this.position;
+        if (count < BATCH_MAX) to = HASH_LIMIT;
+      } else {
+        while (to < HASH_LIMIT) {
+          const page = tables.pageOf(this.words, this.at, to);
+          if (count + tables.pages.count(page) > BATCH_MAX) break;
+          count = addPage(this.arena, tables, page, count);
+          to = tables.pageEnd(page, to);
+        }
+        if (to === from) return null;
+      }
+      for (let i = 1; i < sets.length && count > 0; i++) {
+        sets[i].findBatch(this, count, from, to);
+        count = keepFound(count, shared);
+      }
+      for (let i = 0; i < count; i++) positions.push(POSITIONS[i]);
+    }
+    return positions;
+  }
+
+  /** Appends the members at these positions of the last walk to `out`, as bulk strings. */
+  writeMembersAt(out: Output, positions: readonly number[]): void {
+    if (this.root === 0 && this.isIntset) {
+      for (let i = 0; i < positions.length; i++) writeIntsetBulk(out, this.intset, positions[i]);
+      return;
+    }
+    for (let i = 0; i < positions.length; i++) {
+      const { buffer, start, end } = this.nameAt(positions[i], this.scratch);
+      writeBulk(out, buffer, start, end);
+    }
   }
 
   /** Appends all members to `out`, as bulk strings. */
@@ -229,6 +279,20 @@ export class MemberSet extends Collection {
       this.position = address;
       visit();
     });
+  }
+
+  /** Sets FOUND for a batch of `other`, whose hashes, if it is a table, are in `[from, to)`. */
+  private findBatch(other: MemberSet, count: number, from: number, to: number): void {
+    const isSamePacking = this.record !== 0 && this.root === 0 && this.encoding === other.encoding;
+    if (this.root !== 0 && other.root !== 0) {
+      findInTable(this.members, this.tables, this.words, this.at, count, from, to);
+    } else if (isSamePacking && this.isIntset) {
+      this.integers().findAll(other.intset, POSITIONS, count, FOUND);
+    } else if (isSamePacking && count >= INDEXED_BATCH_MIN) {
+      findInListpack(other.listpack, this.unpack(), count);
+    } else {
+      for (let i = 0; i < count; i++) FOUND[i] = this.has(other.nameAt(POSITIONS[i], this.scratch)) ? 1 : 0;
+    }
   }
 
   // ── roots ───────────────────────────────────────────────────────────────────────────────────────────────────

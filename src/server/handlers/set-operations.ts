@@ -2,7 +2,8 @@
  * Set algebra: intersections, unions and differences, which are replied, counted or stored. A missing key is an
  * empty set.
  *
- * An intersection iterates over the smallest set and looks up each member in the others. The reply is written from
+ * An intersection iterates over the smallest set and looks up its members in the others, in batches (see
+ * storage/set-batch.ts). The reply is written from
  * the positions of the members found, so no member is copied in between. A difference works in the same way, or, if
  * that takes longer, by removing the members of the other sets from a copy of the first. The choice uses Redis'
  * estimate, because the encoding of the set that SDIFFSTORE stores depends on it. Unions and stored results are
@@ -114,7 +115,9 @@ function openAll(call: Call, first: number, count: number): MemberSet[] | null {
   return sets.slice(0, count);
 }
 
-function smallestFirst(sets: readonly MemberSet[]): MemberSet[] {
+function smallestFirst(sets: readonly MemberSet[]): readonly MemberSet[] {
+  // `sort` takes longer than the intersection of two small sets.
+  if (sets.length === 2) return sets[0].length <= sets[1].length ? sets : [sets[1], sets[0]];
   return [...sets].sort((a, b) => a.length - b.length);
 }
 
@@ -145,12 +148,14 @@ function replyWhere(call: Call, sets: readonly MemberSet[], shared: boolean): vo
   if (sets.length === 1) return replyAll(call, sets[0]);
   const positions = positionsWhere(sets, shared);
   call.reply.set(positions.length);
-  replyAt(call, sets[0], positions);
+  sets[0].writeMembersAt(call.reply.out, positions);
 }
 
 /** Positions of the members of the first set that are in all others (`shared`) or in none of them. */
 function positionsWhere(sets: readonly MemberSet[], shared: boolean): number[] {
   const [walked] = sets;
+  const batched = walked.positionsWhere(sets, shared);
+  if (batched !== null) return batched;
   const positions: number[] = [];
   for (walked.start(); nextWhere(sets, shared);) positions.push(walked.position);
   return positions;
@@ -161,17 +166,13 @@ function replyAll(call: Call, set: MemberSet): void {
   set.writeMembers(call.reply.out);
 }
 
-function replyAt(call: Call, set: MemberSet, positions: readonly number[]): void {
-  for (set.position of positions) call.reply.bulk(set.name(member));
-}
-
 /** Replies the members of the largest set, then those of each other set that no earlier set has. */
 function replyUnion(call: Call, sets: readonly MemberSet[]): void {
   const ordered = largestFirst(sets);
   const positions = ordered.map((set, i) => (i === 0 ? [] : positionsWhere([set, ...ordered.slice(0, i)], false)));
   call.reply.set(positions.reduce((count, { length }) => count + length, ordered[0].length));
   ordered[0].writeMembers(call.reply.out);
-  ordered.forEach((set, i) => replyAt(call, set, positions[i]));
+  ordered.forEach((set, i) => set.writeMembersAt(call.reply.out, positions[i]));
 }
 
 function areIntegers(set: MemberSet, positions: readonly number[]): boolean {
