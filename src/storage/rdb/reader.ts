@@ -25,7 +25,7 @@ import {
   LENGTH_6_LIMIT,
   LENGTH_KIND_SHIFT,
 } from './format';
-import { decompress } from './lzf';
+import { decompressByMachine } from './lzf-machine';
 import { CHUNK_BYTES, type RdbSource } from './source';
 
 const LENGTH_MASK = (1 << LENGTH_KIND_SHIFT) - 1;
@@ -280,7 +280,7 @@ export class RdbReader {
     const { buffer, start, end } = this.raw(this.isFailed ? 0 : compressedLength, this.compressed);
     if (this.isFailed) return into.set(EMPTY_BUFFER, 0, 0);
     const scratch = length <= SCRATCH_BYTES ? this.nextScratch() : widen(new Uint8Array(length));
-    if (!decompress(buffer, start, end, scratch, 0, length)) {
+    if (!decompressByMachine(buffer, start, end, scratch, 0, length)) {
       this.fail('a compressed string is corrupt');
       return into.set(EMPTY_BUFFER, 0, 0);
     }

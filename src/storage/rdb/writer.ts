@@ -5,10 +5,10 @@
  * As in Redis, a string that spells a 32-bit integer is written as an integer, and a string of more than 20
  * bytes is compressed if this saves at least four bytes. So equal values have equal bytes.
  */
-import { Output, parseIntegerAt, type Bytes } from '../../base';
+import { Bytes, EMPTY_BUFFER, Output, parseIntegerAt, widen } from '../../base';
 import type { Int64 } from '../int64';
 import { writeInt32 } from '../int64';
-import { compress } from './lzf';
+import { compressByMachine } from './lzf-machine';
 import { compressQuickly } from './lzf-quick';
 import {
   COMPRESSED,
@@ -34,8 +34,6 @@ const INTEGER_TEXT_MAX = 11;
  * snapshot may.
  */
 const QUICK_BYTES_MAX = 64 * 1024;
-/** Size of the reused buffer for compressed strings. Longer ones get their own memory. */
-const SCRATCH_BYTES = 64 * 1024;
 
 const EIGHT_BYTES = 8;
 const number = new DataView(new ArrayBuffer(EIGHT_BYTES));
@@ -51,7 +49,9 @@ export class RdbWriter {
   isExact = true;
   /** The RDB version to write: RDB_VERSION_MIN to RDB_VERSION_PACKED_SETS. */
   version = RDB_VERSION;
+  /** The target of the fast compressor. */
   private scratch: Uint8Array | null = null;
+  private readonly result = new Bytes();
 
   constructor(public out: Output) {}
 
@@ -143,14 +143,23 @@ export class RdbWriter {
   /** Writes a compressed string. If this does not save enough, writes nothing and returns false. */
   private compressed(buffer: Uint8Array, start: number, end: number): boolean {
     const limit = end - start - COMPRESSION_GAIN_BYTES;
-    const scratch = limit <= SCRATCH_BYTES ? (this.scratch ??= new Uint8Array(SCRATCH_BYTES)) : new Uint8Array(limit);
-    const length = (this.isExact ? compress : compressQuickly)(buffer, start, end, scratch, 0, limit);
-    if (length === 0) return false;
-    this.byte(COMPRESSED);
-    this.length(length);
-    this.length(end - start);
-    this.out.bytes(scratch, 0, length);
-    return true;
+    const { result } = this;
+    if (this.isExact) {
+      compressByMachine(buffer, start, end, limit, result);
+    } else {
+      const scratch = (this.scratch ??= widen(new Uint8Array(QUICK_BYTES_MAX)));
+      result.set(scratch, 0, compressQuickly(buffer, start, end, scratch, 0, limit));
+    }
+    const { length } = result;
+    if (length > 0) {
+      this.byte(COMPRESSED);
+      this.length(length);
+      this.length(end - start);
+      this.raw(result);
+    }
+    // A long result has its own memory.
+    result.set(EMPTY_BUFFER, 0, 0);
+    return length > 0;
   }
 
   /** Writes 32 bits, big-endian. The caller must have reserved the space. */

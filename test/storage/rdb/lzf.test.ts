@@ -1,10 +1,13 @@
 /**
  * LZF: compression and decompression, and bytes that no compressor produced.
- * test/oracle/packed-encodings.test.ts shows that our compressor makes the same decisions as that of Redis.
+ * test/oracle/packed-encodings.test.ts shows that our compressor makes the same decisions as that of Redis. The helpers
+ * also run every case in WebAssembly and compare the results.
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { Bytes } from '../../../src/base';
 import { compress, decompress } from '../../../src/storage/rdb/lzf';
+import { compressByMachine, decompressByMachine, MACHINE_BYTES_MAX } from '../../../src/storage/rdb/lzf-machine';
 import { compressQuickly } from '../../../src/storage/rdb/lzf-quick';
 import { disturbed } from '../packed';
 
@@ -19,6 +22,10 @@ function compressed(source: Uint8Array, limit: number, isExact = true): Buffer |
   const length = compressor(shifted, BEFORE, BEFORE + source.length, target, BEFORE, limit);
   expect(length).toBeLessThanOrEqual(limit);
   expectGuards(target, limit);
+  if (isExact) {
+    const other = compressByMachine(shifted, BEFORE, BEFORE + source.length, limit, new Bytes());
+    expect(other.toLatin1()).toBe(target.toString('latin1', BEFORE, BEFORE + length));
+  }
   return length === 0 ? null : Buffer.from(target.subarray(BEFORE, BEFORE + length));
 }
 
@@ -28,6 +35,9 @@ function decompressed(source: Uint8Array, length: number): Buffer | null {
   const shifted = Buffer.concat([Buffer.alloc(BEFORE, 1), source, Buffer.alloc(BEFORE, 1)]);
   const isSound = decompress(shifted, BEFORE, BEFORE + source.length, target, BEFORE, BEFORE + length);
   expectGuards(target, length);
+  const other = Buffer.alloc(target.length, GUARD);
+  expect(decompressByMachine(shifted, BEFORE, BEFORE + source.length, other, BEFORE, BEFORE + length)).toBe(isSound);
+  if (isSound) expect(other.equals(target)).toBe(true);
   return isSound ? Buffer.from(target.subarray(BEFORE, BEFORE + length)) : null;
 }
 
@@ -58,6 +68,32 @@ describe('LZF', () => {
       }),
       { numRuns: 300 },
     );
+  });
+
+  test('is the same in WebAssembly for short texts of few letters, at every limit near their size', () => {
+    const texts = fc.array(fc.constantFrom(0, 0, 0, 1, 2), { minLength: 1, maxLength: 80, size: 'max' });
+    fc.assert(
+      fc.property(fc.oneof(texts, fc.uint8Array({ minLength: 1, maxLength: 80, size: 'max' })), (letters) => {
+        const source = Buffer.from(letters);
+        const small = compressed(source, 200) as Buffer;
+        for (let limit = small.length - 1; limit < small.length + 5; limit++) compressed(source, limit);
+        for (const wrong of [-1, 1]) expect(decompressed(small, source.length + wrong)).toBe(null);
+        expect(decompressed(small, source.length)).toEqual(source);
+      }),
+      { numRuns: 500 },
+    );
+  });
+
+  test('is the same in WebAssembly for every length of a repetition at the end', () => {
+    for (let length = 1; length < 600; length++) {
+      const source = Buffer.alloc(length, 'abcdefghi'.slice(0, 1 + (length % 9)));
+      expect(decompressed(compressed(source, 100) as Buffer, length)).toEqual(source);
+    }
+  });
+
+  test.each([-1, 0, 1])('restores a string of %i bytes more than WebAssembly takes', (more) => {
+    const source = Buffer.from(Array.from({ length: MACHINE_BYTES_MAX + more }, (_, i) => (i * i) % 8209));
+    expect(decompressed(compressed(source, source.length) as Buffer, source.length)?.equals(source)).toBe(true);
   });
 
   test('never exceeds its limit', () => {
