@@ -6,7 +6,7 @@
  */
 import { Bytes, parseInteger } from '../../base';
 import type { generic, Handlers } from '../../commands';
-import { fixedWord, NO_EXPIRY, payloadVersion, RDB_VERSION_PACKED_SETS, type Address } from '../../storage';
+import { fixedWord, NO_EXPIRY, payloadVersion, RDB_VERSION_PACKED_SETS } from '../../storage';
 import { WRONG, type Call, type Handler } from '../call';
 import { BAD_DATA, BAD_FREQUENCY, BAD_IDLE_TIME, BAD_PAYLOAD, BAD_TTL, KEY_EXISTS } from '../error-replies';
 import { propagateDeletion, writeTime } from './effects';
@@ -16,28 +16,26 @@ const FREQUENCY_MAX = 255;
 const REPLAYED_BYTES_MAX = 2 ** 32 - 1;
 const ABSTTL = fixedWord('ABSTTL');
 
-/** The options of RESTORE. */
-interface Options {
-  mayReplace: boolean;
-  isAbsolute: boolean;
+/** The options of RESTORE. One object serves all commands. */
+const options = {
+  mayReplace: false,
+  isAbsolute: false,
   /** Seconds since the last access; −1 if not given. */
-  idleSeconds: number;
+  idleSeconds: -1,
   /** The counter of the LFU policies; −1 if not given. */
-  frequency: number;
-}
+  frequency: -1,
+};
 
 export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RESTORE'> = {
   DUMP(call) {
     const record = call.lookup(1);
     if (record === 0) return call.reply.null();
     const { rdbcompression, 'rdb-version': version } = call.node.settings.values;
-    const payload = call.dumps.dump(call.database, record, rdbcompression, version);
-    call.reply.bulkAt(payload, 0, payload.length);
+    call.dumps.dumpInto(call.reply.out, call.database, record, rdbcompression, version);
   },
 
   RESTORE(call) {
-    const options = parseOptions(call);
-    if (options === null) return;
+    if (!parseOptions(call)) return;
     const { database, dumps, keyspace } = call;
     const key = call.arg(1);
     if (!options.mayReplace && database.find(key) !== 0) return call.reply.error(KEY_EXISTS);
@@ -54,9 +52,10 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
           call.changed(1, 'del');
         }
       } else {
-        const record = dumps.moveTo(database, key, expiryMs);
-        keyspace.eviction.setUse(record, options.idleSeconds, options.frequency);
-        if (call.isPropagating) propagateRestore(call, record, options.isAbsolute ? NO_EXPIRY : expiryMs);
+        dumps.store(database, key, expiryMs);
+        const { idleSeconds, frequency } = options;
+        if (idleSeconds >= 0 || frequency >= 0) keyspace.eviction.setUse(database.peek(key), idleSeconds, frequency);
+        if (call.isPropagating) propagateRestore(call, options.isAbsolute ? NO_EXPIRY : expiryMs);
         call.changed(1, 'restore');
       }
       call.reply.ok();
@@ -70,11 +69,12 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
  * Propagates the command with `expiryMs`, if there is one, instead of the time to live. A payload of a version that only
  * Redis or only Valkey reads is replaced by our own.
  */
-function propagateRestore(call: Call, record: Address, expiryMs: number): void {
+function propagateRestore(call: Call, expiryMs: number): void {
   const isRelative = expiryMs !== NO_EXPIRY;
   const isPortable = payloadVersion(call.arg(3)) <= RDB_VERSION_PACKED_SETS;
   if (isPortable && !isRelative) return;
-  const payload = isPortable ? null : new Bytes(call.dumps.dump(call.database, record, false));
+  const { database, dumps } = call;
+  const payload = isPortable ? null : new Bytes(dumps.dump(database, database.peek(call.arg(1)), false));
   const entry = call.propagate(isRelative ? call.argc + 1 : call.argc);
   for (let i = 0; i < call.argc; i++) {
     if (i === 2 && isRelative) writeTime(entry, expiryMs);
@@ -83,9 +83,10 @@ function propagateRestore(call: Call, record: Address, expiryMs: number): void {
   if (isRelative) entry.fixed(ABSTTL);
 }
 
-/** The options from the fourth argument on; null after the error reply. */
-function parseOptions(call: Call): Options | null {
-  const options = { mayReplace: false, isAbsolute: false, idleSeconds: -1, frequency: -1 };
+/** Parses the options from the fourth argument on; false after the error reply. */
+function parseOptions(call: Call): boolean {
+  options.mayReplace = options.isAbsolute = false;
+  options.idleSeconds = options.frequency = -1;
   for (let i = 4; i < call.argc; i++) {
     const hasMore = i + 1 < call.argc;
     if (call.is(i, 'replace')) {
@@ -94,16 +95,16 @@ function parseOptions(call: Call): Options | null {
       options.isAbsolute = true;
     } else if (call.is(i, 'idletime') && hasMore && options.frequency < 0) {
       options.idleSeconds = parseNatural(call, ++i, Infinity, BAD_IDLE_TIME);
-      if (options.idleSeconds < 0) return null;
+      if (options.idleSeconds < 0) return false;
     } else if (call.is(i, 'freq') && hasMore && options.idleSeconds < 0) {
       options.frequency = parseNatural(call, ++i, FREQUENCY_MAX, BAD_FREQUENCY);
-      if (options.frequency < 0) return null;
+      if (options.frequency < 0) return false;
     } else {
       call.syntaxError();
-      return null;
+      return false;
     }
   }
-  return options;
+  return true;
 }
 
 /** Argument i as an integer from 0 to `max`; WRONG after the error reply. */
@@ -120,6 +121,7 @@ function parseExpiry(call: Call, isAbsolute: boolean): number {
   const fromMs = isAbsolute ? 0 : call.keyspace.nowMs;
   const small = parseInteger(call.arg(2));
   if (small === 0) return NO_EXPIRY;
+  if (small > 0 && Number.isSafeInteger(small + fromMs)) return small + fromMs;
   const ttl = Number.isNaN(small) ? call.int64(2) : BigInt(small);
   if (ttl === null) return WRONG;
   if (ttl < 0n) {

@@ -5,7 +5,8 @@
  * Elements are added with the same methods that commands use, and the limits of packed collections apply. If
  * clients may be using the key, the value is first created as a draft: under the only key of a database that
  * no client sees. If an error is found late, the draft is discarded and nothing else has changed. A valid
- * draft is moved to its key as a whole. When a file is loaded, no client uses the keys yet, so values are
+ * draft is moved to its key as a whole. A string or a packed collection is checked before it is stored, so it
+ * needs no such key: its draft is the bytes that were read. When a file is loaded, no client uses the keys yet, so values are
  * created directly under their keys (`decodeAt`).
  *
  * Every value is checked completely, whatever the setting `sanitize-dump-payload` of Redis says: no duplicate
@@ -13,8 +14,9 @@
  *
  * Packed collections are stored byte for byte if they have no more elements than the limits allow.
  */
-import { Bytes, copyBytes, readDouble } from '../../base';
+import { Bytes, readDouble } from '../../base';
 import type { Address } from '../arena';
+import type { Collection } from '../collection';
 import { Database, INTERNAL_DATABASE } from '../database';
 import { Hash } from '../hash';
 import { Int64 } from '../int64';
@@ -26,17 +28,18 @@ import {
   ENCODING_INTSET,
   ENCODING_LISTPACK,
   ENCODING_LISTPACK_EX,
+  ENCODING_RAW,
   NO_EXPIRY,
   TYPE_HASH,
   TYPE_SET,
   TYPE_SORTED_SET,
-  type Records,
+  TYPE_STRING,
 } from '../records';
 import { MemberSet } from '../set';
 import { ADDED, SortedSet } from '../sorted-set';
 import { Stream } from '../stream';
 import { Strings } from '../strings';
-import { areSortedByScore, countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED } from './checks';
+import { areSortedByScore, countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED, passesQuickCheck } from './checks';
 import { decodeList } from './decode-list';
 import { StreamDecoder } from './decode-stream';
 import {
@@ -79,6 +82,7 @@ import {
   withoutExpiries,
 } from './field-expiries';
 import { listpackOfZiplist, listpackOfZipmap } from './legacy';
+import { Piece } from './piece';
 import type { RdbReader } from './reader';
 
 const KEY = new Bytes();
@@ -91,7 +95,6 @@ const SCORE_IS_NAN = 'a score is not a number';
 
 export class ValueDecoder {
   private readonly drafts: Database;
-  private readonly records: Records;
   private readonly strings: Strings;
   private readonly hash: Hash;
   private readonly list: List;
@@ -113,10 +116,14 @@ export class ValueDecoder {
   private placedRecord: Address = 0;
   /** Whether the value is an empty collection. No server should write one, and no key can hold one. */
   private isEmpty = false;
+  /** Whether `drafts` may have a key. */
+  private isDrafting = false;
+  /** The draft, if it needs no key. */
+  private readonly piece: Piece;
 
   constructor(private readonly keyspace: Keyspace) {
     this.drafts = this.target = new Database(keyspace, INTERNAL_DATABASE);
-    this.records = keyspace.records;
+    this.piece = new Piece(keyspace);
     this.strings = new Strings(keyspace);
     this.hash = new Hash(keyspace);
     this.list = new List(keyspace);
@@ -127,11 +134,10 @@ export class ValueDecoder {
 
   /**
    * Reads a value of an RDB type. Returns true if it is valid; then the draft must be moved or discarded. If
-   * it returns false, there may be an incomplete draft, which must be discarded. Throws OUT_OF_MEMORY.
+   * it returns false, there may be an incomplete draft, which must be discarded. The reader and its bytes must
+   * stay unchanged until then. Throws OUT_OF_MEMORY.
    */
   decode(type: number, reader: RdbReader): boolean {
-    // The next insertion uses the free position that this lookup finds.
-    this.drafts.peek(KEY);
     return this.readAt(this.drafts, KEY, NO_EXPIRY, type, reader);
   }
 
@@ -154,16 +160,28 @@ export class ValueDecoder {
     return expiryAtMs === NO_EXPIRY ? record : database.setExpiry(record, expiryAtMs);
   }
 
-  /** Moves the draft to `key` of a database and replaces any existing value. Returns the record of the key. */
-  moveTo(database: Database, key: Bytes, expiryAtMs = NO_EXPIRY): Address {
+  /** Moves the draft to `key` of a database and replaces any existing value. */
+  moveTo(database: Database, key: Bytes, expiryAtMs: number): void {
+    if (this.piece.exists) return this.piece.put(database, key, expiryAtMs);
     if (expiryAtMs !== NO_EXPIRY) this.drafts.setExpiry(this.drafts.peek(KEY), expiryAtMs);
     database.putMoved(key, this.drafts, KEY, this.drafts.peek(KEY));
-    return database.peek(key);
   }
 
   /** Deletes the draft if it was not moved. */
   discard(): void {
-    this.drafts.delete(KEY);
+    if (this.isDrafting) this.drafts.delete(KEY);
+    this.isDrafting = false;
+    this.piece.clear();
+  }
+
+  /** Points a collection at the missing key under which the value is created. */
+  private open(collection: Collection): void {
+    if (this.target === this.drafts) {
+      this.isDrafting = true;
+      // The next insertion uses the free position that this lookup finds.
+      this.drafts.peek(KEY);
+    }
+    collection.open(this.target, this.key, 0);
   }
 
   private readAt(database: Database, key: Bytes, expiryAtMs: number, type: number, reader: RdbReader): boolean {
@@ -180,6 +198,7 @@ export class ValueDecoder {
     const { text } = this;
     switch (type) {
       case RDB_STRING:
+        if (this.target === this.drafts) return this.place(TYPE_STRING, ENCODING_RAW, reader.string(text));
         return this.strings.set(this.target, this.key, reader.string(text), NO_EXPIRY);
       case RDB_HASH:
         return this.readHash(reader);
@@ -192,7 +211,7 @@ export class ValueDecoder {
       case RDB_HASH_METADATA:
       case RDB_HASH_METADATA_EARLY:
       case RDB_VALKEY_HASH_2:
-        this.hash.open(this.target, this.key, 0);
+        this.open(this.hash);
         if (readExpiringFields(this.hash, reader, type) === 0) this.isEmpty = true;
         return;
       case RDB_HASH_LISTPACK_METADATA:
@@ -216,7 +235,7 @@ export class ValueDecoder {
       case RDB_LIST_ZIPLIST:
       case RDB_LIST_QUICKLIST:
       case RDB_LIST_QUICKLIST_2:
-        this.list.open(this.target, this.key, 0);
+        this.open(this.list);
         this.isEmpty = !decodeList(this.list, type, reader);
         return;
       case RDB_STREAM_LISTPACKS:
@@ -224,7 +243,7 @@ export class ValueDecoder {
       case RDB_STREAM_LISTPACKS_3:
       case RDB_STREAM_LISTPACKS_4:
       case RDB_STREAM_LISTPACKS_5:
-        this.stream.open(this.target, this.key, 0);
+        this.open(this.stream);
         return this.streams.decode(this.stream, type, reader);
       default:
         return reader.fail('the type is unknown');
@@ -256,7 +275,7 @@ export class ValueDecoder {
 
   private readHash(reader: RdbReader): void {
     const { hash } = this;
-    hash.open(this.target, this.key, 0);
+    this.open(hash);
     for (let left = this.lengthOf(reader); left > 0; left--) {
       const name = reader.string(this.text);
       const value = reader.string(this.otherText);
@@ -266,13 +285,14 @@ export class ValueDecoder {
   }
 
   private takeHash(reader: RdbReader, bytes: Bytes | null): void {
+    if (this.takeQuickly(TYPE_HASH, bytes, 2, this.keyspace.limits['hash-max-listpack-entries'])) return;
     const count = this.countGroups(reader, bytes, 2);
     if (bytes === null || count === 0) return;
     const { hash, keyspace } = this;
     if (count <= keyspace.limits['hash-max-listpack-entries']) {
       return this.take(reader, TYPE_HASH, bytes, 2, count);
     }
-    hash.open(this.target, this.key, 0);
+    this.open(hash);
     if (!addFields(hash, bytes, 2)) reader.fail(DUPLICATE_NAME);
   }
 
@@ -285,7 +305,7 @@ export class ValueDecoder {
     if (expiries === 'sorted' && count <= this.keyspace.limits['hash-max-listpack-entries']) {
       return this.take(reader, TYPE_HASH, bytes, EXPIRING_STEP, count, ENCODING_LISTPACK_EX);
     }
-    this.hash.open(this.target, this.key, 0);
+    this.open(this.hash);
     if (!addFields(this.hash, bytes, EXPIRING_STEP)) reader.fail(DUPLICATE_NAME);
   }
 
@@ -294,7 +314,7 @@ export class ValueDecoder {
   private readSet(reader: RdbReader): void {
     const { set } = this;
     const count = this.lengthOf(reader);
-    set.open(this.target, this.key, 0);
+    this.open(set);
     if (count > this.keyspace.limits['set-max-intset-entries']) set.expect(NO_NAME, MANY);
     else set.startAs(ENCODING_INTSET, count);
     for (let left = count; left > 0; left--) {
@@ -309,17 +329,18 @@ export class ValueDecoder {
     if (!isValidIntset(bytes.buffer, bytes.start, bytes.end)) return reader.fail('a set of integers is corrupt');
     const { length } = intset.over(bytes);
     if (length <= this.keyspace.limits['set-max-intset-entries']) return this.place(TYPE_SET, ENCODING_INTSET, bytes);
-    set.open(this.target, this.key, 0);
+    this.open(set);
     set.expect(NO_NAME, MANY);
     for (let i = 0; i < length; i++) set.add(intset.at(i, this.otherText));
   }
 
   private takeSet(reader: RdbReader, bytes: Bytes): void {
     const { set, listpack, keyspace } = this;
+    if (this.takeQuickly(TYPE_SET, bytes, 1, keyspace.limits['set-max-listpack-entries'])) return;
     const count = this.countGroups(reader, bytes, 1);
     if (count === 0) return;
     if (count <= keyspace.limits['set-max-listpack-entries']) return this.take(reader, TYPE_SET, bytes, 1, count);
-    set.open(this.target, this.key, 0);
+    this.open(set);
     set.expect(NO_NAME, MANY);
     listpack.over(bytes);
     for (let at = listpack.first(); at !== NO_POSITION; at = listpack.next(at)) {
@@ -332,7 +353,7 @@ export class ValueDecoder {
   private readSortedSet(reader: RdbReader, isBinary: boolean): void {
     const { sortedSet } = this;
     const count = this.lengthOf(reader);
-    sortedSet.open(this.target, this.key, 0);
+    this.open(sortedSet);
     if (count > 0) sortedSet.expect(count);
     for (let left = count; left > 0; left--) {
       const name = reader.string(this.text);
@@ -361,7 +382,7 @@ export class ValueDecoder {
     if (count <= keyspace.limits['zset-max-listpack-entries']) {
       return this.take(reader, TYPE_SORTED_SET, bytes, 2, count);
     }
-    sortedSet.open(this.target, this.key, 0);
+    this.open(sortedSet);
     sortedSet.expect(count);
     listpack.over(bytes);
     for (let at = listpack.first(); at !== NO_POSITION; at = listpack.next(at)) {
@@ -373,6 +394,13 @@ export class ValueDecoder {
   }
 
   // ── packed values ───────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Stores a listpack unchanged if it passes the quick check and has at most `countMax` names. Else returns false. */
+  private takeQuickly(type: number, bytes: Bytes | null, step: number, countMax: number): boolean {
+    if (bytes === null || !passesQuickCheck(bytes, step, countMax)) return false;
+    this.place(type, ENCODING_LISTPACK, bytes);
+    return true;
+  }
 
   /** Stores a listpack unchanged as the value, unless one of its `count` names occurs twice. */
   private take(
@@ -388,12 +416,14 @@ export class ValueDecoder {
   }
 
   /** Stores checked bytes unchanged as the value. */
-  private place(type: number, encoding: number, { buffer, start, end }: Bytes): void {
-    this.placedRecord = this.target.putMissing(this.key, type, encoding, end - start, this.expiryAtMs);
-    const to = this.records.value(this.placedRecord, this.otherText);
-    copyBytes(buffer, start, end, to.buffer, to.start);
-    if (encoding === ENCODING_LISTPACK_EX) {
-      this.target.noteFieldExpiry(Infinity, this.keyspace.soonestFieldExpiry(this.placedRecord));
+  private place(type: number, encoding: number, bytes: Bytes): void {
+    const { piece, target } = this;
+    piece.set(type, encoding, bytes);
+    if (target === this.drafts) return;
+    try {
+      this.placedRecord = piece.putPacked(target, this.key, 0, this.expiryAtMs);
+    } finally {
+      piece.clear();
     }
   }
 }

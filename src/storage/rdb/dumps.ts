@@ -16,14 +16,16 @@ import type { Keyspace } from '../keyspace';
 import { ValueDecoder } from './decode';
 import { ValueEncoder } from './encode';
 import { RDB_VERSION, RDB_VERSION_VALKEY } from './format';
-import { openPayload, payloadVersion, sealPayload } from './payload';
+import { openPayload, payloadVersion, sealPayload, sealPayloadInto } from './payload';
 import { RdbReader } from './reader';
 import { typeIn } from './versions';
 import { RdbWriter } from './writer';
 
+/** Empty between calls. All instances share it, because it keeps a chunk of the pool. */
+const out = new Output();
+
 export class Dumps {
-  private readonly out = new Output();
-  private readonly writer = new RdbWriter(this.out);
+  private readonly writer = new RdbWriter(out);
   private readonly reader = new RdbReader();
   private readonly encoder: ValueEncoder;
   private readonly decoder: ValueDecoder;
@@ -40,28 +42,39 @@ export class Dumps {
    * only a newer version has the value.
    */
   dump(database: Database, record: Address, compresses: boolean, version = RDB_VERSION): Uint8Array {
+    const written = writtenVersion(version);
+    return sealPayload(out, this.encode(database, record, compresses, written), written);
+  }
+
+  /** Like `dump`, but appends the payload to `to` as a bulk string. */
+  dumpInto(to: Output, database: Database, record: Address, compresses: boolean, version: number): void {
+    const written = writtenVersion(version);
+    sealPayloadInto(to, out, this.encode(database, record, compresses, written), written);
+  }
+
+  /** Writes the type and the value of a record to `out`. Returns the type. */
+  private encode(database: Database, record: Address, compresses: boolean, version: number): number {
     const { writer } = this;
     writer.compresses = compresses;
-    writer.version = version === RDB_VERSION_VALKEY ? version : Math.min(version, RDB_VERSION);
-    const type = this.encoder.typeOf(record, writer.version);
+    writer.version = version;
+    const type = this.encoder.typeOf(record, version);
     writer.byte(type);
-    this.encoder.encode(database, record, writer);
-    const payload = sealPayload(this.out, type, writer.version);
+    this.encoder.encode(database, record, writer, type);
     writer.version = RDB_VERSION;
-    return payload;
+    return type;
   }
 
   /** The length of a record's value in a payload or RDB file, without its type. O(N). */
   valueBytes(database: Database, record: Address, compresses: boolean): number {
     this.writer.compresses = compresses;
     this.encoder.encode(database, record, this.writer);
-    const { length } = this.out;
-    this.out.clear();
+    const { length } = out;
+    out.clear();
     return length;
   }
 
   /**
-   * Opens a payload, which must stay unchanged until `restore`. Returns false if its version is too new or
+   * Opens a payload, which must stay unchanged until `moveTo`. Returns false if its version is too new or
    * its CRC is wrong.
    */
   open(payload: Bytes): boolean {
@@ -82,11 +95,22 @@ export class Dumps {
 
   /** Moves the draft to `key` of a database and replaces any existing value. Returns the record of the key. */
   moveTo(database: Database, key: Bytes, expiryAtMs: number): Address {
-    return this.decoder.moveTo(database, key, expiryAtMs);
+    this.store(database, key, expiryAtMs);
+    return database.peek(key);
+  }
+
+  /** The same without a lookup of the record. */
+  store(database: Database, key: Bytes, expiryAtMs: number): void {
+    this.decoder.moveTo(database, key, expiryAtMs);
   }
 
   /** Deletes the draft, if there is one that was not moved. */
   discard(): void {
     this.decoder.discard();
   }
+}
+
+/** The version of payloads if `wanted` is requested. */
+function writtenVersion(wanted: number): number {
+  return wanted === RDB_VERSION_VALKEY ? wanted : Math.min(wanted, RDB_VERSION);
 }

@@ -110,9 +110,10 @@ export class ValueEncoder {
   }
 
   /** Writes the value of a record of `database`, without its type. The keyspace must not change during the call. */
-  encode(database: Database, record: Address, writer: RdbWriter): void {
+  encode(database: Database, record: Address, writer: RdbWriter, type = this.typeOf(record, writer.version)): void {
+    if (type === RDB_STRING) return writer.string(this.records.value(record, this.view));
     const key = this.records.key(record, this.key);
-    switch (this.typeOf(record, writer.version)) {
+    switch (type) {
       case RDB_HASH:
         this.hash.open(database, key, record);
         return this.writeHash(writer);

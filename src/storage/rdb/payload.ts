@@ -6,6 +6,7 @@
  * its CRC. Therefore the content is checked while it is read (decode.ts).
  */
 import { Bytes, type Output } from '../../base';
+import { writeBulk } from '../../resp';
 import { readInt32, writeInt32 } from '../int64';
 import { crc64 } from './crc64';
 import {
@@ -31,23 +32,47 @@ const STREAM_TYPES = [
   RDB_STREAM_LISTPACKS_5,
 ];
 const remainder = new Uint32Array(2);
-const footer = new Uint8Array(FOOTER_BYTES);
 
 /**
  * Completes the payload whose type and value are in `out`. Returns it in a new buffer and clears `out`. Its version is
  * the one in which the value was written, or the oldest one that has this type.
  */
 export function sealPayload(out: Output, type: number, writtenVersion = RDB_VERSION): Uint8Array {
-  const version = type >= RDB_HASH_METADATA_EARLY ? versionWithFieldExpiries(writtenVersion) : writtenVersion;
-  footer[0] = version;
-  footer[1] = version >>> 8;
-  out.constant(footer);
+  writeFooter(out, type, writtenVersion);
   const payload = out.take();
-  const crcAt = payload.length - CRC_BYTES;
-  takeCrc(payload, 0, crcAt);
-  writeInt32(payload, crcAt, remainder[0]);
-  writeInt32(payload, crcAt + 4, remainder[1]);
+  writeCrc(payload, payload.length);
   return payload;
+}
+
+/**
+ * Like `sealPayload`, but appends the payload to `to` as a bulk string. Allocates nothing if the payload is in one
+ * chunk of `out`.
+ */
+export function sealPayloadInto(to: Output, out: Output, type: number, writtenVersion: number): void {
+  writeFooter(out, type, writtenVersion);
+  const { length } = out;
+  const payload = length === out.position ? out.buffer : out.take();
+  writeCrc(payload, length);
+  writeBulk(to, payload, 0, length);
+  // `out` keeps its chunk for the next payload.
+  out.position = 0;
+}
+
+/** Appends the version, and room for the CRC. */
+function writeFooter(out: Output, type: number, writtenVersion: number): void {
+  const version = type >= RDB_HASH_METADATA_EARLY ? versionWithFieldExpiries(writtenVersion) : writtenVersion;
+  out.reserve(FOOTER_BYTES);
+  out.buffer[out.position] = version;
+  out.buffer[out.position + 1] = version >>> 8;
+  out.position += FOOTER_BYTES;
+}
+
+/** Fills in the CRC of the payload `buffer[0, length)`. */
+function writeCrc(buffer: Uint8Array, length: number): void {
+  const crcAt = length - CRC_BYTES;
+  takeCrc(buffer, 0, crcAt);
+  writeInt32(buffer, crcAt, remainder[0] | 0);
+  writeInt32(buffer, crcAt + 4, remainder[1] | 0);
 }
 
 /** The RDB version of a payload; Infinity if it is too short to have one. */
@@ -73,6 +98,6 @@ export function openPayload(payload: Bytes, body: Bytes): boolean {
 }
 
 function takeCrc(buffer: Uint8Array, start: number, end: number): void {
-  remainder.fill(0);
+  remainder[0] = remainder[1] = 0;
   crc64(buffer, start, end, remainder);
 }

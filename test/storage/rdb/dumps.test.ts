@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { Output } from '../../../src/base';
 import { Digests, Dumps, ENCODING_LISTPACK, ENCODING_NAMES, NO_EXPIRY } from '../../../src/storage';
 import { crc64 } from '../../../src/storage/rdb/crc64';
 import { ListpackBuilder } from '../../../src/storage/rdb/listpack-builder';
@@ -59,12 +60,26 @@ function forget(key: string): void {
 }
 
 describe('a payload', () => {
+  test('is written as a reply in the same way on both sides of the size of a chunk', () => {
+    const reply = new Output();
+    for (let length = 16_360; length < 16_390; length++) {
+      store.set('long', 'x'.repeat(length));
+      dumps.dumpInto(reply, store.database(), store.record('long'), false, 10);
+      const payload = payloadOf('long', false).toString('latin1');
+      expect(reply.take().toString('latin1')).toBe(`$${payload.length}\r\n${payload}\r\n`);
+    }
+    forget('long');
+  });
+
   test.each(keys)('of "%s" restores an equal value', (key) => {
     const before = store.usedBytes;
     const encoding = keyspace.records.encoding(values.record(key));
     for (const compresses of [true, false]) {
       const payload = payloadOf(key, compresses);
       expect(payload.length).toBe(dumps.valueBytes(store.database(), values.record(key), compresses) + 11);
+      const reply = new Output();
+      dumps.dumpInto(reply, store.database(), values.record(key), compresses, 10);
+      expect(reply.take().toString('latin1')).toBe(`$${payload.length}\r\n${payload.toString('latin1')}\r\n`);
       expect(restore(payload)).toBe(true);
       const copy = values.record('copy');
       expect(ENCODING_NAMES[keyspace.records.encoding(copy)]).toBe(ENCODING_NAMES[encoding]);
