@@ -186,12 +186,15 @@ export class Listpack {
     const lowest = wanted.low & 0xff;
     // Names usually differ at their ends, not at their beginnings.
     const last = length === 0 ? head : buffer[end - 1];
+    const beforeLastAt = Math.max(0, length - 1);
+    const beforeLast = length < 2 ? head : buffer[end - 2];
     let at = base + from;
     for (;;) {
       const first = u8[at];
       if (first < INT13) {
         if (first === head) {
-          if (u8[at + length] === last && sameBytes(u8, at + 1, buffer, start, length)) return at - base;
+          const hasSameEnd = u8[at + length] === last && u8[at + beforeLastAt] === beforeLast;
+          if (hasSameEnd && sameBytes(u8, at + 1, buffer, start, length)) return at - base;
         } else if (first === small) {
           return at - base;
         }
