@@ -25,6 +25,7 @@ import {
   LENGTH_6_LIMIT,
   LENGTH_KIND_SHIFT,
 } from './format';
+import { decompress } from './lzf';
 import { decompressByMachine } from './lzf-machine';
 import { CHUNK_BYTES, type RdbSource } from './source';
 
@@ -39,6 +40,9 @@ const STRING_BYTES_MAX = 512 * 1024 * 1024;
  * fit into one chunk. So reading a string needs at most one refill, and the previous string stays valid.
  */
 const CHUNK_STRING_MAX = CHUNK_BYTES / 4;
+
+/** Up to this length, the copies to and from WebAssembly take longer than it saves (measured, Node 20). */
+const SHORT_COMPRESSED_MAX = 64;
 
 const ENDS_TOO_SOON = 'the data ends too early, or a length is wrong';
 
@@ -280,7 +284,7 @@ export class RdbReader {
     const { buffer, start, end } = this.raw(this.isFailed ? 0 : compressedLength, this.compressed);
     if (this.isFailed) return into.set(EMPTY_BUFFER, 0, 0);
     const scratch = length <= SCRATCH_BYTES ? this.nextScratch() : widen(new Uint8Array(length));
-    if (!decompressByMachine(buffer, start, end, scratch, 0, length)) {
+    if (!(length <= SHORT_COMPRESSED_MAX ? decompress : decompressByMachine)(buffer, start, end, scratch, 0, length)) {
       this.fail('a compressed string is corrupt');
       return into.set(EMPTY_BUFFER, 0, 0);
     }
