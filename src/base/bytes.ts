@@ -7,31 +7,36 @@
  * The same object may later refer to another range (`set`). This is why it is a class with plain fields and not a
  * `Uint8Array.subarray`: a subarray costs some 50 ns and garbage, writing a field costs one (measured, Node 20).
  */
+import { copyShort, sameShort } from './short-ranges';
 
 /** Ranges up to this length are copied by a loop. `TypedArray.set` needs a subarray first, which costs more. */
 const LOOP_COPY_MAX = 96;
-/** The same limit if the loop can copy four bytes at a time. */
-const WIDE_LOOP_COPY_MAX = 192;
+/** The same limit if the loop can copy eight bytes at a time. */
+const WIDE_LOOP_COPY_MAX = 256;
 
 /**
- * A byte array with a DataView of its own memory, so that loops can process four bytes at a time:
- * copying 32 bytes takes 30 ns instead of 72 (measured, Node 20). All buffers of the hot path have
- * one: the read buffer of sockets, the chunks of replies, the arena's segments. Loops copy integers,
- * not doubles, because a copied double could change the bits of a NaN.
+ * A symbol, because a typed array treats names specially: once V8 has seen one array without a named property, it looks
+ * that name up slowly in all of them (12 ns instead of 6, measured, Node 20).
+ */
+const WORDS = Symbol('words');
+
+/**
+ * A byte array with a DataView of its own memory, so that loops can process several bytes at a time. All buffers of the
+ * hot path have one: the read buffer of sockets, the chunks of replies, the arena's segments.
  */
 interface WideBytes extends Uint8Array {
-  words?: DataView;
+  [WORDS]?: DataView;
 }
 
 /** Adds the DataView to a byte array and returns the array. */
 export function widen<T extends Uint8Array>(bytes: T): T {
-  (bytes as WideBytes).words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  (bytes as WideBytes)[WORDS] = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   return bytes;
 }
 
 /** The DataView that `widen` has added, with the same positions as the array; undefined if there is none. */
 export function wordsOf(bytes: Uint8Array): DataView | undefined {
-  return (bytes as WideBytes).words;
+  return (bytes as WideBytes)[WORDS];
 }
 
 export class Bytes {
@@ -109,12 +114,17 @@ export function copyBytes(source: Uint8Array, start: number, end: number, target
   const from = wordsOf(source);
   const to = wordsOf(target);
   if (from !== undefined && to !== undefined) {
-    if (end - start <= WIDE_LOOP_COPY_MAX) {
-      for (; start + 4 <= end; start += 4, at += 4) to.setInt32(at, from.getInt32(start));
-      while (start < end) target[at++] = source[start++];
-      return at;
+    const length = end - start;
+    if (length <= WIDE_LOOP_COPY_MAX && (from !== to || at >= end || at + length <= start)) {
+      copyShort(from, start, to, at, length);
+      return at + length;
     }
-  } else if (end - start <= LOOP_COPY_MAX) {
+  }
+  return copySlowly(source, start, end, target, at);
+}
+
+function copySlowly(source: Uint8Array, start: number, end: number, target: Uint8Array, at: number): number {
+  if (end - start <= LOOP_COPY_MAX) {
     while (start < end) target[at++] = source[start++];
     return at;
   }
@@ -128,11 +138,8 @@ export function sameBytes(a: Uint8Array, aStart: number, b: Uint8Array, bStart: 
   }
   const left = wordsOf(a);
   const right = wordsOf(b);
-  let i = 0;
-  if (left !== undefined && right !== undefined) {
-    for (; i + 4 <= length; i += 4) if (left.getInt32(aStart + i) !== right.getInt32(bStart + i)) return false;
-  }
-  for (; i < length; i++) if (a[aStart + i] !== b[bStart + i]) return false;
+  if (left !== undefined && right !== undefined) return sameShort(left, aStart, right, bStart, length);
+  for (let i = 0; i < length; i++) if (a[aStart + i] !== b[bStart + i]) return false;
   return true;
 }
 

@@ -24,6 +24,7 @@ import { drillQuorum, QUORUMS, type Quorum } from './quorum';
 import { drillReplicas, FORMATION_NAMES } from './replicas';
 import type { Report } from './report';
 import { ourTarget, PEER, POLICIES, type Policy, type Target } from './server-process';
+import { drillSoak } from './soak';
 import { drillSync, SYNC_FAULTS, type SyncFault } from './sync';
 
 const FAILURES_SHOWN_MAX = 5;
@@ -42,6 +43,7 @@ Drills (default: all), each with its policies
   quorum    the master is killed and its replica promoted: ${QUORUMS.join(', ')}
   control   faults of a cluster in three zones (root on Linux): ${CONTROL_VARIANTS.join(', ')}
   moves     faults at each step of a move of slots (root on Linux): ${MOVE_VARIANTS.join(', ')}
+  soak      clients come and go, a minute for each round (Linux): native, node
 
 Options
   --rounds N       how often each fault is tried
@@ -115,6 +117,11 @@ const DRILLS: Readonly<Record<string, Drill>> = {
     rounds: 50,
     variants: MOVE_VARIANTS,
     run: (_target, kind, rounds) => drillMoves(resolve(dirname(values.server)), kind, rounds),
+  },
+  soak: {
+    rounds: 15,
+    variants: ['native', 'node'],
+    run: (_target, transport, minutes) => drillSoak(resolve(dirname(values.server)), transport, minutes),
   },
 };
 

@@ -1,0 +1,120 @@
+/**
+ * The drill `soak`: clients come and go for many minutes, at a cache-server and through a cache-proxy in front of it.
+ * They leave in all ways, also with unread replies and half-sent commands. The daemons must not keep a descriptor, and
+ * their memory must not grow after the first third of the time, in which heaps and pools reach their size.
+ */
+import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { encodeCommand } from '../../src/resp';
+import { Folder } from './folder';
+import { quantile, type Report } from './report';
+import { ourTarget, ServerProcess } from './server-process';
+
+const CLIENTS = 8;
+const PAUSE_MS = 40;
+const SAMPLES_PER_MINUTE = 4;
+const GROWTH_MIB_MAX = 8;
+const LARGE = Buffer.alloc(300_000, 'v');
+const SET_LARGE = encodeCommand(['SET', 'large', LARGE]);
+
+type Visit = (socket: Socket) => Promise<unknown>;
+
+const VISITS: readonly Visit[] = [
+  (socket) => ask(socket, 'PING\r\n', '+PONG\r\n').then(() => socket.end()),
+  (socket) => ask(socket, 'PING\r\n', '+PONG\r\n').then(() => socket.resetAndDestroy()),
+  (socket) => ask(socket, 'QUIT\r\n', '+OK\r\n'),
+  (socket) => ask(socket, 'SET a 1\r\n'.repeat(100), '+OK\r\n'.repeat(100)).then(() => socket.destroy()),
+  (socket) => ask(socket, SET_LARGE, '+OK\r\n').then(() => socket.end()),
+  (socket) => ask(socket, '*x\r\n', '-ERR Protocol error: invalid multibulk length\r\n'),
+  (socket) => abandon(socket, 'GET large\r\n'.repeat(20)),
+  (socket) => abandon(socket, SET_LARGE.subarray(0, 100_000)),
+  (socket) => abandon(socket, 'BLPOP never 0\r\n'),
+  (socket) => abandon(socket, 'SUBSCRIBE news\r\n'),
+  (socket) => abandon(socket, ''),
+];
+
+export async function drillSoak(binDirectory: string, transport: string, minutes: number): Promise<Report> {
+  const folder = new Folder();
+  const common = { dir: folder.at(), transport };
+  const server = await ServerProcess.start(ourTarget(`${binDirectory}/cache-server.js`), { ...common, save: '' });
+  const routes = { 'config-servers': '', group: `1 127.0.0.1:${server.port}` };
+  const proxy = await ServerProcess.start(ourTarget(`${binDirectory}/cache-proxy.js`), { ...common, ...routes });
+  const daemons = Object.entries({ server, proxy }).map(([name, { pid }]) => ({ name, pid, samples: [] as Sample[] }));
+  let visits = 0;
+  const visitUntil = async (endMs: number): Promise<void> => {
+    while (performance.now() < endMs) {
+      const number = visits++;
+      await visit(number % 2 === 0 ? server.port : proxy.port, VISITS[number % VISITS.length]);
+      await sleep(PAUSE_MS);
+    }
+  };
+  try {
+    for (let i = 0; i < minutes * SAMPLES_PER_MINUTE; i++) {
+      const endMs = performance.now() + 60_000 / SAMPLES_PER_MINUTE - 1000;
+      await Promise.all(Array.from({ length: CLIENTS }, () => visitUntil(endMs)));
+      await sleep(1000);
+      for (const { pid, samples } of daemons) samples.push(sampleOf(pid));
+    }
+  } finally {
+    await Promise.all([server.kill(), proxy.kill()]);
+    folder.dispose();
+  }
+  const results = daemons.map(({ name, samples }) => judge(name, samples));
+  return {
+    figures: [`${visits} connections in ${minutes} minutes`, ...results.map(({ figures }) => figures)].join('; '),
+    failures: results.flatMap(({ failures }) => failures),
+  };
+}
+
+async function visit(port: number, act: Visit): Promise<void> {
+  const socket = connect(port, '127.0.0.1');
+  await once(socket, 'connect');
+  socket.on('error', () => undefined);
+  const closed = new Promise((resolve) => socket.once('close', resolve));
+  await act(socket);
+  await closed;
+}
+
+function ask(socket: Socket, request: string | Uint8Array, expected: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let reply = '';
+    socket.on('data', (bytes) => (reply += bytes.toString('latin1')) === expected && resolve());
+    socket.once('close', () => reject(new Error(`the reply is ${JSON.stringify(reply)}`)));
+    socket.setTimeout(30_000, () => socket.destroy());
+    socket.write(request);
+  });
+}
+
+async function abandon(socket: Socket, request: string | Uint8Array): Promise<void> {
+  socket.write(request);
+  await sleep(10);
+  socket.destroy();
+}
+
+interface Sample {
+  readonly descriptors: number;
+  readonly residentMiB: number;
+}
+
+function sampleOf(pid: number): Sample {
+  const residentKiB = Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))![1]);
+  return { descriptors: readdirSync(`/proc/${pid}/fd`).length, residentMiB: Math.round(residentKiB / 1024) };
+}
+
+/** Compares the medians of the second and the last third. */
+function judge(name: string, samples: readonly Sample[]): Report {
+  const third = Math.ceil(samples.length / 3);
+  const medians = (field: keyof Sample): number[] =>
+    [samples.slice(third, 2 * third), samples.slice(-third)].map((part) =>
+      quantile(
+        part.map((sample) => sample[field]),
+        0.5,
+      ),
+    );
+  const [descriptors, resident] = [medians('descriptors'), medians('residentMiB')];
+  const figures = `${name}: ${descriptors.join(' → ')} descriptors, ${resident.join(' → ')} MiB`;
+  const hasGrown = descriptors[1] > descriptors[0] || resident[1] > resident[0] + GROWTH_MIB_MAX;
+  return { figures, failures: hasGrown ? [`growth of the ${figures}`] : [] };
+}
