@@ -12,7 +12,7 @@
  * a line is too long by its own length, not by the number of buffered bytes; and a NUL byte does not
  * hide the end of a line. As in Redis, the two bytes after an argument are not checked.
  */
-import { EMPTY_BUFFER } from '../base';
+import { EMPTY_BUFFER, wordAt, wordsOf } from '../base';
 import { MessageAssembler } from './message-assembler';
 import { BATCHED_WORDS_MAX, type CommandBatch } from './command-batch';
 import { inlineToArray, isHttpLine } from './inline';
@@ -24,7 +24,16 @@ import {
   UNAUTHENTICATED_BULK_BYTES_MAX,
   type ProtocolLimits,
 } from './limits';
-import { afterShortLine, CUT, Line, MALFORMED, SHORT_LINE_BYTES_MAX, shortLength, TOO_LONG } from './line';
+import {
+  afterShortLine,
+  CUT,
+  Line,
+  MALFORMED,
+  SHORT_LINE_BYTES_MAX,
+  shortLength,
+  shortLengthIn,
+  TOO_LONG,
+} from './line';
 
 const LF = 10;
 const CR = 13;
@@ -95,17 +104,21 @@ export class CommandParser extends MessageAssembler {
     this.returnToChunk();
     if (this.owned || this.argumentsTotal !== 0) return 0;
     const { data, limit } = this;
+    const words = wordsOf(data);
     let commandStart = this.position;
     let count = 0;
-    while (count < batch.length && commandStart + SHORT_LINE_BYTES_MAX <= limit && data[commandStart] === STAR) {
-      const argc = shortLength(data, commandStart);
+    while (count < batch.length && commandStart + SHORT_LINE_BYTES_MAX <= limit) {
+      const argc = shortLengthIn(
+        words === undefined ? wordAt(data, commandStart) : words.getInt32(commandStart, true),
+        STAR,
+      );
       if (argc <= 0 || argc > BATCHED_WORDS_MAX) break;
       const command = batch[count];
       const { starts, ends } = command;
       let at = afterShortLine(commandStart, argc);
       let i = 0;
-      for (; i < argc && at + SHORT_LINE_BYTES_MAX <= limit && data[at] === DOLLAR; i++) {
-        const length = shortLength(data, at);
+      for (; i < argc && at + SHORT_LINE_BYTES_MAX <= limit; i++) {
+        const length = shortLengthIn(words === undefined ? wordAt(data, at) : words.getInt32(at, true), DOLLAR);
         if (length < 0) break;
         const start = afterShortLine(at, length);
         starts[i] = start;

@@ -93,6 +93,16 @@ export class Line {
   }
 }
 
+/** `shortLength` for the first four bytes of a line as a little-endian word; −1 also if its type byte is another. */
+export function shortLengthIn(word: number, type: number): number {
+  const first = ((word >> 8) & 0xff) - ZERO;
+  if ((word & 0xff) !== type || first < 0 || first > 9) return -1;
+  const second = (word >> 16) & 0xff;
+  if (second === CR) return first;
+  const ones = second - ZERO;
+  return first > 0 && ones >= 0 && ones <= 9 && word >> 24 === CR ? first * 10 + ones : -1;
+}
+
 /**
  * Returns a length of one or two digits from the line whose type byte is at `position`, or -1 if the line has
  * any other content. At least `SHORT_LINE_BYTES_MAX` bytes must be available. It exists for the loop over a

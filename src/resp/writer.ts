@@ -11,7 +11,6 @@ import { doubleText, isPlainInteger } from './double';
 import { writeBulk, writeHead } from './encode';
 import * as type from './types';
 
-const OK = ascii('+OK\r\n');
 const QUEUED = ascii('+QUEUED\r\n');
 const NULL_BULK = ascii('$-1\r\n');
 const NULL_ARRAY = ascii('*-1\r\n');
@@ -22,6 +21,9 @@ const FALSE_RESP3 = ascii('#f\r\n');
 
 const CR = 13;
 const LF = 10;
+const LETTER_O = 79;
+const LETTER_K = 75;
+const OK_BYTES = 5;
 
 /** Most bytes of a type byte, a safe integer and CR LF. */
 const HEAD_BYTES_MAX = 24;
@@ -45,7 +47,15 @@ export class ReplyWriter {
   constructor(public out: Output) {}
 
   ok(): void {
-    this.out.constant(OK);
+    const { out } = this;
+    out.reserve(OK_BYTES);
+    const { buffer, position } = out;
+    buffer[position] = type.SIMPLE;
+    buffer[position + 1] = LETTER_O;
+    buffer[position + 2] = LETTER_K;
+    buffer[position + 3] = CR;
+    buffer[position + 4] = LF;
+    out.position = position + OK_BYTES;
   }
 
   queued(): void {

@@ -8,10 +8,11 @@
  * There are two implementations, and a property test checks that they agree: `slotOf` for callers with a
  * string, `slotOfBytes` for servers with a range of a buffer. `slotOfBytes` searches for '{' in the loop that
  * computes the hash, because a separate search would double the cost (11 bytes: 37 ns instead of 20, measured,
- * Node 20). A step of four bytes after those of eight saves a tenth for keys of 12 to 15 bytes. 1024 is a
+ * Node 20). 1024 is a
  * power of two, so `% 1024` is the low ten bits, and the sign of the 32-bit integer does not matter.
  */
 import crc from 'crc-32';
+import { wordAt, wordsOf } from '../base';
 import { CRC_TABLES, crc32 } from './crc32';
 
 declare const brand: unique symbol;
@@ -24,6 +25,7 @@ export const SLOT_COUNT = 1024;
 const SLOT_MASK = SLOT_COUNT - 1;
 const OPENING_BRACE = 123;
 const CLOSING_BRACE = 125;
+const EACH_BYTE = 0x01010101;
 
 /** The slot of a key; a string is encoded as UTF-8. On the hot path, use {@link slotOfBytes}. */
 export function slotOf(key: string | Uint8Array): SlotId {
@@ -37,55 +39,18 @@ export function slotOf(key: string | Uint8Array): SlotId {
 /** The slot of the key in `buffer[start, end)`. Allocates nothing. */
 export function slotOfBytes(buffer: Uint8Array, start: number, end: number): SlotId {
   const tables = CRC_TABLES;
+  const words = wordsOf(buffer);
   let hash = -1;
   let at = start;
-  for (; at + 8 <= end; at += 8) {
-    const a = buffer[at];
-    const b = buffer[at + 1];
-    const c = buffer[at + 2];
-    const d = buffer[at + 3];
-    const e = buffer[at + 4];
-    const f = buffer[at + 5];
-    const g = buffer[at + 6];
-    const h = buffer[at + 7];
-    if (
-      a === OPENING_BRACE ||
-      b === OPENING_BRACE ||
-      c === OPENING_BRACE ||
-      d === OPENING_BRACE ||
-      e === OPENING_BRACE ||
-      f === OPENING_BRACE ||
-      g === OPENING_BRACE ||
-      h === OPENING_BRACE
-    ) {
-      return slotOfTagged(buffer, start, end, at);
-    }
-    hash ^= a | (b << 8) | (c << 16) | (d << 24);
-    hash =
-      tables[1792 + (hash & 255)] ^
-      tables[1536 + ((hash >>> 8) & 255)] ^
-      tables[1280 + ((hash >>> 16) & 255)] ^
-      tables[1024 + (hash >>> 24)] ^
-      tables[768 + e] ^
-      tables[512 + f] ^
-      tables[256 + g] ^
-      tables[h];
-  }
-  if (at + 4 <= end) {
-    const a = buffer[at];
-    const b = buffer[at + 1];
-    const c = buffer[at + 2];
-    const d = buffer[at + 3];
-    if (a === OPENING_BRACE || b === OPENING_BRACE || c === OPENING_BRACE || d === OPENING_BRACE) {
-      return slotOfTagged(buffer, start, end, at);
-    }
-    hash ^= a | (b << 8) | (c << 16) | (d << 24);
+  for (; at + 4 <= end; at += 4) {
+    const word = words === undefined ? wordAt(buffer, at) : words.getInt32(at, true);
+    if (hasOpeningBrace(word)) return slotOfTagged(buffer, start, end, at);
+    hash ^= word;
     hash =
       tables[768 + (hash & 255)] ^
       tables[512 + ((hash >>> 8) & 255)] ^
       tables[256 + ((hash >>> 16) & 255)] ^
       tables[hash >>> 24];
-    at += 4;
   }
   for (; at < end; at++) {
     const byte = buffer[at];
@@ -93,6 +58,12 @@ export function slotOfBytes(buffer: Uint8Array, start: number, end: number): Slo
     hash = (hash >>> 8) ^ tables[(hash ^ byte) & 255];
   }
   return (~hash & SLOT_MASK) as SlotId;
+}
+
+/** Tests four bytes at once: a brace becomes zero, and only a zero byte gains its top bit when 1 is subtracted. */
+function hasOpeningBrace(word: number): boolean {
+  const masked = word ^ (OPENING_BRACE * EACH_BYTE);
+  return ((masked - EACH_BYTE) & ~masked & (EACH_BYTE << 7)) !== 0;
 }
 
 /** The slot of a key whose first '{' is at `from` or after it. */

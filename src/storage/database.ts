@@ -14,7 +14,7 @@ import { Bytes, copyBytes } from '../base';
 import type { Address } from './arena';
 import { KeyIndex } from './key-index';
 import type { Keyspace } from './keyspace';
-import { NO_EXPIRY, type Records } from './records';
+import { NO_EXPIRY, TYPE_STRING, type Records } from './records';
 
 /** How many expired keys that may not be deleted `randomRecord` draws before it returns one of them. */
 const EXPIRED_DRAWS_MAX = 100;
@@ -90,9 +90,13 @@ export class Database {
     const record = this.keys.find(slot, hash, key);
     if (record === 0) return 0;
     const expiry = this.records.expiry(record);
-    if (expiry === NO_EXPIRY || this.keyspace.nowMs <= expiry) return record;
+    return expiry === NO_EXPIRY || this.keyspace.nowMs <= expiry ? record : this.expire(key, record, expiry);
+  }
+
+  /** The result of a lookup that has found an expired key. */
+  private expire(key: Bytes, record: Address, expiry: number): Address {
     // Keys that clients do not see yet are not removed here.
-    const policy = this.index === INTERNAL_DATABASE ? 'keep' : this.keyspace.expiredKeyPolicyOf(slot);
+    const policy = this.index === INTERNAL_DATABASE ? 'keep' : this.keyspace.expiredKeyPolicyOf(this.slot);
     if (policy !== 'delete') return policy === 'keep' ? record : 0;
     this.keyspace.removals?.keyRemoved(this, key);
     this.removeFound(record, expiry);
@@ -136,9 +140,23 @@ export class Database {
     keepValue: boolean,
   ): Address {
     this.changing(record);
+    const stamp = this.keyspace.writtenStamp(record);
+    const isPlain = type === TYPE_STRING && expiryAtMs === NO_EXPIRY;
+    if (isPlain && this.records.restampString(record, encoding, valueLength, stamp)) return record;
+    return this.reshape(record, type, encoding, valueLength, expiryAtMs, keepValue, stamp);
+  }
+
+  private reshape(
+    record: Address,
+    type: number,
+    encoding: number,
+    valueLength: number,
+    expiryAtMs: number,
+    keepValue: boolean,
+    stamp: number,
+  ): Address {
     const records = this.records;
     const oldExpiry = records.expiry(record);
-    const stamp = this.keyspace.writtenStamp(record);
     if (!keepValue) this.discardValue(record);
     if (records.type(record) === type && records.resizeInPlace(record, valueLength, expiryAtMs)) {
       records.stamp(record, encoding, expiryAtMs, stamp);

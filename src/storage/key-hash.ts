@@ -3,7 +3,7 @@
  * secret of 64 bits. Clients choose the keys. Without the secret, a malicious client could fill a table with collisions
  * and make it slow for all clients. The slot itself comes from crc32, which is public and only distributes the keys.
  */
-import type { Random } from '../base';
+import { wordAt, wordsOf, type Random } from '../base';
 
 export class KeyHash {
   private readonly k0: number;
@@ -16,6 +16,12 @@ export class KeyHash {
 
   /** The hash of `buffer[start, end)`: an integer in [0, 2^32). */
   of(buffer: Uint8Array, start: number, end: number): number {
+    return this.signed(buffer, start, end) >>> 0;
+  }
+
+  /** V8 does not inline this, and would allocate every result above 2^31. */
+  private signed(buffer: Uint8Array, start: number, end: number): number {
+    const words = wordsOf(buffer);
     let v0 = this.k0;
     let v1 = this.k1;
     let v2 = 0x6c796765 ^ this.k0;
@@ -23,7 +29,7 @@ export class KeyHash {
     let at = start;
     let word: number;
     for (; at + 3 < end; at += 4) {
-      word = buffer[at] | (buffer[at + 1] << 8) | (buffer[at + 2] << 16) | (buffer[at + 3] << 24);
+      word = words === undefined ? wordAt(buffer, at) : words.getInt32(at, true);
       v3 ^= word;
       v0 = (v0 + v1) | 0;
       v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
@@ -59,6 +65,6 @@ export class KeyHash {
         v2 ^= 0xff;
       }
     }
-    return (v1 ^ v3) >>> 0;
+    return v1 ^ v3;
   }
 }

@@ -197,6 +197,14 @@ export class Records {
   value(record: Address, into: Bytes): Bytes {
     const u8 = this.arena.u8s[record >>> SEGMENT_SHIFT];
     const at = this.keyLengthAt(u8, record);
+    const keyLength = u8[at];
+    const valueLength = u8[at + 1];
+    if (keyLength > SHORT_LENGTH_MAX || valueLength > SHORT_LENGTH_MAX) return this.longValue(u8, at, into);
+    const start = at + 2 + keyLength;
+    return into.set(u8, start, start + valueLength);
+  }
+
+  private longValue(u8: Uint8Array, at: number, into: Bytes): Bytes {
     const keyLength = readLength(u8, at);
     const valueAt = at + lengthBytes(keyLength);
     const valueLength = readLength(u8, valueAt);
@@ -232,6 +240,20 @@ export class Records {
     const rest = valueLengthAt + lengthBytes(valueLength) - start + keyLength;
     if (!sameBlock(rest + oldLength, rest + valueLength)) return false;
     writeLength(u8, valueLengthAt, valueLength);
+    return true;
+  }
+
+  /**
+   * The usual case of `resizeInPlace` and `stamp`, in one step: a short string keeps its length, and has no expiry.
+   * Returns false and changes nothing in any other case.
+   */
+  restampString(record: Address, encoding: number, valueLength: number, access: number): boolean {
+    const u32 = this.arena.u32s[record >>> SEGMENT_SHIFT];
+    const at = (record & SEGMENT_MASK) << 1;
+    const lengths = u32[at + 1];
+    if ((u32[at] & (EXPIRY_FLAG | TYPE_MASK)) !== TYPE_STRING || (lengths & 0xff) > SHORT_LENGTH_MAX) return false;
+    if (valueLength > SHORT_LENGTH_MAX || ((lengths >>> 8) & 0xff) !== valueLength) return false;
+    u32[at] = TYPE_STRING | (encoding << ENCODING_SHIFT) | (access << ACCESS_SHIFT);
     return true;
   }
 
