@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
 const source = fileURLToPath(new URL('./src', import.meta.url));
-const setupFiles = ['test/property-seed.ts'];
+const setupFiles = ['test/property-seed.ts', 'test/transport-choice.ts'];
 
 /** `npm run test:slow` runs these, one at a time. `npm test` runs all others, and must take less than ten minutes. */
 const SLOW = [

@@ -74,7 +74,7 @@ export class Daemon {
     stdin = '',
     openFilesMax: number | null = null,
   ) {
-    const command = [process.execPath, join(ROOT, script), ...args];
+    const command = [process.execPath, resolve(ROOT, script), ...args];
     if (openFilesMax !== null) command.unshift('sh', '-c', 'ulimit -n "$0" && exec "$@"', String(openFilesMax));
     this.child = spawn(command[0], command.slice(1), { cwd, stdio: 'pipe' });
     this.child.stdin!.end(stdin);

@@ -10,6 +10,7 @@
  * `-redis` means stock Redis servers. `--peer` runs the same drills with redis-server, only to measure it.
  */
 import { dirname, resolve } from 'node:path';
+import type { Transport } from '../../src/net';
 import { failUsage, readArguments } from '../program-arguments';
 import { CONTROL_VARIANTS, drillControl } from './control/control';
 import { monitorLinks, LINK_MONITOR } from './control/link-monitors';
@@ -26,6 +27,7 @@ import type { Report } from './report';
 import { ourTarget, PEER, POLICIES, type Policy, type Target } from './server-process';
 import { drillSoak } from './soak';
 import { drillSync, SYNC_FAULTS, type SyncFault } from './sync';
+import { drillTransport } from './transport';
 
 const FAILURES_SHOWN_MAX = 5;
 
@@ -44,6 +46,7 @@ Drills (default: all), each with its policies
   control   faults of a cluster in three zones (root on Linux): ${CONTROL_VARIANTS.join(', ')}
   moves     faults at each step of a move of slots (root on Linux): ${MOVE_VARIANTS.join(', ')}
   soak      clients come and go, a minute for each round (Linux): native, node
+  transport the contract of the transports: native, node
 
 Options
   --rounds N       how often each fault is tried
@@ -122,6 +125,11 @@ const DRILLS: Readonly<Record<string, Drill>> = {
     rounds: 15,
     variants: ['native', 'node'],
     run: (_target, transport, minutes) => drillSoak(resolve(dirname(values.server)), transport, minutes),
+  },
+  transport: {
+    rounds: 1,
+    variants: ['native', 'node'],
+    run: (_target, transport, rounds) => drillTransport(transport as Transport, rounds),
   },
 };
 

@@ -8,6 +8,7 @@
  * - `disk`: runs random commands on a disk that crashes and fails (disk.ts).
  * - `crash-points`: crashes at every disk operation of all workloads of up to N operations (disk-crash-points.ts).
  * - `lua`: compares the Lua engine with lua5.1 and redis-server (lua/trial.ts).
+ * - `sockets`: wrong calls of the addon, and random use of its connections (sockets.ts).
  *
  * If there is a fault, the exit status is 1, and the output contains the seed or the shortest conversation that shows
  * it. The same seed always does the same.
@@ -21,12 +22,13 @@ import { crashAtEveryOperation, workloads } from './disk-crash-points';
 import { DifferentialFuzzer, type Difference } from './differential-fuzzer';
 import { luaVersion, LuaTrial } from './lua/trial';
 import { SnapshotTrial } from './snapshots';
+import { SocketTrial } from './sockets';
 
 const ROUND = 400;
 const REPORT_EVERY_MS = 5000;
 
 const USAGE = `npm run fuzz -- [family …] [--sentences N] [options]
-npm run fuzz -- snapshots | disk | crash-points | lua [--rounds N] [options]
+npm run fuzz -- snapshots | disk | crash-points | lua | sockets [--rounds N] [options]
 
 Subjects
   family …      random commands of these families (default: all), compared with redis-server:
@@ -35,10 +37,12 @@ Subjects
   disk          random commands on a disk that crashes and fails
   crash-points  a crash at every disk operation of all workloads of up to N operations
   lua           random programs, compared with lua5.1, and random scripts, compared with redis-server
+  sockets       wrong calls of the native transport's addon, and random use of its connections
 
 Options
   --sentences N  how many commands (1000000)
   --rounds N     how many snapshots (100000), rounds (10000), operations (2) or thousands of programs (1000)
+  --addon FILE   sockets: an addon instead of the prebuilt one
   --seed S       the first seed (1); the same seed always does the same
   --keep-going   continue after a fault
   --help         this text`;
@@ -49,6 +53,7 @@ const { values, positionals } = readArguments(USAGE, ['sentences', 'rounds', 'se
     sentences: { type: 'string', default: '1000000' },
     rounds: { type: 'string' },
     seed: { type: 'string', default: '1' },
+    addon: { type: 'string' },
     'keep-going': { type: 'boolean', default: false },
   },
 });
@@ -139,6 +144,19 @@ async function fuzzLua(): Promise<void> {
   await trial.close();
 }
 
+async function fuzzSockets(): Promise<void> {
+  const last = firstSeed + Number(values.rounds ?? 10_000) - 1;
+  const trial = new SocketTrial(values.addon);
+  const reporter = new Reporter();
+  const progress = (): string => `${trial.calls} calls, ${Math.round(trial.bytes / 1e6)} MB`;
+  for (let seed = firstSeed; seed <= last; seed++) {
+    if (!reporter.passed(await trial.round(seed), seed, progress)) break;
+  }
+  reporter.end(progress());
+  // A fault may have left sockets open.
+  process.exit();
+}
+
 /** The smallest value that is not exceeded by this share of all values, rounded. 0 if there are no values. */
 function percentile(all: readonly number[], part: number): number {
   const sorted = [...all].sort((a, b) => a - b);
@@ -176,6 +194,7 @@ const SUBJECTS: Readonly<Record<string, () => void | Promise<void>>> = {
   snapshots: fuzzSnapshots,
   disk: fuzzDisk,
   lua: fuzzLua,
+  sockets: fuzzSockets,
   'crash-points': fuzzCrashPoints,
 };
 

@@ -1,0 +1,215 @@
+/**
+ * Fuzzes the native transport. One half of a round calls the addon with wrong arguments of all kinds. The other half
+ * writes, pauses and closes connections at random, mostly from within handlers, and checks every byte that arrives.
+ *
+ * The seed fixes the choices; the kernel's timing may still differ between runs.
+ */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
+import * as net from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Output, Random } from '../../src/base';
+import type { Connection, ConnectionHandler } from '../../src/net';
+import { loadAddon, type Addon } from '../../src/net/native/addon';
+import { NativeNetwork } from '../../src/net/native/network';
+
+const ANY_PORT = { host: '127.0.0.1', port: 0 };
+const CALLS = 2000;
+const STEPS = 400;
+const PAIRS = 8;
+/** Every stream repeats this. */
+const PERIOD = 65_521;
+const WRITE_BYTES_MAX = 1_500_000;
+
+export class SocketTrial {
+  calls = 0;
+  bytes = 0;
+  private readonly addon: Addon;
+  private readonly network: NativeNetwork;
+  private readonly pattern = Buffer.alloc(PERIOD + WRITE_BYTES_MAX);
+
+  /** @param file an addon instead of the prebuilt one */
+  constructor(file?: string) {
+    this.addon = loadAddon(() => undefined, file);
+    this.network = new NativeNetwork(file);
+    const random = new Random(0);
+    this.pattern.fill(Uint8Array.from({ length: PERIOD }, () => random.below(256)));
+  }
+
+  /** Returns the fault, or null. */
+  async round(seed: number): Promise<string | null> {
+    try {
+      // libuv opens a spare descriptor with its first socket.
+      if (this.calls === 0) await this.converse(new Random(seed));
+      const descriptors = readdirSync('/proc/self/fd');
+      await this.callAtRandom(new Random(seed));
+      await this.converse(new Random(seed));
+      assert.deepEqual(readdirSync('/proc/self/fd'), descriptors, 'a descriptor was left open, or closed by mistake');
+      return null;
+    } catch (error) {
+      return (error as Error).stack!;
+    }
+  }
+
+  private async callAtRandom(random: Random): Promise<void> {
+    const server = net.createServer({ pauseOnConnect: true }).listen(ANY_PORT);
+    await once(server, 'listening');
+    const peer = net.connect((server.address() as net.AddressInfo).port, ANY_PORT.host);
+    const [[accepted]] = await Promise.all([once(server, 'connection'), once(peer, 'connect')]);
+    const foreign: number[] = [server, peer, accepted].map((each) => each._handle.fd);
+    const own = foreign.map((fd) => this.addon.adopt(fd));
+    const pick = <T>(values: readonly T[]): T => values[random.below(values.length)];
+    const number = (): number =>
+      pick([pick(own), pick(own), pick(foreign), random.below(4), random.below(100), pick(EXTREMES)]);
+    const argumentsByKind = {
+      n: number,
+      t: () => Int32Array.from({ length: random.below(20) }, number),
+      b: () => new Uint8Array(pick([0, 1, 99, 65_535, 65_536, 65_537, 140_000])).subarray(random.below(2)),
+      x: () => pick([undefined, null, true, 'text', 1n, {}, [], new Float64Array(9), detached(), number]),
+    };
+    for (let i = 0; i < CALLS; i++, this.calls++) {
+      const [name, kinds] = random.below(300) === 0 ? (['close', 'n'] as const) : pick(SIGNATURES);
+      const args = kinds
+        .split('')
+        .map((kind) => argumentsByKind[(random.below(8) === 0 ? pick(KINDS) : kind) as 'n']());
+      // Any socket of the process can be adopted, also that of its standard output.
+      if (name === 'adopt' && !foreign.includes(args[0] as number)) args[0] = pick([-1, 2 ** 32 + 1]);
+      const result: unknown = Reflect.apply(this.addon[name], null, args.slice(0, random.below(20)));
+      if (name === 'adopt' || name === 'accept') own.push(result as number);
+      if (name !== 'address') assert.ok(Number.isInteger(result), `${name} returned ${String(result)}`);
+    }
+    for (const fd of own) this.addon.close(fd);
+    for (const socket of [peer, accepted]) socket.destroy();
+    await once(server.close(), 'close');
+  }
+
+  private async converse(random: Random): Promise<void> {
+    const ends: Stream[] = [];
+    let steps = 0;
+    let connecting = 0;
+    const open = (connection: Connection, stream = new Stream(this.pattern, step)): Stream => {
+      ends.push(stream.attach(connection));
+      return stream;
+    };
+    const listener = await this.network.listen(ANY_PORT, {}, open);
+    const dial = (): void => {
+      const stream = new Stream(this.pattern, step);
+      connecting++;
+      this.network.connect(listener.address, stream, (connection) => (connecting--, open(connection, stream)));
+    };
+    function step(): void {
+      if (ends.length === 0 || steps++ >= STEPS) return;
+      const end = ends[ends.length - 1 - random.below(Math.min(ends.length, 2 * PAIRS))];
+      const choice = random.below(100);
+      if (choice < 60) end.send(1 + random.below([10, 5000, 70_000, WRITE_BYTES_MAX][choice % 4]), choice < 40);
+      else if (choice < 75) end.connection.pauseReading();
+      else if (choice < 94) end.connection.resumeReading();
+      else if (choice < 97) dial();
+      else end.close((['end', 'finish', 'destroy'] as const)[choice - 97]);
+      if (choice % 3 === 0) step();
+    }
+    for (let i = 0; i < PAIRS; i++) dial();
+    await until(() => (step(), steps >= STEPS && connecting === 0 && ends.length % 2 === 0));
+    for (const end of ends) end.connection.resumeReading();
+    const peerOf = (end: Stream) =>
+      ends.find(
+        ({ localAddress, connection }) =>
+          localAddress === end.connection.remoteAddress && connection.remoteAddress === end.localAddress,
+      );
+    await until(() =>
+      ends.every((end) => end.isOver || (peerOf(end)?.isOver === false && peerOf(end)?.sent === end.got)),
+    );
+    for (const end of ends) end.close('destroy');
+    await listener.close();
+    await until(() => ends.every((end) => end.closings > 0));
+    for (const end of ends) {
+      assert.deepEqual([end.faults, end.closings, end.keptWrites], [[], 1, 0]);
+      this.bytes += end.got;
+    }
+  }
+}
+
+const EXTREMES = [-1, 0.5, NaN, Infinity, 65_536, 2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 32 + 1, 2 ** 63];
+/** n: a number, t: a table, b: bytes, x: anything else. */
+const KINDS = ['n', 't', 'b', 'x'];
+const SIGNATURES = [
+  ['adopt', 'n'],
+  ['accept', 'n'],
+  ['collect', 'tb'],
+  ['receive', 'nb'],
+  ['send', 'nbnn'],
+  ['send', 'nbnn'],
+  ['sendAll', 'ntb'],
+  ['watch', 'nn'],
+  ['tune', 'nn'],
+  ['address', 'nx'],
+  ['shutDown', 'x'],
+] as const;
+
+function detached(): Uint8Array {
+  const bytes = new Uint8Array(100);
+  structuredClone(bytes.buffer, { transfer: [bytes.buffer] });
+  return bytes;
+}
+
+async function until(isTrue: () => boolean): Promise<void> {
+  for (const endMs = performance.now() + 20_000; !isTrue(); await sleep(0))
+    assert.ok(performance.now() < endMs, `still false: ${String(isTrue)}`);
+}
+
+/** One end of a connection. Both directions carry the pattern. */
+class Stream implements ConnectionHandler {
+  connection!: Connection;
+  localAddress = '';
+  sent = 0;
+  got = 0;
+  keptWrites = 0;
+  closings = 0;
+  isOver = false;
+  readonly faults: string[] = [];
+
+  constructor(
+    private readonly pattern: Buffer,
+    private readonly step: () => void,
+  ) {}
+
+  attach(connection: Connection): this {
+    return Object.assign(this, { connection, localAddress: connection.localAddress });
+  }
+
+  send(length: number, usesOutput: boolean): void {
+    const bytes = this.pattern.subarray(this.sent % PERIOD, (this.sent % PERIOD) + length);
+    this.sent += length;
+    if (usesOutput) {
+      const out = new Output();
+      out.constant(bytes);
+      out.flush(this.connection);
+    } else if (!this.connection.write(bytes, () => this.keptWrites--)) {
+      this.keptWrites++;
+    }
+  }
+
+  close(how: 'end' | 'finish' | 'destroy'): void {
+    this.isOver = true;
+    this.connection[how]();
+  }
+
+  received(buffer: Uint8Array, start: number, end: number): void {
+    const at = this.got % PERIOD;
+    if (this.pattern.compare(buffer, start, end, at, at + end - start) !== 0) this.faults.push(`bytes at ${this.got}`);
+    if (this.closings > 0) this.faults.push('bytes after the end');
+    this.got += end - start;
+    this.step();
+  }
+
+  drained(): void {
+    this.step();
+  }
+
+  closed(): void {
+    this.isOver = true;
+    this.closings++;
+    this.step();
+  }
+}

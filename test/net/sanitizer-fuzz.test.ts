@@ -1,0 +1,31 @@
+/**
+ * The prebuilt addons come from the committed source, and that source passes the fuzzer under AddressSanitizer and UBSan.
+ */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { build, hasProgram, ROOT } from '../bin/daemon';
+
+const node = (args: string[], env = {}): string =>
+  execFileSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env } });
+
+describe.skipIf(!hasProgram('clang-14'))('the addon (needs clang-14)', () => {
+  test('equals a new build, byte for byte', () => {
+    expect(node(['scripts/build-native.mjs', '--check']).match(/equal to a new build/g)).toHaveLength(2);
+  });
+
+  test('passes the fuzzer under the sanitizers', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'slotcache-sanitized-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const addon = join(folder, 'sockets.node');
+    build();
+    node(['scripts/build-native.mjs', '--sanitized', addon]);
+    const runtime = execFileSync('clang-14', ['-print-file-name=libclang_rt.asan-x86_64.so'], { encoding: 'utf8' });
+    // Node does not free its own memory at its end. The soak drill looks for leaks.
+    const env = { LD_PRELOAD: runtime.trim(), ASAN_OPTIONS: 'detect_leaks=0' };
+    const rounds = process.env.ROUNDS ?? '40';
+    expect(node(['build/fuzz.js', 'sockets', '--addon', addon, '--rounds', rounds], env)).toMatch(/ 0 faults\n$/);
+  });
+});
