@@ -43,6 +43,13 @@ for (const path of entryPoints) {
   }
 }
 
+if (process.platform === 'linux') {
+  for (const load of ["require('slotcache/net')", "(await import('slotcache/net'))"]) {
+    const program = `(async () => ${load}.useTransport('native'))()`;
+    await check(`the addon after ${load}`, () => execFileSync(process.execPath, ['-e', program], { cwd: project }));
+  }
+}
+
 /** Sends inline commands and returns all replies once the connection has closed. */
 async function converse(port, text) {
   const socket = connect(port, '127.0.0.1');
