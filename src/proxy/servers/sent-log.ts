@@ -5,7 +5,7 @@
  * connection, for an error reply, or for the slow log. Commands are numbered in the order in which they were written.
  */
 import Denque from 'denque';
-import { buffers, type ByteSink, type Output } from '../../base';
+import { buffers, copyBytes, type ByteSink, type Output } from '../../base';
 import { CommandParser, defaultProtocolLimits, type ReceivedCommand } from '../../resp';
 import type { CommandTimer } from '../reports/durations';
 
@@ -52,6 +52,13 @@ export class SentLog implements ByteSink {
     this.writes.peekBack()!.buffer.set(bytes, this.copied);
     this.copied += bytes.length;
     return this.target?.write(bytes, sent) ?? true;
+  }
+
+  writeShort(buffer: Uint8Array, length: number): boolean {
+    const copy = this.writes.peekBack()!.buffer;
+    if (this.target?.writeShort?.(buffer, length) !== true) return false;
+    this.copied = copyBytes(buffer, 0, length, copy, this.copied);
+    return true;
   }
 
   /** Forgets the commands before the one with this number, and counts how long they took. */
