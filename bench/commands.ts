@@ -6,21 +6,18 @@
  * not valid as bit offsets: the offsets are fixed, and the bitmap is chosen at random. A payload of RESTORE has
  * zero bytes, which a command line cannot contain: the loader sends it, with the same clients and pipeline.
  */
-import { compareMeasurements, COST_METHOD, comparisonColumns, costOf, rowOf } from './cost-comparison';
-import type { Cost } from './cost-comparison';
+import { compareMeasurements, comparisonColumns, costMethod, rowOf } from './cost-comparison';
 import { expectReply } from './gauge';
 import { ask, load, Template } from './loader';
 import { BenchError, type ServerProcess } from './processes';
 import { again, CACHE_SERVER, REDIS_SERVER, startContenders, stopContenders } from './programs';
-import { CLIENTS, RANDOM, redisBenchmark } from './redis-benchmark';
+import { CLIENTS, RANDOM } from './redis-benchmark';
+import { type Measurement, paced, pacedLoad, shortRounds } from './rounds';
 import { circumstances, figure, type Options, type Report, type Target } from './table';
 
 const PIPELINE = 16;
-/** For a simple command. The cheaper side then uses about half a second of CPU, which /proc counts in steps of 10 ms. */
-const REQUESTS = 400_000;
-const QUICK_DIVISOR = 4;
-/** For a simple command, so that V8 compiles the code before the measurement. */
-const WARM_UP_REQUESTS = 160_000;
+const ROUNDS = 9;
+const ROUND_MS = 170;
 
 /** Number of bitmaps, strings and hashes. */
 const KEYS = 100;
@@ -44,24 +41,22 @@ const TARGET: Target = { must: 1, aim: 0.8 };
 /** A row of the table. */
 interface Trial {
   readonly name: string;
-  /** The approximate cost relative to a simple command. The number of requests is divided by it. */
-  readonly weight: number;
-  readonly send: (server: ServerProcess, requests: number) => Promise<unknown>;
+  readonly measure: Measurement;
 }
 
 const TRIALS: readonly Trial[] = [
-  command('SETBIT, 128 KB', 1, `SETBIT bitmap:${RANDOM} 777777 1`),
-  command('BITFIELD INCRBY GET, 128 KB', 2, `BITFIELD bitmap:${RANDOM} INCRBY u16 #4000 1 GET u8 80000`),
-  command(`DUMP, string of ${TEXT.length} bytes`, 2, `DUMP string:${RANDOM}`),
-  command(`DUMP, hash of ${HASH_FIELDS}`, 3, `DUMP hash:${RANDOM}`),
-  restoring(`RESTORE REPLACE, string of ${TEXT.length} bytes`, 2, 'string'),
-  restoring(`RESTORE REPLACE, hash of ${HASH_FIELDS}`, 3, 'hash'),
-  command('XRANGE COUNT 10', 12, `XRANGE stream ${MIDDLE_ID} + COUNT 10`),
-  command('XREAD COUNT 10', 12, `XREAD COUNT 10 STREAMS stream ${MIDDLE_ID}`),
-  command(`GEODIST, ${figure(PLACES)}`, 2, `GEODIST places place:${RANDOM} place:${RANDOM} km`, PLACES),
-  command(`SINTER, 2 × ${TABLE_MEMBERS} strings`, 50, 'SINTER table:a table:b'),
-  command(`SINTER, 2 × ${PACKED_MEMBERS} strings`, 20, 'SINTER packed:a packed:b'),
-  command(`SINTER, 2 × ${TABLE_MEMBERS} integers`, 50, 'SINTER integers:a integers:b'),
+  command('SETBIT, 128 KB', `SETBIT bitmap:${RANDOM} 777777 1`),
+  command('BITFIELD INCRBY GET, 128 KB', `BITFIELD bitmap:${RANDOM} INCRBY u16 #4000 1 GET u8 80000`),
+  command(`DUMP, string of ${TEXT.length} bytes`, `DUMP string:${RANDOM}`),
+  command(`DUMP, hash of ${HASH_FIELDS}`, `DUMP hash:${RANDOM}`),
+  restoring(`RESTORE REPLACE, string of ${TEXT.length} bytes`, 'string'),
+  restoring(`RESTORE REPLACE, hash of ${HASH_FIELDS}`, 'hash'),
+  command('XRANGE COUNT 10', `XRANGE stream ${MIDDLE_ID} + COUNT 10`),
+  command('XREAD COUNT 10', `XREAD COUNT 10 STREAMS stream ${MIDDLE_ID}`),
+  command(`GEODIST, ${figure(PLACES)}`, `GEODIST places place:${RANDOM} place:${RANDOM} km`, PLACES),
+  command(`SINTER, 2 × ${TABLE_MEMBERS} strings`, 'SINTER table:a table:b'),
+  command(`SINTER, 2 × ${PACKED_MEMBERS} strings`, 'SINTER packed:a packed:b'),
+  command(`SINTER, 2 × ${TABLE_MEMBERS} integers`, 'SINTER integers:a integers:b'),
 ];
 
 export async function benchCommands(options: Options): Promise<Report> {
@@ -72,12 +67,12 @@ export async function benchCommands(options: Options): Promise<Report> {
       if (server === null) continue;
       console.error(`${server.name}: loading`);
       await fill(server);
-      for (const trial of TRIALS) await measure(server, trial, WARM_UP_REQUESTS);
     }
-    const requests = REQUESTS / (options.quick ? QUICK_DIVISOR : 1);
+    const schedule = shortRounds(options, ROUNDS, ROUND_MS);
     const outcomes = await compareMeasurements(
       contenders,
-      TRIALS.map((trial) => (server) => measure(server, trial, requests)),
+      TRIALS.map((trial) => trial.measure),
+      schedule,
     );
     return {
       name: 'commands',
@@ -85,7 +80,7 @@ export async function benchCommands(options: Options): Promise<Report> {
       method: [
         `redis-benchmark (RESTORE: the bench's own loader): ${CLIENTS} clients, pipeline ${PIPELINE}. The stream has ${figure(ENTRIES)} entries of three fields. Two sets share half of their members.`,
         `A set of ${PACKED_MEMBERS} strings is a listpack for cache-server, as for Redis 7.2, and a table for Redis 7.0. cache-server checks every element of a payload; Redis by default does not.`,
-        COST_METHOD,
+        costMethod(schedule),
         ...(await circumstances([ours, REDIS_SERVER], options)),
       ],
       columns: comparisonColumns(ours.name, REDIS_SERVER.name),
@@ -96,36 +91,19 @@ export async function benchCommands(options: Options): Promise<Report> {
   }
 }
 
-/** Rounds the requests to whole pipelines of all clients, because redis-benchmark sends no less. */
-function measure(server: ServerProcess, { weight, send }: Trial, simpleRequests: number): Promise<Cost> {
-  const batch = CLIENTS * PIPELINE;
-  const requests = Math.ceil(simpleRequests / weight / batch) * batch;
-  return costOf(server, requests, async () => void (await send(server, requests)));
-}
-
 /** A trial of one command line. Its random numbers are below `range`. */
-function command(name: string, weight: number, line: string, range = KEYS): Trial {
-  const words = line.split(' ');
-  return {
-    name,
-    weight,
-    send: ({ port }, requests) => redisBenchmark(port, { words, requests, pipeline: PIPELINE, range }),
-  };
+function command(name: string, line: string, range = KEYS): Trial {
+  return { name, measure: pacedLoad({ words: line.split(' '), pipeline: PIPELINE, range }) };
 }
 
 /** A trial that replaces the keys with this prefix by the server's own payload of the first one. */
-function restoring(name: string, weight: number, prefix: string): Trial {
-  const send = async (server: ServerProcess, requests: number): Promise<unknown> => {
+function restoring(name: string, prefix: string): Trial {
+  const measure = paced(PIPELINE, async (server, requests) => {
     const payload = await payloadOf(server, `${prefix}:${padded(0)}`);
-    return load(
-      server.port,
-      new Template('RESTORE', `${prefix}:00000#######`, '0', payload, 'REPLACE'),
-      0,
-      requests,
-      KEYS,
-    );
-  };
-  return { name, weight, send };
+    const template = new Template('RESTORE', `${prefix}:00000#######`, '0', payload, 'REPLACE');
+    return (await load(server.port, template, 0, requests, KEYS)).commandsPerSecond;
+  });
+  return { name, measure };
 }
 
 /** The reply to DUMP, with one character per byte. @throws BenchError */

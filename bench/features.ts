@@ -3,19 +3,12 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import {
-  compareMeasurements,
-  comparisonColumns,
-  COST_METHOD,
-  costOf,
-  rowOf,
-  type Cost,
-  type Measurement,
-} from './cost-comparison';
+import { comparisonColumns, costMethod, outcomeOf, rowOf } from './cost-comparison';
 import { expectReply } from './gauge';
 import { BenchError, type ServerProcess } from './processes';
 import { again, CACHE_SERVER, REDIS_SERVER, startContenders, stopContenders } from './programs';
 import { CLIENTS } from './redis-benchmark';
+import { type Cost, costOf, inRounds, longRounds, type Measurement } from './rounds';
 import { circumstances, figure, type Options, type Report } from './table';
 
 const PIPELINE = 16;
@@ -43,24 +36,28 @@ export async function benchFeatures(options: Options): Promise<Report> {
         batchesOf((i) => ['SET', `key:${i}`, VALUE]),
         '+OK\r\n',
       );
-      for (const warmUp of measurements) await warmUp(server);
     }
-    const [published, plain, tracked, restricted] = await compareMeasurements(contenders, measurements);
+    const schedule = { ...longRounds(options), warmUps: options.quick ? 0 : 1 };
+    const [published, plain, tracked, restricted] = await inRounds(
+      [contenders.ours, contenders.peer],
+      measurements,
+      schedule,
+    );
     return {
       name: 'features',
       title: `${ours.name} and ${REDIS_SERVER.name}: CPU per command`,
       method: [
         `Pipeline ${PIPELINE}, ${VALUE.length}-byte values. PUBLISH: one sender. GET: ${CLIENTS} clients, each reads all ${figure(KEYS)} keys.`,
         'The last of the three key patterns matches. The peer in that row is the same server without patterns.',
-        COST_METHOD,
+        costMethod(schedule),
         ...(await circumstances([ours, REDIS_SERVER], options)),
       ],
       columns: comparisonColumns(ours.name, 'peer'),
       rows: [
-        rowOf(`PUBLISH to ${SUBSCRIBERS} subscribers`, published, { must: 1.2, aim: 0.8 }),
-        rowOf('GET', plain, null),
-        rowOf('GET with tracking', tracked, { must: 1.3, aim: 1 }),
-        rowOf('GET with key patterns', { ours: restricted.ours, peer: plain.ours }, { must: 1.2, aim: 1 }),
+        rowOf(`PUBLISH to ${SUBSCRIBERS} subscribers`, outcomeOf(published[0], published[1]), { must: 1.2, aim: 0.8 }),
+        rowOf('GET', outcomeOf(plain[0], plain[1]), null),
+        rowOf('GET with tracking', outcomeOf(tracked[0], tracked[1]), { must: 1.3, aim: 1 }),
+        rowOf('GET with key patterns', outcomeOf(restricted[0], plain[0]), { must: 1.2, aim: 1 }),
       ],
     };
   } finally {

@@ -4,12 +4,13 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { compareCosts } from './cost-comparison';
+import { compareMeasurements } from './cost-comparison';
 import { expectReply, infoField } from './gauge';
 import { run, ServerProcess } from './processes';
 import { cacheProxy, REDIS_SERVER, twemproxy } from './programs';
 import { allocations, hotKeyCounting } from './proxy-internals';
 import { RANDOM, redisBenchmark } from './redis-benchmark';
+import { pacedLoad, shortRounds } from './rounds';
 import { circumstances, figure, median, row, type Options, type Report } from './table';
 
 /** A key of each group. */
@@ -35,7 +36,7 @@ export async function benchGateway(options: Options): Promise<Report> {
       ],
       columns: ['case', 'result', 'must', 'aim', ''],
       rows: [
-        ...(await divided(ours, peer)),
+        ...(await divided(ours, peer, options)),
         ...(await latencies(ours, servers)),
         await halfLoad(ours, servers[0]),
         ...(await crowd(fresh, servers[0])),
@@ -53,20 +54,15 @@ function open({ port }: ServerProcess): Socket {
   return connect({ host: '127.0.0.1', port, noDelay: true }).resume();
 }
 
-async function divided(ours: ServerProcess, peer: ServerProcess): Promise<string[][]> {
+async function divided(ours: ServerProcess, peer: ServerProcess, options: Options): Promise<string[][]> {
   const words = ['MGET', ...Array<string>(10).fill(`${RANDOM}:key`)];
-  const loads = [1, 16].map((pipeline) => ({ words, pipeline, requests: 40_000, range: 1000 }));
+  const loads = [1, 16].map((pipeline) => ({ words, pipeline, range: 1000 }));
   for (const { port } of [ours, peer]) {
-    await redisBenchmark(port, { ...loads[1], words: ['SET', words[1], 'v'.repeat(32)] });
-    await redisBenchmark(port, loads[0]);
+    await redisBenchmark(port, { ...loads[1], requests: 40_000, words: ['SET', words[1], 'v'.repeat(32)] });
   }
-  const outcomes = await compareCosts({ ours, peer }, loads);
+  const outcomes = await compareMeasurements({ ours, peer }, loads.map(pacedLoad), shortRounds(options));
   return outcomes.map((each, i) =>
-    row(
-      `MGET of 10 keys, P=${loads[i].pipeline}: CPU ÷ that of twemproxy`,
-      each.ours!.cpuMicros / each.peer!.cpuMicros,
-      { must: 1, aim: 0.5 },
-    ),
+    row(`MGET of 10 keys, P=${loads[i].pipeline}: CPU ÷ that of twemproxy`, each.ratio!, { must: 1, aim: 0.5 }),
   );
 }
 

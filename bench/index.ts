@@ -9,6 +9,7 @@
 import { parseArgs } from 'node:util';
 import { benchCollections } from './collections';
 import { benchCommands } from './commands';
+import { benchConnections } from './connections';
 import { benchControl } from './control';
 import { benchDualWrite } from './dual-write';
 import { benchLarge } from './large';
@@ -23,6 +24,7 @@ import { benchGateway } from './gateway';
 import { benchScripts } from './scripts';
 import { benchServer } from './server';
 import { benchSnapshot } from './snapshot';
+import { renderSummary, writeHeadlines } from './summary';
 import { type Options, renderReport, type Report, writeSection } from './table';
 import { benchTestKit } from './test-kit';
 
@@ -31,9 +33,10 @@ const PAGE = 'docs/BENCHMARKS.md';
 const USAGE = `npm run bench -- [question] [options]
 
 Questions
-  server       CPU per operation: cache-server and redis-server
-  proxy        CPU per operation: cache-proxy and twemproxy
-  memory       bytes per key, V8 heap, pauses while loading: cache-server and redis-server
+  server       CPU per operation: cache-server with both transports, Redis and Valkey
+  proxy        CPU per operation: cache-proxy with both transports and twemproxy
+  connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
+  memory       bytes per key, V8 heap, pauses while loading: cache-server, Redis and Valkey
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
   commands     CPU per operation on bitmaps, payloads, streams, places, pairs of sets: cache-server and redis-server
@@ -52,13 +55,18 @@ Questions
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
   --calibrate  the peer against itself: any difference is noise
-  --write      put the tables into ${PAGE}
+  --write      put the tables into ${PAGE}; without --quick also their rows of its summary
   --help       this text
+
+Environment
+  SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
+                   server and memory also measure the newest of each
 `;
 
 const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = new Map([
   ['server', benchServer],
   ['proxy', benchProxy],
+  ['connections', benchConnections],
   ['memory', benchMemory],
   ['reclaim', benchReclaim],
   ['collections', benchCollections],
@@ -104,18 +112,26 @@ async function main(): Promise<void> {
   for (const name of asked) {
     if (!QUESTIONS.has(name)) throw new BenchError(`there is no bench "${name}"\n\n${USAGE}`);
   }
-  for (const name of asked) await answer(name, values, values.write);
+  const headlines = [];
+  for (const name of asked) headlines.push(...(await answer(name, values, values.write)));
+  if (headlines.length > 0 && !values.calibrate) process.stdout.write(`### Summary\n\n${renderSummary(headlines)}`);
 }
 
-async function answer(name: string, options: Options, write: boolean): Promise<void> {
+/** Runs a bench and prints its report. Returns its rows of the summary. */
+async function answer(name: string, options: Options, write: boolean): Promise<Report['rows']> {
   try {
     const report = await QUESTIONS.get(name)?.(options);
-    if (report === undefined) return;
+    if (report === undefined) return [];
+    const { headlines = [] } = report;
     const text = renderReport(report);
     process.stdout.write(`${text}\n`);
     if (write) writeSection(PAGE, report.name, text);
+    // The summary has no line that could mark its figures as coarse.
+    if (write && !options.quick && headlines.length > 0) writeHeadlines(PAGE, headlines);
+    return headlines;
   } catch (error) {
     printError(error);
+    return [];
   }
 }
 

@@ -34,8 +34,7 @@ const FREED_MS_MAX = 120_000;
 
 const RESIDENT: Target = { must: 1, aim: 0.8 };
 const HEAP: Target = { must: 64, aim: 16 };
-const PAUSE: Target = { must: 5, aim: 1 };
-const FREEING: Target = { must: 2, aim: 2 };
+const PAUSE: Target = { must: 3, aim: 1.5 };
 
 interface Structure {
   readonly name: string;
@@ -323,13 +322,7 @@ function rowsOf(
   structure.removals.forEach((line, i) => {
     const [command] = line.split(' ');
     rows.push(
-      row(
-        `longest pause while freed by ${command}`,
-        (measurement) => measurement.removals[i].pauseMs,
-        ' ms',
-        2,
-        FREEING,
-      ),
+      row(`longest pause while freed by ${command}`, (measurement) => measurement.removals[i].pauseMs, ' ms', 2, PAUSE),
     );
     rows.push(row(`reply to ${command}`, (measurement) => measurement.removals[i].replyMs, ' ms', 1, null));
   });

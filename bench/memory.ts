@@ -10,9 +10,11 @@
  */
 import { expectReply, Gauge, MIB, SETTLE_MS } from './gauge';
 import { CONNECTIONS, load, NUMBERS_MAX, PIPELINE, Template } from './loader';
+import { newestPeers } from './peers';
 import { BenchError, type Program, ServerProcess } from './processes';
 import { again, CACHE_SERVER, REDIS_SERVER, startIfPossible } from './programs';
-import { circumstances, figure, judge, type Options, type Report, type Target } from './table';
+import { headline } from './summary';
+import { circumstances, figure, judge, labelOf, type Options, type Report, type Target } from './table';
 
 const CHECKPOINTS = [1_000_000, NUMBERS_MAX];
 const VALUE_BYTES = 32;
@@ -47,32 +49,44 @@ const METRICS: readonly Metric[] = [
 export async function benchMemory(options: Options): Promise<Report> {
   const checkpoints = options.quick ? CHECKPOINTS.slice(0, 1) : CHECKPOINTS;
   const oursProgram = options.calibrate ? again(REDIS_SERVER) : CACHE_SERVER;
+  const programs = [...(options.calibrate ? [] : newestPeers()), REDIS_SERVER];
+  const labels = await Promise.all(programs.map(labelOf));
   const ours = await fill(oursProgram, checkpoints);
-  const peer = await fill(REDIS_SERVER, checkpoints);
-  if (ours === null && peer === null) throw new BenchError('nothing to measure');
+  const peers: (Checkpoint[] | null)[] = [];
+  for (const program of programs) peers.push(await fill(program, checkpoints));
+  if (ours === null && peers.every((peer) => peer === null)) throw new BenchError('nothing to measure');
+  const last = checkpoints.length - 1;
+  const headlineOf = (name: string, unit: string, of: Metric['of']): string[] =>
+    headline(`${name}, ${figure(checkpoints[last])} keys`, unit, 1, {
+      ours: ours === null ? null : of(ours[last]),
+      peers: peers.map((peer, i) => [labels[i], peer === null ? null : of(peer[last])]),
+    });
   const rows = checkpoints.flatMap((keys, i) => {
     const isJudged = keys === NUMBERS_MAX && !options.calibrate;
     return METRICS.map(({ name, unit, digits, target, of }) => {
       const oursValue = ours === null ? null : of(ours[i]);
-      const peerValue = peer === null ? null : of(peer[i]);
       return [
         `${name}, ${keys / 1_000_000} M keys`,
         figure(oursValue, digits, unit),
-        figure(peerValue, digits, unit),
+        ...peers.map((peer) => figure(peer === null ? null : of(peer[i]), digits, unit)),
         ...judge(oursValue, isJudged ? target : null, unit),
       ];
     });
   });
   return {
     name: 'memory',
-    title: `${oursProgram.name} and ${REDIS_SERVER.name}: memory per key and pauses while loading`,
+    title: `${oursProgram.name}, Redis and Valkey: memory per key and pauses while loading`,
     method: [
       `Distinct keys of 11 bytes with ${VALUE_BYTES}-byte values, loaded by SET from a second process: ${CONNECTIONS} connections, pipeline ${PIPELINE}.`,
       `RSS and V8 heap: growth since the empty server, ${SETTLE_MS / 1000} s after the last key. Pause: of the event loop, as the server measures it. Silence: no reply on any connection, as the loader measures it.`,
-      ...(await circumstances([oursProgram, REDIS_SERVER], options)),
+      ...(await circumstances([oursProgram, ...programs], options)),
     ],
-    columns: ['', oursProgram.name, REDIS_SERVER.name, 'must', 'aim', ''],
+    columns: ['', oursProgram.name, ...labels, 'must', 'aim', ''],
     rows,
+    headlines: [
+      headlineOf('Memory: resident per key', ' B', (c) => c.residentBytesPerKey),
+      headlineOf('Pauses: longest silence while loading', ' ms', (c) => c.longestSilenceMs),
+    ],
   };
 }
 

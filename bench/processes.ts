@@ -11,7 +11,7 @@
  * server that does not start) is a `BenchError` of one line.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -19,6 +19,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /** USER_HZ, the unit of the times in /proc/<pid>/stat, is 100 on every Linux that Node runs on. */
 const CLOCK_TICK_MICROS = 10_000;
+const HAS_SCHEDSTAT = existsSync('/proc/self/schedstat');
 const START_MS_MAX = 10_000;
 const STOP_MS_MAX = 5_000;
 const RUN_MS_MAX = 300_000;
@@ -66,6 +67,9 @@ export function stopAll(): void {
 
 /** A started server, with its measurements by the operating system. */
 export class ServerProcess {
+  /** CPU time by thread. A thread that has ended keeps its last figure, so the sum never decreases. */
+  private readonly threadNanos = new Map<string, number>();
+
   private constructor(
     readonly name: string,
     readonly port: number,
@@ -88,8 +92,23 @@ export class ServerProcess {
     return new ServerProcess(program.name, port, child);
   }
 
-  /** User + system time of all threads since the start, in microseconds, in steps of 10,000. */
+  /** User + system time of all threads since the start, in microseconds. The scheduler counts it in nanoseconds. */
   cpuMicros(): number {
+    if (!HAS_SCHEDSTAT) return this.cpuMicrosByTicks();
+    this.expectRunning();
+    for (const thread of readdirSync(`/proc/${this.child.pid}/task`)) {
+      try {
+        this.threadNanos.set(thread, Number.parseInt(this.proc(`task/${thread}/schedstat`), 10));
+      } catch (error) {
+        // The thread has ended since the directory was read.
+        if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+      }
+    }
+    return [...this.threadNanos.values()].reduce((sum, nanos) => sum + nanos, 0) / 1000;
+  }
+
+  /** The same in steps of 10 ms, for kernels without schedstat. */
+  private cpuMicrosByTicks(): number {
     const fields = this.proc('stat');
     // The second field is the name in parentheses, which may contain spaces. The third field follows the last
     // parenthesis.
@@ -161,10 +180,13 @@ export class HelperProcess {
   }
 }
 
-/** Returns the version that the program prints, such as "7.0.15". @throws BenchError */
-export async function versionOf(program: Program): Promise<string> {
+/** Returns the version that the program prints, such as "7.0.15", and its allocator if it prints one. @throws BenchError */
+export async function versionOf(program: Program): Promise<{ version: string; allocator: string | null }> {
   const said = await run(program.command, [...scriptOf(program), program.versionFlag], program.remedy);
-  return /\d+\.\d+\.\d+\S*/.exec(said)?.[0] ?? 'of unknown version';
+  return {
+    version: /\d+\.\d+\.\d+\S*/.exec(said)?.[0] ?? 'of unknown version',
+    allocator: /malloc=(\S+)/.exec(said)?.[1] ?? null,
+  };
 }
 
 /** Runs a program to its end. Resolves with its output, standard error included. @throws BenchError if it fails */

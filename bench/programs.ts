@@ -8,6 +8,7 @@
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { BenchError, type Program, scratchDirectory, ServerProcess } from './processes';
+import type { Options } from './table';
 
 const BUILD_FIRST = 'build first: npm run build';
 
@@ -63,9 +64,21 @@ export function daemon(name: string, portSetting: string, ...args: string[]): Pr
   };
 }
 
-/** Returns a data server that keeps its files in `directory`. If a setting is given twice, the last one applies. */
+/** Returns a program with more settings. If a setting is given twice, the last one applies. */
+export function withSettings(program: Program, ...settings: string[]): Program {
+  return { ...program, serve: (port) => [...program.serve(port), ...settings] };
+}
+
+/** Returns a data server that keeps its files in `directory`. */
 export function inDirectory(program: Program, directory: string, ...settings: string[]): Program {
-  return { ...program, serve: (port) => [...program.serve(port), '--dir', directory, ...settings] };
+  return withSettings(program, '--dir', directory, ...settings);
+}
+
+/** Returns our daemon with the native transport and with Node's. For a calibration both are copies of the peer. */
+export function bothTransports(ours: Program, peer: Program, { calibrate }: Options): Program[] {
+  return ['native', 'node'].map((transport) =>
+    calibrate ? again(peer) : { ...withSettings(ours, '--transport', transport), name: `${ours.name} (${transport})` },
+  );
 }
 
 /** Our proxy in front of the server at `backendPort`. */
@@ -136,6 +149,24 @@ export async function startContenders(ours: Program, peer: Program): Promise<Con
 export async function stopContenders(contenders: Contenders): Promise<void> {
   await contenders.ours?.stop();
   await contenders.peer?.stop();
+}
+
+/**
+ * Starts all programs, runs `work` and stops them. `work` gets null for a program that cannot be started.
+ * @throws BenchError if none can be started
+ */
+export async function withServers<T>(
+  programs: readonly Program[],
+  work: (servers: readonly (ServerProcess | null)[]) => Promise<T>,
+): Promise<T> {
+  const servers: (ServerProcess | null)[] = [];
+  try {
+    for (const program of programs) servers.push(await startIfPossible(program));
+    if (servers.every((server) => server === null)) throw new BenchError('nothing to measure');
+    return await work(servers);
+  } finally {
+    for (const server of servers) await server?.stop();
+  }
 }
 
 /** Starts a server. If that fails, prints the reason and returns null. */

@@ -25,7 +25,8 @@ export async function redisBenchmark(port: number, load: Load): Promise<number> 
   const options = ['-p', port, '-n', requests, '-P', pipeline, '-c', clients, '-r', range, '--csv'].map(String);
   const said = await run('redis-benchmark', [...options, ...words], 'install it (Debian package redis-tools)');
   // The last line of its CSV: "SET","81300.81","0.352",…: name, operations per second, latencies.
-  const match = /^".*?","([0-9.]+)",[^\n]*$/.exec(said.trimEnd().split('\n').at(-1) ?? '');
+  const match = /^".*?","([0-9.]+|inf)",[^\n]*$/.exec(said.trimEnd().split('\n').at(-1) ?? '');
   if (match === null) throw new BenchError(`redis-benchmark printed no figure for ${words.join(' ')}: ${said.trim()}`);
-  return Number(match[1]);
+  // It prints "inf" for a run of less than 1 ms, so the rate is at least that of 1 ms.
+  return match[1] === 'inf' ? requests * 1000 : Number(match[1]);
 }

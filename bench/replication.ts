@@ -9,7 +9,7 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Cost, compareCosts, rowOf } from './cost-comparison';
+import { compareMeasurements, describeRounds, rowOf } from './cost-comparison';
 import { FakeMaster } from './fake-master';
 import { expectReply, Gauge } from './gauge';
 import { ask, Template } from './loader';
@@ -25,12 +25,13 @@ import {
   stopContenders,
 } from './programs';
 import { type Load, redisBenchmark } from './redis-benchmark';
+import { type Cost, pacedLoad, shortRounds } from './rounds';
 import { manyKeys } from './snapshot-datasets';
 import { circumstances, figure, judge, median, NONE, type Options, type Report, type Target } from './table';
 
 const CPU: Target = { must: 1, aim: 0.7 };
 const SYNC: Target = { must: 1.5, aim: 1 };
-const PAUSE: Target = { must: 5, aim: 2 };
+const PAUSE: Target = { must: 3, aim: 1.5 };
 const APPLY: Target = { must: 0.9, aim: 1.5 };
 
 const REQUESTS = 2_000_000;
@@ -71,7 +72,7 @@ export async function benchReplication(options: Options): Promise<Report> {
     name: 'replication',
     title: `${ours.name} and ${peer.name}: what replication costs`,
     method: [
-      `CPU: of the master alone, all threads, from /proc, with one redis-server as its replica; redis-benchmark SET, 50 clients, 100,000 keys, both masters in turns, median of 3 rounds.`,
+      `CPU: of the master alone, all threads, from /proc, with one redis-server as its replica; redis-benchmark SET, 50 clients, 100,000 keys, ${describeRounds(shortRounds(options))}.`,
       'Full sync: master and an empty replica of the same kind; from REPLICAOF until the replica says that its link is up and has all keys; values of 64 bytes, half of which compresses. The pause is the longest turn of the event loop by its own measure.',
       `Applying: SET of ${APPLIED_RANGE.toLocaleString('en-US')} keys with 32 bytes, sent by a process that does nothing else, until they are acknowledged; in turns, median of ${APPLY_ROUNDS} rounds.`,
       ...(await circumstances([ours, peer], options)),
@@ -93,12 +94,10 @@ async function compareMasters(
   const replicas: ServerProcess[] = [];
   try {
     for (const master of present(contenders)) replicas.push(await followed(master, REDIS_SERVER, []));
-    for (const { port } of present(contenders)) await redisBenchmark(port, loadOf(64, options));
+    const fill = { ...loadOf(64), requests: REQUESTS / (options.quick ? QUICK_DIVISOR : 1) };
+    for (const { port } of present(contenders)) await redisBenchmark(port, fill);
     const pipelines = [1, 16, 64];
-    const outcomes = await compareCosts(
-      contenders,
-      pipelines.map((pipeline) => loadOf(pipeline, options)),
-    );
+    const outcomes = await compareMeasurements(contenders, pipelines.map(loadOf).map(pacedLoad), shortRounds(options));
     for (const replica of replicas) await untilUp(replica, SYNC_MS_MAX);
     return outcomes.map((outcome, i) => {
       const judged = pipelines[i] === 16 ? target : null;
@@ -111,9 +110,8 @@ async function compareMasters(
   }
 }
 
-function loadOf(pipeline: number, { quick }: Options): Load {
-  const requests = REQUESTS / (pipeline === 1 ? 10 : 1) / (quick ? QUICK_DIVISOR : 1);
-  return { words: ['-t', 'set'], pipeline, requests, range: APPLIED_RANGE };
+function loadOf(pipeline: number): Omit<Load, 'requests'> {
+  return { words: ['-t', 'set'], pipeline, range: APPLIED_RANGE };
 }
 
 function atOnce(program: Program): Program {

@@ -5,29 +5,20 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { Queue, Worker } from 'bullmq';
-import {
-  compareCosts,
-  compareMeasurements,
-  comparisonColumns,
-  COST_METHOD,
-  costOf,
-  rowOf,
-  type Cost,
-  type Measurement,
-} from './cost-comparison';
+import { compareMeasurements, comparisonColumns, describeRounds, rowOf } from './cost-comparison';
 import { expectReply } from './gauge';
 import { run, type ServerProcess } from './processes';
 import { again, CACHE_SERVER, REDIS_SERVER, startContenders, stopContenders } from './programs';
-import { CLIENTS, RANDOM, redisBenchmark, type Load } from './redis-benchmark';
+import { CLIENTS, RANDOM, redisBenchmark } from './redis-benchmark';
+import { type Cost, costOf, longRounds, type Measurement, pacedLoad, shortRounds } from './rounds';
 import { circumstances, figure, type Options, type Report, type Target } from './table';
 
 const KEYS = 100_000;
 const PIPELINE = 16;
-const REQUESTS = 400_000;
 const JOBS = 10_000;
 const JOBS_AT_ONCE = 50;
 const COMPUTATIONS = 10;
-const QUICK_DIVISOR = 4;
+const QUICK_DIVISOR = 20;
 
 const SHORT_TARGET: Target = { must: 1.4, aim: 1 };
 const QUEUE_TARGET: Target = { must: 1.3, aim: 0.9 };
@@ -68,7 +59,7 @@ export async function benchScripts(options: Options): Promise<Report> {
   const contenders = await startContenders(ours, REDIS_SERVER);
   const divisor = options.quick ? QUICK_DIVISOR : 1;
   const loads = SHORT.map(({ source, args, keys = 1 }) =>
-    loadOf(['EVALSHA', sha1Of(source), String(keys), ...args], REQUESTS / divisor),
+    pacedLoad({ words: ['EVALSHA', sha1Of(source), String(keys), ...args], pipeline: PIPELINE, range: KEYS }),
   );
   const computations = COMPUTING.map(
     ({ source, result }): Measurement =>
@@ -76,21 +67,22 @@ export async function benchScripts(options: Options): Promise<Report> {
         server === contenders.peer ? computeInLua(source) : compute(server, source, result),
   );
   try {
-    for (const server of [contenders.ours, contenders.peer]) if (server !== null) await warmUp(server, loads);
-    const short = await compareCosts(contenders, loads);
-    const [queue, ...computing] = await compareMeasurements(contenders, [
-      (server) => runJobs(server, JOBS / divisor),
-      ...computations,
-    ]);
+    for (const server of [contenders.ours, contenders.peer]) if (server !== null) await warmUp(server, divisor);
+    const short = await compareMeasurements(contenders, loads, shortRounds(options));
+    const [queue, ...computing] = await compareMeasurements(
+      contenders,
+      [(server) => runJobs(server, JOBS / divisor), ...computations],
+      longRounds(options),
+    );
     const judged = (target: Target): Target | null => (options.calibrate ? null : target);
     return {
       name: 'scripts',
       title: `${ours.name} and ${REDIS_SERVER.name}: CPU per script`,
       method: [
         `EVALSHA: redis-benchmark, ${CLIENTS} clients, pipeline ${PIPELINE}, ${figure(KEYS)} keys. The lock always matches; its DEL is for a missing key, so that the lock stays.`,
-        `BullMQ: jobs are added ${JOBS_AT_ONCE} at a time, and then finished by a worker with that concurrency; after ${figure(2 * JOBS)} jobs to warm up. The client limits the jobs per second.`,
+        `BullMQ: jobs are added ${JOBS_AT_ONCE} at a time, and then finished by a worker with that concurrency; after ${figure((2 * JOBS) / divisor)} jobs to warm up. The client limits the jobs per second.`,
         'Loop and sort: the peer is lua5.1, by its own `os.clock`.',
-        COST_METHOD,
+        `CPU of all threads per operation. EVALSHA: ${describeRounds(shortRounds(options))}. Others: ${describeRounds(longRounds(options))}.`,
         ...(await circumstances([ours, REDIS_SERVER], options)),
       ],
       columns: comparisonColumns(ours.name, 'peer'),
@@ -109,16 +101,14 @@ function sha1Of(source: string): string {
   return createHash('sha1').update(source).digest('hex');
 }
 
-function loadOf(words: readonly string[], requests: number): Load {
-  return { words, requests, pipeline: PIPELINE, range: KEYS };
-}
-
-async function warmUp(server: ServerProcess, loads: readonly Load[]): Promise<void> {
+async function warmUp(server: ServerProcess, divisor: number): Promise<void> {
   console.error(`${server.name}: warming up`);
-  await redisBenchmark(server.port, loadOf(['SET', `key:${RANDOM}`, 'v'.repeat(32)], 5 * KEYS));
+  const fill = { pipeline: PIPELINE, range: KEYS, requests: (5 * KEYS) / divisor };
+  await redisBenchmark(server.port, { ...fill, words: ['SET', `key:${RANDOM}`, 'v'.repeat(32)] });
+  // The limiter is measured on counters that exist. Its short rounds alone would take long to create them.
+  await redisBenchmark(server.port, { ...fill, words: ['SET', `limit:${RANDOM}`, '1', 'EX', '600'] });
   for (const { source } of SHORT) await expectReply(server, `SCRIPT LOAD "${source}"`, '$40');
-  for (let i = 0; i < 2; i++) await runJobs(server, JOBS);
-  for (const load of loads) await redisBenchmark(server.port, load);
+  for (let i = 0; i < 2; i++) await runJobs(server, JOBS / divisor);
 }
 
 function runJobs(server: ServerProcess, count: number): Promise<Cost> {

@@ -1,32 +1,42 @@
 /**
- * What does cache-server cost per operation, compared with redis-server?
+ * What does cache-server cost per operation, compared with Redis and Valkey?
  *
- * SET and GET at pipeline 1, 16 and 64, both servers in the same run. At pipeline 1 most of the cost is that of
- * the kernel and the transport. At 64 most of it is the server's own work for a command.
+ * At pipeline 1 most of the cost is that of the kernel and the transport. At 64 most of it is the server's own work
+ * for a command.
  */
-import { compareServers, COMPARISON_METHOD, comparisonColumns } from './cost-comparison';
-import { again, CACHE_SERVER, REDIS_SERVER, startContenders, stopContenders } from './programs';
-import { circumstances, type Options, type Report, type Target } from './table';
+import { newestPeers } from './peers';
+import { type Bar, comparePipelines } from './pipelines';
+import { CACHE_SERVER, REDIS_SERVER } from './programs';
+import { circumstances, type Options, type Report } from './table';
 
-/** Limits of our CPU per operation divided by Redis', by pipeline. */
-const TARGETS: ReadonlyMap<number, Target> = new Map([
-  [1, { must: 1.45, aim: 1.2 }],
-  [16, { must: 1.2, aim: 0.9 }],
-  [64, { must: 0.9, aim: 0.6 }],
-]);
+/** Limits of our CPU per operation divided by that of the faster of the newest Redis and the newest Valkey. */
+const NEWEST: Bar['targets'] = {
+  1: { must: 0.95, aim: 0.8 },
+  16: { must: 0.85, aim: 0.6 },
+  64: { must: 0.8, aim: 0.5 },
+};
+/** The same for the redis-server in PATH. They were set for Debian's 7.0.15. */
+const INSTALLED: Bar['targets'] = {
+  1: { must: 0.95, aim: 0.8 },
+  16: { must: 0.75, aim: 0.55 },
+  64: { must: 0.6, aim: 0.4 },
+};
 
 export async function benchServer(options: Options): Promise<Report> {
-  const ours = options.calibrate ? again(REDIS_SERVER) : CACHE_SERVER;
-  const contenders = await startContenders(ours, REDIS_SERVER);
-  try {
-    return {
-      name: 'server',
-      title: `${ours.name} and ${REDIS_SERVER.name}: CPU per operation`,
-      method: [...COMPARISON_METHOD, ...(await circumstances([ours, REDIS_SERVER], options))],
-      columns: comparisonColumns(ours.name, REDIS_SERVER.name),
-      rows: await compareServers(contenders, TARGETS, options),
-    };
-  } finally {
-    await stopContenders(contenders);
-  }
+  const newest = options.calibrate ? [] : newestPeers();
+  const bars = [
+    { peers: newest, targets: NEWEST },
+    { peers: [REDIS_SERVER], targets: INSTALLED },
+  ].filter(({ peers }) => peers.length > 0);
+  const report = await comparePipelines({ topic: 'Server', ours: CACHE_SERVER, bars }, options);
+  return {
+    ...report,
+    name: 'server',
+    title: 'cache-server, Redis and Valkey: CPU per operation',
+    method: [
+      ...report.method,
+      'Of the newest Redis and the newest Valkey, the one with less CPU counts at each pipeline.',
+      ...(await circumstances([CACHE_SERVER, ...newest, REDIS_SERVER], options)),
+    ],
+  };
 }

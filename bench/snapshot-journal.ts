@@ -4,15 +4,17 @@
  */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { compareCosts, type Outcome } from './cost-comparison';
+import { compareMeasurements, type Outcome } from './cost-comparison';
 import { type Program, scratchDirectory } from './processes';
 import { inDirectory, startIfPossible, stopContenders } from './programs';
 import { redisBenchmark, type Load } from './redis-benchmark';
+import { fixedLoad, longRounds } from './rounds';
 
 /** Settings of a server that writes an append-only file and rewrites it only on command. */
 export const APPENDING = ['--appendonly', 'yes', '--appendfsync', 'everysec', '--auto-aof-rewrite-percentage', '0'];
 
-const REQUESTS = 2_000_000;
+/** A round must last longer than a second, so that it includes a sync. */
+const REQUESTS = 1_200_000;
 const QUICK_DIVISOR = 8;
 const SETS: Omit<Load, 'requests'> = { words: ['-t', 'set'], pipeline: 16, range: 100_000 };
 
@@ -29,7 +31,7 @@ export async function compareWithItself(program: Program, quick: boolean): Promi
   try {
     if (contenders.ours === null || contenders.peer === null) return null;
     for (const { port } of [contenders.ours, contenders.peer]) await redisBenchmark(port, load);
-    const [outcome] = await compareCosts(contenders, [load]);
+    const [outcome] = await compareMeasurements(contenders, [fixedLoad(load)], longRounds({ quick }));
     return outcome;
   } finally {
     await stopContenders(contenders);

@@ -10,10 +10,11 @@
  */
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Outcome } from './cost-comparison';
+import { describeRounds, type Outcome } from './cost-comparison';
 import { MIB } from './gauge';
 import { BenchError, type Program, scratchDirectory } from './processes';
 import { again, CACHE_SERVER, inDirectory, REDIS_SERVER } from './programs';
+import { longRounds } from './rounds';
 import { type Dataset, largeCollections, manyKeys } from './snapshot-datasets';
 import { APPENDING, compareWithItself } from './snapshot-journal';
 import type { Quantiles } from './snapshot-latencies';
@@ -26,14 +27,15 @@ import {
   TRAFFIC_CONNECTIONS,
   measureSave,
 } from './snapshot-watch';
-import { circumstances, figure, judge, median, NONE, type Options, type Report, type Target } from './table';
+import { headline } from './summary';
+import { circumstances, figure, judge, labelOf, median, NONE, type Options, type Report, type Target } from './table';
 
 const PERIODS: Periods = { warmUpMs: 3_000, beforeMs: 20_000, restMs: 5_000 };
 const QUICK_PERIODS: Periods = { warmUpMs: 1_000, beforeMs: 3_000, restMs: 500 };
 const LOADING_ROUNDS = 3;
 
 const BEGIN: Target = { must: 500, aim: 200 };
-const PAUSE: Target = { must: 5, aim: 2 };
+const PAUSE: Target = { must: 3, aim: 1.5 };
 const SLOWDOWN: Target = { must: 2, aim: 1.3 };
 const EXTRA_MEMORY: Target = { must: 15, aim: 5 };
 const DURATION: Target = { must: 3, aim: 1.5 };
@@ -110,6 +112,7 @@ export async function benchSnapshot(options: Options): Promise<Report> {
   const keys = manyKeys(options.quick);
   const keptDirectory = newDirectory();
   const rows: string[][] = [];
+  const headlines: string[][] = [];
 
   for (const dataset of [keys, largeCollections(options.quick)]) {
     for (const save of [SNAPSHOT, REWRITE]) {
@@ -119,6 +122,7 @@ export async function benchSnapshot(options: Options): Promise<Report> {
         peer: await measureIn(isKept ? keptDirectory : newDirectory(), peer, dataset, save, options, isKept),
       };
       rows.push(...rowsOfSave(`${save.command}, ${dataset.name}`, measurements, save, target));
+      if (isKept) headlines.push(headlineOf(dataset, measurements, await labelOf(peer)));
     }
   }
 
@@ -141,12 +145,18 @@ export async function benchSnapshot(options: Options): Promise<Report> {
       `Before: ${periodsOf(options).beforeMs / 1000} s. During: from the command until INFO says that it is over, asked every 100 ms. Pause: the longest turn of the event loop, as the server measures it. Time to begin: latest_fork_usec.`,
       'Extra memory: the highest growth of resident memory meanwhile, and for a child process the pages no longer shared (rdb_last_cow_size, aof_last_cow_size).',
       `Loading: both the file of ${figure(statSync(file).size / MIB)} MiB that redis-server wrote; by the servers' logs, median of ${roundsOf(options)}.`,
-      'Append-only file: redis-benchmark SET, 50 clients, pipeline 16, 100,000 keys; a server with appendfsync everysec and one without the file in turns, median of 3 rounds. CPU of all threads, from /proc.',
+      `Append-only file: redis-benchmark SET, 50 clients, pipeline 16, 100,000 keys; a server with appendfsync everysec and one without the file in ${describeRounds(longRounds(options))}. CPU of all threads, from /proc.`,
       ...(await circumstances([ours, peer], options)),
     ],
     columns: ['', ours.name, peer.name, 'ratio', 'must', 'aim', ''],
     rows,
+    headlines,
   };
+}
+
+function headlineOf({ name }: Dataset, measurements: Pair<Measurement>, peerLabel: string): string[] {
+  const { ours, peer } = mapPair(measurements, ({ during }) => during.latencies.longest / 1000);
+  return headline(`Pauses: longest wait during BGSAVE, ${name}`, ' ms', 1, { ours, peers: [[peerLabel, peer]] });
 }
 
 function periodsOf({ quick }: Options): Periods {

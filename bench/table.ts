@@ -10,15 +10,22 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
 import { type Program, versionOf } from './processes';
 
+export interface Table {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
 /** The result of one bench. */
-export interface Report {
+export interface Report extends Table {
   /** The name of the bench, also used in its markers. */
   readonly name: string;
   readonly title: string;
   /** Says what was compared and how. Each entry is a line. */
   readonly method: readonly string[];
-  readonly columns: readonly string[];
-  readonly rows: readonly (readonly string[])[];
+  /** Further tables, below the first. */
+  readonly details?: readonly Table[];
+  /** Its rows in the summary of all benches; see summary.ts. */
+  readonly headlines?: Table['rows'];
 }
 
 /** Options of a bench. */
@@ -71,19 +78,28 @@ export function median(values: readonly number[]): number {
 
 export function renderReport(report: Report): string {
   const method = report.method.map((sentence) => `- ${sentence}`);
-  return [`### ${report.title}`, '', ...method, '', ...renderTable(report.columns, report.rows), ''].join('\n');
+  const tables = [report, ...(report.details ?? [])].map(renderTable);
+  return `${[`### ${report.title}`, method.join('\n'), ...tables].join('\n\n')}\n`;
 }
 
 /**
  * Aligns the first column to the left and all others to the right. The padding makes the table readable as
  * plain text.
  */
-function renderTable(columns: readonly string[], rows: readonly (readonly string[])[]): string[] {
+export function renderTable({ columns, rows }: Table): string {
   const widths = columns.map((column, i) => Math.max(column.length, 3, ...rows.map((row) => row[i].length)));
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]) : cell.padStart(widths[i]))).join(' | ')} |`;
   const rule = widths.map((width, i) => (i === 0 ? '-'.repeat(width) : '-'.repeat(width - 1) + ':'));
-  return [line(columns), line(rule), ...rows.map(line)];
+  return [line(columns), line(rule), ...rows.map(line)].join('\n');
+}
+
+/** The name and version of a program, such as "Valkey 9.1.0". */
+export function labelOf(program: Program): Promise<string> {
+  return versionOf(program).then(
+    ({ version }) => `${program.name} ${version}`,
+    () => `${program.name} (missing)`,
+  );
 }
 
 /** Describes the versions and the machine of the measurement. */
@@ -91,7 +107,7 @@ export async function circumstances(programs: readonly Program[], options: Optio
   const versions = await Promise.all(
     programs.map((program) =>
       versionOf(program).then(
-        (version) => `${program.name} ${version}`,
+        ({ version, allocator }) => `${program.name} ${version}${allocator === null ? '' : ` (${allocator})`}`,
         () => `${program.name} (missing)`,
       ),
     ),
@@ -105,8 +121,15 @@ export async function circumstances(programs: readonly Program[], options: Optio
   ];
   if (options.calibrate)
     sentences.push('Calibration (`--calibrate`): the peer against itself; the ratios show the noise.');
-  if (options.quick) sentences.push('Quick run (`--quick`): coarse figures.');
+  if (options.quick)
+    sentences.push('Quick run (`--quick`): coarse figures, measured while V8 still compiles our code.');
   return sentences;
+}
+
+/** Returns the text between the markers of `name` in a Markdown file. It is empty if they are missing. */
+export function readSection(file: string, name: string): string {
+  const page = existsSync(file) ? readFileSync(file, 'utf8') : '';
+  return new RegExp(`<!-- bench:${name} -->(.*?)<!-- /bench:${name} -->`, 's').exec(page)?.[1] ?? '';
 }
 
 /**
