@@ -11,7 +11,7 @@
  * The class only reads. It remembers only hashes of bytes that do not move during the batch, so changes of the
  * keyspace do not matter. The data is valid from `fetch` to `clear`, for keys in the same buffer.
  */
-import { EMPTY_BUFFER, type Bytes } from '../base';
+import { EMPTY_BUFFER, sameBytes, type Bytes } from '../base';
 import type { Address } from './arena';
 import type { Database } from './database';
 import { FETCH_MAX } from './key-index';
@@ -19,6 +19,8 @@ import type { Keyspace } from './keyspace';
 
 /** Maximum number of keys in a batch. */
 export const LOOKAHEAD_MAX = FETCH_MAX;
+/** So many keys and their index are in the processor's cache anyway. */
+const CACHED_KEYS_MAX = 2048;
 
 /** The part of a command that is needed here. All commands of a batch are in one buffer. */
 interface KeyedCommand {
@@ -52,6 +54,7 @@ export class Lookahead {
     this.buffer = buffer;
     this.count = count;
     this.at = 0;
+    let distinct = 0;
     for (let i = 0; i < count; i++) {
       const command = commands[i];
       if (command.argc < 2) {
@@ -64,9 +67,17 @@ export class Lookahead {
       const end = command.ends[1];
       starts[i] = start;
       ends[i] = end;
-      slots[i] = this.keyspace.slots.of(buffer, start, end);
-      hashes[i] = this.keyspace.hash.of(buffer, start, end);
+      // A pipeline often has many commands for one collection.
+      if (i > 0 && isSameKey(buffer, start, end, starts[i - 1], ends[i - 1])) {
+        slots[i] = slots[i - 1];
+        hashes[i] = hashes[i - 1];
+      } else {
+        slots[i] = this.keyspace.slots.of(buffer, start, end);
+        hashes[i] = this.keyspace.hash.of(buffer, start, end);
+        distinct++;
+      }
     }
+    if (distinct < 2 || database.size <= CACHED_KEYS_MAX) return;
     database.keys.fetch(slots, hashes, count, addresses);
     this.sum = (this.sum + this.keyspace.records.fetch(addresses, count)) | 0;
   }
@@ -81,4 +92,15 @@ export class Lookahead {
     const { at } = this;
     return at < this.count && key.start === this.starts[at] && key.end === this.ends[at] && key.buffer === this.buffer;
   }
+}
+
+/** Keys mostly differ in their last bytes, so these are compared first. `otherStart` is −1 if there is no other key. */
+function isSameKey(buffer: Uint8Array, start: number, end: number, otherStart: number, otherEnd: number): boolean {
+  if (
+    otherStart < 0 ||
+    end - start !== otherEnd - otherStart ||
+    ((buffer[end - 1] ^ buffer[otherEnd - 1]) | (buffer[end - 2] ^ buffer[otherEnd - 2])) !== 0
+  )
+    return false;
+  return sameBytes(buffer, start, buffer, otherStart, end - start);
 }

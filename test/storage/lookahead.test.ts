@@ -31,7 +31,10 @@ describe('a batch of keys', () => {
   test('gives the same lookups as without lookahead, in tables of any size', () => {
     const store = new Store();
     for (let i = 0; i < 5000; i++) store.set(i % 2 === 0 ? `{tag}${i}` : `key:${i}`, `value ${i}`);
-    const key = fc.nat({ max: 6000 }).map((i) => (i % 2 === 0 ? `{tag}${i}` : `key:${i}`));
+    // Some keys repeat, and some have the same length and last byte.
+    const key = fc
+      .oneof(fc.nat({ max: 6000 }), fc.constantFrom(101, 111))
+      .map((i) => (i % 2 === 0 ? `{tag}${i}` : `key:${i}`));
     fc.assert(
       fc.property(fc.array(key, { minLength: 1, maxLength: LOOKAHEAD_MAX }), (keys) => {
         const plain = keys.map((each) => store.database().peek(Bytes.of(each)));
