@@ -14,10 +14,17 @@ import { parseArgs } from 'node:util';
 
 const COMPILER = 'clang-14';
 const TARGETS = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
+const WARNINGS = ['-Wall', '-Wextra', '-Wconversion', '-Wno-unused-parameter', '-Werror'];
+const HEADERS = resolve(process.execPath, '../../include/node');
 const COMMON = [
-  ...['-std=c11', '-shared', '-fPIC', '-fvisibility=hidden', '-fuse-ld=lld'],
-  ...['-Wall', '-Wextra', '-Wconversion', '-Wno-unused-parameter', '-Werror'],
-  ...['-isystem', resolve(process.execPath, '../../include/node')],
+  '-std=c11',
+  '-shared',
+  '-fPIC',
+  '-fvisibility=hidden',
+  '-fuse-ld=lld',
+  '-isystem',
+  HEADERS,
+  ...WARNINGS,
 ];
 /** Without a C library: the symbols come from the process, so one file serves glibc and musl. */
 const RELEASE = ['-O2', '-nostdlib', '-s', '-fno-ident', '-Wl,--build-id=none,-z,now,-z,relro,-z,noexecstack'];

@@ -28,6 +28,8 @@ import { StreamWriter } from './stream-writer';
 
 /** Up to this length, a copy costs less than a new view. */
 const SHORT_BYTES_MAX = 128;
+/** While bytes wait, writes up to this length are copied. Else each would keep a whole chunk of its writer. */
+const COPIED_BYTES_MAX = 4096;
 /** A buffer for each length, which all connections share until a socket has to keep it. */
 const shortBuffers = Array.from<Buffer | undefined>({ length: SHORT_BYTES_MAX + 1 });
 
@@ -35,6 +37,8 @@ class TcpConnection extends SocketConnection {
   /** Null as long as writes use `socket.write`. */
   private direct: DirectWriter | null = null;
   private stream: StreamWriter | null = null;
+  /** Whether the last write had to wait. */
+  private isBehind = false;
   private readonly drained = (): void => this.handler.drained?.();
 
   override attach(handler: ConnectionHandler): void {
@@ -47,6 +51,10 @@ class TcpConnection extends SocketConnection {
   }
 
   writeShort(buffer: Uint8Array, length: number): boolean {
+    if (this.isBehind && length <= COPIED_BYTES_MAX) {
+      this.write(Buffer.from(buffer.subarray(0, length)));
+      return true;
+    }
     if (length > SHORT_BYTES_MAX || this.direct === null) return false;
     const bytes = (shortBuffers[length] ??= widen(Buffer.allocUnsafeSlow(length)));
     copyBytes(buffer, 0, length, bytes, 0);
@@ -55,6 +63,11 @@ class TcpConnection extends SocketConnection {
   }
 
   write(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
+    this.isBehind = !this.send(bytes, sent);
+    return !this.isBehind;
+  }
+
+  private send(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
     const { socket } = this;
     if (!this.isWritable) return true;
     if (this.direct === null && socket.writableLength === 0) this.direct = DirectWriter.of(socket, this.drained);

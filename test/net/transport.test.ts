@@ -58,6 +58,33 @@ describe.for(['node', 'native'] as const)('transport %s', (transport) => {
     expect(await run(program)).toBe('thrown\nserved\n');
   });
 
+  it('runs no other handler if such an error ends the process', async () => {
+    const program = `
+      const { address } = await serve(() => {
+        require('node:fs').writeSync(1, 'called ');
+        throw new Error('thrown');
+      });
+      const peers = [net.connect(address), net.connect(address)];
+      setTimeout(() => peers.forEach((peer) => peer.write('x')), 100);`;
+    await expect(run(program)).rejects.toMatchObject({ code: 1, stdout: 'called ' });
+  });
+
+  it('needs little memory for many short writes that wait', async () => {
+    const program = `
+      const { address } = await serve((connection) => {
+        connection.write(Buffer.alloc(24_000_000));
+        const out = new (require('slotcache/base').Output)();
+        const before = process.memoryUsage().arrayBuffers;
+        for (let i = 0; i < 10_000; i++) {
+          out.byte(i);
+          out.flush(connection);
+        }
+        process.exit(console.log(process.memoryUsage().arrayBuffers - before < 10_000_000));
+      });
+      net.connect(address).write('x');`;
+    expect(await run(program)).toBe('true\n');
+  });
+
   it('closes the sockets of a worker that is terminated in a handler', async () => {
     const program = `
       const { once } = require('node:events');
@@ -96,7 +123,7 @@ describe.for(['node', 'native'] as const)('transport %s', (transport) => {
     await startServer(port, '--transport', transport);
     const client = await connectTo(port);
     expect(String(await client.command('INFO', 'server'))).toContain(`\r\ntransport:${transport}\r\n`);
-    client.close();
+    await client.close();
   });
 });
 
@@ -105,7 +132,7 @@ test.runIf(HAS_ADDON)('a daemon uses the addon by default', async () => {
   await startServer(port);
   const client = await connectTo(port);
   expect(String(await client.command('INFO', 'server'))).toContain('transport:native');
-  client.close();
+  await client.close();
 });
 
 test('with a damaged addon, auto says so in one line and uses node:net; native refuses to start', async () => {
@@ -130,7 +157,7 @@ test('with a damaged addon, auto says so in one line and uses node:net; native r
   ]);
   const client = await connectTo(port);
   expect(String(await client.command('INFO', 'server'))).toContain('transport:node');
-  client.close();
+  await client.close();
 });
 
 test('an unknown transport is refused', () => {

@@ -2,28 +2,21 @@
  * NativeConnection: a TCP or unix socket over the addon. It behaves as one over node:net does (tcp.ts); the contract
  * test compares them.
  *
- * Short writes of a turn leave together at its end (outbox.ts); all others go to the kernel at once. What the kernel does not take waits in a queue here, because the addon keeps no
- * memory of JavaScript.
+ * Short writes of a turn leave together at its end (outbox.ts); all others go to the kernel at once. What the kernel
+ * does not take waits in a WriteQueue, because the addon keeps no memory of JavaScript.
  */
-import Denque from 'denque';
 import { realTimers } from '../../base';
 import type { Connection, ConnectionHandler } from '../connection';
 import { hostAndPort, isLoopback, readBuffer } from '../sockets';
 import { READ, systemError, WOULD_BLOCK, WRITE, type Addon } from './addon';
 import type { Sender } from './outbox';
 import type { Polled, Poller } from './poller';
+import { WriteQueue } from './write-queue';
 
-/** Reads of one socket in one turn, as in libuv: a fast sender must not keep the others waiting. */
-const READS_MAX = 32;
+/** Reads, and queued writes, of one socket in one turn, as in libuv: one busy peer must not keep the others waiting. */
+const CALLS_MAX = 32;
 /** Longer writes are not worth a copy. */
 const SHORT_BYTES_MAX = 4096;
-
-interface WaitingWrite {
-  readonly bytes: Uint8Array;
-  /** The first byte that is not sent. */
-  start: number;
-  readonly sent: ((bytes: Uint8Array) => void) | undefined;
-}
 
 /** `ending` and `finishing` follow `end()` and `finish()`. */
 type State = 'open' | 'ending' | 'finishing' | 'closed';
@@ -31,7 +24,6 @@ type State = 'open' | 'ending' | 'finishing' | 'closed';
 export class NativeConnection implements Connection, Polled, Sender {
   readonly remoteAddress: string;
   readonly isLocal: boolean;
-  unsentBytes = 0;
   addedInTurn = 0;
   isInOutbox = false;
   handler!: ConnectionHandler;
@@ -39,7 +31,7 @@ export class NativeConnection implements Connection, Polled, Sender {
   private state: State = 'open';
   private isPaused = false;
   /** Null unless the kernel has refused bytes. */
-  private waiting: Denque<WaitingWrite> | null = null;
+  private waiting: WriteQueue | null = null;
   /** Bytes that were read for this turn before a handler paused the connection. */
   private held: Uint8Array | null = null;
   private knownLocalAddress: string | null = null;
@@ -62,6 +54,10 @@ export class NativeConnection implements Connection, Polled, Sender {
     }
   }
 
+  get unsentBytes(): number {
+    return this.waiting === null ? 0 : this.waiting.unsentBytes;
+  }
+
   /** Read at the first use, because few connections need it. */
   get localAddress(): string {
     if (this.knownLocalAddress === null) {
@@ -80,7 +76,7 @@ export class NativeConnection implements Connection, Polled, Sender {
   }
 
   private read(): void {
-    for (let reads = 0; reads < READS_MAX && this.isReading; reads++) {
+    for (let reads = 0; reads < CALLS_MAX && this.isReading; reads++) {
       const result = this.addon.receive(this.fd, readBuffer);
       this.deliver(readBuffer, 0, result);
       if (result < readBuffer.length) return;
@@ -123,21 +119,18 @@ export class NativeConnection implements Connection, Polled, Sender {
   }
 
   writeShort(buffer: Uint8Array, length: number): boolean {
+    if (length > SHORT_BYTES_MAX) return false;
     this.leaveOutbox();
-    if (length > SHORT_BYTES_MAX || this.waiting !== null) return false;
     if (this.state !== 'open' || length === 0) return true;
-    if (this.poller.isInTurn) {
-      this.poller.outbox.add(this, this.fd, buffer, length);
-    } else {
-      const result = this.addon.send(this.fd, buffer, 0, length);
-      if (result < length) this.sentPartly(buffer, 0, length, result);
-    }
+    if (this.waiting !== null) this.waiting.copy(buffer, 0, length);
+    else if (this.poller.isInTurn) this.poller.outbox.add(this, this.fd, buffer, length);
+    else this.afterSend(buffer, 0, length, this.addon.send(this.fd, buffer, 0, length));
     return true;
   }
 
-  sentPartly(buffer: Uint8Array, start: number, end: number, result: number): void {
-    const bytes = Buffer.from(buffer.subarray(this.advance(start, end, result), end));
-    if (bytes.length > 0) this.keep({ bytes, start: 0, sent: undefined });
+  afterSend(buffer: Uint8Array, start: number, end: number, result: number): void {
+    const rest = start + this.takenBytes(result);
+    if (rest < end && this.state !== 'closed') this.queue().copy(buffer, rest, end);
   }
 
   private leaveOutbox(): void {
@@ -148,40 +141,31 @@ export class NativeConnection implements Connection, Polled, Sender {
     // Also for other connections: replicas must get a write before its client gets the reply.
     this.poller.outbox.flush();
     if (this.state !== 'open' || bytes.length === 0) return true;
-    const start = this.waiting === null ? this.send(bytes, 0) : 0;
-    if (start === bytes.length) return true;
-    this.keep({ bytes, start, sent });
+    const taken = this.waiting === null ? this.takenBytes(this.addon.send(this.fd, bytes, 0, bytes.length)) : 0;
+    if (taken === bytes.length || this.state !== 'open') return true;
+    this.queue().keep(bytes, taken, sent);
     return false;
   }
 
-  private send(bytes: Uint8Array, start: number): number {
-    return this.advance(start, bytes.length, this.addon.send(this.fd, bytes, start, bytes.length));
+  /** By the result of a `send`. Closes the connection if that is an error. */
+  private takenBytes(result: number): number {
+    if (result < 0 && result !== WOULD_BLOCK) this.close(systemError('write', result));
+    return Math.max(result, 0);
   }
 
-  /** The position of the first byte that must wait after a `send`. After an error none does, and the connection is closed. */
-  private advance(start: number, end: number, result: number): number {
-    if (result >= 0) return start + result;
-    if (result === WOULD_BLOCK) return start;
-    this.close(systemError('write', result));
-    return end;
+  private queue(): WriteQueue {
+    if (this.waiting !== null) return this.waiting;
+    const waiting = (this.waiting = new WriteQueue());
+    this.watch();
+    return waiting;
   }
 
-  private keep(write: WaitingWrite): void {
-    this.unsentBytes += write.bytes.length - write.start;
-    (this.waiting ??= new Denque()).push(write);
-    if (this.waiting.length === 1) this.watch();
-  }
-
-  private sendWaiting(waiting: Denque<WaitingWrite>): void {
-    for (let write = waiting.peekFront(); write !== undefined; write = waiting.peekFront()) {
-      const { bytes, start } = write;
-      write.start = this.send(bytes, start);
-      if (this.waiting !== waiting) return;
-      this.unsentBytes -= write.start - start;
-      if (write.start < bytes.length) return;
-      waiting.shift();
-      write.sent?.(bytes);
-      if (this.waiting !== waiting) return;
+  private sendWaiting(waiting: WriteQueue): void {
+    for (let calls = 0, write = waiting.first; write !== undefined; write = waiting.first) {
+      if (calls++ === CALLS_MAX) return;
+      const taken = this.takenBytes(this.addon.send(this.fd, write.bytes, write.start, write.end));
+      // The callback of a write may close the connection.
+      if (!waiting.remove(taken) || this.state === 'closed') return;
     }
     this.waiting = null;
     this.watch();
@@ -226,10 +210,9 @@ export class NativeConnection implements Connection, Polled, Sender {
     const { waiting } = this;
     this.state = 'closed';
     this.waiting = null;
-    this.unsentBytes = 0;
     this.poller.close(this.fd);
     realTimers.endOfTurn(() => {
-      for (const { bytes, sent } of waiting?.toArray() ?? []) sent?.(bytes);
+      waiting?.clear();
       this.handler.closed(error);
     });
   }

@@ -13,8 +13,8 @@ const BUFFER_BYTES = 64 * 1024;
 export interface Sender {
   /** Only Outbox changes this. */
   isInOutbox: boolean;
-  /** The kernel has not taken all of these bytes. `result` is that of `send`. The bytes are valid only during the call. */
-  sentPartly(buffer: Uint8Array, start: number, end: number, result: number): void;
+  /** Called if the kernel has not taken all of these bytes. `result` is that of `send`. The bytes are valid only during the call. */
+  afterSend(buffer: Uint8Array, start: number, end: number, result: number): void;
 }
 
 export class Outbox {
@@ -48,7 +48,7 @@ export class Outbox {
       senders[i] = null;
       sender.isInOutbox = false;
       if (table[row + 3] !== table[row + 2] - table[row + 1])
-        sender.sentPartly(buffer, table[row + 1], table[row + 2], table[row + 3]);
+        sender.afterSend(buffer, table[row + 1], table[row + 2], table[row + 3]);
     }
   }
 }

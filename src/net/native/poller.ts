@@ -3,9 +3,13 @@
  * left for the end of the turn, and sends their short writes.
  *
  * Events are level-triggered, so bytes that are not read in this turn are reported again in the next.
+ *
+ * An error of a handler is uncaught at once, as with node:net: after a failed assertion, no further command may run. If the
+ * process survives the error, the rest of the turn runs later.
  */
+import Denque from 'denque';
 import type * as net from 'node:net';
-import { widen } from '../../base';
+import { realTimers, widen } from '../../base';
 import { loadAddon, ROW_WORDS, type Addon } from './addon';
 import { Outbox } from './outbox';
 
@@ -32,13 +36,16 @@ export class Poller {
   private readonly events = new Int32Array(EVENTS_MAX * ROW_WORDS);
   private readonly inbox = widen(Buffer.allocUnsafeSlow(INBOX_BYTES));
   private turn = 0;
-  /** Null while no task can be added. */
-  private endTasks: (() => void)[] | null = null;
-  private readonly taskList: (() => void)[] = [];
+  /** The rows of `events` that are not handled yet, as positions of words. */
+  private nextRow = 0;
+  private endRow = 0;
+  private takesTasks = false;
+  private readonly tasks = new Denque<() => void>();
+  private readonly run = (): void => this.runTurn();
 
   /** @throws Error if the addon does not run here */
   constructor(file?: string) {
-    this.addon = loadAddon(() => this.runTurn(), file);
+    this.addon = loadAddon(this.run, file);
     this.outbox = new Outbox(this.addon);
   }
 
@@ -61,42 +68,38 @@ export class Poller {
 
   /** Runs a task after the last handler of this turn. Returns false if no handler is running. */
   deferToEnd(task: () => void): boolean {
-    this.endTasks?.push(task);
-    return this.endTasks !== null;
+    if (this.takesTasks) this.tasks.push(task);
+    return this.takesTasks;
   }
 
   private runTurn(): void {
-    const { events, inbox, sockets, taskList } = this;
-    const turn = ++this.turn;
-    const end = this.addon.collect(events, inbox) * ROW_WORDS;
-    this.isInTurn = true;
-    this.endTasks = taskList;
-    for (let row = 0; row < end; row += ROW_WORDS) {
-      const socket = sockets[events[row]];
-      // A socket of this turn has the descriptor of one that was just closed. The event is not for it.
-      if (socket === null || socket.addedInTurn === turn) continue;
-      try {
-        socket.ready(events[row + 1], inbox, events[row + 2], events[row + 3]);
-      } catch (error) {
-        throwLater(error);
-      }
+    if (this.nextRow === this.endRow) {
+      this.turn++;
+      this.nextRow = 0;
+      this.endRow = Math.max(0, this.addon.collect(this.events, this.inbox)) * ROW_WORDS;
     }
-    this.endTasks = null;
-    for (let task = taskList.shift(); task !== undefined; task = taskList.shift()) {
-      try {
-        task();
-      } catch (error) {
-        throwLater(error);
-      }
+    this.isInTurn = this.takesTasks = true;
+    try {
+      this.callHandlers();
+      this.takesTasks = false;
+      for (let task = this.tasks.shift(); task !== undefined; task = this.tasks.shift()) task();
+    } catch (error) {
+      realTimers.endOfTurn(this.run);
+      throw error;
+    } finally {
+      this.isInTurn = this.takesTasks = false;
     }
-    this.isInTurn = false;
     this.outbox.flush();
   }
-}
 
-/** Makes it an uncaught exception, as with node:net, after the other sockets have received what was read for them. */
-function throwLater(error: unknown): void {
-  queueMicrotask(() => {
-    throw error;
-  });
+  private callHandlers(): void {
+    const { events, inbox, sockets, turn, endRow } = this;
+    for (let row = this.nextRow; row < endRow; row = this.nextRow) {
+      this.nextRow = row + ROW_WORDS;
+      const socket = sockets[events[row]];
+      // A socket of this turn has the descriptor of one that was just closed. The event is not for it.
+      if (socket !== null && socket.addedInTurn !== turn)
+        socket.ready(events[row + 1], inbox, events[row + 2], events[row + 3]);
+    }
+  }
 }
