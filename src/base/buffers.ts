@@ -80,7 +80,7 @@ export class BufferPool {
    * system, so no view of it may be used afterwards, and no write from it may be in progress.
    */
   release(buffer: Uint8Array): void {
-    // A part of a larger buffer can have this length too, but then it has no `words`.
+    // A part of a larger buffer can have this length too, but then it has no DataView.
     if (buffer.length === BLOCK_BYTES && this.spare.length < SPARE_MAX && wordsOf(buffer) !== undefined) {
       this.spare.push(buffer as Buffer);
       if (this.slabs.length > 1) this.trimLater(UNUSED_MS);

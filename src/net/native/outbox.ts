@@ -13,7 +13,7 @@ const BUFFER_BYTES = 64 * 1024;
 export interface Sender {
   /** Only Outbox changes this. */
   isInOutbox: boolean;
-  /** Called if the kernel has not taken all of these bytes. `result` is that of `send`. The bytes are valid only during the call. */
+  /** Called if `send` has not taken all of these bytes, with its result. They are valid only during the call. */
   afterSend(buffer: Uint8Array, start: number, end: number, result: number): void;
 }
 

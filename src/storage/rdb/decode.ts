@@ -6,8 +6,8 @@
  * clients may be using the key, the value is first created as a draft: under the only key of a database that
  * no client sees. If an error is found late, the draft is discarded and nothing else has changed. A valid
  * draft is moved to its key as a whole. A string or a packed collection is checked before it is stored, so it
- * needs no such key: its draft is the bytes that were read. When a file is loaded, no client uses the keys yet, so values are
- * created directly under their keys (`decodeAt`).
+ * needs no such key: its draft is the bytes that were read. When a file is loaded, no client uses the keys yet,
+ * so values are created directly under their keys (`decodeAt`).
  *
  * Every value is checked completely, whatever the setting `sanitize-dump-payload` of Redis says: no duplicate
  * names, no empty collections, no scores that are not numbers.

@@ -45,7 +45,7 @@ export class Piece {
     else this.putPacked(database, key, database.peek(key), expiryAtMs);
   }
 
-  /** The same for a packed collection, under a key that was just looked up. `old` is the result of the lookup. Returns the new record. */
+  /** The same for a packed collection. `old` is the result of the last lookup, for `key`. Returns the new record. */
   putPacked(database: Database, key: Bytes, old: Address, expiryAtMs: number): Address {
     const { type, encoding, bytes, keyspace } = this;
     const record =
