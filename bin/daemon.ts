@@ -101,6 +101,10 @@ const LEVEL_MARKS: Readonly<Record<LogLevel, string>> = { debug: '.', verbose: '
 setFlagsFromString('--no-flush-bytecode');
 // Code that all five kinds of collections share stays fast. By default V8 gives up at the fifth class.
 setFlagsFromString('--max-valid-polymorphic-map-count=10');
+// A command passes many small functions. With three times the default budget V8 inlines most of them, which saves 5 to
+// 15 % (measured, Node 20).
+setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
+setFlagsFromString('--max-inlined-bytecode-size-absolute=10000');
 
 /** Runs a daemon to its end. */
 export async function runDaemon<Table extends SettingsTable, N extends Node>(daemon: Daemon<Table, N>): Promise<void> {
