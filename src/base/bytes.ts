@@ -39,8 +39,8 @@ export function wordsOf(bytes: Uint8Array): DataView | undefined {
   return (bytes as WideBytes)[WORDS];
 }
 
-/** Four bytes as a little-endian int32, for arrays without a DataView. */
-export function wordAt(bytes: Uint8Array, at: number): number {
+/** The four bytes at `at`, little-endian, as a signed number. */
+export function readInt32(bytes: Uint8Array, at: number): number {
   return bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24);
 }
 

@@ -1,7 +1,7 @@
 export { byteAt, decodeUtf8, encodeUtf8, flatCopy, HEAP_STRING_MAX, stringOfBytes, writeString } from './byte-strings';
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from './bits';
 export { BufferPool, buffers, lastingBuffers } from './buffers';
-export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, sameBytes, widen, wordAt, wordsOf } from './bytes';
+export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
 export { daemonSettings } from './daemon-settings';
 export { parseDouble, readDouble } from './doubles';
 export { assert, CacheError, type CacheErrorCode } from './errors';

@@ -12,7 +12,7 @@
  * a line is too long by its own length, not by the number of buffered bytes; and a NUL byte does not
  * hide the end of a line. As in Redis, the two bytes after an argument are not checked.
  */
-import { EMPTY_BUFFER, wordAt, wordsOf } from '../base';
+import { EMPTY_BUFFER, readInt32, wordsOf } from '../base';
 import { MessageAssembler } from './message-assembler';
 import { BATCHED_WORDS_MAX, type CommandBatch } from './command-batch';
 import { inlineToArray, isHttpLine } from './inline';
@@ -109,7 +109,7 @@ export class CommandParser extends MessageAssembler {
     let count = 0;
     while (count < batch.length && commandStart + SHORT_LINE_BYTES_MAX <= limit) {
       const argc = shortLengthIn(
-        words === undefined ? wordAt(data, commandStart) : words.getInt32(commandStart, true),
+        words === undefined ? readInt32(data, commandStart) : words.getInt32(commandStart, true),
         STAR,
       );
       if (argc <= 0 || argc > BATCHED_WORDS_MAX) break;
@@ -118,7 +118,7 @@ export class CommandParser extends MessageAssembler {
       let at = afterShortLine(commandStart, argc);
       let i = 0;
       for (; i < argc && at + SHORT_LINE_BYTES_MAX <= limit; i++) {
-        const length = shortLengthIn(words === undefined ? wordAt(data, at) : words.getInt32(at, true), DOLLAR);
+        const length = shortLengthIn(words === undefined ? readInt32(data, at) : words.getInt32(at, true), DOLLAR);
         if (length < 0) break;
         const start = afterShortLine(at, length);
         starts[i] = start;

@@ -12,7 +12,7 @@
  * power of two, so `% 1024` is the low ten bits, and the sign of the 32-bit integer does not matter.
  */
 import crc from 'crc-32';
-import { wordAt, wordsOf } from '../base';
+import { readInt32, wordsOf } from '../base';
 import { CRC_TABLES, crc32 } from './crc32';
 
 declare const brand: unique symbol;
@@ -43,7 +43,7 @@ export function slotOfBytes(buffer: Uint8Array, start: number, end: number): Slo
   let hash = -1;
   let at = start;
   for (; at + 4 <= end; at += 4) {
-    const word = words === undefined ? wordAt(buffer, at) : words.getInt32(at, true);
+    const word = words === undefined ? readInt32(buffer, at) : words.getInt32(at, true);
     if (hasOpeningBrace(word)) return slotOfTagged(buffer, start, end, at);
     hash ^= word;
     hash =

@@ -9,7 +9,7 @@
  * fit into JavaScript numbers. So does every intermediate product or remainder, because only 16 bits are processed
  * at a time.
  */
-import { isInt64, parseIntegerAt, writeInteger } from '../base';
+import { isInt64, parseIntegerAt, readInt32, writeInteger } from '../base';
 
 /** Maximum number of bytes that `spell` writes. */
 export const INT64_SPELLING_BYTES = 20;
@@ -133,11 +133,6 @@ export class Int64 {
     this.low = -this.low | 0;
     this.high = (~this.high + (this.low === 0 ? 1 : 0)) | 0;
   }
-}
-
-/** The four bytes at `at`, little-endian, as a signed number. */
-export function readInt32(bytes: Uint8Array, at: number): number {
-  return bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24);
 }
 
 /** Writes the low 32 bits of `value` as four bytes at `at`, little-endian. */

@@ -10,8 +10,8 @@
  * the canonical text of an int64 can be in the set. The cursor changes the set in place. The owner of the bytes must
  * provide enough space (`sizeWith`). Data from outside must first be checked by `isValidIntset`.
  */
-import { type Bytes, EMPTY_BUFFER, widen, writeInteger } from '../base';
-import { Int64, INT64_SPELLING_BYTES, readInt32, writeInt32 } from './int64';
+import { EMPTY_BUFFER, readInt32, widen, writeInteger, type Bytes } from '../base';
+import { Int64, INT64_SPELLING_BYTES, writeInt32 } from './int64';
 
 export const INTSET_HEADER_BYTES = 8;
 

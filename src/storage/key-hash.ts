@@ -3,7 +3,7 @@
  * secret of 64 bits. Clients choose the keys. Without the secret, a malicious client could fill a table with collisions
  * and make it slow for all clients. The slot itself comes from crc32, which is public and only distributes the keys.
  */
-import { wordAt, wordsOf, type Random } from '../base';
+import { readInt32, wordsOf, type Random } from '../base';
 
 export class KeyHash {
   private readonly k0: number;
@@ -29,7 +29,7 @@ export class KeyHash {
     let at = start;
     let word: number;
     for (; at + 3 < end; at += 4) {
-      word = words === undefined ? wordAt(buffer, at) : words.getInt32(at, true);
+      word = words === undefined ? readInt32(buffer, at) : words.getInt32(at, true);
       v3 ^= word;
       v0 = (v0 + v1) | 0;
       v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;

@@ -66,20 +66,10 @@ export function writeBulks(out: Output, u8: Uint8Array, base: number, at: number
 /** Appends the element at `u8[place]` to `out`. Returns the position after it. */
 export function writeElementBulk(out: Output, u8: Uint8Array, place: number): number {
   const first = u8[place];
-  out.reserve(SHORT_BULK_BYTES_MAX);
-  const { buffer } = out;
-  const from = wordsOf(u8);
-  const to = wordsOf(buffer);
-  if (from === undefined || to === undefined || (first & 0xc0) !== SHORT_STRING) return writeAny(out, u8, place);
-  const length = first & (SHORT_STRING_LIMIT - 1);
-  let { position } = out;
-  to.setInt32(position, HEADS[length]);
-  position += 4;
-  if (length >= TWO_DIGITS_FROM) to.setUint8(position++, LF);
-  copyShort(from, place + 1, to, position, length);
-  to.setInt16(position + length, CR_LF);
-  out.position = position + length + 2;
-  return place + length + 2;
+  if ((first & 0xc0) !== SHORT_STRING) return writeAny(out, u8, place);
+  const end = place + 1 + (first & (SHORT_STRING_LIMIT - 1));
+  writeBulk(out, u8, place + 1, end);
+  return end + 1;
 }
 
 /** Appends one element of any kind; returns the position after it. */

@@ -12,8 +12,8 @@
  * We write the shortest form. Other programs may not, so readers accept every form. The functions take the bytes and
  * the position of an element.
  */
-import { type Bytes, copyBytes, sameBytes, writeInteger } from '../base';
-import { Int64, readInt32, writeInt32 } from './int64';
+import { copyBytes, readInt32, sameBytes, writeInteger, type Bytes } from '../base';
+import { Int64, writeInt32 } from './int64';
 
 /** The byte after the last element. */
 export const END = 0xff;

@@ -14,8 +14,8 @@
  * sizes would be a third slower, because each step would wait for its memory. Finding one of 100 fields of 20 bytes
  * takes 0.4 µs (measured). (Redis: listpack.md by S. Sanfilippo; 7.2.)
  */
-import { Bytes, EMPTY_BUFFER, sameBytes, widen } from '../base';
-import { Int64, INT64_SPELLING_BYTES, readInt32, writeInt32 } from './int64';
+import { Bytes, EMPTY_BUFFER, readInt32, sameBytes, widen } from '../base';
+import { Int64, INT64_SPELLING_BYTES, writeInt32 } from './int64';
 import {
   backlenBytes,
   checkedElementBytes,

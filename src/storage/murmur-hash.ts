@@ -8,6 +8,7 @@
  * Source: Austin Appleby, MurmurHash2, 64-bit version for 64-bit platforms (public domain). Bytes are read in
  * little-endian order on every machine.
  */
+import { readInt32 } from '../base';
 const SEED = 0xadc83b19;
 
 /** The multiplier, 0xc6a4a7935bd1e995: its halves, and the two quarters of the lower half. */
@@ -29,8 +30,8 @@ export class MurmurHash {
     let low = Math.imul(length, M_LOW) ^ SEED;
     let at = start;
     for (; at + 8 <= end; at += 8) {
-      let wordLow = word(buffer, at);
-      let wordHigh = productHigh(wordLow, word(buffer, at + 4));
+      let wordLow = readInt32(buffer, at);
+      let wordHigh = productHigh(wordLow, readInt32(buffer, at + 4));
       wordLow = Math.imul(wordLow, M_LOW);
       wordLow ^= wordHigh >>> 15; // a shift by 47 bits: only 17 are left of the higher half
       wordHigh = productHigh(wordLow, wordHigh);
@@ -64,8 +65,4 @@ function productHigh(low: number, high: number): number {
   const middle = upper * M_LOW_LOWER + ((lower * M_LOW_LOWER) >>> 16);
   const carry = (lower * M_LOW_UPPER + (middle & 0xffff)) >>> 16;
   return (upper * M_LOW_UPPER + (middle >>> 16) + carry + Math.imul(low, M_HIGH) + Math.imul(high, M_LOW)) | 0;
-}
-
-function word(buffer: Uint8Array, at: number): number {
-  return buffer[at] | (buffer[at + 1] << 8) | (buffer[at + 2] << 16) | (buffer[at + 3] << 24);
 }

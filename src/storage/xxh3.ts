@@ -8,8 +8,7 @@
  *
  * Source: Yann Collet, xxHash specification, "XXH3 Algorithm Overview".
  */
-import { asBuffer, type Bytes } from '../base';
-import { readInt32 } from './int64';
+import { asBuffer, readInt32, type Bytes } from '../base';
 
 /** The secret that the specification defines for hashes without a secret of their own. */
 const SECRET = Buffer.from(

@@ -8,11 +8,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import * as net from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Output, Random } from '../../src/base';
 import type { Connection, ConnectionHandler } from '../../src/net';
 import { loadAddon, type Addon } from '../../src/net/native/addon';
 import { NativeNetwork } from '../../src/net/native/network';
+import { until } from '../net/until';
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 };
 const CALLS = 2000;
@@ -151,11 +151,6 @@ function detached(): Uint8Array {
   const bytes = new Uint8Array(100);
   structuredClone(bytes.buffer, { transfer: [bytes.buffer] });
   return bytes;
-}
-
-async function until(isTrue: () => boolean): Promise<void> {
-  for (const endMs = performance.now() + 20_000; !isTrue(); await sleep(0))
-    assert.ok(performance.now() < endMs, `still false: ${String(isTrue)}`);
 }
 
 /** One end of a connection. Both directions carry the pattern. */

@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Output, realTimers } from '../../src/base';
 import { connect, listen, Turn, type Address, type Connection, type ConnectionHandler } from '../../src/net';
+import { until } from './until';
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 };
 /** More than the kernel's buffers of both ends hold. */
@@ -89,11 +90,6 @@ class Scene {
     rmSync(this.folder, { recursive: true });
     for (const end of this.ends) assert.equal(end.closings.length, 1);
   }
-}
-
-async function until(isTrue: () => boolean): Promise<void> {
-  for (const endMs = performance.now() + 20_000; !isTrue(); await sleep(1))
-    assert.ok(performance.now() < endMs, `still false: ${String(isTrue)}`);
 }
 
 /** Everything up to the end of the stream. */

@@ -26,7 +26,7 @@ describe('a master with a replica that lags', () => {
     replica = new RawReplica(master);
     await replica.join();
     await say('SET k v');
-    await until(() => replica.received.includes('\nv\r\n'), 'the write');
+    await until(() => replica.received.endsWith('v\r\n'), 'the write');
   });
   afterEach(() => master.node.stop());
 

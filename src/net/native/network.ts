@@ -4,7 +4,6 @@
  * node:net opens each socket, and the addon takes it over. So names, errors and the files of unix sockets are the same
  * on both transports, and the addon parses no address.
  */
-import cluster from 'node:cluster';
 import * as net from 'node:net';
 import type { Address, Connection, ConnectionHandler, Listener } from '../connection';
 import { awaitOpening, listenerOf, pathOf, startListening, toNodeAddress, tune, type ListenOptions } from '../sockets';
@@ -29,6 +28,8 @@ export class NativeNetwork {
     options: ListenOptions,
     accept: (connection: Connection) => ConnectionHandler,
   ): Promise<Listener> {
+    // Not at the top, where every program that imports slotcache would load it.
+    const { default: cluster } = await import('node:cluster');
     const path = pathOf(address);
     const server = net.createServer({ pauseOnConnect: true }, (socket) => {
       if (path === null) tune(socket, options);

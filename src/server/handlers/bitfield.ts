@@ -7,7 +7,7 @@
  */
 import { Bytes, parseInt64, parseIntegerAt, readBits, writeBits } from '../../base';
 import type { bitmap, Handlers } from '../../commands';
-import { ENCODING_RAW, type Address } from '../../storage';
+import type { Address } from '../../storage';
 import { WRONG, type Call, type Handler } from '../call';
 import { BAD_BITFIELD_TYPE, BAD_OVERFLOW_TYPE, BIT_OFFSET_OUT_OF_RANGE, BITFIELD_RO_ONLY_GETS } from '../error-replies';
 
@@ -182,8 +182,7 @@ function writeFields(call: Call): void {
   if (record === WRONG) return;
   const { list, count, bytesWritten } = operations;
   const isLonger = record === 0 || call.stringOf(record).length < bytesWritten;
-  if (!isLonger) call.keyspace.records.setEncoding(record, ENCODING_RAW);
-  const value = isLonger ? call.strings.stretch(call.database, call.arg(1), record, bytesWritten) : call.value;
+  const value = call.strings.stretch(call.database, call.arg(1), record, bytesWritten);
   call.reply.array(count);
   let changes = 0;
   for (let i = 0; i < count; i++) {

@@ -9,7 +9,7 @@
  */
 import { countBitsBetween, findBitBetween, parseInteger, type Bytes } from '../../base';
 import type { bitmap, Handlers } from '../../commands';
-import { ENCODING_RAW, NO_EXPIRY, TYPE_STRING } from '../../storage';
+import { NO_EXPIRY, TYPE_STRING } from '../../storage';
 import { WRONG, type Call, type Handler } from '../call';
 import {
   BIT_IS_NOT_0_OR_1,
@@ -36,8 +36,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     if (record === WRONG) return;
     const at = Math.floor(offset / 8);
     const isLonger = record === 0 || at >= call.stringOf(record).length;
-    if (!isLonger) call.keyspace.records.setEncoding(record, ENCODING_RAW);
-    const { buffer, start } = isLonger ? call.strings.stretch(call.database, call.arg(1), record, at + 1) : call.value;
+    const { buffer, start } = call.strings.stretch(call.database, call.arg(1), record, at + 1);
     const shift = 7 - (offset & 7);
     const old = (buffer[start + at] >>> shift) & 1;
     if (isLonger || old !== bit) {

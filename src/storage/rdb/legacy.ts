@@ -10,8 +10,8 @@
  * if they are invalid, the functions return null and read nothing outside of them. (Redis: ziplist.c,
  * zipmap.c of 6.2.)
  */
-import { Bytes, writeInteger } from '../../base';
-import { Int64, INT64_SPELLING_BYTES, readInt32 } from '../int64';
+import { Bytes, readInt32, writeInteger } from '../../base';
+import { Int64, INT64_SPELLING_BYTES } from '../int64';
 import { ListpackBuilder } from './listpack-builder';
 
 const END = 0xff;

@@ -5,9 +5,9 @@
  * The CRC detects accidental damage, but not manipulation: a client that can send a payload can also compute
  * its CRC. Therefore the content is checked while it is read (decode.ts).
  */
-import { Bytes, type Output } from '../../base';
+import { Bytes, readInt32, type Output } from '../../base';
 import { writeBulk } from '../../resp';
-import { readInt32, writeInt32 } from '../int64';
+import { writeInt32 } from '../int64';
 import { crc64 } from './crc64';
 import {
   RDB_HASH_METADATA_EARLY,

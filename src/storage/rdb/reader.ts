@@ -9,8 +9,8 @@
  *
  * A string is valid until the second next string is read. So a name and its value can be used together.
  */
-import { Bytes, EMPTY_BUFFER, widen, writeInteger } from '../../base';
-import { Int64, readInt32 } from '../int64';
+import { Bytes, EMPTY_BUFFER, readInt32, widen, writeInteger } from '../../base';
+import { Int64 } from '../int64';
 import {
   COMPRESSED,
   EXPANSION_MAX,
