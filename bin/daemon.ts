@@ -52,9 +52,11 @@ interface CommonValues {
   readonly port?: number;
   readonly daemonize: boolean;
   readonly pidfile: string;
-  readonly 'metrics-port': number;
-  readonly 'metrics-bind': string;
-  readonly transport: Transport | 'auto';
+  /** The admin and the agent speak only HTTP, and lack these four. */
+  readonly maxclients?: number;
+  readonly 'metrics-port'?: number;
+  readonly 'metrics-bind'?: string;
+  readonly transport?: Transport | 'auto';
   readonly workers?: number;
   readonly supervised?: string;
 }
@@ -85,7 +87,8 @@ export interface Daemon<Table extends SettingsTable, N extends Node> {
   /** What --version prints. */
   readonly version: string;
   make(world: World, settings: Settings<Table>, configFile: string | null): N;
-  metrics(node: N): MetricsSource;
+  /** For a daemon with the setting `metrics-port`. */
+  metrics?(node: N): MetricsSource;
   /** Runs before the node starts to listen. */
   prepare?(world: World): Promise<void>;
   /** Logs warnings about the settings before the start. Returns a reason not to start, or null. */
@@ -189,11 +192,11 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
   else log('notice', 'Configuration loaded');
   for (const name of settings.inertInUse()) log('warning', `The setting ${name} is accepted but has no effect yet`);
   const refusal =
-    (values.port === undefined
+    (values.maxclients === undefined
       ? null
       : fitClientsToOpenFiles(settings as unknown as ListenerSettings, log, daemon.hasServers)) ??
     daemon.check?.(settings, log) ??
-    chooseTransport(values.transport, log);
+    (values.transport === undefined ? null : chooseTransport(values.transport, log));
   if (refusal !== null) {
     log('warning', refusal);
     exitWithFailure();
@@ -215,11 +218,12 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
   }
   try {
     let serve: (() => Promise<void>) | undefined;
-    if (values['metrics-port'] !== 0 && made !== null) {
+    const { 'metrics-bind': metricsHost = '', 'metrics-port': metricsPort = 0 } = values;
+    if (metricsPort !== 0 && made !== null && daemon.metrics !== undefined) {
       const { serveMetrics } = await import('./metrics-server');
       const source = daemon.metrics(made);
       const isReady = (): boolean => isListening && !isStopping && source.isReady();
-      serve = () => serveMetrics(values['metrics-bind'], values['metrics-port'], { ...source, isReady }, log);
+      serve = () => serveMetrics(metricsHost, metricsPort, { ...source, isReady }, log);
     }
     // A worker that is starting must not answer /ready for the others.
     if (workerLink === null) await serve?.();

@@ -15,8 +15,8 @@ const LAYERS: readonly (readonly string[])[] = [
   ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk'],
   ['storage', 'net', 'commands'],
   ['replication', 'acl', 'sessions', 'views'],
-  ['server', 'proxy', 'config', 'mirror'],
-  ['admin', 'agent', 'console', 'sim', 'testing'],
+  ['server', 'proxy', 'config', 'mirror', 'agent'],
+  ['admin', 'console', 'sim', 'testing'],
 
   ['the package entry'],
   ['bin'],

@@ -1,0 +1,92 @@
+/**
+ * Commands from cache-admin to the nodes of a cluster. Each call has a connection of its own.
+ */
+import { CacheError, type Timers } from '../../base';
+import { Client } from '../../net';
+import type { CommandArgument, Reply } from '../../resp';
+import { ClusterView } from '../../slots';
+import { within } from '../waiting';
+import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from './records';
+
+const GREETING_MS_MAX = 1500;
+/** A little more than a config server waits for a long change. */
+const CHANGE_MS_MAX = 65_000;
+const READ_MS_MAX = 5000;
+const CANNOT_DECIDE = /^(NOQUORUM|UNKNOWNOUTCOME)\b/;
+
+export class Control {
+  constructor(
+    private readonly timers: Timers,
+    private readonly cluster: ClusterRecord,
+  ) {}
+
+  /** Opens a connection in RESP3, logged in. The caller closes it. */
+  async connect(node: NodeRecord): Promise<Client> {
+    const { password, secret } = this.cluster;
+    const connecting = Client.connect({ host: node.address, port: node.port }, this.timers);
+    const greeted = connecting.then(async (client) => {
+      const isInternal = node.kind === 'config' || node.kind === 'server';
+      await client.command('HELLO', 3, 'AUTH', 'default', isInternal ? secret : password);
+      return client;
+    });
+    try {
+      return await within(this.timers, GREETING_MS_MAX, node.id, greeted);
+    } catch (error) {
+      void connecting.then(
+        (client) => client.close(),
+        () => undefined,
+      );
+      throw error;
+    }
+  }
+
+  /** Sends a command to one node. Maps in the reply become objects. */
+  async ask<Answer>(node: NodeRecord, words: readonly CommandArgument[], limitMs = READ_MS_MAX): Promise<Answer> {
+    const client = await this.connect(node);
+    try {
+      return plainOf(await within(this.timers, limitMs, node.id, client.command(...words))) as Answer;
+    } finally {
+      void client.close();
+    }
+  }
+
+  /** Asks the first config server that can answer. Rejects with REPLY if it refuses, otherwise with CONNECT_FAILED. */
+  read<Answer>(...words: CommandArgument[]): Promise<Answer> {
+    return this.askConfigs(words, READ_MS_MAX);
+  }
+
+  /** Like `read`. The change is applied once for each id, which has at most 64 characters. */
+  change<Answer>(id: string, ...words: CommandArgument[]): Promise<Answer> {
+    return this.askConfigs(['ONCE', id, ...words], CHANGE_MS_MAX);
+  }
+
+  async view(): Promise<ClusterView> {
+    return ClusterView.parse(await this.read('VIEW', 'GET'));
+  }
+
+  /** The data nodes that are masters now. */
+  async masters(): Promise<NodeRecord[]> {
+    const ids = (await this.view()).groups.map(({ master }) => master?.id);
+    return nodesOf(this.cluster, 'server').filter((node) => ids.includes(endpointOf(node)));
+  }
+
+  private async askConfigs<Answer>(words: readonly CommandArgument[], limitMs: number): Promise<Answer> {
+    const reasons: string[] = [];
+    for (const node of nodesOf(this.cluster, 'config')) {
+      try {
+        return await this.ask(node, words, limitMs);
+      } catch (error) {
+        if (!(error instanceof CacheError) || (error.code === 'REPLY' && !CANNOT_DECIDE.test(error.message)))
+          throw error;
+        reasons.push(error.message);
+      }
+    }
+    const message = `no config server of ${this.cluster.spec.name} can answer: ${reasons.join('; ')}`;
+    throw new CacheError('CONNECT_FAILED', message);
+  }
+}
+
+function plainOf(reply: Reply): unknown {
+  if (reply instanceof Map) return Object.fromEntries([...reply].map(([name, each]) => [String(name), plainOf(each)]));
+  return Array.isArray(reply) ? reply.map(plainOf) : reply;
+}

@@ -1,0 +1,80 @@
+/**
+ * What cache-admin stores about a cluster: what its owner asked for, and which nodes should run where.
+ *
+ * Roles and slots are not here. The config servers of the cluster decide them, and are asked each time.
+ */
+import type { NodeKind } from '../../agent';
+import { Table } from '../store';
+
+/** The contents of a cluster's YAML file. */
+export interface ClusterSpec {
+  readonly name: string;
+  /** Its nodes run only on hosts with this label. */
+  readonly business: string;
+  readonly groups: number;
+  /** Of each group. */
+  readonly replicas: number;
+  /** Of each data node, in bytes. */
+  readonly maxmemory: number;
+  readonly proxies: number;
+  /** Processes of each proxy; 0 for one without a supervisor. */
+  readonly workers: number;
+  readonly configs: number;
+  readonly balancer: 'builtin' | 'haproxy';
+  readonly balancers: number;
+  /** '' for the installation of each agent. */
+  readonly release: string;
+  /** Whether drills may run. */
+  readonly drills: boolean;
+  /** Further directives of the data nodes. */
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+export interface NodeRecord {
+  /** `<cluster>-<kind>-<number>` */
+  readonly id: string;
+  readonly kind: NodeKind;
+  /** Never used twice for a kind in a cluster. For a config server it is the id in Raft. */
+  readonly number: number;
+  /** Of a data node; otherwise 0. */
+  readonly group: number;
+  readonly host: string;
+  /** The address of the host. */
+  readonly address: string;
+  readonly port: number;
+}
+
+export interface ClusterRecord {
+  readonly spec: ClusterSpec;
+  /** Grows with each task. A plan is valid for one generation. */
+  readonly generation: number;
+  readonly createdAtMs: number;
+  readonly createdBy: string;
+  /** For clients of the proxies. */
+  readonly password: string;
+  /** For config servers and data nodes. */
+  readonly secret: string;
+  /** A node is listed from before its start until after its removal, so this also reserves its ports and memory. */
+  readonly nodes: readonly NodeRecord[];
+  /** The ids of the proxies to which the load balancers send clients. */
+  readonly bound: readonly string[];
+  /** The highest number that each kind has had. */
+  readonly lastNumbers: Readonly<Record<NodeKind, number>>;
+}
+
+export const CLUSTERS = new Table<ClusterRecord>('clusters');
+
+export function nodesOf({ nodes }: Pick<ClusterRecord, 'nodes'>, kind: NodeKind): NodeRecord[] {
+  return nodes.filter((node) => node.kind === kind);
+}
+
+/** `host:port`, as the config servers name a member. */
+export function endpointOf({ address, port }: Pick<NodeRecord, 'address' | 'port'>): string {
+  return `${address}:${port}`;
+}
+
+/** The nodes to which applications connect: the load balancers, or the proxies if there is none. */
+export function entrancesOf(cluster: ClusterRecord): NodeRecord[] {
+  const balancers = nodesOf(cluster, 'balancer');
+  return balancers.length > 0 ? balancers : nodesOf(cluster, 'proxy');
+}

@@ -1,0 +1,34 @@
+/**
+ * Problem: a request that cache-admin refuses. The API sends it as `application/problem+json` (RFC 9457).
+ */
+const STATUSES = {
+  invalid: 400,
+  unauthenticated: 401,
+  forbidden: 403,
+  'not-found': 404,
+  conflict: 409,
+  'plan-changed': 409,
+  refused: 422,
+  unplaceable: 422,
+  'too-many-attempts': 429,
+  unavailable: 503,
+} as const;
+
+export class Problem extends Error {
+  /** @param details further fields of the answer. `hints` is a list of sentences, which cachectl prints. */
+  constructor(
+    readonly code: keyof typeof STATUSES,
+    message: string,
+    readonly details: object = {},
+  ) {
+    super(message);
+  }
+
+  get status(): number {
+    return STATUSES[this.code];
+  }
+}
+
+export function notFound(what: string, name: string): never {
+  throw new Problem('not-found', `there is no ${what} '${name}'`);
+}

@@ -1,0 +1,112 @@
+/**
+ * RecordLog: a file of JSON values, one per line, each after its CRC-32 in hexadecimal.
+ *
+ * A value is durable when `append` returns. An incomplete last line is what a crash during an append leaves, so it is cut
+ * off. Damage before the last line is refused. After a failed write the state of the file is unknown, so all later
+ * writes fail too.
+ */
+import { dirname } from 'node:path';
+import { CacheError, type Files, type WritableFile } from '../base';
+import { crc32 } from '../slots';
+
+const NEWLINE = 10;
+const CRC_DIGITS = 8;
+
+export class RecordLog<Value> {
+  private file: WritableFile;
+  private failure: Error | null = null;
+
+  /** @param take gets each stored value. @throws CacheError BAD_LOG, FILE_FAILED */
+  constructor(
+    private readonly files: Files,
+    private readonly path: string,
+    take: (value: Value) => void,
+    private readonly onFailure: (error: Error) => void,
+  ) {
+    const intactBytes = readRecords(files, path, take);
+    this.file = files.append(path);
+    if (this.file.size > intactBytes) this.file.truncate(intactBytes);
+    this.file.sync();
+    files.syncDirectory(dirname(path));
+  }
+
+  get size(): number {
+    return this.file.size;
+  }
+
+  append(value: Value): void {
+    this.guarded(() => writeRecords(this.file, [value]));
+  }
+
+  /** Replaces the contents atomically. */
+  rewrite(values: readonly Value[]): void {
+    this.guarded(() => {
+      const next = this.files.create(`${this.path}.new`);
+      writeRecords(next, values);
+      next.close();
+      this.file.close();
+      this.files.rename(`${this.path}.new`, this.path);
+      this.files.syncDirectory(dirname(this.path));
+      this.file = this.files.append(this.path);
+    });
+  }
+
+  close(): void {
+    if (this.failure === null) this.file.close();
+    this.failure ??= new CacheError('CLOSED', `'${this.path}' is closed`);
+  }
+
+  private guarded(write: () => void): void {
+    if (this.failure !== null) throw this.failure;
+    try {
+      write();
+    } catch (error) {
+      this.failure = error as Error;
+      this.onFailure(this.failure);
+      throw error;
+    }
+  }
+}
+
+/** Returns the length of the intact part. A missing file is empty. @throws CacheError BAD_LOG, FILE_FAILED */
+export function readRecords<Value>(files: Files, path: string, take: (value: Value) => void): number {
+  const bytes = contentsOf(files, path);
+  let start = 0;
+  for (let line = 1; start < bytes.length; line++) {
+    const end = bytes.indexOf(NEWLINE, start);
+    const json = bytes.subarray(start + CRC_DIGITS + 1, end);
+    if (end < 0 || json.length === 0 || bytes.toString('latin1', start, start + CRC_DIGITS) !== checksumOf(json)) {
+      if (end < 0 || end === bytes.length - 1) break;
+      throw new CacheError('BAD_LOG', `'${path}' is damaged in line ${line}, at offset ${start}`);
+    }
+    take(JSON.parse(json.toString()) as Value);
+    start = end + 1;
+  }
+  return start;
+}
+
+function contentsOf(files: Files, path: string): Buffer {
+  if (files.size(path) === null) return Buffer.alloc(0);
+  const file = files.open(path);
+  try {
+    const bytes = Buffer.alloc(file.size);
+    for (let at = 0, count = 1; at < bytes.length && count > 0; at += count)
+      count = file.read(bytes, at, bytes.length, at);
+    return bytes;
+  } finally {
+    file.close();
+  }
+}
+
+function writeRecords(file: WritableFile, values: readonly unknown[]): void {
+  for (const value of values) {
+    const json = JSON.stringify(value);
+    const line = Buffer.from(`${checksumOf(Buffer.from(json))} ${json}\n`);
+    file.write(line, 0, line.length);
+  }
+  file.sync();
+}
+
+function checksumOf(bytes: Uint8Array): string {
+  return (crc32(bytes, 0, bytes.length) >>> 0).toString(16).padStart(CRC_DIGITS, '0');
+}

@@ -1,0 +1,30 @@
+/**
+ * The settings of cache-admin.
+ */
+import { daemonSettings, integer, Settings, text } from '../base';
+
+const { daemonize, logfile, loglevel, pidfile } = daemonSettings();
+
+const table = {
+  port: integer(6399, { max: 65_535, immutable: true, does: 'HTTP port for cachectl, agents and Prometheus.' }),
+  bind: text('127.0.0.1', { immutable: true, does: 'Address to listen on.' }),
+  'tls-cert-file': text('', { immutable: true, does: 'Certificate, PEM. With it the port speaks HTTPS.' }),
+  'tls-key-file': text('', { immutable: true, does: 'Private key of the certificate, PEM.' }),
+  'first-port': integer(16_000, {
+    min: 1024,
+    max: 52_000,
+    immutable: true,
+    does: 'Nodes get ports from this one to 13,499 above it.',
+  }),
+  dir: text('.', { immutable: true, does: 'Directory for the state, the audit log and backups.' }),
+  daemonize,
+  pidfile,
+  loglevel,
+  logfile,
+} as const;
+
+export type AdminSettings = Settings<typeof table>;
+
+export function adminSettings(): AdminSettings {
+  return new Settings(table);
+}

@@ -1,0 +1,24 @@
+/**
+ * agent: the daemon on each host that runs nodes for cache-admin, and the protocol between the two.
+ */
+export {
+  AGENT_PATHS,
+  NAME_PATTERN,
+  NODE_KINDS,
+  NODE_STATES,
+  POLL_MS,
+  type AgentCommand,
+  type AgentCommands,
+  type Backend,
+  type BalancerSpec,
+  type CommandOutcome,
+  type Fault,
+  type HostIdentity,
+  type HostReport,
+  type JoinRequest,
+  type NodeKind,
+  type NodeSpec,
+  type NodeStatus,
+  type PollAnswer,
+  type PollRequest,
+} from './protocol';

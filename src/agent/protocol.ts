@@ -1,0 +1,163 @@
+/**
+ * The protocol between cache-agent and cache-admin: JSON over HTTP, on connections that the agent opens.
+ *
+ * An agent joins once, and then polls without end. A poll carries the state of the host. The admin answers as soon as it
+ * has a command, or after POLL_MS. The agent posts the outcome of each command separately, until the admin accepts it.
+ *
+ * The admin repeats a command in each answer until a poll lists its id under `working` or its outcome arrives, and again
+ * after a restart of either side. So every command may arrive twice, and must then have its effect once.
+ *
+ * Except for joining, requests have the header `Authorization: Bearer <key>`.
+ */
+
+export const AGENT_PATHS = { join: '/agent/join', poll: '/agent/poll', outcome: '/agent/outcome' } as const;
+export const POLL_MS = 2000;
+/** Names of hosts, zones, businesses, clusters and nodes. They become parts of paths and of configuration files. */
+export const NAME_PATTERN = /^[a-z0-9][a-z0-9-]{0,62}$/;
+
+export const NODE_KINDS = ['config', 'server', 'proxy', 'balancer'] as const;
+export type NodeKind = (typeof NODE_KINDS)[number];
+
+/** A proxy behind a load balancer. */
+export interface Backend {
+  /** The id of its node. */
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+  /** Answers GET /ready: 200 if it serves, 404 while it drains. */
+  readonly checkPort: number;
+}
+
+export interface BalancerSpec {
+  readonly engine: 'builtin' | 'haproxy';
+  readonly backends: readonly Backend[];
+}
+
+/** Everything that an agent needs to run one daemon. */
+export interface NodeSpec {
+  readonly id: string;
+  readonly kind: NodeKind;
+  readonly port: number;
+  /** Serves /metrics and /ready, on the address of the host. */
+  readonly metricsPort: number;
+  /** One of `HostReport.releases`; '' for the installation of the agent itself. */
+  readonly release: string;
+  /** The memory that placement has reserved for it. */
+  readonly chargeBytes: number;
+  /**
+   * Directives of its configuration file, each with its words. The agent adds `bind`, `port`, `dir`, `metrics-bind` and
+   * `metrics-port`. It also reads `requirepass`, `config-servers` and `config-password` here.
+   */
+  readonly settings: Readonly<Record<string, readonly string[]>>;
+  /** Only for the kind `balancer`, which has no settings. */
+  readonly balancer?: BalancerSpec;
+}
+
+/** What a drill does to a node. */
+export type Fault =
+  /** SIGKILL. The node is not restarted until the fault ends. */
+  | { readonly kind: 'kill' }
+  /** SIGKILL. The node is restarted as after any crash. */
+  | { readonly kind: 'crash' }
+  | { readonly kind: 'freeze' }
+  /** Nothing passes on the connections that the node has opened, or opens, to these addresses. */
+  | { readonly kind: 'partition'; readonly addresses: readonly string[] }
+  | { readonly kind: 'disk-full' };
+
+/** For each command: its fields, and its result. */
+export interface AgentCommands {
+  /**
+   * Stores the spec, and starts the node unless it runs. A running node gets changed settings or backends without a
+   * restart; a changed release waits for the next start. Ends when the node accepts connections.
+   */
+  ensure: [{ readonly spec: NodeSpec }, null];
+  /** Stores the spec, stops the node as `stop` does, and starts it. Once for each command id. */
+  restart: [{ readonly spec: NodeSpec }, null];
+  /** Ends the node cleanly; a proxy drains first. It stays stopped until `ensure`. An unknown node is no error. */
+  stop: [{ readonly node: string }, null];
+  /** Ends the node at once and deletes its directory. An unknown node is no error. */
+  remove: [{ readonly node: string }, null];
+  /** Returns those of the ports on which the host's address cannot listen. */
+  'busy-ports': [{ readonly ports: readonly number[] }, number[]];
+  /** Returns the last lines of the node's log. */
+  log: [{ readonly node: string; readonly lines: number }, string];
+  /** Returns the text of /metrics under the name '', and that of /probe under the id of each node. */
+  scrape: [object, Record<string, string>];
+  /** Begins a fault, once for each drill. The agent ends it after `durationMs`, also after a restart of its own. */
+  'begin-fault': [
+    { readonly drill: string; readonly nodes: readonly string[]; readonly fault: Fault; readonly durationMs: number },
+    null,
+  ];
+  /** Ends the faults of a drill. A `begin-fault` of that drill that arrives later does nothing. */
+  'end-fault': [{ readonly drill: string }, null];
+}
+
+export type AgentCommand<Does extends keyof AgentCommands = keyof AgentCommands> = {
+  [Each in Does]: { readonly does: Each } & AgentCommands[Each][0];
+}[Does];
+
+/** `restarting`: it has ended and waits for its next start. `crashloop`: it has ended too often, and needs `ensure`. */
+export const NODE_STATES = ['starting', 'running', 'restarting', 'crashloop', 'stopped'] as const;
+
+export interface NodeStatus {
+  readonly id: string;
+  readonly state: (typeof NODE_STATES)[number];
+  /** 0 if there is no process. */
+  readonly pid: number;
+  /** Starts after an end that no command caused. */
+  readonly restarts: number;
+  readonly residentBytes: number;
+}
+
+export interface HostReport {
+  /** Where the nodes listen, and the agent's own HTTP port there. */
+  readonly address: string;
+  readonly port: number;
+  readonly version: string;
+  /** Other installed versions of slotcache. */
+  readonly releases: readonly string[];
+  readonly hasHaproxy: boolean;
+  /** The capacity is declared, and only the agent's nodes count as load. */
+  readonly isSimulated: boolean;
+  readonly memoryBytes: number;
+  readonly usedBytes: number;
+  readonly cores: number;
+  /** Shares from 0 to 1. */
+  readonly cpuBusy: number;
+  readonly networkBusy: number;
+  /** The lowest port that the system gives to outgoing connections. */
+  readonly firstEphemeralPort: number;
+  readonly nodes: readonly NodeStatus[];
+}
+
+/** The agent makes the key, and stores it before it sends it. So a join can be repeated. */
+export interface JoinRequest {
+  readonly token: string;
+  readonly key: string;
+}
+
+export interface HostIdentity {
+  readonly name: string;
+  readonly zone: string;
+  readonly business: string;
+}
+
+export interface PollRequest {
+  readonly report: HostReport;
+  /** Ids of commands that have arrived, and whose outcomes the admin has not accepted yet. */
+  readonly working: readonly string[];
+  /** The last `auditHead` that the agent has stored; '' at first. */
+  readonly auditHead: string;
+}
+
+export interface PollAnswer {
+  /** Grows with each start of the admin. The agent refuses commands of an epoch below the highest that it has seen. */
+  readonly epoch: number;
+  readonly host: HostIdentity;
+  readonly commands: readonly { readonly id: string; readonly command: AgentCommand }[];
+  /** The end of the audit log. Agents keep it, so that a log that was cut or rewritten is noticed. */
+  readonly auditHead: string;
+}
+
+export type CommandOutcome =
+  { readonly id: string; readonly result: unknown } | { readonly id: string; readonly error: string };
