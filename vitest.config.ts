@@ -6,7 +6,7 @@ const setupFiles = ['test/property-seed.ts', 'test/transport-choice.ts'];
 
 /** `npm run test:slow` runs these, one at a time. `npm test` runs all others, and must take less than ten minutes. */
 const SLOW = [
-  'test/{installed,oracle,peers}/**/*.test.ts',
+  'test/{installed,oracle,peers,platform}/**/*.test.ts',
   'test/**/*-{drill,fuzz}.test.ts',
   'test/bin/{access,background,cache-config,cache-server,metrics,npm-start,users}.test.ts',
   'test/clients/{cluster,script}-packages.test.ts',
