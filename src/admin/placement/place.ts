@@ -1,0 +1,66 @@
+/**
+ * The planner: a host for each wanted node, with reasons and alternates, or a refusal with reasons and hints.
+ */
+import { hintsFor } from './hints';
+import type { PlacementRequest, WantedNode } from './layout';
+import { partsOf, scoreOf } from './rules';
+import { Search, type DeadEnd } from './search';
+
+const STEPS_MAX = 1_000_000;
+const ALTERNATES_MAX = 3;
+const IMPROVEMENT_ROUNDS = 3;
+
+/** Scores and alternates hold with all other nodes where the plan has them. */
+export interface Placement {
+  readonly node: string;
+  readonly host: string;
+  /** From 0 to 100. */
+  readonly score: number;
+  /** Each from 0 to 1. */
+  readonly parts: Record<string, number>;
+  readonly alternates: { readonly host: string; readonly score: number }[];
+}
+
+export interface PlacementRefusal extends DeadEnd {
+  /** The number of hosts. */
+  readonly evaluated: number;
+  /** Each of these changes alone makes the request fit. */
+  readonly hints: string[];
+}
+
+/** Placements are in the order of `wanted`. The search is bounded, so it can miss a plan that barely fits on many hosts. */
+export function place(request: PlacementRequest): { placements: Placement[] } | { refusal: PlacementRefusal } {
+  const search = new Search(request);
+  if (!search.run(STEPS_MAX)) {
+    return { refusal: { ...search.deadEnd, evaluated: request.hosts.length, hints: hintsFor(request) } };
+  }
+  // An early choice did not know the later ones, and a restart chose with noise.
+  for (let round = 0; round < IMPROVEMENT_ROUNDS; round++) for (const node of request.wanted) improve(search, node);
+  return { placements: request.wanted.map((node) => explain(search, node)) };
+}
+
+function improve(search: Search, node: WantedNode): void {
+  const site = search.plan.get(node)!;
+  search.takeBack(node);
+  const [best] = search.choices(node);
+  search.put(node, best.score > scoreOf(node, site) ? best.site : site);
+}
+
+function explain(search: Search, node: WantedNode): Placement {
+  const site = search.plan.get(node)!;
+  search.takeBack(node);
+  const others = search.choices(node).filter((choice) => choice.site !== site);
+  const placement = {
+    node: node.id,
+    host: site.host.name,
+    score: Math.round(scoreOf(node, site)),
+    parts: Object.fromEntries(
+      Object.entries(partsOf(node, site)).map(([name, part]) => [name, Math.round(part * 100) / 100]),
+    ),
+    alternates: others
+      .slice(0, ALTERNATES_MAX)
+      .map((choice) => ({ host: choice.site.host.name, score: Math.round(choice.score) })),
+  };
+  search.put(node, site);
+  return placement;
+}
