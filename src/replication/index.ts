@@ -10,6 +10,7 @@ export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET, NO_STREAM } from './history';
 export { Handshake, OBSERVER, type HandshakeEnd, type Introduction } from './handshake';
 export { type Connect } from './link-attempt';
+export { LinkLine } from './link-line';
 export { MasterLink, type LinkState, type LinkUser } from './master-link';
 export {
   ANNOUNCED_VERSION,

@@ -1,0 +1,127 @@
+/**
+ * Copies a snapshot of a data node into a file. It asks as a replica that wants only the RDB, like `redis-cli --rdb`.
+ *
+ * The file gets its name only when it is complete and on disk.
+ */
+import { createHash } from 'node:crypto';
+import { connect, type Socket } from 'node:net';
+import { dirname } from 'node:path';
+import { CacheError, type World, type WritableFile } from '../../base';
+import { addressText } from '../../net';
+import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../replication';
+import { encodeCommand } from '../../resp';
+import { within } from '../waiting';
+
+/** A node that prepares its snapshot sends an empty line each second. */
+const SILENCE_MS_MAX = 30_000;
+
+interface Source {
+  readonly host: string;
+  readonly port: number;
+  /** '' for none. */
+  readonly password: string;
+}
+
+/** Replaces the file at `path`. If it rejects, it has written nothing there. */
+export async function fetchRdb(
+  world: World,
+  source: Source,
+  path: string,
+  signal: AbortSignal,
+): Promise<{ bytes: number; sha256: string }> {
+  const { files } = world;
+  // The name is fixed, so that the next attempt replaces what a crash has left.
+  const temporary = `${path}.part`;
+  signal.throwIfAborted();
+  try {
+    const result = await save(snapshotOf(world, source, signal), files.create(temporary));
+    await later((done) => files.renameLater(temporary, path, done));
+    await later((done) => files.syncDirectoryLater(dirname(path), done));
+    return result;
+  } catch (error) {
+    await new Promise((done) => files.removeLater(temporary, done));
+    signal.throwIfAborted();
+    throw error;
+  }
+}
+
+async function save(pieces: AsyncIterable<Uint8Array>, file: WritableFile): Promise<{ bytes: number; sha256: string }> {
+  const hash = createHash('sha256');
+  try {
+    for await (const piece of pieces) {
+      hash.update(piece);
+      await later((done) => file.writeLater(piece, done));
+    }
+    await later((done) => file.syncLater(done));
+    return { bytes: file.size, sha256: hash.digest('hex') };
+  } finally {
+    file.close();
+  }
+}
+
+async function* snapshotOf(world: World, source: Source, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  const node = new Dialogue(world, source, signal);
+  try {
+    if (source.password !== '') await node.ask('AUTH', source.password);
+    await node.ask('REPLCONF', 'capa', 'eof', 'capa', SAME_VERSION, 'capa', OBSERVER, 'rdb-only', '1');
+    const transfer = Transfer.of(await node.ask('SYNC'));
+    if (transfer === null) throw new CacheError('PROTOCOL', `${node.name} did not announce a snapshot`);
+    while (!transfer.isWhole) {
+      const bytes = await node.read();
+      const pieces: Uint8Array[] = [];
+      transfer.receive(bytes, 0, bytes.length, (buffer, start, end) => pieces.push(buffer.subarray(start, end)));
+      yield* pieces;
+    }
+  } finally {
+    node.socket.destroy();
+  }
+}
+
+/** A connection that reads only on demand, so a slow disk slows the sender. */
+class Dialogue {
+  readonly name: string;
+  readonly socket: Socket;
+  private readonly chunks: AsyncIterator<Buffer>;
+  private unread: Buffer | null = null;
+
+  constructor(
+    private readonly world: World,
+    { host, port }: Source,
+    signal: AbortSignal,
+  ) {
+    this.name = addressText({ host, port });
+    this.socket = connect({ host, port, signal });
+    this.chunks = this.socket[Symbol.asyncIterator]();
+  }
+
+  /** Returns the first line of the reply. */
+  async ask(...command: string[]): Promise<string> {
+    this.socket.write(encodeCommand(command));
+    const line = new LinkLine();
+    while (line.text === '') {
+      const bytes = await this.read();
+      const end = line.read(bytes, 0, bytes.length);
+      if (line.isTooLong) throw new CacheError('PROTOCOL', `${this.name} does not answer like a data node`);
+      if (end >= 0 && end < bytes.length) this.unread = bytes.subarray(end);
+    }
+    if (!line.text.startsWith('-')) return line.text;
+    throw new CacheError('REPLY', `${this.name} refused ${command[0]}: ${line.text.slice(1)}`);
+  }
+
+  async read(): Promise<Buffer> {
+    const { name, unread } = this;
+    this.unread = null;
+    if (unread !== null) return unread;
+    const arrival = this.chunks.next().catch((cause: Error) => {
+      throw new CacheError('CLOSED', `the connection to ${name} failed: ${cause.message}`, { cause });
+    });
+    const next = await within(this.world.timers, SILENCE_MS_MAX, name, arrival);
+    if (next.done === true)
+      throw new CacheError('CLOSED', `${name} closed the connection before the end of the snapshot`);
+    return next.value;
+  }
+}
+
+function later(start: (done: (error: Error | null) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => start((error) => (error === null ? resolve() : reject(error))));
+}
