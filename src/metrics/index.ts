@@ -22,3 +22,4 @@ export { Rate, RATE_SAMPLE_EVERY_MS } from './rate';
 export { LatencyWindow, type MetricsSource, type Sample } from './samples';
 export { TrafficStatistics } from './traffic';
 export { Stopwatch } from './stopwatch';
+export { metricsText } from './text';
