@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url';
 
 const PROGRAMS = new Map([
-  ...['server', 'proxy', 'config', 'mirror'].map((name) => [name, `cache-${name}`] as const),
+  ...['server', 'proxy', 'config', 'mirror', 'agent'].map((name) => [name, `cache-${name}`] as const),
   ['ctl', 'cachectl'],
 ]);
 

@@ -1,6 +1,7 @@
 /**
  * agent: the daemon on each host that runs nodes for cache-admin, and the protocol between the two.
  */
+export { AgentNode } from './agent-node';
 export {
   AGENT_PATHS,
   NAME_PATTERN,
@@ -22,3 +23,4 @@ export {
   type PollAnswer,
   type PollRequest,
 } from './protocol';
+export { agentSettings, type AgentSettings } from './settings';

@@ -1,0 +1,182 @@
+/**
+ * AdminLink: the agent's end of the protocol. It joins, polls, hands commands on, and delivers their outcomes.
+ */
+import { randomBytes } from 'node:crypto';
+import { CacheError, type World } from '../base';
+import { AdminRefusal, type AdminClient } from './admin-client';
+import {
+  AGENT_PATHS,
+  type AgentCommand,
+  type CommandOutcome,
+  type HostIdentity,
+  type HostReport,
+  type JoinRequest,
+  type PollAnswer,
+  type PollRequest,
+} from './protocol';
+import { readState, writeState } from './state-files';
+import { pause } from './waiting';
+
+export interface LinkHost {
+  report(): HostReport;
+  execute(id: string, command: AgentCommand): Promise<unknown>;
+}
+
+interface LinkRecord {
+  readonly key: string;
+  /** Null until the agent has joined. */
+  readonly identity: HostIdentity | null;
+  readonly epoch: number;
+  readonly auditHead: string;
+}
+
+const RETRY_MS = 250;
+/** Between polls that bring nothing new, in case the admin does not hold them. */
+const REST_MS = 20;
+/** Statuses of 4xx that ask for another try. */
+const TRANSIENT = [408, 429];
+
+export class AdminLink {
+  /** When the admin has last answered a poll, on the monotonic clock; at first the start of the agent. */
+  answeredMs: number;
+  private record: LinkRecord;
+  private readonly working = new Set<string>();
+  private trouble: string | null = null;
+  private isStopped = false;
+  private abandonPoll = (): void => {};
+
+  /** @throws CacheError BAD_SETTING, FILE_FAILED */
+  constructor(
+    private readonly world: World,
+    private readonly path: string,
+    private readonly client: AdminClient,
+    private readonly token: string,
+    private readonly host: LinkHost,
+  ) {
+    const stored = readState<LinkRecord>(world.files, path);
+    this.record = stored ?? { key: randomBytes(32).toString('base64url'), identity: null, epoch: 0, auditHead: '' };
+    this.answeredMs = world.clock.monotonicMs();
+    if (this.identity === null && token === '') {
+      throw new CacheError('BAD_SETTING', 'this host has not joined yet: set join-token to a token from the admin');
+    }
+    if (stored === null) writeState(world.files, path, this.record);
+  }
+
+  get identity(): HostIdentity | null {
+    return this.record.identity;
+  }
+
+  /** Resolves after `stop`. Rejects if the admin refuses the join. */
+  async run(): Promise<void> {
+    while (!this.isStopped) {
+      try {
+        await (this.identity === null ? this.join() : this.poll());
+      } catch (error) {
+        if (this.identity === null && isFinal(error)) throw error;
+        this.complain(error as Error);
+        await pause(this.world.timers, RETRY_MS);
+      }
+    }
+  }
+
+  /** Replaces the poll that waits, so that the admin gets a new report. It repeats the commands of the old poll. */
+  reportNow(): void {
+    this.abandonPoll();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.abandonPoll();
+    this.client.close();
+  }
+
+  private async join(): Promise<void> {
+    const request: JoinRequest = { token: this.token, key: this.record.key };
+    const identity = identityOf(JSON.parse(await this.client.post(AGENT_PATHS.join, null, request)) as HostIdentity);
+    this.update({ identity });
+    this.world.log('notice', `Joined as host ${identity.name} in zone ${identity.zone}`);
+  }
+
+  private async poll(): Promise<void> {
+    const { clock, log, timers } = this.world;
+    const { key, auditHead } = this.record;
+    const request: PollRequest = { report: this.host.report(), working: [...this.working], auditHead };
+    const text = await new Promise<string | null>((resolve, reject) => {
+      this.abandonPoll = () => resolve(null);
+      this.client.post(AGENT_PATHS.poll, key, request).then(resolve, reject);
+    });
+    if (text === null) return;
+    const answer = answerOf(text);
+    if (this.trouble !== null) log('notice', 'The admin answers again');
+    this.trouble = null;
+    this.answeredMs = clock.monotonicMs();
+    const isStale = answer.epoch < this.record.epoch;
+    if (!isStale) this.update({ epoch: answer.epoch, identity: identityOf(answer.host), auditHead: answer.auditHead });
+    const { size } = this.working;
+    for (const { id, command } of answer.commands) {
+      if (this.working.has(id)) continue;
+      this.working.add(id);
+      const refusal = `stale epoch ${answer.epoch}: this agent has seen an admin of epoch ${this.record.epoch}`;
+      void this.deliver(id, isStale ? Promise.reject(new Error(refusal)) : this.host.execute(id, command));
+    }
+    if (this.working.size === size) await pause(timers, REST_MS);
+  }
+
+  private async deliver(id: string, work: Promise<unknown>): Promise<void> {
+    let outcome: CommandOutcome = await work.then(
+      (result) => ({ id, result: result ?? null }),
+      (error: Error) => ({ id, error: error.message }),
+    );
+    while (!this.isStopped) {
+      try {
+        await this.client.post(AGENT_PATHS.outcome, this.record.key, outcome);
+        break;
+      } catch (error) {
+        const isTooLarge = error instanceof AdminRefusal && error.status === 413;
+        if (isTooLarge) outcome = { id, error: 'the result is too large for the admin' };
+        await pause(this.world.timers, RETRY_MS);
+      }
+    }
+    this.working.delete(id);
+  }
+
+  /** A full disk must not keep commands away: `remove` may be what frees it. */
+  private update(changes: Partial<LinkRecord>): void {
+    const record = { ...this.record, ...changes };
+    if (JSON.stringify(record) === JSON.stringify(this.record)) return;
+    this.record = record;
+    try {
+      writeState(this.world.files, this.path, record);
+    } catch (error) {
+      this.world.log('warning', (error as Error).message);
+    }
+  }
+
+  /** Logs an outage once, and again if it becomes a refusal. */
+  private complain(error: Error): void {
+    const trouble = error instanceof AdminRefusal ? 'refuses this agent' : 'cannot be reached';
+    if (trouble === this.trouble || this.isStopped) return;
+    this.trouble = trouble;
+    const reason = error.message || (error as NodeJS.ErrnoException).code;
+    this.world.log('warning', `The admin at ${this.client.url} ${trouble}: ${reason}. The agent keeps trying.`);
+  }
+}
+
+function isFinal(error: unknown): boolean {
+  return (
+    error instanceof AdminRefusal && error.status >= 400 && error.status < 500 && !TRANSIENT.includes(error.status)
+  );
+}
+
+function identityOf({ name, zone, business }: HostIdentity): HostIdentity {
+  if ([name, zone, business].every((text) => typeof text === 'string')) return { name, zone, business };
+  throw new CacheError('BAD_MESSAGE', 'the answer names no host');
+}
+
+function answerOf(text: string): PollAnswer {
+  const answer = JSON.parse(text) as PollAnswer;
+  const { epoch, auditHead, commands } = answer;
+  const hasIds = Array.isArray(commands) && commands.every(({ id }) => typeof id === 'string');
+  if (Number.isSafeInteger(epoch) && typeof auditHead === 'string' && hasIds) return answer;
+  throw new CacheError('BAD_MESSAGE', 'the answer is not that of a poll');
+}

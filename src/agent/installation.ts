@@ -1,0 +1,75 @@
+/**
+ * Installation: the programs of this host, and the command that starts a node with them.
+ */
+import { join } from 'node:path';
+import { CacheError, type World } from '../base';
+import { balancerCommand, syncBackends, type BalancerNode } from './balancers';
+import { configurationText } from './node-settings';
+import type { NodeSpec } from './protocol';
+import { replaceFile } from './state-files';
+
+export interface Programs {
+  /** The executable of Node. */
+  readonly nodePath: string;
+  /** dist/bin of the agent's own package. */
+  readonly programs: string;
+}
+
+export class Installation {
+  constructor(
+    private readonly world: World,
+    readonly address: string,
+    readonly directory: string,
+    private readonly own: Programs,
+    readonly haproxy: string | null,
+  ) {}
+
+  directoryOf(node: string): string {
+    return join(this.directory, 'nodes', node);
+  }
+
+  releases(): string[] {
+    return this.world.files.list(join(this.directory, 'releases')).filter((name) => {
+      try {
+        return this.world.files.size(join(this.programsOf(name), 'cache-server.js')) !== null;
+      } catch {
+        return false;
+      }
+    });
+  }
+
+  /** @throws CacheError BAD_SETTING if a program of the node is missing */
+  check({ release, balancer }: NodeSpec): void {
+    if (release !== '' && !this.releases().includes(release)) {
+      throw new CacheError('BAD_SETTING', `the release ${JSON.stringify(release)} is not installed`);
+    }
+    if (balancer?.engine === 'haproxy' && this.haproxy === null) {
+      throw new CacheError('BAD_SETTING', 'HAProxy is not installed');
+    }
+  }
+
+  /** Writes the configuration file of a node, and returns the command that starts it. */
+  configure(spec: NodeSpec): string[] {
+    if (spec.kind === 'balancer') return balancerCommand(this.balancerOf(spec));
+    const directory = this.directoryOf(spec.id);
+    const path = join(directory, 'node.conf');
+    replaceFile(this.world.files, path, configurationText(spec, this.address, directory));
+    return [this.own.nodePath, join(this.programsOf(spec.release), `cache-${spec.kind}.js`), path];
+  }
+
+  syncBackends(spec: NodeSpec): Promise<void> {
+    return syncBackends(this.balancerOf(spec));
+  }
+
+  private balancerOf(spec: NodeSpec): BalancerNode {
+    const { world, address, haproxy, own } = this;
+    const [directory, programs] = [this.directoryOf(spec.id), this.programsOf(spec.release)];
+    return { world, spec, address, directory, nodePath: own.nodePath, programs, haproxy };
+  }
+
+  private programsOf(release: string): string {
+    return release === ''
+      ? this.own.programs
+      : join(this.directory, 'releases', release, 'node_modules/slotcache/dist/bin');
+  }
+}

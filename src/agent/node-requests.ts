@@ -1,0 +1,72 @@
+/**
+ * What the agent says to daemons over TCP.
+ */
+import { connect, createServer } from 'node:net';
+import { CacheError, type Timers } from '../base';
+import { addressOf, Client, type Address } from '../net';
+import { settingOf } from './node-settings';
+import type { NodeSpec } from './protocol';
+
+const CONNECT_MS_MAX = 1000;
+const REPLY_MS_MAX = 10_000;
+const NOT_AT_RUN_TIME = /argument '(.+)'\) - can't set (?:immutable|protected) config/;
+
+export function acceptsConnections(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: CONNECT_MS_MAX });
+    const settle = (accepts: boolean) => (): void => {
+      socket.destroy();
+      resolve(accepts);
+    };
+    socket.on('connect', settle(true)).on('error', settle(false)).on('timeout', settle(false));
+  });
+}
+
+export function canListen(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy());
+    server.on('error', () => resolve(false)).listen(port, host, () => server.close(() => resolve(true)));
+  });
+}
+
+/** Tells the config servers of a data node that this run of it is over. If they miss it, its lease lapses as usual. */
+export function attestEnd(timers: Timers, spec: NodeSpec, runId: string): void {
+  for (const address of settingOf(spec, 'config-servers').split(' ').filter(Boolean)) {
+    ask(timers, addressOf(address), [settingOf(spec, 'config-password')], ['NODE', 'ENDED', runId]).catch(() => {});
+  }
+}
+
+/** Sets all or none, apart from those that can only be set at a start. */
+export async function changeSettings(
+  timers: Timers,
+  address: Address,
+  passwords: readonly string[],
+  changes: readonly (readonly [name: string, value: string])[],
+): Promise<void> {
+  if (changes.length === 0) return;
+  try {
+    await ask(timers, address, passwords, ['CONFIG', 'SET', ...changes.flat()]);
+  } catch (error) {
+    const immutable = NOT_AT_RUN_TIME.exec((error as Error).message)?.[1];
+    const others = changes.filter(([name]) => name !== immutable);
+    if (others.length === changes.length) throw error;
+    await changeSettings(timers, address, passwords, others);
+  }
+}
+
+/** One of the passwords must be right. */
+export function logins(passwords: readonly string[]): string[][] {
+  return [...new Set(passwords)].filter((password) => password !== '').map((password) => ['AUTH', password]);
+}
+
+async function ask(timers: Timers, address: Address, passwords: readonly string[], command: string[]): Promise<void> {
+  const client = await Client.connect(address, timers);
+  const cancel = timers.after(REPLY_MS_MAX, () => void client.close());
+  try {
+    const reply = (await client.pipeline([...logins(passwords), command])).at(-1);
+    if (reply instanceof CacheError) throw reply;
+  } finally {
+    cancel();
+    void client.close();
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * The settings of a node: its configuration file, and what differs between two specs.
+ */
+import { quote } from '../base';
+import type { NodeSpec } from './protocol';
+
+/** The agent sets these, or relies on their defaults. */
+export const RESERVED_DIRECTIVES = 'bind port dir metrics-bind metrics-port daemonize logfile include'.split(' ');
+
+export function configurationText(spec: NodeSpec, address: string, directory: string): string {
+  const directives = {
+    ...spec.settings,
+    bind: [address],
+    port: [String(spec.port)],
+    dir: [directory],
+    'metrics-bind': [address],
+    'metrics-port': [String(spec.metricsPort)],
+  };
+  const lines = Object.entries(directives).map(
+    ([name, words]) => `${name} ${words.map((word) => quote(Buffer.from(word))).join(' ') || '""'}\n`,
+  );
+  return `# Written by cache-agent, which overwrites changes.\n${lines.join('')}`;
+}
+
+/** The value as CONFIG SET takes it; '' if the spec has none. */
+export function settingOf(spec: NodeSpec, name: string): string {
+  return Object.hasOwn(spec.settings, name) ? spec.settings[name].join(' ') : '';
+}
+
+/** New and changed directives with their values. */
+export function changedSettings(before: NodeSpec, after: NodeSpec): [name: string, value: string][] {
+  return Object.keys(after.settings)
+    .filter((name) => !Object.hasOwn(before.settings, name) || settingOf(before, name) !== settingOf(after, name))
+    .map((name) => [name, settingOf(after, name)]);
+}
+
+/** Whether the agent reaches the process of either spec in the same way. */
+export function haveSameShape(one: NodeSpec, other: NodeSpec): boolean {
+  const shapeOf = ({ kind, port, metricsPort, balancer }: NodeSpec): string =>
+    [kind, port, metricsPort, balancer?.engine].join();
+  return shapeOf(one) === shapeOf(other);
+}

@@ -1,0 +1,269 @@
+/**
+ * SupervisedNode: one node of this host, through all its runs and through restarts of the agent.
+ *
+ * A command first stores what shall be in node.json, and then calls `converge`, which ends and starts processes until
+ * that is so. A new agent calls `converge` too. So a command that is interrupted or repeated has its effect once.
+ *
+ * The asynchronous methods must run in the node's queue.
+ */
+import { dirname, join } from 'node:path';
+import type { World } from '../base';
+import { backOffMs, FIRST_DELAY_MS, isCrashLoop, withEnd } from './back-off';
+import type { Installation } from './installation';
+import { causeInLog, lastLines, trimLog } from './node-log';
+import { NodeProcess, type ProcessRecord } from './node-process';
+import { acceptsConnections, attestEnd, changeSettings } from './node-requests';
+import { changedSettings, haveSameShape, settingOf } from './node-settings';
+import { findProcess, hasEnded, startDetached } from './processes';
+import type { NodeSpec, NodeStatus } from './protocol';
+import { readState, writeState } from './state-files';
+import type { Queues } from './waiting';
+
+export interface NodeHost {
+  readonly world: World;
+  readonly installation: Installation;
+  readonly queues: Queues;
+  /** The fault of a drill that kills this node, or has killed its current process. */
+  killingFault(node: SupervisedNode): 'kill' | 'crash' | null;
+  /** The status of a node has changed. */
+  changed(): void;
+}
+
+interface NodeRecord {
+  readonly spec: NodeSpec;
+  readonly shouldRun: boolean;
+  readonly run: ProcessRecord | null;
+  /** Ids of the last `restart` commands. */
+  readonly restartIds: readonly string[];
+  readonly endsAtMs: readonly number[];
+  readonly restarts: number;
+  /** The next start counts as a restart. */
+  readonly hasCrashed: boolean;
+}
+
+const RESTART_IDS_MAX = 32;
+
+export class SupervisedNode {
+  current: NodeProcess | null = null;
+  readonly directory: string;
+  private readonly world: World;
+  private readonly logPath: string;
+  private isReleased = false;
+  private cancelStart = (): void => {};
+
+  private constructor(
+    private readonly host: NodeHost,
+    private record: NodeRecord,
+  ) {
+    this.world = host.world;
+    this.directory = host.installation.directoryOf(record.spec.id);
+    this.logPath = join(this.directory, 'node.log');
+  }
+
+  static create(host: NodeHost, spec: NodeSpec): SupervisedNode {
+    const record = { spec, shouldRun: false, run: null, restartIds: [], endsAtMs: [], restarts: 0, hasCrashed: false };
+    const node = new SupervisedNode(host, record);
+    host.world.files.makeDirectory(node.directory);
+    host.world.files.syncDirectory(dirname(node.directory));
+    return node;
+  }
+
+  /** Reads a node of an earlier agent, and adopts its process. Returns null if the directory has no node. */
+  static load(host: NodeHost, id: string): SupervisedNode | null {
+    const record = readState<NodeRecord>(host.world.files, join(host.installation.directoryOf(id), 'node.json'));
+    if (record === null) return null;
+    const node = new SupervisedNode(host, record);
+    if (record.run !== null) node.adopt(record.run);
+    return node;
+  }
+
+  get spec(): NodeSpec {
+    return this.record.spec;
+  }
+
+  get status(): Omit<NodeStatus, 'residentBytes'> {
+    const { spec, run, shouldRun, endsAtMs, restarts } = this.record;
+    const idle = !shouldRun ? 'stopped' : isCrashLoop(endsAtMs) ? 'crashloop' : 'restarting';
+    const state = run === null ? idle : run.isUp ? 'running' : 'starting';
+    return { id: spec.id, state, pid: run?.pid ?? 0, restarts };
+  }
+
+  async ensure(spec: NodeSpec): Promise<void> {
+    this.checkShape(spec);
+    // Before the spec is stored, because a value that the node refuses would prevent its next start.
+    if (this.current?.record.mustEnd === false) await this.reconfigure(this.current, spec);
+    this.store({ spec, shouldRun: true, endsAtMs: [] });
+    if (this.current !== null) this.host.installation.configure(spec);
+    await this.converge();
+  }
+
+  async restart(commandId: string, spec: NodeSpec): Promise<void> {
+    const { restartIds } = this.record;
+    if (restartIds.includes(commandId)) {
+      this.store({ endsAtMs: [] });
+    } else {
+      this.checkShape(spec);
+      const ids = [...restartIds, commandId].slice(-RESTART_IDS_MAX);
+      this.storeEnd({ spec, shouldRun: true, endsAtMs: [], restartIds: ids });
+    }
+    await this.converge();
+  }
+
+  async stop(): Promise<void> {
+    this.storeEnd({ shouldRun: false });
+    await this.converge();
+  }
+
+  /** Ends the process before the directory is deleted. It works on a full disk too. */
+  async kill(): Promise<void> {
+    if (this.current !== null) this.current.record.mustEnd = true;
+    this.record = { ...this.record, shouldRun: false };
+    this.tryToStore();
+    await this.current?.kill();
+    this.release();
+  }
+
+  /** Stops looking after the node. Its process goes on. */
+  release(): void {
+    this.isReleased = true;
+    this.cancelStart();
+    this.current?.release();
+  }
+
+  /** Converges when the commands that wait are done. */
+  resume(): void {
+    const { id } = this.spec;
+    const converge = async (): Promise<void> => {
+      if (!this.isReleased && this.host.killingFault(this) !== 'kill') await this.converge();
+    };
+    this.host.queues.run(id, converge).catch((error: Error) => this.world.log('warning', error.message));
+  }
+
+  /** The periodic work. */
+  async inspect(): Promise<void> {
+    this.current?.check();
+    await this.current?.observe();
+    trimLog(this.world.files, this.logPath);
+  }
+
+  lastLines(count: number): string {
+    return lastLines(this.world.files, this.logPath, count);
+  }
+
+  private async converge(): Promise<void> {
+    this.current?.check();
+    if (this.current?.record.mustEnd === true) await this.current.stop();
+    if (!this.record.shouldRun || isCrashLoop(this.record.endsAtMs)) return;
+    const { id } = this.spec;
+    const logOffset = this.world.files.size(this.logPath) ?? 0;
+    const current = this.current ?? (await this.start());
+    await current.untilUp();
+    if (current.hasEnded) throw new Error(`${id} has ended: ${causeInLog(this.world.files, this.logPath, logOffset)}`);
+    if (!current.record.isUp) throw new Error(`${id} has started, but accepts no connections`);
+  }
+
+  private async start(): Promise<NodeProcess> {
+    const { installation } = this.host;
+    const { spec, restarts, hasCrashed } = this.record;
+    this.cancelStart();
+    try {
+      // Otherwise the answer of another program would be taken for that of the node.
+      for (const port of [spec.port, spec.metricsPort]) {
+        const isTaken = await acceptsConnections(installation.address, port);
+        if (isTaken) throw new Error(`port ${port} is in use on ${installation.address}`);
+      }
+      if (this.isReleased) throw new Error('the agent is stopping');
+      if (this.host.killingFault(this) === 'kill') throw new Error('a drill keeps it down');
+      const command = installation.configure(spec);
+      const password = settingOf(spec, 'requirepass');
+      const run = { command, pid: 0, start: '', password, isUp: false, runId: '', mustEnd: false, signalledAtMs: 0 };
+      this.store({ run, restarts: restarts + Number(hasCrashed), hasCrashed: false });
+      Object.assign(run, await startDetached(command, this.directory, this.logPath, () => this.current?.check()));
+      this.world.log('notice', `Node ${spec.id} is started as process ${run.pid}`);
+      return this.supervise(run);
+    } catch (error) {
+      this.ended();
+      throw new Error(`${spec.id} cannot start: ${(error as Error).message}`, { cause: error });
+    }
+  }
+
+  private adopt(run: ProcessRecord): void {
+    const found = findProcess(run.command, this.directory);
+    if (found !== null && (run.pid === 0 || (found.pid === run.pid && found.start === run.start))) {
+      this.world.log('notice', `Node ${this.spec.id} is adopted as process ${found.pid}`);
+      this.supervise(Object.assign(run, found));
+      return;
+    }
+    if (run.runId !== '' && hasEnded(run)) attestEnd(this.world.timers, this.spec, run.runId);
+    this.record = { ...this.record, run: null, hasCrashed: run.pid !== 0 && !run.mustEnd };
+  }
+
+  private supervise(run: ProcessRecord): NodeProcess {
+    const owner = { spec: () => this.spec, changed: () => this.tryToStore(), ended: () => this.ended() };
+    this.current = new NodeProcess(this.world, this.host.installation.address, run, owner);
+    this.tryToStore();
+    return this.current;
+  }
+
+  /** Writes nothing at once, because a sync would delay the attestation. The next agent would find the end by itself. */
+  private ended(): void {
+    const { clock, log, timers } = this.world;
+    const fault = this.host.killingFault(this);
+    const isIntended = this.record.run?.mustEnd === true || fault === 'kill';
+    const counts = !isIntended && fault === null;
+    const endsAtMs = counts ? withEnd(this.record.endsAtMs, clock.wallMs()) : this.record.endsAtMs;
+    if (this.current !== null) log(counts ? 'warning' : 'notice', `Node ${this.spec.id} has ended`);
+    if (counts && isCrashLoop(endsAtMs)) log('warning', `Node ${this.spec.id} ends too often, and stays down`);
+    this.current = null;
+    this.record = { ...this.record, run: null, endsAtMs, hasCrashed: !isIntended };
+    this.host.changed();
+    this.cancelStart();
+    this.cancelStart = timers.after(counts ? backOffMs(endsAtMs) : FIRST_DELAY_MS, () => {
+      this.tryToStore();
+      this.resume();
+    });
+  }
+
+  private async reconfigure(current: NodeProcess, spec: NodeSpec): Promise<void> {
+    await current.untilUp();
+    // A config server has no CONFIG SET.
+    if (current.hasEnded || spec.kind === 'config') return;
+    if (spec.kind === 'balancer') return this.host.installation.syncBackends(spec);
+    const changes = changedSettings(this.spec, spec);
+    // An interrupted command may have set the new password already.
+    const password = new Map(changes).get('requirepass') ?? current.record.password;
+    const address = { host: this.host.installation.address, port: spec.port };
+    await changeSettings(this.world.timers, address, [current.record.password, password], changes);
+    current.record.password = password;
+  }
+
+  private checkShape(spec: NodeSpec): void {
+    this.current?.check();
+    if (this.current === null || haveSameShape(this.spec, spec)) return;
+    throw new Error(`${spec.id} runs with another kind, engine or port: stop it first`);
+  }
+
+  /** Stores the changes together with the wish that the current process ends. */
+  private storeEnd(changes: Partial<NodeRecord>): void {
+    const { run } = this.record;
+    this.store({ ...changes, run: run === null ? null : { ...run, mustEnd: true } });
+    if (run !== null) run.mustEnd = true;
+    this.record = { ...this.record, run };
+  }
+
+  /** Changes nothing if the file cannot be written. */
+  private store(changes: Partial<NodeRecord>): void {
+    const record = { ...this.record, ...changes };
+    writeState(this.world.files, join(this.directory, 'node.json'), record);
+    this.record = record;
+    this.host.changed();
+  }
+
+  private tryToStore(): void {
+    try {
+      if (!this.isReleased) this.store({});
+    } catch (error) {
+      this.world.log('warning', (error as Error).message);
+    }
+  }
+}
