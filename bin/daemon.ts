@@ -52,11 +52,12 @@ interface CommonValues {
   readonly port?: number;
   readonly daemonize: boolean;
   readonly pidfile: string;
-  /** The admin and the agent speak only HTTP, and lack these four. */
+  /** The admin and the agent speak only HTTP, and lack these five. */
   readonly maxclients?: number;
   readonly 'metrics-port'?: number;
   readonly 'metrics-bind'?: string;
   readonly transport?: Transport | 'auto';
+  readonly 'fault-file'?: string;
   readonly workers?: number;
   readonly supervised?: string;
 }
@@ -152,7 +153,9 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
     // The process that started this one in the background shows the log if the start fails.
     usesOutput: () => (isBackgroundProcess ? !isListening : logFile === null),
   });
-  const world = realWorld({ log });
+  const { 'fault-file': faultFile = '' } = values;
+  let world = realWorld({ log });
+  if (faultFile !== '') world = (await import('./faults/fault-layer')).withFaults(world, resolve(faultFile));
   let isStopping = false;
   const stop = (): void => {
     if (isStopping) process.exit(1);

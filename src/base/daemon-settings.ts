@@ -1,5 +1,5 @@
 /**
- * Settings of the process that all daemons have. Names and meanings are Redis', except for the metrics and the transport.
+ * Settings of the process that all daemons have. Names and meanings are Redis', except for metrics, transport and faults.
  */
 import { integer, oneOf, text, yesNo } from './settings-kinds';
 
@@ -22,6 +22,10 @@ export function daemonSettings() {
     transport: oneOf('auto', ['auto', 'native', 'node'], {
       immutable: true,
       does: 'Sockets of the daemon: the prebuilt addon for Linux, or node:net. `auto` uses the addon where it can be loaded.',
+    }),
+    'fault-file': text('', {
+      immutable: true,
+      does: 'File, relative to `dir`, by which a drill cuts the network or fills the disk of the daemon. Empty for none.',
     }),
     loglevel: oneOf('notice', ['debug', 'verbose', 'notice', 'warning', 'nothing'], {
       does: 'Least level that is logged.',

@@ -7,11 +7,14 @@ import { followerSettings, serverAccessSettings } from '../views';
 
 const MEBIBYTE = 1024 * 1024;
 
+// A mirror has no fault layer.
+const { 'fault-file': _faultFile, ...processSettings } = daemonSettings();
+
 const table = {
   ...followerSettings(),
   ...serverAccessSettings(),
   ...tlsSettings(),
-  ...daemonSettings(),
+  ...processSettings,
   'server-timeout': integer(30_000, { min: 1, does: 'Milliseconds that a server has for one batch of commands.' }),
   'mirror-feed': oneOf('auto', ['auto', 'tracking'], {
     does: 'How changes at the external server are noticed. auto: by PSYNC, and by CLIENT TRACKING if that is refused.',
