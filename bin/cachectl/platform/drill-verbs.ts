@@ -1,0 +1,103 @@
+/**
+ * The verbs of cachectl for fault drills.
+ */
+import { pause } from '../caller';
+import { EXIT, Failure } from '../failure';
+import { textOf, type Plain } from '../present';
+import type { VerbOptions } from '../verb';
+import { route, type AdminDialogue, type PlatformVerb } from './verb';
+
+type Radius = { kind: string; targetMs: number; nodes: string[]; hosts: string[]; warnings: string[] };
+type Drill = { id: string; verdict: string; reason: string };
+
+const POLL_MS = 250;
+
+export const DRILL_VERBS: PlatformVerb[] = [
+  {
+    name: 'drills list',
+    syntax: '',
+    description: 'lists the drills, the newest first',
+    run: (d) => show(d, 'GET /drills'),
+  },
+  {
+    name: 'drills run',
+    syntax: '<cluster> <kind>',
+    description:
+      'rehearses a failure: server-kill, server-hang, proxy-kill, proxy-hang, config-leader-kill, zone-loss, partition, disk-full or balancer-kill',
+    options: [
+      ['--group <id>', 'the group whose master is hit'],
+      ['--zone <name>', 'the zone that is lost'],
+      ['--seconds <count>', 'the longest time that the fault lasts (30; at most 600)'],
+      ['--dry-run', 'only shows what would be hit'],
+      ['--yes', 'does not ask'],
+    ],
+    run: runDrill,
+  },
+  {
+    name: 'drills show',
+    syntax: '<id>',
+    description: 'shows the report of a drill',
+    run: (dialogue, [id]) => show(dialogue, route`GET /drills/${id}`),
+  },
+  {
+    name: 'drills abort',
+    syntax: '<id>',
+    description: 'ends the fault of a drill, and waits until the cluster is whole',
+    run: async (dialogue, [id]) =>
+      void (await follow(dialogue, await dialogue.request(route`POST /drills/${id}/abort`))),
+  },
+  {
+    name: 'drills scores',
+    syntax: '',
+    description: 'shows the last result for each cluster and kind of drill',
+    run: (dialogue) => show(dialogue, 'GET /drill-scores'),
+  },
+];
+
+async function show(dialogue: AdminDialogue, path: string): Promise<void> {
+  const answer = await dialogue.request<Plain>(path);
+  dialogue.show(answer, textOf(answer));
+}
+
+async function runDrill(
+  dialogue: AdminDialogue,
+  [cluster, kind]: readonly string[],
+  options: VerbOptions,
+): Promise<void> {
+  const path = route`POST /clusters/${cluster}/drills`;
+  const body = { kind, zone: options.zone, group: numberOf(options, 'group'), seconds: numberOf(options, 'seconds') };
+  const radius = await dialogue.request<Radius>(path, { ...body, dryRun: true });
+  if (options.dryRun === true) return dialogue.show(radius, radiusText(radius));
+  dialogue.say(radiusText(radius));
+  const isConfirmed = options.yes === true || (await dialogue.confirm('Run the drill?'));
+  if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes runs the drill');
+  if (!isConfirmed) throw new Failure(EXIT.refused, 'the drill was not run');
+  const started = await dialogue.request<Drill>(path, { ...body, nodes: radius.nodes });
+  dialogue.say(
+    `Drill ${started.id} is running. It goes on without this command; 'drills abort ${started.id}' ends it.`,
+  );
+  const { verdict, reason } = await follow(dialogue, started);
+  if (verdict !== 'passed') throw new Failure(EXIT.refused, reason === '' ? verdict : `${verdict}: ${reason}`);
+}
+
+/** Waits for the end of the drill, and shows its report. */
+async function follow(dialogue: AdminDialogue, drill: Drill): Promise<Drill> {
+  while (drill.verdict === 'running') {
+    await pause(POLL_MS);
+    drill = await dialogue.request<Drill>(route`GET /drills/${drill.id}`);
+  }
+  dialogue.show(drill, textOf(drill));
+  return drill;
+}
+
+function radiusText({ kind, targetMs, nodes, hosts, warnings }: Radius): string {
+  const table = textOf({ drill: kind, nodes, hosts, target: `service within ${targetMs / 1000} s` });
+  return [table, ...warnings.map((warning) => `Warning: ${warning}`)].join('\n');
+}
+
+function numberOf(options: VerbOptions, name: string): number | undefined {
+  const text = options[name];
+  if (typeof text !== 'string') return undefined;
+  if (!/^\d{1,9}$/.test(text)) throw new Failure(EXIT.usage, `--${name} needs a whole number, not '${text}'`);
+  return Number(text);
+}

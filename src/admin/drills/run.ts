@@ -1,0 +1,194 @@
+/**
+ * DrillRun: one drill, from the first probe to the verdict.
+ *
+ * The fault begins when the prober writes steadily. It ends when it has been proven and the prober writes steadily again,
+ * or at the deadline. The agents hold that deadline too, so nothing here has to survive the admin.
+ */
+import { Control } from '../clusters/control';
+import { endpointOf, type ClusterRecord } from '../clusters/records';
+import type { Platform } from '../platform';
+import { pause } from '../waiting';
+import type { DrillPlan } from './kinds';
+import { Prober } from './prober';
+import type { DrillRecord, DrillReport, ProbeReport } from './records';
+import { readSituation, SAVE_HAS_FAILED, whyNotWhole, type Member, type NodeState, type Situation } from './situation';
+import { verdictOf } from './verdict';
+
+export type Outcome = Pick<DrillRecord, 'verdict' | 'reason' | 'report'>;
+type Findings = { -readonly [Name in keyof Omit<DrillReport, keyof ProbeReport | 'recoveryMs'>]: DrillReport[Name] };
+
+const STEADY_MS = 1500;
+const START_MS_MAX = 10_000;
+const WHOLE_MS_MAX = 300_000;
+const LOOK_EVERY_MS = 200;
+const SILENT_AFTER_MS = 1000;
+
+export class DrillRun {
+  private readonly control: Control;
+  /** Asks only config servers that the fault spares. */
+  private readonly spared: Control;
+  private readonly findings: Findings = {
+    hasTakenEffect: false,
+    hasRecovered: false,
+    newLeaderAfterMs: null,
+    faultEndedAfterMs: 0,
+    wholeAfterMs: null,
+    evictedKeys: 0,
+    failovers: [],
+  };
+  private beganMs = 0;
+  private isAborted = false;
+  private isWaitCancelled = false;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly cluster: ClusterRecord,
+    private readonly before: Situation,
+    private readonly plan: DrillPlan,
+    private readonly record: DrillRecord,
+  ) {
+    const nodes = cluster.nodes.filter(({ id }) => !record.nodes.includes(id));
+    this.control = new Control(platform.world.timers, cluster);
+    this.spared = new Control(platform.world.timers, { ...cluster, nodes });
+  }
+
+  /** Ends the fault. If that has ended already, ends the wait for the cluster to be whole. */
+  abort(): void {
+    this.isAborted = this.isWaitCancelled = true;
+  }
+
+  async run(): Promise<Outcome> {
+    const prober = new Prober(this.platform.world, this.cluster, this.before.view, this.record.id);
+    if (!(await this.until(START_MS_MAX, () => prober.steadyMs >= STEADY_MS / 2))) {
+      await prober.stop();
+      const reason = `no fault was begun, because writes fail even without it: ${prober.errorKinds.join(', ')}`;
+      return {
+        verdict: this.isAborted ? 'aborted' : 'inconclusive',
+        reason: this.isAborted ? '' : reason,
+        report: null,
+      };
+    }
+    prober.beginMeasuring();
+    this.beganMs = this.nowMs;
+    const failure = await this.holdFault(prober).then(
+      () => null,
+      (error: Error) => error.message,
+    );
+    this.isWaitCancelled = false;
+    await endFaults(this.platform, this.record);
+    this.findings.faultEndedAfterMs = this.elapsedMs;
+    const notWhole = await this.awaitWhole(prober);
+    const probed = await prober.stop();
+    const recoveryMs = Math.max(this.findings.newLeaderAfterMs ?? 0, ...probed.groups.map(({ gapMs }) => gapMs));
+    const report = { recoveryMs, ...this.findings, ...probed };
+    if (this.isAborted) return { verdict: 'aborted', reason: notWhole ?? '', report };
+    if (failure !== null) return { verdict: 'inconclusive', reason: `the fault could not begin: ${failure}`, report };
+    const [verdict, reason] = verdictOf(report, this.record.targetMs, notWhole);
+    return { verdict, reason, report };
+  }
+
+  private async holdFault(prober: Prober): Promise<void> {
+    const { findings, plan, platform } = this;
+    const durationMs = this.record.seconds * 1000;
+    const whileFaulty = (isDone: () => boolean | Promise<boolean>, everyMs?: number): Promise<boolean> =>
+      this.until(durationMs - this.elapsedMs, isDone, everyMs);
+    const options = { limitMs: Math.min(durationMs, START_MS_MAX), signal: platform.stopping };
+    await Promise.all(
+      plan.orders.map(({ host, ...order }) =>
+        platform.agents.send(host, { does: 'begin-fault', drill: this.record.id, durationMs, ...order }, options),
+      ),
+    );
+    const leader = plan.targets.find(({ role }) => role === 'leader');
+    const hasLeader = leader === undefined || whileFaulty(() => this.hasNewLeader(leader), 20);
+    findings.hasTakenEffect = await whileFaulty(() => this.hasTakenEffect(prober));
+    const provenMs = this.nowMs;
+    const isSteady = (): boolean => Math.min(prober.steadyMs, this.nowMs - provenMs) >= STEADY_MS;
+    findings.hasRecovered = (await hasLeader) && findings.hasTakenEffect && (await whileFaulty(isSteady));
+  }
+
+  private async hasNewLeader(former: NodeState): Promise<boolean> {
+    const { leader } = await this.spared.read<{ leader: number }>('STATUS');
+    if (leader !== 0 && leader !== former.number) this.findings.newLeaderAfterMs = this.elapsedMs;
+    return this.findings.newLeaderAfterMs !== null;
+  }
+
+  private async hasTakenEffect(prober: Prober): Promise<boolean> {
+    const { fault, targets } = this.plan;
+    const [first] = targets;
+    // The gap says nothing about a proxy or load balancer that carried no client of the prober.
+    if (targets.every(({ kind }) => kind === 'proxy' || kind === 'balancer') && prober.errorKinds.length === 0)
+      return false;
+    if (fault === 'disk-full') return this.saveUntil(first, 'failed');
+    if (fault === 'crash') {
+      const status = this.platform.agents.reportOf(first.host)?.nodes.find(({ id }) => id === first.id);
+      return status !== undefined && status.pid !== first.pid;
+    }
+    const pings = await Promise.allSettled(targets.map((node) => this.control.ask(node, ['PING'], SILENT_AFTER_MS)));
+    if (fault !== 'partition') return pings.every(({ status }) => status === 'rejected');
+    // The data nodes answer the admin, and are down for the config servers of the other side.
+    const members = await this.spared.read<Member[]>('NODE', 'LIST');
+    const isDown = (node: NodeState): boolean => members.find(({ id }) => id === endpointOf(node))?.health === 'down';
+    return targets.every((node, at) => node.kind !== 'server' || (pings[at].status === 'fulfilled' && isDown(node)));
+  }
+
+  /** Whether the node's last save had that result. If not, begins another. */
+  private async saveUntil(node: NodeState, result: 'failed' | 'succeeded'): Promise<boolean> {
+    const info = await this.control.ask<string>(node, ['INFO', 'persistence']);
+    if (info.includes(SAVE_HAS_FAILED) === (result === 'failed')) return true;
+    if (info.includes('rdb_bgsave_in_progress:0')) await this.control.ask(node, ['BGSAVE', 'SCHEDULE']);
+    return false;
+  }
+
+  /** Returns why the cluster is not whole at the end, or null. */
+  private async awaitWhole(prober: Prober): Promise<string | null> {
+    const { before, findings, plan } = this;
+    let notWhole: string | null = 'its nodes do not answer';
+    await this.until(WHOLE_MS_MAX, async () => {
+      // Only a save that succeeds clears the error.
+      if (plan.fault === 'disk-full') await this.saveUntil(plan.targets[0], 'succeeded');
+      const now = await readSituation(this.platform, this.cluster);
+      findings.failovers = now.failovers.filter(
+        ({ group, epoch }) => epoch > (before.view.group(group)?.epoch ?? epoch),
+      );
+      findings.evictedKeys = now.nodes.reduce(
+        (sum, { evictedKeys }, at) => sum + Math.max(0, evictedKeys - before.nodes[at].evictedKeys),
+        0,
+      );
+      notWhole = whyNotWhole(before, now) ?? (prober.steadyMs >= 0 ? null : 'writes still fail');
+      return notWhole === null;
+    });
+    if (notWhole === null) findings.wholeAfterMs = this.elapsedMs;
+    return notWhole;
+  }
+
+  /** A check that rejects counts as false. An answer that comes after the limit does not count. */
+  private async until(
+    limitMs: number,
+    isDone: () => boolean | Promise<boolean>,
+    everyMs = LOOK_EVERY_MS,
+  ): Promise<boolean> {
+    const endMs = this.nowMs + limitMs;
+    while (this.nowMs < endMs && !this.isWaitCancelled && !this.platform.stopping.aborted) {
+      if (await Promise.resolve(isDone()).catch(() => false)) return this.nowMs < endMs;
+      await pause(this.platform.world.timers, everyMs);
+    }
+    return false;
+  }
+
+  private get nowMs(): number {
+    return this.platform.world.clock.monotonicMs();
+  }
+
+  private get elapsedMs(): number {
+    return Math.round(this.nowMs - this.beganMs);
+  }
+}
+
+/** Never rejects: an agent that does not answer ends the fault by itself at the deadline. */
+export async function endFaults({ agents, stopping, world }: Platform, { id, hosts }: DrillRecord): Promise<void> {
+  const end = (host: string): Promise<unknown> =>
+    agents.send(host, { does: 'end-fault', drill: id }, { signal: stopping }).catch((error: Error) => {
+      world.log('warning', `The fault of drill ${id} on ${host} lasts until its deadline: ${error.message}`);
+    });
+  await Promise.all(hosts.map(end));
+}

@@ -1,0 +1,129 @@
+/**
+ * Situation: the state of a cluster as far as a drill depends on it. Each node is asked, because an agent reports a
+ * frozen process as running.
+ */
+import type { ClusterView } from '../../slots';
+import { Control } from '../clusters/control';
+import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
+import { HOSTS } from '../hosts/records';
+import type { Platform } from '../platform';
+import type { FailoverSummary } from './records';
+
+export interface NodeState extends NodeRecord {
+  readonly zone: string;
+  readonly pid: number;
+  /** `replica` only for one that is in sync and can be promoted. */
+  readonly role: 'master' | 'replica' | 'leader' | '';
+  /** Why it does not work; '' if it does. */
+  readonly trouble: string;
+  readonly evictedKeys: number;
+}
+
+export interface Situation {
+  readonly nowMs: number;
+  readonly nodes: readonly NodeState[];
+  readonly view: ClusterView;
+  readonly isMoving: boolean;
+  /** The groups whose automatic failover is paused. */
+  readonly paused: readonly number[];
+  readonly failoverIntervalMs: number;
+  /** The newest first. */
+  readonly failovers: readonly FailoverSummary[];
+}
+
+/** An entry of NODE LIST. */
+export type Member = Record<'id' | 'role' | 'reported-role' | 'health' | 'link' | 'stream', string> &
+  Record<'group' | 'priority', number>;
+
+/** PING would succeed at a config server without a leader, and at a proxy without a lease. */
+const CHECKS = {
+  config: ['STATUS'],
+  server: ['INFO', 'persistence', 'stats'],
+  proxy: ['EXISTS', '__drill:check'],
+  balancer: ['EXISTS', '__drill:check'],
+} as const;
+export const SAVE_HAS_FAILED = 'rdb_last_bgsave_status:err';
+const CHECK_MS_MAX = 1500;
+
+/** Rejects if the config servers cannot answer. */
+export async function readSituation(platform: Platform, cluster: ClusterRecord): Promise<Situation> {
+  const control = new Control(platform.world.timers, cluster);
+  const [view, members, configs, groups, moves, settings, reports, checked] = await Promise.all([
+    control.view(),
+    control.read<Member[]>('NODE', 'LIST'),
+    control.read<{ id: number; role: string }[]>('CONFIG', 'LIST'),
+    control.read<{ id: number; 'automatic-failover': string }[]>('GROUP', 'LIST'),
+    control.read<{ left: number } | null>('MOVE', 'LIST'),
+    control.read<Record<string, number>>('SETTINGS'),
+    control.read<Record<string, never>[]>('FAILOVER', 'REPORTS', 100),
+    Promise.all(cluster.nodes.map((node) => check(platform, control, node))),
+  ]);
+  const roleOf = (node: NodeRecord): NodeState['role'] => {
+    if (node.kind === 'server') return roleOfMember(members, endpointOf(node));
+    return node.kind === 'config' && configs.find(({ id }) => id === node.number)?.role === 'leader' ? 'leader' : '';
+  };
+  return {
+    nowMs: platform.world.clock.wallMs(),
+    nodes: checked.map((node) => ({ ...node, role: roleOf(node) })),
+    view,
+    isMoving: view.moves.length > 0 || (moves?.left ?? 0) > 0,
+    paused: groups.filter((group) => group['automatic-failover'] === 'off').map(({ id }) => id),
+    failoverIntervalMs: settings['failover-interval-ms'],
+    failovers: reports.map(summaryOf),
+  };
+}
+
+async function check(platform: Platform, control: Control, node: NodeRecord): Promise<Omit<NodeState, 'role'>> {
+  const status = platform.agents.reportOf(node.host)?.nodes.find(({ id }) => id === node.id);
+  let [trouble, answer] = ['', ''];
+  try {
+    answer = String(await control.ask<string | number>(node, CHECKS[node.kind], CHECK_MS_MAX));
+  } catch (error) {
+    trouble = `does not serve: ${(error as Error).message}`;
+  }
+  if (answer.includes(SAVE_HAS_FAILED)) trouble = 'has failed to save its data';
+  if (status?.state !== 'running') trouble = `is not running, but ${status?.state ?? 'unknown to its agent'}`;
+  if (platform.agents.livenessOf(node.host) !== 'ready') trouble = `is on ${node.host}, whose agent is silent`;
+  const evictedKeys = Number(/^evicted_keys:(\d+)/m.exec(answer)?.[1] ?? 0);
+  return {
+    ...node,
+    zone: platform.store.get(HOSTS, node.host)?.zone ?? '',
+    pid: status?.pid ?? 0,
+    trouble,
+    evictedKeys,
+  };
+}
+
+function roleOfMember(members: readonly Member[], id: string): NodeState['role'] {
+  const member = members.find((each) => each.id === id);
+  if (member?.health !== 'up' || member['reported-role'] !== member.role) return '';
+  if (member.role === 'master') return 'master';
+  const master = members.find(({ group, role }) => group === member.group && role === 'master');
+  return member.link === 'up' && member.stream === master?.stream && member.priority > 0 ? 'replica' : '';
+}
+
+function summaryOf(report: Record<string, never>): FailoverSummary {
+  const { group, epoch, kind, outcome, phases } = report;
+  return {
+    group,
+    epoch,
+    kind,
+    outcome,
+    formerMaster: report['former-master'],
+    newMaster: report['new-master'],
+    detectedAfterMs: report['detected-after-ms'],
+    phases,
+    endedAtMs: report['ended-at-ms'],
+  };
+}
+
+/** Why the cluster is not as sound as it was before the drill; null if it is. */
+export function whyNotWhole(before: Situation, now: Situation): string | null {
+  const troubled = now.nodes.find(({ trouble }) => trouble !== '');
+  if (troubled !== undefined) return `${troubled.id} ${troubled.trouble}`;
+  const changing = now.view.groups.find(({ state }) => state !== 'serving');
+  if (changing !== undefined) return `group ${changing.id} is ${changing.state}`;
+  const wasInSync = (id: string): boolean => before.nodes.some((node) => node.id === id && node.role !== '');
+  const behind = now.nodes.find(({ id, kind, role }) => kind === 'server' && role === '' && wasInSync(id));
+  return behind === undefined ? null : `${behind.id} is not in sync`;
+}
