@@ -1,9 +1,16 @@
 /**
  * The settings of cache-admin.
  */
-import { daemonSettings, integer, Settings, text } from '../base';
+import { daemonSettings, integer, Settings, text, type Setting } from '../base';
 
 const { daemonize, logfile, loglevel, pidfile } = daemonSettings();
+
+function receiver(does: string): Setting<string> {
+  const isUrl = (url: string): boolean => /^https?:\/\/[^@/]+(\/|$)/.test(url) && URL.canParse(url);
+  const check = (url: string): string | null =>
+    url === '' || isUrl(url) ? null : 'argument must be an http or https URL without user and password';
+  return text('', { immutable: true, sensitive: true, check, does });
+}
 
 const table = {
   port: integer(6399, { max: 65_535, immutable: true, does: 'HTTP port for cachectl, agents and Prometheus.' }),
@@ -17,6 +24,14 @@ const table = {
     does: 'Nodes get ports from this one to 13,499 above it.',
   }),
   dir: text('.', { immutable: true, does: 'Directory for the state, the audit log and backups.' }),
+  'scrape-interval-ms': integer(10_000, {
+    min: 1000,
+    max: 30_000,
+    immutable: true,
+    does: 'Milliseconds between two evaluations of the alert rules.',
+  }),
+  alertmanager: receiver('URL of an Alertmanager that gets the alerts.'),
+  'alert-webhook': receiver('URL to which alerts are posted, in the webhook format of Alertmanager.'),
   daemonize,
   pidfile,
   loglevel,

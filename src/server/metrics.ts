@@ -89,6 +89,8 @@ function* infoSamples(node: DataNode): Iterable<Sample> {
   const labelsOf = (names: readonly string[]): Fields => Object.fromEntries(names.map((name) => [name, info[name]]));
   yield ['redis_up', 1];
   yield ['redis_instance_info', 1, labelsOf(INSTANCE_LABELS)];
+  const uptimeMs = node.world.clock.monotonicMs() - node.startedMs;
+  yield ['redis_start_time_seconds', Math.round((node.world.clock.wallMs() - uptimeMs) / 1000)];
   yield ['redis_latest_fork_seconds', Number(info['latest_fork_usec']) / 1e6];
   for (const name of [...SAME_NAME, ...Object.keys(RENAMED)]) {
     const value = info[RENAMED[name] ?? name];
@@ -104,6 +106,7 @@ function* infoSamples(node: DataNode): Iterable<Sample> {
 
 function* labelledSamples({ keyspace, replication, statistics, tracing, world }: DataNode): Iterable<Sample> {
   yield ['redis_slowlog_length', tracing.slowLog.entries.size];
+  yield ['redis_slowlog_last_id', tracing.slowLog.last(1)[0]?.id ?? 0];
   yield ['slotcache_server_longest_turn_seconds', statistics.longestTurnMs / 1000];
   for (const spec of commands.all.filter(({ id }) => statistics.calls[id] + statistics.rejectedCalls[id] > 0)) {
     const labels = { cmd: replyName(spec) };

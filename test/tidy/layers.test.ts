@@ -38,6 +38,7 @@ const WORLD_GLOBALS =
 const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/base/world.ts': 'makes the real World',
   'src/testing/faked-globals.ts': 'reads what test runners have faked',
+  'src/admin/alerts/time-text.ts': 'formats a given time',
   'src/base/process-gauge.ts': 'measures this process for INFO',
   'src/agent/processes.ts': 'signals other processes',
   'src/net/native/addon.ts': 'loads the addon for this platform',

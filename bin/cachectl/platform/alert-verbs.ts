@@ -1,0 +1,122 @@
+/**
+ * The verbs for alerts and silences.
+ */
+import { EXIT, Failure } from '../failure';
+import { textOf, type Plain } from '../present';
+import { route, type PlatformVerb } from './verb';
+
+type Labels = Readonly<Record<string, string>>;
+
+type Alert = {
+  readonly id: string;
+  readonly state: string;
+  readonly labels: Labels;
+  readonly summary: string;
+  readonly firedAtMs: number;
+  readonly resolvedAtMs: number;
+  readonly mutedBy: string;
+  readonly acknowledged: { readonly by: string } | null;
+};
+
+type Silence = { readonly id: string; readonly matchers: Labels; readonly endsAtMs: number };
+
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+export const ALERT_VERBS: readonly PlatformVerb[] = [
+  {
+    name: 'alerts list',
+    syntax: '',
+    description: 'the alerts that fire or are pending',
+    async run(dialogue) {
+      const alerts = await dialogue.request<Alert[]>('GET /alerts');
+      const rows = alerts.map((alert) => rowOf(alert, { state: alert.state, mutedBy: alert.mutedBy }));
+      dialogue.show(alerts, textOf(rows));
+    },
+  },
+  {
+    name: 'alerts history',
+    syntax: '',
+    description: 'the alerts that have ended, from the last one on',
+    async run(dialogue) {
+      const alerts = await dialogue.request<Alert[]>('GET /alerts/history');
+      dialogue.show(alerts, textOf(alerts.map((alert) => rowOf(alert, { resolvedAtMs: alert.resolvedAtMs }))));
+    },
+  },
+  {
+    name: 'alerts ack',
+    syntax: '<id> [note]',
+    description: 'acknowledge a firing alert; the webhook gets no more reminders of it',
+    async run(dialogue, [id, note = '']) {
+      dialogue.show(await dialogue.request(route`POST /alerts/${id}/ack`, { note }), `Alert ${id} is acknowledged.`);
+    },
+  },
+  {
+    name: 'alerts rules',
+    syntax: '',
+    description: 'print the rules as a rule file for Prometheus',
+    async run(dialogue) {
+      const text = await dialogue.request<string>('GET /alert-rules');
+      dialogue.show(text, text.trimEnd());
+    },
+  },
+  {
+    name: 'alerts dashboard',
+    syntax: '',
+    description: 'print a dashboard for Grafana',
+    async run(dialogue) {
+      const dashboard = await dialogue.request('GET /dashboard');
+      dialogue.show(dashboard, JSON.stringify(dashboard, null, 2));
+    },
+  },
+  {
+    name: 'silences list',
+    syntax: '',
+    description: 'the silences that have not ended',
+    async run(dialogue) {
+      const silences = await dialogue.request<Silence[]>('GET /silences');
+      const rows = silences.map((silence) => ({
+        ...silence,
+        matchers: Object.entries(silence.matchers).map((pair) => pair.join('=')),
+      }));
+      dialogue.show(silences, textOf(rows));
+    },
+  },
+  {
+    name: 'silences add',
+    syntax: '<matchers...>',
+    description: 'do not announce alerts that have all these labels, each as label=value',
+    options: [
+      ['--for <duration>', 'such as 30m, 2h or 7d (default: 1h)'],
+      ['--reason <text>', 'why; required'],
+    ],
+    async run(dialogue, matchers, { for: duration = '1h', reason }) {
+      const match = /^(\d+)([smhd])$/.exec(String(duration));
+      if (match === null) throw new Failure(EXIT.usage, '--for needs a duration such as 30m, 2h or 7d');
+      if (reason === undefined) throw new Failure(EXIT.usage, 'a silence needs a --reason');
+      const durationMs = Number(match[1]) * UNIT_MS[match[2]];
+      const silence = await dialogue.request<Silence>('POST /silences', { matchers, durationMs, reason });
+      dialogue.show(silence, `Silence ${silence.id} ends at ${new Date(silence.endsAtMs).toISOString()}.`);
+    },
+  },
+  {
+    name: 'silences delete',
+    syntax: '<id>',
+    description: 'end a silence',
+    async run(dialogue, [id]) {
+      dialogue.show(await dialogue.request(route`DELETE /silences/${id}`), `Silence ${id} has ended.`);
+    },
+  },
+];
+
+function rowOf({ id, labels, firedAtMs, acknowledged, summary }: Alert, more: Record<string, Plain>): Plain {
+  return {
+    id,
+    alert: labels['alertname'],
+    severity: labels['severity'],
+    firedAtMs: firedAtMs || null,
+    ...more,
+    ackedBy: acknowledged?.by ?? '',
+    // A summary may contain a key, which may contain control characters.
+    summary: summary.replace(/\p{Cc}/gu, '?'),
+  };
+}

@@ -1,0 +1,92 @@
+/**
+ * A Grafana dashboard for one cluster and its hosts, made from a table of panels.
+ */
+type Panel = readonly [title: string, unit: string, legend: string, expr: string];
+
+const OWN = 'cluster="$cluster"';
+const ON_HOSTS = 'host=~"$host"';
+const rate = (name: string, matchers = OWN): string => `rate(${name}{${matchers}}[$__rate_interval])`;
+const latency = (quantile: string): string =>
+  `max by (pod) (slotcache_proxy_command_latency_seconds{${OWN},quantile="${quantile}"})`;
+const lookups = (result: string): string => `sum by (group) (${rate(`redis_keyspace_${result}_total`)})`;
+const IDLE = rate('node_cpu_seconds_total', `${ON_HOSTS},mode="idle"`);
+
+export const PANELS: Readonly<Record<string, readonly Panel[]>> = {
+  Proxies: [
+    ['Commands', 'ops', 'pod', `sum by (pod) (${rate('slotcache_proxy_commands_total')})`],
+    ['Errors', 'ops', 'err', `sum by (err) (${rate('slotcache_proxy_errors_total')})`],
+    ['Connections', 'short', 'pod', `sum by (pod) (slotcache_proxy_connections_active{${OWN}})`],
+    ['Latency, 99 %', 's', 'pod', latency('0.99')],
+    ['Latency, 99.99 %', 's', 'pod', latency('0.9999')],
+    ['Traffic into the load balancers', 'Bps', 'pod', `sum by (pod) (${rate('haproxy_backend_bytes_in_total')})`],
+  ],
+  'Data nodes': [
+    ['Commands', 'ops', 'pod', rate('redis_commands_processed_total')],
+    ['Memory of maxmemory', 'percentunit', 'pod', `redis_memory_used_bytes{${OWN}} / redis_memory_max_bytes`],
+    ['Keys', 'short', 'pod', `sum by (pod) (redis_db_keys{${OWN}})`],
+    ['Hit ratio', 'percentunit', 'group', `${lookups('hits')} / (${lookups('hits')} + ${lookups('misses')})`],
+    ['Evictions', 'ops', 'pod', rate('redis_evicted_keys_total')],
+    [
+      'Lag of the slowest replica',
+      'bytes',
+      'group',
+      `max by (group) (redis_master_repl_offset{${OWN}} - on (pod) group_right () redis_connected_slave_offset_bytes)`,
+    ],
+  ],
+  Processes: [
+    ['Answering', 'short', 'component', `sum by (component) (slotcache_node_up{${OWN}})`],
+    ['CPU', 'percentunit', 'pod', `sum by (pod) (${rate('process_cpu_seconds_total')})`],
+    ['Garbage collection', 'percentunit', 'pod', `sum by (pod) (${rate('nodejs_gc_duration_seconds_sum')})`],
+  ],
+  'Control plane': [
+    ['Config servers that may still fail', 'short', 'pod', `slotcache_config_failure_tolerance{${OWN}}`],
+    ['Moves left', 'short', 'state', `slotcache_config_moves_left{${OWN}}`],
+    ['Duration of the last failover', 's', 'group', `slotcache_config_last_failover_duration_seconds{${OWN}}`],
+  ],
+  Hosts: [
+    ['CPU', 'percentunit', 'host', `1 - avg by (host) (${IDLE})`],
+    ['Memory', 'percentunit', 'host', `1 - node_memory_MemAvailable_bytes{${ON_HOSTS}} / node_memory_MemTotal_bytes`],
+    ['Free disk space', 'bytes', 'host', `node_filesystem_avail_bytes{${ON_HOSTS}}`],
+    ['Sent', 'Bps', 'host', `sum by (host) (${rate('node_network_transmit_bytes_total', ON_HOSTS)})`],
+    ['TCP retransmissions', 'pps', 'host', rate('node_netstat_Tcp_RetransSegs', ON_HOSTS)],
+    ['Busiest disk', 'percentunit', 'host', `max by (host) (${rate('node_disk_io_time_seconds_total', ON_HOSTS)})`],
+  ],
+};
+
+const datasource = { type: 'prometheus', uid: '$source' };
+/** The grid of Grafana is 24 wide. */
+const [COLUMNS, WIDTH, HEIGHT] = [3, 8, 7];
+
+export function dashboard(): object {
+  const panels: object[] = [];
+  let y = 0;
+  for (const [row, list] of Object.entries(PANELS)) {
+    panels.push({ type: 'row', title: row, gridPos: { x: 0, y: y++, w: COLUMNS * WIDTH, h: 1 } });
+    for (const [i, [title, unit, legend, expr]] of list.entries()) {
+      panels.push({
+        type: 'timeseries',
+        title,
+        datasource,
+        gridPos: { x: (i % COLUMNS) * WIDTH, y: y + Math.floor(i / COLUMNS) * HEIGHT, w: WIDTH, h: HEIGHT },
+        fieldConfig: { defaults: { unit }, overrides: [] },
+        targets: [{ refId: 'A', expr, legendFormat: `{{${legend}}}` }],
+      });
+    }
+    y += Math.ceil(list.length / COLUMNS) * HEIGHT;
+  }
+  const choice = { type: 'query', datasource, refresh: 2 };
+  const variables = [
+    { name: 'source', type: 'datasource', query: 'prometheus' },
+    { ...choice, name: 'cluster', query: 'label_values(slotcache_node_up, cluster)' },
+    { ...choice, name: 'host', query: `label_values(slotcache_node_up{${OWN}}, host)`, multi: true, includeAll: true },
+  ];
+  return {
+    uid: 'slotcache-cluster',
+    title: 'slotcache cluster',
+    schemaVersion: 39,
+    refresh: '30s',
+    time: { from: 'now-1h', to: 'now' },
+    templating: { list: variables },
+    panels: panels.map((panel, i) => ({ id: i + 1, ...panel })),
+  };
+}

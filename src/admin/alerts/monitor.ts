@@ -1,0 +1,108 @@
+/**
+ * Monitor: scrapes all hosts in rounds, evaluates the rules, and delivers the alerts.
+ */
+import type { Sample } from '../../metrics';
+import type { AnyOperation } from '../api/operation';
+import { CLUSTERS } from '../clusters/records';
+import type { Platform } from '../platform';
+import { pause } from '../waiting';
+import { AlertBook } from './alert-book';
+import { Delivery } from './delivery';
+import { Evaluator } from './evaluator';
+import { alertOperations, exportOperations, silenceOperations } from './operations';
+import { SEVERITIES } from './rules';
+import type { Reading } from './series';
+import { scrape } from './targets';
+
+/** What the monitor needs from the other parts of the admin. */
+export interface OwnFacts {
+  /** Their metrics, without those of the monitor. */
+  samples(): Iterable<Sample>;
+  /** Whether a task is running in the cluster. */
+  isBusy(cluster: string): boolean;
+}
+
+export class Monitor {
+  private readonly book: AlertBook;
+  private readonly evaluator: Evaluator;
+  private readonly delivery: Delivery;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly own: OwnFacts,
+  ) {
+    this.book = new AlertBook(platform);
+    this.delivery = new Delivery(platform, (record) => this.book.mutedBy(record) !== '');
+    const restored = this.book.firing().map(({ labels, value }) => ({ labels, value: value ?? NaN }));
+    this.evaluator = new Evaluator(restored, platform.world.clock.monotonicMs());
+  }
+
+  /** The rounds go on until the admin stops. */
+  start(): void {
+    void this.run();
+  }
+
+  *samples(): Iterable<Sample> {
+    const { failures, series } = this.evaluator;
+    const alerts = this.book.current();
+    for (const severity of SEVERITIES) {
+      for (const state of ['pending', 'firing']) {
+        const found = alerts.filter((alert) => alert.state === state && alert.labels['severity'] === severity);
+        yield ['slotcache_admin_alerts', found.length, { severity, state }];
+      }
+    }
+    for (const [receiver, isFailing] of this.delivery.isFailing)
+      yield ['slotcache_admin_alert_delivery_failing', isFailing, { receiver }];
+    yield ['slotcache_admin_series', series.size];
+    yield ['slotcache_admin_evaluation_omissions', series.dropped, { reason: 'too many series' }];
+    yield ['slotcache_admin_evaluation_omissions', failures.size, { reason: 'a rule fails' }];
+  }
+
+  operations(): AnyOperation[] {
+    return [
+      ...alertOperations(this.platform, this.book),
+      ...silenceOperations(this.platform),
+      ...exportOperations(this.platform, () => this.ownReadings()),
+    ];
+  }
+
+  private async run(): Promise<void> {
+    const { settings, stopping, world } = this.platform;
+    while (!stopping.aborted) {
+      const startMs = world.clock.monotonicMs();
+      await this.round(startMs).catch((error: Error) =>
+        world.log('warning', `The alerts cannot be evaluated: ${error.message}`),
+      );
+      const leftMs = startMs + settings['scrape-interval-ms'] - world.clock.monotonicMs();
+      await pause(world.timers, Math.max(1, leftMs), stopping).catch(() => undefined);
+    }
+  }
+
+  private async round(startMs: number): Promise<void> {
+    const { stopping, world } = this.platform;
+    const { evaluator } = this;
+    // A task that ends during the scrape may still have caused what the scrape shows.
+    const busyBefore = this.busyClusters();
+    const scraped = await scrape(this.platform, (name) => evaluator.series.wants(name));
+    if (stopping.aborted) return;
+    const failedBefore = new Set(evaluator.failures.keys());
+    const alerts = evaluator.step([...scraped, ...this.ownReadings()], startMs, world.clock.wallMs());
+    for (const [rule, reason] of evaluator.failures)
+      if (!failedBefore.has(rule)) world.log('warning', `The rule ${rule} fails: ${reason}`);
+    this.book.update(alerts, new Set([...busyBefore, ...this.busyClusters()]));
+    await this.delivery.deliver();
+  }
+
+  private busyClusters(): string[] {
+    const names = this.platform.store.all(CLUSTERS).map(({ spec }) => spec.name);
+    return names.filter((name) => this.own.isBusy(name));
+  }
+
+  private ownReadings(): Reading[] {
+    return [...this.own.samples(), ...this.samples()].map(([name, value, labels = {}]) => ({
+      name,
+      value: Number(value),
+      labels: Object.fromEntries(Object.entries(labels).map(([label, text]) => [label, String(text)])),
+    }));
+  }
+}
