@@ -12,9 +12,10 @@ import { Evaluator } from '../../src/admin/alerts/evaluator';
 import type { Labels } from '../../src/admin/alerts/promql';
 import { ruleFile } from '../../src/admin/alerts/rule-file';
 import { RULES, summaryOf } from '../../src/admin/alerts/rules';
+import { keyOf, labelsOf } from '../../src/admin/alerts/series';
 import { calmAndTrouble, disturbed, readingsAt, STEP_SECONDS, STEPS, type TestSeries } from '../admin/alerts/scenarios';
+import { isInstalled } from './prometheus-programs';
 
-const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
 const directory = mkdtempSync(join(tmpdir(), 'alert-rules-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
@@ -46,8 +47,8 @@ function testOf(series: readonly TestSeries[]) {
     for (const rule of RULES) {
       const own = alerts.filter((alert) => alert.rule === rule);
       // promtool compares values exactly, so they are rounded.
-      const values = own.map(({ labels: { alertname: _, severity: __, ...labels }, value }) => ({
-        labels: selector('', labels),
+      const values = own.map(({ labels, value }) => ({
+        labels: selector('', labelsOf(keyOf({ ...labels, alertname: '', severity: '' }))),
         value: Math.round(value * 9973),
       }));
       expressions.push({ expr: `round((${rule.expr}) * 9973)`, eval_time: time, exp_samples: values });
@@ -72,7 +73,7 @@ function testOf(series: readonly TestSeries[]) {
   return { rule_files: ['rules.yml'], evaluation_interval: interval, tests };
 }
 
-describe.skipIf(!hasPromtool)('promtool', () => {
+describe.skipIf(!isInstalled('promtool'))('promtool', () => {
   test('accepts the rule file', () => {
     expect(promtool('check', ruleFile())).toEqual({
       status: 0,

@@ -50,89 +50,93 @@ const KEYS = `by ${GROUP} (redis_db_keys{db="db0"})`;
 const SESSIONS = `by ${NODE} (haproxy_server_current_sessions)`;
 
 const SATURATION = {
-  HostCpuHigh: warning(
+  SlotcacheHostCpuHigh: warning(
     '10m',
     `sum by ${HOST} (rate(node_cpu_seconds_total{mode!~"idle|iowait"}[5m])) / sum by ${HOST} (rate(node_cpu_seconds_total[5m])) > 0.8`,
     'Host {host} uses more than 80 % of its CPU.',
   ),
-  HostLoadHigh: warning(
+  SlotcacheHostLoadHigh: warning(
     '10m',
     'node_load5 / on (host) group_left () count by (host) (node_cpu_seconds_total{mode="idle"}) > 2',
     'The load of host {host} is above 2 per core.',
   ),
-  HostMemoryHigh: critical(
+  SlotcacheHostMemoryHigh: critical(
     '2m',
     '1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes > 0.9',
     'Host {host} uses more than 90 % of its memory.',
   ),
-  HostOverbooked: warning(
+  SlotcacheHostOverbooked: warning(
     '2m',
     'slotcache_agent_memory_reserved_bytes / node_memory_MemTotal_bytes > 0.9',
     'The nodes of host {host} may grow to more than 90 % of its memory.',
   ),
-  HostOomKill: critical(
+  SlotcacheHostOomKill: critical(
     '0s',
     'increase(node_vmstat_oom_kill[10m]) > 0',
     'The kernel of host {host} has killed a process for lack of memory.',
   ),
-  HostDiskAlmostFull: critical(
+  SlotcacheHostDiskAlmostFull: critical(
     '2m',
     'node_filesystem_avail_bytes / node_filesystem_size_bytes < 0.1',
     'Less than 10 % of {mountpoint} on host {host} is free.',
   ),
-  HostDiskBusy: warning(
+  SlotcacheHostDiskBusy: warning(
     '5m',
     'rate(node_disk_io_time_seconds_total[5m]) > 0.8',
     'Disk {device} of host {host} is busy more than 80 % of the time.',
   ),
-  HostNetworkSaturated: warning(
+  SlotcacheHostNetworkSaturated: warning(
     '5m',
     `${linkShare('receive')} > 0.8 or ${linkShare('transmit')} > 0.8`,
     'Interface {device} of host {host} runs at more than 80 % of its speed.',
   ),
-  HostPacketLoss: warning(
+  SlotcacheHostPacketLoss: warning(
     '5m',
     'rate(node_netstat_Tcp_RetransSegs[5m]) / (rate(node_netstat_Tcp_OutSegs[5m]) > 100) > 0.02',
     'Host {host} sends more than 2 % of its TCP segments again.',
   ),
   // A node that may evict is full in normal operation.
-  ServerMemoryHigh: critical(
+  SlotcacheServerMemoryHigh: critical(
     '1m',
     'redis_memory_used_bytes / (redis_memory_max_bytes > 0) > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}',
     '{pod} uses more than 90 % of maxmemory, and will refuse writes at 100 %.',
   ),
-  ServerEvicting: warning('5m', 'rate(redis_evicted_keys_total[5m]) > 100', '{pod} evicts over 100 keys per second.'),
-  ServerCpuHigh: warning(
+  SlotcacheServerEvicting: warning(
+    '5m',
+    'rate(redis_evicted_keys_total[5m]) > 100',
+    '{pod} evicts over 100 keys per second.',
+  ),
+  SlotcacheServerCpuHigh: warning(
     '5m',
     'rate(redis_cpu_user_seconds_total[2m]) + rate(redis_cpu_sys_seconds_total[2m]) > 0.85',
     '{pod} uses more than 85 % of a core.',
   ),
-  ServerSlowCommands: warning(
+  SlotcacheServerSlowCommands: warning(
     '5m',
     'rate(redis_slowlog_last_id[5m]) > 1',
     '{pod} logs more than one slow command per second.',
   ),
-  ServerConnectionsHigh: warning(
+  SlotcacheServerConnectionsHigh: warning(
     '2m',
     'redis_connected_clients / redis_config_maxclients > 0.8',
     '{pod} has more than 80 % of maxclients.',
   ),
-  ProxyCpuHigh: warning(
+  SlotcacheProxyCpuHigh: warning(
     '5m',
     `max by ${NODE} (rate(process_cpu_seconds_total{component="proxy"}[2m])) > 0.85`,
     'A process of {pod} uses more than 85 % of a core.',
   ),
-  ProxyConnectionsHigh: warning(
+  SlotcacheProxyConnectionsHigh: warning(
     '2m',
     `max by ${NODE} (slotcache_proxy_connections_active / slotcache_proxy_connections_max) > 0.8`,
     'A process of {pod} has more than 80 % of maxclients.',
   ),
-  ProxyLatencyHigh: warning(
+  SlotcacheProxyLatencyHigh: warning(
     '5m',
     `max by ${NODE} (slotcache_proxy_command_latency_seconds{quantile="0.99"}) > 0.05`,
     'More than 1 % of the commands at {pod} take over 50 ms.',
   ),
-  HotKey: warning(
+  SlotcacheHotKey: warning(
     '1m',
     'sum by (business, cluster, key) (slotcache_proxy_hot_key_qps) > 5000',
     'Key {key} of {cluster} gets more than 5,000 requests per second.',
@@ -140,29 +144,33 @@ const SATURATION = {
 };
 
 const FAILURES = {
-  HostDown: critical('15s', 'up{component="agent"} == 0', 'The agent of host {host} does not answer.'),
-  ServerDown: causedByTasks(critical('15s', isDown('server'), 'Data node {pod} on {host} does not answer.')),
-  ProxyDown: causedByTasks(critical('15s', isDown('proxy'), 'Proxy {pod} on {host} does not answer.')),
-  ConfigDown: causedByTasks(critical('15s', isDown('config'), 'Config server {pod} on {host} does not answer.')),
-  BalancerDown: causedByTasks(critical('15s', isDown('balancer'), 'Load balancer {pod} on {host} does not answer.')),
-  NodeCrashed: warning(
+  SlotcacheHostDown: critical('15s', 'up{component="agent"} == 0', 'The agent of host {host} does not answer.'),
+  SlotcacheServerDown: causedByTasks(critical('15s', isDown('server'), 'Data node {pod} on {host} does not answer.')),
+  SlotcacheProxyDown: causedByTasks(critical('15s', isDown('proxy'), 'Proxy {pod} on {host} does not answer.')),
+  SlotcacheConfigDown: causedByTasks(
+    critical('15s', isDown('config'), 'Config server {pod} on {host} does not answer.'),
+  ),
+  SlotcacheBalancerDown: causedByTasks(
+    critical('15s', isDown('balancer'), 'Load balancer {pod} on {host} does not answer.'),
+  ),
+  SlotcacheNodeCrashed: warning(
     '0s',
     'increase(slotcache_node_restarts_total[10m]) > 0',
     '{pod} has ended unexpectedly in the last 10 minutes.',
   ),
-  GroupNoMaster: causedByTasks(
+  SlotcacheGroupNoMaster: causedByTasks(
     critical(
       '15s',
       `max by ${GROUP} (slotcache_config_group_masters) == 0`,
       'Group {group} of {cluster} has no master.',
     ),
   ),
-  PersistenceFailing: critical(
+  SlotcachePersistenceFailing: critical(
     '1m',
     'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0',
     '{pod} cannot write its snapshot or its append-only file.',
   ),
-  ProxyErrors: critical(
+  SlotcacheProxyErrors: critical(
     '2m',
     `sum by ${CLUSTER} (rate(slotcache_proxy_errors_total{err=~"CLUSTERDOWN|UNKNOWNOUTCOME"}[2m])) > 1`,
     'The proxies of {cluster} fail more than one command per second.',
@@ -170,37 +178,39 @@ const FAILURES = {
 };
 
 const REPLICATION = {
-  GroupTwoMasters: causedByTasks(
+  SlotcacheGroupTwoMasters: causedByTasks(
     critical(
       '30s',
       `count by ${GROUP} (redis_instance_info{role="master"}) > 1`,
       'Several nodes of group {group} of {cluster} have the role master.',
     ),
   ),
-  GroupNoReplica: causedByTasks(
+  SlotcacheGroupNoReplica: causedByTasks(
     critical(
       '1m',
       `max by ${GROUP} (slotcache_config_group_replicas_in_sync) == 0 and on (cluster, group) slotcache_config_group_members > 1`,
       'No replica of group {group} of {cluster} is in sync.',
     ),
   ),
-  ReplicaLinkDown: causedByTasks(critical('30s', 'redis_master_link_up == 0', '{pod} has no link to its master.')),
+  SlotcacheReplicaLinkDown: causedByTasks(
+    critical('30s', 'redis_master_link_up == 0', '{pod} has no link to its master.'),
+  ),
   // Both offsets are from the master, so that they are of the same moment.
-  ReplicaLagging: causedByTasks(
+  SlotcacheReplicaLagging: causedByTasks(
     warning(
       '1m',
       `redis_master_repl_offset - on ${NODE} min by ${NODE} (redis_connected_slave_offset_bytes) > 50e6`,
       'A replica of {pod} is more than 50 MB behind.',
     ),
   ),
-  ReplicaKeysDiffer: causedByTasks(
+  SlotcacheReplicaKeysDiffer: causedByTasks(
     warning(
       '10m',
       `1 - min ${KEYS} / (max ${KEYS} > 1000) > 0.05`,
       'The key counts in group {group} of {cluster} differ by more than 5 %.',
     ),
   ),
-  FullResyncs: causedByTasks(
+  SlotcacheFullResyncs: causedByTasks(
     warning(
       '0s',
       'increase(redis_replica_resyncs_full[10m]) > 2 * redis_connected_slaves + 2',
@@ -210,21 +220,23 @@ const REPLICATION = {
 };
 
 const BALANCER = {
-  BalancerNoBackend: causedByTasks(critical('10s', 'haproxy_backend_active_servers == 0', '{pod} reaches no proxy.')),
-  BalancerBackendDown: causedByTasks(
+  SlotcacheBalancerNoBackend: causedByTasks(
+    critical('10s', 'haproxy_backend_active_servers == 0', '{pod} reaches no proxy.'),
+  ),
+  SlotcacheBalancerBackendDown: causedByTasks(
     warning('30s', 'haproxy_server_status{state="DOWN"} == 1', '{pod} does not reach {server}.'),
   ),
-  TrafficDrop: warning(
+  SlotcacheTrafficDrop: warning(
     '3m',
     `${traffic()} / (${TRAFFIC_BEFORE} > 10000) < 0.4`,
     'The traffic into {cluster} is below 40 % of that 15 minutes ago.',
   ),
-  TrafficSurge: warning(
+  SlotcacheTrafficSurge: warning(
     '3m',
     `(${traffic()} > 100000) / ${TRAFFIC_BEFORE} > 3`,
     'The traffic into {cluster} is above three times that of 15 minutes ago.',
   ),
-  BalancerUneven: causedByTasks(
+  SlotcacheBalancerUneven: causedByTasks(
     warning(
       '10m',
       `max ${SESSIONS} / (avg ${SESSIONS} > 20) > 1.8`,
@@ -234,45 +246,45 @@ const BALANCER = {
 };
 
 const CONTROL = {
-  ConfigNoLeader: causedByTasks(
+  SlotcacheConfigNoLeader: causedByTasks(
     critical(
       '15s',
       `max by ${CLUSTER} (slotcache_config_has_leader) == 0`,
       'The config servers of {cluster} have no leader.',
     ),
   ),
-  ConfigNoTolerance: causedByTasks(
+  SlotcacheConfigNoTolerance: causedByTasks(
     warning(
       '30s',
       `max by ${CLUSTER} (slotcache_config_failure_tolerance) < 1 and on (cluster) slotcache_config_raft_peers > 2`,
       'If one more config server of {cluster} fails, the others have no majority.',
     ),
   ),
-  ConfigElections: causedByTasks(
+  SlotcacheConfigElections: causedByTasks(
     warning(
       '0s',
       `max by ${CLUSTER} (changes(slotcache_config_raft_term[10m])) > 3`,
       'The config servers of {cluster} have held more than three elections in 10 minutes.',
     ),
   ),
-  Failover: info(
+  SlotcacheFailover: info(
     '0s',
     `time() - max by ${GROUP} (slotcache_config_last_failover_timestamp_seconds) < 300`,
     'Group {group} of {cluster} has failed over in the last 5 minutes.',
   ),
-  SlotsUnassigned: causedByTasks(
+  SlotcacheSlotsUnassigned: causedByTasks(
     critical(
       '15s',
       `max by ${CLUSTER} (slotcache_config_slots{state="unassigned"}) > 0`,
       'Some slots of {cluster} belong to no group.',
     ),
   ),
-  MovesStalled: warning(
+  SlotcacheMovesStalled: warning(
     '10m',
     `max by ${CLUSTER} (slotcache_config_moves_left{state="moving"}) > 0 and max by ${CLUSTER} (changes(slotcache_config_moves_keys[2m])) == 0`,
     'The moves of {cluster} have copied no key for 10 minutes.',
   ),
-  ProxyViewStale: causedByTasks(
+  SlotcacheProxyViewStale: causedByTasks(
     critical(
       '15s',
       `max by ${NODE} (slotcache_proxy_route_stale_seconds) > 30`,
@@ -283,39 +295,39 @@ const CONTROL = {
 
 /** The admin's own metrics are aggregated, to remove the labels that the job in Prometheus gives them. */
 const PLATFORM = {
-  AdminUnreachable: warning(
+  SlotcacheAdminUnreachable: warning(
     '1m',
     'slotcache_agent_heartbeat_age_seconds > 30',
     'The agent of host {host} gets no answer from cache-admin.',
   ),
-  PlacementViolated: causedByTasks(
+  SlotcachePlacementViolated: causedByTasks(
     warning(
       '1m',
       'max by (cluster, rule) (slotcache_admin_placement_violations) > 0',
       '{cluster} breaks the placement rule {rule}.',
     ),
   ),
-  TaskStuck: warning(
+  SlotcacheTaskStuck: warning(
     '0s',
     'max by (cluster, task) (slotcache_admin_task_running_seconds) > 3600',
     'Task {task} of {cluster} has been running for more than an hour.',
   ),
-  BackupOld: warning(
+  SlotcacheBackupOld: warning(
     '0s',
     'time() - max by (cluster) (slotcache_admin_backup_last_success_timestamp_seconds) > 172800',
     'The last backup of {cluster} is more than 48 hours old.',
   ),
-  DrillOverrun: critical(
+  SlotcacheDrillOverrun: critical(
     '0s',
     'time() - max by (cluster, drill) (slotcache_admin_drill_started_timestamp_seconds and slotcache_admin_drill_active == 1) > 900',
     'Drill {drill} on {cluster} has not ended after 15 minutes.',
   ),
-  DeliveryFailing: critical(
+  SlotcacheDeliveryFailing: critical(
     '30s',
     'max by (receiver) (slotcache_admin_alert_delivery_failing) == 1',
     'cache-admin cannot deliver alerts to its {receiver}.',
   ),
-  EvaluationIncomplete: warning(
+  SlotcacheEvaluationIncomplete: warning(
     '1m',
     'max by (reason) (slotcache_admin_evaluation_omissions) > 0',
     'cache-admin may miss alerts: {reason}.',
@@ -329,9 +341,7 @@ export const RULES: readonly Rule[] = Object.entries({
   balancer: BALANCER,
   control: CONTROL,
   platform: PLATFORM,
-}).flatMap(([group, rules]) =>
-  Object.entries<Declaration>(rules).map(([name, rule]) => ({ ...rule, name: `Slotcache${name}`, group })),
-);
+}).flatMap(([group, rules]) => Object.entries<Declaration>(rules).map(([name, rule]) => ({ ...rule, name, group })));
 
 /** The summary, with each `{label}` replaced. */
 export function summaryOf({ summary }: Rule, valueOf: (label: string) => string | undefined): string {
