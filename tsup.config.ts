@@ -6,7 +6,12 @@ import manifest from './package.json';
 const entryPoints = Object.values(manifest.exports).flatMap((entry) =>
   typeof entry === 'string' ? [] : [pathInDist(entry.import.default)],
 );
-const programs = [...Object.values(manifest.bin).map(pathInDist), 'bin/cluster/end-with-parent', 'bin/agent/balancer'];
+const programs = [
+  ...Object.values(manifest.bin).map(pathInDist),
+  'bin/cluster/end-with-parent',
+  'bin/cluster/reaper',
+  'bin/agent/balancer',
+];
 
 function pathInDist(file: string): string {
   return file.slice('./dist/'.length, -'.js'.length);

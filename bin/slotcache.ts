@@ -5,13 +5,15 @@
 import { fileURLToPath } from 'node:url';
 
 const PROGRAMS = new Map([
-  ...['server', 'proxy', 'config', 'mirror', 'agent'].map((name) => [name, `cache-${name}`] as const),
+  ...['server', 'proxy', 'config', 'mirror', 'agent', 'admin'].map((name) => [name, `cache-${name}`] as const),
   ['ctl', 'cachectl'],
 ]);
 
 const program = PROGRAMS.get(process.argv[2]);
 if (program === undefined) {
-  await import('./cluster');
+  const options = (await import('./cluster/options')).readOptions();
+  if (options.platform) await (await import('./cluster/platform')).runPlatform(options);
+  else await import('./cluster/single');
 } else {
   const url = new URL(`${program}.js`, import.meta.url);
   // A daemon starts this path again, for its workers and for `daemonize`.

@@ -20,7 +20,7 @@ export interface Dialogue {
 const SAY_EVERY_MS = 1000;
 
 /** Returns a function that prints a line of progress if it is new, and the last one is not too recent. */
-export function progressOf(dialogue: Dialogue): (line: string) => void {
+export function progressOf(dialogue: Pick<Dialogue, 'say'>): (line: string) => void {
   let [saidMs, said] = [performance.now(), ''];
   return (line) => {
     if (line === said || performance.now() - saidMs < SAY_EVERY_MS) return;

@@ -4,10 +4,10 @@
  *
  * Replies go to standard output. Everything else (errors, progress, help that was not requested) goes to
  * standard error, so that a pipe receives only replies. Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no
- * config server could answer.
+ * config server or admin could answer.
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { CacheError, Settings, VERSION } from '../../src/base';
+import { CacheError, decodeText, Settings, VERSION } from '../../src/base';
 import { clientTls, listenerSettings, type Address, type TlsContext } from '../../src/net';
 import { joinAddresses, joinOptionAddresses } from './addresses';
 import { Caller, type CallerOptions, type Retry } from './caller';
@@ -15,6 +15,10 @@ import { completionScript, SHELLS, type Shell } from './completion';
 import type { Dialogue } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { followEvents, showProgress } from './follow';
+import { callAdmin, type AdminOptions } from './platform/admin-caller';
+import { readUserFile } from './platform/spec-file';
+import { route, type AdminDialogue, type PlatformVerb } from './platform/verb';
+import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
 import { plainOf, textOf, type Plain } from './present';
 import type { Verb, VerbOptions } from './verb';
 import { VERBS } from './verbs';
@@ -23,6 +27,10 @@ import { VERBS } from './verbs';
 interface CommonOptions {
   readonly servers: readonly Address[];
   readonly password: string;
+  readonly admin: URL;
+  readonly token: string;
+  /** A managed cluster, whose config servers are reached through the admin. */
+  readonly cluster?: string;
   readonly json?: boolean;
   /** Seconds. */
   readonly timeout?: number;
@@ -33,6 +41,7 @@ interface CommonOptions {
 }
 
 const DEFAULT_SERVER: Address = { host: '127.0.0.1', port: 6390 };
+const DEFAULT_ADMIN = 'http://127.0.0.1:6399';
 const TIMEOUT_SECONDS = 5;
 /** For long changes, which reply when they are complete. */
 const LONG_TIMEOUT_SECONDS = 60;
@@ -48,6 +57,7 @@ const PARENTS: Readonly<Record<string, string>> = {
   failover: 'changes of master',
   settings: 'settings of the cluster',
   configs: 'the config servers themselves',
+  ...PLATFORM_PARENTS,
 };
 
 /** Where text goes: `out` takes the replies, `err` everything else. */
@@ -56,6 +66,8 @@ export interface Terminal {
   readonly err: (text: string) => void;
   /** Asks for a line; missing if the input is not a terminal. */
   readonly question?: (text: string) => Promise<string>;
+  /** Reads a line without showing it. */
+  readonly password?: (prompt: string) => Promise<string>;
 }
 
 /** Runs one call. Resolves with the exit code; rejects only because of a bug. */
@@ -74,7 +86,7 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
 
 function makeProgram(terminal: Terminal): Command {
   const program = new Command('cachectl')
-    .description('Reads and changes the control plane of a slotcache cluster.')
+    .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
     .version(`cachectl v=${VERSION}`, '-v, --version')
     .addOption(
       new Option('--servers <addresses>', 'config servers, host:port separated by commas')
@@ -88,6 +100,20 @@ function makeProgram(terminal: Terminal): Command {
         .argParser(trimFileMarks)
         .default(''),
     )
+    .addOption(
+      new Option('--admin <url>', 'cache-admin')
+        .env('CACHECTL_ADMIN')
+        .argParser(parseUrl)
+        .default(new URL(DEFAULT_ADMIN), DEFAULT_ADMIN),
+    )
+    .addOption(
+      new Option('--token <text>', 'token for cache-admin').env('CACHECTL_TOKEN').argParser(parseToken).default(''),
+    )
+    .addOption(
+      new Option('--cluster <name>', 'instead of --servers: a cluster of cache-admin')
+        .env('CACHECTL_CLUSTER')
+        .argParser(trimFileMarks),
+    )
     .option('--json', 'print replies as JSON')
     .option('--timeout <seconds>', `how long to wait (${TIMEOUT_SECONDS}, or ${LONG_TIMEOUT_SECONDS})`, parseSeconds)
     .option('--tls', 'connect under TLS')
@@ -98,13 +124,14 @@ function makeProgram(terminal: Terminal): Command {
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.err })
     .showHelpAfterError('(cachectl --help says more)');
   for (const verb of VERBS) addVerb(program, verb, terminal);
+  for (const verb of PLATFORM_VERBS) addPlatformVerb(program, verb, terminal);
   program
     .command('raw')
     .argument('<words...>', 'words of the API; HELP lists them')
     .description('send words unchanged')
     .action(async (words: string[], _, command: Command) => {
       const common = command.optsWithGlobals<CommonOptions>();
-      show(terminal, await ask(callerOptions(common, TIMEOUT_SECONDS), words, 'never'), common);
+      show(terminal, await askerOf(common, TIMEOUT_SECONDS)(words, 'never'), common);
     });
   program
     .command('completion')
@@ -115,22 +142,33 @@ function makeProgram(terminal: Terminal): Command {
 }
 
 function addVerb(program: Command, verb: Verb, terminal: Terminal): void {
+  addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
+}
+
+function addPlatformVerb(program: Command, verb: PlatformVerb, terminal: Terminal): void {
+  addCommand(program, verb, (args, options, common) => verb.run(adminDialogueOf(terminal, common), args, options));
+}
+
+function addCommand(
+  program: Command,
+  verb: Verb | PlatformVerb,
+  run: (args: readonly string[], options: VerbOptions, common: CommonOptions) => Promise<void>,
+): void {
   const [first, second] = verb.name.split(' ');
   const parent = second === undefined ? program : parentOf(program, first);
   const command = parent.command(`${second ?? first} ${verb.syntax}`.trimEnd()).description(verb.description);
   for (const [flags, description] of verb.options ?? []) command.option(flags, description);
   // The port of an address may be a word of its own.
   command.allowExcessArguments(verb.syntax.includes('address>'));
-  command.action(async () => {
-    const args = joinAddresses(command);
-    await perform(terminal, verb, args, command.opts<VerbOptions>(), command.optsWithGlobals<CommonOptions>());
-  });
-  if (!['list', 'get', 'show'].includes(second)) return;
+  command.action(() =>
+    run(joinAddresses(command), command.opts<VerbOptions>(), command.optsWithGlobals<CommonOptions>()),
+  );
+  if (!['list', 'get', 'show'].includes(second) || verb.syntax.includes('<')) return;
   // An object without an operation is listed. Commander would drop `help` from a command that has an action.
   parent.helpCommand(true);
   parent.allowExcessArguments().action(async () => {
     if (parent.args.length > 0) parent.error(`error: unknown command '${parent.args[0]}'`);
-    await perform(terminal, verb, [], {}, parent.optsWithGlobals<CommonOptions>());
+    await run([], {}, parent.optsWithGlobals<CommonOptions>());
   });
 }
 
@@ -146,36 +184,62 @@ async function perform(
   options: VerbOptions,
   common: CommonOptions,
 ): Promise<void> {
-  const calling = callerOptions(common, verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS);
+  const timeoutSeconds = verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS;
+  const calling = callerOptions(common, timeoutSeconds);
+  const ask = askerOf(common, timeoutSeconds);
   if (options.follow === true) {
+    if (common.cluster) throw new Failure(EXIT.usage, '--follow does not work with --cluster');
     const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
     await followEvents(calling, count, (event) => show(terminal, event, common));
   }
   const words = verb.words(args, options);
-  if (verb.steps !== undefined) return verb.steps(dialogueOf(terminal, calling, common), words, options);
+  if (verb.steps !== undefined)
+    return verb.steps({ ...conversationOf(terminal, common), ask, timeoutMs: calling.timeoutMs }, words, options);
   const sayProgress = (text: string): void => terminal.err(`${text}\n`);
   const endProgress =
-    verb.kind === 'long' && words[0] !== 'DUALWRITE' ? showProgress(calling, words, sayProgress) : null;
+    verb.kind === 'long' && words[0] !== 'DUALWRITE' && !common.cluster
+      ? showProgress(calling, words, sayProgress)
+      : null;
   try {
-    const answer = await ask(calling, words, verb.kind === 'read' ? 'always' : 'with-id');
+    const answer = await ask(words, verb.kind === 'read' ? 'always' : 'with-id');
     show(terminal, verb.name === 'settings get' && args.length > 0 ? settingOf(answer, args[0]) : answer, common, verb);
   } finally {
     endProgress?.();
   }
 }
 
-function dialogueOf(terminal: Terminal, calling: CallerOptions, common: CommonOptions): Dialogue {
+function conversationOf(terminal: Terminal, common: CommonOptions): Pick<Dialogue, 'show' | 'say' | 'confirm'> {
   return {
-    ask: (words, retry) => ask(calling, words, retry),
     show: (value, text) => show(terminal, common.json === true ? value : text, common),
     say: (line) => terminal.err(`${line}\n`),
     confirm: async (question) =>
       terminal.question ? /^y(?:es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim()) : null,
-    timeoutMs: calling.timeoutMs,
   };
 }
 
-async function ask(options: CallerOptions, words: readonly string[], retry: Retry): Promise<Plain> {
+function adminDialogueOf(terminal: Terminal, common: CommonOptions): AdminDialogue {
+  const options = adminOptions(common, TIMEOUT_SECONDS);
+  return {
+    ...conversationOf(terminal, common),
+    request: (route, body) => callAdmin(options, route, body),
+    password: async (prompt) => trimFileMarks((await terminal.password?.(prompt)) ?? ''),
+  };
+}
+
+function askerOf(common: CommonOptions, timeoutSeconds: number): Dialogue['ask'] {
+  if (!common.cluster) return (words, retry) => askConfigs(callerOptions(common, timeoutSeconds), words, retry);
+  const options = adminOptions(common, timeoutSeconds);
+  const path = route`/clusters/${common.cluster}/control`;
+  return async (words, retry) => {
+    const isPublic = retry === 'always' && !['USER', 'VIEW'].includes(words[0]);
+    const answer = isPublic
+      ? callAdmin<{ reply: Plain }>(options, `GET ${path}${route`?words=${JSON.stringify(words)}`}`)
+      : callAdmin<{ reply: Plain }>(options, `POST ${path}`, { words });
+    return (await answer).reply;
+  };
+}
+
+async function askConfigs(options: CallerOptions, words: readonly string[], retry: Retry): Promise<Plain> {
   const caller = new Caller(options);
   try {
     return plainOf(await caller.call(words, retry));
@@ -202,6 +266,11 @@ function callerOptions(common: CommonOptions, timeoutSeconds: number): CallerOpt
   return { servers, password, timeoutMs: timeout * 1000, tls: tlsOf(common) };
 }
 
+function adminOptions(common: CommonOptions, timeoutSeconds: number): AdminOptions {
+  const { admin: url, cacert, timeout = timeoutSeconds, token } = common;
+  return { url, token, ca: cacert && decodeText(readUserFile(cacert)), timeoutMs: timeout * 1000 };
+}
+
 /** @throws CacheError BAD_SETTING: a file is missing or invalid */
 function tlsOf({ tls, cacert = '', cert = '', key = '' }: CommonOptions): TlsContext | null {
   if (tls !== true) return null;
@@ -225,6 +294,20 @@ function parseServers(text: string): Address[] {
     if (parts === null) throw new InvalidArgumentError(`'${each}' is not host:port.`);
     return { host: parts[1] ?? parts[2], port: Number(parts[3] ?? 6390) };
   });
+}
+
+function parseUrl(given: string): URL {
+  const text = trimFileMarks(given).trim();
+  const full = text.includes('://') ? text : `http://${text}`;
+  if (!/^https?:/i.test(full) || !URL.canParse(full)) throw new InvalidArgumentError('Not an http or https URL.');
+  return new URL(full);
+}
+
+/** The error does not repeat the token, as commander's would. */
+function parseToken(given: string): string {
+  const token = trimFileMarks(given).trim();
+  if (!/^[!-~]*$/.test(token)) throw new Failure(EXIT.usage, 'the token has characters that no token has');
+  return token;
 }
 
 function parseSeconds(text: string): number {

@@ -5,8 +5,9 @@ import { parseArgs } from 'node:util';
 import { VERSION } from '../../src/base';
 
 const USAGE = `Usage: slotcache [options]                                    a whole cluster on this machine
-       slotcache server|proxy|config|mirror|ctl [arguments]   cache-server, cache-proxy, ..., cachectl
+       slotcache <program> [arguments]                        server, proxy, config, mirror, agent, admin or ctl
 
+  --platform          with cache-admin and simulated hosts, which deploy and scale clusters
   --groups 2
   --replicas 1        of each group
   --configs 3         1, 3 or 5
@@ -21,6 +22,7 @@ const PROXY_PORT = 6380;
 export const CONFIG_PORT = 6390;
 const TEXT = { type: 'string' } as const;
 const OPTIONS = {
+  platform: { type: 'boolean' },
   groups: TEXT,
   replicas: TEXT,
   configs: TEXT,
@@ -32,8 +34,10 @@ const OPTIONS = {
   version: { type: 'boolean', short: 'v' },
 } as const;
 
+export type Options = ReturnType<typeof parseOptions>;
+
 /** Ends the process after `--help`, `--version` or a mistake. */
-export function readOptions(): ReturnType<typeof parseOptions> {
+export function readOptions(): Options {
   try {
     return parseOptions();
   } catch (error) {
@@ -58,6 +62,8 @@ function parseOptions() {
   if (![1, 3, 5].includes(configs)) throw new Error('--configs must be one of 1, 3, 5');
   const shift = integer('port', PROXY_PORT, 1, 64_000) - PROXY_PORT;
   return {
+    platform: values.platform === true,
+    shift,
     configs,
     groups: integer('groups', 2, 1, 16),
     replicas: integer('replicas', 1, 0, 8),

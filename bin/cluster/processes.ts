@@ -13,7 +13,7 @@ import { portOwner } from './port-owner';
 
 export const HOST = '127.0.0.1';
 /** dist/bin. npm starts a program through a link. */
-const PROGRAMS = dirname(realpathSync(process.argv[1]));
+export const PROGRAMS = dirname(realpathSync(process.argv[1]));
 const END_WITH_PARENT = pathToFileURL(join(PROGRAMS, 'cluster', 'end-with-parent.js')).href;
 const READY_WITHIN_MS = 10_000;
 const LOG_LINES_SHOWN = 10;

@@ -1,4 +1,10 @@
 /**
  * admin: the daemon that places, deploys, scales and watches clusters through the agents of their hosts.
  */
+export { AdminNode } from './admin-node';
 export { adminSettings, type AdminSettings } from './settings';
+export type { ClusterDescription, ClusterSummary } from './clusters/operations';
+export type { ClusterSpec } from './clusters/records';
+export type { HostDescription } from './hosts/operations';
+export type { Plan } from './plans/plan';
+export type { TaskDescription } from './tasks/operations';

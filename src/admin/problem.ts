@@ -11,6 +11,7 @@ const STATUSES = {
   refused: 422,
   unplaceable: 422,
   'too-many-attempts': 429,
+  internal: 500,
   unavailable: 503,
 } as const;
 

@@ -24,3 +24,4 @@ export {
   type PollRequest,
 } from './protocol';
 export { agentSettings, type AgentSettings } from './settings';
+export { killNodes } from './teardown';

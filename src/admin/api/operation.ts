@@ -12,6 +12,8 @@ export type Role = (typeof ROLES)[number];
 export interface Call<Input> {
   /** The name of the account. */
   readonly by: string;
+  /** The address from which the request came. */
+  readonly from: string;
   /** The parts of the path that the route has in braces. */
   readonly params: Readonly<Record<string, string>>;
   readonly input: Input;
@@ -24,11 +26,14 @@ export interface Call<Input> {
 export interface Operation<Input = never> {
   /** Method and path below /api/v1, such as `POST /clusters/{cluster}/restart`. */
   readonly route: `${'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'} /${string}`;
-  readonly role: Role;
+  /** `anyone`: without a token, and with a limit on failures. */
+  readonly role: Role | 'anyone';
   /** Of the JSON body; for GET, of the query, whose values are strings. */
   readonly input?: GenericSchema<unknown, Input>;
   /** A GET that shows a secret, and therefore gets an audit entry. */
   readonly isAudited?: boolean;
+  /** What the audit shows of the input. By default all fields but `password`, `token` and `key`. */
+  audited?(this: void, input: Input): unknown;
   /** Returns the answer: a string is sent as plain text, anything else as JSON. @throws Problem */
   run(call: Call<Input>): unknown;
 }

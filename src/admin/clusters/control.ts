@@ -70,6 +70,11 @@ export class Control {
     return nodesOf(this.cluster, 'server').filter((node) => ids.includes(endpointOf(node)));
   }
 
+  /** The memory of a data node that counts against `maxmemory`. */
+  async usedBytes(node: NodeRecord): Promise<number> {
+    return Number(/^used_memory:(\d+)/m.exec(await this.ask(node, ['INFO', 'memory']))?.[1]);
+  }
+
   private async askConfigs<Answer>(words: readonly CommandArgument[], limitMs: number): Promise<Answer> {
     const reasons: string[] = [];
     for (const node of nodesOf(this.cluster, 'config')) {

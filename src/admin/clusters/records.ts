@@ -39,7 +39,8 @@ export interface NodeRecord {
   /** Of a data node; otherwise 0. */
   readonly group: number;
   readonly host: string;
-  /** The address of the host. */
+  /** Of the host. */
+  readonly zone: string;
   readonly address: string;
   readonly port: number;
 }

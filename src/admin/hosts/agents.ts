@@ -40,6 +40,7 @@ interface Channel {
 const SUSPECT_AFTER_MS = 3 * POLL_MS;
 const LOST_AFTER_MS = 30_000;
 const COMMAND_MS_MAX = 30_000;
+const CHECK_EVERY_MS = 250;
 
 export class Agents {
   private readonly channels = new Map<string, Channel>();
@@ -65,7 +66,7 @@ export class Agents {
     return silentMs >= SUSPECT_AFTER_MS || channel?.poll == null ? 'suspect' : 'ready';
   }
 
-  /** Rejects with CacheError REPLY if the command has failed, and with TIMEOUT if its outcome is unknown. */
+  /** Rejects with CacheError REPLY if the command has failed, and with TIMEOUT if it is late or the host is lost. */
   send<Does extends keyof AgentCommands>(
     host: string,
     command: AgentCommand<Does> & { readonly does: Does },
@@ -82,8 +83,11 @@ export class Agents {
         else reject(error);
       };
       const abort = (): void => end(signal?.reason as Error);
-      const late = (): void => end(new CacheError('TIMEOUT', `the agent of ${host} did not answer in time`));
-      const cancel = this.world.timers.after(limitMs, late);
+      const untilMs = this.world.clock.monotonicMs() + limitMs;
+      const cancel = this.world.timers.every(Math.min(limitMs, CHECK_EVERY_MS), () => {
+        if (this.world.clock.monotonicMs() >= untilMs || this.livenessOf(host) === 'lost')
+          end(new CacheError('TIMEOUT', `the agent of ${host} does not answer`));
+      });
       signal?.addEventListener('abort', abort);
       channel.pending.set(id, {
         command: command as AgentCommand,

@@ -10,12 +10,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { realTimers } from '../src/base';
-import { Client, type Address } from '../src/net';
-import type { PushReply, Reply } from '../src/resp';
-import { ClusterView } from '../src/slots';
-import { CONFIG_PORT, readOptions } from './cluster/options';
-import { HOST, Processes, type Plan } from './cluster/processes';
+import { realTimers } from '../../src/base';
+import { Client, type Address } from '../../src/net';
+import type { PushReply, Reply } from '../../src/resp';
+import { ClusterView } from '../../src/slots';
+import { CONFIG_PORT, readOptions } from './options';
+import { HOST, Processes, type Plan } from './processes';
 
 /** Ctrl-C is promised to take at most two seconds. Processes that still run after this time are killed. */
 const STOP_WITHIN_MS = 1500;

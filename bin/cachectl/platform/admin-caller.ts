@@ -1,0 +1,63 @@
+/**
+ * Sends requests to cache-admin. A request that was certainly not sent, or that may be repeated, is tried again until the
+ * timeout, so that a restart of the admin does not end a command.
+ */
+import { request as plainRequest, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { pause } from '../caller';
+import { EXIT, Failure } from '../failure';
+
+export interface AdminOptions {
+  readonly url: URL;
+  readonly token: string;
+  /** Certificate authorities in PEM; undefined for those of the system. */
+  readonly ca: string | undefined;
+  readonly timeoutMs: number;
+}
+
+const PAUSE_MS = 200;
+/** The admin may wait for a config server this long. */
+const ANSWER_MS_MIN = 70_000;
+/** Making a plan changes nothing, and a plan runs once. */
+const REPEATABLE = /^(GET |POST \/plans\/|POST \/tasks$)/;
+
+/** Resolves with the answer, which is a string if it is not JSON. Rejects with a Failure. */
+export async function callAdmin<Answer>(options: AdminOptions, route: string, body?: object): Promise<Answer> {
+  const { origin } = options.url;
+  const untilMs = performance.now() + options.timeoutMs;
+  for (;;) {
+    const reply = await send(options, route, body).catch((error: NodeJS.ErrnoException) => error);
+    if (!(reply instanceof Error)) return answerOf(origin, ...reply) as Answer;
+    const wasSent = /^(ECONNRESET|EPIPE|ABORT_ERR)$/.test(reply.code ?? '');
+    if (wasSent && !REPEATABLE.test(route)) throw new Failure(EXIT.refused, `the outcome is unknown: ${reply.message}`);
+    if (performance.now() >= untilMs || !(wasSent || reply.code === 'ECONNREFUSED'))
+      throw new Failure(EXIT.unreachable, `cache-admin at ${origin} does not answer: ${reply.message}`);
+    await pause(PAUSE_MS);
+  }
+}
+
+async function send(options: AdminOptions, route: string, body?: object): Promise<[IncomingMessage, string]> {
+  const { ca, timeoutMs, token, url } = options;
+  const [method, path] = route.split(' ');
+  const request = url.protocol === 'https:' ? (await import('node:https')).request : plainRequest;
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const headers = { 'content-type': 'application/json', ...(token !== '' && { authorization: `Bearer ${token}` }) };
+    const signal = AbortSignal.timeout(Math.max(ANSWER_MS_MIN, timeoutMs));
+    const base = url.pathname.replace(/\/$/, '');
+    request(url, { method, path: `${base}/api/v1${path}`, headers, ca, signal, agent: false }, resolve)
+      .on('error', reject)
+      .end(body && JSON.stringify(body));
+  });
+  return [response, await text(response)];
+}
+
+function answerOf(origin: string, { headers, statusCode }: IncomingMessage, body: string): unknown {
+  const type = headers['content-type'] ?? '';
+  if (statusCode === 200 && type.startsWith('text/plain')) return body;
+  if (!/^application\/(problem\+)?json/.test(type))
+    throw new Failure(EXIT.unreachable, `${origin} is not a cache-admin: it answers ${statusCode} with '${type}'`);
+  if (statusCode === 200) return JSON.parse(body);
+  const { code, detail, hints = [] } = JSON.parse(body) as { code: string; detail: string; hints?: string[] };
+  const lines = [detail, ...hints.map((hint) => `  try: ${hint}`)];
+  throw new Failure(code === 'invalid' ? EXIT.usage : EXIT.refused, lines.join('\n'));
+}

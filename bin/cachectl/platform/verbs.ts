@@ -1,0 +1,28 @@
+/**
+ * All verbs of cachectl that go to cache-admin.
+ */
+import { ACCESS_VERBS } from './access-verbs';
+import { CLUSTER_VERBS } from './cluster-verbs';
+import { HOST_VERBS } from './host-verbs';
+import { TASK_VERBS } from './task-verbs';
+import type { PlatformVerb } from './verb';
+
+export const PLATFORM_VERBS: readonly PlatformVerb[] = [
+  ...CLUSTER_VERBS,
+  ...HOST_VERBS,
+  ...TASK_VERBS,
+  ...ACCESS_VERBS,
+];
+
+export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
+  clusters: 'platform: the clusters that cache-admin manages',
+  backups: 'platform: backups of clusters',
+  hosts: 'platform: machines that run cache-agent',
+  tasks: 'platform: changes of clusters, step by step',
+  alerts: 'platform: alerts and their rules',
+  silences: 'platform: times in which alerts are not sent',
+  drills: 'platform: rehearsals of failures',
+  accounts: 'platform: users of cache-admin',
+  tokens: 'platform: their tokens',
+  audit: 'platform: the log of their requests',
+};

@@ -1,0 +1,122 @@
+/**
+ * AdminNode: cache-admin. It opens the state, connects the parts, and serves the API and the agents on one port.
+ *
+ * No cluster depends on it: while it is down, nodes run, restart and fail over. It emits `failed` if its disk has failed,
+ * and the process must then end.
+ */
+import { setMaxListeners } from 'node:events';
+import type { Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import EventEmitter from 'eventemitter3';
+import type { World } from '../base';
+import type { Address } from '../net';
+import { accountOperations, loginOperations, tokenOperations } from './access/account-operations';
+import { Accounts } from './access/accounts';
+import { Audit } from './access/audit';
+import { auditOperations } from './access/audit-operations';
+import { serveHttp } from './api/http-server';
+import { Router } from './api/router';
+import { backupOperations } from './backups/operations';
+import { clusterOperations } from './clusters/operations';
+import { AgentService } from './hosts/agent-service';
+import { Agents } from './hosts/agents';
+import { Deployer } from './hosts/deployer';
+import { hostOperations } from './hosts/operations';
+import { planOperations } from './plans/operations';
+import { Planner } from './plans/planner';
+import type { Platform } from './platform';
+import { notFound } from './problem';
+import type { AdminSettings } from './settings';
+import { Store } from './store';
+import { TaskEngine } from './tasks/engine';
+import { taskOperations } from './tasks/operations';
+
+const API_PATH = '/api/v1';
+/** An agent sends the metrics of all its nodes at once. */
+const AGENT_BODY_BYTES_MAX = 32 * 2 ** 20;
+
+export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
+  private readonly stopping = new AbortController();
+  /** What `stop` must close, in the order of opening. */
+  private readonly opened: (() => void)[] = [];
+  private server: Server | null = null;
+
+  constructor(
+    private readonly world: World,
+    private readonly settings: AdminSettings,
+  ) {
+    super();
+    setMaxListeners(0, this.stopping.signal);
+  }
+
+  get addresses(): Address[] {
+    const address = this.server?.address() as AddressInfo | null | undefined;
+    return address == null ? [] : [{ host: address.address, port: address.port }];
+  }
+
+  /** @throws CacheError BAD_LOG, BAD_SETTING, FILE_FAILED, LISTEN_FAILED (rejects) */
+  async start(): Promise<void> {
+    try {
+      await this.open();
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
+  }
+
+  /** Tasks are left where they are, and continue at the next start. */
+  async stop(): Promise<void> {
+    this.stopping.abort();
+    const { server } = this;
+    this.server = null;
+    const closed = server && new Promise((resolve) => server.close(resolve));
+    server?.closeAllConnections();
+    await closed;
+    for (const close of this.opened.splice(0).reverse()) close();
+  }
+
+  private async open(): Promise<void> {
+    const { world } = this;
+    const settings = this.settings.values;
+    const fail = (error: Error): void => {
+      world.log('warning', `The state cannot be saved: ${error.message}`);
+      this.emit('failed', error);
+    };
+    this.opened.push(world.files.lock(settings.dir));
+    const store = new Store(world.files, settings.dir, fail);
+    this.opened.push(() => store.close());
+    const audit = new Audit(world, settings.dir, fail);
+    this.opened.push(() => audit.close());
+    const platform: Platform = { world, settings, store, agents: new Agents(world), stopping: this.stopping.signal };
+
+    const accounts = new Accounts(platform);
+    const deployer = new Deployer(platform);
+    const planner = new Planner(platform);
+    const engine = new TaskEngine(platform, deployer);
+    const taskOf = (cluster: string): string | null => engine.taskOf(cluster);
+    const isBusy = (cluster: string): boolean => taskOf(cluster) !== null;
+    const router = new Router(platform, accounts, audit, [
+      ...loginOperations(platform, accounts),
+      ...accountOperations(platform),
+      ...tokenOperations(platform, accounts),
+      ...auditOperations(platform, audit),
+      ...hostOperations(platform),
+      ...clusterOperations(platform, taskOf),
+      ...planOperations(platform, planner),
+      ...taskOperations(platform, planner, engine, () => null),
+      ...backupOperations(platform),
+    ]);
+    const agentService = new AgentService(platform, audit);
+    this.server = await serveHttp(platform, {
+      async answer(request) {
+        const { path } = request;
+        if (path.startsWith(`${API_PATH}/`)) return router.answer({ ...request, path: path.slice(API_PATH.length) });
+        if (path.startsWith('/agent/')) return agentService.answer(request);
+        return path === '/live' ? 'live\n' : notFound('path', path.slice(0, 300));
+      },
+      bodyBytesMaxOf: (token) => (agentService.hostOf(token) === undefined ? null : AGENT_BODY_BYTES_MAX),
+    });
+    deployer.start(isBusy);
+    engine.start();
+  }
+}

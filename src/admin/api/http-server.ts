@@ -1,0 +1,112 @@
+/**
+ * The HTTP port of cache-admin: turns requests into values, and answers and errors into responses.
+ */
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import { CacheError, decodeText, readSettingsBytes, systemReason } from '../../base';
+import type { Platform } from '../platform';
+import { Problem } from '../problem';
+import type { Request } from './router';
+
+const BODY_BYTES_MAX = 256 * 1024;
+const CONNECTIONS_MAX = 8192;
+/** Above the pause between two polls of an agent, so that its connection stays. */
+const KEEP_ALIVE_MS = 30_000;
+
+export interface Service {
+  answer(request: Request): Promise<unknown>;
+  /** A higher limit for the body, for a sender that is known already; otherwise null. */
+  bodyBytesMaxOf(token: string): number | null;
+}
+
+/** @throws CacheError BAD_SETTING, LISTEN_FAILED (rejects) */
+export async function serveHttp({ settings, world }: Platform, service: Service): Promise<Server> {
+  const server = settings['tls-cert-file'] === '' ? createServer() : tlsServer(settings);
+  server.maxConnections = CONNECTIONS_MAX;
+  server.keepAliveTimeout = KEEP_ALIVE_MS;
+  server.headersTimeout = server.requestTimeout = 2 * KEEP_ALIVE_MS;
+  server.on('request', (message: IncomingMessage, response: ServerResponse) => {
+    readRequest(message, service)
+      .then((request) => service.answer(request))
+      .then(
+        (answer) => send(response, 200, answer),
+        (error: Error) => {
+          const problem = problemOf(error);
+          if (problem.code === 'internal') world.log('warning', `A request has failed: ${error.stack}`);
+          const { code, details, message: detail, status } = problem;
+          send(response, status, { status, code, detail, ...details });
+        },
+      );
+  });
+  try {
+    await once(server.listen(settings.port, settings.bind), 'listening');
+  } catch (cause) {
+    throw new CacheError('LISTEN_FAILED', `${settings.bind}:${settings.port}: ${systemReason(cause)}`, { cause });
+  }
+  return server.on('error', (error) => world.log('warning', `The HTTP port has failed: ${error.message}`));
+}
+
+function tlsServer(settings: Platform['settings']): Server {
+  const files = [settings['tls-cert-file'], settings['tls-key-file']];
+  try {
+    const [cert, key] = files.map((path) => decodeText(readSettingsBytes(path)));
+    return createTlsServer({ cert, key });
+  } catch (cause) {
+    const message = `cannot use tls-cert-file '${files[0]}' with tls-key-file '${files[1]}': ${systemReason(cause)}`;
+    throw new CacheError('BAD_SETTING', message, { cause });
+  }
+}
+
+async function readRequest(message: IncomingMessage, service: Service): Promise<Request> {
+  const { headers, method = '', socket, url = '' } = message;
+  const [path, query = ''] = url.split(/\?(.*)/s);
+  const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? '';
+  const from = socket.remoteAddress ?? '';
+  const input =
+    method === 'GET'
+      ? Object.fromEntries(new URLSearchParams(query))
+      : await readJson(message, service.bodyBytesMaxOf(token) ?? BODY_BYTES_MAX);
+  return { method, path, token, from, input };
+}
+
+function readJson(message: IncomingMessage, bytesMax: number): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    message.on('data', (chunk: Buffer) => {
+      if ((bytes += chunk.length) <= bytesMax) chunks.push(chunk);
+      else reject(new Problem('invalid', `the body has more than ${bytesMax} bytes`));
+    });
+    message.on('error', () => reject(new Problem('invalid', 'the body is incomplete')));
+    message.on('end', () => {
+      try {
+        resolve(bytes === 0 ? {} : JSON.parse(decodeText(Buffer.concat(chunks))));
+      } catch {
+        reject(new Problem('invalid', 'the body is not JSON'));
+      }
+    });
+  });
+}
+
+/** A CacheError comes from a node or an agent that the operation has asked. */
+function problemOf(error: Error): Problem {
+  if (error instanceof Problem) return error;
+  if (error instanceof CacheError)
+    return new Problem(error.code === 'REPLY' ? 'refused' : 'unavailable', error.message);
+  return new Problem('internal', 'the request has failed; the log of cache-admin has the cause');
+}
+
+function send(response: ServerResponse, status: number, answer: unknown): void {
+  const isText = typeof answer === 'string';
+  const type = isText ? 'text/plain; charset=utf-8' : status === 200 ? 'application/json' : 'application/problem+json';
+  response.writeHead(status, {
+    'content-type': type,
+    'cache-control': 'no-store',
+    'x-content-type-options': 'nosniff',
+    ...(status === 401 && { 'www-authenticate': 'Bearer' }),
+    // The rest of a refused body is not awaited.
+    ...(!response.req.complete && { connection: 'close' }),
+  });
+  response.end(isText ? answer : JSON.stringify(answer ?? null));
+}

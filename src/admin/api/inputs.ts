@@ -1,0 +1,43 @@
+/**
+ * Schemas that the inputs of several operations use, and the check of an input.
+ */
+import * as v from 'valibot';
+import { NAME_PATTERN } from '../../agent';
+import { Problem } from '../problem';
+
+/** Short enough that the id of a node, which begins with the name of its cluster, is a valid name too. */
+export const NAME = v.pipe(
+  v.string('must be text'),
+  v.regex(NAME_PATTERN, 'must have only small letters, digits and hyphens'),
+  v.maxLength(40, 'must have at most 40 characters'),
+);
+
+/** Also accepts digits as text, as queries and command lines have them. */
+export function wholeNumber(least: number, most: number): v.GenericSchema<number | string, number> {
+  const message = `must be a whole number from ${least} to ${most}`;
+  return v.pipe(
+    v.union([v.number(), v.pipe(v.string(), v.digits(message), v.transform(Number))], message),
+    v.integer(message),
+    v.minValue(least, message),
+    v.maxValue(most, message),
+  );
+}
+
+/** How many of the last items a list shows. */
+export const COUNT = v.optional(wholeNumber(1, 1_000_000), 20);
+
+/** An object with these fields and no others. */
+export function fields<const Entries extends v.ObjectEntries>(entries: Entries) {
+  const known = Object.keys(entries).join(', ');
+  return v.strictObject(entries, ({ expected, path }) =>
+    expected === 'never' ? `is unknown; there are ${known}` : path ? 'is missing' : `must have the fields ${known}`,
+  );
+}
+
+/** @throws Problem invalid */
+export function checked<Input>(schema: v.GenericSchema<unknown, Input>, given: unknown): Input {
+  const result = v.safeParse(schema, given, { abortPipeEarly: true });
+  if (result.success) return result.output;
+  const reasons = result.issues.slice(0, 10).map((issue) => `${v.getDotPath(issue) ?? 'the input'}: ${issue.message}`);
+  throw new Problem('invalid', reasons.join('; ').slice(0, 1000));
+}

@@ -1,0 +1,101 @@
+/**
+ * Router: finds the operation of a request, and runs it after the checks of token, role and input. It knows no sockets.
+ */
+import { Attempts } from '../access/attempts';
+import { hasRole, type Account, type Accounts } from '../access/accounts';
+import type { Audit } from '../access/audit';
+import { CLUSTERS } from '../clusters/records';
+import type { Platform } from '../platform';
+import { notFound, Problem } from '../problem';
+import { checked } from './inputs';
+import type { AnyOperation, Call } from './operation';
+
+export interface Request {
+  readonly method: string;
+  /** Still percent-encoded. */
+  readonly path: string;
+  readonly token: string;
+  readonly from: string;
+  /** The body, or the query of a GET. */
+  readonly input: unknown;
+}
+
+const SECRET_FIELDS = ['password', 'token', 'key'];
+
+export class Router {
+  private readonly attempts: Attempts;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly accounts: Accounts,
+    private readonly audit: Audit,
+    private readonly operations: readonly AnyOperation[],
+  ) {
+    this.attempts = new Attempts(platform.world.clock);
+  }
+
+  /** Resolves with the answer. Rejects with a Problem if the request is refused. */
+  async answer({ from, input: given, method, path, token }: Request): Promise<unknown> {
+    const [operation, params] = this.find(method, path);
+    const { role } = operation;
+    const succeeded = role === 'anyone' ? this.attempts.begin(from) : null;
+    const account = role === 'anyone' ? null : this.accounts.authenticate(token);
+    const by = account?.name ?? '';
+    let input: unknown = null;
+    const record = (outcome: string): void => {
+      if (method === 'GET' && operation.isAudited !== true) return;
+      const shown = input === null ? null : (operation.audited ?? withoutSecrets)(input);
+      this.audit.record({ by, from, request: `${method} ${path.slice(0, 300)}`, input: shown, outcome });
+    };
+    try {
+      if (role !== 'anyone' && !hasRole(account!, role))
+        throw new Problem('forbidden', `this needs the role ${role}; ${by} is ${account!.role}`);
+      if (operation.input !== undefined) input = checked(operation.input, given);
+      record('requested');
+      const answer = await operation.run({ by, from, params, input, ...this.scopeOf(account) });
+      succeeded?.();
+      return answer;
+    } catch (error) {
+      record(`failed: ${(error as Error).message}`);
+      throw error;
+    }
+  }
+
+  private scopeOf(account: Account | null): Pick<Call<unknown>, 'sees' | 'cluster'> {
+    const sees = (business: string): boolean =>
+      account !== null && (account.businesses.length === 0 || account.businesses.includes(business));
+    return {
+      sees,
+      cluster: (name) => {
+        const cluster = this.platform.store.get(CLUSTERS, name);
+        return cluster !== undefined && sees(cluster.spec.business) ? cluster : notFound('cluster', name);
+      },
+    };
+  }
+
+  private find(method: string, path: string): [AnyOperation, Record<string, string>] {
+    const parts = [`${method} `, ...path.split('/').slice(1)];
+    for (const operation of this.operations) {
+      const pattern = operation.route.split('/');
+      if (pattern.length !== parts.length || pattern.some((each, i) => !each.startsWith('{') && each !== parts[i]))
+        continue;
+      const params = pattern.flatMap((each, i) =>
+        each.startsWith('{') ? [[each.slice(1, -1), decode(parts[i])]] : [],
+      );
+      return [operation, Object.fromEntries(params) as Record<string, string>];
+    }
+    return notFound('operation', `${method} ${path.slice(0, 300)}`);
+  }
+}
+
+function decode(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    throw new Problem('invalid', 'the path has a malformed escape');
+  }
+}
+
+function withoutSecrets(input: unknown): unknown {
+  return Object.fromEntries(Object.entries(input as object).filter(([name]) => !SECRET_FIELDS.includes(name)));
+}

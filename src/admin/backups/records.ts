@@ -1,0 +1,32 @@
+/**
+ * What cache-admin stores about a backup. Its files are in `backups/<id>/`.
+ */
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ClusterSpec } from '../clusters/records';
+import type { Platform } from '../platform';
+import { Table } from '../store';
+
+export interface Backup {
+  /** That of the task that made it. */
+  readonly id: string;
+  readonly spec: ClusterSpec;
+  readonly createdAtMs: number;
+  /** The slot rules, without which related keys would be restored to different slots. */
+  readonly rules: readonly string[];
+  /** The memory that the data took. */
+  readonly usedBytes: number;
+  readonly files: readonly { readonly name: string; readonly bytes: number; readonly sha256: string }[];
+}
+
+export const BACKUPS = new Table<Backup>('backups');
+
+export function directoryOf({ settings }: Platform, id: string): string {
+  return join(settings.dir, 'backups', id);
+}
+
+/** The record goes first, so that none ever names a missing file. */
+export async function deleteBackup(platform: Platform, id: string): Promise<void> {
+  platform.store.commit(BACKUPS.delete(id));
+  await rm(directoryOf(platform, id), { recursive: true, force: true });
+}

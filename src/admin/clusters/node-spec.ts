@@ -1,0 +1,78 @@
+/**
+ * Turns the record of a cluster into what an agent needs to run one of its nodes.
+ */
+import type { NodeKind, NodeSpec } from '../../agent';
+import { metricsPortOf, peerPortOf } from './ports';
+import { endpointOf, nodesOf, type ClusterRecord, type ClusterSpec, type NodeRecord } from './records';
+import { SERVER_DEFAULTS } from './spec';
+
+/** An empty daemon has 80 to 100 MB. */
+const PROCESS_BYTES = 128 * 2 ** 20;
+/** `maxmemory` limits the data; buffers and gaps come on top. */
+const DATA_FACTOR = 1.3;
+const DRAIN_MS = 5000;
+
+/** The memory that a node counts for on its host. */
+export function chargeOf({ maxmemory, workers }: ClusterSpec, kind: NodeKind): number {
+  if (kind === 'server') return PROCESS_BYTES + Math.ceil(DATA_FACTOR * maxmemory);
+  return kind === 'proxy' ? PROCESS_BYTES * (1 + workers) : PROCESS_BYTES;
+}
+
+export function nodeSpecOf(cluster: ClusterRecord, node: NodeRecord): NodeSpec {
+  const { spec } = cluster;
+  const { id, kind, port } = node;
+  const chargeBytes = chargeOf(spec, kind);
+  const common = { id, kind, port, metricsPort: metricsPortOf(node), release: spec.release, chargeBytes };
+  if (kind === 'balancer') {
+    const backends = cluster.nodes
+      .filter((proxy) => cluster.bound.includes(proxy.id))
+      .map((proxy) => ({ name: proxy.id, host: proxy.address, port: proxy.port, checkPort: metricsPortOf(proxy) }));
+    return { ...common, settings: {}, balancer: { engine: spec.balancer, backends } };
+  }
+  const settings = { ...DIRECTIVES[kind](cluster, node), ...(spec.drills && { 'fault-file': 'faults.json' }) };
+  const words = Object.entries(settings).map(([name, value]) => [name, String(value).split(' ')] as const);
+  return { ...common, settings: Object.fromEntries(words) };
+}
+
+type Directives = Readonly<Record<string, string | number>>;
+
+const DIRECTIVES = {
+  config(cluster: ClusterRecord, node: NodeRecord): Directives {
+    const { secret, spec } = cluster;
+    const founders = nodesOf(cluster, 'config').filter(({ number }) => number <= spec.configs);
+    const peers = founders.map((each) => `${each.number}@${each.address}:${peerPortOf(each)}`);
+    return {
+      id: node.number,
+      ...(node.number <= spec.configs ? { peers: peers.join(' ') } : { join: 'yes' }),
+      'peer-port': peerPortOf(node),
+      'announce-host': node.address,
+      zone: node.zone,
+      'cluster-name': spec.name,
+      'cluster-secret': secret,
+      requirepass: secret,
+      'server-password': secret,
+    };
+  },
+  server: (cluster: ClusterRecord, node: NodeRecord): Directives => ({
+    ...SERVER_DEFAULTS,
+    ...cluster.spec.settings,
+    maxmemory: cluster.spec.maxmemory,
+    ...followerOf(cluster),
+    requirepass: cluster.secret,
+    masterauth: cluster.secret,
+    'replica-announce-ip': node.address,
+  }),
+  proxy: (cluster: ClusterRecord, node: NodeRecord): Directives => ({
+    ...followerOf(cluster),
+    requirepass: cluster.password,
+    'server-password': cluster.secret,
+    announce: endpointOf(node),
+    zone: node.zone,
+    workers: cluster.spec.workers,
+    'drain-timeout': DRAIN_MS,
+  }),
+};
+
+function followerOf(cluster: ClusterRecord): Directives {
+  return { 'config-servers': nodesOf(cluster, 'config').map(endpointOf).join(' '), 'config-password': cluster.secret };
+}

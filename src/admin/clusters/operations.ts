@@ -1,0 +1,143 @@
+/**
+ * The operations that show clusters, and those that pass commands on to their config servers.
+ */
+import { randomUUID } from 'node:crypto';
+import * as v from 'valibot';
+import { treatmentOf } from '../../config';
+import { fields, wholeNumber } from '../api/inputs';
+import { operation, type AnyOperation } from '../api/operation';
+import { auditPlacement } from '../plans/siting';
+import type { Platform } from '../platform';
+import { notFound, Problem } from '../problem';
+import { Control } from './control';
+import type { ConfigRow, MemberRow } from './readiness';
+import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord, type NodeRecord } from './records';
+
+const WORDS = v.pipe(v.array(v.pipe(v.string(), v.maxLength(65_536))), v.minLength(1), v.maxLength(2000));
+/** Commands that would make the config servers differ from the records, or that are not for operators. */
+const WITHHELD =
+  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE)|LEASE|PROXY REGISTER|NODE ENDED|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
+/** What an operator may need to let a task end. */
+const DURING_TASKS = /^(MOVE|SET|FAILOVER|GROUP FAILOVER|USER)\b/;
+
+/** @param taskOf the id of the task that blocks a cluster */
+export function clusterOperations(platform: Platform, taskOf: (cluster: string) => string | null): AnyOperation[] {
+  const { agents, store, world } = platform;
+  return [
+    operation({
+      route: 'GET /clusters',
+      role: 'viewer',
+      run: (call) =>
+        store
+          .all(CLUSTERS)
+          .filter(({ spec }) => call.sees(spec.business))
+          .map((cluster) => summarize(platform, cluster, taskOf(cluster.spec.name))),
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}',
+      role: 'viewer',
+      run: (call) => describeCluster(platform, call.cluster(call.params.cluster), taskOf(call.params.cluster)),
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/urls',
+      role: 'operator',
+      isAudited: true,
+      run(call) {
+        const cluster = call.cluster(call.params.cluster);
+        return entrancesOf(cluster).map((node) => `redis://default:${cluster.password}@${endpointOf(node)}`);
+      },
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/nodes/{node}/log',
+      role: 'operator',
+      input: fields({ lines: v.optional(wholeNumber(1, 1000), 50) }),
+      run({ input: { lines }, params, ...call }) {
+        const node = call.cluster(params.cluster).nodes.find(({ id }) => id === params.node);
+        return agents.send((node ?? notFound('node', params.node)).host, { does: 'log', node: params.node, lines });
+      },
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/control',
+      role: 'viewer',
+      input: fields({ words: v.pipe(v.string(), v.parseJson(), WORDS) }),
+      async run({ input: { words }, params, ...call }) {
+        // Both show the hashes of passwords.
+        if (!treatmentOf(words).isRead || /^(USER|VIEW)\b/.test(passable(words)))
+          throw new Problem('forbidden', 'this command needs POST and the role operator');
+        return { reply: await new Control(world.timers, call.cluster(params.cluster)).read(...words) };
+      },
+    }),
+    operation({
+      route: 'POST /clusters/{cluster}/control',
+      role: 'operator',
+      input: fields({ words: WORDS }),
+      audited: ({ words }) => ({ words: words[0].toUpperCase() === 'USER' ? words.slice(0, 3) : words }),
+      async run({ input: { words }, params, ...call }) {
+        const cluster = call.cluster(params.cluster);
+        const control = new Control(world.timers, cluster);
+        const name = passable(words);
+        if (treatmentOf(words).isRead) return { reply: await control.read(...words) };
+        const task = taskOf(params.cluster);
+        if (task !== null && !DURING_TASKS.test(name)) throw new Problem('conflict', `task ${task} has not ended`);
+        store.commit(CLUSTERS.put(params.cluster, { ...cluster, generation: cluster.generation + 1 }));
+        return { reply: await control.change(randomUUID(), ...words) };
+      },
+    }),
+  ];
+}
+
+/** Returns the name of the command. @throws Problem refused */
+function passable(words: readonly string[]): string {
+  const name = words.slice(0, 2).join(' ').toUpperCase();
+  if (!WITHHELD.test(name)) return name;
+  const hints = ['cachectl clusters set, and clusters move, change the nodes of a cluster'];
+  throw new Problem('refused', `${name.slice(0, 40)} is not passed on to a managed cluster`, { hints });
+}
+
+/** What the agent last said of the node, unless its host is lost. */
+export function stateOf({ agents }: Platform, { host, id }: NodeRecord): string {
+  if (agents.livenessOf(host) === 'lost' || agents.reportOf(host) === null) return 'unknown';
+  return agents.reportOf(host)!.nodes.find((each) => each.id === id)?.state ?? 'missing';
+}
+
+export type ClusterSummary = ReturnType<typeof summarize>;
+export type ClusterDescription = Awaited<ReturnType<typeof describeCluster>>;
+
+function summarize(platform: Platform, cluster: ClusterRecord, task: string | null) {
+  const { createdAtMs, createdBy, nodes, spec } = cluster;
+  const running = nodes.filter((node) => stateOf(platform, node) === 'running').length;
+  const entrances = entrancesOf(cluster).map(endpointOf);
+  return { spec, createdAtMs, createdBy, task, entrances, nodeCount: nodes.length, runningCount: running };
+}
+
+async function describeCluster(platform: Platform, cluster: ClusterRecord, task: string | null) {
+  const control = new Control(platform.world.timers, cluster);
+  const { risks, violations } = auditPlacement(platform, cluster.spec, cluster.nodes);
+  const problems = violations.map(({ detail, rule }) => `${rule}: ${detail}`);
+  const [members, configs, groups] = await Promise.all([
+    control.read<MemberRow[]>('NODE', 'LIST'),
+    control.read<ConfigRow[]>('CONFIG', 'LIST'),
+    control.read<{ id: number; slots: number }[]>('GROUP', 'LIST'),
+  ]).catch((error: Error) => {
+    problems.push(error.message);
+    return [[], [], []];
+  });
+  for (const { id } of members.filter((member) => !cluster.nodes.some((node) => endpointOf(node) === member.id)))
+    problems.push(`the config servers have a member ${id} that the platform does not know`);
+  const nodes = cluster.nodes.map((node) => {
+    const member = members.find(({ id }) => id === endpointOf(node));
+    const status = platform.agents.reportOf(node.host)?.nodes.find(({ id }) => id === node.id);
+    const config = configs.find(({ id }) => node.kind === 'config' && id === node.number);
+    return {
+      ...node,
+      state: stateOf(platform, node),
+      role: (member ?? config)?.role ?? '',
+      health: member?.health === 'up' && member.link === 'down' ? 'not in sync' : (member?.health ?? ''),
+      slots: member?.role === 'master' ? (groups.find(({ id }) => id === node.group)?.slots ?? 0) : 0,
+      pid: status?.pid ?? 0,
+      restarts: status?.restarts ?? 0,
+      residentBytes: status?.residentBytes ?? 0,
+    };
+  });
+  return { ...summarize(platform, cluster, task), nodes, problems, risks };
+}

@@ -1,0 +1,41 @@
+/**
+ * The ports of nodes. Each kind has a range above the setting `first-port`. A node's other ports are at fixed distances,
+ * so that one number reserves them all.
+ */
+import type { NodeKind } from '../../agent';
+import type { NodeRecord } from './records';
+
+const RANGES: Readonly<Record<NodeKind, readonly [offset: number, count: number]>> = {
+  balancer: [0, 500],
+  config: [1000, 500],
+  server: [2000, 1000],
+  proxy: [3000, 500],
+};
+const PEER_DISTANCE = 500;
+const METRICS_DISTANCE = 10_000;
+
+type Listener = Pick<NodeRecord, 'kind' | 'port'>;
+
+export function metricsPortOf({ port }: Listener): number {
+  return port + METRICS_DISTANCE;
+}
+
+export function peerPortOf({ port }: Listener): number {
+  return port + PEER_DISTANCE;
+}
+
+export function allPortsOf(node: Listener): number[] {
+  return [node.port, metricsPortOf(node), ...(node.kind === 'config' ? [peerPortOf(node)] : [])];
+}
+
+/** In ascending order. Ports that the system gives to outgoing connections could be taken at any time, so none is free. */
+export function freePortsOf(
+  first: number,
+  kind: NodeKind,
+  used: ReadonlySet<number>,
+  firstEphemeral: number,
+): number[] {
+  const [offset, count] = RANGES[kind];
+  const ports = Array.from({ length: count }, (_, i) => first + offset + i);
+  return ports.filter((port) => !used.has(port) && port + METRICS_DISTANCE < firstEphemeral);
+}

@@ -1,0 +1,74 @@
+/**
+ * Whether nodes do their work: each by its own /ready, and as the config servers and load balancers see it.
+ */
+import { get } from 'node:http';
+import { text } from 'node:stream/consumers';
+import type { Control } from './control';
+import { metricsPortOf } from './ports';
+import { endpointOf, type ClusterRecord, type NodeRecord } from './records';
+
+const ANSWER_MS_MAX = 2000;
+
+/** A row of NODE LIST. */
+export interface MemberRow {
+  readonly id: string;
+  readonly group: number;
+  readonly role: string;
+  readonly health: string;
+  readonly link: string;
+}
+
+/** A row of CONFIG LIST. */
+export interface ConfigRow {
+  readonly id: number;
+  readonly role: string;
+}
+
+/**
+ * Returns why one of the nodes is not ready, or null.
+ * @param balancers those that must send clients to the proxies among the nodes
+ */
+export async function whyNotReady(
+  control: Control,
+  cluster: ClusterRecord,
+  nodes: readonly NodeRecord[],
+  balancers: readonly NodeRecord[],
+): Promise<string | null> {
+  const [members, configs] = await Promise.all([
+    control.read<MemberRow[]>('NODE', 'LIST'),
+    control.read<ConfigRow[]>('CONFIG', 'LIST'),
+  ]);
+  const metrics = await Promise.all(balancers.map((balancer) => fetchText(balancer, '/metrics')));
+  const whyNot = async (node: NodeRecord): Promise<string | null> => {
+    if (node.kind === 'balancer') return (await fetchText(node, '/metrics')) === null ? 'does not answer' : null;
+    if ((await fetchText(node, '/ready')) === null) return 'is not ready';
+    if (node.kind === 'config') {
+      const role = configs.find(({ id }) => id === node.number)?.role;
+      return role === 'leader' || role === 'voter' ? null : 'does not vote';
+    }
+    if (node.kind === 'proxy') {
+      const isUp = new RegExp(`^haproxy_server_status\\{.*server="${node.id}".*state="UP".*\\} 1$`, 'm');
+      const refusing = balancers.find((_, i) => cluster.bound.includes(node.id) && !isUp.test(metrics[i] ?? ''));
+      return refusing === undefined ? null : `gets no clients from ${refusing.id}`;
+    }
+    const member = members.find(({ id }) => id === endpointOf(node));
+    if (member?.health !== 'up') return `is ${member?.health ?? 'in no group'}`;
+    return member.role === 'master' || member.link === 'up' ? null : 'is not in sync with its master';
+  };
+  const reasons = await Promise.all(nodes.map(whyNot));
+  const first = reasons.findIndex((reason) => reason !== null);
+  return first < 0 ? null : `${nodes[first].id} ${reasons[first]}`;
+}
+
+/** Resolves with null unless the status is 200. */
+function fetchText(node: NodeRecord, path: string): Promise<string | null> {
+  const target = { host: node.address, port: metricsPortOf(node), path, agent: false };
+  return new Promise((resolve) => {
+    get({ ...target, signal: AbortSignal.timeout(ANSWER_MS_MAX) }, (response) => {
+      text(response).then(
+        (body) => resolve(response.statusCode === 200 ? body : null),
+        () => resolve(null),
+      );
+    }).on('error', () => resolve(null));
+  });
+}

@@ -1,0 +1,126 @@
+/**
+ * The spec of a cluster as users write it, in a YAML file or as flags: its fields, limits and defaults.
+ */
+import * as v from 'valibot';
+import { formatMemory, parseMemory } from '../../base';
+import { serverSettings } from '../../server';
+import { GROUP_MEMBERS_MAX } from '../../slots';
+import { fields, NAME, wholeNumber } from '../api/inputs';
+import { Problem } from '../problem';
+import type { ClusterSpec } from './records';
+
+export const DEFAULT_BUSINESS = 'shared';
+
+const MIB = 2 ** 20;
+export const DEFAULT_SPEC: Omit<ClusterSpec, 'name'> = {
+  business: DEFAULT_BUSINESS,
+  groups: 2,
+  replicas: 1,
+  maxmemory: 256 * MIB,
+  proxies: 2,
+  workers: 0,
+  configs: 3,
+  balancer: 'builtin',
+  balancers: 1,
+  release: '',
+  drills: false,
+  settings: {},
+};
+
+/** Where managed data nodes differ from the defaults of cache-server. */
+export const SERVER_DEFAULTS: Readonly<Record<string, string>> = {
+  appendonly: 'yes',
+  save: '',
+  'repl-diskless-sync-delay': '0',
+  'repl-backlog-size': '16mb',
+};
+
+/** Directives that a spec may have. None names a file, an address or a password, because those belong to the platform. */
+const OPEN_SETTING =
+  /^(maxmemory-.+|lfu-.+|lazyfree-.+|slowlog-.+|min-replicas-.+|write-quorum.*|auto-aof-.+|active-?defrag.*|(hash|list|set|zset|stream)-.*max.+|appendonly|appendfsync|save|maxclients|timeout|tcp-keepalive|loglevel|notify-keyspace-events|busy-reply-threshold|client-output-buffer-limit|proto-max-bulk-len|repl-(backlog-size|backlog-ttl|timeout|diskless-sync-delay))$/;
+
+const lowerCase = (given: unknown): unknown => (typeof given === 'string' ? given.trim().toLowerCase() : given);
+const MEMORY_MESSAGE = 'must be a size from 16mb to 32gb, such as 512mb';
+const MEMORY = v.pipe(
+  v.union([v.number(), v.string()], MEMORY_MESSAGE),
+  v.transform((given) => Number(parseMemory(String(given).replaceAll(' ', '').replace(/ib$/i, 'b')) ?? 0)),
+  v.minValue(16 * MIB, MEMORY_MESSAGE),
+  v.maxValue(32 * 1024 * MIB, MEMORY_MESSAGE),
+);
+const YES_OR_NO = v.pipe(
+  v.unknown(),
+  v.transform((given) => lowerCase(String(given))),
+  v.picklist(['yes', 'true', 'no', 'false'], 'must be yes or no'),
+  v.transform((word) => word === 'yes' || word === 'true'),
+);
+const SETTING_VALUE = v.pipe(
+  v.union([v.string(), v.number(), v.boolean()], 'must be text or a number'),
+  v.transform((given) => (typeof given === 'boolean' ? (given ? 'yes' : 'no') : String(given).trim())),
+  v.maxLength(200),
+);
+
+/** Every field but the name may be left out. */
+export const SPEC_FIELDS = {
+  name: NAME,
+  business: v.exactOptional(NAME),
+  groups: v.exactOptional(wholeNumber(1, 128)),
+  replicas: v.exactOptional(wholeNumber(0, Math.min(5, GROUP_MEMBERS_MAX - 2))),
+  maxmemory: v.exactOptional(MEMORY),
+  proxies: v.exactOptional(wholeNumber(1, 64)),
+  workers: v.exactOptional(wholeNumber(0, 64)),
+  configs: v.exactOptional(v.pipe(wholeNumber(1, 5), v.values([1, 3, 5], 'must be 1, 3 or 5'))),
+  balancer: v.exactOptional(
+    v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(['builtin', 'haproxy'], 'must be builtin or haproxy')),
+  ),
+  balancers: v.exactOptional(wholeNumber(0, 8)),
+  release: v.exactOptional(
+    v.pipe(v.string('must be text'), v.regex(/^[\w.+-]{0,64}$/, 'is not the name of a release')),
+  ),
+  drills: v.exactOptional(YES_OR_NO),
+  settings: v.exactOptional(
+    v.record(v.pipe(v.string(), v.toLowerCase()), SETTING_VALUE, 'must be a map of directives to values'),
+  ),
+};
+export const SPEC = fields(SPEC_FIELDS);
+
+export type SpecInput = Pick<ClusterSpec, 'name'> & Partial<ClusterSpec>;
+
+/**
+ * Completes what a user has given. A directive that was removed stays with its default value, so that running nodes
+ * get that value.
+ * @throws Problem invalid
+ */
+export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput): ClusterSpec {
+  const known = serverSettings();
+  const defaults = Object.keys(base.settings).map((name) => [name, SERVER_DEFAULTS[name] ?? known.getText(name)]);
+  const settings = {
+    ...(Object.fromEntries(defaults) as ClusterSpec['settings']),
+    ...(given.settings ?? base.settings),
+  };
+  for (const [name, value] of Object.entries(settings)) {
+    const isOpen = OPEN_SETTING.test(name) && known.canonicalName(name) !== null;
+    const reason = isOpen
+      ? known.change([name, value], false)?.split(' - ').at(-1)
+      : 'is unknown, or set by the platform';
+    if (reason !== undefined) throw new Problem('invalid', `settings.${name.slice(0, 100)}: ${reason}`);
+  }
+  const spec = { ...base, ...given, settings };
+  for (const name of ['write-quorum', 'min-replicas-to-write']) {
+    if (Number(settings[name] ?? 0) > spec.replicas)
+      throw new Problem('invalid', `settings.${name}: is more than the ${spec.replicas} replicas of a group`);
+  }
+  return spec;
+}
+
+/** A line for each field that differs, such as `groups: 2 -> 3`. */
+export function differencesOf(before: ClusterSpec, after: ClusterSpec): string[] {
+  const [old, next] = [before, after].map(({ settings, ...spec }): Record<string, string | number | boolean> => ({
+    ...spec,
+    maxmemory: formatMemory(spec.maxmemory),
+    ...settings,
+  }));
+  const shown = (value: string | number | boolean = ''): string => (value === '' ? '(default)' : String(value));
+  return Object.keys(next).flatMap((name) =>
+    old[name] === next[name] ? [] : [`${name}: ${shown(old[name])} -> ${shown(next[name])}`],
+  );
+}

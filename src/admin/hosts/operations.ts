@@ -1,0 +1,102 @@
+/**
+ * The operations for hosts.
+ */
+import * as v from 'valibot';
+import { hashOf, newSecret } from '../access/secrets';
+import { fields, NAME } from '../api/inputs';
+import { operation, type AnyOperation, type Call } from '../api/operation';
+import { DEFAULT_BUSINESS } from '../clusters/spec';
+import type { Platform } from '../platform';
+import { notFound, Problem } from '../problem';
+import { DEFERRED, keyOf } from './deployer';
+import { inventoryOf, type Host } from './inventory';
+import { HOSTS } from './records';
+
+const JOIN_WITHIN_MS = 24 * 3_600_000;
+
+export function hostOperations(platform: Platform): AnyOperation[] {
+  const { agents, store, world } = platform;
+  const hostsOf = (call: Call<unknown>): Host[] => inventoryOf(platform).filter(({ business }) => call.sees(business));
+  const hostOf = (call: Call<unknown>): Host =>
+    hostsOf(call).find(({ name }) => name === call.params.host) ?? notFound('host', call.params.host);
+  return [
+    operation({ route: 'GET /hosts', role: 'viewer', run: (call) => hostsOf(call).map(describeHost) }),
+    operation({ route: 'GET /hosts/{host}', role: 'viewer', run: (call) => describeHost(hostOf(call)) }),
+    operation({
+      route: 'POST /hosts',
+      role: 'admin',
+      input: fields({ name: NAME, zone: NAME, business: v.optional(NAME) }),
+      run(call) {
+        const { name, zone } = call.input;
+        const known = hostsOf(call).find((host) => host.name === name);
+        const { business = known?.business ?? DEFAULT_BUSINESS } = call.input;
+        if (known !== undefined && (known.zone !== zone || known.business !== business)) requireEmpty(known);
+        const token = newSecret();
+        const invitation = { tokenHash: hashOf(token), tokenExpiresAtMs: world.clock.wallMs() + JOIN_WITHIN_MS };
+        const record = known?.record ?? { name, address: '', port: 0, isCordoned: false, keyHash: '' };
+        store.commit(HOSTS.put(name, { ...record, zone, business, ...invitation }));
+        return { name, token, expiresAtMs: invitation.tokenExpiresAtMs };
+      },
+    }),
+    operation({
+      route: 'PATCH /hosts/{host}',
+      role: 'admin',
+      input: fields({ business: v.optional(NAME), isCordoned: v.optional(v.boolean()) }),
+      run(call) {
+        const host = hostOf(call);
+        const { business = host.business, isCordoned = host.record.isCordoned } = call.input;
+        if (business !== host.business) requireEmpty(host);
+        store.commit(HOSTS.put(host.name, { ...host.record, business, isCordoned }));
+        return describeHost(hostOf(call));
+      },
+    }),
+    operation({
+      route: 'DELETE /hosts/{host}',
+      role: 'admin',
+      run(call) {
+        const host = hostOf(call);
+        requireEmpty(host);
+        const deferred = store.all(DEFERRED).filter(({ node }) => node.host === host.name);
+        store.commit(HOSTS.delete(host.name), ...deferred.map(({ node }) => DEFERRED.delete(keyOf(node))));
+        agents.forget(host.name);
+        return describeHost(host);
+      },
+    }),
+  ];
+}
+
+function requireEmpty({ name, nodes }: Host): void {
+  if (nodes.length === 0) return;
+  const message = `${name} has nodes: ${nodes.map(({ id }) => id).join(', ')}`;
+  throw new Problem('refused', message, { hints: [`cachectl hosts drain ${name}`] });
+}
+
+export type HostDescription = ReturnType<typeof describeHost>;
+
+function describeHost(host: Host) {
+  const { business, chargedBytes, cpuBusy, memoryBytes, name, nodes, record, report, state, usedBytes, zone } = host;
+  const running = report?.nodes ?? [];
+  return {
+    name,
+    zone,
+    business,
+    address: record.address,
+    state,
+    memoryBytes,
+    usedBytes,
+    chargedBytes,
+    cores: report?.cores ?? 0,
+    cpuBusy,
+    version: report?.version ?? '',
+    releases: report?.releases ?? [],
+    isSimulated: report?.isSimulated ?? false,
+    nodes: nodes.map(({ cluster, id, port }) => ({
+      id,
+      cluster,
+      port,
+      state: running.find((each) => each.id === id)?.state ?? 'missing',
+    })),
+    /** Nodes that the agent has, and no cluster. */
+    strangers: running.map(({ id }) => id).filter((id) => !nodes.some((node) => node.id === id)),
+  };
+}

@@ -1,0 +1,36 @@
+/**
+ * The metrics of cache-admin about its tasks, placement and backups.
+ */
+import type { Sample } from '../metrics';
+import { BACKUPS } from './backups/records';
+import { CLUSTERS } from './clusters/records';
+import { auditPlacement } from './plans/siting';
+import type { Platform } from './platform';
+import { PLANS, TASKS } from './tasks/engine';
+import { isOpen } from './tasks/machine';
+
+export function* adminSamples(platform: Platform): Iterable<Sample> {
+  const { store, world } = platform;
+  yield ['slotcache_admin_journal_bytes', store.bytes];
+  const tasks = store.all(TASKS);
+  for (const [key, count] of tally(tasks.map(({ id, state }) => `${store.get(PLANS, id)!.kind} ${state}`))) {
+    const [kind, state] = key.split(' ');
+    yield ['slotcache_admin_tasks', count, { kind, state }];
+  }
+  for (const { cluster, createdAtMs, id: task } of tasks.filter(isOpen))
+    yield ['slotcache_admin_task_running_seconds', (world.clock.wallMs() - createdAtMs) / 1000, { task, cluster }];
+  const lastBackups = new Map(store.all(BACKUPS).map(({ createdAtMs, spec }) => [spec.name, createdAtMs / 1000]));
+  for (const { nodes, spec } of store.all(CLUSTERS)) {
+    const cluster = spec.name;
+    const backedUp = lastBackups.get(cluster);
+    if (backedUp !== undefined) yield ['slotcache_admin_backup_last_success_timestamp_seconds', backedUp, { cluster }];
+    for (const [rule, count] of tally(auditPlacement(platform, spec, nodes).violations.map((each) => each.rule)))
+      yield ['slotcache_admin_placement_violations', count, { cluster, rule }];
+  }
+}
+
+function tally(keys: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
+  return counts;
+}

@@ -1,0 +1,70 @@
+/**
+ * What a plan refuses, and what it warns of. Pure.
+ */
+import { human } from '../../metrics';
+import { chargeOf } from '../clusters/node-spec';
+import type { ClusterSpec, NodeRecord } from '../clusters/records';
+import type { Host } from '../hosts/inventory';
+import { Problem } from '../problem';
+import type { Plan } from './plan';
+
+/** Data may fill so much of `maxmemory` after a change that takes memory away. */
+const FILL_MAX = 0.85;
+const HOST_FILL_MAX = 0.9;
+const FIXED = ['business', 'configs', 'balancer'] as const;
+
+export function requireChangeable(before: ClusterSpec, spec: ClusterSpec): void {
+  const fixed = FIXED.find((name) => before[name] !== spec[name]);
+  if (fixed === undefined) return;
+  const hints = ['back it up, and restore the backup as a new cluster'];
+  throw new Problem('refused', `'${fixed}' of a cluster cannot be changed`, { hints });
+}
+
+/** @param groupBytes what the fullest group will hold */
+export function requireRoom(spec: ClusterSpec, groupBytes: number): void {
+  if (groupBytes <= FILL_MAX * spec.maxmemory) return;
+  const message = `a group would hold ${human(groupBytes)}, more than ${100 * FILL_MAX} % of ${human(spec.maxmemory)}`;
+  throw new Problem('refused', message, { hints: [`use maxmemory ${Math.ceil(groupBytes / FILL_MAX / 2 ** 20)}mb`] });
+}
+
+/** Returns why a host cannot run a kind of node of this spec, or null. */
+export function whyUnfit({ name, report }: Host, spec: ClusterSpec, kind: NodeRecord['kind']): string | null {
+  if (report === null) return null;
+  if (spec.release !== '' && !report.releases.includes(spec.release)) return `${name} lacks release ${spec.release}`;
+  return kind === 'balancer' && spec.balancer === 'haproxy' && !report.hasHaproxy ? `${name} lacks HAProxy` : null;
+}
+
+/**
+ * The ids of nodes that must move, because their hosts lack the memory to let them grow.
+ * @param hosts with the charges of `before`
+ */
+export function outgrown(
+  hosts: readonly Host[],
+  nodes: readonly NodeRecord[],
+  before: ClusterSpec,
+  spec: ClusterSpec,
+): string[] {
+  const added = new Map<string, number>();
+  return nodes.flatMap(({ host: name, id, kind }) => {
+    const growth = chargeOf(spec, kind) - chargeOf(before, kind);
+    const host = hosts.find((each) => each.name === name);
+    if (growth <= 0 || host?.report == null) return [];
+    const sum = (added.get(name) ?? 0) + growth;
+    if (Math.max(host.chargedBytes, host.usedBytes) + sum > HOST_FILL_MAX * host.memoryBytes) return [id];
+    added.set(name, sum);
+    return [];
+  });
+}
+
+/** What clients will notice. */
+export function warningsOf({ spec, steps }: Pick<Plan, 'spec' | 'steps'>, leaving: readonly NodeRecord[]): string[] {
+  const restarts = steps.some(({ does }) => does === 'restart');
+  const isEntrance = ({ kind }: NodeRecord): boolean =>
+    kind === 'balancer' || (kind === 'proxy' && spec.balancers === 0);
+  return [
+    ...leaving.filter(isEntrance).map(({ address, port }) => `clients must stop using ${address}:${port}`),
+    ...(restarts && spec.replicas === 0 ? ['a group without a replica is unavailable while it restarts'] : []),
+    ...(restarts && spec.proxies === 1 ? ['the cluster is unavailable while its only proxy restarts'] : []),
+    ...(restarts && spec.configs === 1 ? ['writes stop while the only config server restarts'] : []),
+  ];
+}

@@ -1,0 +1,62 @@
+/**
+ * Plan: a change of a cluster as a value. It names every host, port and slot, so a task that runs it decides nothing.
+ */
+import type { ClusterSpec, NodeRecord } from '../clusters/records';
+
+export interface SlotTransfer {
+  /** Such as `0-15,40`. */
+  readonly slots: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The fields of each kind of step. Nodes are named by their ids. tasks/steps/ has what they do. */
+export interface StepFields {
+  start: { readonly nodes: readonly string[] };
+  configure: { readonly nodes: readonly string[] };
+  await: { readonly nodes: readonly string[] };
+  restart: { readonly node: string };
+  drain: { readonly node: string };
+  remove: { readonly nodes: readonly string[] };
+  bind: { readonly nodes: readonly string[] };
+  unbind: { readonly nodes: readonly string[] };
+  /** Data nodes of one group, or a config server. */
+  join: { readonly nodes: readonly string[] };
+  leave: { readonly nodes: readonly string[]; readonly successor: string };
+  spread: { readonly groups: readonly number[]; readonly rules: readonly string[] };
+  'move-slots': { readonly transfers: readonly SlotTransfer[] };
+  'back-up': object;
+  restore: { readonly backup: string };
+  check: object;
+}
+
+export type Step<Does extends keyof StepFields = keyof StepFields> = {
+  [Each in Does]: { readonly does: Each; readonly text: string } & StepFields[Each];
+}[Does];
+
+export interface AddedNode {
+  readonly node: NodeRecord;
+  readonly isMaster: boolean;
+  /** Of its host, from 0 to 100, and what it is made of. */
+  readonly score: number;
+  readonly parts: Readonly<Record<string, number>>;
+  readonly alternates: readonly { readonly host: string; readonly score: number }[];
+}
+
+export interface Plan {
+  /** A hash of all else. It becomes the id of the task. */
+  readonly id: string;
+  readonly kind: 'create' | 'change' | 'move' | 'restart' | 'backup' | 'delete';
+  readonly plannedAtMs: number;
+  /** Of the cluster; 0 if it does not exist. */
+  readonly generation: number;
+  readonly before: ClusterSpec | null;
+  readonly spec: ClusterSpec;
+  readonly changes: readonly string[];
+  readonly added: readonly AddedNode[];
+  /** Ids of the nodes that go away. */
+  readonly leaving: readonly string[];
+  /** None if there is nothing to do. */
+  readonly steps: readonly Step[];
+  readonly warnings: readonly string[];
+}

@@ -1,0 +1,190 @@
+/**
+ * Planner: collects the facts for a plan, makes it, and keeps it for a while so that it can be run by its id.
+ *
+ * A plan is not made again when it is run, because load and memory change all the time, and so would the hosts. It is
+ * only checked: if it no longer fits, it is refused.
+ */
+import { batchesOf, groupId, planByCount, SLOT_COUNT, slotsText, type ClusterView } from '../../slots';
+import { hashOf } from '../access/secrets';
+import type { Backup } from '../backups/records';
+import { Control } from '../clusters/control';
+import { CLUSTERS, type ClusterRecord, type ClusterSpec, type NodeRecord } from '../clusters/records';
+import { differencesOf } from '../clusters/spec';
+import { inventoryOf } from '../hosts/inventory';
+import type { Platform } from '../platform';
+import { Problem } from '../problem';
+import { outgrown, requireChangeable, requireRoom, warningsOf, whyUnfit } from './checks';
+import type { Plan, SlotTransfer, Step } from './plan';
+import { BACK_UP, stepsOfChange, stepsOfCreation, stepsOfDeletion, stepsOfRestart } from './sequence';
+import { shapeOf, type Shape } from './shape';
+import { auditPlacement, chooseHosts, probePorts, type Site } from './siting';
+
+const KEEP_MS = 15 * 60_000;
+const KEPT_MAX = 200;
+const DEFAULT_WEIGHT = 100;
+export const NO_NODES = { nodes: [], lastNumbers: { config: 0, server: 0, proxy: 0, balancer: 0 } } as const;
+
+export interface ChangeOptions {
+  /** Ids of nodes to replace, the host for their successors ('' for any), and hosts that get no node. */
+  readonly moving?: readonly string[];
+  readonly to?: string;
+  readonly avoid?: readonly string[];
+  /** Shrinks `maxmemory` even if keys are evicted, or writes refused, afterwards. */
+  readonly isForced?: boolean;
+}
+
+export class Planner {
+  private readonly kept = new Map<string, Plan>();
+
+  constructor(private readonly platform: Platform) {}
+
+  find(id: string): Plan | undefined {
+    return this.fresh().find((plan) => plan.id === id);
+  }
+
+  create(spec: ClusterSpec, backup: Backup | null): Promise<Plan> {
+    if (this.platform.store.get(CLUSTERS, spec.name) !== undefined)
+      throw new Problem('conflict', `there is a cluster '${spec.name}' already`);
+    if (backup !== null) requireRoom(spec, backup.usedBytes / spec.groups);
+    const shape = shapeOf(NO_NODES, spec, { masters: [], moving: [], down: [] });
+    const site = { spec, nodes: [], masters: [], avoid: [], ...shape };
+    return this.complete('create', null, site, stepsOfCreation(shape, backup));
+  }
+
+  async change(cluster: ClusterRecord, spec: ClusterSpec, options: ChangeOptions = {}): Promise<Plan> {
+    const { avoid = [], isForced = false, to = '' } = options;
+    const { nodes, spec: before } = cluster;
+    requireChangeable(before, spec);
+    const control = new Control(this.platform.world.timers, cluster);
+    const [view, masterNodes] = await Promise.all([control.view(), control.masters()]);
+    const masters = masterNodes.map(({ id }) => id);
+    const hosts = inventoryOf(this.platform);
+    const moving = options.moving ?? outgrown(hosts, nodes, before, spec);
+    const shape = shapeOf(cluster, spec, { masters, moving, down: this.downOf(cluster) });
+    const transfers = await transfersOf(control, view, shape);
+    const isShrinking = spec.maxmemory < before.maxmemory;
+    if (shape.goneGroups.length > 0 || (isShrinking && (!isForced || transfers.length > 0))) {
+      const used = await Promise.all(masterNodes.map((node) => control.usedBytes(node)));
+      requireRoom(spec, transfers.length > 0 ? used.reduce((a, b) => a + b) / spec.groups : Math.max(...used));
+    }
+    const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers });
+    if (steps.some(({ does }) => does === 'restart')) this.requireRestartable(cluster, spec, shape.leaving);
+    const wanted = shape.wanted.map((node) => (to !== '' && node.replaces !== '' ? { ...node, pin: to } : node));
+    const site = { spec, nodes, masters, avoid, wanted, leaving: shape.leaving };
+    return this.complete(options.moving === undefined ? 'change' : 'move', cluster, site, steps);
+  }
+
+  async restart(cluster: ClusterRecord, nodes: readonly NodeRecord[]): Promise<Plan> {
+    this.requireRestartable(cluster, cluster.spec, nodes.length === 1 ? nodes : []);
+    const masters = (await new Control(this.platform.world.timers, cluster).masters()).map(({ id }) => id);
+    return this.complete('restart', cluster, unchanged(cluster), stepsOfRestart(nodes, masters));
+  }
+
+  backUp(cluster: ClusterRecord): Promise<Plan> {
+    return this.complete('backup', cluster, unchanged(cluster), [BACK_UP]);
+  }
+
+  delete(cluster: ClusterRecord, backsUp: boolean): Promise<Plan> {
+    const steps = [...(backsUp ? [BACK_UP] : []), ...stepsOfDeletion(cluster.nodes)];
+    return this.complete('delete', cluster, { ...unchanged(cluster), leaving: cluster.nodes }, steps);
+  }
+
+  /** @throws Problem plan-changed */
+  requireValid({ added, before, generation, leaving: leavingIds, spec }: Plan): void {
+    const refuse = (reason: string): never => {
+      throw new Problem('plan-changed', `the plan no longer fits: ${reason}`, { hints: ['plan again'] });
+    };
+    const cluster = this.platform.store.get(CLUSTERS, spec.name);
+    if ((cluster?.generation ?? 0) !== generation) refuse(`${spec.name} was changed meanwhile`);
+    const nodes = cluster?.nodes ?? [];
+    const leaving = nodes.filter(({ id }) => leavingIds.includes(id));
+    const hosts = inventoryOf(this.platform);
+    const cramped = outgrown(hosts, nodes, before ?? spec, spec).find((id) => !leavingIds.includes(id));
+    if (cramped !== undefined) refuse(`the host of ${cramped} lacks memory now`);
+    for (const { node } of added) {
+      const host = hosts.find(({ name }) => name === node.host);
+      if (host?.record.address !== node.address || host.zone !== node.zone) refuse(`${node.host} was changed`);
+      else if (host.usedPorts.has(node.port)) refuse(`port ${node.port} of ${node.host} is taken now`);
+    }
+    const wanted = added.map(({ isMaster, node }) => ({ ...node, isMaster, pin: node.host }));
+    try {
+      chooseHosts(this.platform, { spec, nodes, leaving, masters: [], wanted, avoid: [] });
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error;
+      refuse(error.message);
+    }
+  }
+
+  private async complete(kind: Plan['kind'], cluster: ClusterRecord | null, site: Site, steps: Step[]): Promise<Plan> {
+    const { leaving, spec } = site;
+    const reserved = (): NodeRecord[] =>
+      this.fresh().flatMap((plan) => (plan.spec.name === spec.name ? [] : plan.added.map(({ node }) => node)));
+    const added = (await probePorts(this.platform, chooseHosts(this.platform, site), reserved))();
+    const after = [...site.nodes.filter((node) => !leaving.includes(node)), ...added.map(({ node }) => node)];
+    const risks =
+      added.length + leaving.length > 0 && after.length > 0 ? auditPlacement(this.platform, spec, after).risks : [];
+    const contents = {
+      kind,
+      plannedAtMs: this.platform.world.clock.wallMs(),
+      generation: cluster?.generation ?? 0,
+      before: cluster?.spec ?? null,
+      spec,
+      changes: cluster === null ? [] : differencesOf(cluster.spec, spec),
+      added,
+      leaving: leaving.map(({ id }) => id),
+      steps,
+      warnings: [...warningsOf({ spec, steps }, leaving), ...risks],
+    };
+    const plan = { id: hashOf(JSON.stringify(contents)).slice(0, 12), ...contents };
+    this.kept.set(plan.id, plan);
+    return plan;
+  }
+
+  private fresh(): Plan[] {
+    for (const { id, plannedAtMs } of this.kept.values())
+      if (this.kept.size > KEPT_MAX || this.platform.world.clock.wallMs() - plannedAtMs > KEEP_MS) this.kept.delete(id);
+    return [...this.kept.values()];
+  }
+
+  private downOf({ nodes }: ClusterRecord): string[] {
+    const { agents } = this.platform;
+    const runs = ({ host, id }: NodeRecord): boolean =>
+      agents.livenessOf(host) !== 'lost' &&
+      agents.reportOf(host)?.nodes.find((each) => each.id === id)?.state === 'running';
+    return nodes.filter((node) => !runs(node)).map(({ id }) => id);
+  }
+
+  /** @param exempt nodes that may be down */
+  private requireRestartable(cluster: ClusterRecord, spec: ClusterSpec, exempt: readonly NodeRecord[]): void {
+    const down = this.downOf(cluster).find((id) => !exempt.some((node) => node.id === id));
+    if (down !== undefined) {
+      const hints = [`restart or move ${down} first`];
+      throw new Problem('refused', `${down} is down, so no other node may restart`, { hints });
+    }
+    const hosts = inventoryOf(this.platform).filter(({ name }) => cluster.nodes.some(({ host }) => host === name));
+    const lacks = hosts.flatMap((host) => whyUnfit(host, spec, 'server') ?? []);
+    if (lacks.length > 0) throw new Problem('refused', lacks.join('; '));
+  }
+}
+
+function unchanged({ nodes, spec }: ClusterRecord): Site {
+  return { spec, nodes, leaving: [], masters: [], wanted: [], avoid: [] };
+}
+
+/** The fewest slots that must move so that each group that stays has its share. */
+async function transfersOf(control: Control, view: ClusterView, shape: Shape): Promise<SlotTransfer[]> {
+  const { goneGroups, newGroups } = shape;
+  if (newGroups.length + goneGroups.length === 0) return [];
+  if ((await control.read<{ left: number }>('MOVE', 'LIST')).left > 0)
+    throw new Problem('conflict', 'slots are moving; wait for the end, or cancel the moves');
+  const present = await control.read<{ id: number; weight: number }[]>('GROUP', 'LIST');
+  const shares = [...present, ...newGroups.map((id) => ({ id, weight: DEFAULT_WEIGHT }))].map(({ id, weight }) => ({
+    id: groupId(id),
+    weight: goneGroups.includes(id) ? 0 : weight,
+    slots: view.slotsOf(id),
+  }));
+  if (shares.every(({ weight }) => weight === 0)) throw new Problem('refused', 'all groups that stay have weight 0');
+  return batchesOf(planByCount(shares), Array<number>(SLOT_COUNT).fill(0), SLOT_COUNT, Infinity).map(
+    ({ slots, source, target }) => ({ slots: slotsText(slots), from: source, to: target }),
+  );
+}

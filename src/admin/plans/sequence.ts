@@ -1,0 +1,177 @@
+/**
+ * The order of the steps of a plan. Pure.
+ *
+ * Capacity is added before any is taken away: memory grows first and shrinks last, and a node leaves only after its
+ * successor works. Thus the steps that cannot be undone come as late as possible.
+ */
+import type { NodeKind } from '../../agent';
+import { formatMemory } from '../../base';
+import { parseSlots } from '../../slots';
+import type { ClusterSpec, NodeRecord } from '../clusters/records';
+import type { SlotTransfer, Step } from './plan';
+import { groupsOf, type Shape } from './shape';
+
+type Named = Pick<NodeRecord, 'id' | 'kind' | 'group'>;
+
+export interface Change {
+  readonly before: ClusterSpec;
+  readonly spec: ClusterSpec;
+  /** The present nodes. */
+  readonly nodes: readonly NodeRecord[];
+  readonly masters: readonly string[];
+  readonly shape: Shape;
+  readonly transfers: readonly SlotTransfer[];
+}
+
+const CHECK: Step = { does: 'check', text: 'write and read a key of each group, as a client' };
+export const BACK_UP: Step = { does: 'back-up', text: 'save an RDB file of each group' };
+
+export function stepsOfCreation(shape: Shape, backup: { id: string; rules: readonly string[] } | null): Step[] {
+  const { newGroups: groups, wanted } = shape;
+  return [
+    ...starting(wanted),
+    ...joining(ofKind(wanted, 'server')),
+    { does: 'spread', groups, rules: backup?.rules ?? [], text: 'assign the slots to the groups' },
+    ...awaiting(wanted),
+    ...(backup === null ? [] : [{ does: 'restore', backup: backup.id, text: `load backup ${backup.id}` } as const]),
+    ...binding(wanted),
+    CHECK,
+  ];
+}
+
+export function stepsOfChange(change: Change): Step[] {
+  const { before, masters, nodes, shape, spec, transfers } = change;
+  const { goneGroups, leaving, wanted } = shape;
+  const staying = nodes.filter((node) => !leaving.includes(node));
+  const followers = (all: readonly Named[]): Named[] => ofKind(all, 'server', 'proxy');
+  const hasNewConfigs = ofKind(wanted, 'config').length > 0;
+  const announcing = (to: readonly Named[]): Step[] =>
+    hasNewConfigs ? [{ does: 'configure', nodes: idsOf(to), text: 'give the nodes the list of config servers' }] : [];
+  const isShrinking = spec.maxmemory < before.maxmemory;
+  const restarted: NodeKind[] =
+    before.release !== spec.release || before.drills !== spec.drills
+      ? ['config', 'server', 'proxy']
+      : before.workers !== spec.workers
+        ? ['proxy']
+        : [];
+  const steps = [
+    ...(isShrinking ? [] : configuring(change, staying)),
+    ...starting(wanted),
+    ...joining(wanted),
+    ...awaiting(wanted),
+    ...binding(wanted),
+    ...announcing(followers([...nodes, ...wanted])),
+    ...leaving.filter(({ group }) => !goneGroups.includes(group)).flatMap((node) => retiring(node, shape)),
+    ...announcing(followers([...staying, ...wanted])),
+    ...moving(transfers),
+    ...goneGroups.flatMap((group) => dissolving(group, leaving)),
+    ...(isShrinking ? configuring(change, staying) : []),
+    ...stepsOfRestart(ofKind(staying, ...restarted), masters).slice(0, -1),
+  ];
+  return steps.length === 0 ? [] : [...steps, CHECK];
+}
+
+/** Config servers first, because a newer node may use commands that an older config server lacks. */
+export function stepsOfRestart(nodes: readonly Named[], masters: readonly string[]): Step[] {
+  const servers = ofKind(nodes, 'server');
+  const inOrder = [
+    ...ofKind(nodes, 'config'),
+    ...servers.filter(({ id }) => !masters.includes(id)),
+    ...servers.filter(({ id }) => masters.includes(id)),
+    ...ofKind(nodes, 'proxy', 'balancer'),
+  ];
+  return [...inOrder.map(({ id }): Step => ({ does: 'restart', node: id, text: `restart ${id}` })), CHECK];
+}
+
+/** From the clients inwards. Without their config servers, the data nodes begin no failover while they go. */
+export function stepsOfDeletion(nodes: readonly Named[]): Step[] {
+  return [ofKind(nodes, 'balancer', 'proxy'), ofKind(nodes, 'config'), ofKind(nodes, 'server')].flatMap(removing);
+}
+
+/** A replica never has less memory than its master, because it may become the master. */
+function configuring({ before, masters, spec }: Change, staying: readonly NodeRecord[]): Step[] {
+  const isResized = before.maxmemory !== spec.maxmemory;
+  if (!isResized && Object.entries(spec.settings).every(([name, value]) => before.settings[name] === value)) return [];
+  const what = isResized ? `maxmemory ${formatMemory(spec.maxmemory)} and the settings` : 'the settings';
+  const roles = spec.maxmemory < before.maxmemory ? ['masters', 'replicas'] : ['replicas', 'masters'];
+  return roles.flatMap((role): Step[] => {
+    const nodes = idsOf(ofKind(staying, 'server')).filter((id) => masters.includes(id) === (role === 'masters'));
+    return nodes.length === 0 ? [] : [{ does: 'configure', nodes, text: `give the ${role} ${what}` }];
+  });
+}
+
+function starting(nodes: readonly Named[]): Step[] {
+  return nodes.length === 0 ? [] : [{ does: 'start', nodes: idsOf(nodes), text: `start ${listed(nodes)}` }];
+}
+
+function awaiting(nodes: readonly Named[]): Step[] {
+  return nodes.length === 0
+    ? []
+    : [{ does: 'await', nodes: idsOf(nodes), text: 'wait until they are ready and in sync' }];
+}
+
+function removing(nodes: readonly Named[]): Step[] {
+  return nodes.length === 0 ? [] : [{ does: 'remove', nodes: idsOf(nodes), text: `remove ${listed(nodes)}` }];
+}
+
+function joining(nodes: readonly Named[]): Step[] {
+  const join = (some: readonly Named[], what: string): Step => ({
+    does: 'join',
+    nodes: idsOf(some),
+    text: `add ${listed(some)} to ${what}`,
+  });
+  return [
+    ...ofKind(nodes, 'config').map((node) => join([node], 'the control plane')),
+    ...groupsOf(nodes).map((group) => join(ofGroup(nodes, group), `group ${group}`)),
+  ];
+}
+
+function binding(nodes: readonly Named[]): Step[] {
+  const proxies = ofKind(nodes, 'proxy');
+  return proxies.length === 0
+    ? []
+    : [{ does: 'bind', nodes: idsOf(proxies), text: `send clients to ${listed(proxies)}` }];
+}
+
+function retiring(node: NodeRecord, { wanted }: Shape): Step[] {
+  const { group, id, kind } = node;
+  const successor = wanted.find(({ replaces }) => replaces === id)?.id ?? '';
+  const text = `take ${id} out of ${kind === 'server' ? `group ${group}` : 'the control plane'}`;
+  const preparations: Record<NodeKind, Step[]> = {
+    config: [{ does: 'leave', nodes: [id], successor, text }],
+    server: [{ does: 'leave', nodes: [id], successor, text }],
+    proxy: [
+      { does: 'drain', node: id, text: `drain ${id}` },
+      { does: 'unbind', nodes: [id], text: `send no clients to ${id}` },
+    ],
+    balancer: [],
+  };
+  return [...preparations[kind], ...removing([node])];
+}
+
+function dissolving(group: number, leaving: readonly Named[]): Step[] {
+  const members = ofGroup(leaving, group);
+  return [{ does: 'leave', nodes: idsOf(members), successor: '', text: `delete group ${group}` }, ...removing(members)];
+}
+
+function moving(transfers: readonly SlotTransfer[]): Step[] {
+  const parts = transfers.map(({ from, slots, to }) => `${parseSlots(slots).length} from group ${from} to ${to}`);
+  const text = `move slots: ${parts.length > 6 ? `${parts.slice(0, 5).join(', ')} and more` : parts.join(', ')}`;
+  return transfers.length === 0 ? [] : [{ does: 'move-slots', transfers, text }];
+}
+
+function ofKind<Node extends Named>(nodes: readonly Node[], ...kinds: readonly NodeKind[]): Node[] {
+  return nodes.filter(({ kind }) => kinds.includes(kind));
+}
+
+function ofGroup(nodes: readonly Named[], group: number): Named[] {
+  return ofKind(nodes, 'server').filter((node) => node.group === group);
+}
+
+function idsOf(nodes: readonly Named[]): string[] {
+  return nodes.map(({ id }) => id);
+}
+
+function listed(nodes: readonly Named[]): string {
+  return nodes.length > 3 ? `${nodes.length} nodes` : idsOf(nodes).join(', ');
+}

@@ -1,0 +1,27 @@
+/**
+ * The table of all kinds of steps.
+ */
+import type { Step, StepFields } from '../../plans/plan';
+import type { Reversibility } from '../machine';
+import { BACKUP_STEPS } from './backups';
+import type { StepHandler, StepHandlers } from './context';
+import { MEMBERSHIP_STEPS } from './membership';
+import { PROCESS_STEPS } from './processes';
+import { SLOT_STEPS } from './slots';
+import { TRAFFIC_STEPS } from './traffic';
+
+const STEPS: StepHandlers<keyof StepFields> = {
+  ...PROCESS_STEPS,
+  ...MEMBERSHIP_STEPS,
+  ...SLOT_STEPS,
+  ...TRAFFIC_STEPS,
+  ...BACKUP_STEPS,
+};
+
+export function handlerOf({ does }: Step): StepHandler<keyof StepFields> {
+  return STEPS[does];
+}
+
+export function reversibilityOf(step: Step): Reversibility {
+  return handlerOf(step).reversibility ?? 'free';
+}

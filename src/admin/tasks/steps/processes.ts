@@ -1,0 +1,84 @@
+/**
+ * The steps that start, change, restart and remove processes.
+ */
+import { CacheError } from '../../../base';
+import { nodeSpecOf } from '../../clusters/node-spec';
+import { endpointOf, type NodeRecord } from '../../clusters/records';
+import { NODE_COMMAND_MS_MAX } from '../../hosts/deployer';
+import type { Step } from '../../plans/plan';
+import { Problem } from '../../problem';
+import type { StepContext, StepHandlers } from './context';
+import { stepDown } from './membership';
+
+export const PROCESS_STEPS: StepHandlers<'start' | 'configure' | 'await' | 'restart' | 'remove'> = {
+  start: {
+    run: ({ nodes }, context) =>
+      context.forAll(context.nodes(nodes), (node) =>
+        context.deployer.ensure(context.cluster, node, context.signal).catch(failAtOnce),
+      ),
+    undo: ({ nodes }, context) => remove(context.nodes(nodes), context),
+  },
+  configure: {
+    run: ({ nodes }, context) => configure(nodes, context, []),
+    undo: ({ nodes }, context) =>
+      configure(
+        nodes,
+        context,
+        context.plan.added.map(({ node }) => node.id),
+      ),
+  },
+  await: { run: ({ nodes }, context) => context.untilReady(context.nodes(nodes)) },
+  restart: {
+    run: restart,
+    // The spec is the former one again, and takes effect by a restart.
+    undo: async (step, context) => (context.plan.kind === 'restart' ? undefined : restart(step, context)),
+  },
+  remove: {
+    reversibility: 'final',
+    async run({ nodes }, context) {
+      await remove(context.nodes(nodes), context);
+      const { bound, nodes: all } = context.cluster;
+      context.save({
+        nodes: all.filter(({ id }) => !nodes.includes(id)),
+        bound: bound.filter((id) => !nodes.includes(id)),
+      });
+    },
+  },
+};
+
+/** @param without ids of nodes that the others must no longer know */
+function configure(ids: readonly string[], context: StepContext, without: readonly string[]): Promise<void> {
+  const cluster = { ...context.cluster, nodes: context.cluster.nodes.filter(({ id }) => !without.includes(id)) };
+  const nodes = context.nodes(ids.filter((id) => !without.includes(id)));
+  return context.forAll(nodes, (node) => context.deployer.update(cluster, node, context.signal));
+}
+
+/** The agent restarts once for the id of the step, however often this runs. */
+async function restart(step: Step<'restart'>, context: StepContext): Promise<void> {
+  const { cluster, id, platform, signal } = context;
+  const [node] = context.nodes([step.node]);
+  const isDown = platform.agents.reportOf(node.host)?.nodes.find((each) => each.id === node.id)?.state !== 'running';
+  if (!isDown) {
+    await context.untilReady(cluster.nodes.filter((other) => other.kind === node.kind && other !== node));
+    await stepDown(node, null, context);
+  }
+  context.report('restarting');
+  const command = { does: 'restart', spec: nodeSpecOf(cluster, node) } as const;
+  await platform.agents.send(node.host, command, { id, limitMs: NODE_COMMAND_MS_MAX, signal }).catch(failAtOnce);
+  await context.untilReady([node]);
+}
+
+async function remove(nodes: readonly NodeRecord[], context: StepContext): Promise<void> {
+  const { deployer, plan, signal } = context;
+  await context.forAll(nodes, (node) => deployer.remove(plan.spec.name, node, signal));
+  const proxies = nodes.filter(({ kind }) => kind === 'proxy').map(endpointOf);
+  if (proxies.length === 0 || plan.kind === 'create' || plan.kind === 'delete') return;
+  // A worker is registered as `address/number`.
+  for (const { id } of await context.control.read<{ id: string }[]>('PROXY', 'LIST'))
+    if (proxies.includes(id.split('/')[0])) await context.change('PROXY', 'DEREGISTER', id);
+}
+
+/** If an agent says that a node does not start, another try would have the same result. */
+function failAtOnce(error: Error): never {
+  throw error instanceof CacheError && error.code === 'REPLY' ? new Problem('refused', error.message) : error;
+}
