@@ -18,6 +18,7 @@ import { serveHttp } from './api/http-server';
 import { Router } from './api/router';
 import { backupOperations } from './backups/operations';
 import { clusterOperations } from './clusters/operations';
+import { Drills } from './drills/drills';
 import { AgentService } from './hosts/agent-service';
 import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
@@ -95,6 +96,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const engine = new TaskEngine(platform, deployer);
     const taskOf = (cluster: string): string | null => engine.taskOf(cluster);
     const isBusy = (cluster: string): boolean => taskOf(cluster) !== null;
+    const drills = new Drills(platform, { taskOf });
     const router = new Router(platform, accounts, audit, [
       ...loginOperations(platform, accounts),
       ...accountOperations(platform),
@@ -103,8 +105,9 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...hostOperations(platform),
       ...clusterOperations(platform, taskOf),
       ...planOperations(platform, planner),
-      ...taskOperations(platform, planner, engine, () => null),
+      ...taskOperations(platform, planner, engine, (cluster) => drills.runningOn(cluster)),
       ...backupOperations(platform),
+      ...drills.operations(),
     ]);
     const agentService = new AgentService(platform, audit);
     this.server = await serveHttp(platform, {
@@ -118,5 +121,6 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     });
     deployer.start(isBusy);
     engine.start();
+    drills.start();
   }
 }

@@ -3,6 +3,7 @@
  */
 import { ACCESS_VERBS } from './access-verbs';
 import { CLUSTER_VERBS } from './cluster-verbs';
+import { DRILL_VERBS } from './drill-verbs';
 import { HOST_VERBS } from './host-verbs';
 import { TASK_VERBS } from './task-verbs';
 import type { PlatformVerb } from './verb';
@@ -11,6 +12,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...CLUSTER_VERBS,
   ...HOST_VERBS,
   ...TASK_VERBS,
+  ...DRILL_VERBS,
   ...ACCESS_VERBS,
 ];
 
