@@ -319,8 +319,8 @@ const PLATFORM = {
   ),
   SlotcacheDrillOverrun: critical(
     '0s',
-    'time() - max by (cluster, drill) (slotcache_admin_drill_started_timestamp_seconds and slotcache_admin_drill_active == 1) > 900',
-    'Drill {drill} on {cluster} has not ended after 15 minutes.',
+    'time() - max by (cluster, drill) (slotcache_admin_drill_started_timestamp_seconds and slotcache_admin_drill_active == 1) > 1200',
+    'Drill {drill} on {cluster} has not ended after 20 minutes.',
   ),
   SlotcacheDeliveryFailing: critical(
     '30s',
