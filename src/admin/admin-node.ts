@@ -14,6 +14,7 @@ import { accountOperations, loginOperations, tokenOperations } from './access/ac
 import { Accounts } from './access/accounts';
 import { Audit } from './access/audit';
 import { auditOperations } from './access/audit-operations';
+import { Monitor } from './alerts/monitor';
 import { serveHttp } from './api/http-server';
 import { Router } from './api/router';
 import { backupOperations } from './backups/operations';
@@ -23,6 +24,7 @@ import { AgentService } from './hosts/agent-service';
 import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
 import { hostOperations } from './hosts/operations';
+import { adminSamples } from './metrics';
 import { planOperations } from './plans/operations';
 import { Planner } from './plans/planner';
 import type { Platform } from './platform';
@@ -97,6 +99,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const taskOf = (cluster: string): string | null => engine.taskOf(cluster);
     const isBusy = (cluster: string): boolean => taskOf(cluster) !== null;
     const drills = new Drills(platform, { taskOf });
+    const monitor = new Monitor(platform, { samples: () => [...adminSamples(platform), ...drills.samples()], isBusy });
     const router = new Router(platform, accounts, audit, [
       ...loginOperations(platform, accounts),
       ...accountOperations(platform),
@@ -108,6 +111,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...taskOperations(platform, planner, engine, (cluster) => drills.runningOn(cluster)),
       ...backupOperations(platform),
       ...drills.operations(),
+      ...monitor.operations(),
     ]);
     const agentService = new AgentService(platform, audit);
     this.server = await serveHttp(platform, {
@@ -122,5 +126,6 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     deployer.start(isBusy);
     engine.start();
     drills.start();
+    monitor.start();
   }
 }

@@ -2,6 +2,7 @@
  * All verbs of cachectl that go to cache-admin.
  */
 import { ACCESS_VERBS } from './access-verbs';
+import { ALERT_VERBS } from './alert-verbs';
 import { CLUSTER_VERBS } from './cluster-verbs';
 import { DRILL_VERBS } from './drill-verbs';
 import { HOST_VERBS } from './host-verbs';
@@ -13,6 +14,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...HOST_VERBS,
   ...TASK_VERBS,
   ...DRILL_VERBS,
+  ...ALERT_VERBS,
   ...ACCESS_VERBS,
 ];
 
