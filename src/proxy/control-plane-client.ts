@@ -65,6 +65,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.runId = runId;
     const servers = settings.values['config-servers'].map(addressOf);
     this.link = new ViewLink(world, servers, this, connect ?? connectAsSet(settings.values, networkOf(world)));
+    settings.onChange('config-servers', (addresses) => this.link.useServers(addresses.map(addressOf)));
   }
 
   /** The connected config server as `host:port`; null if there is none. */

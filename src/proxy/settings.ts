@@ -20,7 +20,7 @@ import {
 } from '../base';
 import { addressOf, clientSettings, listenerSettings } from '../net';
 import { ClusterView, SlotRules, spread, type GroupParts } from '../slots';
-import { followerSettings, isAddress, serverAccessSettings } from '../views';
+import { followerSettings, guardConfigServers, isAddress, serverAccessSettings } from '../views';
 import { FEATURE_SETTINGS } from './settings-features';
 
 const MEBIBYTE = 1024 * 1024;
@@ -97,7 +97,7 @@ export type ProxySettings = Settings<typeof PROXY_SETTINGS>;
 
 /** Returns the settings of a proxy with their defaults. */
 export function proxySettings(): ProxySettings {
-  return new Settings(PROXY_SETTINGS);
+  return guardConfigServers(new Settings(PROXY_SETTINGS));
 }
 
 /** Returns the view that the `group` lines describe; null if there are none. @throws CacheError BAD_VIEW */

@@ -21,7 +21,7 @@ import {
 } from '../base';
 import { clientSettings, listenerSettings } from '../net';
 import { EVICTION_POLICIES } from '../storage';
-import { followerSettings } from '../views';
+import { followerSettings, guardConfigServers } from '../views';
 import { ACCESS_SETTINGS } from '../acl';
 import { keyspaceEvents } from './settings-checks';
 import { INERT_SETTINGS } from './settings-inert';
@@ -127,7 +127,7 @@ export type ServerSettings = Settings<typeof SERVER_SETTINGS>;
 
 /** Settings of a data node, all at their defaults. */
 export function serverSettings(): ServerSettings {
-  return new Settings(SERVER_SETTINGS);
+  return guardConfigServers(new Settings(SERVER_SETTINGS));
 }
 
 /**

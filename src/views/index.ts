@@ -19,6 +19,7 @@ export {
   connectAsSet,
   credentialsOf,
   followerSettings,
+  guardConfigServers,
   isAddress,
   serverAccessSettings,
   type ServerCredentials,

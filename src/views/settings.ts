@@ -1,7 +1,7 @@
 /**
  * The settings by which a node connects to the config servers, and to the servers of a view.
  */
-import { text, words, yesNo, type SettingsValues } from '../base';
+import { text, words, yesNo, type Settings, type SettingsValues } from '../base';
 import { addressOf, clientTls, systemNetwork, type Network, type TlsSettings } from '../net';
 import type { Connect } from './config-connection';
 
@@ -9,13 +9,26 @@ import type { Connect } from './config-connection';
 export function followerSettings() {
   return {
     'config-servers': words([], {
-      immutable: true,
       check: (addresses) => (addresses.every(isAddress) ? null : 'argument must be host:port, separated by blanks'),
       does: 'Addresses of the config servers, as host:port; empty to work without them.',
     }),
     'config-password': text('', { sensitive: true, does: 'Password for the config servers; empty for none.' }),
     'tls-config': yesNo(false, { does: 'Speaks TLS to the config servers.' }),
   };
+}
+
+/** CONFIG SET may replace the config servers of a node, but cannot give it the first or take the last. */
+export function guardConfigServers<Table extends ReturnType<typeof followerSettings>>(
+  settings: Settings<Table>,
+): Settings<Table> {
+  const follower = settings as unknown as Settings<ReturnType<typeof followerSettings>>;
+  const isEmpty = (addresses: readonly string[]): boolean => addresses.length === 0;
+  follower.guard('config-servers', (addresses) =>
+    isEmpty(addresses) === isEmpty(follower.values['config-servers'])
+      ? null
+      : 'a node joins or leaves a control plane only at its start',
+  );
+  return settings;
 }
 
 /** Whether the text is host:port with a valid port, 1 … 65535. */

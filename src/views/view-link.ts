@@ -99,11 +99,17 @@ export class ViewLink {
   /** @param connect opens connections to config servers; throws a CacheError if it cannot even try */
   constructor(
     private readonly world: World,
-    private readonly servers: readonly Address[],
+    private servers: readonly Address[],
     private readonly follower: ViewFollower,
     private readonly connect: Connect,
   ) {
     this.next = world.random.below(servers.length);
+  }
+
+  /** For the next connection. The present one stays while it works. */
+  useServers(servers: readonly Address[]): void {
+    this.servers = servers;
+    this.next %= servers.length;
   }
 
   /** The connected config server as `host:port`; null if there is none. */

@@ -5,6 +5,7 @@ import { Attempts } from '../access/attempts';
 import { hasRole, type Account, type Accounts } from '../access/accounts';
 import type { Audit } from '../access/audit';
 import { CLUSTERS } from '../clusters/records';
+import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { checked } from './inputs';
@@ -36,6 +37,7 @@ export class Router {
 
   /** Resolves with the answer. Rejects with a Problem if the request is refused. */
   async answer({ from, input: given, method, path, token }: Request): Promise<unknown> {
+    const { agents, store } = this.platform;
     const [operation, params] = this.find(method, path);
     const { role } = operation;
     const succeeded = role === 'anyone' ? this.attempts.begin(from) : null;
@@ -51,6 +53,8 @@ export class Router {
       if (role !== 'anyone' && !hasRole(account!, role))
         throw new Problem('forbidden', `this needs the role ${role}; ${by} is ${account!.role}`);
       if (operation.input !== undefined) input = checked(operation.input, given);
+      // Just after a start, every host would seem to be down.
+      await agents.untilHeard(store.all(HOSTS).flatMap(({ address, name }) => (address === '' ? [] : [name])));
       record('requested');
       const answer = await operation.run({ by, from, params, input, ...this.scopeOf(account) });
       succeeded?.();

@@ -11,7 +11,7 @@ import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { Control } from './control';
 import type { ConfigRow, MemberRow } from './readiness';
-import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord, type NodeRecord } from './records';
+import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records';
 
 const WORDS = v.pipe(v.array(v.pipe(v.string(), v.maxLength(65_536))), v.minLength(1), v.maxLength(2000));
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
@@ -94,18 +94,12 @@ function passable(words: readonly string[]): string {
   throw new Problem('refused', `${name.slice(0, 40)} is not passed on to a managed cluster`, { hints });
 }
 
-/** What the agent last said of the node, unless its host is lost. */
-export function stateOf({ agents }: Platform, { host, id }: NodeRecord): string {
-  if (agents.livenessOf(host) === 'lost' || agents.reportOf(host) === null) return 'unknown';
-  return agents.reportOf(host)!.nodes.find((each) => each.id === id)?.state ?? 'missing';
-}
-
 export type ClusterSummary = ReturnType<typeof summarize>;
 export type ClusterDescription = Awaited<ReturnType<typeof describeCluster>>;
 
 function summarize(platform: Platform, cluster: ClusterRecord, task: string | null) {
   const { createdAtMs, createdBy, nodes, spec } = cluster;
-  const running = nodes.filter((node) => stateOf(platform, node) === 'running').length;
+  const running = nodes.filter((node) => platform.agents.stateOf(node) === 'running').length;
   const entrances = entrancesOf(cluster).map(endpointOf);
   return { spec, createdAtMs, createdBy, task, entrances, nodeCount: nodes.length, runningCount: running };
 }
@@ -130,7 +124,7 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
     const config = configs.find(({ id }) => node.kind === 'config' && id === node.number);
     return {
       ...node,
-      state: stateOf(platform, node),
+      state: platform.agents.stateOf(node),
       role: (member ?? config)?.role ?? '',
       health: member?.health === 'up' && member.link === 'down' ? 'not in sync' : (member?.health ?? ''),
       slots: member?.role === 'master' ? (groups.find(({ id }) => id === node.group)?.slots ?? 0) : 0,

@@ -9,10 +9,12 @@ import {
   type AgentCommands,
   type CommandOutcome,
   type HostReport,
+  type NodeStatus,
   type PollAnswer,
   type PollRequest,
 } from '../../agent';
 import { CacheError, type World } from '../../base';
+import { pause } from '../waiting';
 
 /** `suspect`: three polls are missing, or none has come since the admin started. */
 export type Liveness = 'ready' | 'suspect' | 'lost';
@@ -41,6 +43,7 @@ const SUSPECT_AFTER_MS = 3 * POLL_MS;
 const LOST_AFTER_MS = 30_000;
 const COMMAND_MS_MAX = 30_000;
 const CHECK_EVERY_MS = 250;
+const HEARD_POLL_MS = 20;
 
 export class Agents {
   private readonly channels = new Map<string, Channel>();
@@ -64,6 +67,12 @@ export class Agents {
     const silentMs = this.world.clock.monotonicMs() - (channel?.polledMs ?? this.startedMs);
     if (silentMs >= LOST_AFTER_MS) return 'lost';
     return silentMs >= SUSPECT_AFTER_MS || channel?.poll == null ? 'suspect' : 'ready';
+  }
+
+  /** What the agent last said of a node; `unknown` if that is outdated. */
+  stateOf({ host, id }: { readonly host: string; readonly id: string }): NodeStatus['state'] | 'missing' | 'unknown' {
+    const report = this.livenessOf(host) === 'lost' ? null : this.reportOf(host);
+    return report === null ? 'unknown' : (report.nodes.find((each) => each.id === id)?.state ?? 'missing');
   }
 
   /** Rejects with CacheError REPLY if the command has failed, and with TIMEOUT if it is late or the host is lost. */
@@ -119,6 +128,13 @@ export class Agents {
     });
     // A poll that a newer one has replaced may belong to a process that has ended.
     return channel.poll === request ? unsent() : [];
+  }
+
+  /** Resolves when these hosts have polled since the admin started, or have had the time for it. */
+  async untilHeard(hosts: readonly string[]): Promise<void> {
+    const { clock, timers } = this.world;
+    while (clock.monotonicMs() - this.startedMs < SUSPECT_AFTER_MS && hosts.some((host) => !this.reportOf(host)))
+      await pause(timers, HEARD_POLL_MS);
   }
 
   settle(host: string, outcome: CommandOutcome): void {

@@ -8,6 +8,7 @@ import { operation, type AnyOperation, type Call } from '../api/operation';
 import { DEFAULT_BUSINESS } from '../clusters/spec';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
+import type { Agents } from './agents';
 import { DEFERRED, keyOf } from './deployer';
 import { inventoryOf, type Host } from './inventory';
 import { HOSTS } from './records';
@@ -20,8 +21,12 @@ export function hostOperations(platform: Platform): AnyOperation[] {
   const hostOf = (call: Call<unknown>): Host =>
     hostsOf(call).find(({ name }) => name === call.params.host) ?? notFound('host', call.params.host);
   return [
-    operation({ route: 'GET /hosts', role: 'viewer', run: (call) => hostsOf(call).map(describeHost) }),
-    operation({ route: 'GET /hosts/{host}', role: 'viewer', run: (call) => describeHost(hostOf(call)) }),
+    operation({
+      route: 'GET /hosts',
+      role: 'viewer',
+      run: (call) => hostsOf(call).map((host) => describeHost(agents, host)),
+    }),
+    operation({ route: 'GET /hosts/{host}', role: 'viewer', run: (call) => describeHost(agents, hostOf(call)) }),
     operation({
       route: 'POST /hosts',
       role: 'admin',
@@ -47,7 +52,7 @@ export function hostOperations(platform: Platform): AnyOperation[] {
         const { business = host.business, isCordoned = host.record.isCordoned } = call.input;
         if (business !== host.business) requireEmpty(host);
         store.commit(HOSTS.put(host.name, { ...host.record, business, isCordoned }));
-        return describeHost(hostOf(call));
+        return describeHost(agents, hostOf(call));
       },
     }),
     operation({
@@ -59,7 +64,7 @@ export function hostOperations(platform: Platform): AnyOperation[] {
         const deferred = store.all(DEFERRED).filter(({ node }) => node.host === host.name);
         store.commit(HOSTS.delete(host.name), ...deferred.map(({ node }) => DEFERRED.delete(keyOf(node))));
         agents.forget(host.name);
-        return describeHost(host);
+        return describeHost(agents, host);
       },
     }),
   ];
@@ -73,7 +78,7 @@ function requireEmpty({ name, nodes }: Host): void {
 
 export type HostDescription = ReturnType<typeof describeHost>;
 
-function describeHost(host: Host) {
+function describeHost(agents: Agents, host: Host) {
   const { business, chargedBytes, cpuBusy, memoryBytes, name, nodes, record, report, state, usedBytes, zone } = host;
   const running = report?.nodes ?? [];
   return {
@@ -94,7 +99,7 @@ function describeHost(host: Host) {
       id,
       cluster,
       port,
-      state: running.find((each) => each.id === id)?.state ?? 'missing',
+      state: agents.stateOf({ host: name, id }),
     })),
     /** Nodes that the agent has, and no cluster. */
     strangers: running.map(({ id }) => id).filter((id) => !nodes.some((node) => node.id === id)),

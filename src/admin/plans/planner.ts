@@ -147,11 +147,7 @@ export class Planner {
   }
 
   private downOf({ nodes }: ClusterRecord): string[] {
-    const { agents } = this.platform;
-    const runs = ({ host, id }: NodeRecord): boolean =>
-      agents.livenessOf(host) !== 'lost' &&
-      agents.reportOf(host)?.nodes.find((each) => each.id === id)?.state === 'running';
-    return nodes.filter((node) => !runs(node)).map(({ id }) => id);
+    return nodes.filter((node) => this.platform.agents.stateOf(node) !== 'running').map(({ id }) => id);
   }
 
   /** @param exempt nodes that may be down */

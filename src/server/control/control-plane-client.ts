@@ -84,6 +84,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (isFailpointOn('pending-serves')) this.guard.renewed(world.clock.monotonicMs(), FAILPOINT_LEASE_MS, 0);
     this.guard.start();
     this.link = new ViewLink(world, servers, this, this.connect);
+    settings.onChange('config-servers', (addresses) => this.link?.useServers(addresses.map(addressOf)));
     this.link.start();
     this.node.moves!.start();
   }

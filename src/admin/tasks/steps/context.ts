@@ -94,7 +94,7 @@ export class StepContext {
     return this.until(async () => {
       for (const node of nodes) {
         if (deployer.isLost(node)) throw new Problem('unavailable', `${node.host}, the host of ${node.id}, is lost`);
-        if (platform.agents.reportOf(node.host)?.nodes.some(({ id, state }) => id === node.id && state === 'crashloop'))
+        if (platform.agents.stateOf(node) === 'crashloop')
           throw new Problem('unavailable', `${node.id} ends again and again; see its log`);
       }
       const balancers = nodesOf(this.cluster, 'balancer').filter((node) => !deployer.isLost(node));

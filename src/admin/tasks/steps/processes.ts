@@ -57,8 +57,8 @@ function configure(ids: readonly string[], context: StepContext, without: readon
 async function restart(step: Step<'restart'>, context: StepContext): Promise<void> {
   const { cluster, id, platform, signal } = context;
   const [node] = context.nodes([step.node]);
-  const isDown = platform.agents.reportOf(node.host)?.nodes.find((each) => each.id === node.id)?.state !== 'running';
-  if (!isDown) {
+  // A node that is down has no role to hand over, and may be the reason why others are not ready.
+  if (['running', 'unknown'].includes(platform.agents.stateOf(node))) {
     await context.untilReady(cluster.nodes.filter((other) => other.kind === node.kind && other !== node));
     await stepDown(node, null, context);
   }
