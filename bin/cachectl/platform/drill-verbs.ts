@@ -65,7 +65,7 @@ async function runDrill(
   options: VerbOptions,
 ): Promise<void> {
   const path = route`POST /clusters/${cluster}/drills`;
-  const body = { kind, zone: options.zone, group: numberOf(options, 'group'), seconds: numberOf(options, 'seconds') };
+  const body = { kind, zone: options.zone, group: options.group, seconds: options.seconds };
   const radius = await dialogue.request<Radius>(path, { ...body, dryRun: true });
   if (options.dryRun === true) return dialogue.show(radius, radiusText(radius));
   dialogue.say(radiusText(radius));
@@ -93,11 +93,4 @@ async function follow(dialogue: AdminDialogue, drill: Drill): Promise<Drill> {
 function radiusText({ kind, targetMs, nodes, hosts, warnings }: Radius): string {
   const table = textOf({ drill: kind, nodes, hosts, target: `service within ${targetMs / 1000} s` });
   return [table, ...warnings.map((warning) => `Warning: ${warning}`)].join('\n');
-}
-
-function numberOf(options: VerbOptions, name: string): number | undefined {
-  const text = options[name];
-  if (typeof text !== 'string') return undefined;
-  if (!/^\d{1,9}$/.test(text)) throw new Failure(EXIT.usage, `--${name} needs a whole number, not '${text}'`);
-  return Number(text);
 }

@@ -4,11 +4,13 @@
  */
 import * as v from 'valibot';
 import type { Sample } from '../../metrics';
+import { GROUP_ID_MAX } from '../../slots';
+import { fields, NAME, wholeNumber } from '../api/inputs';
 import { operation, type AnyOperation, type Call } from '../api/operation';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
-import { idsOf, KINDS, planDrill, type KindName } from './kinds';
+import { idsOf, KIND_NAMES, KINDS, planDrill } from './kinds';
 import { DRILLS, type BlastRadius, type DrillRecord } from './records';
 import { DrillRun, endFaults, type Outcome } from './run';
 import { readSituation } from './situation';
@@ -17,11 +19,11 @@ const RECORDS_MAX = 2000;
 /** For each cluster and kind, so that a frequent drill does not displace the scores of others. */
 const RECORDS_OF_A_KIND_MAX = 20;
 
-const REQUEST = v.strictObject({
-  kind: v.picklist(Object.keys(KINDS) as KindName[]),
-  group: v.optional(v.pipe(v.number(), v.integer())),
-  zone: v.optional(v.string()),
-  seconds: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(600)), 30),
+const REQUEST = fields({
+  kind: v.picklist(KIND_NAMES, `must be one of ${KIND_NAMES.join(', ')}`),
+  group: v.optional(wholeNumber(0, GROUP_ID_MAX)),
+  zone: v.optional(NAME),
+  seconds: v.optional(wholeNumber(1, 600), 30),
   dryRun: v.optional(v.boolean(), false),
   nodes: v.optional(v.array(v.string())),
 });

@@ -64,8 +64,9 @@ const TABLE = {
   'balancer-kill': { fault: 'crash', targetMs: 3000, offers: each('balancer') },
 } as const satisfies Record<string, Kind>;
 
-export type KindName = keyof typeof TABLE;
+type KindName = keyof typeof TABLE;
 export const KINDS: Readonly<Record<KindName, Kind>> = TABLE;
+export const KIND_NAMES = Object.keys(TABLE) as KindName[];
 
 /** @throws Problem invalid, refused, plan-changed */
 export function planDrill(situation: Situation, request: DrillRequest): DrillPlan {
@@ -116,7 +117,9 @@ function dangerOf({ nodes, view }: Situation, fault: Fault['kind'], targets: rea
 function warningsOf(situation: Situation, fault: Fault['kind'], targets: readonly NodeState[]): string[] {
   const { failovers, failoverIntervalMs, paused, nowMs } = situation;
   return targets.flatMap(({ role, group }) => {
-    if (role !== 'master' || fault === 'disk-full') return [];
+    if (role !== 'master') return [];
+    if (fault === 'disk-full')
+      return [`Group ${group} will not fail over. With appendonly or save points it refuses writes during the fault.`];
     if (paused.includes(group)) return [`Group ${group} will not fail over: automatic failover is paused.`];
     const last = failovers.find((one) => one.group === group && one.kind === 'automatic' && one.outcome === 'promoted');
     const leftMs = (last?.endedAtMs ?? -Infinity) + failoverIntervalMs - nowMs;

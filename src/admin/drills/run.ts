@@ -11,7 +11,7 @@ import { pause } from '../waiting';
 import type { DrillPlan } from './kinds';
 import { Prober } from './prober';
 import type { DrillRecord, DrillReport, ProbeReport } from './records';
-import { readSituation, SAVE_HAS_FAILED, whyNotWhole, type Member, type NodeState, type Situation } from './situation';
+import { DISK_ERROR, readSituation, whyNotWhole, type Member, type NodeState, type Situation } from './situation';
 import { verdictOf } from './verdict';
 
 export type Outcome = Pick<DrillRecord, 'verdict' | 'reason' | 'report'>;
@@ -118,7 +118,7 @@ export class DrillRun {
     // The gap says nothing about a proxy or load balancer that carried no client of the prober.
     if (targets.every(({ kind }) => kind === 'proxy' || kind === 'balancer') && prober.errorKinds.length === 0)
       return false;
-    if (fault === 'disk-full') return this.saveUntil(first, 'failed');
+    if (fault === 'disk-full') return this.hasWritten(first, 'failed');
     if (fault === 'crash') {
       const status = this.platform.agents.reportOf(first.host)?.nodes.find(({ id }) => id === first.id);
       return status !== undefined && status.pid !== first.pid;
@@ -131,11 +131,12 @@ export class DrillRun {
     return targets.every((node, at) => node.kind !== 'server' || (pings[at].status === 'fulfilled' && isDown(node)));
   }
 
-  /** Whether the node's last save had that result. If not, begins another. */
-  private async saveUntil(node: NodeState, result: 'failed' | 'succeeded'): Promise<boolean> {
+  /** Whether the node's last write to its disk had that result. If not, has it save, unless it writes anyway. */
+  private async hasWritten(node: NodeState, result: 'failed' | 'succeeded'): Promise<boolean> {
     const info = await this.control.ask<string>(node, ['INFO', 'persistence']);
-    if (info.includes(SAVE_HAS_FAILED) === (result === 'failed')) return true;
-    if (info.includes('rdb_bgsave_in_progress:0')) await this.control.ask(node, ['BGSAVE', 'SCHEDULE']);
+    if (DISK_ERROR.test(info) === (result === 'failed')) return true;
+    if (info.includes('aof_enabled:0') && info.includes('rdb_bgsave_in_progress:0'))
+      await this.control.ask(node, ['BGSAVE']);
     return false;
   }
 
@@ -144,8 +145,8 @@ export class DrillRun {
     const { before, findings, plan } = this;
     let notWhole: string | null = 'its nodes do not answer';
     await this.until(WHOLE_MS_MAX, async () => {
-      // Only a save that succeeds clears the error.
-      if (plan.fault === 'disk-full') await this.saveUntil(plan.targets[0], 'succeeded');
+      // Only a write that succeeds clears the error.
+      if (plan.fault === 'disk-full') await this.hasWritten(plan.targets[0], 'succeeded');
       const now = await readSituation(this.platform, this.cluster);
       findings.failovers = now.failovers.filter(
         ({ group, epoch }) => epoch > (before.view.group(group)?.epoch ?? epoch),

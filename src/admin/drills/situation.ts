@@ -5,12 +5,10 @@
 import type { ClusterView } from '../../slots';
 import { Control } from '../clusters/control';
 import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
-import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import type { FailoverSummary } from './records';
 
 export interface NodeState extends NodeRecord {
-  readonly zone: string;
   readonly pid: number;
   /** `replica` only for one that is in sync and can be promoted. */
   readonly role: 'master' | 'replica' | 'leader' | '';
@@ -42,7 +40,7 @@ const CHECKS = {
   proxy: ['EXISTS', '__drill:check'],
   balancer: ['EXISTS', '__drill:check'],
 } as const;
-export const SAVE_HAS_FAILED = 'rdb_last_bgsave_status:err';
+export const DISK_ERROR = /^(rdb_last_bgsave|aof_last_write)_status:err/m;
 const CHECK_MS_MAX = 1500;
 
 /** Rejects if the config servers cannot answer. */
@@ -81,17 +79,11 @@ async function check(platform: Platform, control: Control, node: NodeRecord): Pr
   } catch (error) {
     trouble = `does not serve: ${(error as Error).message}`;
   }
-  if (answer.includes(SAVE_HAS_FAILED)) trouble = 'has failed to save its data';
+  if (DISK_ERROR.test(answer)) trouble = 'has failed to write to its disk';
   if (status?.state !== 'running') trouble = `is not running, but ${status?.state ?? 'unknown to its agent'}`;
   if (platform.agents.livenessOf(node.host) !== 'ready') trouble = `is on ${node.host}, whose agent is silent`;
   const evictedKeys = Number(/^evicted_keys:(\d+)/m.exec(answer)?.[1] ?? 0);
-  return {
-    ...node,
-    zone: platform.store.get(HOSTS, node.host)?.zone ?? '',
-    pid: status?.pid ?? 0,
-    trouble,
-    evictedKeys,
-  };
+  return { ...node, pid: status?.pid ?? 0, trouble, evictedKeys };
 }
 
 function roleOfMember(members: readonly Member[], id: string): NodeState['role'] {
