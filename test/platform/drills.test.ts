@@ -20,7 +20,6 @@ afterAll(() => testbed?.stop());
 async function drill(words: string): Promise<DrillRecord & { exitCode: number }> {
   const { err, exitCode, out } = await testbed.attempt(`--json drills run shop ${words} --yes`);
   if (out === '') throw new Error(err);
-  if (process.env.SHOW) console.log(JSON.stringify(JSON.parse(out)));
   onTestFailed(() => console.log(out));
   return { ...(JSON.parse(out) as DrillRecord), exitCode };
 }
@@ -104,7 +103,7 @@ test('an account of another business sees no drill', async () => {
 
 test('a drill excludes tasks and other drills, and an abort ends its fault', async () => {
   const { id } = await freezeMaster(600);
-  for (const words of ['drills run shop proxy-kill --yes', 'clusters set shop --maxmemory 200mb --yes'])
+  for (const words of ['drills run shop proxy-kill --yes', 'clusters restart shop shop-proxy-1 --yes'])
     expect((await testbed.attempt(words)).err).toContain(`drill ${id}`);
   expect(JSON.parse(await testbed.cachectl(`--json drills abort ${id}`))).toMatchObject({
     verdict: 'aborted',
