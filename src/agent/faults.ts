@@ -87,9 +87,8 @@ export class Faults {
     writeState(this.world.files, this.path, this.record);
   }
 
-  killingFault(node: SupervisedNode): 'kill' | 'crash' | null {
-    const kinds = this.faultsOf(node).map(({ fault }) => fault.kind);
-    return kinds.includes('kill') ? 'kill' : kinds.includes('crash') ? 'crash' : null;
+  keepsDown(node: SupervisedNode): boolean {
+    return this.faultsOf(node).some(({ fault }) => fault.kind === 'kill');
   }
 
   private faultsOf(node: SupervisedNode): ActiveFault[] {
@@ -112,7 +111,7 @@ export class Faults {
       } else if (fault.kind === 'freeze') {
         node.current?.signalGroup(isActive && !node.current.record.mustEnd ? 'SIGSTOP' : 'SIGCONT');
       } else if (isActive) {
-        node.current?.signalGroup('SIGKILL');
+        node.current?.killForDrill(fault.kind);
       } else if (fault.kind === 'kill') {
         node.resume();
       }

@@ -5,7 +5,7 @@ import type { World } from '../base';
 import { acceptsConnections, attestEnd } from './node-requests';
 import { settingOf } from './node-settings';
 import { hasEnded, sendSignal } from './processes';
-import type { NodeSpec } from './protocol';
+import type { Fault, NodeSpec } from './protocol';
 import { RunWatch } from './run-watch';
 import { pause } from './waiting';
 
@@ -43,6 +43,8 @@ const RUN_ID_MS_MAX = 2000;
 
 export class NodeProcess {
   hasEnded = false;
+  /** The fault of a drill. It may be over before the process has ended. */
+  killedBy: Fault['kind'] | null = null;
   private readonly watch: RunWatch;
 
   constructor(
@@ -126,6 +128,11 @@ export class NodeProcess {
   async kill(): Promise<void> {
     this.signalGroup('SIGKILL');
     if (!(await this.endsWithin(STOP_MS_MAX))) throw new Error(`process ${this.record.pid} does not end`);
+  }
+
+  killForDrill(fault: Fault['kind']): void {
+    this.killedBy = fault;
+    this.kill().catch((error: Error) => this.world.log('warning', error.message));
   }
 
   private async endsWithin(limitMs: number): Promise<boolean> {

@@ -53,8 +53,8 @@ export class Nodes implements NodeHost {
     this.byId.forEach((node) => node.release());
   }
 
-  killingFault(node: SupervisedNode): 'kill' | 'crash' | null {
-    return this.faults.killingFault(node);
+  isKeptDown(node: SupervisedNode): boolean {
+    return this.faults.keepsDown(node);
   }
 
   ensure(spec: NodeSpec): Promise<void> {

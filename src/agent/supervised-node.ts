@@ -23,8 +23,8 @@ export interface NodeHost {
   readonly world: World;
   readonly installation: Installation;
   readonly queues: Queues;
-  /** The fault of a drill that kills this node, or has killed its current process. */
-  killingFault(node: SupervisedNode): 'kill' | 'crash' | null;
+  /** By a drill. */
+  isKeptDown(node: SupervisedNode): boolean;
   /** The status of a node has changed. */
   changed(): void;
 }
@@ -134,7 +134,7 @@ export class SupervisedNode {
   resume(): void {
     const { id } = this.spec;
     const converge = async (): Promise<void> => {
-      if (!this.isReleased && this.host.killingFault(this) !== 'kill') await this.converge();
+      if (!this.isReleased && !this.host.isKeptDown(this)) await this.converge();
     };
     this.host.queues.run(id, converge).catch((error: Error) => this.world.log('warning', error.message));
   }
@@ -173,7 +173,7 @@ export class SupervisedNode {
         if (isTaken) throw new Error(`port ${port} is in use on ${installation.address}`);
       }
       if (this.isReleased) throw new Error('the agent is stopping');
-      if (this.host.killingFault(this) === 'kill') throw new Error('a drill keeps it down');
+      if (this.host.isKeptDown(this)) throw new Error('a drill keeps it down');
       const command = installation.configure(spec);
       const password = settingOf(spec, 'requirepass');
       const run = { command, pid: 0, start: '', password, isUp: false, runId: '', mustEnd: false, signalledAtMs: 0 };
@@ -208,7 +208,7 @@ export class SupervisedNode {
   /** Writes nothing at once, because a sync would delay the attestation. The next agent would find the end by itself. */
   private ended(): void {
     const { clock, log, timers } = this.world;
-    const fault = this.host.killingFault(this);
+    const fault = this.host.isKeptDown(this) ? 'kill' : (this.current?.killedBy ?? null);
     const isIntended = this.record.run?.mustEnd === true || fault === 'kill';
     const counts = !isIntended && fault === null;
     const endsAtMs = counts ? withEnd(this.record.endsAtMs, clock.wallMs()) : this.record.endsAtMs;

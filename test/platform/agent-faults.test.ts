@@ -64,21 +64,23 @@ describeOnLinux('faults', () => {
   test('crash happens once for each drill, never after its end, and is no crash loop', async () => {
     await host.ensure(host.spec('a', 'config'));
     for (let restarts = 1; restarts <= 5; restarts++) {
-      await begin(`d${restarts}`, { kind: 'crash' }, restarts % 2 === 0 ? 0 : 600_000);
+      await begin(`d${restarts}`, { kind: 'crash' }, 0);
       await host.shows('a', { state: 'running', restarts });
     }
+    await begin('long', { kind: 'crash' });
+    await host.shows('a', { state: 'running', restarts: 6 });
     await host.crashAndStart();
     await end('late');
-    for (const drill of ['d4', 'd5', 'late']) await begin(drill, { kind: 'crash' });
+    for (const drill of ['d5', 'long', 'late']) await begin(drill, { kind: 'crash' });
     await sleep(100);
-    expect([host.processesOf('a').length, host.startsOf('a')]).toEqual([1, 6]);
+    expect([host.processesOf('a').length, host.startsOf('a')]).toEqual([1, 7]);
   });
 
   test('partition and disk-full share one file, and need the setting fault-file', async () => {
-    const spec = host.spec('a', 'server');
+    const spec = host.spec('a', 'config');
     await host.ensure(spec);
     await expect(begin('full', { kind: 'disk-full' })).rejects.toThrow(/needs the setting 'fault-file faults.json'/);
-    await host.admin.send({ does: 'restart', spec: { ...spec, settings: { 'fault-file': ['faults.json'] } } });
+    await host.ensure({ ...spec, settings: { 'fault-file': ['faults.json'] } });
     const path = host.pathOf('a', 'faults.json');
     const read = (): unknown => JSON.parse(readFileSync(path, 'utf8'));
     await begin('full', { kind: 'disk-full' });

@@ -158,18 +158,21 @@ describeOnLinux('commands', () => {
     expect(host.processesOf('p')).toEqual([]);
   });
 
-  test.for(['builtin', 'haproxy'] as const)('a balancer, %s, is adopted and gets new backends', async (engine, { skip }) => {
-    if (engine === 'haproxy' && admin.poll?.report.hasHaproxy !== true) skip();
-    const server = host.spec('a', 'server');
-    const spec = { ...host.spec('b', 'balancer'), balancer: { engine, backends: [] } };
-    const [pid] = await Promise.all([host.ensure(spec), host.ensure(server)]);
-    await host.crashAndStart();
-    const backends = [{ name: 'a', host: host.address, port: server.port, checkPort: server.metricsPort }];
-    expect(await host.ensure({ ...spec, balancer: { engine, backends } })).toBe(pid);
-    await expect.poll(() => host.ask(spec, 'PING'), SOON).toBe('PONG');
-    await admin.send({ does: 'stop', node: 'b' });
-    expect(host.processesOf('b')).toEqual([]);
-  });
+  test.for(['builtin', 'haproxy'] as const)(
+    'a balancer, %s, is adopted and gets new backends',
+    async (engine, { skip }) => {
+      if (engine === 'haproxy' && admin.poll?.report.hasHaproxy !== true) skip();
+      const server = host.spec('a', 'server');
+      const spec = { ...host.spec('b', 'balancer'), balancer: { engine, backends: [] } };
+      const [pid] = await Promise.all([host.ensure(spec), host.ensure(server)]);
+      await host.crashAndStart();
+      const backends = [{ name: 'a', host: host.address, port: server.port, checkPort: server.metricsPort }];
+      expect(await host.ensure({ ...spec, balancer: { engine, backends } })).toBe(pid);
+      await expect.poll(() => host.ask(spec, 'PING'), SOON).toBe('PONG');
+      await admin.send({ does: 'stop', node: 'b' });
+      expect(host.processesOf('b')).toEqual([]);
+    },
+  );
 
   test('a release is used from the next start on', async () => {
     const spec = host.spec('a', 'config');
