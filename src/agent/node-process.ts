@@ -127,7 +127,7 @@ export class NodeProcess {
 
   async kill(): Promise<void> {
     this.signalGroup('SIGKILL');
-    if (!(await this.endsWithin(STOP_MS_MAX))) throw new Error(`process ${this.record.pid} does not end`);
+    if (!(await this.endsWithin(STOP_MS_MAX))) throw new Error(`pid ${this.record.pid} does not end`);
   }
 
   killForDrill(fault: Fault['kind']): void {

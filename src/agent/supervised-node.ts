@@ -179,7 +179,7 @@ export class SupervisedNode {
       const run = { command, pid: 0, start: '', password, isUp: false, runId: '', mustEnd: false, signalledAtMs: 0 };
       this.store({ run, restarts: restarts + Number(hasCrashed), hasCrashed: false });
       Object.assign(run, await startDetached(command, this.directory, this.logPath, () => this.current?.check()));
-      this.world.log('notice', `Node ${spec.id} is started as process ${run.pid}`);
+      this.world.log('notice', `Node ${spec.id} is started with pid ${run.pid}`);
       return this.supervise(run);
     } catch (error) {
       this.ended();
@@ -190,7 +190,7 @@ export class SupervisedNode {
   private adopt(run: ProcessRecord): void {
     const found = findProcess(run.command, this.directory);
     if (found !== null && (run.pid === 0 || (found.pid === run.pid && found.start === run.start))) {
-      this.world.log('notice', `Node ${this.spec.id} is adopted as process ${found.pid}`);
+      this.world.log('notice', `Node ${this.spec.id} is adopted with pid ${found.pid}`);
       this.supervise(Object.assign(run, found));
       return;
     }

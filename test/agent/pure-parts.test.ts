@@ -89,7 +89,7 @@ test.each(['0.0.0.0', '::', '0::0', '::ffff:0.0.0.0', '*', 'localhost'])('the ag
 test('tasks of one key run in order, also after a failure, and other keys do not wait', async () => {
   const queues = new Queues();
   const done: string[] = [];
-  let fail = (_: Error): void => {};
+  let fail!: (error: Error) => void;
   const first = queues.run('a', () => new Promise((_, reject) => (fail = reject)));
   const second = queues.run('a', async () => done.push('a'));
   await queues.run('b', async () => done.push('b'));

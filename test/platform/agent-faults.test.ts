@@ -77,10 +77,10 @@ describeOnLinux('faults', () => {
   });
 
   test('partition and disk-full share one file, and need the setting fault-file', async () => {
-    const spec = host.spec('a', 'config');
+    const spec = host.spec('a', 'server');
     await host.ensure(spec);
     await expect(begin('full', { kind: 'disk-full' })).rejects.toThrow(/needs the setting 'fault-file faults.json'/);
-    await host.ensure({ ...spec, settings: { 'fault-file': ['faults.json'] } });
+    await host.admin.send({ does: 'restart', spec: { ...spec, settings: { 'fault-file': ['faults.json'] } } });
     const path = host.pathOf('a', 'faults.json');
     const read = (): unknown => JSON.parse(readFileSync(path, 'utf8'));
     await begin('full', { kind: 'disk-full' });
@@ -88,8 +88,11 @@ describeOnLinux('faults', () => {
     expect(read()).toEqual({ untilMs: expect.any(Number), unreachable: [host.address], isDiskFull: true });
     await end('cut');
     expect(read()).toMatchObject({ unreachable: [], isDiskFull: true });
+    const save = (): Promise<string> => host.ask(spec, 'SAVE').catch(() => 'failed');
+    await expect.poll(save, SOON).toBe('failed');
     await end('full');
     expect(existsSync(path)).toBe(false);
+    await expect.poll(save, SOON).toBe('OK');
   });
 });
 
