@@ -14,7 +14,7 @@ import { ruleFile } from '../../src/admin/alerts/rule-file';
 import { RULES, summaryOf } from '../../src/admin/alerts/rules';
 import { keyOf, labelsOf } from '../../src/admin/alerts/series';
 import { calmAndTrouble, disturbed, readingsAt, STEP_SECONDS, STEPS, type TestSeries } from '../admin/alerts/scenarios';
-import { isInstalled } from './prometheus-programs';
+import { hasProgram } from '../bin/daemon';
 
 const directory = mkdtempSync(join(tmpdir(), 'alert-rules-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -73,7 +73,7 @@ function testOf(series: readonly TestSeries[]) {
   return { rule_files: ['rules.yml'], evaluation_interval: interval, tests };
 }
 
-describe.skipIf(!isInstalled('promtool'))('promtool', () => {
+describe.skipIf(!hasProgram('promtool'))('promtool', () => {
   test('accepts the rule file', () => {
     expect(promtool('check', ruleFile())).toEqual({
       status: 0,

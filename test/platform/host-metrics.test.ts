@@ -8,7 +8,8 @@ import { readExposition } from '../../src/admin/alerts/exposition';
 import { keyOf } from '../../src/admin/alerts/series';
 import { agentMetrics, HostGauge } from '../../src/agent/metrics';
 import { realWorld } from '../../src/base';
-import { isInstalled, serve } from './prometheus-programs';
+import { hasProgram } from '../bin/daemon';
+import { serve } from './prometheus-programs';
 
 const COLLECTORS = 'cpu loadavg meminfo vmstat netdev netclass netstat diskstats filesystem'.split(' ');
 
@@ -26,13 +27,13 @@ function valuesOf(text: string): Map<string, number> {
   return new Map(readings.map(({ name, labels, value }) => [name + keyOf({ ...labels, device_error: '' }), value]));
 }
 
-test.skipIf(!isInstalled('promtool'))('promtool objects only to names of node_exporter', () => {
+test.skipIf(!hasProgram('promtool'))('promtool objects only to names of node_exporter', () => {
   const { stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: ownText(), encoding: 'utf8' });
   const objections = (stdout + stderr).split('\n').filter((line) => line !== '');
   expect(objections.filter((line) => !/^node_(memory|netstat)_\w+ .*'camelCase'$/.test(line))).toEqual([]);
 });
 
-test.skipIf(!isInstalled('prometheus-node-exporter'))('node_exporter has the same series and values', async () => {
+test.skipIf(!hasProgram('prometheus-node-exporter'))('node_exporter has the same series and values', async () => {
   const url = await serve('prometheus-node-exporter', '/metrics', [
     '--collector.disable-defaults',
     '--collector.filesystem.mount-points-exclude=^/(dev|proc|sys)($|/)',

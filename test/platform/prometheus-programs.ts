@@ -1,18 +1,19 @@
 /**
  * Runs programs of Prometheus for one test.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished } from 'vitest';
 import { freePort } from '../bin/daemon';
 
-export function isInstalled(program: string): boolean {
-  return spawnSync(program, ['--version']).status === 0;
-}
-
 /** Resolves with its URL once it answers at `readyPath`. */
-export async function serve(program: string, readyPath: string, args: readonly string[]): Promise<string> {
-  const address = `127.0.0.1:${await freePort()}`;
+export async function serve(
+  program: string,
+  readyPath: string,
+  args: readonly string[],
+  port?: number,
+): Promise<string> {
+  const address = `127.0.0.1:${port ?? (await freePort())}`;
   const child = spawn(program, [`--web.listen-address=${address}`, ...args], { stdio: 'ignore' });
   const ended = once(child, 'exit');
   onTestFinished(async () => {
