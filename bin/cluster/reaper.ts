@@ -8,9 +8,9 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { setTimeout } from 'node:timers/promises';
 import { killNodes } from '../../src/agent';
 import { realFiles } from '../../src/base';
+import { pause } from '../cachectl/caller';
 
 /** Time for killed processes to end. */
 const PAUSE_MS = 200;
@@ -28,8 +28,8 @@ for (const pid of pids) {
     // It has ended by itself.
   }
 }
-await setTimeout(PAUSE_MS);
+await pause(PAUSE_MS);
 for (const entry of readdirSync(directory, { withFileTypes: true }))
   if (entry.isDirectory()) killNodes(realFiles, join(directory, entry.name));
-await setTimeout(PAUSE_MS);
+await pause(PAUSE_MS);
 rmSync(directory, { recursive: true, force: true, maxRetries: 3 });

@@ -1,8 +1,8 @@
 /**
  * RecordLog: a file of JSON values, one per line, each after its CRC-32 in hexadecimal.
  *
- * A value is durable when `append` returns. An incomplete last line is what a crash during an append leaves, so it is cut
- * off. Damage before the last line is refused. After a failed write the state of the file is unknown, so all later
+ * A value is durable when `append` returns. A crash during an append leaves a damaged end, so that is cut off. Damage
+ * before an intact line is refused. After a failed write the state of the file is unknown, so all later
  * writes fail too.
  */
 import { dirname } from 'node:path';
@@ -71,18 +71,18 @@ export class RecordLog<Value> {
 /** Returns the length of the intact part. A missing file is empty. @throws CacheError BAD_LOG, FILE_FAILED */
 export function readRecords<Value>(files: Files, path: string, take: (value: Value) => void): number {
   const bytes = contentsOf(files, path);
-  let start = 0;
-  for (let line = 1; start < bytes.length; line++) {
-    const end = bytes.indexOf(NEWLINE, start);
+  let intactBytes = 0;
+  let intactLines = 0;
+  for (let start = 0, end; (end = bytes.indexOf(NEWLINE, start)) >= 0; start = end + 1) {
     const json = bytes.subarray(start + CRC_DIGITS + 1, end);
-    if (end < 0 || json.length === 0 || bytes.toString('latin1', start, start + CRC_DIGITS) !== checksumOf(json)) {
-      if (end < 0 || end === bytes.length - 1) break;
-      throw new CacheError('BAD_LOG', `'${path}' is damaged in line ${line}, at offset ${start}`);
-    }
+    if (json.length === 0 || bytes.toString('latin1', start, start + CRC_DIGITS) !== checksumOf(json)) continue;
+    if (start > intactBytes)
+      throw new CacheError('BAD_LOG', `'${path}' is damaged in line ${intactLines + 1}, at offset ${intactBytes}`);
     take(JSON.parse(json.toString()) as Value);
-    start = end + 1;
+    intactBytes = end + 1;
+    intactLines++;
   }
-  return start;
+  return intactBytes;
 }
 
 function contentsOf(files: Files, path: string): Buffer {

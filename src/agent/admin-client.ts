@@ -24,7 +24,7 @@ export class AdminClient {
   ) {}
 
   /** @param authorities PEM; null for those of Node */
-  static async open(url: string, authorities: Buffer | null): Promise<AdminClient> {
+  static async open(url: string, authorities: string | null): Promise<AdminClient> {
     const { Agent } = url.startsWith('https:') ? await import('node:https') : http;
     const options = { keepAlive: true, maxFreeSockets: 2, ...(authorities === null ? {} : { ca: authorities }) };
     return new AdminClient(url.replace(/\/+$/, ''), new Agent(options));

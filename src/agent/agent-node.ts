@@ -6,7 +6,7 @@
 import { EventEmitter } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
-import { CacheError, VERSION, type World } from '../base';
+import { CacheError, decodeText, VERSION, type World } from '../base';
 import { AdminClient } from './admin-client';
 import { AdminLink } from './admin-link';
 import { checkCommand } from './command-checks';
@@ -52,7 +52,10 @@ export class AgentNode extends EventEmitter {
     try {
       this.checkSettings();
       this.cleanups.push(world.files.lock(installation.directory));
-      const client = await AdminClient.open(admin, authorities === '' ? null : readEnd(world.files, authorities));
+      const client = await AdminClient.open(
+        admin,
+        authorities === '' ? null : decodeText(readEnd(world.files, authorities)),
+      );
       this.link = new AdminLink(world, resolve(installation.directory, 'agent.json'), client, token, {
         report: () => this.report(),
         execute: (id, command) => this.execute(id, command),

@@ -18,6 +18,7 @@ const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'docs/REPLICATION.md': /^master$/,
   'docs/DUAL-WRITE.md': /^done/,
   'docs/MOVING.md': /moves done/,
+  'docs/PLATFORM.md': /^OK$/,
 };
 
 const project = emptyProject();
@@ -65,7 +66,10 @@ describe.skipIf(!hasMachines)('on a machine', () => {
     return machine;
   }
 
-  test.each(['README.md', 'docs/REPLICATION.md'])('the commands of %s', async (page) => void (await follow(page)));
+  test.each(['README.md', 'docs/REPLICATION.md', 'docs/PLATFORM.md'])(
+    'the commands of %s',
+    async (page) => void (await follow(page)),
+  );
 
   test('the commands of docs/CONTROL.md, DUAL-WRITE.md and MOVING.md, and then every cachectl in the text of a page', async () => {
     const machine = await follow('docs/CONTROL.md');

@@ -39,7 +39,7 @@ beforeAll(async () => {
 afterEach(async () => {
   await expectNothingLeftOver(testbed);
   await expectKeys(url, application.written);
-  expect(application.errors).toEqual([]);
+  expect(application.errors.splice(0), await testbed.cachectl('--cluster shop events 30')).toEqual([]);
 });
 
 afterAll(async () => {
@@ -98,7 +98,8 @@ test.each(['configure', 'start', 'join', 'await', 'bind'])(
 test('an upgrade to a release that does not start is rolled back', async () => {
   const broken = join(testbed.directory, 'broken');
   mkdirSync(join(broken, 'dist', 'bin'), { recursive: true });
-  writeFileSync(join(broken, 'dist', 'bin', 'cache-config.js'), 'console.error("Error: broken"); process.exit(1);');
+  for (const kind of ['config', 'server'])
+    writeFileSync(join(broken, 'dist', 'bin', `cache-${kind}.js`), 'console.error("Error: broken"); process.exit(1);');
   expect(await refusalOf('clusters set shop --release broken --yes')).toContain('lacks release broken');
   await installRelease(testbed, 'broken', broken);
   expect(await refusalOf('clusters set shop --release broken --yes')).toMatch(

@@ -72,7 +72,7 @@ export class Control {
 
   /** The memory of a data node that counts against `maxmemory`. */
   async usedBytes(node: NodeRecord): Promise<number> {
-    return Number(/^used_memory:(\d+)/m.exec(await this.ask(node, ['INFO', 'memory']))?.[1]);
+    return Number(/^used_memory_dataset:(\d+)/m.exec(await this.ask(node, ['INFO', 'memory']))?.[1]);
   }
 
   private async askConfigs<Answer>(words: readonly CommandArgument[], limitMs: number): Promise<Answer> {

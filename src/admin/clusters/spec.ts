@@ -55,7 +55,12 @@ const YES_OR_NO = v.pipe(
 );
 const SETTING_VALUE = v.pipe(
   v.union([v.string(), v.number(), v.boolean()], 'must be text or a number'),
-  v.transform((given) => (typeof given === 'boolean' ? (given ? 'yes' : 'no') : String(given).trim())),
+  v.transform((given) =>
+    String(given)
+      .trim()
+      .replace(/^true$/i, 'yes')
+      .replace(/^false$/i, 'no'),
+  ),
   v.maxLength(200),
 );
 
