@@ -3,7 +3,8 @@
  *
  * The file is loaded piece by piece into a keyspace of its own. The keys of each piece become RESTORE commands, and the
  * keyspace is emptied again. So the memory is that of two pieces, or a few times the largest value. Every command
- * replaces what is there, so the load can be repeated.
+ * replaces what is there, so the load can be repeated. A value is converted in one go: a collection of a million
+ * elements blocks this process, and then the target, for a second or two.
  */
 import { createHash } from 'node:crypto';
 import { Bytes, CacheError, quote, type ReadableFile, type World } from '../../base';
@@ -12,7 +13,7 @@ import type { CommandArgument } from '../../resp';
 import { Dumps, forEachKey, Keyspace, RdbLoader, type Database } from '../../storage';
 
 const HASHED_PIECE_BYTES = 1024 * 1024;
-const LOADED_PIECE_BYTES = 32 * 1024;
+const LOADED_PIECE_BYTES = 128 * 1024;
 /** The part of the progress that is for the checksum. */
 const CHECKSUM_SHARE = 0.05;
 /** Only the target decides which databases exist. This limit is against damaged numbers. */

@@ -8,6 +8,7 @@ import { zonesOf, type PlacementHost, type PlacementRequest } from './layout';
 import { Search } from './search';
 
 const MIB = 2 ** 20;
+const RESTARTS_PER_TRIAL = 2;
 const STEPS_PER_TRIAL = 20_000;
 const STEPS_PER_FIX = 2_000_000;
 const HOSTS_PER_HINT_MAX = 12;
@@ -32,7 +33,7 @@ export function hintsFor(request: PlacementRequest): string[] {
     const fits: Trial = (changes) => {
       if (steps > STEPS_PER_FIX) return false;
       const search = new Search({ ...request, ...changes });
-      const isFound = search.run(STEPS_PER_TRIAL);
+      const isFound = search.run(RESTARTS_PER_TRIAL, STEPS_PER_TRIAL);
       steps += search.steps;
       return isFound;
     };

@@ -6,6 +6,7 @@ import type { PlacementRequest, WantedNode } from './layout';
 import { partsOf, scoreOf } from './rules';
 import { Search, type DeadEnd } from './search';
 
+const RESTARTS_MAX = 64;
 const STEPS_MAX = 1_000_000;
 const ALTERNATES_MAX = 3;
 const IMPROVEMENT_ROUNDS = 3;
@@ -31,7 +32,7 @@ export interface PlacementRefusal extends DeadEnd {
 /** Placements are in the order of `wanted`. The search is bounded, so it can miss a plan that barely fits on many hosts. */
 export function place(request: PlacementRequest): { placements: Placement[] } | { refusal: PlacementRefusal } {
   const search = new Search(request);
-  if (!search.run(STEPS_MAX)) {
+  if (!search.run(RESTARTS_MAX, STEPS_MAX)) {
     return { refusal: { ...search.deadEnd, evaluated: request.hosts.length, hints: hintsFor(request) } };
   }
   // An early choice did not know the later ones, and a restart chose with noise.

@@ -2,19 +2,25 @@
  * The search for a valid plan: greedy passes, then passes with noise on the scores, then backtracking.
  *
  * Work is counted in steps, one for each test of a node on a host. No clock is read, so a request always has the same
- * result. A plan that a search finds is also found by one with more steps.
+ * result. A plan that a search finds is also found by one with higher limits.
  */
 import { Random } from '../../base';
 import { familyOf, Layout, type PlacementRequest, type Site, type WantedNode } from './layout';
 import { objection, scoreOf } from './rules';
 
-const RESTARTS_MAX = 64;
 const NOISE_MIN = 20;
 const NOISE_MAX = 60;
 const SERVERS_LAST = ['proxy', 'balancer', 'server', 'config'];
 const SERVERS_FIRST = ['server', 'proxy', 'balancer', 'config'];
 
-export interface Choice {
+/** Is added to a score. */
+type Bias = (node: WantedNode, site: Site) => number;
+const noBias: Bias = () => 0;
+/** A load balancer beside a proxy leaves one more host to the data nodes. */
+const compactness: Bias = ({ kind }, { nodes: { kinds } }) =>
+  (kind === 'balancer' && kinds.proxy > 0) || (kind === 'proxy' && kinds.balancer > 0) ? 100 : 0;
+
+interface Choice {
   readonly site: Site;
   readonly score: number;
 }
@@ -40,26 +46,27 @@ export class Search {
   }
 
   /** Fills `plan`, or returns false. @param stepsMax for the restarts, and again for backtracking */
-  run(stepsMax: number): boolean {
+  run(restartsMax: number, stepsMax: number): boolean {
     const orders = [SERVERS_LAST, SERVERS_FIRST].map((kinds) => inOrder(this.wanted, kinds));
     const hopeless = orders[0].find((node) => !this.layout.sites.some((site) => this.allows(node, site)));
     if (hopeless !== undefined) return this.giveUp(hopeless);
-    if (orders.some((order) => this.pass(order, () => 0))) return true;
+    if (this.pass(orders[0], noBias) || orders.some((order) => this.pass(order, compactness))) return true;
 
     const random = new Random(1);
     const lastStep = this.steps + stepsMax;
-    for (let restart = 0; restart < RESTARTS_MAX && this.steps < lastStep; restart++) {
+    for (let restart = 0; restart < restartsMax && this.steps < lastStep; restart++) {
       const noise = NOISE_MIN + random.below(NOISE_MAX - NOISE_MIN);
-      if (this.pass(orders[restart % 2], () => noise * random.fraction())) return true;
+      if (this.pass(orders[restart % 2], (node, site) => compactness(node, site) + noise * random.fraction()))
+        return true;
     }
     return this.backtrack(batchesOf(orders[0], this.layout.sites), this.steps + stepsMax);
   }
 
   /** The hosts that may take the node now, the best first. */
-  choices(node: WantedNode, sites = this.layout.sites, noise = (): number => 0): Choice[] {
+  choices(node: WantedNode, sites = this.layout.sites, bias = noBias): Choice[] {
     return sites
       .filter((site) => this.allows(node, site))
-      .map((site) => ({ site, score: scoreOf(node, site) + noise() }))
+      .map((site) => ({ site, score: scoreOf(node, site) + bias(node, site) }))
       .sort((a, b) => b.score - a.score);
   }
 
@@ -78,9 +85,9 @@ export class Search {
     return objection(node, site, this.layout) === null;
   }
 
-  private pass(order: readonly WantedNode[], noise: () => number): boolean {
+  private pass(order: readonly WantedNode[], bias: Bias): boolean {
     for (const node of order) {
-      const best = this.choices(node, this.layout.sites, noise).at(0);
+      const best = this.choices(node, this.layout.sites, bias).at(0);
       if (best === undefined) return this.giveUp(node);
       this.put(node, best.site);
     }
