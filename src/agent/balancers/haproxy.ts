@@ -21,7 +21,7 @@ export const haproxy: Engine = {
   // 24 days is the longest timeout that HAProxy has. Without `fd-hard-limit` it sizes its tables by `ulimit -n`.
   configuration: ({ address: host, spec }, backends) => `# Written by cache-agent. Changes are overwritten.
 global
-  log stdout format raw daemon notice
+  log stdout format iso daemon notice
   stats socket unix@${SOCKET_NAME} mode 600 level admin
   fd-hard-limit 65536
   noreuseport
