@@ -129,7 +129,8 @@ class Balancer {
 
 /** Clients that write without pause, and reconnect when they lose their connection. */
 class Load {
-  losses = 0;
+  /** The clients that have lost a connection. One may lose a second, which a dying proxy has still accepted. */
+  readonly losers = new Set<number>();
   gapMs = 0;
   private isOver = false;
   private readonly repliedAtMs = Array<number>(CLIENTS).fill(0);
@@ -162,7 +163,7 @@ class Load {
       } catch {
         await client?.close();
         client = null;
-        this.losses++;
+        this.losers.add(i);
       }
       await sleep(5);
     }
@@ -209,12 +210,12 @@ describe.for(['builtin', 'haproxy'] as const)('%s', (engine) => {
     await idleClients(3);
     expect([await balancer.sessions(3), await balancer.metric('backend_active_servers')]).toEqual([3, 3]);
     await load.served();
-    expect(load.losses).toBe(0);
+    expect(load.losers.size).toBe(0);
 
     await Promise.all([balancer.use(backend(2), backend(3)), balancer.use(backend(2), backend(3))]);
     expect(await balancer.sessions(1)).toBeNull();
     await load.served();
-    expect(load.losses).toBe(CLIENTS / 2);
+    expect(load.losers.size).toBe(CLIENTS / 2);
     await until(async () => (await balancer.metric('backend_bytes_in_total'))! > 0, 'counted bytes');
     expect(balancer.log).toEqual([]);
     report('backend removed', load);
@@ -226,7 +227,7 @@ describe.for(['builtin', 'haproxy'] as const)('%s', (engine) => {
     const load = await Load.start();
     const expectLosses = async (what: string, count: number): Promise<void> => {
       await load.served();
-      expect(load.losses, what).toBe(count);
+      expect(load.losers.size, what).toBe(count);
       report(what, load);
     };
 
@@ -236,7 +237,8 @@ describe.for(['builtin', 'haproxy'] as const)('%s', (engine) => {
     const again = await startProxy(1);
     await balancer.sees(1, 'UP');
 
-    load.losses = load.gapMs = 0;
+    load.losers.clear();
+    load.gapMs = 0;
     second.child.kill('SIGSTOP');
     await expectLosses('proxy hung', CLIENTS);
     second.child.kill('SIGCONT');
