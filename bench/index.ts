@@ -15,6 +15,7 @@ import { benchDualWrite } from './dual-write';
 import { benchLarge } from './large';
 import { benchMemory } from './memory';
 import { benchMoves } from './moves';
+import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
 import { benchProxy } from './proxy';
 import { benchReclaim } from './reclaim';
@@ -49,6 +50,7 @@ Questions
   snapshot     saving under load, loading, the append-only file: cache-server and redis-server
   replication  a master's cost, a full sync, what a replica can do: cache-server and redis-server
   control      the control plane: views, changes, leases, reads, loss of the leader; its idle cost compared with redis-sentinel
+  platform     cache-admin and cache-agent: creating a cluster, a killed master or proxy, the cost of an agent
   testing      the test kit: time and memory to start servers and clusters
   all          all of them (default)
 
@@ -81,6 +83,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['replication', benchReplication],
   ['testing', benchTestKit],
   ['control', benchControl],
+  ['platform', benchPlatform],
 ]);
 
 function readArguments() {

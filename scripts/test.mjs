@@ -1,8 +1,10 @@
 /**
- * `npm test`: types, lint, format, build, package checks, then all tests. Stops at the first step that
- * fails. The last line counts the tests. Arguments go to vitest.
+ * `npm test`: types, lint, format, build, package checks, then all tests. The checks of the source run beside
+ * those of the package, because each uses one core. A failure in either leaves out the tests.
+ * The last line counts the tests. Arguments go to vitest.
  */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,26 +14,33 @@ const results = join(scratch, 'results.json');
 process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
 
 const tool = (path) => `node_modules/${path}`;
-const steps = [
+const sourceSteps = [
   ['types', () => node(tool('tsgo/bin/tsc'), '-p', '.')],
   ['lint', () => node(tool('oxlint/bin/oxlint'), '--type-aware')],
   ['format', () => node(tool('prettier/bin/prettier.cjs'), '--check', '--log-level', 'warn', '.')],
+];
+const packageSteps = [
   ['build', () => node('scripts/build.mjs', '--if-stale')],
   ['package', () => node(tool('publint/src/cli.js'), '--strict')],
   ['exports', () => node(tool('@arethetypeswrong/cli/dist/index.js'), '--pack', '.', '--format', 'ascii', '--quiet')],
-  ['tests', test],
 ];
 
-for (const [name, run] of steps) {
-  const startMs = Date.now();
-  const status = run();
-  console.log(`${status === 0 ? 'passed' : 'FAILED'}: ${name} (${((Date.now() - startMs) / 1000).toFixed(1)} s)`);
-  if (name === 'tests') printCount();
-  if (status !== 0) process.exit(1);
+if ((await Promise.all([passes(sourceSteps), passes(packageSteps)])).includes(false)) process.exit(1);
+process.exitCode = (await passes([['tests', test]])) ? 0 : 1;
+printCount();
+
+async function passes(steps) {
+  for (const [name, run] of steps) {
+    const startMs = Date.now();
+    const status = await run();
+    console.log(`${status === 0 ? 'passed' : 'FAILED'}: ${name} (${((Date.now() - startMs) / 1000).toFixed(1)} s)`);
+    if (status !== 0) return false;
+  }
+  return true;
 }
 
-function node(...args) {
-  return spawnSync(process.execPath, args, { stdio: 'inherit' }).status;
+async function node(...args) {
+  return (await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit'))[0];
 }
 
 function test() {

@@ -94,6 +94,7 @@ function describeHost(agents: Agents, host: Host) {
     cpuBusy,
     version: report?.version ?? '',
     releases: report?.releases ?? [],
+    hasHaproxy: report?.hasHaproxy ?? false,
     isSimulated: report?.isSimulated ?? false,
     nodes: nodes.map(({ cluster, id, port }) => ({
       id,

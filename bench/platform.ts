@@ -1,0 +1,162 @@
+/**
+ * How long does the platform take to create a cluster, what do clients notice if a master or a proxy is killed, and what
+ * does an agent cost?
+ *
+ * All hosts are simulated on this machine, so about twenty Node processes share its cores.
+ */
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { runProgram } from '../bin/cachectl/program';
+import { SimulatedPlatform } from '../bin/cluster/simulated-platform';
+import type { ClusterDescription, HostDescription } from '../src/admin';
+import { cpuSecondsOf, residentBytesOf } from '../src/agent/metrics/system';
+import { realTimers } from '../src/base';
+import { Client } from '../src/net';
+import { BenchError } from './processes';
+import { CACHE_SERVER } from './programs';
+import { circumstances, median, row, type Options, type Report } from './table';
+
+const WRITERS = 8;
+const WRITE_EVERY_MS = 5;
+/** Writes go on for so long after a kill. A longer gap still counts in full. */
+const WATCH_MS = 600;
+
+export async function benchPlatform(options: Options): Promise<Report> {
+  const [creations, masterKills, proxyKills, idleSeconds] = options.quick ? [1, 3, 2, 10] : [3, 50, 10, 60];
+  const platform = new SimulatedPlatform({
+    programs: resolve('dist/bin'),
+    network: '127.0.7',
+    hostsPerZone: 2,
+    port: 0,
+    hostMemory: '8gb',
+  });
+  const rows: string[][] = [];
+  try {
+    await platform.start();
+    const hosts = await platform.request<HostDescription[]>('GET /hosts');
+    const creationSeconds: number[] = [];
+    for (const engine of ['builtin', ...(hosts[0].hasHaproxy ? ['haproxy'] : [])]) {
+      for (let round = 0; round < (engine === 'builtin' ? creations : 1); round++) {
+        if (creationSeconds.length > 0) await cachectl(platform, 'clusters delete c --no-backup --yes');
+        const startMs = performance.now();
+        await cachectl(platform, `clusters create c --balancer ${engine} --yes`);
+        creationSeconds.push((performance.now() - startMs) / 1000);
+      }
+      if (engine === 'builtin') {
+        const gaps = await kills(platform, masterKills, ({ role }) => role === 'master');
+        rows.push(
+          row(`master killed: longest gap, median of ${masterKills}, ms`, median(gaps), null),
+          row('… p99, which is the longest, ms', Math.max(...gaps), { must: 500, aim: 250 }),
+        );
+      }
+      const gaps = await kills(platform, proxyKills, ({ kind }) => kind === 'proxy');
+      rows.push(
+        row(`proxy killed behind ${engine}: longest gap in ${proxyKills} kills, ms`, Math.max(...gaps), {
+          must: 1000,
+          aim: 200,
+        }),
+      );
+    }
+    rows.unshift(
+      row(`create a cluster: slowest of ${creationSeconds.length}, s`, Math.max(...creationSeconds), {
+        must: 60,
+        aim: 20,
+      }),
+    );
+    await cachectl(platform, 'clusters delete c --no-backup --yes');
+    rows.push(...(await idleAgent(platform, idleSeconds)));
+  } finally {
+    await platform.stop();
+  }
+  return {
+    name: 'platform',
+    title: 'cache-admin and six agents on one machine',
+    method: [
+      'The cluster has 2 groups × 2, 2 proxies, 3 config servers and a load balancer, with default settings. Its creation is timed from the command until a write has passed the load balancer.',
+      `${WRITERS} clients write every ${WRITE_EVERY_MS} ms through the load balancer, and connect again after an error. A gap is the time from \`kill -9\` until one of them has a write acknowledged that it sent afterwards.`,
+      `The agent is measured for ${idleSeconds} s, while the admin reads the metrics of its nodes every 10 s.`,
+      ...(await circumstances([CACHE_SERVER], options)),
+    ],
+    columns: ['case', 'result', 'must', 'aim', ''],
+    rows,
+  };
+}
+
+async function cachectl({ token, url }: SimulatedPlatform, line: string): Promise<void> {
+  let output = '';
+  const print = (text: string): void => void (output += text);
+  if ((await runProgram(['--admin', url, '--token', token, ...line.split(' ')], { out: print, err: print })) !== 0)
+    throw new BenchError(`cachectl ${line}:\n${output}`);
+}
+
+/** Returns the longest gap of each round. */
+async function kills(
+  platform: SimulatedPlatform,
+  rounds: number,
+  isVictim: (node: ClusterDescription['nodes'][number]) => boolean,
+): Promise<number[]> {
+  const [url] = await platform.request<string[]>('GET /clusters/c/urls');
+  const gaps: number[] = [];
+  for (let round = 0; round < rounds; round++) {
+    const victims = (await platform.request<ClusterDescription>('GET /clusters/c')).nodes.filter(isVictim);
+    const { id, pid } = victims[round % victims.length];
+    if (pid === 0) throw new BenchError(`${id} does not run`);
+    const kill = { atMs: Infinity };
+    const writing = Promise.all(Array.from({ length: WRITERS }, (_, i) => write(new URL(url), `key:${i}`, kill)));
+    await sleep(500);
+    kill.atMs = performance.now();
+    process.kill(pid, 'SIGKILL');
+    gaps.push(Math.max(...(await writing)));
+    console.error(`${id}: ${gaps[round].toFixed(0)} ms`);
+    // Otherwise the agent would take five kills for a crash loop. It also waits until the node is in sync.
+    await cachectl(platform, `clusters restart c ${id} --yes`);
+  }
+  return gaps;
+}
+
+/** Returns the longest time without an acknowledged write after the kill. */
+async function write({ hostname: host, password, port }: URL, key: string, kill: { atMs: number }): Promise<number> {
+  let client: Client | null = null;
+  let [lastMs, gapMs] = [0, 0];
+  while (lastMs < kill.atMs + WATCH_MS) {
+    if (performance.now() > kill.atMs + 30_000) throw new BenchError('the cluster has not recovered');
+    try {
+      if (client === null) {
+        client = await Client.connect({ host, port: Number(port) }, realTimers);
+        await client.command('AUTH', password);
+      }
+      const sentMs = performance.now();
+      await client.command('SET', key, 'value');
+      if (sentMs > kill.atMs) {
+        gapMs = Math.max(gapMs, performance.now() - Math.max(lastMs, kill.atMs));
+        lastMs = performance.now();
+      }
+    } catch {
+      void client?.close();
+      client = null;
+    }
+    await sleep(WRITE_EVERY_MS);
+  }
+  await client?.close();
+  return gapMs;
+}
+
+async function idleAgent(platform: SimulatedPlatform, seconds: number): Promise<string[][]> {
+  // Two hosts of a business of their own: one gets the proxy, and the other the data nodes.
+  for (const [i, name] of ['x', 'y'].entries()) await platform.addHost(name, 'a', 101 + i, 'idle');
+  const size = '--groups 10 --replicas 0 --configs 1 --proxies 1 --balancers 0 --maxmemory 64mb';
+  await cachectl(platform, `clusters create idle --business idle ${size} --yes`);
+  const hosts = await platform.request<HostDescription[]>('GET /hosts');
+  const { name, nodes } = hosts.reduce((a, b) => (b.nodes.length > a.nodes.length ? b : a));
+  const pid = platform.children.get(name)!.pid!;
+  await sleep(10_000);
+  const before = cpuSecondsOf(pid);
+  await sleep(1000 * seconds);
+  return [
+    row(`idle agent with ${nodes.length} nodes: % of a core`, (100 * (cpuSecondsOf(pid) - before)) / seconds, {
+      must: 2,
+      aim: 0.5,
+    }),
+    row('… resident memory, MB', residentBytesOf(pid) / 1e6, { must: 80, aim: 50 }),
+  ];
+}
