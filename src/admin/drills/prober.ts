@@ -33,6 +33,8 @@ interface Writer {
 }
 
 export class Prober {
+  /** Of its connections, as CLIENT LIST shows it. */
+  readonly name: string;
   private readonly writers: Writer[];
   private readonly errors = new Map<string, number>();
   private readonly loops: Promise<void>[];
@@ -45,9 +47,10 @@ export class Prober {
     view: ClusterView,
     drill: string,
   ) {
+    this.name = `__drill:${drill}`;
     // Twice as many as there are ways through the entrances and proxies, so that each way carries some.
     const wanted = 2 * nodesOf(cluster, 'proxy').length * Math.max(1, nodesOf(cluster, 'balancer').length);
-    this.writers = keysOf(view, `__drill:${drill}:`, wanted).map((each, entrance) => {
+    this.writers = keysOf(view, `${this.name}:`, wanted).map((each, entrance) => {
       return { ...each, entrance, acknowledged: [], client: null, lastWriteMs: 0, gapMs: 0, steadySinceMs: Infinity };
     });
     const intervalMs = Math.min(INTERVAL_MS_MAX, (1000 * this.writers.length) / WRITES_PER_SECOND);
@@ -61,6 +64,14 @@ export class Prober {
 
   get errorKinds(): string[] {
     return [...this.errors.keys()];
+  }
+
+  /** Lets the load balancers spread the clients again. */
+  reconnect(): void {
+    for (const writer of this.writers) {
+      disconnect(writer);
+      writer.steadySinceMs = Infinity;
+    }
   }
 
   /** Forgets the gaps and errors so far. */
@@ -130,7 +141,7 @@ export class Prober {
     const isNew = writer.client === null;
     writer.client ??= Client.connect({ host, port }, timers, {}, { binary: true });
     const sending = writer.client.then(async (client) => {
-      if (isNew) await client.command('AUTH', this.cluster.password);
+      if (isNew) await client.command('HELLO', 2, 'AUTH', 'default', this.cluster.password, 'SETNAME', this.name);
       return send(client);
     });
     try {

@@ -37,6 +37,7 @@ export class DrillRun {
     failovers: [],
   };
   private beganMs = 0;
+  private notReady = 'the prober cannot write';
   private isAborted = false;
   private isWaitCancelled = false;
 
@@ -59,14 +60,12 @@ export class DrillRun {
 
   async run(): Promise<Outcome> {
     const prober = new Prober(this.platform.world, this.cluster, this.before.view, this.record.id);
-    if (!(await this.until(START_MS_MAX, () => prober.steadyMs >= STEADY_MS / 2))) {
+    if (!(await this.until(START_MS_MAX, () => this.isReady(prober)))) {
       await prober.stop();
-      const reason = `no fault was begun, because writes fail even without it: ${prober.errorKinds.join(', ')}`;
-      return {
-        verdict: this.isAborted ? 'aborted' : 'inconclusive',
-        reason: this.isAborted ? '' : reason,
-        report: null,
-      };
+      if (this.isAborted) return { verdict: 'aborted', reason: '', report: null };
+      const errors = prober.errorKinds.join(', ') || 'none';
+      const reason = `no fault was begun, because ${this.notReady} (errors: ${errors})`;
+      return { verdict: 'inconclusive', reason, report: null };
     }
     prober.beginMeasuring();
     this.beganMs = this.nowMs;
@@ -85,6 +84,18 @@ export class DrillRun {
     if (failure !== null) return { verdict: 'inconclusive', reason: `the fault could not begin: ${failure}`, report };
     const [verdict, reason] = verdictOf(report, this.record.targetMs, notWhole);
     return { verdict, reason, report };
+  }
+
+  /** A load balancer may not yet use a proxy that has just started, and the drill would then miss it. */
+  private async isReady(prober: Prober): Promise<boolean> {
+    if (prober.steadyMs < STEADY_MS / 2) return false;
+    for (const proxy of this.plan.targets.filter(({ kind }) => kind === 'proxy')) {
+      this.notReady = `${proxy.id} gets no client of the prober`;
+      if ((await this.control.ask<string>(proxy, ['CLIENT', 'LIST'])).includes(`name=${prober.name} `)) continue;
+      prober.reconnect();
+      return false;
+    }
+    return true;
   }
 
   private async holdFault(prober: Prober): Promise<void> {
