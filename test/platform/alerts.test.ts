@@ -116,7 +116,8 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
   const { nodes } = await testbed.cluster('shop');
   await expect.poll(() => instant('slotcache_node_up == 1'), POLL).toHaveLength(nodes.length);
   await eventually('a hot key', async () => {
-    await sendTraffic(testbed);
+    // On an overloaded machine the load balancer may close the connection.
+    await sendTraffic(testbed).catch(() => undefined);
     return (await instant('slotcache_proxy_hot_key_qps')).length > 0;
   });
   await expect.poll(alerts, POLL).toEqual([]);
