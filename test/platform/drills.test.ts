@@ -71,8 +71,11 @@ test.each([
   await expectAllRunning();
 });
 
-test('the scores have each kind, and no key is left', async () => {
+test('the scores and metrics have each kind, and no key is left', async () => {
   expect(JSON.parse(await testbed.cachectl('--json drills scores'))).toHaveLength(9);
+  const metrics = await testbed.request<string>('GET /metrics');
+  for (const name of ['active', 'started_timestamp_seconds', 'recovery_seconds'])
+    expect(metrics.match(new RegExp(`^slotcache_admin_drill_${name}\\{.*cluster="shop"`, 'gm'))).toHaveLength(9);
   const [url] = await testbed.request<string[]>('GET /clusters/shop/urls');
   const { hostname: host, password, port } = new URL(url);
   const client = await connectTo({ host, port: Number(port) });
