@@ -39,8 +39,8 @@ import { ALL_GROUPS, type ConfigEvent } from './state-parts';
 import { matchWords, signatureOf, type Signature, type Typed } from './usage';
 
 /**
- * Where a command is carried out. `here`: on the config server that gets it, because it is about the connection, or has
- * the same result everywhere. `leader`: on the leader, after a quorum has confirmed that it leads.
+ * Where a command is carried out. `here`: on the config server that gets it, because it is about the connection, is an
+ * observation, or has the same result everywhere. `leader`: on the leader, after a quorum has confirmed that it leads.
  */
 export type Place = 'here' | 'leader';
 
@@ -158,6 +158,12 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     does: 'All servers, and their health as the leader sees it.',
     isRead: true,
     run: ({ state, status }) => value(describeNodes(state, status)),
+  },
+  'NODE ENDED': {
+    usage: 'run-id',
+    does: 'Attests that the process of a server has ended, which shortens its failover. Send it to every config server.',
+    place: 'here',
+    run: ({ args }) => ({ kind: 'attest', runId: args[0] }),
   },
   'PROXY REGISTER': {
     usage: 'run-id host:port [ZONE zone]',

@@ -57,6 +57,8 @@ export type ConfigReply =
   | { readonly kind: 'subscribe'; readonly version: number }
   /** Push {@link eventMessage} of every event from now on. */
   | { readonly kind: 'subscribe-events' }
+  /** The client reports that the data node with this run id has ended (attestation.ts). The reply is OK. */
+  | { readonly kind: 'attest'; readonly runId: string }
   /** The client routes by that version now. Has no reply. */
   | { readonly kind: 'acknowledge'; readonly version: number };
 

@@ -202,6 +202,9 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
         this.reply.ok();
         this.isSubscribedToEvents = true;
         return;
+      case 'attest':
+        this.reply.ok();
+        return plane.parts.monitor.attested?.(answer.runId);
       case 'acknowledge':
         this.version = answer.version;
     }

@@ -139,6 +139,8 @@ export type SwitchOutcome =
 /** Watches the data nodes. It works on every config server. */
 export interface MonitorPart extends ControlPart {
   opinionsCame(from: NodeId, opinions: Opinions): void;
+  /** An agent reports that the process with this run id has ended. Run ids that are not in the state are ignored. */
+  attested?(runId: string): void;
   /** The health and last report of a member; '' and −1 for unknown values. */
   describe(memberId: string): Figures;
 }

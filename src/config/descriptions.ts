@@ -70,6 +70,7 @@ export function describeReports(reports: readonly FailoverReport[]): ReplyValue 
   return reports.map((report) => ({
     ...describeRunning(report),
     outcome: report.outcome,
+    attested: report.isAttested === true ? 'yes' : 'no',
     'new-master': report.newMaster,
     'ended-at-ms': report.endedAtMs,
     'bytes-lost-at-least': report.bytesLostAtLeast,

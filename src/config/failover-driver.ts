@@ -8,7 +8,8 @@
  *   Raft log.
  * - When that is in the state, a `FailoverMachine` (failover/machine.ts) returns what to do next: wait until the former
  *   master cannot acknowledge writes any more, ask the replicas for their offsets, promote the best one
- *   (failover/choose.ts). The driver does it and passes the results back.
+ *   (failover/choose.ts). The driver does it and passes the results back. The wait is shorter if the end of the
+ *   master's process was attested (attestation.ts).
  * - The driver proposes `end-failover`, the second decision. The new view then goes to proxies and data nodes.
  *
  * If the leader changes in between, the new leader finds the first decision in its state and creates its own machine.
@@ -20,6 +21,7 @@
  * Conditions are checked when a member or a proxy reports something new, and 20 times per `down-after-ms`. A running
  * change is checked every 5 ms.
  */
+import { isFailpointOn } from '../base';
 import { FailoverMachine, whyNotNow, type FailoverWork } from '../failover';
 import type { Group } from '../slots';
 import type { ControlHost, FailoverDriverPart, SwitchOutcome } from './control-host';
@@ -53,6 +55,8 @@ interface Running {
   /** Monotonic ms of the last proposal to end this change; −Infinity if there is none. */
   proposedAtMs: number;
   wasPaused: boolean;
+  /** The end of the former master's process was attested and confirmed. */
+  isAttested: boolean;
 }
 
 export class FailoverDriver implements FailoverDriverPart {
@@ -297,7 +301,7 @@ export class FailoverDriver implements FailoverDriverPart {
       'notice',
       `Group ${change.group}: ${change.kind} change of master at epoch ${change.epoch}; ${change.reason}`,
     );
-    return { epoch: change.epoch, machine, version, proposedAtMs: -Infinity, wasPaused: false };
+    return { epoch: change.epoch, machine, version, proposedAtMs: -Infinity, wasPaused: false, isAttested: false };
   }
 
   private stepAll(): void {
@@ -310,10 +314,15 @@ export class FailoverDriver implements FailoverDriverPart {
     const { nowMs, monitor, leases } = this;
     // While `end-failover` is proposed, no step runs until the outcome is known or PROPOSE_AGAIN_MS have passed.
     if (nowMs - running.proposedAtMs < PROPOSE_AGAIN_MS) return;
+    const proxiesBehind = leases.proxiesBehind(version);
+    const hasEnded = monitor.hasEnded(formerMaster, formerRunId);
+    running.isAttested ||= hasEnded;
+    const skipsProxies = isFailpointOn('attestation-trusted') || isFailpointOn('attestation-skips-proxies');
+    const isLeaseVoid = hasEnded && (proxiesBehind === 0 || skipsProxies);
     const work = machine.next({
       nowMs,
-      leaseEndsMs: leases.serverFenceEndsMs(formerMaster) - leases.nowMs + nowMs,
-      proxiesBehind: leases.proxiesBehind(version),
+      leaseEndsMs: leases.serverFenceEndsMs(formerMaster, isLeaseVoid ? formerRunId : null) - leases.nowMs + nowMs,
+      proxiesBehind,
       isObjectivelyDown: (memberId) => monitor.isObjectivelyDown(memberId),
       lastSeen: monitor.lastSeenAsMaster(formerMaster, formerRunId, machine.plan.others),
       member: (memberId) => monitor.status(memberId),
@@ -332,7 +341,9 @@ export class FailoverDriver implements FailoverDriverPart {
   private carryOut(group: number, running: Running, work: FailoverWork): void {
     switch (work.does) {
       case 'ask':
-        this.monitor.ask(work.memberId);
+        // In this phase the machine ignores answers to earlier requests, and repeats its request only after a pause.
+        if (running.machine.phase === 'asking') this.monitor.check(work.memberId);
+        else this.monitor.ask(work.memberId);
         return;
       case 'hold':
         this.pauseMaster(group, running, work.memberId, work.holdMs);
@@ -343,8 +354,14 @@ export class FailoverDriver implements FailoverDriverPart {
       case 'end': {
         const { newMaster, runId, stream, parting, bytesLostAtLeast, bytesLostAtMost } = work;
         const { phases, offsets } = running.machine;
-        const report = { phases: [...phases], offsets, bytesLostAtLeast, bytesLostAtMost };
-        const { epoch } = running;
+        const { epoch, isAttested } = running;
+        const report = {
+          phases: [...phases],
+          offsets,
+          bytesLostAtLeast,
+          bytesLostAtMost,
+          ...(isAttested && { isAttested }),
+        };
         this.proposeEnd(running, { does: 'end-failover', group, epoch, newMaster, runId, stream, parting, report });
         return;
       }

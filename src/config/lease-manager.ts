@@ -38,6 +38,8 @@ export class LeaseManager implements LeaseManagerPart {
 
   /** Leases of data nodes by member id, whichever process runs there. */
   private readonly servers = new LeaseTable();
+  /** By member id: the process that got the last lease, and when the leases of processes before it have expired. */
+  private readonly lastHolders = new Map<string, { readonly runId: string; readonly earlierEndMs: number }>();
   /** Leases of proxies by run id. */
   private readonly proxies = new LeaseTable();
   private readonly memberIndex = new MemberIndex();
@@ -70,6 +72,7 @@ export class LeaseManager implements LeaseManagerPart {
     this.suspendedGroups.clear();
     if (!this.host.isLeader) return;
     const sinceMs = isFailpointOn('wall-clock-lease') ? this.nowMs : this.host.leaderSinceMs;
+    this.lastHolders.clear();
     this.servers.begin(sinceMs, this.longestLeaseMs);
     this.proxies.begin(sinceMs, this.longestLeaseMs);
   }
@@ -112,6 +115,7 @@ export class LeaseManager implements LeaseManagerPart {
     if (group.state !== 'serving' || this.suspendedGroups.has(group.id)) return this.answer('wait', group);
     const { master, id } = group;
     if (master!.id === member.id) {
+      this.lastHolders.set(member.id, { runId, earlierEndMs: this.serverFenceEndsMs(member.id, runId) });
       this.servers.grant(member.id, settings['lease-ms'], this.nowMs);
       return this.answer('serve', group, { leaseMs: settings['lease-ms'] });
     }
@@ -148,9 +152,13 @@ export class LeaseManager implements LeaseManagerPart {
     return { values: writeProxyAnswer(view.version, { leaseMs, refusal: '' }) };
   }
 
-  /** When the lease of a member has certainly expired, monotonic ms. */
-  serverFenceEndsMs(memberId: string): number {
-    return this.servers.mayHoldUntilMs(memberId);
+  /**
+   * When the lease of a member has certainly expired, monotonic ms.
+   * @param exceptRunId the leases that this leader granted to this process do not count
+   */
+  serverFenceEndsMs(memberId: string, exceptRunId: string | null = null): number {
+    const last = this.lastHolders.get(memberId);
+    return last?.runId === exceptRunId ? last.earlierEndMs : this.servers.mayHoldUntilMs(memberId);
   }
 
   /**

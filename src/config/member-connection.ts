@@ -10,6 +10,7 @@
  */
 import { CacheError } from '../base';
 import type { MemberReport } from '../failover';
+import type { Attestation } from './attestation';
 import type { ControlHost, LinkReply, ServerLink } from './control-host';
 import { readInfo, type NodeInfo } from './info-reader';
 
@@ -36,6 +37,10 @@ export class MemberConnection {
   formerAskedMs = -Infinity;
   /** The last report in which the node was connected to its master and had synchronized; null if there was none. */
   attached: { readonly report: MemberReport; readonly askedMs: number } | null = null;
+  /** The last attestation that a process at this address has ended; null if there was none. */
+  attestation: Attestation | null = null;
+  /** When the last connection that was refused was dialled, monotonic ms. */
+  refusedDialMs = -Infinity;
   /** Commands can be sent now. */
   isOpen = false;
   /** The last reply was -BUSY: the node runs a long script. */
@@ -48,6 +53,8 @@ export class MemberConnection {
   private waitingSinceMs: number | null = null;
   private unanswered = 0;
   private isAsking = false;
+  /** `check` waits for the end of a request or a dial that began before it. */
+  private isCheckDue = false;
   private isEnded = false;
 
   constructor(
@@ -86,6 +93,7 @@ export class MemberConnection {
   ask(): void {
     if (!this.isOpen || this.isAsking) return;
     this.isAsking = true;
+    this.isCheckDue = false;
     const askedMs = this.host.world.clock.monotonicMs();
     this.infoAskedMs = askedMs;
     // INFO replaces the next ping.
@@ -94,7 +102,15 @@ export class MemberConnection {
     this.command(['INFO'], (reply) => {
       if (link === this.link) this.isAsking = false;
       if (typeof reply === 'string') this.informed(reply, askedMs);
+      if (this.isCheckDue) this.ask();
     });
+  }
+
+  /** Asks for INFO or dials. If that is under way already, it is repeated afterwards, because its result may be old. */
+  check(): void {
+    this.isCheckDue = true;
+    if (this.link === null) this.dial();
+    else this.ask();
   }
 
   /** Sends a command. `done` gets an error CLOSED if no reply can arrive. */
@@ -141,6 +157,7 @@ export class MemberConnection {
   }
 
   private dial(): void {
+    this.isCheckDue = false;
     this.dialledMs = this.host.world.clock.monotonicMs();
     // The events come later, never during this call.
     const link = this.host.dial(this.address, {
@@ -163,8 +180,11 @@ export class MemberConnection {
     const wasOpen = this.isOpen;
     this.disconnect();
     if (this.isEnded) return;
-    if (isRefused) this.events.refused();
-    else if (wasOpen) this.dial();
+    if (isRefused) {
+      this.refusedDialMs = this.dialledMs;
+      this.events.refused();
+    }
+    if (this.link === null && (wasOpen || this.isCheckDue)) this.dial();
   }
 
   private disconnect(): void {

@@ -9,9 +9,12 @@
  *
  * The monitor decides nothing and stores nothing: other parts ask it, and its data ends with the process.
  */
+import { isFailpointOn } from '../base';
 import { Detector, type DownReason, type MemberReport, type MemberStatus, type LastSeenPosition } from '../failover';
 import type { NodeId } from '../raft';
+import { isDeathConfirmed } from './attestation';
 import { MemberConnection } from './member-connection';
+import { MemberIndex } from './member-index';
 import type { ControlHost, Figures, LinkReply, MonitorPart, Opinions } from './control-host';
 import type { NodeInfo } from './info-reader';
 
@@ -30,6 +33,7 @@ export class Monitor implements MonitorPart {
   readonly listeners: ((memberId: string) => void)[] = [];
   private readonly connections = new Map<string, MemberConnection>();
   private readonly detector: Detector;
+  private readonly memberIndex = new MemberIndex();
   private readonly mastersByGroup = new Map<number, string>();
   private sentDown = '';
   private sentMs = -Infinity;
@@ -80,6 +84,26 @@ export class Monitor implements MonitorPart {
   opinionsCame(from: NodeId, opinions: Opinions): void {
     this.detector.heard(from, opinions, this.nowMs);
     for (const { memberId } of opinions.down) this.notifyListeners(memberId);
+  }
+
+  attested(runId: string): void {
+    const connection = this.connections.get(this.memberIndex.of(this.host.state, runId)?.id ?? '');
+    if (connection === undefined) return;
+    connection.attestation = { runId, atMs: this.nowMs };
+    connection.check();
+  }
+
+  /** Whether the end of this process was attested, and the observations confirm it (attestation.ts). */
+  hasEnded(memberId: string, runId: string): boolean {
+    const connection = this.connections.get(memberId);
+    if (connection?.attestation?.runId !== runId) return false;
+    if (isFailpointOn('attestation-trusted')) return true;
+    return isDeathConfirmed(connection.attestation, {
+      ...this.status(memberId),
+      refusedDialMs: connection.refusedDialMs,
+      votes: this.votes(memberId),
+      voterCount: this.host.voters.length,
+    });
   }
 
   /** The newest INFO of a member; null before the first. */
@@ -153,6 +177,11 @@ export class Monitor implements MonitorPart {
   /** Asks a member for INFO now. The listeners are called when it arrives. */
   ask(memberId: string): void {
     this.connections.get(memberId)?.ask();
+  }
+
+  /** Like `ask`, but a request that is unanswered now does not replace this one. */
+  check(memberId: string): void {
+    this.connections.get(memberId)?.check();
   }
 
   /** Sends a command. `done` gets an error if the member is unknown or no reply can arrive. */

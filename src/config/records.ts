@@ -101,6 +101,8 @@ export interface FailoverReport extends RunningFailover {
   /** How many bytes of the former master's stream the new master lacks. The upper limit is −1 if unknown. */
   readonly bytesLostAtLeast: number;
   readonly bytesLostAtMost: number;
+  /** Present if the end of the former master's process was attested and confirmed. Older versions ignore it. */
+  readonly isAttested?: true;
   readonly outcome: 'promoted' | 'abandoned';
   readonly endedAtMs: number;
 }
@@ -153,7 +155,7 @@ export type ConfigCommand =
       /** The replication id of the stream that the new master began; '' if unknown. */
       readonly stream: string;
       readonly parting: ForkPoint | null;
-      readonly report: Pick<FailoverReport, 'phases' | 'offsets' | 'bytesLostAtMost'> & {
+      readonly report: Pick<FailoverReport, 'phases' | 'offsets' | 'bytesLostAtMost' | 'isAttested'> & {
         /** Missing in entries of version 0.1. */
         readonly bytesLostAtLeast?: number;
       };

@@ -148,6 +148,7 @@ function readReport(fields: JsonFields): FailoverReport {
     offsets: fields.texts('offsets'),
     bytesLostAtLeast: fields.has('bytesLostAtLeast') ? fields.number('bytesLostAtLeast') : 0,
     bytesLostAtMost: fields.number('bytesLostAtMost'),
+    ...(fields.any('isAttested') === true && { isAttested: true }),
     outcome: fields.word('outcome', OUTCOMES) as FailoverReport['outcome'],
     endedAtMs: fields.number('endedAtMs'),
   };

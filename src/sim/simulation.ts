@@ -6,6 +6,7 @@
  */
 import { ClusterSimulation } from './cluster/cluster-simulation';
 import { CLUSTER_FAULTS } from './cluster/cluster-swarm';
+import { ATTESTATION_FAULTS } from './cluster/model-agents';
 import { RaftSimulation } from './raft/raft-simulation';
 import { RAFT_FAULTS } from './raft/raft-swarm';
 import type { SimulatedTime } from './simulated-time';
@@ -28,6 +29,11 @@ export const PROBES: Readonly<Record<Stage, readonly string[]>> = {
   ],
   cluster: [
     ...CLUSTER_FAULTS,
+    ...ATTESTATION_FAULTS,
+    'late attestation',
+    'repeated attestation',
+    'short fence',
+    'short fence after a wrong attestation',
     'messages cut',
     'writes',
     'writes lost',

@@ -283,6 +283,7 @@ describe('the commands', () => {
         "DUALWRITE STOP [FORCE]",
         "DUALWRITE SHOW",
         "NODE LIST",
+        "NODE ENDED run-id",
         "PROXY REGISTER run-id host:port [ZONE zone]",
         "PROXY DEREGISTER host:port",
         "PROXY LIST",

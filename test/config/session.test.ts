@@ -44,6 +44,14 @@ test('before AUTH, every command gets an error that asks for the password', asyn
   expect(await client.command('PING')).toBe('PONG');
 });
 
+test('NODE ENDED needs the password, and accepts any run id', async () => {
+  const client = await connect();
+  await expect(client.command('NODE', 'ENDED', 'unknown')).rejects.toThrow('NOAUTH');
+  await client.command('AUTH', 'secret');
+  expect(await client.command('NODE', 'ENDED', 'unknown')).toBe('OK');
+  await expect(client.command('NODE', 'ENDED')).rejects.toThrow('ERR syntax error, usage: NODE ENDED run-id');
+});
+
 test('invalid input ends the connection, with an error for the client and a line in the log', async () => {
   lines.length = 0;
   const replies: string[] = [];

@@ -96,6 +96,8 @@ export const MUTANTS: readonly Mutant[] = [
   cluster('proxy-ignores-lapsed-lease', 'F2', 23, 100),
   cluster('stale-epoch-reply-accepted', 'F1', 122, 500),
   cluster('proxies-not-waited', 'F1', 88, 500),
+  cluster('attestation-trusted', 'F1', 1, 300),
+  cluster('attestation-skips-proxies', 'F1', 1, 300),
   cluster('pending-serves', 'F1 F2 F4', 24, 300),
   cluster('lower-offset-chosen', 'F5 F6', 861, 1000),
   cluster('restarted-master-goes-on', 'F4 F5 F6', 219, 1000),

@@ -3,6 +3,7 @@
  *
  * - F1: at any time, at most one master of a group acknowledges writes. After a new master has acknowledged a write, no
  *   former master does. When a server is promoted, no other server has a lease, and no proxy still trusts another one.
+ *   Only a master that was wrongly attested while it refused the config servers may still have a lease.
  * - F2: nothing is acknowledged after the end of the lease. The lease counts from the sending of its renewal, in
  *   simulated time.
  * - F3: a healthy master is not replaced, and a group does not change its master twice in quick succession. The epoch
@@ -42,6 +43,8 @@ export class ClusterChecks {
   servers: readonly ModelServer[] = [];
   proxies: readonly ModelProxy[] = [];
   readonly probes = new Probes();
+  /** Processes that were attested as ended while they ran and their firewall rejected the config servers. */
+  readonly misjudgedRunIds = new Set<string>();
   private newest: ConfigState | null = null;
   private readonly acknowledgers = new Map<number, Acknowledger>();
   /** By group, the tokens that were acknowledged and not lost in an allowed way, and when they were acknowledged. */
@@ -51,6 +54,10 @@ export class ClusterChecks {
   /** By server or config server, when the effect of its last fault ends. */
   private readonly faultsEndMs = new Map<object, number>();
   private readonly deaths = new Map<ModelServer, number>();
+  /** When the lease that a server had at its last death would have ended. */
+  private readonly deadLeasesEndMs = new Map<ModelServer, number>();
+  /** Until when the firewall of a server rejects the config servers. */
+  private readonly rejections = new Map<ModelServer, number>();
   private readonly texts = new Map<number, string>();
   private readonly namedRequests = new Map<string, number>();
   /** By group, the term in which the last change of master started. */
@@ -82,6 +89,7 @@ export class ClusterChecks {
   died(server: ModelServer, tokensTorn: readonly number[], isPowerLost: boolean): void {
     const { group, engine } = server.plan;
     this.deaths.set(server, this.time.nowMs);
+    if (server.link !== null) this.deadLeasesEndMs.set(server, server.link.grantedSentMs + server.link.grantedForMs);
     this.wasMaster.delete(server);
     if (!isPowerLost && engine === 'slotcache') return;
     for (const token of tokensTorn) {
@@ -89,6 +97,12 @@ export class ClusterChecks {
       this.allowedLosses.add(token);
       this.tokensOf(group).delete(token);
     }
+  }
+
+  /** A firewall rejects the config servers, which cannot tell that from the end of the process. */
+  noteRejection(server: ModelServer, untilMs: number): void {
+    this.noteFault(server, untilMs);
+    this.rejections.set(server, untilMs);
   }
 
   /** Whether no fault has affected the target for `forMs`. */
@@ -111,7 +125,15 @@ export class ClusterChecks {
       'F2',
       () => `${id} acknowledges ${token} ${(this.time.nowMs - endsMs).toFixed(1)} ms after the end of its lease`,
     );
-    this.noteAcknowledged(plan.group, token, id, epoch);
+    if (!this.isFencedByProxies(server)) this.noteAcknowledged(plan.group, token, id, epoch);
+  }
+
+  /** Whether the server may be replaced in spite of its lease, because no proxy forwards its answers any more. */
+  private isFencedByProxies({ runId, id, plan }: ModelServer): boolean {
+    if (!this.misjudgedRunIds.has(runId)) return false;
+    const { state, master } = this.newest!.view.group(plan.group)!;
+    const isReplaced = state === 'failing-over' || master!.id !== id;
+    return isReplaced && !this.proxies.some((proxy) => proxy.trusts(plan.group, id));
   }
 
   /**
@@ -176,7 +198,11 @@ export class ClusterChecks {
       if (other.plan.group !== group || other === server) continue;
       if (engine === 'slotcache') {
         const isLive = other.runId !== '' && other.isMaster && other.link?.hasLease === true && !other.areWritesPaused;
-        demand(!isLive, 'F1', () => `${server.id} is promoted while ${other.id} holds a lease`);
+        const isFenced = !isLive || this.isFencedByProxies(other);
+        demand(isFenced, 'F1', () => `${server.id} is promoted while ${other.id} holds a lease`);
+        if (isLive) this.probes.saw('short fence after a wrong attestation');
+        const isEarly = this.time.nowMs < (this.deadLeasesEndMs.get(other) ?? 0);
+        if (isEarly && this.newest?.failovers.get(group)?.kind === 'automatic') this.probes.saw('short fence');
       } else {
         const trusting = this.proxies.find((proxy) => proxy.runId !== '' && proxy.trusts(group, other.id));
         demand(trusting === undefined, 'F1', () => `${server.id} is promoted while a proxy trusts ${other.id}`);
@@ -334,7 +360,8 @@ export class ClusterChecks {
     const isSound = this.isUndisturbed(server, graceMs) && blind * 2 < configs.length;
     demand(!isSound || isOther, 'F3', () => `group ${group} replaces its healthy master ${formerMaster}`);
     const last = this.changed.get(group);
-    const isGone = last === undefined || (this.deaths.get(server) ?? -Infinity) >= last.atMs - AFTEREFFECT_MS;
+    const goneMs = Math.max(this.deaths.get(server) ?? -Infinity, this.rejections.get(server) ?? -Infinity);
+    const isGone = last === undefined || goneMs >= last.atMs - AFTEREFFECT_MS;
     // A config server that started after the last change does not know that it should wait.
     if (isGone || isOther || bootedAtMs >= last.atMs) return;
     const sinceMs = nowMs - last.atMs;

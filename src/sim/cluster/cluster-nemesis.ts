@@ -46,6 +46,8 @@ export interface ClusterActors {
 
 export class ClusterNemesis {
   readonly faultCounts = new Map<ClusterFault, number>();
+  /** The process of a server has ended, and its machine still runs. */
+  onProcessEnded: (server: ModelServer, runId: string) => void = () => undefined;
   private isOver = false;
   private requests = 0;
   private readonly emptied = new Map<number, number>();
@@ -105,7 +107,7 @@ export class ClusterNemesis {
     return this.actors.network.time;
   }
 
-  private inject(fault: ClusterFault, target: ModelServer | ConfigMember | null): void {
+  inject(fault: ClusterFault, target: ModelServer | ConfigMember | null): void {
     const { actors, random } = this;
     this.faultCounts.set(fault, (this.faultCounts.get(fault) ?? 0) + 1);
     const server = target !== null && 'data' in target ? target : this.anyServer();
@@ -257,6 +259,7 @@ export class ClusterNemesis {
     const awayMs = 20 + this.drawMs(this.random.below(3) === 0 ? 4000 : 300);
     this.noteFault(server, awayMs);
     this.actors.checks.died(server, server.data.tokens.slice(tokensKept), isPowerLost);
+    if (!isPowerLost) this.onProcessEnded(server, server.runId);
     server.die(tokensKept, isPowerLost);
     this.time.after(awayMs, () => {
       if (server.runId === '') server.boot();
@@ -340,7 +343,7 @@ export class ClusterNemesis {
   }
 
   /** A random server. Masters are more likely than replicas. */
-  private anyServer(): ModelServer {
+  anyServer(): ModelServer {
     const server = this.oneOf(this.actors.servers);
     const master = this.actors.checks.state?.view.group(server.plan.group)?.master;
     return this.random.below(2) === 0 || master === undefined || master === null

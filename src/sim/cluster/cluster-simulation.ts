@@ -27,6 +27,7 @@ import { ClusterChecks } from './cluster-checks';
 import { ClusterNemesis, type ClusterActors } from './cluster-nemesis';
 import { drawClusterSwarm, type ClusterSwarm } from './cluster-swarm';
 import { ConfigMember, type ConfigEnvironment } from './config-member';
+import { ModelAgents } from './model-agents';
 import { ModelProxy } from './model-proxy';
 import { ModelServer, type ServerAnswer, type ServerRequest } from './model-server';
 
@@ -55,6 +56,7 @@ export class ClusterSimulation implements ConfigEnvironment, ClusterActors {
   readonly founders: readonly ConfigRecord[];
   readonly initialState: ConfigState;
   private readonly nemesis: ClusterNemesis;
+  private readonly agents: ModelAgents;
   private readonly random: Random;
   private readonly operator: SimulatedMachine;
   /** When a config server was last started. */
@@ -104,6 +106,7 @@ export class ClusterSimulation implements ConfigEnvironment, ClusterActors {
     this.initialState = this.drawInitialState(runs);
     this.servers.forEach((server, i) => server.boot(runs[i]));
     this.nemesis = new ClusterNemesis(this, draw());
+    this.agents = new ModelAgents(this, this.nemesis, draw());
   }
 
   /** How often rare events occurred, by name. */
@@ -126,7 +129,9 @@ export class ClusterSimulation implements ConfigEnvironment, ClusterActors {
       for (let writers = this.swarm.writersPerProxy; writers > 0; writers--) this.writeLater(i);
     }
     this.nemesis.start();
+    if (this.swarm.hasAgents) this.agents.start();
     while (this.time.events < events * CHAOS_SHARE) this.step();
+    this.agents.end();
     this.nemesis.end();
     this.heal();
     this.checks.checkTokens();
@@ -151,7 +156,7 @@ export class ClusterSimulation implements ConfigEnvironment, ClusterActors {
         for (const done of waiting.values()) done(new CacheError('CLOSED', 'the conversation has ended'));
         waiting.clear();
       };
-      const end = this.tcp.dial(member, this.server(host, port), {
+      const end = this.tcp.dial(member, this.server(host, port).firewall, {
         opened: () => events.opened(),
         arrived: (payload) => {
           const { number: position, reply } = payload as ServerAnswer;

@@ -65,6 +65,8 @@ export interface ClusterSwarm extends DiskPlan {
   readonly faults: readonly ClusterFault[];
   /** Probability of a fault when a change of master starts, a server is promoted, or a config server is elected. */
   readonly aimRate: number;
+  /** Whether deaths are attested, truly and wrongly (model-agents.ts). */
+  readonly hasAgents: boolean;
 }
 
 export function drawClusterSwarm(random: Random): ClusterSwarm {
@@ -101,5 +103,6 @@ export function drawClusterSwarm(random: Random): ClusterSwarm {
     faultEveryMs: oneOf(300, 1000, 2500),
     faults: faults.length === 0 ? ['kill-server', 'cut-server', 'pause-server'] : faults,
     aimRate: oneOf(0, 0.2, 0.5),
+    hasAgents: oneOf(true, false, false, false),
   };
 }

@@ -16,6 +16,7 @@ import type { SimulatedSocket, SocketEvents, SocketHost, SimulatedTcp } from '..
 import type { SimulatedMachine } from '../simulated-machine';
 import type { ClusterChecks } from './cluster-checks';
 import { ModelData } from './model-data';
+import { ModelFirewall } from './model-firewall';
 import { ModelLink, type LinkFollower } from './model-link';
 import { ModelReplication } from './model-replication';
 
@@ -61,6 +62,7 @@ export class ModelServer implements SocketHost, LinkFollower {
   data: ModelData;
   link: ModelLink | null = null;
   replication: ModelReplication;
+  readonly firewall: ModelFirewall;
   duty = 'pending';
   epoch = 0;
   viewVersion = -1;
@@ -82,6 +84,7 @@ export class ModelServer implements SocketHost, LinkFollower {
     firstMaster: string,
   ) {
     this.savedMaster = firstMaster;
+    this.firewall = new ModelFirewall(this);
     this.data = new ModelData(random.identifier(), []);
     this.replication = this.newReplication();
   }
