@@ -103,6 +103,6 @@ export function drawClusterSwarm(random: Random): ClusterSwarm {
     faultEveryMs: oneOf(300, 1000, 2500),
     faults: faults.length === 0 ? ['kill-server', 'cut-server', 'pause-server'] : faults,
     aimRate: oneOf(0, 0.2, 0.5),
-    hasAgents: oneOf(true, false, false, false),
+    hasAgents: oneOf(false, false, false, true),
   };
 }

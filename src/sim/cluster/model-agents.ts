@@ -17,6 +17,8 @@ export const ATTESTATION_FAULTS = [
   'attest-rejecting',
 ] as const;
 
+const FAULT_PAUSE_MS_MAX = 1200;
+
 export class ModelAgents {
   private readonly endedRunIds: string[] = [];
   private isOver = false;
@@ -38,8 +40,7 @@ export class ModelAgents {
   }
 
   private injectLater(): void {
-    const { network, swarm } = this.actors;
-    network.time.after(this.random.below(2 * swarm.faultEveryMs), () => {
+    this.actors.network.time.after(this.random.below(FAULT_PAUSE_MS_MAX), () => {
       if (this.isOver) return;
       this.inject(ATTESTATION_FAULTS[this.random.below(ATTESTATION_FAULTS.length)], this.nemesis.anyServer());
       this.injectLater();
@@ -76,7 +77,7 @@ export class ModelAgents {
     checks.noteRejection(server, network.time.nowMs + durationMs);
     server.firewall.reject(durationMs);
     this.attestWrongly(server);
-    const also = ([null, 'cut-proxy', 'pause-server'] as const)[this.random.below(3)];
+    const also = ([null, 'cut-proxy', 'cut-proxy', 'pause-server'] as const)[this.random.below(4)];
     if (also !== null) this.nemesis.inject(also, server);
   }
 
