@@ -99,6 +99,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const taskOf = (cluster: string): string | null => engine.taskOf(cluster);
     const isBusy = (cluster: string): boolean => taskOf(cluster) !== null;
     const drills = new Drills(platform, { taskOf });
+    const drillOf = (cluster: string): string | null => drills.runningOn(cluster);
     const monitor = new Monitor(platform, { samples: () => [...adminSamples(platform), ...drills.samples()], isBusy });
     const router = new Router(platform, accounts, audit, [
       ...loginOperations(platform, accounts),
@@ -106,9 +107,9 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...tokenOperations(platform, accounts),
       ...auditOperations(platform, audit),
       ...hostOperations(platform),
-      ...clusterOperations(platform, taskOf),
+      ...clusterOperations(platform, taskOf, drillOf),
       ...planOperations(platform, planner),
-      ...taskOperations(platform, planner, engine, (cluster) => drills.runningOn(cluster)),
+      ...taskOperations(platform, planner, engine, drillOf),
       ...backupOperations(platform),
       ...drills.operations(),
       ...monitor.operations(),

@@ -4,7 +4,8 @@
 import { describe, expect, test } from 'vitest';
 import { outdatedBy } from '../../src/admin/drills/drills';
 import { idsOf, planDrill, type DrillRequest } from '../../src/admin/drills/kinds';
-import { countMissing, keysOf } from '../../src/admin/drills/prober';
+import { keysOf } from '../../src/admin/clusters/probe-keys';
+import { countMissing } from '../../src/admin/drills/prober';
 import type { DrillRecord, DrillReport, FailoverSummary } from '../../src/admin/drills/records';
 import { whyNotWhole, type NodeState, type Situation } from '../../src/admin/drills/situation';
 import { verdictOf } from '../../src/admin/drills/verdict';

@@ -22,7 +22,7 @@ export const PANELS: Readonly<Record<string, readonly Panel[]>> = {
   ],
   'Data nodes': [
     ['Commands', 'ops', 'pod', rate('redis_commands_processed_total')],
-    ['Memory of maxmemory', 'percentunit', 'pod', `redis_memory_used_bytes{${OWN}} / redis_memory_max_bytes`],
+    ['Memory of maxmemory', 'percentunit', 'pod', `redis_memory_used_dataset_bytes{${OWN}} / redis_memory_max_bytes`],
     ['Keys', 'short', 'pod', `sum by (pod) (redis_db_keys{${OWN}})`],
     ['Hit ratio', 'percentunit', 'group', `${lookups('hits')} / (${lookups('hits')} + ${lookups('misses')})`],
     ['Evictions', 'ops', 'pod', rate('redis_evicted_keys_total')],

@@ -95,10 +95,10 @@ const SATURATION = {
     'rate(node_netstat_Tcp_RetransSegs[5m]) / (rate(node_netstat_Tcp_OutSegs[5m]) > 100) > 0.02',
     'Host {host} sends more than 2 % of its TCP segments again.',
   ),
-  // A node that may evict is full in normal operation.
+  // A node that may evict is full in normal operation. `used_memory` has V8's heap too, which `maxmemory` does not limit.
   SlotcacheServerMemoryHigh: critical(
     '1m',
-    'redis_memory_used_bytes / (redis_memory_max_bytes > 0) > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}',
+    'redis_memory_used_dataset_bytes / (redis_memory_max_bytes > 0) > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}',
     '{pod} uses more than 90 % of maxmemory, and will refuse writes at 100 %.',
   ),
   SlotcacheServerEvicting: warning(

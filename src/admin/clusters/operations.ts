@@ -17,11 +17,15 @@ const WORDS = v.pipe(v.array(v.pipe(v.string(), v.maxLength(65_536))), v.minLeng
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
 const WITHHELD =
   /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE)|LEASE|PROXY REGISTER|NODE ENDED|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
-/** What an operator may need to let a task end. */
+/** What an operator may need to let a task or a drill end. */
 const DURING_TASKS = /^(MOVE|SET|FAILOVER|GROUP FAILOVER|USER)\b/;
 
-/** @param taskOf the id of the task that blocks a cluster */
-export function clusterOperations(platform: Platform, taskOf: (cluster: string) => string | null): AnyOperation[] {
+/** `taskOf` and `drillOf` return the id of what blocks a cluster. */
+export function clusterOperations(
+  platform: Platform,
+  taskOf: (cluster: string) => string | null,
+  drillOf: (cluster: string) => string | null,
+): AnyOperation[] {
   const { agents, store, world } = platform;
   return [
     operation({
@@ -77,8 +81,9 @@ export function clusterOperations(platform: Platform, taskOf: (cluster: string) 
         const control = new Control(world.timers, cluster);
         const name = passable(words);
         if (treatmentOf(words).isRead) return { reply: await control.read(...words) };
-        const task = taskOf(params.cluster);
-        if (task !== null && !DURING_TASKS.test(name)) throw new Problem('conflict', `task ${task} has not ended`);
+        const [task, drill] = [taskOf(params.cluster), drillOf(params.cluster)];
+        if ((task ?? drill) !== null && !DURING_TASKS.test(name))
+          throw new Problem('conflict', `${task === null ? `drill ${drill}` : `task ${task}`} has not ended`);
         store.commit(CLUSTERS.put(params.cluster, { ...cluster, generation: cluster.generation + 1 }));
         return { reply: await control.change(randomUUID(), ...words) };
       },

@@ -8,6 +8,7 @@
 import { CacheError, type World } from '../../base';
 import { Client } from '../../net';
 import type { ClusterView } from '../../slots';
+import { keysOf } from '../clusters/probe-keys';
 import { entrancesOf, nodesOf, type ClusterRecord } from '../clusters/records';
 import { pause, within } from '../waiting';
 import type { ProbeReport } from './records';
@@ -152,20 +153,6 @@ export class Prober {
       throw error;
     }
   }
-}
-
-/** At least `wanted` keys, equally many for each group that has slots. */
-export function keysOf(view: ClusterView, prefix: string, wanted: number): { group: number; key: string }[] {
-  const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
-  return owners.flatMap(({ id: group }) => {
-    const keys = [];
-    // No slot rule applies to a key with a hash tag, so the tags reach every slot.
-    for (let tag = 0; keys.length * owners.length < wanted; tag++) {
-      const key = Buffer.from(`${prefix}{${tag}}`);
-      if (view.ownerOf(view.rules.slotOf(key, 0, key.length))?.id === group) keys.push({ group, key: key.toString() });
-    }
-    return keys;
-  });
 }
 
 export function countMissing(offsets: readonly number[], bits: Uint8Array): number {

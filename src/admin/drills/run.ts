@@ -78,7 +78,10 @@ export class DrillRun {
     this.findings.faultEndedAfterMs = this.elapsedMs;
     const notWhole = await this.awaitWhole(prober);
     const probed = await prober.stop();
-    const recoveryMs = Math.max(this.findings.newLeaderAfterMs ?? 0, ...probed.groups.map(({ gapMs }) => gapMs));
+    // A master with a full disk refuses writes and is not replaced, so its recovery begins at the end of the fault.
+    const excusedMs = this.plan.fault === 'disk-full' ? this.findings.faultEndedAfterMs : 0;
+    const gaps = probed.groups.map(({ gapMs }) => gapMs - excusedMs);
+    const recoveryMs = Math.max(this.findings.newLeaderAfterMs ?? 0, ...gaps);
     const report = { recoveryMs, ...this.findings, ...probed };
     if (this.isAborted) return { verdict: 'aborted', reason: notWhole ?? '', report };
     if (failure !== null) return { verdict: 'inconclusive', reason: `the fault could not begin: ${failure}`, report };
@@ -113,7 +116,8 @@ export class DrillRun {
     const hasLeader = leader === undefined || whileFaulty(() => this.hasNewLeader(leader), 20);
     findings.hasTakenEffect = await whileFaulty(() => this.hasTakenEffect(prober));
     const provenMs = this.nowMs;
-    const isSteady = (): boolean => Math.min(prober.steadyMs, this.nowMs - provenMs) >= STEADY_MS;
+    const steadyMs = (): number => (plan.fault === 'disk-full' ? Infinity : prober.steadyMs);
+    const isSteady = (): boolean => Math.min(steadyMs(), this.nowMs - provenMs) >= STEADY_MS;
     findings.hasRecovered = (await hasLeader) && findings.hasTakenEffect && (await whileFaulty(isSteady));
   }
 

@@ -142,13 +142,15 @@ const OTHER_WEIGHTS = { memory: 11, cpu: 39, network: 22, zone: 22, host: 6 };
 export function partsOf(node: WantedNode, { host, nodes, zone, addedBytes }: Site): typeof SERVER_WEIGHTS {
   const bytes = Math.max(host.chargedBytes, host.usedBytes) + addedBytes + node.chargeBytes;
   const full = (bytes * 100) / Math.max(1, host.memoryBytes * MEMORY_PERCENT_MAX);
+  const isFront = node.kind === 'proxy' || node.kind === 'balancer';
   return {
     // The other kinds leave the hosts with much free memory to the data nodes.
     memory: node.kind === 'server' ? 1 - full : full,
     cpu: 1 - host.cpuBusy,
     network: 1 - host.networkBusy,
     zone: 1 / (1 + (node.isMaster ? zone.masters : zone.kinds[node.kind])),
-    host: 1 / (1 + nodes.all),
+    // A host with a proxy or a load balancer is lost to the data nodes, so those two share hosts.
+    host: isFront ? (nodes.kinds.proxy + nodes.kinds.balancer > 0 ? 1 : 0.5 / (1 + nodes.all)) : 1 / (1 + nodes.all),
   };
 }
 

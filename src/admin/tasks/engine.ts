@@ -100,7 +100,7 @@ export class TaskEngine {
         if (stopping.aborted || !isOpen(task) || task.state === 'failed') return;
         const step = nextStepOf(task);
         if (step < 0) return this.record(id, { is: 'finished' });
-        if (['pending', task.isBackwards && 'running', 'done'].includes(task.steps[step].state))
+        if (task.steps[step].state !== (task.isBackwards ? 'undoing' : 'running'))
           this.record(id, { is: 'began', step });
         const event = await this.attempt(task, plan, step);
         if (event !== null) this.record(id, event);

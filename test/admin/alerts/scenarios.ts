@@ -80,7 +80,7 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['node_netstat_Tcp_OutSegs', counter(1000)],
   ],
   ServerMemoryHigh: ['noeviction', 'allkeys-lru'].flatMap((policy): Line[] => [
-    ['redis_memory_used_bytes', policy === 'noeviction' ? gauge(89, 91) : gauge(100), { pod: policy }],
+    ['redis_memory_used_dataset_bytes', policy === 'noeviction' ? gauge(89, 91) : gauge(100), { pod: policy }],
     ['redis_memory_max_bytes', gauge(100), { pod: policy }],
     ['redis_instance_info', gauge(1), { pod: policy, maxmemory_policy: policy }],
   ]),
