@@ -10,9 +10,9 @@ const { CRASH_LOG } = process.env;
 const { writeSync } = fs;
 
 function crashOnce(moment, record) {
-  const line = `${moment} ${createHash('sha1')
-    .update(record.replace(/\d{13}/g, ''))
-    .digest('hex')}\n`;
+  // Times, and the files of a backup, differ when a step is repeated.
+  const stable = record.replace(/\d{13}|"usedBytes".*/g, '');
+  const line = `${moment} ${createHash('sha1').update(stable).digest('hex')}\n`;
   if (fs.readFileSync(CRASH_LOG, 'utf8').includes(line)) return;
   writeSync(fs.openSync(CRASH_LOG, 'a'), line);
   process.kill(process.pid, 'SIGKILL');
