@@ -105,6 +105,10 @@ const LEVEL_MARKS: Readonly<Record<LogLevel, string>> = { debug: '.', verbose: '
 setFlagsFromString('--no-flush-bytecode');
 // Code that all five kinds of collections share stays fast. By default V8 gives up at the fifth class.
 setFlagsFromString('--max-valid-polymorphic-map-count=10');
+// When a field of integers gets a double, V8 deprecates the map of its object. A field of another object can keep that map as its
+// type, and then every compilation of code that stores there is aborted, without end. That doubled the cost of all
+// commands (measured, Node 20).
+setFlagsFromString('--no-track-field-types');
 // A command passes many small functions. With three times the default budget V8 inlines most of them, which saves 5 to
 // 15 % (measured, Node 20).
 setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');

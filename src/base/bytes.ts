@@ -63,8 +63,9 @@ export class Bytes {
   /** Makes this object refer to another range and returns it. */
   set(buffer: Uint8Array, start: number, end: number): this {
     if (this.buffer !== buffer) this.buffer = buffer;
-    this.start = start;
-    this.end = end;
+    // One offset that V8 has boxed, such as a length from an RDB file, would make the field a double in all objects.
+    this.start = start >>> 0;
+    this.end = end >>> 0;
     return this;
   }
 

@@ -134,8 +134,8 @@ export class Call extends CommandCall {
   }
 
   begin(session: DataSession, spec: CommandSpec, args: ReceivedCommand): void {
-    this.session = session;
-    this.database = session.database;
+    if (this.session !== session) this.session = session;
+    if (this.database !== session.database) this.database = session.database;
     if (this.keptBytes > 0) this.forgetKept();
     this.take(spec, args, session.reply);
   }

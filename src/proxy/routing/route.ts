@@ -89,7 +89,7 @@ export class Route {
       spec = spec.subcommands.find(args.buffer, args.starts[1], args.ends[1]);
       if (spec === null) return UNKNOWN_SUBCOMMAND;
     }
-    this.spec = spec;
+    if (this.spec !== spec) this.spec = spec;
     if (args.argc < spec.argcMin || args.argc > spec.argcMax) return WRONG_ARITY;
     switch (this.roles[spec.id]) {
       case ROLE_ONE_KEY:
