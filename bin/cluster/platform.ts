@@ -54,7 +54,7 @@ In another terminal:
 export CACHECTL_ADMIN=${platform.url} CACHECTL_TOKEN=${platform.token}
 npx cachectl clusters set demo --groups ${groups + 1}
 npx cachectl drills run demo server-kill
-npx cachectl hosts drain a1
+npx cachectl clusters move demo demo-server-1
 
 Logs: ${platform.directory}. Ctrl-C stops everything.
 `);

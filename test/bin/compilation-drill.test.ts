@@ -26,8 +26,8 @@ test('no compilation is aborted again and again after RESTORE of compressed stri
   const client = new Redis(port, { maxRetriesPerRequest: null }).on('error', () => undefined);
   await client.set('text', 'x'.repeat(100));
   const payload = await client.dumpBuffer('text');
-  for (let round = 0; round < 100; round++)
-    await Promise.all(Array.from({ length: 1000 }, (_, i) => client.restore(`key:${i}`, 0, payload, 'REPLACE')));
+  const commands = Array.from({ length: 1000 }, (_, i) => ['restore', `key:${i}`, 0, payload, 'REPLACE']);
+  for (let round = 0; round < 100; round++) await client.pipeline(commands).exec();
   client.disconnect();
   server.kill();
   await once(server, 'close');
