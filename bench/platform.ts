@@ -16,7 +16,8 @@ import { BenchError } from './processes';
 import { CACHE_SERVER } from './programs';
 import { circumstances, median, row, type Options, type Report } from './table';
 
-const WRITERS = 8;
+/** Four in each half of the slots, so that each group has writers. */
+const KEYS = ['0:key', '1:key', '6:key', '7:key', '2:key', '3:key', '4:key', '5:key'];
 const WRITE_EVERY_MS = 5;
 /** Writes go on for so long after a kill. A longer gap still counts in full. */
 const WATCH_MS = 600;
@@ -73,7 +74,7 @@ export async function benchPlatform(options: Options): Promise<Report> {
     title: 'cache-admin and six agents on one machine',
     method: [
       'The cluster has 2 groups × 2, 2 proxies, 3 config servers and a load balancer, with default settings. Its creation is timed from the command until a write has passed the load balancer.',
-      `${WRITERS} clients write every ${WRITE_EVERY_MS} ms through the load balancer, and connect again after an error. A gap is the time from \`kill -9\` until one of them has a write acknowledged that it sent afterwards.`,
+      `${KEYS.length} clients write every ${WRITE_EVERY_MS} ms through the load balancer, and connect again after an error. A gap is the longest time after \`kill -9\` in which one of them has no new write acknowledged.`,
       `The agent is measured for ${idleSeconds} s, while the admin reads the metrics of its nodes every 10 s.`,
       ...(await circumstances([CACHE_SERVER], options)),
     ],
@@ -102,7 +103,7 @@ async function kills(
     const { id, pid } = victims[round % victims.length];
     if (pid === 0) throw new BenchError(`${id} does not run`);
     const kill = { atMs: Infinity };
-    const writing = Promise.all(Array.from({ length: WRITERS }, (_, i) => write(new URL(url), `key:${i}`, kill)));
+    const writing = Promise.all(KEYS.map((key) => write(new URL(url), key, kill)));
     await sleep(500);
     kill.atMs = performance.now();
     process.kill(pid, 'SIGKILL');
