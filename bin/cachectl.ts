@@ -17,7 +17,7 @@ async function question(text: string): Promise<string> {
 
 /** On a terminal, readline handles the keys, and its echo is discarded. */
 async function password(prompt: string): Promise<string> {
-  const { isTTY = false } = process.stdin;
+  const isTTY = Boolean(process.stdin.isTTY);
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input: process.stdin, output, terminal: isTTY });
   if (isTTY) process.stderr.write(prompt);

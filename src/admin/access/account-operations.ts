@@ -93,7 +93,14 @@ export function tokenOperations({ store }: Platform, accounts: Accounts): AnyOpe
     operation({
       route: 'GET /tokens',
       role: 'viewer',
-      run: (call) => tokensOf(call).map(({ hash: _, ...token }) => token),
+      run: (call) =>
+        tokensOf(call).map(({ account, createdAtMs, expiresAtMs, id, label }) => ({
+          id,
+          account,
+          label,
+          createdAtMs,
+          expiresAtMs,
+        })),
     }),
     operation({
       route: 'POST /tokens',

@@ -78,7 +78,7 @@ export function taskOperations(
 
 export type TaskDescription = ReturnType<typeof describeTask>;
 
-function describeTask({ isBackwards: _, steps, ...task }: Task, plan: Plan, progress: string) {
+function describeTask({ steps, ...task }: Task, plan: Plan, progress: string) {
   const described = steps.map((step, i) => ({ text: plan.steps[i].text, ...step }));
   return { ...task, kind: plan.kind, changes: plan.changes, progress, steps: described };
 }
