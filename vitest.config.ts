@@ -8,12 +8,13 @@ const setupFiles = ['test/property-seed.ts', 'test/transport-choice.ts'];
 const SLOW = [
   'test/{installed,oracle,peers,platform}/**/*.test.ts',
   'test/**/*-{drill,fuzz}.test.ts',
-  'test/bin/{access,background,cache-config,cache-server,metrics,npm-start,users}.test.ts',
+  'test/bin/{access,background,cache-config,cache-server,metrics,npm-start,open-files,users}.test.ts',
   'test/clients/{cluster,script}-packages.test.ts',
   'test/proxy/features.test.ts',
   'test/replication/{matrix,redis-cli,slot-feed}.test.ts',
-  'test/server/{compaction,persistence-crash,replication-replica}.test.ts',
+  'test/server/{compaction,downgrader,effects,persistence-crash,replication-replica,stream-applier}.test.ts',
   'test/sim/{mutants,simulation}.test.ts',
+  'test/storage/{aof/crash,rdb/loader,rdb/lzf,walk}.test.ts',
   'test/storage/{chain,database,eviction,hash,hash-expiries,list,set,ordered-tree,rdb/feed,snapshot/walk}.test.ts',
 ];
 
