@@ -26,7 +26,8 @@ describe('a master with a replica that lags', () => {
     replica = new RawReplica(master);
     await replica.join();
     await say('SET k v');
-    await until(() => replica.received.endsWith('v\r\n'), 'the write');
+    // The first PING of the master follows within 100 ms.
+    await until(() => replica.received.includes('k\r\n$1\r\nv\r\n'), 'the write');
   });
   afterEach(() => master.node.stop());
 
