@@ -131,7 +131,7 @@ function makeProgram(terminal: Terminal): Command {
     .description('send words unchanged')
     .action(async (words: string[], _, command: Command) => {
       const common = command.optsWithGlobals<CommonOptions>();
-      show(terminal, await askerOf(common, TIMEOUT_SECONDS)(words, 'never'), common);
+      show(terminal, await askerOf(common, callerOptions(common, TIMEOUT_SECONDS))(words, 'never'), common);
     });
   program
     .command('completion')
@@ -184,9 +184,8 @@ async function perform(
   options: VerbOptions,
   common: CommonOptions,
 ): Promise<void> {
-  const timeoutSeconds = verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS;
-  const calling = callerOptions(common, timeoutSeconds);
-  const ask = askerOf(common, timeoutSeconds);
+  const calling = callerOptions(common, verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS);
+  const ask = askerOf(common, calling);
   if (options.follow === true) {
     if (common.cluster) throw new Failure(EXIT.usage, '--follow does not work with --cluster');
     const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
@@ -226,9 +225,9 @@ function adminDialogueOf(terminal: Terminal, common: CommonOptions): AdminDialog
   };
 }
 
-function askerOf(common: CommonOptions, timeoutSeconds: number): Dialogue['ask'] {
-  if (!common.cluster) return (words, retry) => askConfigs(callerOptions(common, timeoutSeconds), words, retry);
-  const options = adminOptions(common, timeoutSeconds);
+function askerOf(common: CommonOptions, calling: CallerOptions): Dialogue['ask'] {
+  if (!common.cluster) return (words, retry) => askConfigs(calling, words, retry);
+  const options = adminOptions(common, calling.timeoutMs / 1000);
   const path = route`/clusters/${common.cluster}/control`;
   return async (words, retry) => {
     const isPublic = retry === 'always' && !['USER', 'VIEW'].includes(words[0]);

@@ -4,11 +4,11 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, realpathSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
+import { freePort } from './free-port';
 import { portOwner } from './port-owner';
 
 export const HOST = '127.0.0.1';
@@ -50,7 +50,7 @@ export class Processes {
     for (let port = from; port < from + 100; port++) {
       if (this.ports.has(port)) continue;
       this.ports.add(port);
-      if (await isFree(port)) return port;
+      if ((await freePort(HOST, port)) !== null) return port;
       this.report(`port ${port} is in use: ${portOwner(port)}`);
     }
     throw new Error(`no free port in ${from} … ${from + 99}`);
@@ -129,14 +129,6 @@ export class Processes {
 
 function isAlive({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode === null && signalCode === null;
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = createServer();
-    probe.once('error', () => resolve(false));
-    probe.listen(port, HOST, () => probe.close(() => resolve(true)));
-  });
 }
 
 function lastLines(file: string): string {

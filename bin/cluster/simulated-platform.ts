@@ -8,12 +8,12 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, realpathSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { HostDescription } from '../../src/admin';
 import { callAdmin } from '../cachectl/platform/admin-caller';
 import { pause } from '../cachectl/caller';
+import { freePort } from './free-port';
 
 const ZONES = ['a', 'b', 'c'];
 const READY_WITHIN_MS = 60_000;
@@ -128,18 +128,5 @@ export class SimulatedPlatform {
       if (child.exitCode === null && child.signalCode === null && Date.now() < untilMs) continue;
       throw new Error(`${name} did not start:\n${this.logOf(name)}`);
     }
-  }
-}
-
-/** Returns the port, or one that the system chooses for 0; null if it cannot be listened on. */
-async function freePort(host: string, port: number): Promise<number | null> {
-  const probe = createServer().listen(port, host);
-  try {
-    await once(probe, 'listening');
-    return (probe.address() as AddressInfo).port;
-  } catch {
-    return null;
-  } finally {
-    await new Promise((resolve) => probe.close(resolve));
   }
 }

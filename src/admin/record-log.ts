@@ -6,7 +6,7 @@
  * writes fail too.
  */
 import { dirname } from 'node:path';
-import { CacheError, type Files, type WritableFile } from '../base';
+import { CacheError, readWhole, type Files, type WritableFile } from '../base';
 import { crc32 } from '../slots';
 
 const NEWLINE = 10;
@@ -70,7 +70,8 @@ export class RecordLog<Value> {
 
 /** Returns the length of the intact part. A missing file is empty. @throws CacheError BAD_LOG, FILE_FAILED */
 export function readRecords<Value>(files: Files, path: string, take: (value: Value) => void): number {
-  const bytes = contentsOf(files, path);
+  if (files.size(path) === null) return 0;
+  const bytes = readWhole(files, path);
   let intactBytes = 0;
   let intactLines = 0;
   for (let start = 0, end; (end = bytes.indexOf(NEWLINE, start)) >= 0; start = end + 1) {
@@ -83,19 +84,6 @@ export function readRecords<Value>(files: Files, path: string, take: (value: Val
     intactLines++;
   }
   return intactBytes;
-}
-
-function contentsOf(files: Files, path: string): Buffer {
-  if (files.size(path) === null) return Buffer.alloc(0);
-  const file = files.open(path);
-  try {
-    const bytes = Buffer.alloc(file.size);
-    for (let at = 0, count = 1; at < bytes.length && count > 0; at += count)
-      count = file.read(bytes, at, bytes.length, at);
-    return bytes;
-  } finally {
-    file.close();
-  }
 }
 
 function writeRecords(file: WritableFile, values: readonly unknown[]): void {

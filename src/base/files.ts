@@ -84,3 +84,20 @@ export interface Files {
 export function fileFailed(operation: string, path: string, cause: unknown): CacheError {
   return new CacheError('FILE_FAILED', `cannot ${operation} '${path}': ${systemReason(cause)}`, { cause });
 }
+
+/** @throws CacheError FILE_FAILED, also if the file does not exist */
+export function readWhole(files: Files, path: string): Buffer {
+  const file = files.open(path);
+  try {
+    const bytes = Buffer.alloc(file.size);
+    let length = 0;
+    while (length < bytes.length) {
+      const count = file.read(bytes, length, bytes.length, length);
+      if (count === 0) break;
+      length += count;
+    }
+    return bytes.subarray(0, length);
+  } finally {
+    file.close();
+  }
+}

@@ -5,7 +5,7 @@ export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, 
 export { daemonSettings } from './daemon-settings';
 export { parseDouble, readDouble } from './doubles';
 export { assert, CacheError, type CacheErrorCode } from './errors';
-export { fileFailed, type Files, type ReadableFile, type WritableFile } from './files';
+export { fileFailed, readWhole, type Files, type ReadableFile, type WritableFile } from './files';
 export {
   cutToInt64,
   INT64_MAX,

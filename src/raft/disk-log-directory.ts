@@ -7,7 +7,7 @@
  * under another name, synced, then renamed.
  */
 import { join } from 'node:path';
-import { assert, CacheError, type Files, type Random } from '../base';
+import { assert, CacheError, readWhole, type Files, type Random } from '../base';
 import {
   badLog,
   decodeIdentity,
@@ -153,20 +153,4 @@ function replaceFile(files: Files, directory: string, path: string, bytes: Buffe
   }
   files.rename(draft, path);
   files.syncDirectory(directory);
-}
-
-function readWhole(files: Files, path: string): Buffer {
-  const file = files.open(path);
-  try {
-    const bytes = Buffer.alloc(file.size);
-    let length = 0;
-    while (length < bytes.length) {
-      const count = file.read(bytes, length, bytes.length, length);
-      if (count === 0) break;
-      length += count;
-    }
-    return bytes.subarray(0, length);
-  } finally {
-    file.close();
-  }
 }

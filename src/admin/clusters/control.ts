@@ -6,7 +6,7 @@ import { Client } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
 import { ClusterView } from '../../slots';
 import { within } from '../waiting';
-import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from './records';
+import { nodesOf, type ClusterRecord, type NodeRecord } from './records';
 
 const GREETING_MS_MAX = 1500;
 /** A little more than a config server waits for a long change. */
@@ -62,12 +62,6 @@ export class Control {
 
   async view(): Promise<ClusterView> {
     return ClusterView.parse(await this.read('VIEW', 'GET'));
-  }
-
-  /** The data nodes that are masters now. */
-  async masters(): Promise<NodeRecord[]> {
-    const ids = (await this.view()).groups.map(({ master }) => master?.id);
-    return nodesOf(this.cluster, 'server').filter((node) => ids.includes(endpointOf(node)));
   }
 
   /** The memory of a data node that counts against `maxmemory`. */

@@ -125,7 +125,7 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
     problems.push(`the config servers have a member ${id} that the platform does not know`);
   const nodes = cluster.nodes.map((node) => {
     const member = members.find(({ id }) => id === endpointOf(node));
-    const status = platform.agents.reportOf(node.host)?.nodes.find(({ id }) => id === node.id);
+    const status = platform.agents.statusOf(node);
     const config = configs.find(({ id }) => node.kind === 'config' && id === node.number);
     return {
       ...node,

@@ -135,7 +135,7 @@ export class DrillRun {
       return false;
     if (fault === 'disk-full') return this.hasWritten(first, 'failed');
     if (fault === 'crash') {
-      const status = this.platform.agents.reportOf(first.host)?.nodes.find(({ id }) => id === first.id);
+      const status = this.platform.agents.statusOf(first);
       return status !== undefined && status.pid !== first.pid;
     }
     const pings = await Promise.allSettled(targets.map((node) => this.control.ask(node, ['PING'], SILENT_AFTER_MS)));

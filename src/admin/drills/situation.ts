@@ -72,7 +72,7 @@ export async function readSituation(platform: Platform, cluster: ClusterRecord):
 }
 
 async function check(platform: Platform, control: Control, node: NodeRecord): Promise<Omit<NodeState, 'role'>> {
-  const status = platform.agents.reportOf(node.host)?.nodes.find(({ id }) => id === node.id);
+  const status = platform.agents.statusOf(node);
   let [trouble, answer] = ['', ''];
   try {
     answer = String(await control.ask<string | number>(node, CHECKS[node.kind], CHECK_MS_MAX));

@@ -26,6 +26,11 @@ export interface SendOptions {
   readonly signal?: AbortSignal;
 }
 
+interface NodeName {
+  readonly host: string;
+  readonly id: string;
+}
+
 interface Pending {
   readonly command: AgentCommand;
   settle(outcome: CommandOutcome): void;
@@ -69,10 +74,15 @@ export class Agents {
     return silentMs >= SUSPECT_AFTER_MS || channel?.poll == null ? 'suspect' : 'ready';
   }
 
+  /** From the last report of its host, however old that is. */
+  statusOf({ host, id }: NodeName): NodeStatus | undefined {
+    return this.reportOf(host)?.nodes.find((each) => each.id === id);
+  }
+
   /** What the agent last said of a node; `unknown` if that is outdated. */
-  stateOf({ host, id }: { readonly host: string; readonly id: string }): NodeStatus['state'] | 'missing' | 'unknown' {
-    const report = this.livenessOf(host) === 'lost' ? null : this.reportOf(host);
-    return report === null ? 'unknown' : (report.nodes.find((each) => each.id === id)?.state ?? 'missing');
+  stateOf(node: NodeName): NodeStatus['state'] | 'missing' | 'unknown' {
+    if (this.livenessOf(node.host) === 'lost' || this.reportOf(node.host) === null) return 'unknown';
+    return this.statusOf(node)?.state ?? 'missing';
   }
 
   /** Rejects with CacheError REPLY if the command has failed, and with TIMEOUT if it is late or the host is lost. */

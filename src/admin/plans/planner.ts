@@ -8,7 +8,14 @@ import { batchesOf, groupId, planByCount, SLOT_COUNT, slotsText, type ClusterVie
 import { hashOf } from '../access/secrets';
 import type { Backup } from '../backups/records';
 import { Control } from '../clusters/control';
-import { CLUSTERS, type ClusterRecord, type ClusterSpec, type NodeRecord } from '../clusters/records';
+import {
+  CLUSTERS,
+  endpointOf,
+  nodesOf,
+  type ClusterRecord,
+  type ClusterSpec,
+  type NodeRecord,
+} from '../clusters/records';
 import { differencesOf } from '../clusters/spec';
 import { inventoryOf } from '../hosts/inventory';
 import type { Platform } from '../platform';
@@ -56,7 +63,8 @@ export class Planner {
     const { nodes, spec: before } = cluster;
     requireChangeable(before, spec);
     const control = new Control(this.platform.world.timers, cluster);
-    const [view, masterNodes] = await Promise.all([control.view(), control.masters()]);
+    const view = await control.view();
+    const masterNodes = mastersOf(cluster, view);
     const masters = masterNodes.map(({ id }) => id);
     const hosts = inventoryOf(this.platform);
     const moving = options.moving ?? outgrown(hosts, nodes, before, spec);
@@ -76,7 +84,8 @@ export class Planner {
 
   async restart(cluster: ClusterRecord, nodes: readonly NodeRecord[]): Promise<Plan> {
     this.requireRestartable(cluster, cluster.spec, nodes.length === 1 ? nodes : []);
-    const masters = (await new Control(this.platform.world.timers, cluster).masters()).map(({ id }) => id);
+    const view = await new Control(this.platform.world.timers, cluster).view();
+    const masters = mastersOf(cluster, view).map(({ id }) => id);
     return this.complete('restart', cluster, unchanged(cluster), stepsOfRestart(nodes, masters));
   }
 
@@ -161,6 +170,11 @@ export class Planner {
     const lacks = hosts.flatMap((host) => whyUnfit(host, spec, 'server') ?? []);
     if (lacks.length > 0) throw new Problem('refused', lacks.join('; '));
   }
+}
+
+function mastersOf(cluster: ClusterRecord, view: ClusterView): NodeRecord[] {
+  const ids = view.groups.map(({ master }) => master?.id);
+  return nodesOf(cluster, 'server').filter((node) => ids.includes(endpointOf(node)));
 }
 
 function unchanged({ nodes, spec }: ClusterRecord): Site {

@@ -7,6 +7,8 @@ import { isIP, SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { CacheError, type Files } from '../../base';
 import { NAME_PATTERN, type Backend } from '../protocol';
+import { readEnd } from '../state-files';
+import { Queues } from '../waiting';
 import { builtin } from './builtin';
 import type { BalancerNode, Engine } from './engine';
 import { haproxy } from './haproxy';
@@ -15,8 +17,8 @@ const ENGINES = { builtin, haproxy };
 const RETRY_MS = 50;
 const RETRIES_FOR_MS = 2000;
 
-/** The last change of each directory that has not ended. */
-const changing = new Map<string, Promise<void>>();
+/** By directory. */
+const syncs = new Queues();
 
 /** Writes the configuration, and returns the program with its arguments. It must run in the node's directory. */
 export function balancerCommand(node: BalancerNode): string[] {
@@ -29,12 +31,7 @@ export function balancerCommand(node: BalancerNode): string[] {
  * closed, and no others. Calls for one node run one after the other. Rejects if the balancer does not run.
  */
 export function syncBackends(node: BalancerNode): Promise<void> {
-  const run = (): Promise<void> => sync(node);
-  const change = (changing.get(node.directory) ?? Promise.resolve()).then(run, run).finally(() => {
-    if (changing.get(node.directory) === change) changing.delete(node.directory);
-  });
-  changing.set(node.directory, change);
-  return change;
+  return syncs.run(node.directory, () => sync(node));
 }
 
 async function sync(node: BalancerNode): Promise<void> {
@@ -87,7 +84,7 @@ function checkEndpoint(host: string, ...ports: number[]): void {
 /** Returns false if the file has this text already. It is not synced, because each start writes it again. */
 function replace(files: Files, path: string, text: string): boolean {
   const bytes = Buffer.from(text);
-  if (files.size(path) === bytes.length && contentOf(files, path).equals(bytes)) return false;
+  if (files.size(path) === bytes.length && readEnd(files, path).equals(bytes)) return false;
   const file = files.create(`${path}.new`);
   try {
     file.write(bytes, 0, bytes.length);
@@ -96,14 +93,4 @@ function replace(files: Files, path: string, text: string): boolean {
   }
   files.rename(`${path}.new`, path);
   return true;
-}
-
-function contentOf(files: Files, path: string): Buffer {
-  const file = files.open(path);
-  try {
-    const bytes = Buffer.alloc(file.size);
-    return bytes.subarray(0, file.read(bytes, 0, bytes.length, 0));
-  } finally {
-    file.close();
-  }
 }
