@@ -12,11 +12,11 @@ import { describe, expect, test } from 'vitest';
 /** The layers from bottom to top. A module imports only from lower layers. */
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
-  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk'],
+  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk', 'documents'],
   ['storage', 'net', 'commands'],
-  ['replication', 'acl', 'sessions', 'views'],
+  ['replication', 'acl', 'sessions', 'views', 'analysis'],
   ['server', 'proxy', 'config', 'mirror', 'agent'],
-  ['admin', 'console', 'sim', 'testing'],
+  ['admin', 'sim', 'testing'],
 
   ['the package entry'],
   ['bin'],
@@ -38,7 +38,7 @@ const WORLD_GLOBALS =
 const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/base/world.ts': 'makes the real World',
   'src/testing/faked-globals.ts': 'reads what test runners have faked',
-  'src/admin/alerts/time-text.ts': 'formats a given time',
+  'src/documents/time-text.ts': 'formats a given time',
   'src/base/process-gauge.ts': 'measures this process for INFO',
   'src/agent/processes.ts': 'signals other processes',
   'src/net/native/addon.ts': 'loads the addon for this platform',

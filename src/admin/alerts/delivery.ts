@@ -5,11 +5,11 @@
  * A webhook may therefore get a message twice.
  */
 import { createHash } from 'node:crypto';
+import { timeText } from '../../documents';
 import type { Platform } from '../platform';
 import { within } from '../waiting';
 import { ALERTS, isFiring, type AlertRecord } from './records';
 import { keyOf } from './series';
-import { timeText } from './time-text';
 
 const POST_MS_MAX = 5000;
 /** Alertmanager ends an alert that is not sent again in this time. It is longer than a restart of the admin. */

@@ -7,6 +7,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { CacheError, decodeText, readSettingsBytes, systemReason } from '../../base';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
+import { RawAnswer } from './answers';
 import type { Request } from './router';
 
 const BODY_BYTES_MAX = 256 * 1024;
@@ -98,12 +99,13 @@ function problemOf(error: Error): Problem {
 }
 
 function send(response: ServerResponse, status: number, answer: unknown): void {
+  response.setHeader('cache-control', 'no-store');
+  response.setHeader('x-content-type-options', 'nosniff');
+  if (answer instanceof RawAnswer) return answer.send(response);
   const isText = typeof answer === 'string';
   const type = isText ? 'text/plain; charset=utf-8' : status === 200 ? 'application/json' : 'application/problem+json';
   response.writeHead(status, {
     'content-type': type,
-    'cache-control': 'no-store',
-    'x-content-type-options': 'nosniff',
     ...(status === 401 && { 'www-authenticate': 'Bearer' }),
     // The rest of a refused body is not awaited.
     ...(!response.req.complete && { connection: 'close' }),

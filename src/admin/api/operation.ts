@@ -34,7 +34,7 @@ export interface Operation<Input = never> {
   readonly isAudited?: boolean;
   /** What the audit shows of the input. By default all fields but `password`, `token` and `key`. */
   audited?(this: void, input: Input): unknown;
-  /** Returns the answer: a string is sent as plain text, anything else as JSON. @throws Problem */
+  /** Returns the answer: a string is sent as plain text, anything but a RawAnswer as JSON. @throws Problem */
   run(call: Call<Input>): unknown;
 }
 

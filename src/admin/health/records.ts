@@ -1,0 +1,64 @@
+/**
+ * The health of clusters, nodes and hosts, as the API shows it.
+ */
+import type { NodeKind } from '../../agent';
+import type { Figures } from '../history/metrics';
+
+export type Band = 'healthy' | 'watch' | 'risk' | 'critical' | 'unknown';
+
+/** One cause of a score below 100. */
+export interface Loss {
+  /** Such as `Memory` or `No replica in sync`. */
+  readonly title: string;
+  readonly points: number;
+  /** Where, and the value beside the good one: `orders-server-2 uses 96 % of maxmemory; good is 70 %`. */
+  readonly detail: string;
+  /** One sentence. */
+  readonly advice: string;
+}
+
+export interface Score {
+  /** From 0 to 100; null if too little was measured. */
+  readonly score: number | null;
+  readonly band: Band;
+  /** The share of the weights for which there are data. */
+  readonly coverage: number;
+  /** Largest first. Their points add up to 100 less the score, except for rounding. */
+  readonly lost: readonly Loss[];
+}
+
+export interface ClusterHealth extends Score {
+  readonly name: string;
+  /** Since when it is on the list of risky clusters; 0 if it is not. */
+  readonly riskySinceMs: number;
+  /** Of the last round. */
+  readonly now: Figures;
+}
+
+export interface NodeHealth extends Score {
+  readonly id: string;
+  readonly kind: NodeKind;
+  readonly now: Figures;
+}
+
+export interface HostHealth extends Score {
+  readonly name: string;
+}
+
+export interface ExamItem {
+  /** What should hold, such as `The last backup is younger than a day`. */
+  readonly title: string;
+  readonly isPassed: boolean;
+  readonly detail: string;
+}
+
+export interface ClusterHealthDetail extends ClusterHealth {
+  readonly nodes: readonly NodeHealth[];
+  readonly groups: readonly { readonly id: number; readonly now: Figures }[];
+  readonly exam: readonly ExamItem[];
+}
+
+export interface HealthReader {
+  /** Undefined before the first evaluation of the cluster. */
+  ofCluster(name: string): ClusterHealthDetail | undefined;
+}

@@ -1,0 +1,67 @@
+/**
+ * The figures that the admin keeps over time, and the form in which they are read.
+ */
+
+/** A subject has those that make sense for it. Those of a cluster count each request and key once, without replicas. */
+export const METRICS = [
+  /** Per second. Of a cluster: what its proxies received. */
+  'requests',
+  'errors',
+  'evictions',
+  /** Per minute. */
+  'slowCommands',
+  /** Percentiles of the latency. Of a cluster: in its proxies. */
+  'tp50Ms',
+  'tp99Ms',
+  'tp999Ms',
+  'tp9999Ms',
+  'tp100Ms',
+  /** The memory that counts against `maxmemory`, and that limit. Of a host: its used and its total memory. */
+  'usedBytes',
+  'limitBytes',
+  'keys',
+  'hitShare',
+  'connections',
+  /** Of one core; of all cores for a host. Of a cluster or group: its busiest node. */
+  'cpuShare',
+  /** The share of the time that garbage collection took. Of a cluster or group: its worst node. */
+  'gcShare',
+  /** Of a cluster or group: its worst replica. */
+  'lagBytes',
+  'score',
+] as const;
+
+export type Metric = (typeof METRICS)[number];
+export type Figures = Readonly<Partial<Record<Metric, number>>>;
+
+/** `name`: of a cluster or host; the id of a node; `<cluster>/<number>` for a group. */
+export interface Subject {
+  readonly kind: 'cluster' | 'group' | 'node' | 'host';
+  readonly name: string;
+}
+
+export interface Line {
+  /** The name of the subject; '' for the sum over clusters. */
+  readonly subject: string;
+  readonly metric: Metric;
+  /** Value `i` is of the step that ends at `startMs + i * stepMs`. Null where nothing was measured. */
+  readonly values: readonly (number | null)[];
+}
+
+export interface Lines {
+  readonly startMs: number;
+  readonly stepMs: number;
+  readonly lines: readonly Line[];
+}
+
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** Steps are merged until there are at most this many. */
+  readonly pointsMax: number;
+}
+
+export interface HistoryReader {
+  /** Merged steps have their mean or their peak. The default is the peak for latencies, lag and GC, else the mean. */
+  read(subjects: readonly Subject[], metrics: readonly Metric[], period: Period, merge?: 'mean' | 'peak'): Lines;
+}

@@ -1,0 +1,8 @@
+/**
+ * documents: reports as values, and as one HTML file or CSV. It uses nothing of Node, so it also runs in a browser.
+ */
+export { csvOf, csvOfTable } from './csv';
+export type { Cell, Column, Document, Fact, Section } from './document';
+export { htmlOf } from './html';
+export { timeText } from './time-text';
+export { bytesText, cellText, countText, durationText, percentText, printable, type Unit } from './units';
