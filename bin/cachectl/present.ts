@@ -69,7 +69,7 @@ function cellText(name: string, value: Plain): string {
 }
 
 /** Joins rows to lines. Each column is as wide as its widest cell. */
-function aligned(rows: readonly (readonly string[])[]): string {
+export function aligned(rows: readonly (readonly string[])[]): string {
   const widths: number[] = [];
   for (const row of rows) row.forEach((cell, i) => (widths[i] = Math.max(widths[i] ?? 0, cell.length)));
   return rows

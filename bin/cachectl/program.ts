@@ -220,6 +220,8 @@ function adminDialogueOf(terminal: Terminal, common: CommonOptions): AdminDialog
   const options = adminOptions(common, TIMEOUT_SECONDS);
   return {
     ...conversationOf(terminal, common),
+    isJson: common.json === true,
+    print: terminal.out,
     request: (route, body) => callAdmin(options, route, body),
     password: async (prompt) => trimFileMarks((await terminal.password?.(prompt)) ?? ''),
   };

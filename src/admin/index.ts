@@ -8,3 +8,8 @@ export type { ClusterSpec } from './clusters/records';
 export type { HostDescription } from './hosts/operations';
 export type { Plan } from './plans/plan';
 export type { TaskDescription } from './tasks/operations';
+export type { AlertView } from './alerts/alert-book';
+export type { Silence } from './alerts/records';
+export type { Backup } from './backups/records';
+export type { BlastRadius, DrillRecord, DrillReport, DrillSummary, FailoverSummary } from './drills/records';
+export type { ReportRecord, ReportScope } from './reports/records';

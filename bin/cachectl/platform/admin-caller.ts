@@ -3,7 +3,7 @@
  * timeout, so that a restart of the admin does not end a command.
  */
 import { request as plainRequest, type IncomingMessage } from 'node:http';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { pause } from '../caller';
 import { EXIT, Failure } from '../failure';
 
@@ -48,12 +48,14 @@ async function send(options: AdminOptions, route: string, body?: object): Promis
       .on('error', reject)
       .end(body && JSON.stringify(body));
   });
-  return [response, await text(response)];
+  // A TextDecoder would drop the byte order mark of CSV.
+  return [response, (await buffer(response)).toString()];
 }
 
 function answerOf(origin: string, { headers, statusCode }: IncomingMessage, body: string): unknown {
   const type = headers['content-type'] ?? '';
-  if (statusCode === 200 && type.startsWith('text/plain')) return body;
+  // HTML that is not a download is the page of some other web server.
+  if (statusCode === 200 && (type.startsWith('text/plain') || 'content-disposition' in headers)) return body;
   if (!/^application\/(problem\+)?json/.test(type))
     throw new Failure(EXIT.unreachable, `${origin} is not a cache-admin: it answers ${statusCode} with '${type}'`);
   if (statusCode === 200) return JSON.parse(body);

@@ -6,6 +6,10 @@ import { textOf, type Plain } from '../present';
 import type { Verb, VerbOptions } from '../verb';
 
 export interface AdminDialogue extends Pick<Dialogue, 'show' | 'say' | 'confirm'> {
+  /** Whether `--json` was given. */
+  readonly isJson: boolean;
+  /** Writes to standard output, and adds nothing. */
+  print(text: string): void;
   /** Sends a request, such as `GET /hosts`, and resolves with the answer. Rejects with a Failure. */
   request<Answer = Plain>(route: string, body?: object): Promise<Answer>;
   /** Reads a password: from the terminal without showing it, or else the first line of standard input. */

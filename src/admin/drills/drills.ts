@@ -11,7 +11,7 @@ import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { idsOf, KIND_NAMES, KINDS, planDrill } from './kinds';
-import { DRILLS, type BlastRadius, type DrillRecord } from './records';
+import { DRILLS, type BlastRadius, type DrillRecord, type DrillSummary } from './records';
 import { DrillRun, endFaults, type Outcome } from './run';
 import { readSituation } from './situation';
 
@@ -62,7 +62,7 @@ export class Drills {
   }
 
   operations(): AnyOperation[] {
-    const rowsOf = (call: Call<unknown>, records: readonly DrillRecord[]): object[] =>
+    const rowsOf = (call: Call<unknown>, records: readonly DrillRecord[]): DrillSummary[] =>
       records.filter(({ business }) => call.sees(business)).map(rowOf);
     return [
       operation({
@@ -181,7 +181,7 @@ export class Drills {
   }
 }
 
-function rowOf({ id, cluster, kind, verdict, report, targetMs, startedAtMs }: DrillRecord): object {
+function rowOf({ id, cluster, kind, verdict, report, targetMs, startedAtMs }: DrillRecord): DrillSummary {
   return { id, cluster, kind, verdict, recoveryMs: report?.recoveryMs ?? null, targetMs, startedAtMs };
 }
 

@@ -64,4 +64,9 @@ export interface DrillRecord extends BlastRadius {
   readonly report: DrillReport | null;
 }
 
+/** A drill in a list. */
+export interface DrillSummary extends Pick<DrillRecord, 'id' | 'cluster' | 'kind' | 'verdict' | 'targetMs' | 'startedAtMs'> {
+  readonly recoveryMs: number | null;
+}
+
 export const DRILLS = new Table<DrillRecord>('drills');
