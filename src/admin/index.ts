@@ -13,3 +13,28 @@ export type { Silence } from './alerts/records';
 export type { Backup } from './backups/records';
 export type { BlastRadius, DrillRecord, DrillReport, DrillSummary, FailoverSummary } from './drills/records';
 export type { ReportRecord, ReportScope } from './reports/records';
+export type {
+  Failover,
+  FailoverCandidate,
+  FailoverPhase,
+  HotKey,
+  HotKeys,
+  InfoField,
+  Migration,
+  MigrationMove,
+  SlotMap,
+  SlotOfKey,
+  SlowCommand,
+  SlowCommands,
+} from './traffic/answers';
+export type {
+  ClusterSettings,
+  ConfigListRow,
+  DualWriteReply,
+  EventRow,
+  FailoverListRow,
+  ProxyListRow,
+  RebalancePlanReply,
+  StatusReply,
+  UserListReply,
+} from '../config';

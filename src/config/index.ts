@@ -53,3 +53,16 @@ export { configSettings, type ConfigSettings } from './settings';
 export { ConfigState, type Acceptance, type Refusal } from './state';
 export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from './state-parts';
 export { configMetrics } from './metrics';
+export type {
+  ConfigListRow,
+  DualWriteReply,
+  EventRow,
+  FailoverListRow,
+  FailoverReportRow,
+  MoveListReply,
+  MoveReportRow,
+  ProxyListRow,
+  RebalancePlanReply,
+  StatusReply,
+  UserListReply,
+} from './reply-types';

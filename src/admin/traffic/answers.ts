@@ -1,0 +1,147 @@
+/**
+ * The answers about what a cluster does right now. Nothing of it is stored in the admin.
+ *
+ * `missing` has the ids of the nodes that did not answer in time, or whose release lacks the command. A key is text to
+ * show: bytes that are not printable are written as `\xff`, and a long key is cut and ends with `…`.
+ */
+import type { FailoverKind } from '../../config';
+
+export interface HotKey {
+  readonly key: string;
+  readonly database: number;
+  /** Null if the proxies have cut the key. */
+  readonly slot: number | null;
+  readonly group: number | null;
+  /** Per second, like `bytes` and `writes`. */
+  readonly requests: number;
+  /** Of all requests with keys, 0 to 1. */
+  readonly share: number;
+  readonly bytes: number;
+  readonly writes: number;
+  /** A proxy answers it from its local cache. */
+  readonly isCached: boolean;
+}
+
+export interface HotKeys {
+  /** The most requests first. */
+  readonly keys: readonly HotKey[];
+  readonly missing: readonly string[];
+}
+
+export interface SlowCommand {
+  /** The logs have whole seconds. */
+  readonly atMs: number;
+  readonly node: string;
+  readonly durationMs: number;
+  readonly command: string;
+  /** The first key; '' for none. */
+  readonly key: string;
+  /** `host:port`. At a data node it is usually a proxy. */
+  readonly client: string;
+  /** Only from proxies: `client-queue`, `server-queue`, `server` and `write`. */
+  readonly phases?: readonly { readonly name: string; readonly durationMs: number }[];
+}
+
+export interface SlowCommands {
+  /** Newest first. */
+  readonly commands: readonly SlowCommand[];
+  readonly missing: readonly string[];
+}
+
+/** Each list has a number for each of the 1,024 slots. */
+export interface SlotMap {
+  /** The group; 0 for none. */
+  readonly owners: readonly number[];
+  /** Per second. Null until a proxy has been asked twice. */
+  readonly requests: readonly number[] | null;
+  /** Null if no master has answered. The slots of a missing master have 0. */
+  readonly keys: readonly number[] | null;
+  readonly rules: readonly string[];
+  readonly missing: readonly string[];
+}
+
+export interface SlotOfKey {
+  readonly slot: number;
+  /** 0 for none. */
+  readonly group: number;
+}
+
+export interface MigrationMove {
+  readonly id: number;
+  readonly slots: readonly number[];
+  readonly from: number;
+  readonly to: number;
+  readonly state: 'queued' | 'copying' | 'held' | 'done' | 'cancelled' | 'failed';
+  readonly share: number;
+  /** Why it waits or has failed; else ''. */
+  readonly reason: string;
+}
+
+export interface Migration {
+  readonly state: 'running' | 'paused' | 'waiting' | 'stalled';
+  /** One sentence if it is not running, or is slowed down; else ''. */
+  readonly reason: string;
+  /** 0 to 1. It never goes back. */
+  readonly share: number;
+  readonly slotsDone: number;
+  readonly slotsTotal: number;
+  readonly keysMoved: number;
+  /** An estimate, like `bytesTotal`. */
+  readonly bytesMoved: number;
+  readonly bytesTotal: number;
+  readonly keysPerSecond: number;
+  readonly bytesPerSecond: number;
+  /** Null while there is no rate. */
+  readonly leftMs: number | null;
+  /** Also those that have ended, by id. */
+  readonly moves: readonly MigrationMove[];
+  /** By the names that `cachectl settings set` takes. */
+  readonly limits: Readonly<Record<string, number>>;
+}
+
+export interface FailoverPhase {
+  readonly name: string;
+  readonly text: string;
+  readonly actor: 'old master' | 'config servers' | 'new master' | 'proxies';
+  /** From `beganAtMs`. */
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export interface FailoverCandidate {
+  readonly node: string;
+  /** Bytes of the replication stream. Null if it did not answer. */
+  readonly offset: number | null;
+  /** Null if it did not answer, or if the report is from an older release. */
+  readonly priority: number | null;
+  readonly isChosen: boolean;
+  /** Why it was chosen or not; '' if the report does not say. */
+  readonly why: string;
+}
+
+/** Nodes are named by their ids, or by `host:port` if they have left the cluster. */
+export interface Failover {
+  /** `<group>-<epoch>` */
+  readonly id: string;
+  readonly group: number;
+  readonly kind: FailoverKind;
+  readonly outcome: 'promoted' | 'abandoned';
+  readonly reason: string;
+  readonly from: string;
+  /** '' if it was abandoned. */
+  readonly to: string;
+  /** Of an automatic failover: the last answer of the old master. Otherwise the request. */
+  readonly beganAtMs: number;
+  readonly totalMs: number;
+  readonly phases: readonly FailoverPhase[];
+  readonly candidates: readonly FailoverCandidate[];
+  /** Bytes of writes that the new master lacks. Null if only `lostBytesMin` is known. */
+  readonly lostBytes: number | null;
+  readonly lostBytesMin: number;
+}
+
+export interface InfoField {
+  readonly section: string;
+  readonly name: string;
+  readonly value: string;
+}
