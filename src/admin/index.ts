@@ -38,3 +38,5 @@ export type {
   StatusReply,
   UserListReply,
 } from '../config';
+export type { AnalysisDescription, AnalysisRecord, SlotSizes } from './analyses/records';
+export type { Analysis, Bucket, Comparison, LargeKey, PrefixChange, PrefixNode } from '../analysis';
