@@ -40,3 +40,15 @@ export type {
 } from '../config';
 export type { AnalysisDescription, AnalysisRecord, SlotSizes } from './analyses/records';
 export type { Analysis, Bucket, Comparison, LargeKey, PrefixChange, PrefixNode } from '../analysis';
+export type {
+  Band,
+  ClusterHealth,
+  ClusterHealthDetail,
+  ExamItem,
+  HealthOverview,
+  HostHealth,
+  Loss,
+  NodeHealth,
+  Score,
+} from './health/records';
+export type { Figures, Line, Lines, Metric } from './history/metrics';

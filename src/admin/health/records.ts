@@ -10,6 +10,7 @@ export type Band = 'healthy' | 'watch' | 'risk' | 'critical' | 'unknown';
 export interface Loss {
   /** Such as `Memory` or `No replica in sync`. */
   readonly title: string;
+  /** 0 for a cap above the score that other causes have left. */
   readonly points: number;
   /** Where, and the value beside the good one: `orders-server-2 uses 96 % of maxmemory; good is 70 %`. */
   readonly detail: string;
@@ -43,6 +44,16 @@ export interface NodeHealth extends Score {
 
 export interface HostHealth extends Score {
   readonly name: string;
+  readonly now: Figures;
+}
+
+/** Both lists have the lowest score first and unknown ones last. Each entry has only its three largest losses. */
+export interface HealthOverview {
+  /** The time of the last round; 0 before the first. */
+  readonly atMs: number;
+  readonly intervalMs: number;
+  readonly clusters: readonly ClusterHealth[];
+  readonly hosts: readonly HostHealth[];
 }
 
 export interface ExamItem {
