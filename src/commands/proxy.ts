@@ -39,6 +39,7 @@ export const PROXY_COMMANDS = {
     'OK',
     'Sets whether this client reads only from replicas that have its writes.',
   ),
+  'PROXY SLOTSTATS': declare('', 'map', 'Returns the number of commands for each slot so far.', 'admin'),
   'PROXY SLOWLOG': declare('[count]', 'map[]', 'Lists slow commands, with the time of each stage.', 'admin'),
   'SENTINEL GET-MASTER-ADDR-BY-NAME': declare('name', 'bulk[]', 'Returns the address of this proxy, for any name.'),
   'SENTINEL HELP': declare('', 'status[]', 'Explains the subcommands of SENTINEL.'),

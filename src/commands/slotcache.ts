@@ -51,6 +51,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE KEYCOUNTS': {
+    usage: '',
+    flags: 'admin noscript no_multi',
+    reply: 'integer[]',
+    does: 'Returns the number of keys in each slot, in all databases together.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) where N is the number of slots',
+  },
   'SLOTCACHE LEFTOVERS': {
     usage: 'group version',
     flags: 'admin noscript no_multi loading stale',

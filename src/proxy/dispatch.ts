@@ -28,7 +28,16 @@ import type { CommandHooks } from './gateway/command-hooks';
 import type { ProxyNode } from './proxy-node';
 import { hiddenAccessOf } from './routing/hidden-access';
 import { reasonFor } from './routing/plan-errors';
-import { ALL_GROUPS, CROSS_SLOTS, FORWARD, INVALID_ARGUMENTS, REFUSED, SPLIT, WRONG_ARITY } from './routing/route';
+import {
+  ALL_GROUPS,
+  CROSS_SLOTS,
+  FORWARD,
+  INVALID_ARGUMENTS,
+  LOCAL,
+  REFUSED,
+  SPLIT,
+  WRONG_ARITY,
+} from './routing/route';
 import type { Backend } from './servers/backend';
 
 /** Their arguments become strings on the V8 heap. */
@@ -66,7 +75,7 @@ export class Dispatch {
   }
 
   perform(session: Session, command: ReceivedCommand): void {
-    const { backends, route } = this.node;
+    const { backends, route, statistics } = this.node;
     const decision = route.plan(command);
     if (
       decision !== FORWARD ||
@@ -80,7 +89,9 @@ export class Dispatch {
     }
     if (session.lastSpec !== route.spec) session.lastSpec = route.spec;
     this.forward(session, backends.of(route.slot, session.reply.protocol), command);
-    if (session.parkedCommand === null) this.node.statistics.ran(route.spec.id);
+    if (session.parkedCommand !== null) return;
+    statistics.ran(route.spec.id);
+    statistics.slotRequests[route.slot]++;
   }
 
   /** Sends a command whose keys are in the slot of the route. */
@@ -120,9 +131,18 @@ export class Dispatch {
     if (replyMode === 'skip' && session.replyMode === 'skip') session.replyMode = 'skipped';
     if (refusal !== null) return;
     statistics.ran(spec.id);
+    this.countSlots(spec, command, decision);
     if (reply.errors !== errors) statistics.failedCalls[spec.id]++;
     if (session.tracker !== null) tracing.tracking.afterCommand(session, spec);
     if (tracing.monitors.isAny) tracing.monitors.show(session, spec, command);
+  }
+
+  private countSlots(spec: CommandSpec, args: CommandArguments, decision: number): void {
+    const { route, statistics } = this.node;
+    // Scripts, blocking commands and WATCH have a handler, so their plan has no slot.
+    const planned = decision === LOCAL ? route.planKeys(spec, args) : decision;
+    if (planned === FORWARD) statistics.slotRequests[route.slot]++;
+    else if (planned === SPLIT) for (let i = 0; i < route.keys.count; i++) statistics.slotRequests[route.slots[i]]++;
   }
 
   /** For a known command with a valid number of arguments. */

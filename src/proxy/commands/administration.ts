@@ -1,5 +1,5 @@
 /**
- * Commands that show or change the proxy itself: its settings, users, slow log and hot keys.
+ * Commands that show or change the proxy itself: its settings, users, slow log, hot keys and requests by slot.
  */
 import { aclHandlers } from '../../acl';
 import { rewriteSettingsFile } from '../../base';
@@ -52,15 +52,29 @@ export const administrationCommands: LocalCommands = {
     const count = Math.max(0, call.argc === 4 ? call.clampedInteger(3) : HOT_KEYS_DEFAULT);
     if (Number.isNaN(count)) return;
     session.beginTask();
-    node.workers.askAll('hotKeys', { measure, count }, (lists) => {
-      const top = topOf(lists.flat(), measure, count).map(({ key, database, requests, bytes, writes }) => ({
-        key,
-        database,
-        requests,
-        bytes,
-        writes,
-      }));
-      session.endTask((reply) => replyValue(reply, top));
+    node.workers.askAll('hotTotals', undefined, (totals) =>
+      node.workers.askAll('hotKeys', { measure, count }, (lists) => {
+        const cached = new Set(totals.flatMap((each) => each.cached));
+        const allRequests = totals.reduce((sum, { requests }) => sum + requests, 0);
+        const top = topOf(lists.flat(), measure, count).map(({ key, database, requests, bytes, writes }) => ({
+          key,
+          database,
+          requests,
+          bytes,
+          writes,
+          cached: Number(cached.has(`${database} ${key}`)),
+          'all-requests': allRequests,
+        }));
+        session.endTask((reply) => replyValue(reply, top));
+      }),
+    );
+  }),
+
+  'PROXY SLOTSTATS': afterBarrier(({ node, session }) => {
+    session.beginTask();
+    node.workers.askAll('slotRequests', undefined, (lists) => {
+      const requests = lists[0].map((_, slot) => lists.reduce((sum, list) => sum + list[slot], 0));
+      session.endTask((reply) => replyValue(reply, { processes: lists.length, requests }));
     });
   }),
 

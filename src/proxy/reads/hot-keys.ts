@@ -89,13 +89,20 @@ export class HotKeys {
 
   /** The figures are per second. */
   top(measure: HotMeasure, count: number): HotKey[] {
-    const spanMs = Math.max(HOT_WINDOW_MS, this.node.world.clock.monotonicMs() - this.windows.at(-1)!.startMs);
-    return topOf(
-      this.windows.flatMap(({ keys }) => [...keys.values()]),
-      measure,
-      count,
-      1000 / spanMs,
-    );
+    return topOf(this.allCounts(), measure, count, 1000 / this.spanMs);
+  }
+
+  /** Per second, for all keys together. */
+  totalRequests(): number {
+    return Math.round((this.allCounts().reduce((sum, { requests }) => sum + requests, 0) * 1000) / this.spanMs);
+  }
+
+  private get spanMs(): number {
+    return Math.max(HOT_WINDOW_MS, this.node.world.clock.monotonicMs() - this.windows.at(-1)!.startMs);
+  }
+
+  private allCounts(): HotKey[] {
+    return this.windows.flatMap(({ keys }) => [...keys.values()]);
   }
 }
 

@@ -2,11 +2,14 @@
  * The counters of a proxy, in addition to what all nodes count.
  */
 import { TrafficStatistics } from '../../metrics';
+import { SLOT_COUNT } from '../../slots';
 import { TOO_MANY_NEW_CLIENTS } from '../error-replies';
 import { COMMAND_CLASSES, CommandTimer, Durations } from './durations';
 
 export class ProxyStatistics extends TrafficStatistics {
   readonly failedCalls = new Float64Array(this.calls.length);
+  /** Commands by slot. One that is split counts once for each key. */
+  readonly slotRequests = new Float64Array(SLOT_COUNT);
   readonly denials = { command: 0, key: 0, channel: 0 };
   /** Commands that were to be sent again, by the reason. */
   readonly retries = { lost: 0, refused: 0, noscript: 0 };
@@ -41,6 +44,7 @@ export class ProxyStatistics extends TrafficStatistics {
   override reset(): void {
     super.reset();
     this.failedCalls.fill(0);
+    this.slotRequests.fill(0);
     this.shownSuccesses.fill(0);
   }
 }

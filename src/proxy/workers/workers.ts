@@ -42,6 +42,10 @@ const ANSWERS = {
   forgetScripts: (node: ProxyNode): void => forgetScripts(node),
   hotKeys: (node: ProxyNode, { count, measure }: { count: number; measure: HotMeasure }): HotKey[] =>
     node.hotKeys.top(measure, count),
+  hotTotals: ({ hotKeys, localCache }: ProxyNode): { requests: number; cached: string[] } => ({
+    requests: hotKeys.totalRequests(),
+    cached: localCache.entries.flatMap(({ database, name, value }) => (value === null ? [] : [`${database} ${name}`])),
+  }),
   info: (node: ProxyNode): Fields => summedFieldsOf(node),
   invalidate: (node: ProxyNode, { id, keys }: { id: number; keys: readonly string[] | null }): boolean =>
     node.sessions.has(id) && node.tracing.tracking.deliver(id, keys),
@@ -49,6 +53,7 @@ const ANSWERS = {
   monitorLine: (node: ProxyNode, line: string): void => node.tracing.monitors.send(line),
   monitors: (node: ProxyNode, { isOn, worker }: { isOn: boolean; worker: number }): void =>
     node.tracing.monitors.setElsewhere(worker, isOn),
+  slotRequests: (node: ProxyNode): number[] => [...node.statistics.slotRequests],
   slowLog: (node: ProxyNode, count: number): (SlowEntry & SlowRequest)[] => node.tracing.slowLog.last(count),
 };
 

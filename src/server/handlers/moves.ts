@@ -4,7 +4,7 @@
  */
 import { CacheError } from '../../base';
 import type { Handlers, server } from '../../commands';
-import { parseSlots, type SlotId } from '../../slots';
+import { parseSlots, SLOT_COUNT, type SlotId } from '../../slots';
 import { memoryUsage } from '../../storage';
 import type { ExportReport, LeftoversReport } from '../../views';
 import { NOT_MANAGED } from '../error-replies';
@@ -24,7 +24,7 @@ const WAITING: ExportReport = {
   problem: NO_VIEW,
 };
 
-type Names = `SLOTCACHE ${'EXPORT' | 'IMPORT' | 'LEFTOVERS' | 'SEAL' | 'SLOTS'}`;
+type Names = `SLOTCACHE ${'EXPORT' | 'IMPORT' | 'KEYCOUNTS' | 'LEFTOVERS' | 'SEAL' | 'SLOTS'}`;
 
 export const moveHandlers: Pick<Handlers<typeof server, NodeHandler>, Names> = {
   'SLOTCACHE EXPORT': managed(1, (call, { exporter }, [attempt]) => {
@@ -35,6 +35,13 @@ export const moveHandlers: Pick<Handlers<typeof server, NodeHandler>, Names> = {
     const error = importer?.move.attempt === attempt ? importer.accept(session) : `AGAIN ${NO_VIEW}`;
     if (error !== null) reply.error(error);
   }),
+
+  'SLOTCACHE KEYCOUNTS'({ keyspace, reply }) {
+    const databases = [...keyspace.usedDatabases()];
+    reply.array(SLOT_COUNT);
+    for (let slot = 0; slot < SLOT_COUNT; slot++)
+      reply.integer(databases.reduce((sum, { keys }) => sum + keys.count(slot), 0));
+  },
 
   'SLOTCACHE LEFTOVERS': managed(2, (call, moves, [group, version]) => {
     replyJson(
