@@ -34,6 +34,7 @@ import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status
 import { DUAL_WRITE_COMMANDS } from './dual-write/commands';
 import { changeMoves, MOVE_COMMANDS } from './moves/commands';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
+import type { EventRow } from './reply-types';
 import type { ConfigState } from './state';
 import { ALL_GROUPS, type ConfigEvent } from './state-parts';
 import { matchWords, signatureOf, type Signature, type Typed } from './usage';
@@ -414,7 +415,7 @@ function spreadSlots({ args, options }: Call): ConfigReply {
   return propose({ does: 'spread-slots', groups, force: options.has('FORCE') });
 }
 
-function describeEvent({ version, atMs, by, text }: ConfigEvent): ReplyValue {
+function describeEvent({ version, atMs, by, text }: ConfigEvent): EventRow {
   return { version, 'at-ms': atMs, by, text };
 }
 

@@ -8,6 +8,7 @@ import type { Group } from '../slots';
 import { movesOf, weightOf } from './moves/records';
 import type { FailoverReport, RunningFailover } from './records';
 import type { ReplyValue, ClusterStatus } from './cluster-status';
+import type { ConfigListRow, FailoverListRow, FailoverReportRow, FailoverRow, StatusReply } from './reply-types';
 import type { ConfigState } from './state';
 import { ALL_GROUPS } from './state-parts';
 
@@ -59,14 +60,14 @@ export function describeProxies(state: ConfigState, status: ClusterStatus): Repl
   }));
 }
 
-export function describeFailovers(state: ConfigState, status: ClusterStatus): ReplyValue {
+export function describeFailovers(state: ConfigState, status: ClusterStatus): FailoverListRow[] {
   return Array.from(state.failovers.values(), (running) => ({
     ...describeRunning(running),
     phase: status.phase(running.group),
   }));
 }
 
-export function describeReports(reports: readonly FailoverReport[]): ReplyValue {
+export function describeReports(reports: readonly FailoverReport[]): FailoverReportRow[] {
   return reports.map((report) => ({
     ...describeRunning(report),
     outcome: report.outcome,
@@ -77,10 +78,11 @@ export function describeReports(reports: readonly FailoverReport[]): ReplyValue 
     'bytes-lost-at-most': report.bytesLostAtMost,
     phases: report.phases.map(({ phase, ms }) => ({ phase, ms })),
     offsets: report.offsets,
+    ...(report.candidates && { candidates: report.candidates.map((candidate) => ({ ...candidate })) }),
   }));
 }
 
-function describeRunning(running: RunningFailover): { readonly [name: string]: ReplyValue } {
+function describeRunning(running: RunningFailover): FailoverRow {
   return {
     group: running.group,
     kind: running.kind,
@@ -94,7 +96,7 @@ function describeRunning(running: RunningFailover): { readonly [name: string]: R
   };
 }
 
-export function describeConfigs(state: ConfigState, { leader, voters, learners }: ClusterStatus): ReplyValue {
+export function describeConfigs(state: ConfigState, { leader, voters, learners }: ClusterStatus): ConfigListRow[] {
   return state.configs.map(({ id, peerAddress, address, zone }) => ({
     id,
     role: id === leader ? 'leader' : voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'outsider',
@@ -104,7 +106,7 @@ export function describeConfigs(state: ConfigState, { leader, voters, learners }
   }));
 }
 
-export function describeStatus(state: ConfigState, status: ClusterStatus): ReplyValue {
+export function describeStatus(state: ConfigState, status: ClusterStatus): StatusReply {
   const { view } = state;
   const groupsIn = (each: Group['state']): number => view.groups.filter((group) => group.state === each).length;
   return {
@@ -127,6 +129,6 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Reply
   };
 }
 
-function onOff(isOn: boolean): string {
+function onOff(isOn: boolean): 'on' | 'off' {
   return isOn ? 'on' : 'off';
 }

@@ -25,6 +25,7 @@ import { isFailpointOn } from '../base';
 import { FailoverMachine, whyNotNow, type FailoverWork } from '../failover';
 import type { Group } from '../slots';
 import type { ControlHost, FailoverDriverPart, SwitchOutcome } from './control-host';
+import { CandidateNotes } from './failover-candidates';
 import { FailoverRequests } from './failover-requests';
 import { isReplaced } from './restarted-master';
 import type { LeaseManager } from './lease-manager';
@@ -48,6 +49,7 @@ const PAUSE_FACTOR = 2;
 interface Running {
   readonly epoch: number;
   readonly machine: FailoverMachine;
+  readonly notes: CandidateNotes;
   /**
    * The view in which the change began, or a newer one. Proxies that have this view send nothing to the former master.
    */
@@ -301,7 +303,8 @@ export class FailoverDriver implements FailoverDriverPart {
       'notice',
       `Group ${change.group}: ${change.kind} change of master at epoch ${change.epoch}; ${change.reason}`,
     );
-    return { epoch: change.epoch, machine, version, proposedAtMs: -Infinity, wasPaused: false, isAttested: false };
+    const [{ epoch }, notes] = [change, new CandidateNotes(machine)];
+    return { epoch, machine, notes, version, proposedAtMs: -Infinity, wasPaused: false, isAttested: false };
   }
 
   private stepAll(): void {
@@ -327,6 +330,7 @@ export class FailoverDriver implements FailoverDriverPart {
       lastSeen: monitor.lastSeenAsMaster(formerMaster, formerRunId, machine.plan.others),
       member: (memberId) => monitor.status(memberId),
     });
+    running.notes.afterStep((memberId) => monitor.status(memberId));
     for (const one of work) this.carryOut(group, running, one);
     if (machine.isInVain(nowMs)) {
       const seen = machine.offsets.length === 0 ? 'no replica answers' : `seen: ${machine.offsets.join(', ')}`;
@@ -358,6 +362,7 @@ export class FailoverDriver implements FailoverDriverPart {
         const report = {
           phases: [...phases],
           offsets,
+          candidates: running.notes.candidates(newMaster),
           bytesLostAtLeast,
           bytesLostAtMost,
           ...(isAttested && { isAttested }),

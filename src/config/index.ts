@@ -37,6 +37,7 @@ export { controlParts } from './control-parts';
 export { ControlPlane, type ControlOptions, type ControlPorts } from './control-plane';
 export { type ControlAnswer } from './request-forwarder';
 export {
+  type CandidateVerdict,
   type ConfigCommand,
   type ConfigMember,
   type FailoverKind,

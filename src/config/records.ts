@@ -91,6 +91,31 @@ export interface PhaseRecord {
   readonly ms: number;
 }
 
+/**
+ * Why a member became master or not. `priority`, `offset` and `tie` name the comparison that it lost. `passed-over`: it
+ * would have won, but its promotion failed or it exceeded `lag-limit-bytes`.
+ */
+export type CandidateVerdict =
+  | 'chosen'
+  | 'not-requested'
+  | 'silent'
+  | 'unhealthy'
+  | 'priority-zero'
+  | 'other-stream'
+  | 'priority'
+  | 'offset'
+  | 'tie'
+  | 'passed-over';
+
+/** A member at the moment when the new master was chosen. The numbers are −1 if it was not asked or did not answer. */
+export interface CandidateRecord {
+  readonly member: string;
+  readonly offset: number;
+  readonly priority: number;
+  /** A {@link CandidateVerdict}, or one of a newer version. */
+  readonly verdict: string;
+}
+
 /** The report on a change of master that has ended, for operators. */
 export interface FailoverReport extends RunningFailover {
   /** The new master; '' if the change was abandoned. */
@@ -103,6 +128,8 @@ export interface FailoverReport extends RunningFailover {
   readonly bytesLostAtMost: number;
   /** Present if the end of the former master's process was attested and confirmed. Older versions ignore it. */
   readonly isAttested?: true;
+  /** All members but the former master. Older versions neither write nor keep it. */
+  readonly candidates?: readonly CandidateRecord[];
   readonly outcome: 'promoted' | 'abandoned';
   readonly endedAtMs: number;
 }
@@ -155,7 +182,7 @@ export type ConfigCommand =
       /** The replication id of the stream that the new master began; '' if unknown. */
       readonly stream: string;
       readonly parting: ForkPoint | null;
-      readonly report: Pick<FailoverReport, 'phases' | 'offsets' | 'bytesLostAtMost' | 'isAttested'> & {
+      readonly report: Pick<FailoverReport, 'phases' | 'offsets' | 'bytesLostAtMost' | 'isAttested' | 'candidates'> & {
         /** Missing in entries of version 0.1. */
         readonly bytesLostAtLeast?: number;
       };

@@ -45,6 +45,8 @@ export type FailoverReportRow = FailoverRow &
     'new-master': string;
     phases: readonly Readonly<{ phase: string; ms: number }>[];
     offsets: readonly string[];
+    /** Missing from older versions, and if the change was abandoned. */
+    candidates?: readonly (Texts<'member' | 'verdict'> & Numbers<'offset' | 'priority'>)[];
   }>;
 
 /** USER LIST: a line of ACL LIST for each user. */
@@ -89,6 +91,8 @@ export type MoveListReply = Numbers<'first-id' | 'done' | 'failed' | 'cancelled'
   Numbers<'keys' | 'bytes' | 'bytes-total' | 'keys-per-second'> &
   Readonly<{
     state: 'paused' | 'moving' | 'removing' | 'idle';
+    /** Missing from older versions. */
+    'bytes-per-second'?: number;
     'eta-ms': number | null;
     moves: readonly MoveListRow[];
     leftovers: readonly (Numbers<'group' | 'keys'> & Texts<'slots' | 'why'>)[];

@@ -11,7 +11,7 @@ import { ClusterView } from '../slots';
 import { JsonFields } from './json-fields';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings';
 import { readMoveState } from './moves/json';
-import type { FailoverKind, FailoverReport, RunningFailover } from './records';
+import type { CandidateRecord, FailoverKind, FailoverReport, RunningFailover } from './records';
 import type { ConfigEvent, StateParts } from './state-parts';
 
 /**
@@ -149,8 +149,18 @@ function readReport(fields: JsonFields): FailoverReport {
     bytesLostAtLeast: fields.has('bytesLostAtLeast') ? fields.number('bytesLostAtLeast') : 0,
     bytesLostAtMost: fields.number('bytesLostAtMost'),
     ...(fields.any('isAttested') === true && { isAttested: true }),
+    ...(fields.has('candidates') && { candidates: fields.items('candidates').map(readCandidate) }),
     outcome: fields.word('outcome', OUTCOMES) as FailoverReport['outcome'],
     endedAtMs: fields.number('endedAtMs'),
+  };
+}
+
+function readCandidate(fields: JsonFields): CandidateRecord {
+  return {
+    member: fields.text('member'),
+    offset: fields.number('offset'),
+    priority: fields.number('priority'),
+    verdict: fields.text('verdict'),
   };
 }
 

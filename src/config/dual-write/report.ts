@@ -5,9 +5,9 @@ import { CacheError } from '../../base';
 import { addressText } from '../../net';
 import type { DualWrite } from '../../slots';
 import { MIRROR_STATES, type MirrorReport } from '../../views';
-import type { ReplyValue } from '../cluster-status';
 import { printable } from '../config-reply';
 import { JsonFields } from '../json-fields';
+import type { DualWriteReply } from '../reply-types';
 
 export const NO_MIRROR = 'no cache-mirror is running';
 
@@ -49,7 +49,7 @@ function integersOf<Name extends string>(fields: JsonFields, names: readonly Nam
   return Object.fromEntries(names.map((name) => [name, fields.number(name)])) as Record<Name, number>;
 }
 
-export function describeDualWrite(dualWrite: DualWrite | null, report: MirrorReport | null): ReplyValue {
+export function describeDualWrite(dualWrite: DualWrite | null, report: MirrorReport | null): DualWriteReply {
   if (dualWrite === null) return { mode: 'off' };
   const { external, mode, phase } = dualWrite;
   const decided = { mode, source: 'this cluster', target: 'this cluster', [external]: addressText(dualWrite), phase };

@@ -11,8 +11,8 @@ import {
   type GroupShare,
   type Move,
 } from '../../slots';
-import type { ReplyValue } from '../cluster-status';
 import { refuse, requireGroup } from '../refuse';
+import type { RebalancePlanReply } from '../reply-types';
 import type { ConfigState } from '../state';
 import { basisOf } from './basis';
 import { movesOf, weightOf, type PlannedMove } from './records';
@@ -99,7 +99,11 @@ export function planDrain(state: ConfigState, drained: number, measures: SlotMea
 }
 
 /** The reply to REBALANCE PLAN. `basis` and `plan` are the arguments of REBALANCE START. */
-export function describePlan(state: ConfigState, plan: readonly PlannedMove[], measures: SlotMeasures): ReplyValue {
+export function describePlan(
+  state: ConfigState,
+  plan: readonly PlannedMove[],
+  measures: SlotMeasures,
+): RebalancePlanReply {
   const groups = state.view.groups.map(({ id }) => {
     const before = state.view.slotsOf(id);
     const slotsWith = (side: 'source' | 'target'): number[] =>

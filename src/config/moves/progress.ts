@@ -3,7 +3,7 @@
  * those of the last seconds, so that a pause or a failover does not distort them for long.
  */
 import { parseSlots } from '../../slots';
-import type { ReplyValue } from '../cluster-status';
+import type { MoveListReply, MoveListRow, MoveReportRow, MoveRow } from '../reply-types';
 import type { MoveDriver } from './driver';
 import { movesOf, type MoveReport, type QueuedMove } from './records';
 
@@ -36,13 +36,13 @@ export class Progress {
     this.samples = [...this.samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS), this.totals()];
   }
 
-  describe(): ReplyValue {
+  describe(): MoveListReply {
     const { around, removals } = this.driver;
     const { view } = around.host.state;
     const { firstId, isPaused, queue, reports } = movesOf(around.host.state);
     const now = this.totals();
     const then = this.samples[0] ?? now;
-    const perMs = (name: 'keys' | 'work'): number =>
+    const perMs = (name: 'keys' | 'bytes' | 'work'): number =>
       Math.max(0, now[name] - then[name]) / Math.max(1, now.atMs - then.atMs);
     const count = (outcome: MoveReport['outcome']): number =>
       reports.filter((each) => each.id >= firstId && each.outcome === outcome).length;
@@ -58,6 +58,7 @@ export class Progress {
       bytes: Math.round(now.bytes),
       'bytes-total': now.bytesTotal,
       'keys-per-second': Math.round(perMs('keys') * 1000),
+      'bytes-per-second': Math.round(perMs('bytes') * 1000),
       'eta-ms': perMs('work') === 0 ? null : Math.round((now.workTotal - now.work) / perMs('work')),
       moves: queue.map((move) => this.describeMove(move)),
       leftovers: view.leftovers.map(({ group, slots }) => ({
@@ -69,7 +70,7 @@ export class Progress {
     };
   }
 
-  private describeMove(move: QueuedMove): ReplyValue {
+  private describeMove(move: QueuedMove): MoveListRow {
     const attempt = this.driver.attempts.get(move.id);
     return {
       ...describeQueued(move),
@@ -109,11 +110,11 @@ export class Progress {
   }
 }
 
-export function describeMoveReport(report: MoveReport): ReplyValue {
+export function describeMoveReport(report: MoveReport): MoveReportRow {
   const { endedAtMs, holdMs, keys, outcome, reason } = report;
   return { ...describeQueued(report), outcome, keys, 'hold-ms': holdMs, 'ended-at-ms': endedAtMs, reason };
 }
 
-function describeQueued({ attempts, bytes, id, slots, source, target }: QueuedMove): Record<string, ReplyValue> {
+function describeQueued({ attempts, bytes, id, slots, source, target }: QueuedMove): MoveRow {
   return { id, slots, from: source, to: target, bytes, attempts };
 }
