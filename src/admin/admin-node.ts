@@ -33,6 +33,7 @@ import type { AdminSettings } from './settings';
 import { Store } from './store';
 import { TaskEngine } from './tasks/engine';
 import { taskOperations } from './tasks/operations';
+import { trafficOperations } from './traffic/operations';
 
 const API_PATH = '/api/v1';
 /** An agent sends the metrics of all its nodes at once. */
@@ -108,6 +109,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...auditOperations(platform, audit),
       ...hostOperations(platform),
       ...clusterOperations(platform, taskOf, drillOf),
+      ...trafficOperations(platform, taskOf),
       ...planOperations(platform, planner),
       ...taskOperations(platform, planner, engine, drillOf),
       ...backupOperations(platform),

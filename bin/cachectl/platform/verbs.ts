@@ -7,10 +7,12 @@ import { CLUSTER_VERBS } from './cluster-verbs';
 import { DRILL_VERBS } from './drill-verbs';
 import { HOST_VERBS } from './host-verbs';
 import { TASK_VERBS } from './task-verbs';
+import { TRAFFIC_VERBS } from './traffic-verbs';
 import type { PlatformVerb } from './verb';
 
 export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...CLUSTER_VERBS,
+  ...TRAFFIC_VERBS,
   ...HOST_VERBS,
   ...TASK_VERBS,
   ...DRILL_VERBS,

@@ -1,0 +1,100 @@
+/**
+ * Asks the nodes of a cluster within a short time, so that one that hangs does not hold up the answers of the others.
+ */
+import type { Timers } from '../../base';
+import { Client } from '../../net';
+import type { CommandArgument, Reply } from '../../resp';
+import { ClusterView } from '../../slots';
+import { Control } from '../clusters/control';
+import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
+import { Problem } from '../problem';
+import { pause, within } from '../waiting';
+
+const NODE_MS_MAX = 1000;
+/** Enough for an election. */
+const CONFIGS_MS_MAX = 3500;
+/** If a config server has not answered after this time, the next one is asked too. */
+const NEXT_CONFIG_MS = 200;
+
+export interface Gathered<Answer> {
+  readonly answers: readonly { readonly node: NodeRecord; readonly answer: Answer }[];
+  readonly missing: readonly string[];
+}
+
+export class Nodes {
+  constructor(
+    private readonly timers: Timers,
+    readonly cluster: ClusterRecord,
+  ) {}
+
+  /** For data nodes and proxies. Maps become objects, and strings have one character per byte, because keys are bytes. */
+  async ask(node: NodeRecord, words: readonly CommandArgument[], limitMs = NODE_MS_MAX): Promise<unknown> {
+    const password = node.kind === 'proxy' ? this.cluster.password : this.cluster.secret;
+    const connecting = Client.connect({ host: node.address, port: node.port }, this.timers, {}, { binary: true });
+    const asking = connecting.then((client) =>
+      Promise.all([client.command('HELLO', 3, 'AUTH', 'default', password), client.command(...words)]),
+    );
+    try {
+      return plainOf((await within(this.timers, limitMs, node.id, asking))[1]);
+    } finally {
+      void connecting.then(
+        (client) => client.close(),
+        () => undefined,
+      );
+    }
+  }
+
+  /** A node is missing if it does not answer, replies with an error, or if `read` throws for its reply. */
+  async gather<Answer>(
+    nodes: readonly NodeRecord[],
+    words: readonly CommandArgument[],
+    read: (reply: unknown) => Answer,
+  ): Promise<Gathered<Answer>> {
+    const results = await Promise.allSettled(
+      nodes.map(async (node) => ({ node, answer: read(await this.ask(node, words)) })),
+    );
+    return {
+      answers: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
+      missing: nodes.filter((_, i) => results[i].status === 'rejected').map(({ id }) => id),
+    };
+  }
+
+  /** Resolves with the first reply of a config server. @throws Problem unavailable (rejects) */
+  async read<Answer>(...words: CommandArgument[]): Promise<Answer> {
+    const control = new Control(this.timers, this.cluster);
+    const ended = new AbortController();
+    const attempts = nodesOf(this.cluster, 'config').map(async (node, i) => {
+      if (i > 0) await pause(this.timers, i * NEXT_CONFIG_MS, ended.signal);
+      return control.ask<Answer>(node, words, CONFIGS_MS_MAX);
+    });
+    try {
+      return await Promise.any(attempts);
+    } catch (error) {
+      const reasons = (error as AggregateError).errors.map(({ message }: Error) => message).join('; ');
+      throw new Problem('unavailable', `no config server of ${this.cluster.spec.name} can answer: ${reasons}`);
+    } finally {
+      ended.abort();
+    }
+  }
+
+  async view(): Promise<ClusterView> {
+    return ClusterView.parse(await this.read('VIEW', 'GET'));
+  }
+
+  /** Null if it takes longer than a node may take. */
+  viewInTime(): Promise<ClusterView | null> {
+    return within(this.timers, NODE_MS_MAX, 'the config servers', this.view()).catch(() => null);
+  }
+
+  mastersOf(view: ClusterView, groups: readonly number[]): NodeRecord[] {
+    return nodesOf(this.cluster, 'server').filter(
+      (node) => groups.includes(node.group) && view.group(node.group)?.master?.id === endpointOf(node),
+    );
+  }
+}
+
+function plainOf(reply: Reply): unknown {
+  if (Buffer.isBuffer(reply)) return reply.toString('latin1');
+  if (reply instanceof Map) return Object.fromEntries([...reply].map(([name, each]) => [String(name), plainOf(each)]));
+  return Array.isArray(reply) ? reply.map(plainOf) : reply;
+}

@@ -1,0 +1,122 @@
+/**
+ * The operations that show what a cluster does right now. Those that show keys or INFO need the role operator.
+ */
+import * as v from 'valibot';
+import type { FailoverReportRow } from '../../config';
+import { fields } from '../api/inputs';
+import { operation, type AnyOperation, type Call } from '../api/operation';
+import { CLUSTERS, endpointOf, type ClusterRecord } from '../clusters/records';
+import type { Platform } from '../platform';
+import { notFound, Problem } from '../problem';
+import type { SlotOfKey } from './answers';
+import { failoverOf } from './failovers';
+import { HotKeyWatch } from './hot-keys';
+import { infoFieldsOf } from './info';
+import { movingTaskOf, readMoveFacts } from './migration';
+import { Nodes } from './nodes';
+import { Progress } from './progress';
+import { SharedAnswers } from './shared-answers';
+import { SlotWatch } from './slots';
+import { readSlowCommands } from './slow-commands';
+
+const KEY_CHARACTERS_MAX = 4096;
+/** All that a config server keeps. */
+const FAILOVERS_MAX = 100;
+/** A proxy itself waits up to a second for its data nodes. */
+const INFO_MS_MAX = 2500;
+
+/** What is kept about a cluster from one answer to the next. */
+class Watches {
+  readonly hotKeys = new HotKeyWatch();
+  readonly slots = new SlotWatch();
+  readonly progress = new Progress();
+}
+
+/** @param taskOf returns the id of the open task of a cluster */
+export function trafficOperations(
+  { store, world: { clock, timers } }: Platform,
+  taskOf: (cluster: string) => string | null,
+): AnyOperation[] {
+  const answers = new SharedAnswers(clock);
+  const watched = new Map<string, Watches>();
+  /** A new cluster may have the name of a deleted one. */
+  const identityOf = ({ createdAtMs, spec }: ClusterRecord): string => `${spec.name} ${createdAtMs}`;
+
+  function shared<Answer>(
+    call: Call<unknown>,
+    question: string,
+    make: (nodes: Nodes, watches: Watches) => Promise<Answer>,
+  ): Promise<Answer> {
+    const cluster = call.cluster(call.params.cluster);
+    const identity = identityOf(cluster);
+    if (!watched.has(identity)) {
+      const existing = new Set(store.all(CLUSTERS).map(identityOf));
+      for (const each of watched.keys()) if (!existing.has(each)) watched.delete(each);
+      watched.set(identity, new Watches());
+    }
+    return answers.get(`${identity} ${question}`, () => make(new Nodes(timers, cluster), watched.get(identity)!));
+  }
+
+  return [
+    operation({
+      route: 'GET /clusters/{cluster}/hot-keys',
+      role: 'operator',
+      run: (call) => shared(call, 'hot-keys', (nodes, { hotKeys }) => hotKeys.read(nodes, clock.monotonicMs())),
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/slow-commands',
+      role: 'operator',
+      run: (call) => shared(call, 'slow-commands', readSlowCommands),
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/slots',
+      role: 'viewer',
+      run: (call) => shared(call, 'slots', (nodes, { slots }) => slots.read(nodes, clock)),
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/slot-of',
+      role: 'viewer',
+      input: fields({
+        key: v.pipe(v.string(), v.maxLength(KEY_CHARACTERS_MAX, `must have at most ${KEY_CHARACTERS_MAX} characters`)),
+      }),
+      async run(call): Promise<SlotOfKey> {
+        const view = await shared(call, 'view', (nodes) => nodes.view());
+        const key = Buffer.from(call.input.key);
+        const slot = view.rules.slotOf(key, 0, key.length);
+        return { slot, group: view.ownerOf(slot)?.id ?? 0 };
+      },
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/migration',
+      role: 'viewer',
+      run: (call) =>
+        shared(call, 'migration', async (nodes, { progress }) => {
+          const facts = await readMoveFacts(nodes, movingTaskOf(store, taskOf(call.params.cluster)));
+          return facts && progress.describe(facts, clock.monotonicMs());
+        }),
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/failovers',
+      role: 'viewer',
+      run: (call) =>
+        shared(call, 'failovers', async (nodes) => {
+          const reports = await nodes.read<FailoverReportRow[]>('FAILOVER', 'REPORTS', FAILOVERS_MAX);
+          const ids = new Map(nodes.cluster.nodes.map((node) => [endpointOf(node), node.id]));
+          return reports.map((report) => failoverOf(report, ids));
+        }),
+    }),
+    operation({
+      route: 'GET /clusters/{cluster}/nodes/{node}/info',
+      role: 'operator',
+      run(call) {
+        const { nodes: all, password, secret } = call.cluster(call.params.cluster);
+        const node = all.find(({ id }) => id === call.params.node) ?? notFound('node', call.params.node);
+        if (node.kind !== 'server' && node.kind !== 'proxy')
+          throw new Problem('refused', 'only data nodes and proxies have INFO');
+        return shared(call, `info ${node.id}`, async (nodes) =>
+          infoFieldsOf(String(await nodes.ask(node, ['INFO', 'everything'], INFO_MS_MAX)), [password, secret]),
+        );
+      },
+    }),
+  ];
+}

@@ -1,0 +1,114 @@
+/**
+ * How the replies of several nodes become one answer, and what of them is shown.
+ */
+import { describe, expect, test } from 'vitest';
+import { mergeHotKeys, type HotRows } from '../../../src/admin/traffic/hot-keys';
+import { infoFieldsOf } from '../../../src/admin/traffic/info';
+import { SharedAnswers } from '../../../src/admin/traffic/shared-answers';
+import { shownText } from '../../../src/admin/traffic/shown-text';
+import { ratesOf } from '../../../src/admin/traffic/slots';
+import { nameAndKeyOf } from '../../../src/admin/traffic/slow-commands';
+import { encodeUtf8, realClock } from '../../../src/base';
+import { slotOf } from '../../../src/slots';
+import { viewOf } from '../../proxy/cluster';
+
+describe('hot keys', () => {
+  const view = viewOf([1, 2, 3]);
+  const row = (key: string, requests: number, more: Partial<HotRows[number]> = {}): HotRows[number] => ({
+    key,
+    database: 0,
+    requests,
+    bytes: 10 * requests,
+    writes: 0,
+    ...more,
+  });
+
+  test('are added up over the proxies, also with one of an older release', () => {
+    const newer = [row('a', 300, { 'all-requests': 700, cached: 1 }), row('a', 50, { database: 1 })];
+    const keys = mergeHotKeys([[newer, [row('b', 200), row('a', 100, { writes: 5 })]]], view);
+    const [slot, group] = [slotOf('a'), view.ownerOf(slotOf('a'))!.id];
+    expect(keys).toMatchObject([
+      { key: 'a', database: 0, slot, group, requests: 400, share: 0.4, bytes: 4000, writes: 5, isCached: true },
+      { key: 'b', requests: 200, share: 0.2, isCached: false },
+      { key: 'a', database: 1, requests: 50 },
+    ]);
+  });
+
+  test('are averaged over the rounds; only the last says what is cached', () => {
+    const keys = mergeHotKeys([[[row('a', 300, { cached: 1 })]], [[row('b', 100)]]], view);
+    expect(keys).toMatchObject([
+      { key: 'a', requests: 150, share: 0.75, isCached: false },
+      { key: 'b', requests: 50, share: 0.25 },
+    ]);
+  });
+
+  test('have no slot if they are cut, or without a view', () => {
+    expect(mergeHotKeys([[[row('k'.repeat(512), 1)]]], view)).toMatchObject([{ slot: null, group: null }]);
+    expect(mergeHotKeys([[[row('a', 1)]]], null)).toMatchObject([{ key: 'a', slot: null, group: null }]);
+  });
+});
+
+test.each([
+  ['user:1 <b>"', 'user:1 <b>"'],
+  [encodeUtf8('größe:名'), 'größe:名'],
+  ['\xff\x00a\\', '\\xff\\x00a\\\\'],
+  ['\x1b[2J\n\\x41', '\\x1b[2J\\x0a\\\\x41'],
+  [encodeUtf8('a\u202eb'), 'a\\xe2\\x80\\xaeb'],
+  ['k'.repeat(201), `${'k'.repeat(200)}…`],
+])('the key %j is shown as %j', (bytes, text) => {
+  expect(shownText(bytes)).toBe(text);
+});
+
+test('a key that was cut within a character is still text', () => {
+  expect(shownText(encodeUtf8('名前').slice(0, 5), true)).toBe('名…');
+});
+
+test.each([
+  [['set', 'k', 'value'], 'SET', 'k'],
+  [['AUTH', 'password'], 'AUTH', ''],
+  [['config', 'set', 'requirepass', 'password'], 'CONFIG SET', ''],
+  [['EVAL', 'return 1', '1', 'k', 'value'], 'EVAL', 'k'],
+  [['EVAL', 'return 1', '0', 'value'], 'EVAL', ''],
+  [['XREAD', 'COUNT', '1', 'STREAMS', 'k', '0'], 'XREAD', 'k'],
+  [['object', 'encoding', 'k'], 'OBJECT ENCODING', 'k'],
+  [['MSET', 'k', 'value', '... (70 more arguments)'], 'MSET', 'k'],
+  [['GET', 'long... (9 more bytes)'], 'GET', 'long…'],
+  [['PUBLISH', 'channel', 'value'], 'PUBLISH', ''],
+  [['newer', 'value'], 'NEWER', ''],
+  [['GET'], 'GET', ''],
+])('of the slow command %j only name and key are shown', (words, command, key) => {
+  expect(nameAndKeyOf(words)).toEqual({ command, key });
+});
+
+test('a rate of slots needs two samples of the same counters', () => {
+  const before = { atMs: 1000, processes: 2, requests: [10, 20] };
+  const after = { atMs: 3000, processes: 2, requests: [10, 120] };
+  expect(ratesOf(before, after)).toEqual([0, 50]);
+  expect(ratesOf(undefined, after)).toBeNull();
+  for (const change of [{ processes: 3 }, { requests: [9, 500] }, { atMs: 100_000 }])
+    expect(ratesOf(before, { ...after, ...change })).toBeNull();
+});
+
+test('INFO becomes fields, without those that have a secret', () => {
+  expect(infoFieldsOf('# One\r\na:1:2\r\nb:my-secret\r\n\r\n# Two\r\nc:\r\n', ['secret'])).toEqual([
+    { section: 'One', name: 'a', value: '1:2' },
+    { section: 'Two', name: 'c', value: '' },
+  ]);
+});
+
+test('an answer is shared while it is made and for a moment after, and so is a failure', async () => {
+  let [nowMs, count] = [0, 0];
+  const answers = new SharedAnswers({ ...realClock, monotonicMs: () => nowMs });
+  const ask = (question: string): Promise<number> => answers.get(question, async () => ++count);
+  const first = ask('a');
+  nowMs = 5000;
+  expect(await Promise.all([first, ask('a'), ask('b')])).toEqual([1, 1, 2]);
+  nowMs = 5500;
+  expect(await ask('a')).toBe(1);
+  nowMs = 6000;
+  expect(await ask('a')).toBe(3);
+  await expect(answers.get('c', () => Promise.reject(new Error('down')))).rejects.toThrow('down');
+  await expect(ask('c')).rejects.toThrow('down');
+  nowMs = 7000;
+  expect(await ask('c')).toBe(4);
+});
