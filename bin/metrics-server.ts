@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { AggregatorRegistry, collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
-import type { Log } from '../src/base';
+import { VERSION, type Log } from '../src/base';
 import { LatencyWindow, type MetricsSource, type Sample } from '../src/metrics';
 import { workerLink, type WorkerLink } from './workers/worker';
 
@@ -30,7 +30,14 @@ export async function serveMetrics(host: string, port: number, source: MetricsSo
   }
 
   function collect(): Registry {
-    const registry = Registry.merge([ofProcess, registryOf([...source.samples(), ...(window?.samples() ?? [])])]);
+    const samples: Sample[] = [
+      ...source.samples(),
+      ...(window?.samples() ?? []),
+      ['slotcache_build_info', 1, { version: VERSION }],
+      // The moment of these counters, so that a late scrape does not distort a rate.
+      ['slotcache_uptime_seconds', process.uptime()],
+    ];
+    const registry = Registry.merge([ofProcess, registryOf(samples)]);
     if (workerLink !== null) registry.setDefaultLabels({ worker: workerLink.number });
     return registry;
   }

@@ -20,6 +20,9 @@ import { Router } from './api/router';
 import { backupOperations } from './backups/operations';
 import { clusterOperations } from './clusters/operations';
 import { Drills } from './drills/drills';
+import { Health } from './health/health';
+import { History } from './history/history';
+import { historyOperations } from './history/operations';
 import { AgentService } from './hosts/agent-service';
 import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
@@ -42,7 +45,7 @@ const AGENT_BODY_BYTES_MAX = 32 * 2 ** 20;
 export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
   private readonly stopping = new AbortController();
   /** What `stop` must close, in the order of opening. */
-  private readonly opened: (() => void)[] = [];
+  private readonly opened: (() => Promise<void> | void)[] = [];
   private server: Server | null = null;
 
   constructor(
@@ -76,7 +79,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const closed = server && new Promise((resolve) => server.close(resolve));
     server?.closeAllConnections();
     await closed;
-    for (const close of this.opened.splice(0).reverse()) close();
+    for (const close of this.opened.splice(0).reverse()) await close();
   }
 
   private async open(): Promise<void> {
@@ -101,7 +104,11 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const isBusy = (cluster: string): boolean => taskOf(cluster) !== null;
     const drills = new Drills(platform, { taskOf });
     const drillOf = (cluster: string): string | null => drills.runningOn(cluster);
-    const monitor = new Monitor(platform, { samples: () => [...adminSamples(platform), ...drills.samples()], isBusy });
+    const history = new History(platform);
+    const health = new Health(platform, history);
+    const samples = () => [...adminSamples(platform), ...drills.samples(), ...health.samples()];
+    const monitor = new Monitor(platform, { samples, isBusy });
+    monitor.listen(health);
     const router = new Router(platform, accounts, audit, [
       ...loginOperations(platform, accounts),
       ...accountOperations(platform),
@@ -115,6 +122,8 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...backupOperations(platform),
       ...drills.operations(),
       ...monitor.operations(),
+      ...historyOperations(platform, history),
+      ...health.operations(),
     ]);
     const agentService = new AgentService(platform, audit);
     this.server = await serveHttp(platform, {
@@ -129,6 +138,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     deployer.start(isBusy);
     engine.start();
     drills.start();
+    this.opened.push(history.start());
     monitor.start();
   }
 }

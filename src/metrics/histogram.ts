@@ -6,6 +6,9 @@ const BUCKETS_PER_DOUBLING = 8;
 const DOUBLINGS_BELOW_MICROSECOND = 4;
 const BUCKETS = 36 * BUCKETS_PER_DOUBLING;
 
+/** Of the counts that proxies export for the history of cache-admin: each bucket is 19 % wide. */
+export const EXPORTED_BUCKETS_PER_DOUBLING = 4;
+
 export class Histogram {
   readonly counts = new Float64Array(BUCKETS);
 
@@ -28,6 +31,15 @@ export class Histogram {
     let missing = Math.max(1, Math.ceil(part * this.count));
     const bucket = this.counts.findIndex((count) => (missing -= count) <= 0);
     return bucket < 0 ? 0 : 2 ** (bucket / BUCKETS_PER_DOUBLING - DOUBLINGS_BELOW_MICROSECOND);
+  }
+
+  /** The upper bound in microseconds and the count of each exported bucket that is not empty. */
+  *exported(): Iterable<[microseconds: number, count: number]> {
+    const width = BUCKETS_PER_DOUBLING / EXPORTED_BUCKETS_PER_DOUBLING;
+    for (let last = 0; last - width < BUCKETS; last += width) {
+      const count = this.counts.subarray(Math.max(0, last - width + 1), last + 1).reduce((sum, each) => sum + each, 0);
+      if (count > 0) yield [2 ** (last / BUCKETS_PER_DOUBLING - DOUBLINGS_BELOW_MICROSECOND), count];
+    }
   }
 
   /** Adds the counts of another one, or subtracts them. */

@@ -3,7 +3,7 @@
  * use `infoText` for INFO.
  */
 export { ErrorCounts } from './error-counts';
-export { Histogram } from './histogram';
+export { EXPORTED_BUCKETS_PER_DOUBLING, Histogram } from './histogram';
 export { fixed, human, infoText, type Fields, type Section, type Sections } from './info';
 export {
   byteRateFields,

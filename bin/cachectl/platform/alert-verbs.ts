@@ -90,10 +90,8 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
       ['--reason <text>', 'why; required'],
     ],
     async run(dialogue, matchers, { for: duration = '1h', reason }) {
-      const match = /^(\d+)([smhd])$/.exec(String(duration));
-      if (match === null) throw new Failure(EXIT.usage, '--for needs a duration such as 30m, 2h or 7d');
+      const durationMs = durationMsOf('--for', String(duration));
       if (reason === undefined) throw new Failure(EXIT.usage, 'a silence needs a --reason');
-      const durationMs = Number(match[1]) * UNIT_MS[match[2]];
       const silence = await dialogue.request<Silence>('POST /silences', { matchers, durationMs, reason });
       dialogue.show(silence, `Silence ${silence.id} ends at ${new Date(silence.endsAtMs).toISOString()}.`);
     },
@@ -107,6 +105,12 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
     },
   },
 ];
+
+export function durationMsOf(option: string, text: string): number {
+  const match = /^(\d+)([smhd])$/.exec(text);
+  if (match === null) throw new Failure(EXIT.usage, `${option} needs a duration such as 30m, 2h or 7d`);
+  return Number(match[1]) * UNIT_MS[match[2]];
+}
 
 function rowOf({ id, labels, firedAtMs, acknowledged, summary }: Alert, more: Record<string, Plain>): Plain {
   return {

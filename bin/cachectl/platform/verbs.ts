@@ -5,6 +5,7 @@ import { ACCESS_VERBS } from './access-verbs';
 import { ALERT_VERBS } from './alert-verbs';
 import { CLUSTER_VERBS } from './cluster-verbs';
 import { DRILL_VERBS } from './drill-verbs';
+import { HEALTH_VERBS } from './health-verbs';
 import { HOST_VERBS } from './host-verbs';
 import { TASK_VERBS } from './task-verbs';
 import { TRAFFIC_VERBS } from './traffic-verbs';
@@ -13,6 +14,7 @@ import type { PlatformVerb } from './verb';
 export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...CLUSTER_VERBS,
   ...TRAFFIC_VERBS,
+  ...HEALTH_VERBS,
   ...HOST_VERBS,
   ...TASK_VERBS,
   ...DRILL_VERBS,

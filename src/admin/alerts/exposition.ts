@@ -5,7 +5,8 @@ import type { Labels } from './promql';
 import type { Reading } from './series';
 
 const LINE_CHARS_MAX = 2000;
-const READINGS_MAX = 10_000;
+/** A proxy has some hundreds for each worker. */
+const READINGS_MAX = 50_000;
 const SAMPLE = /^\w+(?:\{((?:\w+="(?:[^"\\]|\\.)*",?)*)\})? (\S+)(?: -?\d+)?$/s;
 const LABEL = /(\w+)="((?:[^"\\]|\\.)*)"/gs;
 

@@ -1,12 +1,12 @@
 /**
- * Monitor: scrapes all hosts in rounds, evaluates the rules, and delivers the alerts.
+ * Monitor: scrapes all hosts in rounds, evaluates the rules, and delivers the alerts. Listeners get each round too.
  */
 import type { Sample } from '../../metrics';
 import type { AnyOperation } from '../api/operation';
 import { CLUSTERS } from '../clusters/records';
 import type { Platform } from '../platform';
 import { pause } from '../waiting';
-import { AlertBook } from './alert-book';
+import { AlertBook, type AlertView } from './alert-book';
 import { Delivery } from './delivery';
 import { Evaluator } from './evaluator';
 import { alertOperations, exportOperations, silenceOperations } from './operations';
@@ -22,7 +22,24 @@ export interface OwnFacts {
   isBusy(cluster: string): boolean;
 }
 
+export interface Round {
+  /** Monotonic. */
+  readonly startMs: number;
+  /** Of all targets, and of the admin. */
+  readonly readings: readonly Reading[];
+  /** After the evaluation of these readings. */
+  readonly alerts: readonly AlertView[];
+}
+
+export interface RoundListener {
+  /** Whether it needs the samples of this name. */
+  wants(name: string): boolean;
+  /** The next round waits for it. */
+  onRound(round: Round): Promise<void>;
+}
+
 export class Monitor {
+  private readonly listeners: RoundListener[] = [];
   private readonly book: AlertBook;
   private readonly evaluator: Evaluator;
   private readonly delivery: Delivery;
@@ -35,6 +52,10 @@ export class Monitor {
     this.delivery = new Delivery(platform, (record) => this.book.mutedBy(record) !== '');
     const restored = this.book.firing().map(({ labels, value }) => ({ labels, value: value ?? NaN }));
     this.evaluator = new Evaluator(restored, platform.world.clock.monotonicMs());
+  }
+
+  listen(listener: RoundListener): void {
+    this.listeners.push(listener);
   }
 
   /** The rounds go on until the admin stops. */
@@ -80,17 +101,21 @@ export class Monitor {
 
   private async round(startMs: number): Promise<void> {
     const { stopping, world } = this.platform;
-    const { evaluator } = this;
+    const { evaluator, listeners } = this;
     // A task that ends during the scrape may still have caused what the scrape shows.
     const busyBefore = this.busyClusters();
-    const scraped = await scrape(this.platform, (name) => evaluator.series.wants(name));
+    const wants = (name: string): boolean => evaluator.series.wants(name) || listeners.some((each) => each.wants(name));
+    const scraped = await scrape(this.platform, wants);
     if (stopping.aborted) return;
     const failedBefore = new Set(evaluator.failures.keys());
-    const alerts = evaluator.step([...scraped, ...this.ownReadings()], startMs, world.clock.wallMs());
+    const readings = [...scraped, ...this.ownReadings()];
+    const alerts = evaluator.step(readings, startMs, world.clock.wallMs());
     for (const [rule, reason] of evaluator.failures)
       if (!failedBefore.has(rule)) world.log('warning', `The rule ${rule} fails: ${reason}`);
     this.book.update(alerts, new Set([...busyBefore, ...this.busyClusters()]));
-    await this.delivery.deliver();
+    const round = { startMs, readings, alerts: this.book.current() };
+    const report = (error: Error): void => world.log('warning', `A round cannot be recorded: ${error.message}`);
+    await Promise.all([this.delivery.deliver(), ...listeners.map((each) => each.onRound(round).catch(report))]);
   }
 
   private busyClusters(): string[] {

@@ -34,6 +34,11 @@ export const METRICS = [
 export type Metric = (typeof METRICS)[number];
 export type Figures = Readonly<Partial<Record<Metric, number>>>;
 
+/** These tell how bad the worst moment was, so their mean would hide what matters. */
+export function isPeakMetric(metric: Metric): boolean {
+  return metric.startsWith('tp') || metric === 'lagBytes' || metric === 'gcShare';
+}
+
 /** `name`: of a cluster or host; the id of a node; `<cluster>/<number>` for a group. */
 export interface Subject {
   readonly kind: 'cluster' | 'group' | 'node' | 'host';

@@ -108,6 +108,12 @@ function* durationSamples(byGroup: ReadonlyMap<number, readonly Durations[]>): I
     const sum = Durations.sumOf(Array.from(byGroup.values(), (byClass) => byClass[i]));
     yield* histogramSamples('command_duration_seconds', sum, { class: name });
   }
+  // Finer than the histogram above, and not cumulative. Without `admin`, which has the commands of the proxy itself.
+  const ofClients = [...byGroup.values()].flatMap((byClass) =>
+    byClass.filter((_, i) => COMMAND_CLASSES[i] !== 'admin'),
+  );
+  for (const [microseconds, count] of Durations.sumOf(ofClients).histogram.exported())
+    yield ['commands_by_duration_total', count, { seconds: Number((microseconds / 1e6).toPrecision(4)) }];
   for (const [group, byClass] of byGroup)
     yield* histogramSamples('backend_duration_seconds', Durations.sumOf(byClass), { group });
 }

@@ -93,7 +93,7 @@ describe('the text format', () => {
     expect(values).toEqual([Infinity, -Infinity, NaN, 1000]);
   });
 
-  test.each(['a', 'a x', 'a{b="c} 1', 'a{b} 1', `a{b="${'c'.repeat(2000)}"} 1`, 'a 1\n'.repeat(10_001)])(
+  test.each(['a', 'a x', 'a{b="c} 1', 'a{b} 1', `a{b="${'c'.repeat(2000)}"} 1`, 'a 1\n'.repeat(50_001)])(
     'is refused if it is malformed or too large (%#)',
     (text) => expect(read(text)).toBeNull(),
   );

@@ -1,0 +1,144 @@
+/**
+ * ClusterJudge: measures and scores one cluster in each round, and adds the results to the history.
+ */
+import type { AlertView } from '../alerts/alert-book';
+import type { Reading } from '../alerts/series';
+import type { ClusterRecord, NodeRecord } from '../clusters/records';
+import { ClusterMeter, type ClusterMeasurement } from '../history/cluster-meter';
+import type { History } from '../history/history';
+import type { HostMeasurement } from '../history/host-meter';
+import type { Figures } from '../history/metrics';
+import type { Scraped } from '../history/scraped';
+import type { Plan } from '../plans/plan';
+import type { Platform } from '../platform';
+import { PLANS } from '../tasks/engine';
+import type { Task } from '../tasks/machine';
+import { CAPS, type Cap } from './caps';
+import { NodeJudge } from './node-judge';
+import type { ClusterHealthDetail, NodeHealth, Score } from './records';
+import { clusterScoreOf, Riskiness, shown, UNKNOWN } from './scoring';
+import { Structure, type Changes } from './structure';
+
+const HOUR_MS = 3_600_000;
+
+export type ClusterJudgement = Omit<ClusterHealthDetail, 'exam'>;
+
+/** What a round has found about one cluster. */
+export interface Findings {
+  /** Of the round, on the monotonic clock and on the wall clock. */
+  readonly startMs: number;
+  readonly wallMs: number;
+  readonly hosts: ReadonlyMap<string, HostMeasurement>;
+  /** Those that ran during the round. */
+  readonly tasks: readonly Task[];
+  readonly alerts: readonly AlertView[];
+  readonly violations: readonly Reading[];
+  scrapedOf(this: void, node: string): Scraped;
+}
+
+export class ClusterJudge {
+  latest: ClusterJudgement | undefined;
+  /** The version of each node that answers; '' for a release that reports none. */
+  versions = new Map<string, string>();
+  private readonly meter = new ClusterMeter();
+  private readonly riskiness = new Riskiness();
+  private judges = new Map<string, NodeJudge>();
+
+  constructor(
+    private readonly platform: Pick<Platform, 'store' | 'agents'>,
+    private readonly history: History,
+    readonly createdAtMs: number,
+  ) {}
+
+  judge(cluster: ClusterRecord, findings: Findings): void {
+    const { scrapedOf, startMs, tasks, wallMs } = findings;
+    const { name } = cluster.spec;
+    const measured = this.meter.measure(cluster, scrapedOf, startMs);
+    const plans = tasks.map(({ id }) => this.platform.store.get(PLANS, id)!);
+    const isUnfinished = plans.some(({ kind }) => kind === 'create' || kind === 'delete');
+    const { score, scores } = isUnfinished
+      ? { score: UNKNOWN, scores: measured.nodes.map(() => UNKNOWN) }
+      : this.scoresOf(measured, new Structure(measured, changesOf(tasks, plans, wallMs)), findings);
+    this.riskiness.step(score.score, startMs, wallMs);
+
+    const nodes = measured.nodes.map(({ figures, node: { id, kind } }, i): NodeHealth => {
+      return { id, kind, ...shown(scores[i]), now: withScore(figures, scores[i]) };
+    });
+    const groups = measured.groups.map(({ figures, id }) => ({ id, now: figures }));
+    const now = withScore(measured.figures, score);
+    this.latest = { name, ...shown(score), riskySinceMs: this.riskiness.sinceMs, now, nodes, groups };
+    this.noteVersions(measured);
+
+    this.history.add({ kind: 'cluster', name }, cluster, now, startMs);
+    for (const group of groups)
+      this.history.add({ kind: 'group', name: `${name}/${group.id}` }, cluster, group.now, startMs);
+    for (const node of nodes) this.history.add({ kind: 'node', name: node.id }, cluster, node.now, startMs);
+  }
+
+  private scoresOf(
+    { groups, nodes }: ClusterMeasurement,
+    structure: Structure,
+    findings: Findings,
+  ): { score: Score; scores: Score[] } {
+    const { hosts, startMs, wallMs } = findings;
+    this.judges = new Map(nodes.map(({ node: { id } }) => [id, this.judges.get(id) ?? new NodeJudge()]));
+    const scores = nodes.map((each) => {
+      const { node } = each;
+      return this.judges.get(node.id)!.judge(each, {
+        nowMs: startMs,
+        wallMs,
+        host: hosts.get(node.host),
+        master: groups.find(({ id }) => id === node.group)?.master,
+        failedOverAtMs: structure.failedOverAtMs(node.group),
+        isChanging: structure.isAnyChanging([each]),
+        isInCrashloop: this.platform.agents.stateOf(node) === 'crashloop',
+        isReached: each.presence === 'silent' && structure.isReached(node),
+        peakRequests: () => this.peakRequestsOf(node, wallMs),
+      });
+    });
+    // Config servers and load balancers count only by the caps.
+    const counted = scores.filter((_, i) => ['server', 'proxy'].includes(nodes[i].node.kind));
+    const caps = [...structure.caps(), ...capsOf(findings)];
+    return { score: clusterScoreOf(counted, structure.redundancy(), caps), scores };
+  }
+
+  private peakRequestsOf({ id }: NodeRecord, wallMs: number): number {
+    const period = { fromMs: wallMs - 7 * 24 * HOUR_MS, toMs: wallMs - HOUR_MS, pointsMax: 1 };
+    return this.history.read([{ kind: 'node', name: id }], ['requests'], period, 'peak').lines[0].values[0] ?? 0;
+  }
+
+  /** Load balancers are left out, because an upgrade does not restart them. */
+  private noteVersions({ nodes }: ClusterMeasurement): void {
+    const answering = nodes.filter(({ node, presence }) => presence === 'up' && node.kind !== 'balancer');
+    this.versions = new Map(
+      answering.map(({ node, scraped }) => [node.id, scraped.label('slotcache_build_info', 'version') ?? '']),
+    );
+  }
+}
+
+export function withScore(figures: Figures, { score }: Score): Figures {
+  return score === null ? figures : { ...figures, score };
+}
+
+function changesOf(tasks: readonly Task[], plans: readonly Plan[], wallMs: number): Changes {
+  const passing = plans.flatMap(({ added, leaving }) => [...added.map(({ node }) => node.id), ...leaving]);
+  const restarting = plans.flatMap(({ steps }, i) =>
+    steps.flatMap((step, j) => {
+      const { endedAtMs, state } = tasks[i].steps[j];
+      const isRecent = state === 'running' || state === 'undoing' || endedAtMs >= wallMs;
+      return isRecent && 'node' in step ? [step.node] : [];
+    }),
+  );
+  return { passing: new Set(passing), changing: new Set([...passing, ...restarting]) };
+}
+
+function* capsOf({ alerts, tasks, violations }: Findings): Iterable<Cap> {
+  // A silence stops the messages, but does not make the cluster healthy.
+  for (const { labels, mutedBy, state, summary } of alerts) {
+    if (state === 'firing' && labels['severity'] === 'critical' && mutedBy !== 'running task')
+      yield CAPS.criticalAlert(summary.replace(/\.$/, ''));
+  }
+  // A task has old and new nodes side by side. A host that is cordoned or does not answer is no fault of the placement.
+  for (const { labels } of tasks.length > 0 ? [] : violations)
+    if (labels['rule'] !== 'host-state') yield CAPS.placement(`it breaks the rule ${labels['rule']}`);
+}

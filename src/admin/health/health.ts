@@ -1,0 +1,201 @@
+/**
+ * Health: listens to the rounds of the monitor, scores every host and cluster, and adds their figures to the history.
+ * It sends no request of its own. It pauses every few milliseconds, because the same event loop serves the agents.
+ */
+import type { Sample } from '../../metrics';
+import type { Round, RoundListener } from '../alerts/monitor';
+import { operation, type AnyOperation } from '../api/operation';
+import { CLUSTERS, type ClusterRecord } from '../clusters/records';
+import { ratioOf, rounded } from '../history/arithmetic';
+import type { History } from '../history/history';
+import { HostMeter, type HostMeasurement } from '../history/host-meter';
+import type { Figures } from '../history/metrics';
+import { groupBy, Scraped, WANTED_SAMPLES } from '../history/scraped';
+import { HOSTS } from '../hosts/records';
+import type { Platform } from '../platform';
+import { TASKS } from '../tasks/engine';
+import { CAPS } from './caps';
+import { ClusterJudge, withScore, type ClusterJudgement } from './cluster-judge';
+import { Examiner } from './exam';
+import { HOST_PARTS } from './parts';
+import { RecentMeans } from './recent';
+import type { ClusterHealthDetail, HealthOverview, HealthReader, HostHealth, Score } from './records';
+import { scoreOf, shown, UNKNOWN } from './scoring';
+
+const TURN_MS_MAX = 10;
+const OVERVIEW_LOSSES_MAX = 3;
+
+interface HostState {
+  readonly meter: HostMeter;
+  readonly means: RecentMeans;
+  readonly latest: HostHealth;
+}
+
+export class Health implements HealthReader, RoundListener {
+  private readonly clusters = new Map<string, ClusterJudge>();
+  private readonly hosts = new Map<string, HostState>();
+  private readonly examiner: Examiner;
+  private atMs = 0;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly history: History,
+  ) {
+    this.examiner = new Examiner(platform);
+  }
+
+  wants(name: string): boolean {
+    return WANTED_SAMPLES.has(name);
+  }
+
+  async onRound({ alerts, readings, startMs }: Round): Promise<void> {
+    const { store, world } = this.platform;
+    const wallMs = Math.round(world.clock.wallMs() - (world.clock.monotonicMs() - startMs));
+    let turnBeganMs = -Infinity;
+    const yieldIfDue = async (): Promise<void> => {
+      if (world.clock.monotonicMs() - turnBeganMs < TURN_MS_MAX) return;
+      await new Promise<void>((resolve) => world.timers.endOfTurn(resolve));
+      turnBeganMs = world.clock.monotonicMs();
+    };
+    // A failed task waits for an operator, so what it has left broken counts.
+    const tasks = store
+      .all(TASKS)
+      .filter(({ endedAtMs, state }) => state === 'running' || state === 'rolling-back' || endedAtMs >= wallMs);
+    await yieldIfDue();
+    const ofNodes = groupBy(readings, ({ labels }) => labels['pod']);
+    const ofAgents = groupBy(readings, ({ labels }) => (labels['component'] === 'agent' ? labels['host'] : undefined));
+    const violations = readings.filter(({ name }) => name === 'slotcache_admin_placement_violations');
+
+    const hosts = new Map<string, HostMeasurement>();
+    for (const { name } of store.all(HOSTS)) {
+      await yieldIfDue();
+      hosts.set(name, this.judgeHost(name, new Scraped(ofAgents.get(name)), startMs));
+    }
+    for (const cluster of store.all(CLUSTERS)) {
+      await yieldIfDue();
+      const { name } = cluster.spec;
+      const judge = this.judgeOf(cluster) ?? new ClusterJudge(this.platform, this.history, cluster.createdAtMs);
+      this.clusters.set(name, judge);
+      judge.judge(cluster, {
+        startMs,
+        wallMs,
+        hosts,
+        tasks: tasks.filter((task) => task.cluster === name),
+        alerts: alerts.filter(({ labels }) => labels['cluster'] === name),
+        violations: violations.filter(({ labels }) => labels['cluster'] === name),
+        scrapedOf: (node) => new Scraped(ofNodes.get(node)),
+      });
+    }
+    for (const name of this.hosts.keys()) if (!hosts.has(name)) this.hosts.delete(name);
+    for (const name of this.clusters.keys()) if (store.get(CLUSTERS, name) === undefined) this.clusters.delete(name);
+    this.history.endRound(startMs);
+    this.atMs = wallMs;
+  }
+
+  ofCluster(name: string): ClusterHealthDetail | undefined {
+    const cluster = this.platform.store.get(CLUSTERS, name);
+    return cluster && this.judgeOf(cluster)?.latest && this.detailOf(cluster);
+  }
+
+  *samples(): Iterable<Sample> {
+    for (const record of this.platform.store.all(CLUSTERS)) {
+      const { name: cluster, riskySinceMs, score } = this.latestOf(record);
+      if (score !== null) yield ['slotcache_admin_health_score', score, { cluster }];
+      yield ['slotcache_admin_health_risky', riskySinceMs !== 0, { cluster }];
+    }
+    for (const [host, { latest }] of this.hosts)
+      if (latest.score !== null) yield ['slotcache_admin_host_health_score', latest.score, { host }];
+  }
+
+  operations(): AnyOperation[] {
+    return [
+      operation({
+        route: 'GET /health',
+        role: 'viewer',
+        run: (call) => this.overview((business) => call.sees(business)),
+      }),
+      operation({
+        route: 'GET /clusters/{cluster}/health',
+        role: 'viewer',
+        run: (call) => this.detailOf(call.cluster(call.params.cluster)),
+      }),
+    ];
+  }
+
+  private overview(sees: (business: string) => boolean): HealthOverview {
+    const { settings, store } = this.platform;
+    const clusters = store
+      .all(CLUSTERS)
+      .filter(({ spec }) => sees(spec.business))
+      .map((cluster) => {
+        const { groups: _groups, nodes: _nodes, ...health } = this.latestOf(cluster);
+        return health;
+      });
+    const hosts = store
+      .all(HOSTS)
+      .filter(({ business }) => sees(business))
+      .map(({ name }) => this.hosts.get(name)?.latest ?? { name, ...UNKNOWN, now: {} });
+    return {
+      atMs: this.atMs,
+      intervalMs: settings['scrape-interval-ms'],
+      clusters: ranked(clusters),
+      hosts: ranked(hosts),
+    };
+  }
+
+  private detailOf(cluster: ClusterRecord): ClusterHealthDetail {
+    const latest = withRoundedFigures(this.latestOf(cluster));
+    return {
+      ...latest,
+      nodes: latest.nodes.map(withRoundedFigures),
+      groups: latest.groups.map(withRoundedFigures),
+      exam: this.examiner.examine(cluster, this.judgeOf(cluster)?.versions ?? new Map()),
+    };
+  }
+
+  private latestOf(cluster: ClusterRecord): ClusterJudgement {
+    const { name } = cluster.spec;
+    return this.judgeOf(cluster)?.latest ?? { name, ...UNKNOWN, riskySinceMs: 0, now: {}, nodes: [], groups: [] };
+  }
+
+  /** Not that of a deleted cluster with the same name. */
+  private judgeOf({ createdAtMs, spec }: ClusterRecord): ClusterJudge | undefined {
+    const judge = this.clusters.get(spec.name);
+    return judge?.createdAtMs === createdAtMs ? judge : undefined;
+  }
+
+  private judgeHost(name: string, scraped: Scraped, startMs: number): HostMeasurement {
+    const { meter, means } = this.hosts.get(name) ?? { meter: new HostMeter(), means: new RecentMeans() };
+    const measured = meter.measure(scraped, startMs);
+    const { figures, presence } = measured;
+    const values = {
+      cpu: figures.cpuShare,
+      memory: ratioOf(figures.usedBytes, figures.limitBytes),
+      disk: measured.diskShare,
+      network: measured.networkShare,
+      packetLoss: measured.resentShare,
+      load: measured.loadPerCore,
+    };
+    const caps = presence === 'silent' ? [CAPS.hostSilent(`the agent of ${name} does not answer`)] : [];
+    const score = scoreOf(name, HOST_PARTS, presence === 'up' ? means.step(values, startMs) : {}, caps);
+    const now = withScore(figures, score);
+    this.hosts.set(name, { meter, means, latest: { name, ...shown(score), now } });
+    this.history.add({ kind: 'host', name }, null, now, startMs);
+    return measured;
+  }
+}
+
+function ranked<Entry extends Score & { readonly now: Figures }>(entries: readonly Entry[]): Entry[] {
+  return entries
+    .map((entry) => ({ ...withRoundedFigures(entry), lost: entry.lost.slice(0, OVERVIEW_LOSSES_MAX) }))
+    .sort((a, b) => (a.score ?? 101) - (b.score ?? 101));
+}
+
+/** Whole numbers stay exact. */
+function withRoundedFigures<Entry extends { readonly now: Figures }>(entry: Entry): Entry {
+  const now = Object.entries(entry.now).map(([metric, value]) => [
+    metric,
+    Number.isInteger(value) ? value : rounded(value),
+  ]);
+  return { ...entry, now: Object.fromEntries(now) as Figures };
+}

@@ -1,0 +1,136 @@
+/**
+ * The structure of a cluster in one round: its masters, replicas, proxies and config servers, as redundancy and caps. Pure.
+ *
+ * Both the data nodes and the leader of the config servers tell the roles. The nodes know of a change first, and the
+ * leader also knows of nodes whose agent does not answer. A fault counts if either reports it.
+ */
+import type { NodeKind } from '../../agent';
+import { endpointOf, type NodeRecord } from '../clusters/records';
+import type { ClusterMeasurement, GroupMeasurement } from '../history/cluster-meter';
+import type { NodeMeasurement } from '../history/node-meter';
+import { Scraped } from '../history/scraped';
+import { CAPS, type Cap } from './caps';
+import { groupsText, type Redundancy } from './scoring';
+
+/** What a running task does to the nodes of its cluster, by their ids. */
+export interface Changes {
+  /** Being added or removed. */
+  readonly passing: ReadonlySet<string>;
+  /** Those, and the ones that are being restarted. */
+  readonly changing: ReadonlySet<string>;
+}
+
+export class Structure {
+  /** Empty if no leader answers. */
+  private readonly leader: Scraped;
+  /** Without those that a task is building or taking apart. */
+  private readonly groups: readonly GroupMeasurement[];
+
+  constructor(
+    private readonly measured: ClusterMeasurement,
+    private readonly changes: Changes,
+  ) {
+    const termOf = (scraped: Scraped): number => scraped.sum('slotcache_config_raft_term') ?? 0;
+    const leaders = this.ofKind('config').flatMap(({ scraped }) =>
+      scraped.sum('slotcache_config_is_leader') ? [scraped] : [],
+    );
+    this.leader = leaders.sort((a, b) => termOf(b) - termOf(a)).at(0) ?? new Scraped();
+    this.groups = measured.groups.filter(({ members }) => !members.every(({ node }) => changes.passing.has(node.id)));
+  }
+
+  /** Whether other nodes reach this one. */
+  isReached(node: NodeRecord): boolean {
+    if (node.kind === 'proxy')
+      return this.ofKind('balancer').some(({ scraped }) =>
+        scraped.sum('haproxy_server_status', { server: node.id, state: 'UP' }),
+      );
+    const states = this.leader.all('slotcache_config_node_state', { node: endpointOf(node) });
+    return states.some(({ labels }) => ['up', 'busy'].includes(labels['state']));
+  }
+
+  /** 0 for never. */
+  failedOverAtMs(group: number): number {
+    return 1000 * (this.leader.sum('slotcache_config_last_failover_timestamp_seconds', { group: String(group) }) ?? 0);
+  }
+
+  redundancy(): Redundancy {
+    const isSpread = (group: GroupMeasurement): boolean =>
+      this.hasReplica(group) && new Set(this.working(group).map(({ node }) => node.zone)).size > 1;
+    return {
+      groupCount: this.groups.length,
+      exposedGroups: this.groups.filter((group) => !isSpread(group)).map(({ id }) => id),
+      proxyHostCount: new Set(this.serving('proxy').map(({ node }) => node.host)).size,
+    };
+  }
+
+  *caps(): Iterable<Cap> {
+    const unassigned = this.leader.sum('slotcache_config_slots', { state: 'unassigned' }) ?? 0;
+    if (unassigned > 0) yield CAPS.slotsUnserved(`${unassigned} slots belong to no group`);
+    const masterless = this.groups.filter((group) => !this.hasMaster(group)).map(({ id }) => id);
+    if (masterless.length > 0) yield CAPS.noMaster(`${groupsText(masterless)} no master that answers`);
+    const alone = this.groups.filter((group) => this.hasMaster(group) && !this.hasReplica(group)).map(({ id }) => id);
+    if (alone.length > 0) yield CAPS.noReplica(`${groupsText(alone)} no replica that could take over`);
+    yield* this.entranceCaps();
+    const tolerance = this.leader.sum('slotcache_config_failure_tolerance');
+    if (
+      tolerance === undefined &&
+      this.ofKind('config').every(({ presence }) => presence === 'up' || presence === 'down')
+    )
+      yield CAPS.noTolerance('the config servers have no leader, so no group can fail over');
+    else if ((tolerance ?? 1) < 1) yield CAPS.noTolerance('if one more config server fails, no group can fail over');
+  }
+
+  private *entranceCaps(): Iterable<Cap> {
+    const balancers = this.ofKind('balancer');
+    if (this.serving('proxy').length === 0 && !this.isAnyChanging(this.ofKind('proxy')))
+      yield CAPS.noEntrance('no proxy answers');
+    else if (
+      balancers.length > 0 &&
+      balancers.every(({ presence }) => presence === 'down') &&
+      !this.isAnyChanging(balancers)
+    )
+      yield CAPS.noEntrance('no load balancer answers');
+    for (const { node, presence, scraped } of balancers.filter((each) => !this.isAnyChanging([each]))) {
+      const count = scraped.sum('haproxy_backend_active_servers') ?? Infinity;
+      if (presence === 'down') yield CAPS.fewBackends(`${node.id} does not answer`);
+      else if (count < 2)
+        yield CAPS.fewBackends(`${node.id} sends clients to ${count === 0 ? 'no' : 'only one'} proxy`);
+    }
+  }
+
+  private hasMaster({ id, master, members }: GroupMeasurement): boolean {
+    if (this.leader.sum('slotcache_config_group_masters', { group: String(id) }) === 0) return false;
+    // While a task hands over the role, each member may be scraped at a moment at which it is a replica.
+    return master !== undefined || this.isAnyChanging(members) || members.some((member) => this.mayRun(member));
+  }
+
+  private hasReplica(group: GroupMeasurement): boolean {
+    const inSync = this.leader.sum('slotcache_config_group_replicas_in_sync', { group: String(group.id) });
+    return inSync !== 0 && this.working(group).length > 1;
+  }
+
+  /** The master, and the replicas that have a link to it. */
+  private working({ master, members }: GroupMeasurement): NodeMeasurement[] {
+    return members.filter(
+      (member) =>
+        member.node === master?.node || member.scraped.sum('redis_master_link_up') === 1 || this.mayRun(member),
+    );
+  }
+
+  private serving(kind: NodeKind): NodeMeasurement[] {
+    return this.ofKind(kind).filter((each) => each.presence === 'up' || this.mayRun(each));
+  }
+
+  /** It has not been scraped, but there is no reason to think that it is down. */
+  private mayRun({ node, presence }: NodeMeasurement): boolean {
+    return presence === 'unseen' || (presence === 'silent' && this.isReached(node));
+  }
+
+  isAnyChanging(nodes: readonly NodeMeasurement[]): boolean {
+    return nodes.some(({ node }) => this.changes.changing.has(node.id));
+  }
+
+  private ofKind(kind: NodeKind): NodeMeasurement[] {
+    return this.measured.nodes.filter(({ node }) => node.kind === kind);
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * ClusterMeter: the figures of a cluster, its groups and its nodes in each round.
+ *
+ * Requests and latencies are those of the proxies. Keys and memory are those of one member of each group, so that
+ * replicas and a former master are not counted.
+ */
+import type { ClusterRecord } from '../clusters/records';
+import { maxOf, ratioOf, sumOf, type Measured } from './arithmetic';
+import type { Figures, Metric } from './metrics';
+import { figuresOf, lagOf, NodeMeter, type NodeMeasurement } from './node-meter';
+import { percentilesOf } from './percentiles';
+import { groupBy, type Scraped } from './scraped';
+
+export interface GroupMeasurement {
+  readonly id: number;
+  readonly members: readonly NodeMeasurement[];
+  /** A member that answers and says that it is the master. Of several, the one that has written most. */
+  readonly master: NodeMeasurement | undefined;
+  readonly figures: Figures;
+}
+
+export interface ClusterMeasurement {
+  readonly nodes: readonly NodeMeasurement[];
+  readonly groups: readonly GroupMeasurement[];
+  readonly figures: Figures;
+}
+
+type WithFigures = { readonly figures: Figures };
+
+export class ClusterMeter {
+  private meters = new Map<string, NodeMeter>();
+
+  /** @param startMs of the round; monotonic */
+  measure(cluster: ClusterRecord, scrapedOf: (node: string) => Scraped, startMs: number): ClusterMeasurement {
+    this.meters = new Map(cluster.nodes.map(({ id }) => [id, this.meters.get(id) ?? new NodeMeter()]));
+    const all = cluster.nodes.map((node) => this.meters.get(node.id)!.measure(node, scrapedOf(node.id), startMs));
+    const proxies = all.filter(({ node }) => node.kind === 'proxy');
+    const byGroup = groupBy(all, ({ node }) => (node.kind === 'server' ? node.group : undefined));
+    const groups = [...byGroup].sort(([a], [b]) => a - b).map(([id, members]) => groupOf(id, members, proxies));
+    const servers = groups.flatMap(({ members }) => members);
+    const nodes = [...servers, ...all.filter(({ node }) => node.kind !== 'server')];
+    // A sum over a part of the nodes would look like a drop.
+    const isComplete = all.every(({ presence }) => presence !== 'unseen');
+    return { nodes, groups, figures: isComplete ? clusterFiguresOf(groups, servers, proxies) : {} };
+  }
+}
+
+function groupOf(id: number, own: readonly NodeMeasurement[], proxies: readonly NodeMeasurement[]): GroupMeasurement {
+  const offsetOf = ({ scraped }: NodeMeasurement): number => scraped.sum('redis_master_repl_offset') ?? 0;
+  const answering = own.filter(({ presence }) => presence === 'up').sort((a, b) => offsetOf(b) - offsetOf(a));
+  const master = answering.find(({ scraped }) => scraped.label('redis_instance_info', 'role') === 'master');
+  const members = own.map((member) => {
+    const lagBytes = master && lagOf(member.node, master).bytes;
+    return lagBytes === undefined ? member : { ...member, figures: { ...member.figures, lagBytes } };
+  });
+  const sent = proxies.flatMap(({ groupRequests = [] }) => groupRequests.map((rates) => rates.get(id)));
+  const figures = figuresOf({
+    ...(master ?? answering.at(0))?.figures,
+    ...worstOf(members),
+    // A proxy has no counter for a group before its first command to it.
+    requests: sumOf(sent) ?? (total(proxies, 'requests') === undefined ? undefined : 0),
+    hitShare: hitShareOf(members),
+  });
+  return { id, members, master, figures };
+}
+
+function clusterFiguresOf(
+  groups: readonly GroupMeasurement[],
+  servers: readonly NodeMeasurement[],
+  proxies: readonly NodeMeasurement[],
+): Figures {
+  return figuresOf({
+    requests: total(proxies, 'requests'),
+    errors: total(proxies, 'errors'),
+    connections: total(proxies, 'connections'),
+    ...percentilesOf(proxies.flatMap(({ histograms = [] }) => histograms)),
+    evictions: total(groups, 'evictions'),
+    slowCommands: total(groups, 'slowCommands'),
+    usedBytes: total(groups, 'usedBytes'),
+    limitBytes: total(groups, 'limitBytes'),
+    keys: total(groups, 'keys'),
+    hitShare: hitShareOf(servers),
+    ...worstOf([...servers, ...proxies]),
+  });
+}
+
+function total(parts: readonly WithFigures[], metric: Metric): Measured {
+  return sumOf(parts.map(({ figures }) => figures[metric]));
+}
+
+function worstOf(nodes: readonly WithFigures[]): Record<'cpuShare' | 'gcShare' | 'lagBytes', Measured> {
+  const worst = (metric: Metric): Measured => maxOf(nodes.map(({ figures }) => figures[metric]));
+  return { cpuShare: worst('cpuShare'), gcShare: worst('gcShare'), lagBytes: worst('lagBytes') };
+}
+
+/** With the replicas, which may serve reads. */
+function hitShareOf(servers: readonly NodeMeasurement[]): Measured {
+  const measured = servers.filter(({ lookups }) => lookups !== undefined);
+  return ratioOf(sumOf(measured.map(({ hits }) => hits)), sumOf(measured.map(({ lookups }) => lookups)));
+}

@@ -1,0 +1,63 @@
+/**
+ * HostMeter: turns the scrapes of one agent into the figures of its host.
+ */
+import { less, maxOf, ratioOf, sumOf, type Measured } from './arithmetic';
+import type { Figures } from './metrics';
+import { figuresOf } from './node-meter';
+import { Rates } from './rates';
+import type { Presence, Scraped } from './scraped';
+
+/** With fewer segments per second, a single one that is sent again would count too much. */
+const SEGMENTS_MIN = 100;
+
+/** A simulated host has no network and no load. */
+export interface HostMeasurement {
+  readonly presence: Presence;
+  readonly figures: Figures;
+  readonly diskShare: Measured;
+  /** Of the speed of the busiest interface, in its busier direction. */
+  readonly networkShare: Measured;
+  /** Of the TCP segments. */
+  readonly resentShare: Measured;
+  readonly loadPerCore: Measured;
+}
+
+export class HostMeter {
+  private readonly rates = new Rates();
+
+  /** @param startMs of the round; monotonic */
+  measure(scraped: Scraped, startMs: number): HostMeasurement {
+    const { presence } = scraped;
+    const rates = presence === 'up' ? this.rates.advance(scraped, startMs) : new Rates();
+    const cpu = (mode: string): Measured => scraped.sum('node_cpu_seconds_total', { mode });
+    const allSeconds = rates.of('cpu', scraped.sum('node_cpu_seconds_total'));
+    const idleSeconds = rates.of('idle', sumOf([cpu('idle'), cpu('iowait')]));
+    const limitBytes = scraped.sum('node_memory_MemTotal_bytes');
+    const diskBytes = scraped.sum('node_filesystem_size_bytes');
+    const segments = rates.of('segments', scraped.sum('node_netstat_Tcp_OutSegs'));
+    const resent = rates.of('resent', scraped.sum('node_netstat_Tcp_RetransSegs'));
+    return {
+      presence,
+      figures: figuresOf({
+        cpuShare: ratioOf(less(allSeconds, idleSeconds), allSeconds),
+        usedBytes: less(limitBytes, scraped.sum('node_memory_MemAvailable_bytes')),
+        limitBytes,
+      }),
+      diskShare: ratioOf(less(diskBytes, scraped.sum('node_filesystem_avail_bytes')), diskBytes),
+      networkShare: networkShareOf(scraped, rates),
+      resentShare: ratioOf(resent, maxOf([segments, SEGMENTS_MIN])),
+      loadPerCore: ratioOf(scraped.sum('node_load5'), scraped.all('node_cpu_seconds_total', { mode: 'idle' }).length),
+    };
+  }
+}
+
+function networkShareOf(scraped: Scraped, rates: Rates): Measured {
+  const shares = scraped
+    .all('node_network_speed_bytes')
+    .flatMap(({ labels: { device }, value: speed }) =>
+      (['node_network_receive_bytes_total', 'node_network_transmit_bytes_total'] as const).map((name) =>
+        ratioOf(rates.of(`${name} ${device}`, scraped.sum(name, { device })), speed),
+      ),
+    );
+  return maxOf(shares);
+}
