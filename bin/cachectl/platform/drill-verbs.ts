@@ -5,6 +5,7 @@ import { pause } from '../caller';
 import { EXIT, Failure } from '../failure';
 import { textOf, type Plain } from '../present';
 import type { VerbOptions } from '../verb';
+import { FORMAT_OPTION, printRoute } from './export';
 import { route, type AdminDialogue, type PlatformVerb } from './verb';
 
 type Radius = { kind: string; targetMs: number; nodes: string[]; hosts: string[]; warnings: string[] };
@@ -37,7 +38,9 @@ export const DRILL_VERBS: PlatformVerb[] = [
     name: 'drills show',
     syntax: '<id>',
     description: 'shows the report of a drill',
-    run: (dialogue, [id]) => show(dialogue, route`GET /drills/${id}`),
+    options: [[FORMAT_OPTION[0], 'prints it as a document, instead of all its fields']],
+    run: (dialogue, [id], options) =>
+      (options.format === undefined ? show : printRoute)(dialogue, route`GET /drills/${id}`, options),
   },
   {
     name: 'drills abort',

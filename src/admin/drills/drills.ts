@@ -5,11 +5,13 @@
 import * as v from 'valibot';
 import type { Sample } from '../../metrics';
 import { GROUP_ID_MAX } from '../../slots';
+import { exported, FORMAT } from '../api/answers';
 import { fields, NAME, wholeNumber } from '../api/inputs';
 import { operation, type AnyOperation, type Call } from '../api/operation';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
+import { drillDocument } from './document';
 import { idsOf, KIND_NAMES, KINDS, planDrill } from './kinds';
 import { DRILLS, type BlastRadius, type DrillRecord, type DrillSummary } from './records';
 import { DrillRun, endFaults, type Outcome } from './run';
@@ -72,7 +74,15 @@ export class Drills {
         run: (call) => this.begin(call),
       }),
       operation({ route: 'GET /drills', role: 'viewer', run: (call) => rowsOf(call, this.records.reverse()) }),
-      operation({ route: 'GET /drills/{id}', role: 'viewer', run: (call) => this.find(call) }),
+      operation({
+        route: 'GET /drills/{id}',
+        role: 'viewer',
+        input: v.object({ format: FORMAT }),
+        run: (call) => {
+          const record = this.find(call);
+          return exported(call.input.format, `drill-${record.id}`, record, drillDocument);
+        },
+      }),
       operation({ route: 'POST /drills/{id}/abort', role: 'operator', run: (call) => this.abort(this.find(call)) }),
       operation({
         route: 'GET /drill-scores',

@@ -1,0 +1,77 @@
+/**
+ * The checks for waste. Each returns what it has found, null if all is well, or `unchecked` if the history is too short.
+ */
+import { bytesText, countText } from '../../documents';
+import { chargeOf } from '../clusters/node-spec';
+import type { ClusterRecord, ClusterSpec } from '../clusters/records';
+import type { Waste } from './records';
+import { known, last, mean, peak, percentile, sum, type Values } from './statistics';
+import type { Usage } from './usage';
+
+type Outcome = Omit<Waste, 'kind'> | null | 'unchecked';
+
+export const IDLE_DAYS = 7;
+export const OVERSIZED_DAYS = 14;
+const IDLE_BELOW = { requests: 1, connections: 2 };
+const OVERSIZED_BELOW = 0.4;
+const SUGGESTED_FILL = 0.7;
+const MIB = 2 ** 20;
+const SUGGESTED_BYTES_MIN = 64 * MIB;
+const DEVIATION_MAX = 0.2;
+/** Smaller differences between groups are noise, however large their share of the mean is. */
+const NOISE = { shareOfMaxmemory: 0.02, requests: 100 };
+
+/** The memory that all nodes reserve. */
+export function chargedBytesOf({ nodes }: ClusterRecord, spec: ClusterSpec): number {
+  return sum(nodes, ({ kind }) => chargeOf(spec, kind));
+}
+
+/** @param usage of IDLE_DAYS */
+export function checkIdle(cluster: ClusterRecord, usage: Usage): Outcome {
+  const [requests, connections] = [usage.ofCluster('requests', 'peak'), usage.ofCluster('connections', 'peak')];
+  if ((peak(requests.values) ?? 0) >= IDLE_BELOW.requests) return null;
+  if ((peak(connections.values) ?? 0) >= IDLE_BELOW.connections) return null;
+  if (!usage.isCoveredBy(requests) || !usage.isCoveredBy(connections)) return 'unchecked';
+  return {
+    detail: `Below ${IDLE_BELOW.requests} request a second and ${IDLE_BELOW.connections} connections for ${IDLE_DAYS} days`,
+    advice: 'Delete it if its owner no longer needs it',
+    suggestedMaxmemory: null,
+    savedBytes: chargedBytesOf(cluster, cluster.spec),
+  };
+}
+
+/** @param usage of OVERSIZED_DAYS */
+export function checkOversized(cluster: ClusterRecord, usage: Usage): Outcome {
+  const { spec } = cluster;
+  const fullest = usage.ofFullestGroup();
+  // The percentile ignores data that were loaded in the last hours.
+  const usedBytes = Math.max(percentile(fullest.values, 99) ?? 0, last(fullest.values) ?? 0);
+  const maxmemory = Math.max(Math.ceil(usedBytes / SUGGESTED_FILL / MIB) * MIB, SUGGESTED_BYTES_MIN);
+  if (usedBytes >= OVERSIZED_BELOW * spec.maxmemory || maxmemory >= spec.maxmemory) return null;
+  if (!usage.isCoveredBy(fullest)) return 'unchecked';
+  return {
+    detail: `The fullest group has used ${bytesText(usedBytes)} of ${bytesText(spec.maxmemory)} in ${OVERSIZED_DAYS} days`,
+    advice: `Set maxmemory to ${maxmemory / MIB}mb`,
+    suggestedMaxmemory: maxmemory,
+    savedBytes: chargedBytesOf(cluster, spec) - chargedBytesOf(cluster, { ...spec, maxmemory }),
+  };
+}
+
+/** Compares the last memory of the groups, and then their mean requests. */
+export function checkUnbalanced({ spec }: ClusterRecord, usage: Usage): Outcome {
+  const outlierOf = (values: Values, noise: number, textOf: (value: number) => string): string | null => {
+    const middle = mean(values) ?? 0;
+    const distances = values.map((value) => Math.abs((value ?? middle) - middle));
+    const at = distances.indexOf(Math.max(...distances));
+    if (at < 0 || distances[at] <= Math.max(DEVIATION_MAX * middle, noise)) return null;
+    return `Group ${usage.groups[at]} has ${textOf(values[at]!)}; the mean is ${textOf(middle)}`;
+  };
+  const bytes = usage.ofGroups('usedBytes', 'mean').map(({ values }) => last(values));
+  if (known(bytes).length < bytes.length) return 'unchecked';
+  const requests = usage.ofGroups('requests', 'mean').map(({ values }) => mean(values));
+  const detail =
+    outlierOf(bytes, NOISE.shareOfMaxmemory * spec.maxmemory, bytesText) ??
+    outlierOf(requests, NOISE.requests, (count) => `${countText(count)} requests/s`);
+  const advice = 'Look for big or hot keys, or move slots';
+  return detail === null ? null : { detail, advice, suggestedMaxmemory: null, savedBytes: 0 };
+}
