@@ -2,7 +2,7 @@
  * CSV (RFC 4180) that is safe to open in a spreadsheet. Numbers are exact, and their unit is in the heading.
  */
 import type { Cell, Column, Document } from './document';
-import { timeText } from './time-text';
+import { isTime, timeText } from './time-text';
 import { printable, type Unit } from './units';
 
 /** Without it, Excel reads UTF-8 as a local code page. */
@@ -34,14 +34,16 @@ function headingOf({ title, unit }: Column): string {
 }
 
 function valueOf(cell: Cell, unit: Unit): Cell {
-  return unit === 'time' && typeof cell === 'number' ? timeText(cell) : cell;
+  return unit === 'time' && isTime(cell) ? timeText(cell) : cell;
 }
 
 function textOf(lines: readonly (readonly Cell[])[]): string {
   return BYTE_ORDER_MARK + lines.map((line) => `${line.map(fieldOf).join()}\r\n`).join('');
 }
 
-function fieldOf(cell: Cell): string {
-  if (typeof cell !== 'string') return Number.isFinite(cell) ? String(cell) : '';
-  return `"${printable(cell).replace(FORMULA_START, "$1'").replaceAll('"', '""')}"`;
+function fieldOf(cell: Cell, column: number): string {
+  if (typeof cell !== 'string' && !Number.isFinite(cell)) return '';
+  // With another separator, a minus at the start of a line would make the whole line a formula.
+  if (typeof cell === 'number' && (cell >= 0 || column > 0)) return String(cell);
+  return `"${printable(String(cell)).replace(FORMULA_START, "$1'").replaceAll('"', '""')}"`;
 }

@@ -14,7 +14,8 @@ h1 { font-size: 18px } h2 { font-size: 14px; margin: 28px 0 4px } p { margin: 0 
 dl { display: grid; grid-template-columns: max-content 1fr; gap: 2px 16px } dd { margin: 0 }
 div { overflow-x: auto } table { border-collapse: collapse; min-width: 50% }
 th, td { padding: 3px 16px 3px 0; border-bottom: 1px solid var(--hair); text-align: left; font-weight: 400 }
-.number { text-align: right; white-space: nowrap } .code { font-family: ui-monospace, monospace; overflow-wrap: anywhere }
+.number { text-align: right; white-space: nowrap }
+.code { font-family: ui-monospace, monospace; white-space: pre-wrap; overflow-wrap: anywhere }
 i { display: inline-block; width: 80px; height: 8px; margin-left: 8px; print-color-adjust: exact;
   background: linear-gradient(90deg, var(--muted) var(--share), var(--hair) 0) }`;
 
@@ -42,16 +43,21 @@ function sectionOf({ columns, empty = 'None.', note, rows, title }: Section): st
   const head = `<h2>${escape(title)}</h2>`;
   if (rows.length === 0) return `${head}<p>${escape(empty)}</p>`;
   const headings = columns.map((column) => `<th class="${classOf(column)}">${escape(column.title)}</th>`);
-  const largest = columns.map((_, i) => rows.reduce((most, row) => Math.max(most, Number(row[i]) || 0), 0));
+  const largest = columns.map((_, i) => rows.reduce((most, row) => Math.max(most, lengthOf(row[i])), 0));
   const lines = rows.map((row) => `<tr>${row.map((cell, i) => cellOf(cell, columns[i], largest[i])).join('')}</tr>`);
   const table = `<table>\n<tr>${headings.join('')}</tr>\n${lines.join('\n')}\n</table>`;
   return `${head}${note === undefined ? '' : `<p>${escape(note)}</p>`}<div tabindex="0">${table}</div>`;
 }
 
 function cellOf(cell: Cell, column: Column, largest: number): string {
-  const percent = typeof cell === 'number' && cell > 0 ? Math.round((100 * cell) / largest) : 0;
+  const percent = largest > 0 ? Math.round(100 * (lengthOf(cell) / largest)) : 0;
   const bar = column.hasBar === true ? `<i style="--share: ${percent}%"></i>` : '';
   return `<td class="${classOf(column)}">${escape(cellText(cell, column.unit))}${bar}</td>`;
+}
+
+/** Of the bar of a cell. */
+function lengthOf(cell: Cell): number {
+  return typeof cell === 'number' && cell > 0 && cell < Infinity ? cell : 0;
 }
 
 function classOf({ unit }: Column): string {

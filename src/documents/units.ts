@@ -1,7 +1,7 @@
 /**
  * Numbers for people: three significant digits, SI prefixes for counts, binary prefixes for bytes.
  */
-import { timeText } from './time-text';
+import { isTime, timeText } from './time-text';
 
 /** `code`: a key, a command or an address. `share`: 1 is 100 %. `time`: milliseconds since 1970. */
 export type Unit = 'text' | 'code' | 'count' | 'bytes' | 'share' | 'ms' | 'time';
@@ -13,7 +13,7 @@ export function cellText(value: string | number | null | undefined, unit: Unit):
   if (unit === 'bytes') return bytesText(value);
   if (unit === 'share') return percentText(value);
   if (unit === 'ms') return durationText(value);
-  return unit === 'time' ? `${timeText(value).slice(0, 19).replace('T', ' ')} UTC` : String(value);
+  return unit === 'time' && isTime(value) ? `${timeText(value).slice(0, 19).replace('T', ' ')} UTC` : String(value);
 }
 
 export function countText(count: number): string {
@@ -40,9 +40,9 @@ export function durationText(ms: number): string {
   return size < 48 * 3_600_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} days`;
 }
 
-/** Shows control characters as escapes, and also those that reverse the direction of the text after them. */
+/** Shows control characters as escapes, and also line separators and those that reverse the direction of the text after them. */
 export function printable(text: string): string {
-  return text.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, (char) => {
+  return text.replace(/[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu, (char) => {
     const hex = char.charCodeAt(0).toString(16);
     return hex.length > 2 ? `\\u${hex}` : `\\x${hex.padStart(2, '0')}`;
   });

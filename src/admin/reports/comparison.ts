@@ -18,7 +18,7 @@ const FIGURES = [
 type Presence = 'both' | 'newer' | 'older';
 type Changes = Readonly<Record<(typeof FIGURES)[number][0], number | null>>;
 
-export interface Comparison {
+export interface ReportComparison {
   readonly newer: ReportRecord;
   readonly older: ReportRecord;
   /** Each figure is the newer less the older; null unless both reports have it. */
@@ -27,7 +27,7 @@ export interface Comparison {
   readonly findings: readonly { cluster: string; title: string; detail: string; isIn: Presence }[];
 }
 
-export function comparisonOf(newer: Report, older: Report): Comparison {
+export function comparisonOf(newer: Report, older: Report): ReportComparison {
   const names = [...new Set([...newer.clusters, ...older.clusters].map(({ name }) => name))].sort();
   const pairs = names.map((name) => {
     const [now, before] = [newer, older].map(({ clusters }) => clusters.find((each) => each.name === name));
@@ -56,7 +56,7 @@ function findingsOf(cluster: ClusterReport | undefined): { title: string; detail
   return [...cluster.findings, ...cluster.waste.map(({ detail, kind }) => ({ title: `It is not ${kind}`, detail }))];
 }
 
-export function comparisonDocument({ clusters, findings, newer, older }: Comparison): Document {
+export function comparisonDocument({ clusters, findings, newer, older }: ReportComparison): Document {
   const sides = Object.entries({ older, newer }).map(([side, record]) => ({ side, ...record, ...record.headline }));
   const isIn: ColumnOf<{ isIn: Presence }> = ['In report', 'text', ({ isIn }) => (isIn === 'both' ? isIn : `${isIn} only`)];
   return {
