@@ -12,7 +12,8 @@ export type { AlertView } from './alerts/alert-book';
 export type { Silence } from './alerts/records';
 export type { Backup } from './backups/records';
 export type { BlastRadius, DrillRecord, DrillReport, DrillSummary, FailoverSummary } from './drills/records';
-export type { ReportRecord, ReportScope } from './reports/records';
+export type { ReportComparison } from './reports/comparison';
+export type { ClusterReport, Report, ReportRecord, ReportScope } from './reports/records';
 export type {
   Failover,
   FailoverCandidate,

@@ -1,7 +1,7 @@
 /**
  * The settings of cache-admin.
  */
-import { daemonSettings, integer, Settings, text, type Setting } from '../base';
+import { daemonSettings, integer, Refusal, Settings, single, text, yesNo, type Setting } from '../base';
 
 const { daemonize, logfile, loglevel, pidfile } = daemonSettings();
 
@@ -10,6 +10,14 @@ function receiver(does: string): Setting<string> {
   const check = (url: string): string | null =>
     url === '' || isUrl(url) ? null : 'argument must be an http or https URL without user and password';
   return text('', { immutable: true, sensitive: true, check, does });
+}
+
+function price(does: string): Setting<number> {
+  const parse = (given: string): number | Refusal =>
+    /^\d{1,9}(\.\d{1,6})?$/.test(given)
+      ? Number(given)
+      : new Refusal('argument must be a number such as 0.015, with at most 6 decimals');
+  return single(0, { immutable: true, does }, parse, String);
 }
 
 const table = {
@@ -32,6 +40,9 @@ const table = {
   }),
   alertmanager: receiver('URL of an Alertmanager that gets the alerts.'),
   'alert-webhook': receiver('URL to which alerts are posted, in the webhook format of Alertmanager.'),
+  'report-schedule': yesNo(true, { immutable: true, does: 'Make daily and weekly resource reports.' }),
+  'report-webhook': receiver('URL to which those reports are posted, as JSON.'),
+  'report-price': price('Price of one GiB of reserved memory for one hour; 0 for none.'),
   daemonize,
   pidfile,
   loglevel,

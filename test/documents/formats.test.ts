@@ -6,7 +6,15 @@ import { expect, test } from 'vitest';
 import { documentText } from '../../bin/cachectl/platform/export';
 import { csvOf, csvOfTable, htmlOf, printable, tableOf, type Document, type Unit } from '../../src/documents';
 
-const PIECES = ['<script>', '</title>', '<!--', '&lt;', '\r\n', '\x1b[2J', ...`<>&"'=+-@＝;,\t \0\x9b\u00a0\u2028\ufeffa1`.split('')];
+const PIECES = [
+  '<script>',
+  '</title>',
+  '<!--',
+  '&lt;',
+  '\r\n',
+  '\x1b[2J',
+  ...`<>&"'=+-@＝;,\t \0\x9b\u00a0\u2028\ufeffa1`.split(''),
+];
 const TEXT = fc.oneof(fc.string({ unit: fc.constantFrom(...PIECES) }), fc.string({ unit: 'binary' }));
 const CELL = fc.oneof(TEXT, fc.double(), fc.constant(null));
 const UNIT = fc.constantFrom<Unit>('text', 'code', 'count', 'bytes', 'share', 'ms', 'time');
@@ -27,7 +35,11 @@ const DOCUMENT: fc.Arbitrary<Document> = fc.record({
 /** The text in every place that takes one. */
 function filledWith(text: string): Document {
   const table = { title: text, note: text, empty: text, ...tableOf([text], [[text, 'code', (cell) => cell]]) };
-  return { title: text, facts: [{ title: text, value: text, unit: 'text' }], sections: [table, { ...table, rows: [] }] };
+  return {
+    title: text,
+    facts: [{ title: text, value: text, unit: 'text' }],
+    sections: [table, { ...table, rows: [] }],
+  };
 }
 
 /** Splits as a spreadsheet does: a quote counts only at the start of a cell. */
@@ -64,7 +76,10 @@ test.each([',', ';', '\t'])('no cell of CSV that is split at %j starts a formula
   fc.assert(
     fc.property(DOCUMENT, (document) => {
       const csv = csvOf(document);
-      const cells = [...cellsOf(csv, separator), ...csv.split(new RegExp(`[${separator === ',' ? '' : separator}\\n]`))];
+      const cells = [
+        ...cellsOf(csv, separator),
+        ...csv.split(new RegExp(`[${separator === ',' ? '' : separator}\\n]`)),
+      ];
       expect(cells.filter((cell) => /^[\s"]*[=+\-@＝]/.test(cell) && Number.isNaN(Number(cell)))).toEqual([]);
     }),
     { numRuns: 300 },

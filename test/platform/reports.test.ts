@@ -58,6 +58,8 @@ test('a drill is exported', async () => {
   expect(JSON.parse(await testbed.cachectl(`--json drills show ${drill.id}`))).toEqual(drill);
   expect(await testbed.cachectl(`drills show ${drill.id}`)).toMatch(/^id +\w+\n/);
   expect(await testbed.cachectl(`drills show ${drill.id} --format html`)).toContain('<h2>Failover of group 1</h2>');
-  expect(await testbed.cachectl(`drills show ${drill.id} --format csv`)).toContain(`"Recovery time (ms)",${drill.report!.recoveryMs}\r\n`);
+  expect(await testbed.cachectl(`drills show ${drill.id} --format csv`)).toContain(
+    `"Recovery time (ms)",${drill.report!.recoveryMs}\r\n`,
+  );
   expect((await create('shop')).clusters[0].failovers).toBe(1);
 });

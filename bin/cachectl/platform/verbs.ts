@@ -7,6 +7,7 @@ import { CLUSTER_VERBS } from './cluster-verbs';
 import { DRILL_VERBS } from './drill-verbs';
 import { HEALTH_VERBS } from './health-verbs';
 import { HOST_VERBS } from './host-verbs';
+import { REPORT_VERBS } from './report-verbs';
 import { TASK_VERBS } from './task-verbs';
 import { TRAFFIC_VERBS } from './traffic-verbs';
 import type { PlatformVerb } from './verb';
@@ -19,6 +20,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...TASK_VERBS,
   ...DRILL_VERBS,
   ...ALERT_VERBS,
+  ...REPORT_VERBS,
   ...ACCESS_VERBS,
 ];
 
@@ -30,6 +32,7 @@ export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   alerts: 'platform: alerts and their rules',
   silences: 'platform: times in which alerts are not sent',
   drills: 'platform: rehearsals of failures',
+  reports: 'platform: capacity, usage, waste and cost',
   accounts: 'platform: users of cache-admin',
   tokens: 'platform: their tokens',
   audit: 'platform: the log of their requests',

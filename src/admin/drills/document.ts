@@ -36,7 +36,10 @@ function effectsOf(report: DrillReport): Section[] {
     [report.hasTakenEffect ? 'The fault began' : 'The fault was ordered, but no effect was seen', 0],
     ...(report.newLeaderAfterMs === null ? [] : [['A new config server led', report.newLeaderAfterMs] as const]),
     [`The fault ended, ${report.hasRecovered ? 'after' : 'before'} service was back`, report.faultEndedAfterMs],
-    [report.wholeAfterMs === null ? 'The cluster did not recover fully' : 'All nodes worked again', report.wholeAfterMs],
+    [
+      report.wholeAfterMs === null ? 'The cluster did not recover fully' : 'All nodes worked again',
+      report.wholeAfterMs,
+    ],
   ];
   return [
     {
@@ -67,12 +70,18 @@ function effectsOf(report: DrillReport): Section[] {
 }
 
 function failoversOf({ failovers }: DrillReport): Section[] {
-  return failovers.toReversed().map(({ detectedAfterMs, formerMaster, group, newMaster, outcome, phases }) => ({
+  return [...failovers].reverse().map(({ detectedAfterMs, formerMaster, group, newMaster, outcome, phases }) => ({
     title: `Failover of group ${group}`,
-    note: outcome === 'promoted' ? `${newMaster} replaced ${formerMaster}.` : `It was abandoned; the master was ${formerMaster}.`,
-    ...tableOf([{ phase: 'Noticing the failure', ms: detectedAfterMs }, ...phases], [
-      ['Phase', 'text', ({ phase }) => (Object.hasOwn(PHASES, phase) ? `${PHASES[phase]} (${phase})` : phase)],
-      ['Took', 'ms', ({ ms }) => ms, 'bar'],
-    ]),
+    note:
+      outcome === 'promoted'
+        ? `${newMaster} replaced ${formerMaster}.`
+        : `It was abandoned; the master was ${formerMaster}.`,
+    ...tableOf(
+      [{ phase: 'Noticing the failure', ms: detectedAfterMs }, ...phases],
+      [
+        ['Phase', 'text', ({ phase }) => (Object.hasOwn(PHASES, phase) ? `${PHASES[phase]} (${phase})` : phase)],
+        ['Took', 'ms', ({ ms }) => ms, 'bar'],
+      ],
+    ),
   }));
 }

@@ -65,7 +65,10 @@ export interface DrillRecord extends BlastRadius {
 }
 
 /** A drill in a list. */
-export interface DrillSummary extends Pick<DrillRecord, 'id' | 'cluster' | 'kind' | 'verdict' | 'targetMs' | 'startedAtMs'> {
+export interface DrillSummary extends Pick<
+  DrillRecord,
+  'id' | 'cluster' | 'kind' | 'verdict' | 'targetMs' | 'startedAtMs'
+> {
   readonly recoveryMs: number | null;
 }
 

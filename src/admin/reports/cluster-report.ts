@@ -72,7 +72,7 @@ function figuresOf(usage: Usage, maxmemory: number) {
   const requests = usage.ofCluster('requests', 'mean');
   const measuredMs = usage.measuredMs(requests);
   const slowPerMinute = mean(usage.ofCluster('slowCommands', 'mean').values);
-  const fill = usage.ofFullestGroup().values.map((bytes) => bytes && bytes / maxmemory);
+  const fill = [50, 99, 100].map(usage.fullestGroup().bytesAt).map((bytes) => bytes && bytes / maxmemory);
   // A quiet hour must count less than a busy one.
   const hits = usage.ofCluster('hitShare', 'mean').values;
   const weights = hits.map((share, i) => (share === null ? 0 : (requests.values[i] ?? 0)));
@@ -87,16 +87,14 @@ function figuresOf(usage: Usage, maxmemory: number) {
     slowCommands: slowPerMinute && Math.round((slowPerMinute * measuredMs) / 60_000),
     keys: last(usage.ofCluster('keys', 'mean').values),
     usedBytes: last(usage.ofCluster('usedBytes', 'mean').values),
-    fill: { p50: percentile(fill, 50), p99: percentile(fill, 99), peak: peak(fill) },
+    fill: { p50: fill[0], p99: fill[1], peak: fill[2] },
   };
 }
 
 function forecastOf(usage: Usage, maxmemory: number): Pick<ClusterReport, 'growthBytesPerDay' | 'daysUntilFull'> {
-  const [whole, fullest] = [usage.ofCluster('usedBytes', 'mean'), usage.ofFullestGroup()];
-  const leftBytes = FULL_SHARE * maxmemory - (last(fullest.values) ?? 0);
-  const slope = slopePerDay(fullest.values, fullest.stepMs) ?? 0;
-  return {
-    growthBytesPerDay: slopePerDay(whole.values, whole.stepMs),
-    daysUntilFull: leftBytes <= 0 ? 0 : slope > 0 ? leftBytes / slope : null,
-  };
+  const { lastBytes, share, whole } = usage.fullestGroup();
+  const growthBytesPerDay = slopePerDay(whole.values, whole.stepMs);
+  const leftBytes = FULL_SHARE * maxmemory - (lastBytes ?? 0);
+  const slope = share * (growthBytesPerDay ?? 0);
+  return { growthBytesPerDay, daysUntilFull: leftBytes <= 0 ? 0 : slope > 0 ? leftBytes / slope : null };
 }

@@ -37,7 +37,10 @@ export function comparisonOf(newer: Report, older: Report): ReportComparison {
     newer: recordOf(newer),
     older: recordOf(older),
     clusters: pairs.map(({ before, name, now }) => {
-      const changes = FIGURES.map(([key]) => [key, now?.[key] == null || before?.[key] == null ? null : now[key] - before[key]]);
+      const changes = FIGURES.map(([key]) => [
+        key,
+        now?.[key] == null || before?.[key] == null ? null : now[key] - before[key],
+      ]);
       const isIn = now === undefined ? 'older' : before === undefined ? 'newer' : 'both';
       return { name, isIn, ...(Object.fromEntries(changes) as Changes) };
     }),
@@ -58,7 +61,11 @@ function findingsOf(cluster: ClusterReport | undefined): { title: string; detail
 
 export function comparisonDocument({ clusters, findings, newer, older }: ReportComparison): Document {
   const sides = Object.entries({ older, newer }).map(([side, record]) => ({ side, ...record, ...record.headline }));
-  const isIn: ColumnOf<{ isIn: Presence }> = ['In report', 'text', ({ isIn }) => (isIn === 'both' ? isIn : `${isIn} only`)];
+  const isIn: ColumnOf<{ isIn: Presence }> = [
+    'In report',
+    'text',
+    ({ isIn }) => (isIn === 'both' ? isIn : `${isIn} only`),
+  ];
   return {
     title: 'Comparison of two resource reports',
     facts: [

@@ -167,7 +167,12 @@ function capacityOf({ capacity }: Report): Section[] {
       ...tableOf(capacity.room, [
         ['Business', 'text', (each) => each.business],
         ['Room for data', 'bytes', (each) => each.groups * each.maxmemory],
-        ['Shape', 'text', ({ groups, maxmemory }) => (groups === 0 ? 'none fits' : `groups ${groups}, maxmemory ${maxmemory / 2 ** 20}mb`)],
+        [
+          'Shape',
+          'text',
+          ({ groups, maxmemory }) =>
+            groups === 0 ? 'none fits' : `groups ${groups}, maxmemory ${maxmemory / 2 ** 20}mb`,
+        ],
       ]),
     },
     {

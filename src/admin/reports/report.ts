@@ -18,7 +18,7 @@ const HOST_FILL_MAX = 0.9;
 const RISKIEST_MAX = 10;
 
 export function reportOf({ head, hosts, price, room, ...facts }: Facts): Report {
-  const clusters = facts.clusters.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const clusters = [...facts.clusters].sort((a, b) => (a.name < b.name ? -1 : 1));
   const { business: _, ...total } = costOf('', clusters, price);
   const scored = clusters.filter(({ score }) => score !== null && score < 100).sort((a, b) => a.score! - b.score!);
   return {
@@ -33,7 +33,11 @@ export function reportOf({ head, hosts, price, room, ...facts }: Facts): Report 
       total: capacityOf('', hosts),
       zones: by('zone', hosts, capacityOf),
       businesses: by('business', hosts, capacityOf),
-      hosts: by('name', hosts, (name, [host]) => ({ ...capacityOf(name, [host]), zone: host.zone, business: host.business })),
+      hosts: by('name', hosts, (name, [host]) => ({
+        ...capacityOf(name, [host]),
+        zone: host.zone,
+        business: host.business,
+      })),
       room,
     },
     clusters,

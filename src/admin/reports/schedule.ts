@@ -95,7 +95,9 @@ export class Schedule {
       // The URL is not logged: it often contains a secret.
       throw new Error(`the webhook cannot be reached (${(cause as { code?: string } | undefined)?.code ?? 'no code'})`);
     });
-    const { ok, status } = await within(world.timers, POST_MS_MAX, 'the webhook', request).finally(() => ending.abort());
+    const { ok, status } = await within(world.timers, POST_MS_MAX, 'the webhook', request).finally(() =>
+      ending.abort(),
+    );
     if (!ok) throw new Error(`the webhook answers with status ${status}`);
     if (!stopping.aborted) store.commit(MARKS.put(name, { ...mark, unposted: '' }));
   }

@@ -4,7 +4,7 @@
 import type { ClusterRecord } from '../clusters/records';
 import type { HistoryReader, Metric, Subject } from '../history/metrics';
 import { groupsOf } from '../plans/shape';
-import { known, peak, type Values } from './statistics';
+import { known, last, peak, percentile, sum, type Values } from './statistics';
 
 const POINTS_MAX = 360;
 /** A restart of the admin leaves a gap, which must not prevent a verdict. */
@@ -13,6 +13,15 @@ const MEASURED_SHARE_MIN = 0.9;
 export interface Series {
   readonly values: Values;
   readonly stepMs: number;
+}
+
+export interface FullestGroup {
+  /** The memory of the cluster, and the share of it that the group has now. */
+  readonly whole: Series;
+  readonly share: number;
+  readonly lastBytes: number | null;
+  /** A percentile over time. */
+  readonly bytesAt: (percent: number) => number | null;
 }
 
 export class Usage {
@@ -41,11 +50,20 @@ export class Usage {
     return this.read(subjects, metric, merge);
   }
 
-  /** For each step, the memory of the group that has most. `maxmemory` limits each group, not their sum. */
-  ofFullestGroup(): Series {
-    const groups = this.ofGroups('usedBytes', 'peak');
-    const { stepMs, values } = groups.find((each) => each.values.length > 0) ?? { stepMs: 0, values: [] };
-    return { stepMs, values: values.map((_, i) => peak(groups.map((each) => each.values[i] ?? null))) };
+  /**
+   * The memory of the fullest group, since `maxmemory` limits each group and not their sum. Groups come and go, and have a
+   * shorter history than their cluster. So `whole` is divided as the groups divide it now, and their own series can only
+   * raise the result.
+   */
+  fullestGroup(): FullestGroup {
+    const whole = this.ofCluster('usedBytes', 'peak');
+    const groups = this.ofGroups('usedBytes', 'peak').map(({ values }) => values);
+    const now = groups.map(last);
+    const lastBytes = peak(now);
+    const share = lastBytes ? lastBytes / sum(known(now), Number) : 1;
+    const series = [whole.values.map((bytes) => bytes && share * bytes), ...groups];
+    const bytesAt = (percent: number) => peak(series.map((values) => percentile(values, percent)));
+    return { whole, share, lastBytes, bytesAt };
   }
 
   measuredMs({ stepMs, values }: Series): number {

@@ -5,7 +5,7 @@ import { bytesText, countText } from '../../documents';
 import { chargeOf } from '../clusters/node-spec';
 import type { ClusterRecord, ClusterSpec } from '../clusters/records';
 import type { Waste } from './records';
-import { known, last, mean, peak, percentile, sum, type Values } from './statistics';
+import { known, last, mean, peak, sum, type Values } from './statistics';
 import type { Usage } from './usage';
 
 type Outcome = Omit<Waste, 'kind'> | null | 'unchecked';
@@ -26,12 +26,17 @@ export function chargedBytesOf({ nodes }: ClusterRecord, spec: ClusterSpec): num
   return sum(nodes, ({ kind }) => chargeOf(spec, kind));
 }
 
-/** @param usage of IDLE_DAYS */
+/**
+ * It judges the mean of each step, about half an hour, so that the few requests by which a task tests the cluster do not
+ * count as use.
+ * @param usage of IDLE_DAYS
+ */
 export function checkIdle(cluster: ClusterRecord, usage: Usage): Outcome {
-  const [requests, connections] = [usage.ofCluster('requests', 'peak'), usage.ofCluster('connections', 'peak')];
-  if ((peak(requests.values) ?? 0) >= IDLE_BELOW.requests) return null;
-  if ((peak(connections.values) ?? 0) >= IDLE_BELOW.connections) return null;
-  if (!usage.isCoveredBy(requests) || !usage.isCoveredBy(connections)) return 'unchecked';
+  const [requests, connections] = [usage.ofCluster('requests', 'mean'), usage.ofCluster('connections', 'mean')];
+  const isUsed = (level: typeof mean): boolean =>
+    (level(requests.values) ?? 0) >= IDLE_BELOW.requests || (level(connections.values) ?? 0) >= IDLE_BELOW.connections;
+  if (!usage.isCoveredBy(requests) || !usage.isCoveredBy(connections)) return isUsed(mean) ? null : 'unchecked';
+  if (isUsed(peak)) return null;
   return {
     detail: `Below ${IDLE_BELOW.requests} request a second and ${IDLE_BELOW.connections} connections for ${IDLE_DAYS} days`,
     advice: 'Delete it if its owner no longer needs it',
@@ -43,12 +48,12 @@ export function checkIdle(cluster: ClusterRecord, usage: Usage): Outcome {
 /** @param usage of OVERSIZED_DAYS */
 export function checkOversized(cluster: ClusterRecord, usage: Usage): Outcome {
   const { spec } = cluster;
-  const fullest = usage.ofFullestGroup();
+  const fullest = usage.fullestGroup();
   // The percentile ignores data that were loaded in the last hours.
-  const usedBytes = Math.max(percentile(fullest.values, 99) ?? 0, last(fullest.values) ?? 0);
+  const usedBytes = Math.max(fullest.bytesAt(99) ?? 0, fullest.lastBytes ?? 0);
   const maxmemory = Math.max(Math.ceil(usedBytes / SUGGESTED_FILL / MIB) * MIB, SUGGESTED_BYTES_MIN);
   if (usedBytes >= OVERSIZED_BELOW * spec.maxmemory || maxmemory >= spec.maxmemory) return null;
-  if (!usage.isCoveredBy(fullest)) return 'unchecked';
+  if (!usage.isCoveredBy(fullest.whole)) return 'unchecked';
   return {
     detail: `The fullest group has used ${bytesText(usedBytes)} of ${bytesText(spec.maxmemory)} in ${OVERSIZED_DAYS} days`,
     advice: `Set maxmemory to ${maxmemory / MIB}mb`,

@@ -18,19 +18,38 @@ export function clusterOf(name: string, more: Partial<ClusterSpec> = {}, host = 
   const lastNumbers = { config: 0, server: 0, proxy: 0, balancer: 0 };
   const { wanted } = shapeOf({ nodes: [], lastNumbers }, spec, { masters: [], moving: [], down: [] });
   const nodes = wanted.map((node) => ({ ...node, host, zone: host[0], address: '127.0.0.1', port: 0 }));
-  return { spec, nodes, lastNumbers, generation: 1, createdAtMs: START_MS, createdBy: '', password: '', secret: '', bound: [] };
+  return {
+    spec,
+    nodes,
+    lastNumbers,
+    generation: 1,
+    createdAtMs: START_MS,
+    createdBy: '',
+    password: '',
+    secret: '',
+    bound: [],
+  };
 }
 
-/** It has steps of one hour. */
+/** It has steps of one hour. Groups have only the last 7 days, as in the admin. */
 export function historyOf(scriptOf: (cluster: string) => Script): HistoryReader {
   return {
     read(subjects, metrics, { fromMs, toMs }) {
       const startMs = fromMs + HOUR_MS;
-      const days = Array.from({ length: (toMs - fromMs) / HOUR_MS }, (_, i) => (startMs + i * HOUR_MS - START_MS) / DAY_MS);
+      const days = Array.from(
+        { length: (toMs - fromMs) / HOUR_MS },
+        (_, i) => (startMs + i * HOUR_MS - START_MS) / DAY_MS,
+      );
       const lines = subjects.flatMap(({ name }) => {
         const [cluster, group = 0] = name.split('/');
-        const figures = days.map((day) => scriptOf(cluster)(day, Number(group)));
-        return metrics.map((metric) => ({ subject: name, metric, values: figures.map((each) => each[metric] ?? null) }));
+        const figures = days.map((day, i): Figures =>
+          group !== 0 && i < days.length - 7 * 24 ? {} : scriptOf(cluster)(day, Number(group)),
+        );
+        return metrics.map((metric) => ({
+          subject: name,
+          metric,
+          values: figures.map((each) => each[metric] ?? null),
+        }));
       });
       return { startMs, stepMs: HOUR_MS, lines };
     },

@@ -27,7 +27,14 @@ function reportOn(day: number, more: Partial<Facts>): Report {
   const scope = { business: '', cluster: '', host: '' };
   const head = { id: `day-${day}`, title: 'Resource report', scope, businesses: [''], createdBy: 'alice' };
   const period = periodTo(day);
-  return reportOf({ head: { ...head, period, createdAtMs: period.toMs }, hosts: [], room: [], clusters: [], price: 0.01, ...more });
+  return reportOf({
+    head: { ...head, period, createdAtMs: period.toMs },
+    hosts: [],
+    room: [],
+    clusters: [],
+    price: 0.01,
+    ...more,
+  });
 }
 
 /** What is found, and with `?` what cannot be told. */
@@ -39,7 +46,8 @@ function verdictOn(day: number, script: Script): string {
 
 const QUIET = { requests: 0.5, connections: 1 };
 const quiet: Script = (_, group) => holding(150, group, QUIET);
-const growing: Script = (day, group) => holding(10 * day, group, { hitShare: 0.75, tp999Ms: 2.5, keys: 1000 * day, slowCommands: 0.5, score: 80 });
+const growing: Script = (day, group) =>
+  holding(10 * day, group, { hitShare: 0.75, tp999Ms: 2.5, keys: 1000 * day, slowCommands: 0.5, score: 80 });
 
 function fixture(day: number): Report {
   const lost = [{ title: 'Memory', points: 30, detail: '<b> uses 96 %', advice: 'Add a group.' }];
@@ -75,24 +83,42 @@ test('a cluster becomes idle when it has been quiet for 7 days, and not before',
 });
 
 test('gaps in the history prevent a verdict, unless they are short', () => {
-  const without = (from: number, to: number): Script => (day, group) => (day > from && day < to ? {} : quiet(day, group));
-  expect([without(25, 25.5), without(25, 27), without(0, 23.3)].map((script) => verdictOn(30, script))).toEqual(['idle', 'idle?', 'idle?']);
+  const without =
+    (from: number, to: number): Script =>
+    (day, group) =>
+      day > from && day < to ? {} : quiet(day, group);
+  expect([without(25, 25.5), without(25, 27), without(0, 23.3)].map((script) => verdictOn(30, script))).toEqual([
+    'idle',
+    'idle?',
+    'idle?',
+  ]);
   expect(verdictOn(30, () => ({}))).toBe('idle? oversized? unbalanced?');
 });
 
 test('oversized: after 14 days below 40 %, with a size that the data fill to 70 %', () => {
-  const at = (mib: number): Script => (_, group) => holding(mib, group);
-  expect([verdictOn(13, at(70)), verdictOn(14, at(102)), verdictOn(14, at(103))]).toEqual(['oversized?', 'oversized', '']);
+  const at =
+    (mib: number): Script =>
+    (_, group) =>
+      holding(mib, group);
+  expect([verdictOn(13, at(70)), verdictOn(14, at(102)), verdictOn(14, at(103))]).toEqual([
+    'oversized?',
+    'oversized',
+    '',
+  ]);
   const [waste] = clusterOn(14, at(70)).waste;
   expect(waste.suggestedMaxmemory).toBe(100 * MIB);
   expect(waste.savedBytes / MIB).toBeCloseTo(4 * 1.3 * 156);
   expect(clusterOn(14, at(1)).waste[0].suggestedMaxmemory).toBe(64 * MIB);
   expect(verdictOn(14, (day, group) => holding(day > 13.95 ? 200 : 1, group))).toBe('');
+  expect(verdictOn(14, (day, group) => holding(day < 2 ? 200 : 1, group))).toBe('');
   expect(verdictOn(14, (_, group) => holding(1, group, QUIET))).toBe('idle');
 });
 
 test('unbalanced: more than 20 % from the mean, in memory or requests', () => {
-  const split = (first: number, second: number): Script => (_, group) => holding(group === 1 ? first : second, group);
+  const split =
+    (first: number, second: number): Script =>
+    (_, group) =>
+      holding(group === 1 ? first : second, group);
   expect([verdictOn(1, split(120, 80)), verdictOn(1, split(121, 79))]).toEqual(['', 'unbalanced']);
   expect(verdictOn(1, split(2, 1))).toBe('oversized?');
   const { waste } = clusterOn(1, (_, group) => holding(150, group, { requests: group === 1 ? 3000 : 1000 }));
@@ -117,7 +143,13 @@ test('the sums by business and by zone equal the total', () => {
     fc.property(fc.array(fc.tuple(label, label, fc.nat(2000 * MIB))), (rows) => {
       const { capacity, costs, headline } = reportOn(1, {
         hosts: rows.map(([business, zone, chargedBytes], i) => host(`h${i}`, zone, { business, chargedBytes })),
-        clusters: rows.map(([business, , bytes], i) => ({ ...shop, name: `c${i}`, business, chargedBytes: bytes, gibHours: bytes / MIB })),
+        clusters: rows.map(([business, , bytes], i) => ({
+          ...shop,
+          name: `c${i}`,
+          business,
+          chargedBytes: bytes,
+          gibHours: bytes / MIB,
+        })),
       });
       for (const key of ['clusters', 'chargedBytes', 'gibHours', 'cost'] as const)
         expect(costs.reduce((sum, row) => sum + row[key]!, 0)).toBeCloseTo(headline[key]!);

@@ -47,8 +47,17 @@ class Bed {
     const log = (_: string, line: string): void => void this.log.push(line);
     const world = realWorld({ clock, log, files: this.files, timers: { ...realTimers, after } });
     const settings = { ...adminSettings().values, dir: '/admin', ...this.settings };
-    const platform = { world, settings, store: this.store, agents: new Agents(world), stopping: new AbortController().signal };
-    this.reports = new Reports(platform, { history: historyOf(() => () => ({})), health: { ofCluster: () => undefined } });
+    const platform = {
+      world,
+      settings,
+      store: this.store,
+      agents: new Agents(world),
+      stopping: new AbortController().signal,
+    };
+    this.reports = new Reports(platform, {
+      history: historyOf(() => () => ({})),
+      health: { ofCluster: () => undefined },
+    });
     this.reports.start();
   }
 
@@ -59,15 +68,22 @@ class Bed {
       this.onPause = resolve;
       this.nextMinute();
     });
-    return this.store.all(REPORTS).map(({ period }) => period.days).join(' ');
+    return this.store
+      .all(REPORTS)
+      .map(({ period }) => period.days)
+      .join(' ');
   }
 
   /** @param only the businesses of the account */
-  async call<Answer = ReportRecord>(route: string, { params = {}, input = {}, only = [] as string[], by = 'alice' } = {}) {
+  async call<Answer = ReportRecord>(
+    route: string,
+    { params = {}, input = {}, only = [] as string[], by = 'alice' } = {},
+  ) {
     const operation = this.reports.operations().find((each) => each.route === route)!;
     const sees = (business: string): boolean => only.length === 0 || only.includes(business);
     const cluster = (name: string) =>
-      this.store.all(CLUSTERS).find(({ spec }) => spec.name === name && sees(spec.business)) ?? notFound('cluster', name);
+      this.store.all(CLUSTERS).find(({ spec }) => spec.name === name && sees(spec.business)) ??
+      notFound('cluster', name);
     const call = { by, from: '', params, sees, cluster, input: operation.input && checked(operation.input, input) };
     return (await operation.run(call)) as Answer;
   }
@@ -76,7 +92,10 @@ class Bed {
 /** The clusters have no config servers, so nothing is asked over the network. */
 function withTwoBusinesses(): Bed {
   const bed = new Bed();
-  for (const [name, business, host] of [['shop', 'sales', 'a1'], ['banner', 'ads', 'b1']]) {
+  for (const [name, business, host] of [
+    ['shop', 'sales', 'a1'],
+    ['banner', 'ads', 'b1'],
+  ]) {
     const record = { name: host, zone: host[0], business, address: '' } as HostRecord;
     bed.store.commit(HOSTS.put(host, record), CLUSTERS.put(name, clusterOf(name, { business, configs: 0 }, host)));
   }
@@ -128,7 +147,9 @@ test('an account that is limited to a business makes and sees only reports withi
   for (const params of [own, ofShop])
     expect(JSON.stringify(await bed.call('GET /reports/{id}', { params, only }))).not.toMatch(/ads|banner|"b1"/);
   const refused = [
-    ...[{ business: 'ads' }, { cluster: 'banner' }, { host: 'b1' }].map((input) => bed.call('POST /reports', { input, only })),
+    ...[{ business: 'ads' }, { cluster: 'banner' }, { host: 'b1' }].map((input) =>
+      bed.call('POST /reports', { input, only }),
+    ),
     ...[whole, ofAds].flatMap(({ id }) => [
       bed.call('GET /reports/{id}', { params: { id }, only }),
       bed.call('DELETE /reports/{id}', { params: { id }, only }),
