@@ -32,6 +32,7 @@ import { planOperations } from './plans/operations';
 import { Planner } from './plans/planner';
 import type { Platform } from './platform';
 import { notFound } from './problem';
+import { Reports } from './reports/reports';
 import type { AdminSettings } from './settings';
 import { Store } from './store';
 import { TaskEngine } from './tasks/engine';
@@ -109,6 +110,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const samples = () => [...adminSamples(platform), ...drills.samples(), ...health.samples()];
     const monitor = new Monitor(platform, { samples, isBusy });
     monitor.listen(health);
+    const reports = new Reports(platform, { history, health });
     const router = new Router(platform, accounts, audit, [
       ...loginOperations(platform, accounts),
       ...accountOperations(platform),
@@ -124,6 +126,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...monitor.operations(),
       ...historyOperations(platform, history),
       ...health.operations(),
+      ...reports.operations(),
     ]);
     const agentService = new AgentService(platform, audit);
     this.server = await serveHttp(platform, {
@@ -140,5 +143,6 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     drills.start();
     this.opened.push(history.start());
     monitor.start();
+    reports.start();
   }
 }
