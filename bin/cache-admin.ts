@@ -16,7 +16,7 @@ await runDaemon({
   settings: adminSettings(),
   hasServers: false,
   help: [
-    ['port 6399', 'HTTP port for cachectl, agents and Prometheus'],
+    ['port 6399', 'HTTP port for the console, cachectl, agents and Prometheus'],
     ['bind 127.0.0.1', 'address to listen on'],
     ['dir .', 'directory of the state, the audit log and backups'],
     ['tls-cert-file path', 'with tls-key-file: speak HTTPS'],

@@ -9,11 +9,12 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { buildConsole } from './build-console.mjs';
 
 const FOLDERS = ['dist', 'build'];
-const SOURCES = ['src', 'bin', 'bench', 'test', 'package.json', 'tsup.config.ts', 'tsconfig.json'];
+const SOURCES = ['src', 'bin', 'console', 'bench', 'test', 'package.json', 'tsup.config.ts', 'tsconfig.json'];
 /** No program imports tests; without this, each edit of one would cost a build. */
-const isSource = (path) => /\.(ts|json)$/.test(path) && !path.endsWith('.test.ts');
+const isSource = (path) => /\.(tsx?|json|css|html|svg)$/.test(path) && !path.endsWith('.test.ts');
 /** Files that every build writes, the second one only with declarations. */
 const CODE = 'dist/bin/cache-server.js';
 const DECLARATIONS = 'dist/index.d.ts';
@@ -41,6 +42,7 @@ function build() {
   const tsup = 'node_modules/tsup/dist/cli-default.js';
   const { status } = spawnSync(process.execPath, [tsup, '--silent'], { stdio: 'inherit', env });
   if (status !== 0) process.exit(1);
+  buildConsole();
   FOLDERS.forEach((folder) => removeLeftovers(folder, startMs));
 }
 

@@ -16,6 +16,7 @@ process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
 const tool = (path) => `node_modules/${path}`;
 const sourceSteps = [
   ['types', () => node(tool('tsgo/bin/tsc'), '-p', '.')],
+  ['types of the console', () => node(tool('tsgo/bin/tsc'), '-p', 'console')],
   ['lint', () => node(tool('oxlint/bin/oxlint'), '--type-aware')],
   ['format', () => node(tool('prettier/bin/prettier.cjs'), '--check', '--log-level', 'warn', '.')],
 ];

@@ -16,6 +16,7 @@ export async function runPlatform({ configs, groups, replicas, shift }: Options)
     network: '127.0.1',
     hostsPerZone: Math.max(2, Math.ceil(replicas / 3) + 1),
     port: ADMIN_PORT + shift,
+    adminArgs: ['--scrape-interval-ms', '2000'],
     hostMemory: `${Math.max(4, Math.ceil((groups * (replicas + 1)) / 4))}gb`,
   });
   let isStopping = false;
@@ -49,6 +50,8 @@ export async function runPlatform({ configs, groups, replicas, shift }: Options)
     const [url] = await platform.request<string[]>('GET /clusters/demo/urls');
     print(`
 redis-cli --no-auth-warning -u ${url} SET greeting hello
+
+The console: ${platform.url} (name: admin, password: ${platform.password})
 
 In another terminal:
 export CACHECTL_ADMIN=${platform.url} CACHECTL_TOKEN=${platform.token}

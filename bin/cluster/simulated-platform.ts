@@ -39,6 +39,7 @@ export class SimulatedPlatform {
   url = '';
   /** Of the account `admin`. */
   token = '';
+  readonly password = randomUUID();
 
   readonly directory = realpathSync(mkdtempSync(join(tmpdir(), 'slotcache-')));
   private readonly reaper: ChildProcess;
@@ -68,7 +69,7 @@ export class SimulatedPlatform {
     ({ token: this.token } = await this.request<{ token: string }>('POST /setup', {
       token,
       name: 'admin',
-      password: randomUUID(),
+      password: this.password,
     }));
     ({ token: this.token } = await this.request<{ token: string }>('POST /tokens', { label: 'simulation' }));
     const hosts = ZONES.flatMap((zone) =>

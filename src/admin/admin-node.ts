@@ -1,5 +1,5 @@
 /**
- * AdminNode: cache-admin. It opens the state, connects the parts, and serves the API and the agents on one port.
+ * AdminNode: cache-admin. It opens the state, connects the parts, and serves the API, the console and the agents on one port.
  *
  * No cluster depends on it: while it is down, nodes run, restart and fail over. It emits `failed` if its disk has failed,
  * and the process must then end.
@@ -19,6 +19,8 @@ import { serveHttp } from './api/http-server';
 import { Router } from './api/router';
 import { backupOperations } from './backups/operations';
 import { clusterOperations } from './clusters/operations';
+import { Events } from './console/events';
+import { ConsoleFiles } from './console/files';
 import { Drills } from './drills/drills';
 import { Health } from './health/health';
 import { History } from './history/history';
@@ -111,6 +113,8 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const monitor = new Monitor(platform, { samples, isBusy });
     monitor.listen(health);
     const reports = new Reports(platform, { history, health });
+    const events = new Events(platform);
+    monitor.listen({ wants: () => false, onRound: async () => events.announce('metrics') });
     const router = new Router(platform, accounts, audit, [
       ...loginOperations(platform, accounts),
       ...accountOperations(platform),
@@ -127,13 +131,16 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...historyOperations(platform, history),
       ...health.operations(),
       ...reports.operations(),
+      ...events.operations(),
     ]);
     const agentService = new AgentService(platform, audit);
+    const files = new ConsoleFiles();
     this.server = await serveHttp(platform, {
       async answer(request) {
         const { path } = request;
         if (path.startsWith(`${API_PATH}/`)) return router.answer({ ...request, path: path.slice(API_PATH.length) });
         if (path.startsWith('/agent/')) return agentService.answer(request);
+        if (files.has(path) && ['GET', 'HEAD'].includes(request.method)) return files.answer(path);
         return path === '/live' ? 'live\n' : notFound('path', path.slice(0, 300));
       },
       bodyBytesMaxOf: (token) => (agentService.hostOf(token) === undefined ? null : AGENT_BODY_BYTES_MAX),

@@ -30,6 +30,7 @@ export class Table<Value> {
 export class Store {
   private readonly tables = new Map<string, Map<string, unknown>>();
   private readonly log: RecordLog<{ format: number } | readonly Change[]>;
+  private readonly listeners: ((changes: readonly Change[]) => void)[] = [];
   private rewriteAtBytes = REWRITE_BYTES_MIN;
 
   /** @param onFailure a write has failed; the process must end. @throws CacheError BAD_LOG, FILE_FAILED */
@@ -61,10 +62,15 @@ export class Store {
     return [...(this.tables.get(table.name)?.values() ?? [])] as Value[];
   }
 
+  onCommit(listener: (changes: readonly Change[]) => void): void {
+    this.listeners.push(listener);
+  }
+
   commit(...changes: readonly Change[]): void {
     if (changes.length === 0) return;
     this.log.append(changes);
     this.apply(changes);
+    for (const listener of this.listeners) listener(changes);
     if (this.log.size < this.rewriteAtBytes) return;
     const records = [...this.tables].flatMap(([name, rows]) => [...rows].map((row): Change[] => [[name, ...row]]));
     // The format is last too: a damaged last line is cut off, and must not be a value.

@@ -3,11 +3,11 @@
  */
 import * as v from 'valibot';
 import { fields, NAME, wholeNumber } from '../api/inputs';
-import { operation, ROLES, type AnyOperation, type Call } from '../api/operation';
+import { operation, ROLES, type AnyOperation, type Call, type Role } from '../api/operation';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import type { Change, Store } from '../store';
-import { ACCOUNTS, TOKENS, type Account, type Accounts, type Token } from './accounts';
+import { ACCOUNTS, hasRole, TOKENS, type Account, type Accounts, type Token } from './accounts';
 import { hashPassword, matchesPassword } from './secrets';
 
 const HOUR_MS = 3_600_000;
@@ -15,8 +15,26 @@ const LOGIN_MS = 12 * HOUR_MS;
 const ANY_PASSWORD = v.pipe(v.string(), v.maxLength(1024));
 const PASSWORD = v.pipe(ANY_PASSWORD, v.minLength(10, 'must have at least 10 characters'));
 
+export interface AccountDescription extends Omit<Account, 'passwordHash'> {
+  readonly hasPassword: boolean;
+}
+
+/** The account that has sent a request, with all roles that its role includes. */
+export interface Identity extends AccountDescription {
+  readonly roles: readonly Role[];
+}
+
 export function loginOperations({ store }: Platform, accounts: Accounts): AnyOperation[] {
   return [
+    operation({ route: 'GET /setup', role: 'anyone', run: () => ({ isNeeded: accounts.needsSetup }) }),
+    operation({
+      route: 'GET /me',
+      role: 'viewer',
+      run({ by }): Identity {
+        const account = store.get(ACCOUNTS, by) ?? notFound('account', by);
+        return { ...describeAccount(account), roles: ROLES.filter((role) => hasRole(account, role)) };
+      },
+    }),
     operation({
       route: 'POST /setup',
       role: 'anyone',
@@ -126,7 +144,7 @@ export function tokenOperations({ store }: Platform, accounts: Accounts): AnyOpe
   ];
 }
 
-function describeAccount({ businesses, name, passwordHash, role }: Account): object {
+function describeAccount({ businesses, name, passwordHash, role }: Account): AccountDescription {
   return { name, role, businesses, hasPassword: passwordHash !== '' };
 }
 

@@ -60,6 +60,10 @@ export class Accounts {
     world.log('notice', `There is no account yet. 'cachectl setup <name>' needs the token in ${this.setupPath}`);
   }
 
+  get needsSetup(): boolean {
+    return this.setupHash !== null;
+  }
+
   /** @throws Problem unauthenticated */
   authenticate(token: string): Account {
     const { store, world } = this.platform;

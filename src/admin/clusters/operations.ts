@@ -61,6 +61,17 @@ export function clusterOperations(
       },
     }),
     operation({
+      route: 'GET /clusters/{cluster}/users',
+      role: 'operator',
+      async run(call) {
+        const lines = await new Control(world.timers, call.cluster(call.params.cluster)).read<string[]>('USER', 'LIST');
+        // A word with # is the hash of a password.
+        return lines
+          .map((line) => line.split(' '))
+          .map(([, name, ...rules]) => ({ name, rules: rules.filter((rule) => !rule.startsWith('#')).join(' ') }));
+      },
+    }),
+    operation({
       route: 'GET /clusters/{cluster}/control',
       role: 'viewer',
       input: fields({ words: v.pipe(v.string(), v.parseJson(), WORDS) }),

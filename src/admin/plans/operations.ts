@@ -11,10 +11,18 @@ import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import type { Plan } from './plan';
 import type { Planner } from './planner';
+import { preview } from './preview';
 
 const NODE = v.pipe(v.string(), v.maxLength(100));
 
-export function planOperations({ store }: Platform, planner: Planner): AnyOperation[] {
+export function planOperations(platform: Platform, planner: Planner): AnyOperation[] {
+  return barePlanOperations(platform, planner).map((each) => ({
+    ...each,
+    run: async (call) => preview(platform, (await each.run(call)) as Plan),
+  }));
+}
+
+function barePlanOperations({ store }: Platform, planner: Planner): AnyOperation[] {
   const create = (call: Call<unknown>, given: SpecInput, backupId?: string): Promise<Plan> => {
     const backup = backupId === undefined ? null : backupOf(store, call, backupId);
     const spec = specOf(backup?.spec ?? DEFAULT_SPEC, given);

@@ -1,0 +1,91 @@
+/**
+ * Action: the declaration of one change that the console can make. Its dialog, its entry in the palette and its command for
+ * cachectl are made from it. A test runs each command, and compares the requests.
+ */
+import type { Role } from '../../src/admin';
+import { path } from '../core/paths';
+
+/** By the names of the fields. '' is a field that is left out; a checked box is `yes`. */
+export type Values = Readonly<Record<string, string>>;
+
+export interface Field {
+  /** For an option, also its name in the command. */
+  readonly name: string;
+  readonly label: string;
+  /** `cluster`: the option `--cluster`, before the verb. `secret`: never part of the command. */
+  readonly place: 'argument' | 'option' | 'cluster' | 'secret';
+  /** `words` are separated by blanks. `lines` are values of a repeated option. */
+  readonly kind?: 'number' | 'check' | 'words' | 'lines';
+  readonly choices?: readonly string[] | 'clusters' | 'hosts';
+  readonly hint?: string;
+  readonly isRequired?: boolean;
+  /** What it means to leave the field empty. */
+  readonly placeholder?: string;
+}
+
+export type Request = readonly [route: string, body?: object];
+
+export interface Action {
+  /** Of cachectl. */
+  readonly verb: string;
+  /** Verb and object: the title of the dialog, and the text of its button. */
+  readonly title: string;
+  /** The consequence. */
+  readonly text: string;
+  /** By default `operator`. */
+  readonly role?: Role;
+  readonly fields: readonly Field[];
+  readonly request: (values: Values) => Request;
+  /** The request changes nothing, and returns this for a second look. */
+  readonly review?: 'plan' | 'drill' | 'rebalance';
+  /** The field whose value must be typed again, because the action cannot be undone or disturbs clients. */
+  readonly confirm?: string;
+  /** What to show of the answer. Without it the dialog closes. */
+  readonly result?: (answer: never) => string;
+  /** The address to open afterwards. */
+  readonly next?: (answer: never, values: Values) => string;
+}
+
+type Details = Partial<Omit<Field, 'name' | 'label'>>;
+
+export function argument(name: string, label: string, details: Details = {}): Field {
+  return { name, label, place: 'argument', isRequired: true, ...details };
+}
+
+export function option(name: string, label: string, details: Details = {}): Field {
+  return { name, label, place: 'option', ...details };
+}
+
+export const CLUSTER = argument('cluster', 'Cluster', { choices: 'clusters' });
+
+/** An action whose words go to the config servers of a cluster. Empty words are left out. */
+export function control(action: Omit<Action, 'request'>, wordsOf: (values: Values) => readonly string[]): Action {
+  return {
+    ...action,
+    fields: [{ ...CLUSTER, place: 'cluster' }, ...action.fields],
+    request: (values) => controlRequest(values['cluster'], wordsOf(values).filter((word) => word !== '')),
+  };
+}
+
+export function controlRequest(cluster: string, words: readonly string[]): Request {
+  return [path`POST /clusters/${cluster}/control`, { words }];
+}
+
+export function wordsOf(text: string): string[] {
+  return text.match(/\S+/g) ?? [];
+}
+
+export function linesOf(text: string): string[] {
+  return text.split('\n').flatMap((line) => line.trim() || []);
+}
+
+/** The fields that are not empty. */
+export function given(values: Values): Record<string, string> {
+  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== ''));
+}
+
+/** A value for each field of the action and for no other, without blanks around it. */
+export function completed({ fields }: Action, values: Partial<Values>): Values {
+  const valueOf = ({ name, place }: Field): string => (place === 'secret' ? (values[name] ?? '') : (values[name] ?? '').trim());
+  return Object.fromEntries(fields.map((field) => [field.name, valueOf(field)]));
+}

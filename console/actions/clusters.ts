@@ -1,0 +1,139 @@
+/**
+ * The actions for clusters, their backups and their tasks.
+ */
+import { path } from '../core/paths';
+import { argument, CLUSTER, given, linesOf, option, type Action, type Values } from './action';
+
+const count = (name: string, label: string, placeholder: string, hint = '') => option(name, label, { kind: 'number', placeholder, hint });
+
+/** The fields of a spec. Their placeholders are the defaults of a new cluster. */
+export const SPEC = {
+  name: argument('cluster', 'Name', { hint: 'Small letters, digits and hyphens.' }),
+  business: option('business', 'Business', { placeholder: 'shared', hint: 'It runs only on hosts with this label.' }),
+  drills: option('drills', 'Allow drills', { choices: ['no', 'yes'], placeholder: 'no', hint: 'Drills cause real failures.' }),
+  groups: count('groups', 'Groups', '2', 'Each has one master, and owns a part of the slots.'),
+  replicas: count('replicas', 'Replicas of each group', '1', 'With 0 there is no failover.'),
+  maxmemory: option('maxmemory', 'Memory of each group', { placeholder: '256mb', hint: 'Such as 512mb or 4gb.' }),
+  configs: option('configs', 'Config servers', { choices: ['1', '3', '5'], placeholder: '3', hint: 'Failover needs a majority of them.' }),
+  proxies: count('proxies', 'Proxies', '2'),
+  workers: count('workers', 'Workers of each proxy', '0', 'Limits its CPU. 0 is one process without a supervisor.'),
+  balancers: count('balancers', 'Load balancers', '1', 'With 0, clients connect to the proxies.'),
+  balancer: option('balancer', 'Kind of load balancer', { choices: ['builtin', 'haproxy'], placeholder: 'builtin' }),
+  release: option('release', 'Release', { hint: 'A version that is installed on the hosts.' }),
+  setting: option('setting', 'Directives of the data nodes', { kind: 'lines', hint: 'One on each line, such as maxmemory-policy=allkeys-lru.' }),
+} as const;
+
+const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.balancer];
+
+function specOf({ cluster, force, setting, ...rest }: Values): object {
+  const settings = linesOf(setting).map((line) => line.split(/\s*=\s*(.*)/s, 2)).map(([name, value = '']) => [name, value]);
+  return {
+    name: cluster,
+    ...given(rest),
+    ...(force && { force: true }),
+    ...(setting && { settings: Object.fromEntries(settings) as object }),
+  };
+}
+
+export const createCluster: Action = {
+  verb: 'clusters create',
+  title: 'Create cluster',
+  text: 'Places and starts its nodes.',
+  fields: Object.values(SPEC),
+  review: 'plan',
+  request: (values) => ['POST /plans/create', specOf(values)],
+};
+
+export const changeCluster: Action = {
+  verb: 'clusters set',
+  title: 'Change cluster',
+  text: 'Scales, configures or upgrades it while it serves. An empty field keeps its value.',
+  fields: [
+    CLUSTER,
+    ...Object.values(SPEC).flatMap((field) => (FIXED.includes(field) ? [] : [{ ...field, placeholder: '' }])),
+    option('force', 'Lower the memory even below what the data need', { kind: 'check' }),
+  ],
+  review: 'plan',
+  request: (values) => ['POST /plans/set', specOf(values)],
+};
+
+export const moveNodes: Action = {
+  verb: 'clusters move',
+  title: 'Move nodes',
+  text: 'Starts new nodes on other hosts, and then removes the old ones.',
+  fields: [CLUSTER, argument('what', 'Node or host'), option('to', 'To host', { choices: 'hosts', placeholder: 'the best' })],
+  review: 'plan',
+  request: ({ cluster, ...rest }) => ['POST /plans/move', { name: cluster, ...given(rest) }],
+};
+
+export const restartNodes: Action = {
+  verb: 'clusters restart',
+  title: 'Restart nodes',
+  text: 'Restarts in turn. A master first hands over its role, and a proxy drains.',
+  fields: [CLUSTER, argument('node', 'Node', { isRequired: false, placeholder: 'all but the load balancers' })],
+  review: 'plan',
+  request: ({ cluster, ...rest }) => ['POST /plans/restart', { name: cluster, ...given(rest) }],
+};
+
+export const deleteCluster: Action = {
+  verb: 'clusters delete',
+  title: 'Delete cluster',
+  text: 'Makes a last backup, and removes all nodes with their data.',
+  fields: [CLUSTER, option('no-backup', 'Without the backup', { kind: 'check' })],
+  review: 'plan',
+  confirm: 'cluster',
+  request: (values) => ['POST /plans/delete', { name: values['cluster'], backup: !values['no-backup'] }],
+};
+
+export const showUrl: Action = {
+  verb: 'clusters url',
+  title: 'Show URL with password',
+  text: 'The audit log records that you have seen the password.',
+  fields: [CLUSTER],
+  request: ({ cluster }) => [path`GET /clusters/${cluster}/urls`],
+  result: (urls: string[]) => urls.join('\n'),
+};
+
+export const createBackup: Action = {
+  verb: 'backups create',
+  title: 'Back up cluster',
+  text: 'Saves an RDB file of each group, from a replica if it has one.',
+  fields: [CLUSTER],
+  review: 'plan',
+  request: ({ cluster }) => ['POST /plans/backup', { name: cluster }],
+};
+
+export const restoreBackup: Action = {
+  verb: 'backups restore',
+  title: 'Restore backup',
+  text: 'Creates a new cluster with its data. An empty field has the value of the old cluster.',
+  fields: [argument('backup', 'Backup'), ...Object.values(SPEC).map((field) => ({ ...field, placeholder: '' }))],
+  review: 'plan',
+  request: (values) => ['POST /plans/create', specOf(values)],
+};
+
+export const deleteBackup: Action = {
+  verb: 'backups delete',
+  title: 'Delete backup',
+  text: 'Deletes its files. This cannot be undone.',
+  fields: [argument('backup', 'Backup')],
+  confirm: 'backup',
+  request: ({ backup }) => [path`DELETE /backups/${backup}`],
+};
+
+export const runPlan = {
+  verb: 'tasks run',
+  title: 'Run plan',
+  text: 'Runs a plan that was made in the last 15 minutes, exactly so or not at all.',
+  fields: [argument('plan', 'Plan')],
+  request: ({ plan }) => ['POST /tasks', { plan }],
+  next: ({ id }: { id: string }) => path`#/tasks/${id}`,
+} satisfies Action;
+
+function steering(verb: string, title: string, text: string): Action {
+  return { verb: `tasks ${verb}`, title, text, fields: [argument('task', 'Task')], request: ({ task }) => [path`POST /tasks/${task}/${verb}`] };
+}
+
+export const retryTask = steering('retry', 'Retry task', 'Continues with the step that has failed.');
+export const cancelTask = steering('cancel', 'Roll task back', 'Undoes its steps, last first. Slots that have moved go back.');
+export const abandonTask = steering('abandon', 'Abandon task', 'Leaves everything as it is now, and frees the cluster for other tasks.');

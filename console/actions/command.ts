@@ -1,0 +1,27 @@
+/**
+ * The command of cachectl that does the same as an action.
+ */
+import { linesOf, wordsOf, type Action, type Field, type Values } from './action';
+
+/** For a POSIX shell, in which every value stays one word. */
+export function commandLine({ fields, verb }: Action, values: Values): string {
+  const wordsAt = (place: Field['place']): string[] =>
+    fields.filter((field) => field.place === place).flatMap((field) => wordsOfField(field, values[field.name]));
+  const [args, options] = [wordsAt('argument'), wordsAt('option')];
+  // Otherwise cachectl would take such an argument for an option.
+  const rest = args.some((word) => word.startsWith('-')) ? [...options, '--', ...args] : [...args, ...options];
+  return ['cachectl', ...wordsAt('cluster'), ...verb.split(' '), ...rest].map(quoted).join(' ');
+}
+
+function quoted(word: string): string {
+  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+function wordsOfField({ isRequired, kind, name, place }: Field, value: string): string[] {
+  if (value === '' && isRequired !== true) return [];
+  const text = value || name.toUpperCase();
+  const words = kind === 'words' ? wordsOf(text) : kind === 'lines' ? linesOf(text) : [text];
+  if (place === 'argument') return words;
+  if (kind === 'check') return [`--${name}`];
+  return words.flatMap((word) => (word.startsWith('-') ? [`--${name}=${word}`] : [`--${name}`, word]));
+}

@@ -1,0 +1,88 @@
+/**
+ * Requests to cache-admin. All URLs are relative, so the console works under any path of a reverse proxy.
+ *
+ * The token is sent in a header and not as a cookie. So no other site can send a request in the user's name, and no other
+ * port of the same host receives the token.
+ */
+import { signal } from '@preact/signals';
+import { stored } from './preferences';
+import { adjustClock } from './time';
+
+const READ_MS_MAX = 15_000;
+/** A little more than the admin waits for a long change. */
+const CHANGE_MS_MAX = 75_000;
+
+export const token = stored<string>('token', '');
+/** Why the last login has ended; '' if the user ended it. */
+export const logoutReason = signal('');
+
+export class Refusal extends Error {
+  /** @param code that of the API, or `unreachable` if no answer of cache-admin came */
+  constructor(
+    readonly code: string,
+    message: string,
+    readonly hints: readonly string[] = [],
+  ) {
+    super(message);
+  }
+}
+
+/** @param route such as `GET /hosts`. Rejects with a Refusal. */
+export async function request<Answer>(route: string, body?: object): Promise<Answer> {
+  return valueOf(await requestText(route, body));
+}
+
+export interface AnswerText {
+  readonly text: string;
+  readonly isJson: boolean;
+}
+
+export function valueOf<Answer>({ isJson, text }: AnswerText): Answer {
+  return (isJson ? JSON.parse(text) : text) as Answer;
+}
+
+export async function requestText(route: string, body?: object): Promise<AnswerText> {
+  const response = await send(route, body);
+  const text = await response.text().catch(() => unreachable(route));
+  const type = response.headers.get('content-type') ?? '';
+  // Such as the login page of a reverse proxy.
+  if (type.startsWith('text/html')) throw new Refusal('unreachable', 'a web page came instead of an answer of cache-admin');
+  return { text, isJson: type.startsWith('application/json') };
+}
+
+export async function send(route: string, body?: object, signal?: AbortSignal): Promise<Response> {
+  const [method, path] = route.split(' ');
+  const sent = token.peek();
+  const response = await fetch(`api/v1${path}`, {
+    method,
+    headers: { ...(sent && { authorization: `Bearer ${sent}` }), ...(body && { 'content-type': 'application/json' }) },
+    body: body === undefined ? null : JSON.stringify(body),
+    signal: signal ?? AbortSignal.timeout(method === 'GET' ? READ_MS_MAX : CHANGE_MS_MAX),
+  }).catch(() => unreachable(route));
+  if (response.ok) {
+    adjustClock(response.headers.get('date'));
+    return response;
+  }
+  if (response.headers.get('content-type') !== 'application/problem+json')
+    unreachable(route, `a proxy in front of cache-admin answers with status ${response.status}`);
+  const problem = (await response.json().catch(() => unreachable(route))) as Refusal & { detail: string };
+  if (response.status === 401 && sent !== '' && sent === token.peek()) {
+    logoutReason.value = 'The token has expired, was revoked, or is unknown.';
+    token.value = '';
+  }
+  throw new Refusal(problem.code, problem.detail, problem.hints);
+}
+
+function unreachable(route: string, reason = 'cache-admin does not answer'): never {
+  const hints = route.startsWith('GET') ? [] : ['The request may have taken effect. Check before you repeat it.'];
+  throw new Refusal('unreachable', reason, hints);
+}
+
+export function saveFile(name: string, contents: BlobPart): void {
+  const link = document.createElement('a');
+  // With its real type, an HTML file could be opened as a page of this origin.
+  link.href = URL.createObjectURL(new Blob([contents], { type: 'application/octet-stream' }));
+  link.download = name;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}

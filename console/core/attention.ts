@@ -1,0 +1,98 @@
+/**
+ * What needs the attention of an operator, worst first. One cause is one entry: the alerts of a host that is down stand
+ * under that host, and the other alerts of a cluster under that cluster.
+ */
+import type { AlertView, ClusterHealth, HostDescription, TaskDescription } from '../../src/admin';
+import { path } from './paths';
+import { distinct, sentence, taskTitle } from './words';
+
+export interface Concern {
+  readonly severity: 'critical' | 'warning';
+  readonly title: string;
+  readonly details: readonly string[];
+  /** 0 if it is not known. */
+  readonly sinceMs: number;
+  /** The next step. */
+  readonly link: readonly [text: string, address: string];
+}
+
+export interface Fleet {
+  readonly tasks: readonly TaskDescription[];
+  readonly hosts: readonly HostDescription[];
+  readonly alerts: readonly AlertView[];
+  readonly health: readonly ClusterHealth[];
+}
+
+export function concernsOf({ alerts, health, hosts, tasks }: Fleet): Concern[] {
+  const silent = hosts.filter(({ state }) => state === 'lost' || state === 'suspect');
+  const firing = alerts.filter(
+    ({ labels, mutedBy, state }) =>
+      state === 'firing' && mutedBy === '' && labels['severity'] !== 'info' && !silent.some(({ name }) => name === labels['host']),
+  );
+  const ofCluster = (name: string): AlertView[] => firing.filter(({ labels }) => labels['cluster'] === name);
+  const others = firing.filter(({ labels }) => !health.some(({ name }) => name === labels['cluster']));
+  const concerns = [
+    ...tasks.filter(({ state }) => state === 'failed').map(taskConcern),
+    ...silent.map((host) => hostConcern(host, alerts)),
+    ...health.flatMap((cluster) => clusterConcern(cluster, ofCluster(cluster.name)) ?? []),
+    ...others.map(alertConcern),
+  ];
+  return concerns.sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'));
+}
+
+function taskConcern(task: TaskDescription): Concern {
+  return {
+    severity: 'critical',
+    title: `A task has failed: ${taskTitle(task)}`,
+    details: [...task.errors.slice(-1).map(sentence), `Until it is resolved, no other task can run on ${task.cluster}.`],
+    sinceMs: Math.max(...task.steps.map(({ beganAtMs }) => beganAtMs)),
+    link: ['Resolve task', path`#/tasks/${task.id}`],
+  };
+}
+
+function hostConcern({ name, nodes, state }: HostDescription, alerts: readonly AlertView[]): Concern {
+  const clusters = distinct(nodes.map(({ cluster }) => cluster));
+  const own = alerts.filter(({ labels, state }) => state === 'firing' && labels['host'] === name);
+  return {
+    severity: state === 'lost' && nodes.length > 0 ? 'critical' : 'warning',
+    title: `The agent of host ${name} does not report`,
+    details: [nodes.length === 0 ? 'The host has no nodes.' : `Its nodes may still serve. They belong to ${clusters.join(', ')}.`],
+    sinceMs: earliest(own.map(({ firedAtMs }) => firedAtMs)),
+    link: [`Open ${name}`, path`#/hosts/${name}`],
+  };
+}
+
+function clusterConcern({ band, lost, name, riskySinceMs, score }: ClusterHealth, alerts: readonly AlertView[]): Concern | null {
+  const isRisky = band === 'critical' || band === 'risk' || riskySinceMs > 0;
+  if (!isRisky && alerts.length === 0) return null;
+  const causes = isRisky ? lost.slice(0, 1).flatMap(({ advice, detail }) => [detail, advice]) : [];
+  const [first, ...rest] = [...causes, ...alerts.map(({ summary }) => summary)];
+  const title = first === undefined ? `the score is ${score ?? 'not known'}` : first;
+  return {
+    severity: band === 'critical' || alerts.some(isCritical) ? 'critical' : 'warning',
+    title: title.includes(name) ? title : `${name}: ${title}`,
+    details: rest.map(sentence),
+    sinceMs: earliest([riskySinceMs, ...alerts.map(({ firedAtMs }) => firedAtMs)]),
+    link: [`Open ${name}`, path`#/clusters/${name}`],
+  };
+}
+
+function alertConcern(alert: AlertView): Concern {
+  const { host } = alert.labels;
+  return {
+    severity: isCritical(alert) ? 'critical' : 'warning',
+    title: alert.summary,
+    details: [],
+    sinceMs: alert.firedAtMs,
+    link: host === undefined ? ['Open alerts', '#/alerts'] : [`Open ${host}`, path`#/hosts/${host}`],
+  };
+}
+
+function isCritical({ labels }: AlertView): boolean {
+  return labels['severity'] === 'critical';
+}
+
+function earliest(timesMs: readonly number[]): number {
+  const known = timesMs.filter((atMs) => atMs > 0);
+  return known.length === 0 ? 0 : Math.min(...known);
+}

@@ -1,0 +1,28 @@
+/**
+ * The resources that several screens use.
+ */
+import type {
+  AlertView,
+  ClusterSummary,
+  HealthOverview,
+  HostDescription,
+  Identity,
+  Role,
+  TaskDescription,
+} from '../../src/admin';
+import { SELDOM_MS, useResource } from './resources';
+
+export const useIdentity = () => useResource<Identity>('/me');
+export const useClusters = () => useResource<ClusterSummary[]>('/clusters');
+export const useHosts = () => useResource<HostDescription[]>('/hosts');
+export const useHealth = () => useResource<HealthOverview>('/health', SELDOM_MS);
+export const useAlerts = () => useResource<AlertView[]>('/alerts', SELDOM_MS);
+export const useTasks = () => useResource<TaskDescription[]>('/tasks?count=200', SELDOM_MS);
+
+export function useRole(role: Role): boolean {
+  return useIdentity().data?.roles.includes(role) ?? false;
+}
+
+export function isOpenTask({ endedAtMs }: TaskDescription): boolean {
+  return endedAtMs === 0;
+}

@@ -1,0 +1,102 @@
+/**
+ * The dialog of an action: its fields and its command, then perhaps a review, then perhaps a result.
+ */
+import { useEffect, useState } from 'preact/hooks';
+import { completed, type Request, type Values } from '../actions/action';
+import { commandLine } from '../actions/command';
+import { request } from '../core/api';
+import { useRole } from '../core/fleet';
+import { refreshResources } from '../core/resources';
+import { go } from '../core/router';
+import { Copyable } from '../parts/layout';
+import { Modal } from '../parts/modal';
+import { Loading, Notice, Refused } from '../parts/states';
+import { announce } from '../shell/announcements';
+import { opening, type Opening } from './action-button';
+import { Fields } from './fields';
+import { REVIEWS, type Review } from './reviews';
+import { useSending } from './sending';
+
+export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
+  const { confirm, role = 'operator' } = action;
+  const isAllowed = useRole(role);
+  const [entered, setEntered] = useState<Partial<Values>>(initial);
+  const [review, setReview] = useState<Review | null>(null);
+  const [result, setResult] = useState<string | null>(null);
+  const sending = useSending();
+  const values = completed(action, { ...entered, ...fixed });
+  const fields = action.fields.filter(({ name }) => !(name in fixed));
+  const isFinal = action.review === undefined || review !== null;
+  const close = (): void => void (opening.peek()?.action === action && (opening.value = null));
+
+  const plan = async (): Promise<void> => {
+    const sent = action.request(values);
+    setReview(REVIEWS[action.review!](await request<never>(...sent), sent, values));
+  };
+  const change = async (sent: Request): Promise<void> => {
+    const answer = await request<never>(...sent);
+    refreshResources();
+    if (action.result !== undefined) return setResult(action.result(answer));
+    const next = (review?.next ?? action.next)?.(answer, values);
+    if (next === undefined) announce(`${action.title}: done`);
+    else go(next);
+    close();
+  };
+  useEffect(() => void (isAllowed && !isFinal && fields.length === 0 && sending.run(plan)), []);
+
+  const subject = action.fields.flatMap(({ label, name, place }) => (fixed[name] && place !== 'option' ? [`${label.toLowerCase()} ${fixed[name]}`] : []));
+  const submit = sending.onSubmit(() => (isFinal ? change(review?.request ?? action.request(values)) : plan()));
+  return (
+    <Modal title={action.title} kind={review?.isWide ? 'wide' : undefined} onClose={close}>
+      <form onSubmit={submit} aria-busy={sending.isBusy}>
+        {subject.length > 0 && <p class="subject">{subject.join(', ')}</p>}
+        {review === null && <p>{action.text}</p>}
+        {!isAllowed && (
+          <Notice tone="warning" title="Not allowed">
+            This needs the role {role}. An admin can give it to you.
+          </Notice>
+        )}
+        {result !== null ? <Copyable text={result} /> : (review?.view ?? <Fields fields={fields} values={entered} onChange={setEntered} />)}
+        {sending.isBusy && !isFinal && <Loading />}
+        {isFinal && confirm !== undefined && values[confirm] !== '' && result === null && <Confirmation text={values[confirm]} />}
+        {sending.refusal && <Refused refusal={sending.refusal} />}
+        {result === null && <Command line={commandLine(action, values)} />}
+        <div class="buttons">
+          {review !== null && (
+            <button type="button" class="button" onClick={() => (setReview(null), sending.clear())}>
+              Back
+            </button>
+          )}
+          <button type="button" class="button" onClick={close}>
+            Close
+          </button>
+          {result === null && review?.request !== null && (
+            <button class={`button ${isFinal && confirm ? 'dangerous' : 'primary'}`} disabled={!isAllowed} aria-disabled={sending.isBusy}>
+              {sending.isBusy ? 'Waiting …' : isFinal ? (review?.button ?? action.title) : 'Show plan'}
+            </button>
+          )}
+        </div>
+      </form>
+    </Modal>
+  );
+}
+
+function Confirmation({ text }: { text: string }) {
+  return (
+    <label class="confirmation">
+      <span>
+        Type <code>{text}</code> to confirm
+      </span>
+      <input required autocomplete="off" autocapitalize="off" pattern={text.replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&')} />
+    </label>
+  );
+}
+
+export function Command({ line }: { line: string }) {
+  return (
+    <div class="command">
+      <span class="muted">The same in a shell</span>
+      <Copyable text={line} />
+    </div>
+  );
+}

@@ -1,0 +1,80 @@
+/**
+ * Reviews: what an action would do, and the request that does exactly that.
+ */
+import type { ComponentChildren } from 'preact';
+import type { BlastRadius, PreviewedPlan, RebalancePlanReply } from '../../src/admin';
+import { bytesText, countText, durationText } from '../../src/documents';
+import { controlRequest, type Action, type Request, type Values } from '../actions/action';
+import { runPlan } from '../actions/clusters';
+import { DRILL_KINDS } from '../actions/insight';
+import { slotCount } from '../core/slots';
+import { counted, distinct, sentence, sum } from '../core/words';
+import { Facts } from '../parts/layout';
+import { Notice } from '../parts/states';
+import { Table } from '../parts/table';
+import { PlanView } from './plan-view';
+
+export interface Review {
+  readonly view: ComponentChildren;
+  /** Null if there is nothing to do. */
+  readonly request: Request | null;
+  readonly button: string;
+  readonly isWide?: boolean;
+  readonly next?: Action['next'];
+}
+
+type ReviewOf = (answer: never, sent: Request, values: Values) => Review;
+
+export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> = {
+  plan: (plan: PreviewedPlan) => ({
+    view: <PlanView plan={plan} />,
+    request: plan.steps.length === 0 ? null : runPlan.request({ plan: plan.id }),
+    button: planButton(plan),
+    isWide: plan.steps.length > 0,
+    next: runPlan.next,
+  }),
+  drill: (radius: BlastRadius, [route, body]) => ({
+    view: <RadiusView of={radius} />,
+    request: [route, { ...body, dryRun: false, nodes: radius.nodes }],
+    button: `Hit ${counted(radius.nodes.length, 'node')}`,
+  }),
+  rebalance: (plan: RebalancePlanReply, _, { cluster }) => ({
+    view: plan.moves.length === 0 ? <p>Each group has its share already.</p> : <RebalanceView of={plan} />,
+    request: plan.moves.length === 0 ? null : controlRequest(cluster, ['REBALANCE', 'START', plan.basis, plan.plan]),
+    button: `Move ${counted(sum(plan.moves, ({ slots }) => slotCount(slots)), 'slot')} with ${bytesText(sum(plan.moves, ({ bytes }) => bytes))}`,
+  }),
+};
+
+export function planButton({ added, kind, spec, steps }: PreviewedPlan): string {
+  if (kind === 'delete') return `Delete ${spec.name}`;
+  if (kind !== 'create') return `Run ${counted(steps.length, 'step')}`;
+  return `Create ${counted(added.length, 'node')} on ${counted(distinct(added.map(({ node }) => node.host)).length, 'host')}`;
+}
+
+function RadiusView({ of: { hosts, kind, nodes, targetMs, warnings } }: { of: BlastRadius }) {
+  return (
+    <>
+      <Facts of={{ Failure: DRILL_KINDS[kind], Nodes: nodes.join(', '), Hosts: hosts.join(', '), Target: `service within ${durationText(targetMs)}` }} />
+      {warnings.map((warning) => (
+        <Notice tone="warning" title="Warning">
+          {sentence(warning)}
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+function RebalanceView({ of: { groups } }: { of: RebalancePlanReply }) {
+  const change = (title: string, name: 'slots' | 'bytes' | 'load', textOf: (value: number) => string) => ({
+    title,
+    unit: 'count' as const,
+    value: (group: (typeof groups)[number]) => group[name],
+    show: (group: (typeof groups)[number]) => (
+      <>
+        {textOf(group[name])} → <b>{textOf(group[`${name}-after`])}</b>
+      </>
+    ),
+  });
+  const columns = [change('Slots', 'slots', countText), change('Memory', 'bytes', bytesText), change('Load', 'load', countText)];
+  return <Table name="groups after the rebalance" isPlain rows={groups} columns={[{ title: 'Group', value: ({ id }) => id }, ...columns]} />;
+}

@@ -1,0 +1,75 @@
+/**
+ * Accounts and tokens.
+ */
+import type { AccountDescription } from '../../src/admin';
+import { createToken, deleteAccount, revokeToken, setAccount, setPassword } from '../actions/access';
+import { useIdentity, useRole } from '../core/fleet';
+import { useResource } from '../core/resources';
+import { ActionButton } from '../dialogs/action-button';
+import { Block, Heading } from '../parts/layout';
+import { Loaded } from '../parts/states';
+import { Table } from '../parts/table';
+
+type Token = Readonly<Record<'id' | 'account' | 'label', string> & Record<'createdAtMs' | 'expiresAtMs', number>>;
+
+export function Access() {
+  return (
+    <>
+      <Heading title="Access">
+        <ActionButton action={setPassword} fixed={{ account: useIdentity().data?.name ?? '' }}>
+          Change my password
+        </ActionButton>
+      </Heading>
+      {useRole('auditor') && <Accounts />}
+      <Block title="Tokens" tools={<ActionButton action={createToken} />}>
+        <Loaded of={useResource<Token[]>('/tokens')}>
+          {(rows) => (
+            <Table
+              name="tokens"
+              rows={rows}
+              keyOf={({ id }) => id}
+              columns={[
+                { title: 'Account', value: ({ account }) => account },
+                { title: 'Label', value: ({ label }) => label },
+                { title: 'Id', unit: 'code', value: ({ id }) => id, isOptional: true },
+                { title: 'Made', unit: 'time', value: ({ createdAtMs }) => createdAtMs, isOptional: true },
+                { title: 'Expires', unit: 'time', value: ({ expiresAtMs }) => expiresAtMs },
+                { title: 'Actions', show: ({ id }) => <ActionButton action={revokeToken} fixed={{ token: id }} kind="link">Revoke</ActionButton> },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Block>
+    </>
+  );
+}
+
+function Accounts() {
+  const actionsOf = ({ businesses, name: account, role }: AccountDescription) => (
+    <>
+      <ActionButton action={setAccount} fixed={{ account }} initial={{ role, businesses: businesses.join(' ') }} kind="link">Change</ActionButton>
+      <ActionButton action={setPassword} fixed={{ account }} kind="link" />
+      <ActionButton action={deleteAccount} fixed={{ account }} kind="link">Delete</ActionButton>
+    </>
+  );
+  return (
+    <Block title="Accounts" tools={<ActionButton action={setAccount}>Add account</ActionButton>}>
+      <Loaded of={useResource<AccountDescription[]>('/accounts')}>
+        {(rows) => (
+          <Table
+            name="accounts"
+            rows={rows}
+            keyOf={({ name }) => name}
+            columns={[
+              { title: 'Account', value: ({ name }) => name },
+              { title: 'Role', value: ({ role }) => role },
+              { title: 'Businesses', value: ({ businesses }) => businesses.join(', ') || 'all' },
+              { title: 'Password', value: ({ hasPassword }) => (hasPassword ? 'set' : 'none'), isOptional: true },
+              { title: 'Actions', show: actionsOf },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Block>
+  );
+}

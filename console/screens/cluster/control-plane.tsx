@@ -1,0 +1,117 @@
+/**
+ * The control plane of a cluster: its config servers, what they have decided, and their settings.
+ */
+import type { ComponentChildren } from 'preact';
+import type { ConfigListRow, EventRow, ProxyListRow, StatusReply } from '../../../src/admin';
+import { removeProxy, sendWords, setSetting, transferLeadership } from '../../actions/control';
+import { controlPath } from '../../core/paths';
+import { useResource } from '../../core/resources';
+import { counted } from '../../core/words';
+import { ActionButton } from '../../dialogs/action-button';
+import { Block, KeyFigures } from '../../parts/layout';
+import { Loaded } from '../../parts/states';
+import { State, Status } from '../../parts/status';
+import { Table } from '../../parts/table';
+import { DualWrite } from './dual-write';
+import type { TabProps } from './tab';
+import { Users } from './users';
+
+function Reply<Data>({ children, cluster, words }: { cluster: string; words: string; children: (reply: Data) => ComponentChildren }) {
+  return <Loaded of={useResource<{ reply: Data }>(controlPath(cluster, ...words.split(' ')))}>{({ reply }) => children(reply)}</Loaded>;
+}
+
+export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
+  const stateOf = (id: number): string => nodes.find(({ kind, number }) => kind === 'config' && number === id)?.state ?? 'unknown';
+  const toleranceOf = ({ voters }: StatusReply): number => voters.filter((id) => stateOf(id) === 'running').length - (Math.floor(voters.length / 2) + 1);
+  return (
+    <>
+      <Reply<StatusReply> cluster={cluster} words="STATUS">
+        {(status) => (
+          <KeyFigures
+            of={[
+              [Math.max(0, toleranceOf(status)), `more of the ${counted(status.voters.length, 'config server')} may fail`],
+              [status.leader === 0 ? 'None' : `config-${status.leader}`, `is the leader, in term ${status.term}`],
+              [`${status.serving} of ${status.groups}`, 'groups serve'],
+              [status.version, 'is the version of the view'],
+            ]}
+          />
+        )}
+      </Reply>
+      <div class="columns">
+        <div class="blocks">
+          <Block title="Config servers" tools={<ActionButton action={sendWords} fixed={{ cluster }}>Send command</ActionButton>}>
+            <Reply<ConfigListRow[]> cluster={cluster} words="CONFIG LIST">
+              {(rows) => (
+                <Table
+                  name="config servers"
+                  isPlain
+                  rows={rows}
+                  columns={[
+                    { title: 'Node', value: ({ id }) => `config-${id}` },
+                    { title: 'Role', value: ({ role }) => role, show: ({ id, role }) => (stateOf(id) === 'running' ? role : <State of={stateOf(id)} />) },
+                    { title: 'Zone', value: ({ zone }) => zone },
+                    { title: 'Address', unit: 'code', value: ({ address }) => address, isOptional: true },
+                    { title: 'Actions', show: ({ id, role }) => role === 'voter' && <ActionButton action={transferLeadership} fixed={{ cluster, id: String(id) }} kind="link" /> },
+                  ]}
+                />
+              )}
+            </Reply>
+          </Block>
+          <Block title="Proxies" note="a proxy forwards commands only while it has a lease">
+            <Reply<ProxyListRow[]> cluster={cluster} words="PROXY LIST">
+              {(rows) => (
+                <Table
+                  name="proxies"
+                  isPlain
+                  rows={rows}
+                  columns={[
+                    { title: 'Address', unit: 'code', value: ({ id }) => id },
+                    { title: 'Zone', value: ({ zone }) => zone },
+                    { title: 'View', value: ({ version }) => version },
+                    { title: 'Lease', value: (row) => row['lease-left-ms'], show: (row) => (row['lease-left-ms'] > 0 ? 'valid' : <Status tone="warning">none</Status>) },
+                    { title: 'Actions', show: (row) => row['lease-left-ms'] <= 0 && <ActionButton action={removeProxy} fixed={{ cluster, address: row.id }} kind="link" /> },
+                  ]}
+                />
+              )}
+            </Reply>
+          </Block>
+          <Block title="Events">
+            <Reply<EventRow[]> cluster={cluster} words="EVENTS 100">
+              {(rows) => (
+                <Table
+                  name="events"
+                  rows={rows}
+                  shownAtFirst={10}
+                  columns={[
+                    { title: 'Time', unit: 'time', value: (row) => row['at-ms'] },
+                    { title: 'Event', value: ({ text }) => text },
+                  ]}
+                />
+              )}
+            </Reply>
+          </Block>
+        </div>
+        <div class="blocks">
+          <Users cluster={cluster} />
+          <DualWrite cluster={cluster} />
+          <Block title="Settings">
+            <Reply<Record<string, number>> cluster={cluster} words="SETTINGS">
+              {(settings) => (
+                <Table
+                  name="settings"
+                  isPlain
+                  rows={Object.entries(settings)}
+                  columns={[
+                    { title: 'Setting', unit: 'code', value: ([name]) => name },
+                    { title: 'Value', value: ([, value]) => value },
+                    { title: 'Actions', show: ([name, value]) => <ActionButton action={setSetting} fixed={{ cluster, name }} initial={{ value: String(value) }} kind="link">Change</ActionButton> },
+                  ]}
+                />
+              )}
+            </Reply>
+          </Block>
+        </div>
+      </div>
+    </>
+  );
+}

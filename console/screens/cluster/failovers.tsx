@@ -1,0 +1,119 @@
+/**
+ * The changes of master in a cluster: one of them in detail, and the list of all.
+ */
+import type { Failover, FailoverListRow, StatusReply } from '../../../src/admin';
+import { bytesText, countText, durationText } from '../../../src/documents';
+import { forceFailover, pauseFailover, resumeFailover, switchMaster } from '../../actions/control';
+import { controlPath, path } from '../../core/paths';
+import { OFTEN_MS, useResource } from '../../core/resources';
+import { capitalized, sentence, shortNode } from '../../core/words';
+import { ActionButton } from '../../dialogs/action-button';
+import { Age, Block, KeyFigures, Time } from '../../parts/layout';
+import { Loaded, Notice } from '../../parts/states';
+import { Status } from '../../parts/status';
+import { Table } from '../../parts/table';
+import { Replay } from './replay';
+import { useFailovers, type TabProps } from './tab';
+
+export function Failovers({ item, name }: TabProps) {
+  const failovers = useFailovers(name);
+  const { data: running } = useResource<{ reply: FailoverListRow[] }>(controlPath(name, 'FAILOVER', 'LIST'), OFTEN_MS);
+  const { data: status } = useResource<{ reply: StatusReply }>(controlPath(name, 'STATUS'));
+  const isPaused = status?.reply['automatic-failover'] === 'off';
+  const chosen = failovers.data?.find(({ id }) => item === '' || id === item);
+  const tools = [switchMaster, forceFailover, pauseFailover, resumeFailover].map((action) => <ActionButton action={action} fixed={{ cluster: name }} />);
+  return (
+    <>
+      {isPaused && <Notice tone="warning" title="Paused">Automatic failover is off: a master that fails is not replaced.</Notice>}
+      {running?.reply.map((row) => (
+        <Notice tone="critical" title="Under way">
+          Group {row.group} changes its master, for <Age sinceMs={row['began-at-ms']} />. Phase: {row.phase}. {sentence(row.reason)}
+        </Notice>
+      ))}
+      {chosen && <Details key={chosen.id} failover={chosen} />}
+      {failovers.data && item !== '' && !chosen && <Notice tone="unknown" title="Not found">The config servers have no report of failover {item}.</Notice>}
+      <Block title="All changes of master" tools={tools}>
+        <Loaded of={failovers}>
+          {(rows) => (
+            <Table
+              name="failovers"
+              rows={rows}
+              keyOf={({ id }) => id}
+              empty="No master has changed yet. A drill shows how a failover goes."
+              columns={[
+                { title: 'Began', unit: 'time', value: ({ beganAtMs }) => beganAtMs, show: ({ beganAtMs, id }) => <a href={path`#/clusters/${name}/failovers/${id}`}><Time atMs={beganAtMs} /></a> },
+                { title: 'Group', value: ({ group }) => group },
+                { title: 'Kind', value: ({ kind }) => kind },
+                { title: 'Master', value: changeText, isOptional: true },
+                { title: 'Reason', value: ({ reason }) => reason, isOptional: true },
+                { title: 'Took', unit: 'ms', value: ({ totalMs }) => totalMs },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Block>
+    </>
+  );
+}
+
+function changeText({ from, to }: Failover): string {
+  return to === '' ? `${shortNode(from)} stayed` : `${shortNode(from)} → ${shortNode(to)}`;
+}
+
+function Details({ failover }: { failover: Failover }) {
+  const { beganAtMs, candidates, group, kind, lostBytes, lostBytesMin, outcome, phases, reason, totalMs } = failover;
+  const longest = [...phases].sort((a, b) => b.endMs - b.startMs - (a.endMs - a.startMs))[0];
+  const newest = Math.max(...candidates.map(({ offset }) => offset ?? 0));
+  const note = (
+    <>
+      <Status tone={outcome === 'promoted' ? 'good' : 'warning'}>{capitalized(outcome)}</Status> <Time atMs={beganAtMs} />, {kind}
+      {reason && `: ${reason}`}
+    </>
+  );
+  return (
+    <>
+      <Block title={`Group ${group}: ${changeText(failover)}`} note={note}>
+        <div class="stack">
+          <KeyFigures
+            of={[
+              [durationText(totalMs), kind === 'automatic' ? 'from the last answer of the old master to the end' : 'from the request to the end'],
+              lostBytes === null
+                ? [lostBytesMin > 0 ? `≥ ${bytesText(lostBytesMin)}` : 'Not known', lostBytesMin > 0 ? 'of writes lost' : 'whether writes were lost: the old master could not be asked']
+                : [bytesText(lostBytes), 'of writes lost'],
+              ...(longest ? [[capitalized(longest.name), 'was the longest phase'] as const] : []),
+            ]}
+          />
+          <Replay failover={failover} />
+        </div>
+      </Block>
+      <div class="columns">
+        <Block title="Where the time went">
+          <Table
+            name="phases"
+            isPlain
+            rows={phases}
+            columns={[
+              { title: 'Phase', value: ({ name }) => capitalized(name) },
+              { title: 'ms', unit: 'count', value: ({ endMs, startMs }) => endMs - startMs, show: ({ endMs, startMs }) => <b>{countText(endMs - startMs)}</b> },
+              { title: 'What happened', value: ({ text }) => text },
+            ]}
+          />
+        </Block>
+        <Block title="Candidates">
+          <Table
+            name="candidates"
+            isPlain
+            rows={candidates}
+            empty="The report names no candidates."
+            columns={[
+              { title: 'Node', value: ({ node }) => shortNode(node) },
+              { title: 'Priority', unit: 'count', value: ({ priority }) => priority, isOptional: true },
+              { title: 'Behind the best', unit: 'bytes', value: ({ offset }) => offset && newest - offset },
+              { title: 'Result', value: ({ why }) => why, show: ({ isChosen, why }) => <>{isChosen && <Status tone="good">Chosen</Status>} {why}</> },
+            ]}
+          />
+        </Block>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,86 @@
+/**
+ * The hot keys of a cluster, its slow commands, and its analyses.
+ */
+import type { HotKeys, SlowCommand, SlowCommands } from '../../../src/admin';
+import { runAnalysis } from '../../actions/insight';
+import { path } from '../../core/paths';
+import { useResource } from '../../core/resources';
+import { shortNode } from '../../core/words';
+import { ActionButton } from '../../dialogs/action-button';
+import { Block } from '../../parts/layout';
+import { Loaded, Missing } from '../../parts/states';
+import { Table } from '../../parts/table';
+import { AnalysisTable } from '../analyses';
+import type { TabProps } from './tab';
+
+const HOT_KEYS_MS = 3000;
+
+export function Keys({ name }: TabProps) {
+  return (
+    <>
+      <Block title="Hot keys" note="estimated from a sample of the last second">
+        <Loaded of={useResource<HotKeys>(path`/clusters/${name}/hot-keys`, HOT_KEYS_MS)}>
+          {({ keys, missing }) => (
+            <>
+              <Missing nodes={missing} />
+              <Table
+                name="hot keys"
+                rows={keys}
+                keyOf={({ database, key }) => `${database} ${key}`}
+                shownAtFirst={10}
+                empty="No key is hot: the proxies get few requests, or none."
+                columns={[
+                  { title: 'Key', unit: 'code', value: ({ key }) => key },
+                  { title: 'Slot', value: ({ slot }) => slot, show: ({ slot }) => slot !== null && <a href={path`#/clusters/${name}/slots?show=requests&slots=${slot}`}>{slot}</a>, isOptional: true },
+                  { title: 'Group', value: ({ group }) => group, isOptional: true },
+                  { title: 'Cached in proxy', value: ({ isCached }) => (isCached ? 'yes' : 'no'), isOptional: true },
+                  { title: 'Writes/s', unit: 'count', value: ({ writes }) => writes, isOptional: true },
+                  { title: 'Traffic/s', unit: 'bytes', value: ({ bytes }) => bytes, isOptional: true },
+                  { title: 'Requests/s', unit: 'count', value: ({ requests }) => requests },
+                  { title: 'Of all requests', unit: 'share', value: ({ share }) => share, hasBar: true },
+                ]}
+              />
+            </>
+          )}
+        </Loaded>
+      </Block>
+      <Block title="Slow commands" note="from the slow logs of proxies and data nodes">
+        <Loaded of={useResource<SlowCommands>(path`/clusters/${name}/slow-commands`)}>
+          {({ commands, missing }) => (
+            <>
+              <Missing nodes={missing} />
+              <Table
+                name="slow commands"
+                rows={commands}
+                shownAtFirst={10}
+                empty="No command was slow."
+                columns={[
+                  { title: 'Time', unit: 'time', value: ({ atMs }) => atMs, isOptional: true },
+                  { title: 'Command', unit: 'code', value: ({ command }) => command },
+                  { title: 'Key', unit: 'code', value: ({ key }) => key },
+                  { title: 'Node', value: ({ node }) => shortNode(node), isOptional: true },
+                  { title: 'Longest phase', value: longestPhase, isOptional: true },
+                  { title: 'Took', unit: 'ms', value: ({ durationMs }) => durationMs, hasBar: true },
+                ]}
+              />
+            </>
+          )}
+        </Loaded>
+      </Block>
+      <Block title="Analyses" note="prefixes, large keys, times to live" tools={<ActionButton action={runAnalysis} fixed={{ cluster: name }} />}>
+        <AnalysisTable cluster={name} />
+      </Block>
+    </>
+  );
+}
+
+const PHASES: Readonly<Record<string, string>> = {
+  'client-queue': 'held in the proxy',
+  'server-queue': 'sending to the data node',
+  server: 'waiting for the data node',
+  write: 'sending the reply',
+};
+
+function longestPhase({ phases = [] }: SlowCommand): string {
+  return PHASES[[...phases].sort((a, b) => b.durationMs - a.durationMs)[0]?.name] ?? 'running';
+}

@@ -1,0 +1,86 @@
+/**
+ * Scaling a cluster: more groups, or more memory for each. Also its other changes.
+ */
+import { useState } from 'preact/hooks';
+import type { Migration } from '../../../src/admin';
+import { bytesText } from '../../../src/documents';
+import { completed, given, type Values } from '../../actions/action';
+import { changeCluster, deleteCluster, restartNodes, SPEC } from '../../actions/clusters';
+import { useTasks } from '../../core/fleet';
+import { path } from '../../core/paths';
+import { OFTEN_MS, useResource } from '../../core/resources';
+import { ActionButton, opening } from '../../dialogs/action-button';
+import { Fields } from '../../dialogs/fields';
+import { Block, Facts } from '../../parts/layout';
+import { MEMORY_ALERT, Meter } from '../../parts/meters';
+import { TaskTable } from '../tasks';
+import { MigrationView } from './migration';
+import type { TabProps } from './tab';
+
+const UNIT_BYTES: Readonly<Record<string, number>> = { m: 1e6, mb: 2 ** 20, mib: 2 ** 20, g: 1e9, gb: 2 ** 30, gib: 2 ** 30 };
+
+export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
+  const { data: migration } = useResource<Migration | null>(path`/clusters/${name}/migration`, OFTEN_MS);
+  const tasks = (useTasks().data ?? []).filter(({ cluster }) => cluster === name);
+  const [entered, setEntered] = useState<Partial<Values>>({});
+  const mebibytes = Math.round(spec.maxmemory / 2 ** 20);
+  const present: Values = {
+    groups: String(spec.groups),
+    maxmemory: mebibytes % 1024 === 0 ? `${mebibytes / 1024}gb` : `${mebibytes}mb`,
+    replicas: String(spec.replicas),
+    proxies: String(spec.proxies),
+  };
+  const wanted = { ...present, ...given(entered as Values) };
+  const changes = Object.fromEntries(Object.entries(wanted).filter(([field, value]) => value !== present[field]));
+  const capacityOf = (groups: number, bytes: number) => (
+    <Meter share={(health?.now.usedBytes ?? NaN) / (groups * bytes)} limit={MEMORY_ALERT} />
+  );
+  const [groups, bytes] = [Number(wanted['groups']), bytesOf(wanted['maxmemory'])];
+  const showPlan = (event: Event): void => {
+    event.preventDefault();
+    const fixed = completed(changeCluster, { cluster: name, ...changes });
+    opening.value = { action: changeCluster, fixed };
+  };
+  return (
+    <div class="columns">
+      <div class="blocks">
+        <Block title="Size" note="more groups add CPU and memory, and move slots; more memory moves nothing">
+          <form class="stack" onSubmit={showPlan}>
+            <Fields fields={[SPEC.groups, SPEC.maxmemory, SPEC.replicas, SPEC.proxies].map((field) => ({ ...field, placeholder: present[field.name] }))} values={{ ...present, ...entered }} onChange={setEntered} />
+            <Facts
+              of={{
+                Now: <>{capacityOf(spec.groups, spec.maxmemory)} of {bytesText(spec.groups * spec.maxmemory)} used</>,
+                Afterwards: groups * bytes > 0 && Object.keys(changes).length > 0 && <>{capacityOf(groups, bytes)} of {bytesText(groups * bytes)} used</>,
+              }}
+            />
+            <div class="buttons start">
+              <button class="button primary">Show plan</button>
+            </div>
+          </form>
+        </Block>
+        <Block title="Other changes">
+          <div class="stack">
+            <Facts of={{ Release: spec.release || 'that of each agent', Workers: spec.workers, 'Load balancers': `${spec.balancers}, ${spec.balancer}`, Drills: spec.drills ? 'allowed' : 'not allowed', ...spec.settings }} />
+            <div class="buttons start">
+              <ActionButton action={changeCluster} fixed={{ cluster: name }} />
+              <ActionButton action={restartNodes} fixed={{ cluster: name }} />
+              <ActionButton action={deleteCluster} fixed={{ cluster: name }} />
+            </div>
+          </div>
+        </Block>
+      </div>
+      <div class="blocks">
+        {migration && <MigrationView cluster={name} migration={migration} isOfTask={task !== null} />}
+        <Block title="Tasks of this cluster">
+          <TaskTable tasks={tasks.slice(0, 10)} isBrief />
+        </Block>
+      </div>
+    </div>
+  );
+}
+
+/** Only for the estimate; the admin checks the text. */
+function bytesOf(text: string): number {
+  const [, digits, unit = ''] = /^\s*(\d+)\s*([a-z]+)\s*$/.exec(text.toLowerCase()) ?? [];
+  return Number(digits) * UNIT_BYTES[unit];
+}

@@ -1,0 +1,125 @@
+/**
+ * The summary of a cluster: its score and where the points went, its groups, its load, and how to connect.
+ */
+import type { Score } from '../../../src/admin';
+import { bytesText, percentText } from '../../../src/documents';
+import { showUrl } from '../../actions/clusters';
+import { useAlerts } from '../../core/fleet';
+import { path } from '../../core/paths';
+import { HOUR_MS, useSeries, valuesOf } from '../../core/series';
+import { distinct, sentence } from '../../core/words';
+import { ActionButton } from '../../dialogs/action-button';
+import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
+import { Block, Copyable } from '../../parts/layout';
+import { MEMORY_ALERT, memoryShare, Meter, Sparkline } from '../../parts/meters';
+import { Loaded, Notice } from '../../parts/states';
+import { BAND_NAMES, Status, toneOf } from '../../parts/status';
+import { Table } from '../../parts/table';
+import { AlertTable } from '../alerts';
+import { troubleOf, useMarks, type Node, type TabProps } from './tab';
+
+const CHARTS: readonly ChartSpec[] = [
+  { title: 'Requests', note: 'per second', unit: 'count', metrics: { requests: 'all' } },
+  { title: 'TP999', note: 'log axis', unit: 'ms', metrics: { tp999Ms: 'proxies' }, isLogarithmic: true },
+  { title: 'Memory', note: 'of the masters', unit: 'bytes', metrics: { usedBytes: 'used' } },
+];
+
+export function Summary(props: TabProps) {
+  const { cluster, health, name } = props;
+  const { data: scores } = useSeries(path`/clusters/${name}`, ['score'], { rangeMs: 24 * HOUR_MS, points: 96 });
+  const failed = health?.exam.filter(({ isPassed }) => !isPassed) ?? [];
+  return (
+    <>
+      {cluster.task === null && cluster.problems.map((problem) => <Notice tone="warning" title="Problem">{sentence(problem)}</Notice>)}
+      <div class="columns">
+        <Block title="Score" tools={<><span class="muted">last day</span><Sparkline values={valuesOf(scores, 'score')} top={100} /></>}>
+          <ScoreView of={health} />
+        </Block>
+        <Groups {...props} />
+      </div>
+      <Block title="Load" tools={<RangeChoices />}>
+        <Charts owner={path`/clusters/${name}`} charts={CHARTS} marks={useMarks(name)} isSmall />
+      </Block>
+      <div class="columns">
+        <div class="blocks">
+          <Block title="Connect" tools={<ActionButton action={showUrl} fixed={{ cluster: name }} />}>
+            <Copyable text={cluster.entrances.map((address) => `redis://${address}`).join('\n')} />
+          </Block>
+          <Block title="Alerts">
+            <Loaded of={useAlerts()}>{(alerts) => <AlertTable alerts={alerts.filter(({ labels }) => labels['cluster'] === name)} isBrief />}</Loaded>
+          </Block>
+        </div>
+        <Block title="Checks" note={health && `${health.exam.length - failed.length} of ${health.exam.length} passed`}>
+          <ul class="checks">
+            {[...failed, ...(health?.exam.filter(({ isPassed }) => isPassed) ?? [])].map(({ detail, isPassed, title }) => (
+              <li>
+                <Status tone={isPassed ? 'good' : 'warning'}>{isPassed ? 'Yes' : 'No'}</Status>
+                <span>
+                  {title}
+                  {!isPassed && <small>{sentence(detail)}</small>}
+                </span>
+              </li>
+            ))}
+          </ul>
+        </Block>
+      </div>
+    </>
+  );
+}
+
+export function ScoreView({ of }: { of: Score | undefined }) {
+  if (of?.score == null) return <p class="muted">There is no score: too little was measured so far, or the cluster is being created.</p>;
+  const { band, coverage, lost, score } = of;
+  return (
+    <>
+      <p class="headline">
+        <b>{Math.round(score)}</b> <Status tone={toneOf(band)}>{BAND_NAMES[band]}</Status>
+        <span class="muted">healthy from 90; {percentText(coverage)} of the weights have data</span>
+      </p>
+      <Table
+        name="points lost"
+        isPlain
+        shownAtFirst={5}
+        rows={lost}
+        empty="No points are lost."
+        columns={[
+          { title: 'Lost to', value: ({ title }) => title },
+          { title: 'Points', unit: 'count', value: ({ points }) => points },
+          { title: 'Where, and what to do', value: ({ detail }) => detail, show: ({ advice, detail }) => <>{sentence(detail)}<small>{advice}</small></> },
+        ]}
+      />
+    </>
+  );
+}
+
+function Groups({ cluster: { nodes, spec }, health, name }: TabProps) {
+  const servers = nodes.filter(({ kind }) => kind === 'server');
+  const rows = distinct(servers.map(({ group }) => group)).map((id) => {
+    const members = servers.filter(({ group }) => group === id);
+    const master = members.find(({ role }) => role === 'master');
+    return { id, master, replicas: members.filter((each) => each !== master), now: health?.groups.find((each) => each.id === id)?.now };
+  });
+  const placeOf = (node: Node) => (
+    <a class="member" href={path`#/clusters/${name}/topology/${node.id}`}>
+      {troubleOf(node) === '' ? node.host : <Status tone={toneOf(troubleOf(node))}>{`${node.host} ${troubleOf(node)}`}</Status>}
+    </a>
+  );
+  return (
+    <Block title="Groups" note={`${bytesText(spec.maxmemory)} each; the line is the alert at 85 %`}>
+      <Table
+        name="groups"
+        isPlain
+        shownAtFirst={16}
+        rows={rows}
+        columns={[
+          { title: 'Group', value: ({ id }) => id },
+          { title: 'Master on', value: ({ master }) => master?.host, show: ({ master }) => (master ? placeOf(master) : <Status tone="unknown">not known</Status>) },
+          { title: 'Replicas on', value: ({ replicas }) => replicas.length, show: ({ replicas }) => replicas.map(placeOf) },
+          { title: 'Slots', unit: 'count', value: ({ master }) => master?.slots, isOptional: true },
+          { title: 'Requests/s', unit: 'count', value: ({ now }) => now?.requests, isOptional: true },
+          { title: 'Memory', unit: 'share', value: ({ now }) => memoryShare(now), show: ({ now }) => <Meter share={memoryShare(now)} limit={MEMORY_ALERT} /> },
+        ]}
+      />
+    </Block>
+  );
+}

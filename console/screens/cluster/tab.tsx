@@ -1,0 +1,40 @@
+/**
+ * What the tabs of a cluster share.
+ */
+import type { ClusterDescription, ClusterHealthDetail, Failover } from '../../../src/admin';
+import { useTasks } from '../../core/fleet';
+import { path } from '../../core/paths';
+import { useResource } from '../../core/resources';
+import { shortNode } from '../../core/words';
+import type { Mark } from '../../parts/chart';
+
+export type Node = ClusterDescription['nodes'][number];
+
+export interface TabProps {
+  readonly name: string;
+  readonly cluster: ClusterDescription;
+  readonly health: ClusterHealthDetail | undefined;
+  /** The part of the address after the tab. */
+  readonly item: string;
+}
+
+export const useFailovers = (cluster: string) => useResource<Failover[]>(path`/clusters/${cluster}/failovers`);
+
+/** Failovers and tasks, oldest first. */
+export function useMarks(name: string): Mark[] {
+  const failovers = (useFailovers(name).data ?? []).map(({ beganAtMs, group, kind }) => ({
+    atMs: beganAtMs,
+    text: `${kind === 'planned' ? 'switch' : 'failover'} of group ${group}`,
+  }));
+  const tasks = (useTasks().data ?? []).filter(({ cluster }) => cluster === name);
+  return [...failovers, ...tasks.map(({ createdAtMs, kind }) => ({ atMs: createdAtMs, text: kind }))].sort((a, b) => a.atMs - b.atMs);
+}
+
+/** What is wrong with a node; '' for nothing. */
+export function troubleOf({ health, state }: Node): string {
+  return state !== 'running' ? state : health === 'up' ? '' : health;
+}
+
+export function NodeLink({ cluster, id }: { cluster: string; id: string }) {
+  return <a href={path`#/clusters/${cluster}/topology/${id}`}>{shortNode(id)}</a>;
+}

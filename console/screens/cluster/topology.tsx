@@ -1,0 +1,97 @@
+/**
+ * The nodes of a cluster: on their hosts, and as a table.
+ */
+import { useState } from 'preact/hooks';
+import { restartNodes } from '../../actions/clusters';
+import { useHosts } from '../../core/fleet';
+import { path } from '../../core/paths';
+import { sentence } from '../../core/words';
+import { ActionButton } from '../../dialogs/action-button';
+import { Block, HostLink } from '../../parts/layout';
+import { groupColor } from '../../parts/meters';
+import { Loaded, Notice } from '../../parts/states';
+import { State, Status, toneOf } from '../../parts/status';
+import { Table } from '../../parts/table';
+import { nodeName, Zones } from '../../parts/zones';
+import { HostMemory } from '../hosts';
+import { NodeScreen } from './node';
+import { NodeLink, troubleOf, type Node, type TabProps } from './tab';
+
+const KINDS = ['server', 'proxy', 'balancer', 'config'];
+
+export function Topology(props: TabProps) {
+  const { cluster, health, item, name } = props;
+  if (item !== '') return <NodeScreen {...props} />;
+  const nodes = [...cluster.nodes].sort((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) || a.group - b.group);
+  const nowOf = ({ id }: Node) => health?.nodes.find((each) => each.id === id)?.now;
+  return (
+    <>
+      {cluster.risks.map((risk) => (
+        <Notice tone="warning" title="Risk">
+          {sentence(risk)}
+        </Notice>
+      ))}
+      <Block title="Where it runs" note={cluster.risks.length === 0 && 'it survives the loss of any one host or zone'}>
+        <HostMap name={name} nodes={nodes} />
+      </Block>
+      <Block title="Nodes" tools={<ActionButton action={restartNodes} fixed={{ cluster: name, node: '' }}>Restart all in turn</ActionButton>}>
+        <Table
+          name="nodes"
+          rows={nodes}
+          keyOf={({ id }) => id}
+          columns={[
+            { title: 'Node', value: ({ id }) => id, show: ({ id }) => <NodeLink cluster={name} id={id} /> },
+            { title: 'Role', value: (node) => nodeName(node, node.role) },
+            { title: 'State', value: (node) => troubleOf(node) || 'running', show: (node) => (troubleOf(node) ? <State of={troubleOf(node)} /> : 'running') },
+            { title: 'Host', value: ({ host }) => host, show: ({ host }) => <HostLink name={host} /> },
+            { title: 'Address', unit: 'code', value: ({ address, port }) => `${address}:${port}`, isOptional: true },
+            { title: 'Requests/s', unit: 'count', value: (node) => nowOf(node)?.requests, isOptional: true },
+            { title: 'CPU', unit: 'share', value: (node) => nowOf(node)?.cpuShare, isOptional: true },
+            { title: 'Resident', unit: 'bytes', value: ({ residentBytes }) => residentBytes || null, isOptional: true },
+            { title: 'Behind', unit: 'bytes', value: (node) => (node.role === 'replica' ? nowOf(node)?.lagBytes : null), isOptional: true },
+            { title: 'Restarts', unit: 'count', value: ({ restarts }) => restarts, isOptional: true },
+          ]}
+        />
+      </Block>
+    </>
+  );
+}
+
+function HostMap({ name, nodes }: { name: string; nodes: readonly Node[] }) {
+  const [pointed, setPointed] = useState<Node | null>(null);
+  const chipOf = (node: Node) => {
+    const trouble = troubleOf(node);
+    const isRelated = pointed?.kind === node.kind && pointed.group === node.group;
+    const [point, leave] = [() => setPointed(node), () => setPointed(null)];
+    return (
+      <a
+        class={`chip ${node.kind} ${node.role} ${isRelated ? 'related' : ''}`}
+        style={{ '--color': groupColor(node.group) }}
+        href={path`#/clusters/${name}/topology/${node.id}`}
+        onPointerEnter={point}
+        onFocus={point}
+        onPointerLeave={leave}
+        onBlur={leave}
+      >
+        {nodeName(node, node.role)} {trouble && <Status tone={toneOf(trouble)}>{trouble}</Status>}
+      </a>
+    );
+  };
+  return (
+    <Loaded of={useHosts()}>
+      {(hosts) => (
+        <Zones hosts={hosts.filter((host) => nodes.some((node) => node.host === host.name))}>
+          {(host) => (
+            <>
+              <div class="host">
+                <HostLink name={host.name} />
+                {host.state === 'ready' ? <HostMemory host={host} /> : <State of={host.state} />}
+              </div>
+              <div class="chips">{nodes.filter((node) => node.host === host.name).map(chipOf)}</div>
+            </>
+          )}
+        </Zones>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,150 @@
+/**
+ * The list of hosts, and one host with its nodes.
+ */
+import type { HostDescription } from '../../src/admin';
+import { bytesText, percentText } from '../../src/documents';
+import { moveNodes } from '../actions/clusters';
+import { addHost, cordonHost, labelHost, removeHost, uncordonHost } from '../actions/hosts';
+import { useHosts } from '../core/fleet';
+import { path } from '../core/paths';
+import { useResource } from '../core/resources';
+import { byName, distinct } from '../core/words';
+import { ActionButton } from '../dialogs/action-button';
+import { Command } from '../dialogs/action-dialog';
+import { Charts, RangeChoices } from '../parts/charts';
+import { Block, ClusterLink, Facts, Heading, HostLink } from '../parts/layout';
+import { Meter } from '../parts/meters';
+import { Loaded, Notice } from '../parts/states';
+import { State } from '../parts/status';
+import { Table } from '../parts/table';
+import { HOST_LIMIT } from '../parts/zones';
+
+const shareOf = (bytes: number, { memoryBytes }: HostDescription): number => bytes / (memoryBytes || NaN);
+
+export function HostMemory({ host }: { host: HostDescription }) {
+  const reserved = shareOf(host.chargedBytes, host);
+  return (
+    <Meter share={shareOf(host.usedBytes, host)} behind={reserved} limit={HOST_LIMIT}>
+      {Number.isNaN(reserved) ? '–' : percentText(reserved)}
+    </Meter>
+  );
+}
+
+export function Hosts() {
+  return (
+    <>
+      <Heading title="Hosts">
+        <ActionButton action={addHost} kind="primary" />
+      </Heading>
+      <Loaded of={useHosts()}>
+        {(hosts) => (
+          <Table
+            name="hosts"
+            rows={[...hosts].sort((a, b) => byName(a.name, b.name))}
+            keyOf={({ name }) => name}
+            empty="There is no host yet. Add one, and start cache-agent on it."
+            columns={[
+              { title: 'Host', value: ({ name }) => name, show: ({ name }) => <HostLink name={name} /> },
+              { title: 'State', value: ({ state }) => state, show: ({ state }) => <State of={state} /> },
+              { title: 'Zone', value: ({ zone }) => zone },
+              { title: 'Business', value: ({ business }) => business, isOptional: true },
+              { title: 'Address', unit: 'code', value: ({ address }) => address, isOptional: true },
+              { title: 'Version', value: ({ version }) => version, isOptional: true },
+              { title: 'Memory', unit: 'bytes', value: ({ memoryBytes }) => memoryBytes || null, isOptional: true },
+              { title: 'Reserved', unit: 'share', value: (host) => shareOf(host.chargedBytes, host), show: (host) => <HostMemory host={host} /> },
+              { title: 'Used', unit: 'share', value: (host) => shareOf(host.usedBytes, host), isOptional: true },
+              { title: 'CPU', unit: 'share', value: ({ cores, cpuBusy }) => (cores > 0 ? cpuBusy : null), isOptional: true },
+              { title: 'Nodes', unit: 'count', value: ({ nodes }) => nodes.length },
+            ]}
+          />
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+export function Host({ id }: { id: string }) {
+  const host = useResource<HostDescription>(path`/hosts/${id}`);
+  const fixed = { host: id };
+  return (
+    <>
+      <Heading parent="Hosts" title={id} note={host.data && <State of={host.data.state} />}>
+        <ActionButton action={host.data?.state === 'cordoned' ? uncordonHost : cordonHost} fixed={fixed} />
+        <ActionButton action={labelHost} fixed={fixed}>
+          Change business
+        </ActionButton>
+        <ActionButton action={removeHost} fixed={fixed} />
+      </Heading>
+      <Loaded of={host}>{(data) => <HostDetails host={data} />}</Loaded>
+    </>
+  );
+}
+
+function HostDetails({ host }: { host: HostDescription }) {
+  const { address, business, chargedBytes, cores, memoryBytes, name, nodes, releases, state, strangers, usedBytes, version, zone } = host;
+  const clusters = distinct(nodes.map(({ cluster }) => cluster));
+  return (
+    <>
+      {(state === 'lost' || state === 'suspect') && (
+        <Notice tone={state === 'lost' ? 'critical' : 'warning'} title="No report">
+          Its agent does not poll. Its nodes may still run, and are not replaced until you move them.
+        </Notice>
+      )}
+      {state === 'joining' && (
+        <Notice tone="waiting" title="Joining">
+          Start cache-agent on it, with its join token.
+        </Notice>
+      )}
+      <div class="columns">
+        <Block title="Nodes">
+          <Table
+            name="nodes"
+            rows={nodes}
+            empty="It has no nodes."
+            columns={[
+              { title: 'Node', value: ({ id }) => id, show: ({ cluster, id }) => <a href={path`#/clusters/${cluster}/topology/${id}`}>{id}</a> },
+              { title: 'Cluster', value: ({ cluster }) => cluster, show: ({ cluster }) => <ClusterLink name={cluster} />, isOptional: true },
+              { title: 'Port', value: ({ port }) => port },
+              { title: 'State', value: ({ state }) => state, show: ({ state }) => (state === 'running' ? state : <State of={state} />) },
+            ]}
+          />
+        </Block>
+        <div class="blocks">
+          <Facts
+            of={{
+              Zone: zone,
+              Business: business,
+              Address: address,
+              Memory: memoryBytes > 0 && `${bytesText(memoryBytes)}: ${bytesText(chargedBytes)} reserved, ${bytesText(usedBytes)} used`,
+              Cores: cores || null,
+              Version: version,
+              'Other releases': releases.join(', '),
+              'Nodes of no cluster': strangers.join(', '),
+            }}
+          />
+          {clusters.length > 0 && (
+            <Block title="To empty it" note="cordon it, and move the nodes of each cluster">
+              <div class="stack">
+                <div class="buttons start">
+                  {clusters.map((cluster) => (
+                    <ActionButton action={moveNodes} fixed={{ cluster, what: name }}>{`Move ${cluster} away`}</ActionButton>
+                  ))}
+                </div>
+                <Command line={`cachectl hosts drain ${name}`} />
+              </div>
+            </Block>
+          )}
+        </div>
+      </div>
+      <Block title="Load" tools={<RangeChoices />}>
+        <Charts
+          owner={path`/hosts/${name}`}
+          charts={[
+            { title: 'CPU', note: 'of all cores', unit: 'share', metrics: { cpuShare: 'busy' }, top: 1 },
+            { title: 'Memory', note: 'used and installed', unit: 'bytes', metrics: { usedBytes: 'used', limitBytes: 'installed' } },
+          ]}
+        />
+      </Block>
+    </>
+  );
+}
