@@ -18,7 +18,9 @@ export function buildConsole() {
     logLevel: 'warning',
   });
   for (const name of ['index.html', 'icon.svg']) writeFileSync(`${OUT}/${name}`, readFileSync(`console/${name}`));
-  const folders = Object.keys(metafile.inputs).flatMap((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []);
+  const folders = Object.keys(metafile.inputs).flatMap(
+    (path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
+  );
   const licences = [...new Set(folders)].map(
     (folder) => `${folder.split('node_modules/').at(-1)}\n\n${readFileSync(`${folder}/LICENSE`, 'utf8')}`,
   );

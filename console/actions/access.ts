@@ -14,9 +14,17 @@ export const setAccount: Action = {
   fields: [
     ACCOUNT,
     argument('role', 'Role', { choices: ['viewer', 'auditor', 'operator', 'admin'] }),
-    argument('businesses', 'Businesses', { kind: 'words', isRequired: false, placeholder: 'all', hint: 'Separated by blanks.' }),
+    argument('businesses', 'Businesses', {
+      kind: 'words',
+      isRequired: false,
+      placeholder: 'all',
+      hint: 'Separated by blanks.',
+    }),
   ],
-  request: ({ account, businesses, role }) => [path`PUT /accounts/${account}`, { role, businesses: wordsOf(businesses) }],
+  request: ({ account, businesses, role }) => [
+    path`PUT /accounts/${account}`,
+    { role, businesses: wordsOf(businesses) },
+  ],
 };
 
 export const setPassword: Action = {

@@ -63,7 +63,11 @@ export function control(action: Omit<Action, 'request'>, wordsOf: (values: Value
   return {
     ...action,
     fields: [{ ...CLUSTER, place: 'cluster' }, ...action.fields],
-    request: (values) => controlRequest(values['cluster'], wordsOf(values).filter((word) => word !== '')),
+    request: (values) =>
+      controlRequest(
+        values['cluster'],
+        wordsOf(values).filter((word) => word !== ''),
+      ),
   };
 }
 
@@ -86,6 +90,7 @@ export function given(values: Values): Record<string, string> {
 
 /** A value for each field of the action and for no other, without blanks around it. */
 export function completed({ fields }: Action, values: Partial<Values>): Values {
-  const valueOf = ({ name, place }: Field): string => (place === 'secret' ? (values[name] ?? '') : (values[name] ?? '').trim());
+  const valueOf = ({ name, place }: Field): string =>
+    place === 'secret' ? (values[name] ?? '') : (values[name] ?? '').trim();
   return Object.fromEntries(fields.map((field) => [field.name, valueOf(field)]));
 }

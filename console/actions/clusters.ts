@@ -4,29 +4,43 @@
 import { path } from '../core/paths';
 import { argument, CLUSTER, given, linesOf, option, type Action, type Values } from './action';
 
-const count = (name: string, label: string, placeholder: string, hint = '') => option(name, label, { kind: 'number', placeholder, hint });
+const count = (name: string, label: string, placeholder: string, hint = '') =>
+  option(name, label, { kind: 'number', placeholder, hint });
 
 /** The fields of a spec. Their placeholders are the defaults of a new cluster. */
 export const SPEC = {
   name: argument('cluster', 'Name', { hint: 'Small letters, digits and hyphens.' }),
   business: option('business', 'Business', { placeholder: 'shared', hint: 'It runs only on hosts with this label.' }),
-  drills: option('drills', 'Allow drills', { choices: ['no', 'yes'], placeholder: 'no', hint: 'Drills cause real failures.' }),
+  drills: option('drills', 'Allow drills', {
+    choices: ['no', 'yes'],
+    placeholder: 'no',
+    hint: 'Drills cause real failures.',
+  }),
   groups: count('groups', 'Groups', '2', 'Each has one master, and owns a part of the slots.'),
   replicas: count('replicas', 'Replicas of each group', '1', 'With 0 there is no failover.'),
   maxmemory: option('maxmemory', 'Memory of each group', { placeholder: '256mb', hint: 'Such as 512mb or 4gb.' }),
-  configs: option('configs', 'Config servers', { choices: ['1', '3', '5'], placeholder: '3', hint: 'Failover needs a majority of them.' }),
+  configs: option('configs', 'Config servers', {
+    choices: ['1', '3', '5'],
+    placeholder: '3',
+    hint: 'Failover needs a majority of them.',
+  }),
   proxies: count('proxies', 'Proxies', '2'),
   workers: count('workers', 'Workers of each proxy', '0', 'Limits its CPU. 0 is one process without a supervisor.'),
   balancers: count('balancers', 'Load balancers', '1', 'With 0, clients connect to the proxies.'),
   balancer: option('balancer', 'Kind of load balancer', { choices: ['builtin', 'haproxy'], placeholder: 'builtin' }),
   release: option('release', 'Release', { hint: 'A version that is installed on the hosts.' }),
-  setting: option('setting', 'Directives of the data nodes', { kind: 'lines', hint: 'One on each line, such as maxmemory-policy=allkeys-lru.' }),
+  setting: option('setting', 'Directives of the data nodes', {
+    kind: 'lines',
+    hint: 'One on each line, such as maxmemory-policy=allkeys-lru.',
+  }),
 } as const;
 
 const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.balancer];
 
 function specOf({ cluster, force, setting, ...rest }: Values): object {
-  const settings = linesOf(setting).map((line) => line.split(/\s*=\s*(.*)/s, 2)).map(([name, value = '']) => [name, value]);
+  const settings = linesOf(setting)
+    .map((line) => line.split(/\s*=\s*(.*)/s, 2))
+    .map(([name, value = '']) => [name, value]);
   return {
     name: cluster,
     ...given(rest),
@@ -61,7 +75,11 @@ export const moveNodes: Action = {
   verb: 'clusters move',
   title: 'Move nodes',
   text: 'Starts new nodes on other hosts, and then removes the old ones.',
-  fields: [CLUSTER, argument('what', 'Node or host'), option('to', 'To host', { choices: 'hosts', placeholder: 'the best' })],
+  fields: [
+    CLUSTER,
+    argument('what', 'Node or host'),
+    option('to', 'To host', { choices: 'hosts', placeholder: 'the best' }),
+  ],
   review: 'plan',
   request: ({ cluster, ...rest }) => ['POST /plans/move', { name: cluster, ...given(rest) }],
 };
@@ -131,9 +149,23 @@ export const runPlan = {
 } satisfies Action;
 
 function steering(verb: string, title: string, text: string): Action {
-  return { verb: `tasks ${verb}`, title, text, fields: [argument('task', 'Task')], request: ({ task }) => [path`POST /tasks/${task}/${verb}`] };
+  return {
+    verb: `tasks ${verb}`,
+    title,
+    text,
+    fields: [argument('task', 'Task')],
+    request: ({ task }) => [path`POST /tasks/${task}/${verb}`],
+  };
 }
 
 export const retryTask = steering('retry', 'Retry task', 'Continues with the step that has failed.');
-export const cancelTask = steering('cancel', 'Roll task back', 'Undoes its steps, last first. Slots that have moved go back.');
-export const abandonTask = steering('abandon', 'Abandon task', 'Leaves everything as it is now, and frees the cluster for other tasks.');
+export const cancelTask = steering(
+  'cancel',
+  'Roll task back',
+  'Undoes its steps, last first. Slots that have moved go back.',
+);
+export const abandonTask = steering(
+  'abandon',
+  'Abandon task',
+  'Leaves everything as it is now, and frees the cluster for other tasks.',
+);

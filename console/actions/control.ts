@@ -33,12 +33,22 @@ export const forceFailover = control(
 );
 
 export const pauseFailover = control(
-  { verb: 'failover pause', title: 'Pause automatic failover', text: 'A master that fails is then not replaced.', fields: [ANY_GROUP] },
+  {
+    verb: 'failover pause',
+    title: 'Pause automatic failover',
+    text: 'A master that fails is then not replaced.',
+    fields: [ANY_GROUP],
+  },
   ({ group }) => ['FAILOVER', 'PAUSE', group],
 );
 
 export const resumeFailover = control(
-  { verb: 'failover resume', title: 'Resume automatic failover', text: 'A master that fails is replaced again.', fields: [ANY_GROUP] },
+  {
+    verb: 'failover resume',
+    title: 'Resume automatic failover',
+    text: 'A master that fails is replaced again.',
+    fields: [ANY_GROUP],
+  },
   ({ group }) => ['FAILOVER', 'RESUME', group],
 );
 
@@ -58,12 +68,23 @@ export const rebalance = control(
 );
 
 export const moveSlots = control(
-  { verb: 'slots move', title: 'Move slots', text: 'Moves them with their keys, while the cluster serves.', fields: [SLOTS, { ...GROUP, label: 'To group' }] },
+  {
+    verb: 'slots move',
+    title: 'Move slots',
+    text: 'Moves them with their keys, while the cluster serves.',
+    fields: [SLOTS, { ...GROUP, label: 'To group' }],
+  },
   ({ group, slots }) => ['SLOTS', 'MOVE', slots, group],
 );
 
 export const drainGroup = control(
-  { verb: 'groups drain', title: 'Drain group', text: 'Moves all its slots to the other groups.', fields: [GROUP], next: toSlots },
+  {
+    verb: 'groups drain',
+    title: 'Drain group',
+    text: 'Moves all its slots to the other groups.',
+    fields: [GROUP],
+    next: toSlots,
+  },
   ({ group }) => ['GROUP', 'DRAIN', group],
 );
 
@@ -87,7 +108,10 @@ export const pauseMoves = control(
   ({ now }) => ['MOVE', 'PAUSE', now && 'NOW'],
 );
 
-export const resumeMoves = control({ verb: 'moves resume', title: 'Resume moves', text: 'The queued slots move.', fields: [] }, () => ['MOVE', 'RESUME']);
+export const resumeMoves = control(
+  { verb: 'moves resume', title: 'Resume moves', text: 'The queued slots move.', fields: [] },
+  () => ['MOVE', 'RESUME'],
+);
 
 export const cancelMoves = control(
   {
@@ -103,12 +127,24 @@ const DATA_STAY = 'No key moves, so keys in these slots can no longer be found.'
 const EVEN_SO = forcing('Even if keys can no longer be found');
 
 export const assignSlots = control(
-  { verb: 'slots assign', title: 'Assign slots without their keys', text: DATA_STAY, fields: [{ ...SLOTS, hint: 'Such as 17, or 0-511.' }, GROUP, EVEN_SO], confirm: 'cluster' },
+  {
+    verb: 'slots assign',
+    title: 'Assign slots without their keys',
+    text: DATA_STAY,
+    fields: [{ ...SLOTS, hint: 'Such as 17, or 0-511.' }, GROUP, EVEN_SO],
+    confirm: 'cluster',
+  },
   ({ force, group, slots }) => ['SLOTS', 'ASSIGN', slots, group, force && 'FORCE'],
 );
 
 export const spreadSlots = control(
-  { verb: 'slots spread', title: 'Spread slots without their keys', text: DATA_STAY, fields: [argument('groups', 'Groups', { kind: 'words', hint: 'Such as 1 2 3.' }), EVEN_SO], confirm: 'cluster' },
+  {
+    verb: 'slots spread',
+    title: 'Spread slots without their keys',
+    text: DATA_STAY,
+    fields: [argument('groups', 'Groups', { kind: 'words', hint: 'Such as 1 2 3.' }), EVEN_SO],
+    confirm: 'cluster',
+  },
   ({ force, groups }) => ['SLOTS', 'SPREAD', ...wordsOf(groups), force && 'FORCE'],
 );
 
@@ -124,17 +160,32 @@ export const setSlotRules = control(
 );
 
 export const setSetting = control(
-  { verb: 'settings set', title: 'Change setting', text: 'It takes effect at once.', fields: [argument('name', 'Setting'), argument('value', 'Value')] },
+  {
+    verb: 'settings set',
+    title: 'Change setting',
+    text: 'It takes effect at once.',
+    fields: [argument('name', 'Setting'), argument('value', 'Value')],
+  },
   ({ name, value }) => ['SET', name, value],
 );
 
 export const transferLeadership = control(
-  { verb: 'configs leader', title: 'Make leader', text: 'This config server becomes the leader.', fields: [argument('id', 'Config server', { kind: 'number' })] },
+  {
+    verb: 'configs leader',
+    title: 'Make leader',
+    text: 'This config server becomes the leader.',
+    fields: [argument('id', 'Config server', { kind: 'number' })],
+  },
   ({ id }) => ['CONFIG', 'LEADER', id],
 );
 
 export const removeProxy = control(
-  { verb: 'proxies remove', title: 'Forget proxy', text: 'For a proxy that will not return.', fields: [argument('address', 'Address')] },
+  {
+    verb: 'proxies remove',
+    title: 'Forget proxy',
+    text: 'For a proxy that will not return.',
+    fields: [argument('address', 'Address')],
+  },
   ({ address }) => ['PROXY', 'DEREGISTER', address],
 );
 
@@ -143,13 +194,22 @@ export const setUser = control(
     verb: 'users set',
     title: 'Set user',
     text: 'Creates or changes a user of the proxies.',
-    fields: [argument('name', 'User'), argument('rules', 'Rules', { kind: 'words', hint: 'As in ACL SETUSER, such as: on >password ~app:* +@all' })],
+    fields: [
+      argument('name', 'User'),
+      argument('rules', 'Rules', { kind: 'words', hint: 'As in ACL SETUSER, such as: on >password ~app:* +@all' }),
+    ],
   },
   ({ name, rules }) => ['USER', 'SET', name, ...wordsOf(rules)],
 );
 
 export const deleteUser = control(
-  { verb: 'users delete', title: 'Delete user', text: 'Its clients are closed.', fields: [argument('name', 'User')], confirm: 'name' },
+  {
+    verb: 'users delete',
+    title: 'Delete user',
+    text: 'Its clients are closed.',
+    fields: [argument('name', 'User')],
+    confirm: 'name',
+  },
   ({ name }) => ['USER', 'DELETE', name],
 );
 
@@ -169,7 +229,12 @@ export const startDualWrite = control(
 );
 
 export const verifyDualWrite = control(
-  { verb: 'dualwrite verify', title: 'Verify dual write', text: 'Compares all keys of both sides, and repairs those that differ.', fields: [] },
+  {
+    verb: 'dualwrite verify',
+    title: 'Verify dual write',
+    text: 'Compares all keys of both sides, and repairs those that differ.',
+    fields: [],
+  },
   () => ['DUALWRITE', 'VERIFY'],
 );
 
@@ -186,7 +251,13 @@ export const switchDualWrite = control(
 );
 
 export const stopDualWrite = control(
-  { verb: 'dualwrite stop', title: 'Stop dual write', text: 'The proxies then use this cluster alone.', fields: [UNVERIFIED], confirm: 'cluster' },
+  {
+    verb: 'dualwrite stop',
+    title: 'Stop dual write',
+    text: 'The proxies then use this cluster alone.',
+    fields: [UNVERIFIED],
+    confirm: 'cluster',
+  },
   ({ force }) => ['DUALWRITE', 'STOP', force && 'FORCE'],
 );
 

@@ -11,7 +11,11 @@ export const addHost: Action = {
   title: 'Add host',
   text: 'Makes the token with which cache-agent joins. It is valid once, for a day, and shown only now.',
   role: 'admin',
-  fields: [argument('name', 'Name'), argument('zone', 'Zone'), option('business', 'Business', { placeholder: 'shared' })],
+  fields: [
+    argument('name', 'Name'),
+    argument('zone', 'Zone'),
+    option('business', 'Business', { placeholder: 'shared' }),
+  ],
   request: (values) => ['POST /hosts', given(values)],
   result: ({ token }: { token: string }) => `cache-agent --admin ADMIN_URL --bind HOST_ADDRESS --join-token ${token}`,
 };

@@ -37,7 +37,10 @@ export const addSilence: Action = {
   ],
   request({ for: chosen, matchers, reason }) {
     const duration = chosen || '1h';
-    return ['POST /silences', { matchers: wordsOf(matchers), durationMs: parseInt(duration) * UNIT_MS[duration.at(-1)!], reason }];
+    return [
+      'POST /silences',
+      { matchers: wordsOf(matchers), durationMs: parseInt(duration) * UNIT_MS[duration.at(-1)!], reason },
+    ];
   },
 };
 

@@ -46,7 +46,8 @@ export async function requestText(route: string, body?: object): Promise<AnswerT
   const text = await response.text().catch(() => unreachable(route));
   const type = response.headers.get('content-type') ?? '';
   // Such as the login page of a reverse proxy.
-  if (type.startsWith('text/html')) throw new Refusal('unreachable', 'a web page came instead of an answer of cache-admin');
+  if (type.startsWith('text/html'))
+    throw new Refusal('unreachable', 'a web page came instead of an answer of cache-admin');
   return { text, isJson: type.startsWith('application/json') };
 }
 

@@ -27,7 +27,10 @@ export function concernsOf({ alerts, health, hosts, tasks }: Fleet): Concern[] {
   const silent = hosts.filter(({ state }) => state === 'lost' || state === 'suspect');
   const firing = alerts.filter(
     ({ labels, mutedBy, state }) =>
-      state === 'firing' && mutedBy === '' && labels['severity'] !== 'info' && !silent.some(({ name }) => name === labels['host']),
+      state === 'firing' &&
+      mutedBy === '' &&
+      labels['severity'] !== 'info' &&
+      !silent.some(({ name }) => name === labels['host']),
   );
   const ofCluster = (name: string): AlertView[] => firing.filter(({ labels }) => labels['cluster'] === name);
   const others = firing.filter(({ labels }) => !health.some(({ name }) => name === labels['cluster']));
@@ -44,7 +47,10 @@ function taskConcern(task: TaskDescription): Concern {
   return {
     severity: 'critical',
     title: `A task has failed: ${taskTitle(task)}`,
-    details: [...task.errors.slice(-1).map(sentence), `Until it is resolved, no other task can run on ${task.cluster}.`],
+    details: [
+      ...task.errors.slice(-1).map(sentence),
+      `Until it is resolved, no other task can run on ${task.cluster}.`,
+    ],
     sinceMs: Math.max(...task.steps.map(({ beganAtMs }) => beganAtMs)),
     link: ['Resolve task', path`#/tasks/${task.id}`],
   };
@@ -56,13 +62,20 @@ function hostConcern({ name, nodes, state }: HostDescription, alerts: readonly A
   return {
     severity: state === 'lost' && nodes.length > 0 ? 'critical' : 'warning',
     title: `The agent of host ${name} does not report`,
-    details: [nodes.length === 0 ? 'The host has no nodes.' : `Its nodes may still serve. They belong to ${clusters.join(', ')}.`],
+    details: [
+      nodes.length === 0
+        ? 'The host has no nodes.'
+        : `Its nodes may still serve. They belong to ${clusters.join(', ')}.`,
+    ],
     sinceMs: earliest(own.map(({ firedAtMs }) => firedAtMs)),
     link: [`Open ${name}`, path`#/hosts/${name}`],
   };
 }
 
-function clusterConcern({ band, lost, name, riskySinceMs, score }: ClusterHealth, alerts: readonly AlertView[]): Concern | null {
+function clusterConcern(
+  { band, lost, name, riskySinceMs, score }: ClusterHealth,
+  alerts: readonly AlertView[],
+): Concern | null {
   const isRisky = band === 'critical' || band === 'risk' || riskySinceMs > 0;
   if (!isRisky && alerts.length === 0) return null;
   const causes = isRisky ? lost.slice(0, 1).flatMap(({ advice, detail }) => [detail, advice]) : [];

@@ -16,7 +16,9 @@ export function stored<Value extends string>(name: string, initial: Value): Sign
   const read = (): void => attempt(() => (value.value = (localStorage.getItem(key) as Value | null) ?? initial));
   read();
   addEventListener('storage', read);
-  value.subscribe((text) => attempt(() => (text === initial ? localStorage.removeItem(key) : localStorage.setItem(key, text))));
+  value.subscribe((text) =>
+    attempt(() => (text === initial ? localStorage.removeItem(key) : localStorage.setItem(key, text))),
+  );
   return value;
 }
 

@@ -76,7 +76,9 @@ class Entry {
     }
     this.isLoading = false;
     if (this.intervalsMs.length === 0) return;
-    const delayMs = this.isOutdated ? 0 : Math.min(...this.intervalsMs, this.state.peek().refusal ? RETRY_MS : Infinity);
+    const delayMs = this.isOutdated
+      ? 0
+      : Math.min(...this.intervalsMs, this.state.peek().refusal ? RETRY_MS : Infinity);
     this.timer = window.setTimeout(() => this.refresh(), delayMs);
   }
 }

@@ -44,7 +44,9 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
   };
   useEffect(() => void (isAllowed && !isFinal && fields.length === 0 && sending.run(plan)), []);
 
-  const subject = action.fields.flatMap(({ label, name, place }) => (fixed[name] && place !== 'option' ? [`${label.toLowerCase()} ${fixed[name]}`] : []));
+  const subject = action.fields.flatMap(({ label, name, place }) =>
+    fixed[name] && place !== 'option' ? [`${label.toLowerCase()} ${fixed[name]}`] : [],
+  );
   const submit = sending.onSubmit(() => (isFinal ? change(review?.request ?? action.request(values)) : plan()));
   return (
     <Modal title={action.title} kind={review?.isWide ? 'wide' : undefined} onClose={close}>
@@ -56,9 +58,15 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
             This needs the role {role}. An admin can give it to you.
           </Notice>
         )}
-        {result !== null ? <Copyable text={result} /> : (review?.view ?? <Fields fields={fields} values={entered} onChange={setEntered} />)}
+        {result !== null ? (
+          <Copyable text={result} />
+        ) : (
+          (review?.view ?? <Fields fields={fields} values={entered} onChange={setEntered} />)
+        )}
         {sending.isBusy && !isFinal && <Loading />}
-        {isFinal && confirm !== undefined && values[confirm] !== '' && result === null && <Confirmation text={values[confirm]} />}
+        {isFinal && confirm !== undefined && values[confirm] !== '' && result === null && (
+          <Confirmation text={values[confirm]} />
+        )}
         {sending.refusal && <Refused refusal={sending.refusal} />}
         {result === null && <Command line={commandLine(action, values)} />}
         <div class="buttons">
@@ -71,7 +79,11 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
             Close
           </button>
           {result === null && review?.request !== null && (
-            <button class={`button ${isFinal && confirm ? 'dangerous' : 'primary'}`} disabled={!isAllowed} aria-disabled={sending.isBusy}>
+            <button
+              class={`button ${isFinal && confirm ? 'dangerous' : 'primary'}`}
+              disabled={!isAllowed}
+              aria-disabled={sending.isBusy}
+            >
               {sending.isBusy ? 'Waiting …' : isFinal ? (review?.button ?? action.title) : 'Show plan'}
             </button>
           )}

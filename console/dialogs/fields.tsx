@@ -17,7 +17,12 @@ export function Fields({ fields, onChange, values }: Props) {
   return (
     <div class="fields">
       {fields.map((field) => (
-        <Input key={field.name} field={field} value={values[field.name] ?? ''} onValue={(value) => onChange({ ...values, [field.name]: value })} />
+        <Input
+          key={field.name}
+          field={field}
+          value={values[field.name] ?? ''}
+          onValue={(value) => onChange({ ...values, [field.name]: value })}
+        />
       ))}
     </div>
   );
@@ -30,7 +35,11 @@ function Input({ field, onValue, value }: { field: Field; value: string; onValue
   if (kind === 'check')
     return (
       <label class="check">
-        <input type="checkbox" checked={value !== ''} onChange={(event) => onValue(event.currentTarget.checked ? 'yes' : '')} />
+        <input
+          type="checkbox"
+          checked={value !== ''}
+          onChange={(event) => onValue(event.currentTarget.checked ? 'yes' : '')}
+        />
         {label}
       </label>
     );
@@ -50,7 +59,9 @@ function Input({ field, onValue, value }: { field: Field; value: string; onValue
         {choices !== undefined ? (
           <select {...common}>
             <option value="">{placeholder}</option>
-            {choices.map((choice) => (choice !== placeholder || choice === value) && <option value={choice}>{choice}</option>)}
+            {choices.map(
+              (choice) => (choice !== placeholder || choice === value) && <option value={choice}>{choice}</option>,
+            )}
           </select>
         ) : kind === 'lines' ? (
           <textarea {...text} rows={2} />
@@ -68,6 +79,10 @@ function Input({ field, onValue, value }: { field: Field; value: string; onValue
 }
 
 function useChoices({ choices }: Field): readonly string[] | undefined {
-  const { data = [] } = useResource<(ClusterSummary | HostDescription)[]>(typeof choices === 'string' ? `/${choices}` : null);
-  return typeof choices === 'string' ? data.map((each) => ('spec' in each ? each.spec : each).name).sort(byName) : choices;
+  const { data = [] } = useResource<(ClusterSummary | HostDescription)[]>(
+    typeof choices === 'string' ? `/${choices}` : null,
+  );
+  return typeof choices === 'string'
+    ? data.map((each) => ('spec' in each ? each.spec : each).name).sort(byName)
+    : choices;
 }

@@ -26,10 +26,17 @@ export function PlanView({ plan }: { plan: PreviewedPlan }) {
       <Facts
         of={{
           Changes: kind === 'create' ? sizeText(spec) : changes.join(', ').replaceAll('->', '→'),
-          Nodes: [added.length > 0 && `${added.length} new`, leaving.length > 0 && `${leaving.length} removed`].filter(Boolean).join(', '),
-          'Slots to move': transfers.map(({ from, slots, to }) => `${slotCount(slots)} from group ${from} to ${to}`).slice(0, 6).join(', ') +
+          Nodes: [added.length > 0 && `${added.length} new`, leaving.length > 0 && `${leaving.length} removed`]
+            .filter(Boolean)
+            .join(', '),
+          'Slots to move':
+            transfers
+              .map(({ from, slots, to }) => `${slotCount(slots)} from group ${from} to ${to}`)
+              .slice(0, 6)
+              .join(', ') +
             (transfers.length > 6 ? ` …, ${sum(transfers, ({ slots }) => slotCount(slots))} in all` : ''),
-          'Way back': finalStep < 0 ? 'It can be rolled back until it ends.' : <b>None once step {finalStep + 1} has begun.</b>,
+          'Way back':
+            finalStep < 0 ? 'It can be rolled back until it ends.' : <b>None once step {finalStep + 1} has begun.</b>,
         }}
       />
       {warnings.map((warning) => (
@@ -43,8 +50,12 @@ export function PlanView({ plan }: { plan: PreviewedPlan }) {
           return (
             usable.some(isChanged) && (
               <div>
-                <Zones hosts={usable.length > HOSTS_SHOWN_MAX ? usable.filter(isChanged) : usable}>{(host) => <PlannedHost host={host} plan={plan} />}</Zones>
-                <p class="muted">Bars: the memory that is reserved on each host, now and afterwards. The line is the limit of 90 %.</p>
+                <Zones hosts={usable.length > HOSTS_SHOWN_MAX ? usable.filter(isChanged) : usable}>
+                  {(host) => <PlannedHost host={host} plan={plan} />}
+                </Zones>
+                <p class="muted">
+                  Bars: the memory that is reserved on each host, now and afterwards. The line is the limit of 90 %.
+                </p>
               </div>
             )
           );
@@ -63,15 +74,23 @@ export function PlanView({ plan }: { plan: PreviewedPlan }) {
 }
 
 function PlannedHost({ host, plan }: { host: HostDescription; plan: PreviewedPlan }) {
-  const [before, after] = [host.chargedBytes, plan.chargedBytesAfter[host.name]].map((bytes) => bytes / (host.memoryBytes || NaN));
+  const [before, after] = [host.chargedBytes, plan.chargedBytesAfter[host.name]].map(
+    (bytes) => bytes / (host.memoryBytes || NaN),
+  );
   const reasonOf = ({ alternates, score }: PreviewedPlan['added'][number]): string =>
-    [`Score ${Math.round(score)}`, ...alternates.map((each) => `${each.host} has ${Math.round(each.score)}`)].join('; ');
+    [`Score ${Math.round(score)}`, ...alternates.map((each) => `${each.host} has ${Math.round(each.score)}`)].join(
+      '; ',
+    );
   return (
     <>
       <div class="host">
         <b>{host.name}</b>
         <Meter kind="added" share={Math.min(before, after)} behind={after} limit={HOST_LIMIT}>
-          {Number.isNaN(before) ? '–' : before === after ? percentText(before) : `${percentText(before)} → ${percentText(after)}`}
+          {Number.isNaN(before)
+            ? '–'
+            : before === after
+              ? percentText(before)
+              : `${percentText(before)} → ${percentText(after)}`}
         </Meter>
       </div>
       <div class="chips">

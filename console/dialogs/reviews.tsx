@@ -41,7 +41,10 @@ export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> 
   rebalance: (plan: RebalancePlanReply, _, { cluster }) => ({
     view: plan.moves.length === 0 ? <p>Each group has its share already.</p> : <RebalanceView of={plan} />,
     request: plan.moves.length === 0 ? null : controlRequest(cluster, ['REBALANCE', 'START', plan.basis, plan.plan]),
-    button: `Move ${counted(sum(plan.moves, ({ slots }) => slotCount(slots)), 'slot')} with ${bytesText(sum(plan.moves, ({ bytes }) => bytes))}`,
+    button: `Move ${counted(
+      sum(plan.moves, ({ slots }) => slotCount(slots)),
+      'slot',
+    )} with ${bytesText(sum(plan.moves, ({ bytes }) => bytes))}`,
   }),
 };
 
@@ -54,7 +57,14 @@ export function planButton({ added, kind, spec, steps }: PreviewedPlan): string 
 function RadiusView({ of: { hosts, kind, nodes, targetMs, warnings } }: { of: BlastRadius }) {
   return (
     <>
-      <Facts of={{ Failure: DRILL_KINDS[kind], Nodes: nodes.join(', '), Hosts: hosts.join(', '), Target: `service within ${durationText(targetMs)}` }} />
+      <Facts
+        of={{
+          Failure: DRILL_KINDS[kind],
+          Nodes: nodes.join(', '),
+          Hosts: hosts.join(', '),
+          Target: `service within ${durationText(targetMs)}`,
+        }}
+      />
       {warnings.map((warning) => (
         <Notice tone="warning" title="Warning">
           {sentence(warning)}
@@ -75,6 +85,17 @@ function RebalanceView({ of: { groups } }: { of: RebalancePlanReply }) {
       </>
     ),
   });
-  const columns = [change('Slots', 'slots', countText), change('Memory', 'bytes', bytesText), change('Load', 'load', countText)];
-  return <Table name="groups after the rebalance" isPlain rows={groups} columns={[{ title: 'Group', value: ({ id }) => id }, ...columns]} />;
+  const columns = [
+    change('Slots', 'slots', countText),
+    change('Memory', 'bytes', bytesText),
+    change('Load', 'load', countText),
+  ];
+  return (
+    <Table
+      name="groups after the rebalance"
+      isPlain
+      rows={groups}
+      columns={[{ title: 'Group', value: ({ id }) => id }, ...columns]}
+    />
+  );
 }

@@ -132,7 +132,9 @@ function optionsOf({ curves, isLogarithmic, top = 0, unit }: Props, element: HTM
     return getComputedStyle(element).color;
   };
   const axis = { stroke: resolved('var(--muted)'), font: FONT, ticks: { show: false }, gap: 4 };
-  const linear: UPlot.Scale = { range: (_, __, max) => [0, top >= max && top > 0 ? top : 1.1 * max || (unit === 'share' ? 0.01 : 1)] };
+  const linear: UPlot.Scale = {
+    range: (_, __, max) => [0, top >= max && top > 0 ? top : 1.1 * max || (unit === 'share' ? 0.01 : 1)],
+  };
   const powerOf = (value: number, round: (x: number) => number): number => 10 ** round(Math.log10(value));
   const logarithmic: UPlot.Scale = {
     distr: 3,
@@ -148,7 +150,13 @@ function optionsOf({ curves, isLogarithmic, top = 0, unit }: Props, element: HTM
     ...(timeZone.peek() === 'UTC' && { tzDate: (atMs: number) => UPlot.tzDate(new Date(atMs), 'Etc/UTC') }),
     scales: { y: isLogarithmic ? logarithmic : linear },
     axes: [
-      { ...axis, size: AXIS_HEIGHT, space: 80, grid: { show: false }, values: (_, ticks, __, ___, stepMs) => ticks.map((atMs) => tickText(atMs, stepMs)) },
+      {
+        ...axis,
+        size: AXIS_HEIGHT,
+        space: 80,
+        grid: { show: false },
+        values: (_, ticks, __, ___, stepMs) => ticks.map((atMs) => tickText(atMs, stepMs)),
+      },
       {
         ...axis,
         size: AXIS_WIDTH,
@@ -164,7 +172,8 @@ function optionsOf({ curves, isLogarithmic, top = 0, unit }: Props, element: HTM
       ...curves.map(({ color }) => ({
         stroke: resolved(color),
         width: 1.5,
-        ...(curves.length === 1 && !isLogarithmic && { fill: resolved(`color-mix(in srgb, ${color} 12%, transparent)`) }),
+        ...(curves.length === 1 &&
+          !isLogarithmic && { fill: resolved(`color-mix(in srgb, ${color} 12%, transparent)`) }),
         // A value between two gaps has no line.
         points: { show: false, size: 3, filter: (plot: UPlot, curve: number) => lonePoints(plot.data[curve]) },
       })),
@@ -174,7 +183,11 @@ function optionsOf({ curves, isLogarithmic, top = 0, unit }: Props, element: HTM
 
 function tickText(atMs: number, stepMs: number): string {
   const text = fullTime(atMs);
-  return stepMs >= 86_400_000 ? text.slice(5, 10) : stepMs >= 12 * 3_600_000 ? text.slice(5, 16) : text.slice(11, stepMs < 60_000 ? 19 : 16);
+  return stepMs >= 86_400_000
+    ? text.slice(5, 10)
+    : stepMs >= 12 * 3_600_000
+      ? text.slice(5, 16)
+      : text.slice(11, stepMs < 60_000 ? 19 : 16);
 }
 
 function powersOfTen(min: number, max: number): number[] {
@@ -183,5 +196,7 @@ function powersOfTen(min: number, max: number): number[] {
 }
 
 function lonePoints(values: ArrayLike<number | null | undefined>): number[] {
-  return Array.from(values).flatMap((value, i) => (value != null && (values[i - 1] ?? values[i + 1]) == null ? [i] : []));
+  return Array.from(values).flatMap((value, i) =>
+    value != null && (values[i - 1] ?? values[i + 1]) == null ? [i] : [],
+  );
 }

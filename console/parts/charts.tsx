@@ -36,24 +36,44 @@ interface Props {
   isSmall?: boolean;
 }
 
-const RANGES_MS = { '15m': HOUR_MS / 4, '1h': HOUR_MS, '6h': 6 * HOUR_MS, '24h': 24 * HOUR_MS, '7d': 168 * HOUR_MS, '90d': 2160 * HOUR_MS };
+const RANGES_MS = {
+  '15m': HOUR_MS / 4,
+  '1h': HOUR_MS,
+  '6h': 6 * HOUR_MS,
+  '24h': 24 * HOUR_MS,
+  '7d': 168 * HOUR_MS,
+  '90d': 2160 * HOUR_MS,
+};
 const RANGES = Object.keys(RANGES_MS) as (keyof typeof RANGES_MS)[];
 /** More lines cannot be told apart. Those with the highest peaks are drawn. */
 const CURVES_MAX = 8;
 
 export function RangeChoices() {
-  return <Choices label="Time range" name="range" of={Object.fromEntries(RANGES.map((name) => [name, name.replace(/\d+/, '$& ').replace('m', 'min')]))} />;
+  return (
+    <Choices
+      label="Time range"
+      name="range"
+      of={Object.fromEntries(RANGES.map((name) => [name, name.replace(/\d+/, '$& ').replace('m', 'min')]))}
+    />
+  );
 }
 
 export function Charts({ by, charts, isSmall = false, marks = [], only, owner }: Props) {
   const isSplit = by !== undefined && only === undefined;
   const metrics = distinct(charts.flatMap((chart) => metricsOf(chart).slice(0, isSplit ? 1 : undefined)));
-  const series = useSeries(owner, metrics, { rangeMs: RANGES_MS[choiceParam('range', RANGES)], points: 240, ...(by && { by }) });
+  const series = useSeries(owner, metrics, {
+    rangeMs: RANGES_MS[choiceParam('range', RANGES)],
+    points: 240,
+    ...(by && { by }),
+  });
   useEffect(() => () => void (cursorMs.value = null), []);
   return (
     <Loaded of={series}>
       {(lines) => {
-        const drawn = charts.map((chart) => ({ ...chart, curves: isSplit ? curvesOfSubjects(chart, lines) : curvesOfMetrics(chart, lines, only) }));
+        const drawn = charts.map((chart) => ({
+          ...chart,
+          curves: isSplit ? curvesOfSubjects(chart, lines) : curvesOfMetrics(chart, lines, only),
+        }));
         const shownMarks = marks.filter(({ atMs }) => atMs >= lines.startMs);
         return (
           <div class="stack">
@@ -69,7 +89,11 @@ export function Charts({ by, charts, isSmall = false, marks = [], only, owner }:
             )}
             {shownMarks.length > 0 && (
               <p class="muted wide">
-                Dashed lines: {shownMarks.slice(-8).map(({ atMs, text }) => `${shortTime(atMs)} ${text}`).join(' · ')}
+                Dashed lines:{' '}
+                {shownMarks
+                  .slice(-8)
+                  .map(({ atMs, text }) => `${shortTime(atMs)} ${text}`)
+                  .join(' · ')}
               </p>
             )}
           </div>
@@ -99,7 +123,11 @@ function curvesOfSubjects(chart: ChartSpec, { lines }: Lines): Curve[] {
     .slice(0, CURVES_MAX)
     .map(({ subject, values }) => {
       const number = Number(/\d+$/.exec(subject));
-      return { name: subject.includes('/') ? `group ${number}` : shortNode(subject), color: groupColor(number), values };
+      return {
+        name: subject.includes('/') ? `group ${number}` : shortNode(subject),
+        color: groupColor(number),
+        values,
+      };
     })
     .sort((a, b) => byName(a.name, b.name));
 }
@@ -117,7 +145,15 @@ function CursorControl({ lines: { lines, startMs, stepMs } }: { lines: Lines }) 
           <span>
             Values at <b>{shortTime(atMs)}</b>
           </span>
-          <input type="range" min={startMs} max={endMs} step={stepMs} value={atMs} aria-valuetext={shortTime(atMs)} onInput={(event) => move(Number(event.currentTarget.value))} />
+          <input
+            type="range"
+            min={startMs}
+            max={endMs}
+            step={stepMs}
+            value={atMs}
+            aria-valuetext={shortTime(atMs)}
+            onInput={(event) => move(Number(event.currentTarget.value))}
+          />
         </label>
       )}
       <button type="button" class="link" onClick={() => setParam('view', isTable ? '' : 'table')}>
@@ -128,8 +164,19 @@ function CursorControl({ lines: { lines, startMs, stepMs } }: { lines: Lines }) 
 }
 
 function ValueTable({ charts, lines }: { charts: readonly (ChartSpec & { curves: Curve[] })[]; lines: Lines }) {
-  const columns = charts.flatMap(({ curves, title, unit }) => curves.map(({ name, values }) => ({ title: `${title}, ${name}`, unit, value: (i: number) => values[i] })));
-  const steps = (lines.lines[0]?.values ?? []).map((_, i) => i).filter((i) => columns.some(({ value }) => value(i) !== null));
+  const columns = charts.flatMap(({ curves, title, unit }) =>
+    curves.map(({ name, values }) => ({ title: `${title}, ${name}`, unit, value: (i: number) => values[i] })),
+  );
+  const steps = (lines.lines[0]?.values ?? [])
+    .map((_, i) => i)
+    .filter((i) => columns.some(({ value }) => value(i) !== null));
   const time = { title: 'Time', unit: 'time' as const, value: (i: number) => lines.startMs + i * lines.stepMs };
-  return <Table name="values" rows={steps.reverse()} columns={[time, ...columns]} empty="Nothing was measured in this time." />;
+  return (
+    <Table
+      name="values"
+      rows={steps.reverse()}
+      columns={[time, ...columns]}
+      empty="Nothing was measured in this time."
+    />
+  );
 }

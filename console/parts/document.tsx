@@ -12,14 +12,22 @@ import { Loaded, Refused } from './states';
 import { Table } from './table';
 
 export function DocumentAt({ path }: { path: string }) {
-  return <Loaded of={useResource<Document>(`${path}?format=document`, ONCE_MS)}>{(document) => <DocumentView of={document} />}</Loaded>;
+  return (
+    <Loaded of={useResource<Document>(`${path}?format=document`, ONCE_MS)}>
+      {(document) => <DocumentView of={document} />}
+    </Loaded>
+  );
 }
 
 /** Chooses the parameter `older` of the address. */
 export function Comparing({ older }: { older: readonly { id: string; createdAtMs: number }[] }) {
   if (older.length === 0) return null;
   return (
-    <select aria-label="Compare with" value={param('older')} onInput={(event) => setParam('older', event.currentTarget.value)}>
+    <select
+      aria-label="Compare with"
+      value={param('older')}
+      onInput={(event) => setParam('older', event.currentTarget.value)}
+    >
       <option value="">No comparison</option>
       {older.map(({ createdAtMs, id }) => (
         <option value={id}>Compare with {shortTime(createdAtMs)}</option>

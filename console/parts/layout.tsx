@@ -36,7 +36,17 @@ export function Heading({ children, note, parent, title }: HeadingProps) {
   );
 }
 
-export function Block({ children, note, title, tools }: { title: string; note?: Children; tools?: Children; children: Children }) {
+export function Block({
+  children,
+  note,
+  title,
+  tools,
+}: {
+  title: string;
+  note?: Children;
+  tools?: Children;
+  children: Children;
+}) {
   return (
     <section>
       <div class="heading">
@@ -101,7 +111,11 @@ export function HostLink({ name }: { name: string }) {
 /** Text to paste elsewhere. Browsers offer the clipboard only under HTTPS and on localhost; a click selects the text. */
 export function Copyable({ text }: { text: string }) {
   const [copied, setCopied] = useState('');
-  const copy = (): void => void navigator.clipboard.writeText(text).then(() => setCopied(text), () => undefined);
+  const copy = (): void =>
+    void navigator.clipboard.writeText(text).then(
+      () => setCopied(text),
+      () => undefined,
+    );
   return (
     <div class="copyable">
       <code>{text}</code>

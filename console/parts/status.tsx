@@ -9,14 +9,17 @@ export type Tone = 'good' | 'warning' | 'critical' | 'active' | 'unknown' | 'dra
 
 const STATES: Readonly<Record<Tone, string>> = {
   good: 'healthy,ready,succeeded,done,passed,up,resolved,completed',
-  warning: 'watch,warning,suspect,rolling-back,rolled-back,undoing,inconclusive,interrupted,stalled,not in sync,backoff',
+  warning:
+    'watch,warning,suspect,rolling-back,rolled-back,undoing,inconclusive,interrupted,stalled,not in sync,backoff',
   critical: 'risk,critical,failed,lost,down,crashloop,missing',
   active: 'running,info,starting',
   draining: 'cordoned,draining,paused',
   waiting: 'pending,queued,joining,waiting',
   unknown: '',
 };
-const TONES = new Map(Object.entries(STATES).flatMap(([tone, words]) => words.split(',').map((word) => [word, tone as Tone])));
+const TONES = new Map(
+  Object.entries(STATES).flatMap(([tone, words]) => words.split(',').map((word) => [word, tone as Tone])),
+);
 
 export function Status({ children, tone }: { tone: Tone; children: ComponentChildren }) {
   return <span class={`status ${tone}`}>{children}</span>;

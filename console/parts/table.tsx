@@ -47,7 +47,9 @@ export function Table<Row>({ columns, empty = 'None.', isPlain, keyOf, name, row
   const found = sorted(filtered(rows, columns, filter), columns, order);
   const steady = useSteadyOrder(found, keyOf);
   if (rows.length === 0) return typeof empty === 'string' ? <Empty>{empty}</Empty> : <>{empty}</>;
-  const largest = columns.map(({ hasBar, value }) => (hasBar ? Math.max(...rows.map((row) => Number(value!(row)) || 0)) : 0));
+  const largest = columns.map(({ hasBar, value }) =>
+    hasBar ? Math.max(...rows.map((row) => Number(value!(row)) || 0)) : 0,
+  );
   return (
     <div class="table">
       {!isPlain && (rows.length >= FILTER_ROWS_MIN || filter !== '') && (
@@ -87,7 +89,12 @@ export function Table<Row>({ columns, empty = 'None.', isPlain, keyOf, name, row
           </button>
         )}
         {!isPlain && (
-          <button type="button" class="link save" aria-label={`Save as CSV: ${name}`} onClick={() => save(id, columns, found)}>
+          <button
+            type="button"
+            class="link save"
+            aria-label={`Save as CSV: ${name}`}
+            onClick={() => save(id, columns, found)}
+          >
             Save as CSV
           </button>
         )}
@@ -97,7 +104,15 @@ export function Table<Row>({ columns, empty = 'None.', isPlain, keyOf, name, row
 }
 
 /** @param order the title of a column; with `-` before it for a descending order */
-function Header<Row>({ column, onSort, order }: { column: Column<Row>; order: string; onSort: (order: string) => void }) {
+function Header<Row>({
+  column,
+  onSort,
+  order,
+}: {
+  column: Column<Row>;
+  order: string;
+  onSort: (order: string) => void;
+}) {
   const { title, value } = column;
   const [first, second] = isNumeric(column) ? [`-${title}`, title] : [title, `-${title}`];
   const direction = order === title ? 'ascending' : order === `-${title}` ? 'descending' : undefined;
@@ -130,7 +145,11 @@ function useSteadyOrder<Row>(rows: readonly Row[], keyOf: Props<Row>['keyOf']) {
 function filtered<Row>(rows: readonly Row[], columns: readonly Column<Row>[], filter: string): readonly Row[] {
   const words = filter.toLowerCase().match(/\S+/g);
   if (words === null) return rows;
-  const textOf = (row: Row): string => columns.map(({ value }) => value?.(row) ?? '').join(' ').toLowerCase();
+  const textOf = (row: Row): string =>
+    columns
+      .map(({ value }) => value?.(row) ?? '')
+      .join(' ')
+      .toLowerCase();
   return rows.filter((row) => words.every((word) => textOf(row).includes(word)));
 }
 
@@ -147,7 +166,11 @@ function sorted<Row>(rows: readonly Row[], columns: readonly Column<Row>[], orde
   });
 }
 
-function cellOf<Row>(row: Row, { hasBar, show, unit = 'text', value }: Column<Row>, largest: number): ComponentChildren {
+function cellOf<Row>(
+  row: Row,
+  { hasBar, show, unit = 'text', value }: Column<Row>,
+  largest: number,
+): ComponentChildren {
   if (show !== undefined) return show(row);
   const cell = value!(row);
   if (unit === 'time' && typeof cell === 'number') return <Time atMs={cell} />;
@@ -167,5 +190,11 @@ function classOf<Row>(column: Column<Row>): string {
 function save<Row>(id: string, all: readonly Column<Row>[], rows: readonly Row[]): void {
   const columns = all.filter(({ value }) => value !== undefined);
   const cells = rows.map((row) => columns.map(({ value }) => value!(row) ?? null));
-  saveFile(`${id}.csv`, csvOfTable(columns.map(({ title, unit = 'text' }) => ({ title, unit })), cells));
+  saveFile(
+    `${id}.csv`,
+    csvOfTable(
+      columns.map(({ title, unit = 'text' }) => ({ title, unit })),
+      cells,
+    ),
+  );
 }

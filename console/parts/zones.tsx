@@ -37,5 +37,9 @@ export function Zones({ children, hosts }: Props) {
 
 export function nodeName({ group, kind }: { kind: string; group: number }, role = ''): string {
   if (kind === 'server') return `group ${group} ${role}`;
-  return kind === 'config' ? `config ${role === 'leader' ? role : 'server'}` : kind === 'balancer' ? 'load balancer' : kind;
+  return kind === 'config'
+    ? `config ${role === 'leader' ? role : 'server'}`
+    : kind === 'balancer'
+      ? 'load balancer'
+      : kind;
 }

@@ -34,7 +34,14 @@ export function Access() {
                 { title: 'Id', unit: 'code', value: ({ id }) => id, isOptional: true },
                 { title: 'Made', unit: 'time', value: ({ createdAtMs }) => createdAtMs, isOptional: true },
                 { title: 'Expires', unit: 'time', value: ({ expiresAtMs }) => expiresAtMs },
-                { title: 'Actions', show: ({ id }) => <ActionButton action={revokeToken} fixed={{ token: id }} kind="link">Revoke</ActionButton> },
+                {
+                  title: 'Actions',
+                  show: ({ id }) => (
+                    <ActionButton action={revokeToken} fixed={{ token: id }} kind="link">
+                      Revoke
+                    </ActionButton>
+                  ),
+                },
               ]}
             />
           )}
@@ -47,9 +54,18 @@ export function Access() {
 function Accounts() {
   const actionsOf = ({ businesses, name: account, role }: AccountDescription) => (
     <>
-      <ActionButton action={setAccount} fixed={{ account }} initial={{ role, businesses: businesses.join(' ') }} kind="link">Change</ActionButton>
+      <ActionButton
+        action={setAccount}
+        fixed={{ account }}
+        initial={{ role, businesses: businesses.join(' ') }}
+        kind="link"
+      >
+        Change
+      </ActionButton>
       <ActionButton action={setPassword} fixed={{ account }} kind="link" />
-      <ActionButton action={deleteAccount} fixed={{ account }} kind="link">Delete</ActionButton>
+      <ActionButton action={deleteAccount} fixed={{ account }} kind="link">
+        Delete
+      </ActionButton>
     </>
   );
   return (

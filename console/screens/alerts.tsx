@@ -14,12 +14,17 @@ import { Table, type Column } from '../parts/table';
 
 const SEVERITIES = ['critical', 'warning', 'info'];
 
-const SEVERITY: Column<AlertView> = { title: 'Severity', value: ({ labels }) => labels['severity'], show: ({ labels }) => <State of={labels['severity']} /> };
+const SEVERITY: Column<AlertView> = {
+  title: 'Severity',
+  value: ({ labels }) => labels['severity'],
+  show: ({ labels }) => <State of={labels['severity']} />,
+};
 const SUMMARY: Column<AlertView> = { title: 'Alert', value: ({ summary }) => summary };
 const PLACE: Column<AlertView> = {
   title: 'Where',
   value: ({ labels: { cluster, host } }) => cluster ?? host ?? '',
-  show: ({ labels: { cluster, host } }) => (cluster ? <ClusterLink name={cluster} /> : host && <HostLink name={host} />),
+  show: ({ labels: { cluster, host } }) =>
+    cluster ? <ClusterLink name={cluster} /> : host && <HostLink name={host} />,
   isOptional: true,
 };
 
@@ -29,8 +34,12 @@ export function Alerts() {
   return (
     <>
       <Heading title="Alerts">
-        <SaveButton file="slotcache-rules.yml" path="/alert-rules">Save rules for Prometheus</SaveButton>
-        <SaveButton file="slotcache-dashboard.json" path="/dashboard">Save dashboard for Grafana</SaveButton>
+        <SaveButton file="slotcache-rules.yml" path="/alert-rules">
+          Save rules for Prometheus
+        </SaveButton>
+        <SaveButton file="slotcache-dashboard.json" path="/dashboard">
+          Save dashboard for Grafana
+        </SaveButton>
       </Heading>
       <Block title="Now">
         <Loaded of={useAlerts()}>{(alerts) => <AlertTable alerts={alerts} />}</Loaded>
@@ -44,11 +53,21 @@ export function Alerts() {
               isPlain
               empty="No alert is silenced."
               columns={[
-                { title: 'Labels', unit: 'code', value: ({ matchers }) => Object.entries(matchers).map((pair) => pair.join('=')).join(' ') },
+                {
+                  title: 'Labels',
+                  unit: 'code',
+                  value: ({ matchers }) =>
+                    Object.entries(matchers)
+                      .map((pair) => pair.join('='))
+                      .join(' '),
+                },
                 { title: 'Reason', value: ({ reason }) => reason },
                 { title: 'By', value: ({ by }) => by, isOptional: true },
                 { title: 'Until', unit: 'time', value: ({ endsAtMs }) => endsAtMs },
-                { title: 'Actions', show: ({ id }) => <ActionButton action={endSilence} fixed={{ silence: id }} kind="link" /> },
+                {
+                  title: 'Actions',
+                  show: ({ id }) => <ActionButton action={endSilence} fixed={{ silence: id }} kind="link" />,
+                },
               ]}
             />
           )}
@@ -79,7 +98,8 @@ export function Alerts() {
 }
 
 export function AlertTable({ alerts, isBrief = false }: { alerts: readonly AlertView[]; isBrief?: boolean }) {
-  const rankOf = ({ labels, mutedBy, state }: AlertView): number => (state === 'pending' ? 20 : mutedBy ? 10 : 0) + SEVERITIES.indexOf(labels['severity']);
+  const rankOf = ({ labels, mutedBy, state }: AlertView): number =>
+    (state === 'pending' ? 20 : mutedBy ? 10 : 0) + SEVERITIES.indexOf(labels['severity']);
   const since: Column<AlertView> = {
     title: 'For',
     value: ({ firedAtMs }) => firedAtMs || null,
@@ -89,7 +109,8 @@ export function AlertTable({ alerts, isBrief = false }: { alerts: readonly Alert
   const handling: Column<AlertView>[] = [
     {
       title: 'Handling',
-      value: ({ acknowledged: ack, mutedBy }) => [ack && `${ack.by}${ack.note && `: ${ack.note}`}`, mutedBy && `muted by ${mutedBy}`].filter(Boolean).join('; '),
+      value: ({ acknowledged: ack, mutedBy }) =>
+        [ack && `${ack.by}${ack.note && `: ${ack.note}`}`, mutedBy && `muted by ${mutedBy}`].filter(Boolean).join('; '),
       isOptional: true,
     },
     { title: 'Actions', show: (alert) => alert.state === 'firing' && <AlertActions {...alert} /> },
@@ -107,11 +128,19 @@ export function AlertTable({ alerts, isBrief = false }: { alerts: readonly Alert
 }
 
 function AlertActions({ acknowledged, id, labels }: AlertView) {
-  const matchers = ['alertname', 'cluster', 'host'].flatMap((name) => (labels[name] ? [`${name}=${labels[name]}`] : [])).join(' ');
+  const matchers = ['alertname', 'cluster', 'host']
+    .flatMap((name) => (labels[name] ? [`${name}=${labels[name]}`] : []))
+    .join(' ');
   return (
     <>
-      {acknowledged === null && <ActionButton action={acknowledgeAlert} fixed={{ alert: id }} kind="link">Acknowledge</ActionButton>}
-      <ActionButton action={addSilence} initial={{ matchers }} kind="link">Silence</ActionButton>
+      {acknowledged === null && (
+        <ActionButton action={acknowledgeAlert} fixed={{ alert: id }} kind="link">
+          Acknowledge
+        </ActionButton>
+      )}
+      <ActionButton action={addSilence} initial={{ matchers }} kind="link">
+        Silence
+      </ActionButton>
     </>
   );
 }

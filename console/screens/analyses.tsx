@@ -35,7 +35,16 @@ export function AnalysisTable({ cluster }: { cluster?: string }) {
           isPlain={cluster !== undefined}
           empty="There is no analysis yet. It shows which prefixes and keys take the memory, and reads only from replicas."
           columns={[
-            { title: 'Began', unit: 'time', value: ({ createdAtMs }) => createdAtMs, show: ({ createdAtMs, id }) => <a href={path`#/analyses/${id}`}><Time atMs={createdAtMs} /></a> },
+            {
+              title: 'Began',
+              unit: 'time',
+              value: ({ createdAtMs }) => createdAtMs,
+              show: ({ createdAtMs, id }) => (
+                <a href={path`#/analyses/${id}`}>
+                  <Time atMs={createdAtMs} />
+                </a>
+              ),
+            },
             { title: 'Cluster', value: ({ cluster, isPartial }) => (isPartial ? `${cluster} (a part)` : cluster) },
             { title: 'State', value: ({ state }) => state, show: ({ state }) => <State of={state} /> },
             { title: 'By', value: ({ createdBy }) => createdBy, isOptional: true },

@@ -23,11 +23,17 @@ export function AnalysisScreen({ id }: { id: string }) {
   const isDone = all.some((each) => each.id === id && each.state === 'done');
   const analysis = useResource<AnalysisDescription>(path`/analyses/${id}`, isDone ? ONCE_MS : OFTEN_MS);
   const { data } = analysis;
-  const older = all.filter(({ cluster, createdAtMs, state }) => state === 'done' && cluster === data?.cluster && createdAtMs < data.createdAtMs);
+  const older = all.filter(
+    ({ cluster, createdAtMs, state }) =>
+      state === 'done' && cluster === data?.cluster && createdAtMs < data.createdAtMs,
+  );
   const shown = param('older') === '' ? path`/analyses/${id}` : path`/analyses/${id}/compare/${param('older')}`;
   const note = data && (
     <span role="status">
-      <State of={data.state} /> <span class="muted">began <Time atMs={data.createdAtMs} /></span>
+      <State of={data.state} />{' '}
+      <span class="muted">
+        began <Time atMs={data.createdAtMs} />
+      </span>
     </span>
   );
   return (
@@ -35,17 +41,32 @@ export function AnalysisScreen({ id }: { id: string }) {
       <Heading parent="Analyses" title={data ? `Keys of ${data.cluster}` : id} note={note}>
         {data?.result && <Comparing older={older} />}
         {data?.result && <Exports name={`analysis-${id}`} path={shown} />}
-        {data && <ActionButton action={data.endedAtMs === 0 ? cancelAnalysis : deleteAnalysis} fixed={{ analysis: id }} />}
+        {data && (
+          <ActionButton action={data.endedAtMs === 0 ? cancelAnalysis : deleteAnalysis} fixed={{ analysis: id }} />
+        )}
       </Heading>
       <Loaded of={analysis}>
-        {(each) => (each.result === null ? <Unfinished {...each} /> : param('older') ? <DocumentAt path={shown} /> : <Result cluster={each.cluster} result={each.result} />)}
+        {(each) =>
+          each.result === null ? (
+            <Unfinished {...each} />
+          ) : param('older') ? (
+            <DocumentAt path={shown} />
+          ) : (
+            <Result cluster={each.cluster} result={each.result} />
+          )
+        }
       </Loaded>
     </>
   );
 }
 
 function Unfinished({ error, groups, progress: { bytesRead, groupsDone }, state }: AnalysisRecord) {
-  if (state === 'failed') return <Notice tone="critical" title="Failed">{sentence(error)}</Notice>;
+  if (state === 'failed')
+    return (
+      <Notice tone="critical" title="Failed">
+        {sentence(error)}
+      </Notice>
+    );
   if (state === 'cancelled') return <Empty>It was cancelled, and has no result.</Empty>;
   if (state === 'queued') return <Empty>It waits for another analysis to end.</Empty>;
   return (
@@ -59,7 +80,8 @@ function Unfinished({ error, groups, progress: { bytesRead, groupsDone }, state 
 
 function Result({ cluster, result }: { cluster: string; result: Analysis }) {
   const { frequencies, idleTimes, options, prefixes, sizes, totals, ttls, types } = result;
-  if (totals.keys === 0) return <Empty>There were no keys{options.prefix && ` that begin with ${options.prefix}`}.</Empty>;
+  if (totals.keys === 0)
+    return <Empty>There were no keys{options.prefix && ` that begin with ${options.prefix}`}.</Empty>;
   const histograms = { 'Time to live': ttls, Size: sizes, 'Idle time': idleTimes, 'Use (LFU)': frequencies };
   return (
     <>
@@ -97,10 +119,12 @@ function PrefixTree({ root }: { root: PrefixNode }) {
   type Row = { node: PrefixNode; depth: number; isOpen: boolean };
   const rowsOf = (node: PrefixNode, depth: number): Row[] => {
     // What has a large part of the memory is open at first.
-    const isOpen = node.bytes > root.bytes / 4 && node.children.length <= 8 ? !toggled.includes(node) : toggled.includes(node);
+    const isOpen =
+      node.bytes > root.bytes / 4 && node.children.length <= 8 ? !toggled.includes(node) : toggled.includes(node);
     return [{ node, depth, isOpen }, ...(isOpen ? node.children.flatMap((child) => rowsOf(child, depth + 1)) : [])];
   };
-  const toggle = (node: PrefixNode): void => setToggled(toggled.includes(node) ? toggled.filter((each) => each !== node) : [...toggled, node]);
+  const toggle = (node: PrefixNode): void =>
+    setToggled(toggled.includes(node) ? toggled.filter((each) => each !== node) : [...toggled, node]);
   const nameOf = ({ depth, isOpen, node }: Row) => (
     <span class="branch" style={{ '--depth': String(depth) }}>
       {node.children.length === 0 ? (
@@ -123,7 +147,12 @@ function PrefixTree({ root }: { root: PrefixNode }) {
           { title: 'Prefix', unit: 'code', value: ({ node }) => node.prefix, show: nameOf },
           { title: 'Types', value: ({ node }) => Object.keys(node.types).join(', '), isOptional: true },
           { title: 'Keys', unit: 'count', value: ({ node }) => node.keys },
-          { title: 'Never expire', unit: 'share', value: ({ node }) => node.keysWithoutTtl / node.keys, isOptional: true },
+          {
+            title: 'Never expire',
+            unit: 'share',
+            value: ({ node }) => node.keysWithoutTtl / node.keys,
+            isOptional: true,
+          },
           { title: 'Average', unit: 'bytes', value: ({ node }) => node.bytes / node.keys, isOptional: true },
           { title: 'Memory', unit: 'bytes', value: ({ node }) => node.bytes, hasBar: true },
         ]}
@@ -135,7 +164,10 @@ function PrefixTree({ root }: { root: PrefixNode }) {
 function LargeKeys({ result }: { result: Analysis }) {
   const isByBytes = choiceParam('top', ['bytes', 'elements']) === 'bytes';
   return (
-    <Block title="Largest keys" tools={<Choices label="Largest by" name="top" of={{ bytes: 'Memory', elements: 'Elements' }} />}>
+    <Block
+      title="Largest keys"
+      tools={<Choices label="Largest by" name="top" of={{ bytes: 'Memory', elements: 'Elements' }} />}
+    >
       <Table<LargeKey>
         name="largest keys"
         rows={isByBytes ? result.topByBytes : result.topByElements}

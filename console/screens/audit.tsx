@@ -14,7 +14,10 @@ const ENTRIES = 1000;
 export function Audit() {
   return (
     <>
-      <Heading title="Audit" note={<span class="muted">The last {ENTRIES} changes, logins and reads of passwords.</span>}>
+      <Heading
+        title="Audit"
+        note={<span class="muted">The last {ENTRIES} changes, logins and reads of passwords.</span>}
+      >
         <ActionButton action={verifyAudit} />
         <ActionButton action={acceptAuditGap}>Accept gap</ActionButton>
       </Heading>
@@ -29,7 +32,12 @@ export function Audit() {
               { title: 'By', value: ({ by }) => by },
               { title: 'From', value: ({ from }) => from, isOptional: true },
               { title: 'Request', unit: 'code', value: ({ request }) => request },
-              { title: 'Input', unit: 'code', value: ({ input }) => (input === null ? '' : JSON.stringify(input)), isOptional: true },
+              {
+                title: 'Input',
+                unit: 'code',
+                value: ({ input }) => (input === null ? '' : JSON.stringify(input)),
+                isOptional: true,
+              },
               { title: 'Outcome', value: ({ outcome }) => outcome },
             ]}
           />

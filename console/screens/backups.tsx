@@ -33,8 +33,12 @@ export function Backups() {
                 title: 'Actions',
                 show: ({ id }) => (
                   <>
-                    <ActionButton action={restoreBackup} fixed={{ backup: id }} kind="link">Restore</ActionButton>
-                    <ActionButton action={deleteBackup} fixed={{ backup: id }} kind="link">Delete</ActionButton>
+                    <ActionButton action={restoreBackup} fixed={{ backup: id }} kind="link">
+                      Restore
+                    </ActionButton>
+                    <ActionButton action={deleteBackup} fixed={{ backup: id }} kind="link">
+                      Delete
+                    </ActionButton>
                   </>
                 ),
               },

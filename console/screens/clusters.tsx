@@ -23,10 +23,23 @@ const CreateLink = () => (
   </a>
 );
 
-const NAME: Column<Row> = { title: 'Cluster', value: ({ spec }) => spec.name, show: ({ spec }) => <ClusterLink name={spec.name} /> };
-const SCORE: Column<Row> = { title: 'Score', value: ({ health }) => health?.score, show: ({ health }) => <ScoreStatus of={health} /> };
+const NAME: Column<Row> = {
+  title: 'Cluster',
+  value: ({ spec }) => spec.name,
+  show: ({ spec }) => <ClusterLink name={spec.name} />,
+};
+const SCORE: Column<Row> = {
+  title: 'Score',
+  value: ({ health }) => health?.score,
+  show: ({ health }) => <ScoreStatus of={health} />,
+};
 const REQUESTS: Column<Row> = { title: 'Requests/s', unit: 'count', value: ({ health }) => health?.now.requests };
-const LATENCY: Column<Row> = { title: 'TP999', unit: 'ms', value: ({ health }) => health?.now.tp999Ms, isOptional: true };
+const LATENCY: Column<Row> = {
+  title: 'TP999',
+  unit: 'ms',
+  value: ({ health }) => health?.now.tp999Ms,
+  isOptional: true,
+};
 const MEMORY: Column<Row> = { title: 'Memory', unit: 'share', value: ({ health }) => memoryShare(health?.now) };
 
 export function Clusters() {
@@ -40,14 +53,28 @@ export function Clusters() {
   );
 }
 
-export function ClusterTable({ clusters, isBrief = false }: { clusters: readonly ClusterSummary[]; isBrief?: boolean }) {
+export function ClusterTable({
+  clusters,
+  isBrief = false,
+}: {
+  clusters: readonly ClusterSummary[];
+  isBrief?: boolean;
+}) {
   const scores = new Map(useHealth().data?.clusters.map((each) => [each.name, each]));
   const rows = clusters
     .map((cluster): Row => ({ ...cluster, health: scores.get(cluster.spec.name) }))
     .sort((a, b) => (a.health?.score ?? 101) - (b.health?.score ?? 101) || byName(a.spec.name, b.spec.name));
   if (rows.length === 0) return <Empty action={isBrief && <CreateLink />}>There is no cluster yet.</Empty>;
   if (!isBrief) return <FullTable rows={rows} />;
-  return <Table name="clusters" isPlain rows={rows.slice(0, BRIEF_ROWS)} keyOf={({ spec }) => spec.name} columns={[NAME, SCORE, REQUESTS, LATENCY, MEMORY]} />;
+  return (
+    <Table
+      name="clusters"
+      isPlain
+      rows={rows.slice(0, BRIEF_ROWS)}
+      keyOf={({ spec }) => spec.name}
+      columns={[NAME, SCORE, REQUESTS, LATENCY, MEMORY]}
+    />
+  );
 }
 
 function FullTable({ rows }: { rows: readonly Row[] }) {
@@ -82,5 +109,9 @@ function NodeCount({ nodeCount, runningCount, task }: ClusterSummary) {
         <Status tone="active">In a task</Status>
       </a>
     );
-  return runningCount === nodeCount ? <>{nodeCount}</> : <Status tone="warning">{`${runningCount} of ${nodeCount} run`}</Status>;
+  return runningCount === nodeCount ? (
+    <>{nodeCount}</>
+  ) : (
+    <Status tone="warning">{`${runningCount} of ${nodeCount} run`}</Status>
+  );
 }

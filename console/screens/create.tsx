@@ -19,8 +19,16 @@ import { Status } from '../parts/status';
 
 const STEPS: readonly { title: string; question: string; fields: readonly Field[] }[] = [
   { title: 'Purpose', question: 'What it is for', fields: [SPEC.name, SPEC.business, SPEC.drills] },
-  { title: 'Size', question: 'How much it holds', fields: [SPEC.groups, SPEC.maxmemory, SPEC.replicas, SPEC.configs, SPEC.setting] },
-  { title: 'Access', question: 'How clients reach it', fields: [SPEC.proxies, SPEC.workers, SPEC.balancers, SPEC.balancer] },
+  {
+    title: 'Size',
+    question: 'How much it holds',
+    fields: [SPEC.groups, SPEC.maxmemory, SPEC.replicas, SPEC.configs, SPEC.setting],
+  },
+  {
+    title: 'Access',
+    question: 'How clients reach it',
+    fields: [SPEC.proxies, SPEC.workers, SPEC.balancers, SPEC.balancer],
+  },
   { title: 'Plan', question: 'Where it will run', fields: [] },
 ];
 const LAST = STEPS.length - 1;
@@ -41,7 +49,12 @@ export function Create() {
     sending.clear();
     setIndex(index - 1);
   };
-  const next = index < LAST ? `Continue to ${STEPS[index + 1].title.toLowerCase()}` : plan === null ? 'Plan again' : planButton(plan);
+  const next =
+    index < LAST
+      ? `Continue to ${STEPS[index + 1].title.toLowerCase()}`
+      : plan === null
+        ? 'Plan again'
+        : planButton(plan);
   return (
     <>
       <Heading parent="Clusters" title={`Create ${values['cluster'] || 'cluster'}`} />

@@ -20,7 +20,11 @@ export function Drills() {
   const drills = useResource<DrillSummary[]>('/drills', SELDOM_MS);
   const columnOf = (kind: string): Column<string> => {
     const scoreOf = (cluster: string) => scores.find((each) => each.cluster === cluster && each.kind === kind);
-    return { title: kind, value: (cluster) => scoreOf(cluster)?.recoveryMs, show: (cluster) => <ScoreCell cluster={cluster} kind={kind} last={scoreOf(cluster)} /> };
+    return {
+      title: kind,
+      value: (cluster) => scoreOf(cluster)?.recoveryMs,
+      show: (cluster) => <ScoreCell cluster={cluster} kind={kind} last={scoreOf(cluster)} />,
+    };
   };
   return (
     <>
@@ -35,7 +39,10 @@ export function Drills() {
               rows={clusters.flatMap(({ spec }) => (spec.drills ? [spec.name] : []))}
               isPlain
               empty="No cluster allows drills. Allow them in the Scale tab of a cluster, under Change cluster."
-              columns={[{ title: 'Cluster', value: (name) => name, show: (name) => <ClusterLink name={name} /> }, ...Object.keys(DRILL_KINDS).map(columnOf)]}
+              columns={[
+                { title: 'Cluster', value: (name) => name, show: (name) => <ClusterLink name={name} /> },
+                ...Object.keys(DRILL_KINDS).map(columnOf),
+              ]}
             />
           )}
         </Loaded>
@@ -49,7 +56,11 @@ export function Drills() {
               keyOf={({ id }) => id}
               empty="No drill has run yet."
               columns={[
-                { title: 'Failure', value: ({ kind }) => kind, show: ({ id, kind }) => <a href={path`#/drills/${id}`}>{DRILL_KINDS[kind]}</a> },
+                {
+                  title: 'Failure',
+                  value: ({ kind }) => kind,
+                  show: ({ id, kind }) => <a href={path`#/drills/${id}`}>{DRILL_KINDS[kind]}</a>,
+                },
                 { title: 'Cluster', value: ({ cluster }) => cluster },
                 { title: 'Verdict', value: ({ verdict }) => verdict, show: ({ verdict }) => <State of={verdict} /> },
                 { title: 'Began', unit: 'time', value: ({ startedAtMs }) => startedAtMs, isOptional: true },
@@ -74,7 +85,9 @@ function ScoreCell({ cluster, kind, last }: { cluster: string; kind: string; las
   return (
     <>
       <a href={path`#/drills/${last.id}`}>
-        <Status tone={toneOf(last.verdict)}>{last.verdict === 'passed' ? cellText(last.recoveryMs, 'ms') : last.verdict}</Status>
+        <Status tone={toneOf(last.verdict)}>
+          {last.verdict === 'passed' ? cellText(last.recoveryMs, 'ms') : last.verdict}
+        </Status>
       </a>
       <small>
         <Age sinceMs={last.startedAtMs} /> ago
@@ -88,20 +101,49 @@ export function Drill({ id }: { id: string }) {
   const { data } = drill;
   return (
     <>
-      <Heading parent="Drills" title={data ? `${data.cluster}: ${DRILL_KINDS[data.kind]}` : id} note={data && <span role="status"><State of={data.verdict} /></span>}>
-        {data?.verdict === 'running' ? <ActionButton action={abortDrill} fixed={{ drill: id }} /> : data && <Exports name={`drill-${id}`} path={path`/drills/${id}`} />}
+      <Heading
+        parent="Drills"
+        title={data ? `${data.cluster}: ${DRILL_KINDS[data.kind]}` : id}
+        note={
+          data && (
+            <span role="status">
+              <State of={data.verdict} />
+            </span>
+          )
+        }
+      >
+        {data?.verdict === 'running' ? (
+          <ActionButton action={abortDrill} fixed={{ drill: id }} />
+        ) : (
+          data && <Exports name={`drill-${id}`} path={path`/drills/${id}`} />
+        )}
       </Heading>
       <Loaded of={drill}>
         {({ by, cluster, nodes, reason, report, seconds, startedAtMs, targetMs, verdict }) => (
           <>
             {verdict === 'running' && (
               <Notice tone="draining" title="Running">
-                For <Age sinceMs={startedAtMs} />. The agents end the fault after {seconds} s at the latest, also without the admin.
+                For <Age sinceMs={startedAtMs} />. The agents end the fault after {seconds} s at the latest, also
+                without the admin.
               </Notice>
             )}
-            {reason !== '' && <Notice tone={toneOf(verdict)} title="Why">{sentence(reason)}</Notice>}
+            {reason !== '' && (
+              <Notice tone={toneOf(verdict)} title="Why">
+                {sentence(reason)}
+              </Notice>
+            )}
             {report && <Outcome cluster={cluster} report={report} targetMs={targetMs} />}
-            <Facts of={{ Cluster: <ClusterLink name={cluster} />, Nodes: nodes.join(', '), Began: <><Time atMs={startedAtMs} />, by {by}</> }} />
+            <Facts
+              of={{
+                Cluster: <ClusterLink name={cluster} />,
+                Nodes: nodes.join(', '),
+                Began: (
+                  <>
+                    <Time atMs={startedAtMs} />, by {by}
+                  </>
+                ),
+              }}
+            />
           </>
         )}
       </Loaded>
@@ -111,7 +153,9 @@ export function Drill({ id }: { id: string }) {
 
 function Outcome({ cluster, report, targetMs }: { cluster: string; report: DrillReport; targetMs: number }) {
   const { errors, failovers, groups, recoveryMs, wholeAfterMs } = report;
-  const lost = groups.some(({ lostWrites }) => lostWrites === null) ? 'unknown' : countText(sum(groups, ({ lostWrites }) => lostWrites));
+  const lost = groups.some(({ lostWrites }) => lostWrites === null)
+    ? 'unknown'
+    : countText(sum(groups, ({ lostWrites }) => lostWrites));
   const kinds = Object.entries(errors).map(([kind, count]) => `${count} ${kind}`);
   return (
     <>
@@ -146,7 +190,12 @@ function Outcome({ cluster, report, targetMs }: { cluster: string; report: Drill
             columns={[
               { title: 'Group', value: ({ group }) => group },
               { title: 'New master', unit: 'code', value: ({ newMaster }) => newMaster },
-              { title: 'Replay', show: ({ epoch, group }) => <a href={path`#/clusters/${cluster}/failovers/${group}-${epoch}`}>Replay</a> },
+              {
+                title: 'Replay',
+                show: ({ epoch, group }) => (
+                  <a href={path`#/clusters/${cluster}/failovers/${group}-${epoch}`}>Replay</a>
+                ),
+              },
             ]}
           />
         </Block>

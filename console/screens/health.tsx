@@ -20,7 +20,10 @@ export function Health() {
   const { data: lines } = useSeries('', ['score'], { by: 'cluster', rangeMs: 24 * HOUR_MS, points: 48 });
   return (
     <>
-      <Heading title="Health" note={<span class="muted">Healthy from 90, watch from 75, at risk from 60. The lowest score is first.</span>} />
+      <Heading
+        title="Health"
+        note={<span class="muted">Healthy from 90, watch from 75, at risk from 60. The lowest score is first.</span>}
+      />
       <Loaded of={useHealth()}>
         {({ clusters, hosts }) => (
           <>
@@ -33,7 +36,11 @@ export function Health() {
                 columns={[
                   { title: 'Cluster', value: ({ name }) => name, show: ({ name }) => <ClusterLink name={name} /> },
                   SCORE,
-                  { title: 'Last day', show: ({ name }) => <Sparkline values={valuesOf(lines, 'score', name)} top={100} />, isOptional: true },
+                  {
+                    title: 'Last day',
+                    show: ({ name }) => <Sparkline values={valuesOf(lines, 'score', name)} top={100} />,
+                    isOptional: true,
+                  },
                   ...CAUSE,
                 ]}
               />
@@ -44,7 +51,11 @@ export function Health() {
                 rows={hosts}
                 keyOf={({ name }) => name}
                 empty="There is no host yet."
-                columns={[{ title: 'Host', value: ({ name }) => name, show: ({ name }) => <HostLink name={name} /> }, SCORE, ...CAUSE]}
+                columns={[
+                  { title: 'Host', value: ({ name }) => name, show: ({ name }) => <HostLink name={name} /> },
+                  SCORE,
+                  ...CAUSE,
+                ]}
               />
             </Block>
           </>

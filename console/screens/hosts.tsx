@@ -51,9 +51,19 @@ export function Hosts() {
               { title: 'Address', unit: 'code', value: ({ address }) => address, isOptional: true },
               { title: 'Version', value: ({ version }) => version, isOptional: true },
               { title: 'Memory', unit: 'bytes', value: ({ memoryBytes }) => memoryBytes || null, isOptional: true },
-              { title: 'Reserved', unit: 'share', value: (host) => shareOf(host.chargedBytes, host), show: (host) => <HostMemory host={host} /> },
+              {
+                title: 'Reserved',
+                unit: 'share',
+                value: (host) => shareOf(host.chargedBytes, host),
+                show: (host) => <HostMemory host={host} />,
+              },
               { title: 'Used', unit: 'share', value: (host) => shareOf(host.usedBytes, host), isOptional: true },
-              { title: 'CPU', unit: 'share', value: ({ cores, cpuBusy }) => (cores > 0 ? cpuBusy : null), isOptional: true },
+              {
+                title: 'CPU',
+                unit: 'share',
+                value: ({ cores, cpuBusy }) => (cores > 0 ? cpuBusy : null),
+                isOptional: true,
+              },
               { title: 'Nodes', unit: 'count', value: ({ nodes }) => nodes.length },
             ]}
           />
@@ -81,7 +91,21 @@ export function Host({ id }: { id: string }) {
 }
 
 function HostDetails({ host }: { host: HostDescription }) {
-  const { address, business, chargedBytes, cores, memoryBytes, name, nodes, releases, state, strangers, usedBytes, version, zone } = host;
+  const {
+    address,
+    business,
+    chargedBytes,
+    cores,
+    memoryBytes,
+    name,
+    nodes,
+    releases,
+    state,
+    strangers,
+    usedBytes,
+    version,
+    zone,
+  } = host;
   const clusters = distinct(nodes.map(({ cluster }) => cluster));
   return (
     <>
@@ -102,10 +126,23 @@ function HostDetails({ host }: { host: HostDescription }) {
             rows={nodes}
             empty="It has no nodes."
             columns={[
-              { title: 'Node', value: ({ id }) => id, show: ({ cluster, id }) => <a href={path`#/clusters/${cluster}/topology/${id}`}>{id}</a> },
-              { title: 'Cluster', value: ({ cluster }) => cluster, show: ({ cluster }) => <ClusterLink name={cluster} />, isOptional: true },
+              {
+                title: 'Node',
+                value: ({ id }) => id,
+                show: ({ cluster, id }) => <a href={path`#/clusters/${cluster}/topology/${id}`}>{id}</a>,
+              },
+              {
+                title: 'Cluster',
+                value: ({ cluster }) => cluster,
+                show: ({ cluster }) => <ClusterLink name={cluster} />,
+                isOptional: true,
+              },
               { title: 'Port', value: ({ port }) => port },
-              { title: 'State', value: ({ state }) => state, show: ({ state }) => (state === 'running' ? state : <State of={state} />) },
+              {
+                title: 'State',
+                value: ({ state }) => state,
+                show: ({ state }) => (state === 'running' ? state : <State of={state} />),
+              },
             ]}
           />
         </Block>
@@ -115,7 +152,9 @@ function HostDetails({ host }: { host: HostDescription }) {
               Zone: zone,
               Business: business,
               Address: address,
-              Memory: memoryBytes > 0 && `${bytesText(memoryBytes)}: ${bytesText(chargedBytes)} reserved, ${bytesText(usedBytes)} used`,
+              Memory:
+                memoryBytes > 0 &&
+                `${bytesText(memoryBytes)}: ${bytesText(chargedBytes)} reserved, ${bytesText(usedBytes)} used`,
               Cores: cores || null,
               Version: version,
               'Other releases': releases.join(', '),
@@ -127,7 +166,10 @@ function HostDetails({ host }: { host: HostDescription }) {
               <div class="stack">
                 <div class="buttons start">
                   {clusters.map((cluster) => (
-                    <ActionButton action={moveNodes} fixed={{ cluster, what: name }}>{`Move ${cluster} away`}</ActionButton>
+                    <ActionButton
+                      action={moveNodes}
+                      fixed={{ cluster, what: name }}
+                    >{`Move ${cluster} away`}</ActionButton>
                   ))}
                 </div>
                 <Command line={`cachectl hosts drain ${name}`} />
@@ -141,7 +183,12 @@ function HostDetails({ host }: { host: HostDescription }) {
           owner={path`/hosts/${name}`}
           charts={[
             { title: 'CPU', note: 'of all cores', unit: 'share', metrics: { cpuShare: 'busy' }, top: 1 },
-            { title: 'Memory', note: 'used and installed', unit: 'bytes', metrics: { usedBytes: 'used', limitBytes: 'installed' } },
+            {
+              title: 'Memory',
+              note: 'used and installed',
+              unit: 'bytes',
+              metrics: { usedBytes: 'used', limitBytes: 'installed' },
+            },
           ]}
         />
       </Block>

@@ -28,14 +28,18 @@ export function Overview() {
   const [hosts, tasks, alerts, health] = [useHosts(), useTasks(), useAlerts(), useHealth()];
   const clusters = useClusters();
   const refusal = [hosts, tasks, alerts, health].find(({ data, refusal }) => data === undefined && refusal)?.refusal;
-  const fleet = hosts.data && tasks.data && alerts.data && health.data && { hosts: hosts.data, tasks: tasks.data, alerts: alerts.data, health: health.data.clusters };
+  const fleet = hosts.data &&
+    tasks.data &&
+    alerts.data &&
+    health.data && { hosts: hosts.data, tasks: tasks.data, alerts: alerts.data, health: health.data.clusters };
   return (
     <>
       <Heading title="Overview" />
       {refusal ? <Refused refusal={refusal} /> : fleet === undefined && <Loading />}
       {fleet?.hosts.length === 0 && (
         <Empty action={<ActionButton action={addHost} kind="primary" />}>
-          There is no host yet. Clusters run on hosts with cache-agent: six in three zones are enough for a cluster that survives the loss of a zone.
+          There is no host yet. Clusters run on hosts with cache-agent: six in three zones are enough for a cluster that
+          survives the loss of a zone.
         </Empty>
       )}
       {fleet !== undefined && fleet.hosts.length > 0 && (
@@ -64,7 +68,8 @@ function Attention({ concerns }: { concerns: readonly Concern[] }) {
   if (concerns.length === 0)
     return (
       <p class="calm">
-        <Status tone="good">Nothing needs attention</Status> <span class="muted">No risky cluster, failed task, silent host or open alert.</span>
+        <Status tone="good">Nothing needs attention</Status>{' '}
+        <span class="muted">No risky cluster, failed task, silent host or open alert.</span>
       </p>
     );
   const more = concerns.length > CONCERNS_AT_FIRST && (
@@ -75,22 +80,30 @@ function Attention({ concerns }: { concerns: readonly Concern[] }) {
   return (
     <Block title="Needs attention" tools={more}>
       <ul class="attention">
-        {concerns.slice(0, showsAll ? undefined : CONCERNS_AT_FIRST).map(({ details, link, severity, sinceMs, title }) => (
-          <li>
-            <State of={severity} />
-            <div>
-              <b>{cellText(title, 'text')}</b>
-              {details.slice(0, DETAILS_MAX).map((detail) => (
-                <p>{cellText(detail, 'text')}</p>
-              ))}
-              {details.length > DETAILS_MAX && <p class="muted">and {details.length - DETAILS_MAX} more</p>}
-            </div>
-            <span class="muted">{sinceMs > 0 && <>for <Age sinceMs={sinceMs} /></>}</span>
-            <a class="button" href={link[1]}>
-              {link[0]}
-            </a>
-          </li>
-        ))}
+        {concerns
+          .slice(0, showsAll ? undefined : CONCERNS_AT_FIRST)
+          .map(({ details, link, severity, sinceMs, title }) => (
+            <li>
+              <State of={severity} />
+              <div>
+                <b>{cellText(title, 'text')}</b>
+                {details.slice(0, DETAILS_MAX).map((detail) => (
+                  <p>{cellText(detail, 'text')}</p>
+                ))}
+                {details.length > DETAILS_MAX && <p class="muted">and {details.length - DETAILS_MAX} more</p>}
+              </div>
+              <span class="muted">
+                {sinceMs > 0 && (
+                  <>
+                    for <Age sinceMs={sinceMs} />
+                  </>
+                )}
+              </span>
+              <a class="button" href={link[1]}>
+                {link[0]}
+              </a>
+            </li>
+          ))}
       </ul>
     </Block>
   );
@@ -99,7 +112,9 @@ function Attention({ concerns }: { concerns: readonly Concern[] }) {
 function Totals({ health, hosts }: { health: readonly ClusterHealth[]; hosts: readonly HostDescription[] }) {
   const { data: lines } = useSeries('', ['requests', 'tp999Ms', 'usedBytes'], { rangeMs: HOUR_MS, points: 60 });
   const total = (metric: Metric): number => sum(health, ({ now }) => now[metric]);
-  const slowest = health.filter(({ now }) => now.tp999Ms !== undefined).sort((a, b) => b.now.tp999Ms! - a.now.tp999Ms!)[0];
+  const slowest = health
+    .filter(({ now }) => now.tp999Ms !== undefined)
+    .sort((a, b) => b.now.tp999Ms! - a.now.tp999Ms!)[0];
   const row = (title: string, value: string, note: ComponentChildren, metric?: Metric) => (
     <tr>
       <th scope="row">{title}</th>
@@ -117,9 +132,18 @@ function Totals({ health, hosts }: { health: readonly ClusterHealth[]; hosts: re
           {row('Clusters', String(health.length), tally(health.map(({ band }) => BAND_NAMES[band].toLowerCase())))}
           {row('Requests', cellText(total('requests'), 'count'), 'per second', 'requests')}
           {row('Slowest TP999', cellText(slowest?.now.tp999Ms, 'ms'), slowest?.name ?? 'no requests', 'tp999Ms')}
-          {row('Data', bytesText(total('usedBytes')), `of ${bytesText(total('limitBytes'))} in the masters`, 'usedBytes')}
+          {row(
+            'Data',
+            bytesText(total('usedBytes')),
+            `of ${bytesText(total('limitBytes'))} in the masters`,
+            'usedBytes',
+          )}
           {row('Hosts', String(hosts.length), tally(hosts.map(({ state }) => state)))}
-          {row('Reserved', bytesText(sum(hosts, (host) => host.chargedBytes)), `of ${bytesText(sum(hosts, (host) => host.memoryBytes))} in the hosts`)}
+          {row(
+            'Reserved',
+            bytesText(sum(hosts, (host) => host.chargedBytes)),
+            `of ${bytesText(sum(hosts, (host) => host.memoryBytes))} in the hosts`,
+          )}
         </tbody>
       </table>
     </Block>
@@ -128,17 +152,25 @@ function Totals({ health, hosts }: { health: readonly ClusterHealth[]; hosts: re
 
 /** Such as `11 ready, 1 suspect`. */
 function tally(words: readonly string[]): string {
-  return distinct(words).map((word) => `${words.filter((each) => each === word).length} ${word}`).join(', ');
+  return distinct(words)
+    .map((word) => `${words.filter((each) => each === word).length} ${word}`)
+    .join(', ');
 }
 
 function HostStrips({ hosts }: { hosts: readonly HostDescription[] }) {
   const urgencyOf = ({ chargedBytes, memoryBytes, state, usedBytes }: HostDescription): number =>
     state === 'ready' ? Math.max(chargedBytes, usedBytes) / memoryBytes : 2;
   const ranked = [...hosts].sort((a, b) => urgencyOf(b) - urgencyOf(a));
-  const shown = distinct(hosts.map(({ zone }) => zone)).flatMap((zone) => ranked.filter((host) => host.zone === zone).slice(0, HOSTS_OF_A_ZONE_MAX));
+  const shown = distinct(hosts.map(({ zone }) => zone)).flatMap((zone) =>
+    ranked.filter((host) => host.zone === zone).slice(0, HOSTS_OF_A_ZONE_MAX),
+  );
   const note = `${shown.length < hosts.length ? `the fullest ${shown.length}; ` : ''}memory reserved, and in dark: used`;
   return (
-    <Block title="Hosts" note={note} tools={<a href="#/hosts">{capitalized(`all ${counted(hosts.length, 'host')}`)}</a>}>
+    <Block
+      title="Hosts"
+      note={note}
+      tools={<a href="#/hosts">{capitalized(`all ${counted(hosts.length, 'host')}`)}</a>}
+    >
       <Zones hosts={shown}>
         {(host) => (
           <div class="host">

@@ -28,7 +28,11 @@ export function Reports() {
             keyOf={({ id }) => id}
             empty="There is no report yet. A report sums up capacity, load, waste, cost and risks."
             columns={[
-              { title: 'Report', value: ({ title }) => title, show: ({ id, title }) => <a href={path`#/reports/${id}`}>{title}</a> },
+              {
+                title: 'Report',
+                value: ({ title }) => title,
+                show: ({ id, title }) => <a href={path`#/reports/${id}`}>{title}</a>,
+              },
               { title: 'Made', unit: 'time', value: ({ createdAtMs }) => createdAtMs },
               { title: 'By', value: ({ createdBy }) => createdBy || 'schedule', isOptional: true },
               { title: 'Clusters', unit: 'count', value: ({ headline }) => headline.clusters, isOptional: true },
@@ -47,7 +51,10 @@ export function Reports() {
 export function Report({ id }: { id: string }) {
   const all = useReports().data ?? [];
   const report = all.find((each) => each.id === id);
-  const older = all.filter(({ createdAtMs, scope }) => report && createdAtMs < report.createdAtMs && JSON.stringify(scope) === JSON.stringify(report.scope));
+  const older = all.filter(
+    ({ createdAtMs, scope }) =>
+      report && createdAtMs < report.createdAtMs && JSON.stringify(scope) === JSON.stringify(report.scope),
+  );
   const shown = param('older') === '' ? path`/reports/${id}` : path`/reports/${id}/compare/${param('older')}`;
   return (
     <>

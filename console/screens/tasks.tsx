@@ -30,7 +30,12 @@ export function Tasks() {
 export function TaskTable({ isBrief = false, tasks }: { tasks: readonly TaskDescription[]; isBrief?: boolean }) {
   const more: Column<TaskDescription>[] = [
     { title: 'By', value: ({ createdBy }) => createdBy, isOptional: true },
-    { title: 'Took', unit: 'ms', value: (task) => (isOpenTask(task) ? null : task.endedAtMs - task.createdAtMs), isOptional: true },
+    {
+      title: 'Took',
+      unit: 'ms',
+      value: (task) => (isOpenTask(task) ? null : task.endedAtMs - task.createdAtMs),
+      isOptional: true,
+    },
   ];
   return (
     <Table
@@ -41,7 +46,11 @@ export function TaskTable({ isBrief = false, tasks }: { tasks: readonly TaskDesc
       empty="There is no task yet. Each change of a cluster is one."
       columns={[
         { title: 'Task', value: taskTitle, show: (task) => <a href={path`#/tasks/${task.id}`}>{taskTitle(task)}</a> },
-        { title: 'State', value: ({ state }) => state, show: (task) => (task.state === 'running' ? <Progress task={task} /> : <State of={task.state} />) },
+        {
+          title: 'State',
+          value: ({ state }) => state,
+          show: (task) => (task.state === 'running' ? <Progress task={task} /> : <State of={task.state} />),
+        },
         { title: 'Began', unit: 'time', value: ({ createdAtMs }) => createdAtMs },
         ...(isBrief ? [] : more),
       ]}
@@ -64,7 +73,17 @@ export function Task({ id }: { id: string }) {
   const canCancel = data !== undefined && isOpenTask(data) && !data.isBackwards && !hasEnded;
   return (
     <>
-      <Heading parent="Tasks" title={data ? taskTitle(data) : id} note={data && <span role="status"><State of={data.state} /></span>}>
+      <Heading
+        parent="Tasks"
+        title={data ? taskTitle(data) : id}
+        note={
+          data && (
+            <span role="status">
+              <State of={data.state} />
+            </span>
+          )
+        }
+      >
         {data?.state === 'failed' && <ActionButton action={retryTask} fixed={{ task: id }} kind="primary" />}
         {canCancel && <ActionButton action={cancelTask} fixed={{ task: id }} />}
         {data?.state === 'failed' && <ActionButton action={abandonTask} fixed={{ task: id }} />}
@@ -76,13 +95,22 @@ export function Task({ id }: { id: string }) {
 
 function TaskDetails({ task }: { task: TaskDescription }) {
   const { cluster, createdAtMs, createdBy, endedAtMs, errors, id, kind, progress, retries, state, steps } = task;
-  const { data: migration } = useResource<Migration | null>(isOpenTask(task) && kind === 'change' ? path`/clusters/${cluster}/migration` : null, OFTEN_MS);
+  const { data: migration } = useResource<Migration | null>(
+    isOpenTask(task) && kind === 'change' ? path`/clusters/${cluster}/migration` : null,
+    OFTEN_MS,
+  );
   const isGone = (kind === 'delete' && state === 'succeeded') || (kind === 'create' && state === 'rolled-back');
-  const stateOf = (step: (typeof steps)[number]): string => (step.state.endsWith('ing') && step.state !== 'pending' && (state === 'failed' || state === 'abandoned') ? 'failed' : step.state);
+  const stateOf = (step: (typeof steps)[number]): string =>
+    step.state.endsWith('ing') && step.state !== 'pending' && (state === 'failed' || state === 'abandoned')
+      ? 'failed'
+      : step.state;
   return (
     <>
       {errors.map((error, i) => (
-        <Notice tone={state === 'failed' && i === errors.length - 1 ? 'critical' : 'warning'} title={i === errors.length - 1 && state !== 'succeeded' ? 'Stopped' : 'Earlier'}>
+        <Notice
+          tone={state === 'failed' && i === errors.length - 1 ? 'critical' : 'warning'}
+          title={i === errors.length - 1 && state !== 'succeeded' ? 'Stopped' : 'Earlier'}
+        >
           {sentence(error)}
         </Notice>
       ))}
@@ -107,7 +135,11 @@ function TaskDetails({ task }: { task: TaskDescription }) {
                   </>
                 ),
               },
-              { title: 'Took', unit: 'ms', value: ({ beganAtMs, endedAtMs }) => (endedAtMs > 0 ? endedAtMs - beganAtMs : null) },
+              {
+                title: 'Took',
+                unit: 'ms',
+                value: ({ beganAtMs, endedAtMs }) => (endedAtMs > 0 ? endedAtMs - beganAtMs : null),
+              },
             ]}
           />
         </Block>
@@ -116,8 +148,19 @@ function TaskDetails({ task }: { task: TaskDescription }) {
           <Facts
             of={{
               Cluster: isGone ? cluster : <ClusterLink name={cluster} />,
-              Began: <><Time atMs={createdAtMs} />, by {createdBy}</>,
-              Took: endedAtMs > 0 ? durationText(endedAtMs - createdAtMs) : <><Age sinceMs={createdAtMs} /> so far</>,
+              Began: (
+                <>
+                  <Time atMs={createdAtMs} />, by {createdBy}
+                </>
+              ),
+              Took:
+                endedAtMs > 0 ? (
+                  durationText(endedAtMs - createdAtMs)
+                ) : (
+                  <>
+                    <Age sinceMs={createdAtMs} /> so far
+                  </>
+                ),
               Retries: retries || null,
               Id: <code>{id}</code>,
             }}

@@ -144,12 +144,18 @@ function Counters() {
     <div class="counters" aria-live="polite">
       {tasks.length > 0 && (
         <a href={tasks.length === 1 ? path`#/tasks/${tasks[0].id}` : '#/tasks'}>
-          {failed.length > 0 ? <Status tone="critical">{counted(failed.length, 'task')} failed</Status> : <Status tone="active">{counted(tasks.length, 'task')}</Status>}
+          {failed.length > 0 ? (
+            <Status tone="critical">{counted(failed.length, 'task')} failed</Status>
+          ) : (
+            <Status tone="active">{counted(tasks.length, 'task')}</Status>
+          )}
         </a>
       )}
       {alerts.length > 0 && (
         <a href="#/alerts">
-          <Status tone={has('critical') ? 'critical' : has('warning') ? 'warning' : 'active'}>{counted(alerts.length, 'alert')}</Status>
+          <Status tone={has('critical') ? 'critical' : has('warning') ? 'warning' : 'active'}>
+            {counted(alerts.length, 'alert')}
+          </Status>
         </a>
       )}
     </div>
@@ -159,7 +165,12 @@ function Counters() {
 function Clock() {
   const isUtc = timeZone.value === 'UTC';
   return (
-    <button type="button" class="clock optional" title={`Show times in ${isUtc ? 'your zone' : 'UTC'}`} onClick={() => (timeZone.value = isUtc ? 'local' : 'UTC')}>
+    <button
+      type="button"
+      class="clock optional"
+      title={`Show times in ${isUtc ? 'your zone' : 'UTC'}`}
+      onClick={() => (timeZone.value = isUtc ? 'local' : 'UTC')}
+    >
       {fullTime(tickMs.value).slice(11, 16)} {timeZone.value}
     </button>
   );

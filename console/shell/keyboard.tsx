@@ -39,7 +39,9 @@ export function onKey(event: KeyboardEvent): void {
 }
 
 function focusRow(step: number): void {
-  const rows = [...document.querySelectorAll('main tbody tr, .attention > li')].filter((row) => row.querySelector('a, button'));
+  const rows = [...document.querySelectorAll('main tbody tr, .attention > li')].filter((row) =>
+    row.querySelector('a, button'),
+  );
   const index = rows.findIndex((row) => row.contains(document.activeElement));
   rows[Math.max(0, index + step)]?.querySelector<HTMLElement>('a, button')!.focus();
 }
@@ -58,9 +60,20 @@ export function KeySheet() {
   ];
   return (
     <Modal title="Keyboard" onClose={close}>
-      <dl class="facts keys">{rows.flatMap(([key, text]) => [<dt><kbd>{key}</kbd></dt>, <dd>{text}</dd>])}</dl>
+      <dl class="facts keys">
+        {rows.flatMap(([key, text]) => [
+          <dt>
+            <kbd>{key}</kbd>
+          </dt>,
+          <dd>{text}</dd>,
+        ])}
+      </dl>
       <label class="check">
-        <input type="checkbox" checked={shortcuts.value === 'on'} onChange={(event) => (shortcuts.value = event.currentTarget.checked ? 'on' : 'off')} />
+        <input
+          type="checkbox"
+          checked={shortcuts.value === 'on'}
+          onChange={(event) => (shortcuts.value = event.currentTarget.checked ? 'on' : 'off')}
+        />
         Use shortcuts of single keys
       </label>
       <div class="buttons">

@@ -20,7 +20,9 @@ export function Login() {
   const logIn = async (form: HTMLFormElement): Promise<void> => {
     const { name = '', password, secret = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>;
     const body = { name: name.trim().toLowerCase(), password, ...(isFirst && { token: secret.trim() }) };
-    const answer = hasToken ? { token: secret.trim(), id: '' } : await request<{ token: string; id: string }>(isFirst ? 'POST /setup' : 'POST /login', body);
+    const answer = hasToken
+      ? { token: secret.trim(), id: '' }
+      : await request<{ token: string; id: string }>(isFirst ? 'POST /setup' : 'POST /login', body);
     [logoutReason.value, tokenId.value, token.value] = ['', answer.id, answer.token];
   };
   const title = isFirst ? 'Create the first account' : 'Log in';
@@ -39,7 +41,9 @@ export function Login() {
           <label>
             {isFirst ? 'Setup token' : 'Token'}
             <input name="secret" type="password" required autocomplete="off" pattern="\s*[!-~]+\s*" />
-            <small>{isFirst ? 'It is in the file setup-token, in the directory of cache-admin.' : 'As in CACHECTL_TOKEN.'}</small>
+            <small>
+              {isFirst ? 'It is in the file setup-token, in the directory of cache-admin.' : 'As in CACHECTL_TOKEN.'}
+            </small>
           </label>
         )}
         {!hasToken && (
@@ -50,7 +54,13 @@ export function Login() {
             </label>
             <label>
               Password
-              <input name="password" type="password" required minLength={isFirst ? 10 : 1} autocomplete={isFirst ? 'new-password' : 'current-password'} />
+              <input
+                name="password"
+                type="password"
+                required
+                minLength={isFirst ? 10 : 1}
+                autocomplete={isFirst ? 'new-password' : 'current-password'}
+              />
               {isFirst && <small>At least 10 characters.</small>}
             </label>
           </>
@@ -75,6 +85,8 @@ export function Login() {
 export function logOut(): void {
   const id = tokenId.value;
   if (id !== '')
-    request(`DELETE /tokens/${id}`).catch(() => (logoutReason.value = 'The login could not be revoked. It ends within 12 hours.'));
+    request(`DELETE /tokens/${id}`).catch(
+      () => (logoutReason.value = 'The login could not be revoked. It ends within 12 hours.'),
+    );
   [tokenId.value, token.value] = ['', ''];
 }

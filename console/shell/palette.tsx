@@ -74,7 +74,11 @@ function useEntries(): Entry[] {
   return [
     ...(useClusters().data ?? []).map(({ spec }) => link(spec.name, 'cluster', path`#/clusters/${spec.name}`)),
     ...SECTIONS.map((each) => link(each.title, 'screen', addressOf(each))),
-    ...ACTIONS.map((action) => ({ title: action.title, note: action.verb, open: () => (opening.value = { action, initial }) })),
+    ...ACTIONS.map((action) => ({
+      title: action.title,
+      note: action.verb,
+      open: () => (opening.value = { action, initial }),
+    })),
     ...(useHosts().data ?? []).map(({ address, name }) => link(name, `host ${address}`, path`#/hosts/${name}`)),
   ];
 }

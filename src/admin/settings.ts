@@ -21,7 +21,11 @@ function price(does: string): Setting<number> {
 }
 
 const table = {
-  port: integer(6399, { max: 65_535, immutable: true, does: 'HTTP port for the console, cachectl, agents and Prometheus.' }),
+  port: integer(6399, {
+    max: 65_535,
+    immutable: true,
+    does: 'HTTP port for the console, cachectl, agents and Prometheus.',
+  }),
   bind: text('127.0.0.1', { immutable: true, does: 'Address to listen on.' }),
   'tls-cert-file': text('', { immutable: true, does: 'Certificate, PEM. With it the port speaks HTTPS.' }),
   'tls-key-file': text('', { immutable: true, does: 'Private key of the certificate, PEM.' }),

@@ -55,11 +55,18 @@ export function Cluster({ id: name }: { id: string }) {
     <>
       <div>
         <Heading parent="Clusters" title={name} note={note}>
-          {spec && <ActionButton action={createBackup} fixed={{ cluster: name }}>Back up</ActionButton>}
+          {spec && (
+            <ActionButton action={createBackup} fixed={{ cluster: name }}>
+              Back up
+            </ActionButton>
+          )}
         </Heading>
         <nav class="tabs" aria-label="Tabs">
           {TABS.map(([each, title]) => (
-            <a href={path`#/clusters/${name}` + (each && `/${each}`)} aria-current={each === current ? 'page' : undefined}>
+            <a
+              href={path`#/clusters/${name}` + (each && `/${each}`)}
+              aria-current={each === current ? 'page' : undefined}
+            >
               {title}
             </a>
           ))}
@@ -75,8 +82,14 @@ function TaskNotice({ task }: { task: TaskDescription }) {
   const step = task.steps.findIndex(({ state }) => state === 'running' || state === 'undoing');
   const isFailed = task.state === 'failed';
   return (
-    <Notice tone={isFailed ? 'critical' : 'active'} title={isFailed ? 'Task failed' : 'Task'} action={<a href={path`#/tasks/${task.id}`}>Open task</a>}>
-      {taskTitle(task)}.{step >= 0 && ` ${task.isBackwards ? 'Undoing step' : 'Step'} ${step + 1} of ${task.steps.length}: ${task.steps[step].text}.`}
+    <Notice
+      tone={isFailed ? 'critical' : 'active'}
+      title={isFailed ? 'Task failed' : 'Task'}
+      action={<a href={path`#/tasks/${task.id}`}>Open task</a>}
+    >
+      {taskTitle(task)}.
+      {step >= 0 &&
+        ` ${task.isBackwards ? 'Undoing step' : 'Step'} ${step + 1} of ${task.steps.length}: ${task.steps[step].text}.`}
     </Notice>
   );
 }

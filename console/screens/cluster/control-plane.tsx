@@ -16,20 +16,37 @@ import { DualWrite } from './dual-write';
 import type { TabProps } from './tab';
 import { Users } from './users';
 
-function Reply<Data>({ children, cluster, words }: { cluster: string; words: string; children: (reply: Data) => ComponentChildren }) {
-  return <Loaded of={useResource<{ reply: Data }>(controlPath(cluster, ...words.split(' ')))}>{({ reply }) => children(reply)}</Loaded>;
+function Reply<Data>({
+  children,
+  cluster,
+  words,
+}: {
+  cluster: string;
+  words: string;
+  children: (reply: Data) => ComponentChildren;
+}) {
+  return (
+    <Loaded of={useResource<{ reply: Data }>(controlPath(cluster, ...words.split(' ')))}>
+      {({ reply }) => children(reply)}
+    </Loaded>
+  );
 }
 
 export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
-  const stateOf = (id: number): string => nodes.find(({ kind, number }) => kind === 'config' && number === id)?.state ?? 'unknown';
-  const toleranceOf = ({ voters }: StatusReply): number => voters.filter((id) => stateOf(id) === 'running').length - (Math.floor(voters.length / 2) + 1);
+  const stateOf = (id: number): string =>
+    nodes.find(({ kind, number }) => kind === 'config' && number === id)?.state ?? 'unknown';
+  const toleranceOf = ({ voters }: StatusReply): number =>
+    voters.filter((id) => stateOf(id) === 'running').length - (Math.floor(voters.length / 2) + 1);
   return (
     <>
       <Reply<StatusReply> cluster={cluster} words="STATUS">
         {(status) => (
           <KeyFigures
             of={[
-              [Math.max(0, toleranceOf(status)), `more of the ${counted(status.voters.length, 'config server')} may fail`],
+              [
+                Math.max(0, toleranceOf(status)),
+                `more of the ${counted(status.voters.length, 'config server')} may fail`,
+              ],
               [status.leader === 0 ? 'None' : `config-${status.leader}`, `is the leader, in term ${status.term}`],
               [`${status.serving} of ${status.groups}`, 'groups serve'],
               [status.version, 'is the version of the view'],
@@ -39,7 +56,14 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
       </Reply>
       <div class="columns">
         <div class="blocks">
-          <Block title="Config servers" tools={<ActionButton action={sendWords} fixed={{ cluster }}>Send command</ActionButton>}>
+          <Block
+            title="Config servers"
+            tools={
+              <ActionButton action={sendWords} fixed={{ cluster }}>
+                Send command
+              </ActionButton>
+            }
+          >
             <Reply<ConfigListRow[]> cluster={cluster} words="CONFIG LIST">
               {(rows) => (
                 <Table
@@ -48,10 +72,20 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
                   rows={rows}
                   columns={[
                     { title: 'Node', value: ({ id }) => `config-${id}` },
-                    { title: 'Role', value: ({ role }) => role, show: ({ id, role }) => (stateOf(id) === 'running' ? role : <State of={stateOf(id)} />) },
+                    {
+                      title: 'Role',
+                      value: ({ role }) => role,
+                      show: ({ id, role }) => (stateOf(id) === 'running' ? role : <State of={stateOf(id)} />),
+                    },
                     { title: 'Zone', value: ({ zone }) => zone },
                     { title: 'Address', unit: 'code', value: ({ address }) => address, isOptional: true },
-                    { title: 'Actions', show: ({ id, role }) => role === 'voter' && <ActionButton action={transferLeadership} fixed={{ cluster, id: String(id) }} kind="link" /> },
+                    {
+                      title: 'Actions',
+                      show: ({ id, role }) =>
+                        role === 'voter' && (
+                          <ActionButton action={transferLeadership} fixed={{ cluster, id: String(id) }} kind="link" />
+                        ),
+                    },
                   ]}
                 />
               )}
@@ -68,8 +102,18 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
                     { title: 'Address', unit: 'code', value: ({ id }) => id },
                     { title: 'Zone', value: ({ zone }) => zone },
                     { title: 'View', value: ({ version }) => version },
-                    { title: 'Lease', value: (row) => row['lease-left-ms'], show: (row) => (row['lease-left-ms'] > 0 ? 'valid' : <Status tone="warning">none</Status>) },
-                    { title: 'Actions', show: (row) => row['lease-left-ms'] <= 0 && <ActionButton action={removeProxy} fixed={{ cluster, address: row.id }} kind="link" /> },
+                    {
+                      title: 'Lease',
+                      value: (row) => row['lease-left-ms'],
+                      show: (row) => (row['lease-left-ms'] > 0 ? 'valid' : <Status tone="warning">none</Status>),
+                    },
+                    {
+                      title: 'Actions',
+                      show: (row) =>
+                        row['lease-left-ms'] <= 0 && (
+                          <ActionButton action={removeProxy} fixed={{ cluster, address: row.id }} kind="link" />
+                        ),
+                    },
                   ]}
                 />
               )}
@@ -104,7 +148,19 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
                   columns={[
                     { title: 'Setting', unit: 'code', value: ([name]) => name },
                     { title: 'Value', value: ([, value]) => value },
-                    { title: 'Actions', show: ([name, value]) => <ActionButton action={setSetting} fixed={{ cluster, name }} initial={{ value: String(value) }} kind="link">Change</ActionButton> },
+                    {
+                      title: 'Actions',
+                      show: ([name, value]) => (
+                        <ActionButton
+                          action={setSetting}
+                          fixed={{ cluster, name }}
+                          initial={{ value: String(value) }}
+                          kind="link"
+                        >
+                          Change
+                        </ActionButton>
+                      ),
+                    },
                   ]}
                 />
               )}

@@ -12,11 +12,21 @@ import { Empty, Loaded } from '../../parts/states';
 
 export function DualWrite({ cluster }: { cluster: string }) {
   const shown = useResource<{ reply: DualWriteReply }>(controlPath(cluster, 'DUALWRITE', 'SHOW'));
-  const actions = shown.data?.reply.mode === 'off' ? [startDualWrite] : [verifyDualWrite, switchDualWrite, stopDualWrite];
+  const actions =
+    shown.data?.reply.mode === 'off' ? [startDualWrite] : [verifyDualWrite, switchDualWrite, stopDualWrite];
   return (
-    <Block title="Dual write" tools={shown.data && actions.map((action) => <ActionButton action={action} fixed={{ cluster }} />)}>
+    <Block
+      title="Dual write"
+      tools={shown.data && actions.map((action) => <ActionButton action={action} fixed={{ cluster }} />)}
+    >
       <Loaded of={shown}>
-        {({ reply }) => (reply.mode === 'off' ? <Empty>Off. It moves data in from another Redis, or out to one.</Empty> : <Progress of={reply} />)}
+        {({ reply }) =>
+          reply.mode === 'off' ? (
+            <Empty>Off. It moves data in from another Redis, or out to one.</Empty>
+          ) : (
+            <Progress of={reply} />
+          )
+        }
       </Loaded>
     </Block>
   );
@@ -34,7 +44,11 @@ function Progress({ of }: { of: Exclude<DualWriteReply, { mode: 'off' }> }) {
         Problem: problem && <b>{problem}</b>,
         Lag: cellText(of['lag-ms'], 'ms'),
         Keys: copied !== undefined && `${countText(copied)} copied, ${cellText(queued, 'count')} wait`,
-        Verification: check && (check.state === 'waiting' ? 'waiting' : `${check.state}: ${countText(check.differing)} of ${countText(check.checked)} keys differ`),
+        Verification:
+          check &&
+          (check.state === 'waiting'
+            ? 'waiting'
+            : `${check.state}: ${countText(check.differing)} of ${countText(check.checked)} keys differ`),
       }}
     />
   );

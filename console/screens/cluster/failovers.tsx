@@ -21,17 +21,28 @@ export function Failovers({ item, name }: TabProps) {
   const { data: status } = useResource<{ reply: StatusReply }>(controlPath(name, 'STATUS'));
   const isPaused = status?.reply['automatic-failover'] === 'off';
   const chosen = failovers.data?.find(({ id }) => item === '' || id === item);
-  const tools = [switchMaster, forceFailover, pauseFailover, resumeFailover].map((action) => <ActionButton action={action} fixed={{ cluster: name }} />);
+  const tools = [switchMaster, forceFailover, pauseFailover, resumeFailover].map((action) => (
+    <ActionButton action={action} fixed={{ cluster: name }} />
+  ));
   return (
     <>
-      {isPaused && <Notice tone="warning" title="Paused">Automatic failover is off: a master that fails is not replaced.</Notice>}
+      {isPaused && (
+        <Notice tone="warning" title="Paused">
+          Automatic failover is off: a master that fails is not replaced.
+        </Notice>
+      )}
       {running?.reply.map((row) => (
         <Notice tone="critical" title="Under way">
-          Group {row.group} changes its master, for <Age sinceMs={row['began-at-ms']} />. Phase: {row.phase}. {sentence(row.reason)}
+          Group {row.group} changes its master, for <Age sinceMs={row['began-at-ms']} />. Phase: {row.phase}.{' '}
+          {sentence(row.reason)}
         </Notice>
       ))}
       {chosen && <Details key={chosen.id} failover={chosen} />}
-      {failovers.data && item !== '' && !chosen && <Notice tone="unknown" title="Not found">The config servers have no report of failover {item}.</Notice>}
+      {failovers.data && item !== '' && !chosen && (
+        <Notice tone="unknown" title="Not found">
+          The config servers have no report of failover {item}.
+        </Notice>
+      )}
       <Block title="All changes of master" tools={tools}>
         <Loaded of={failovers}>
           {(rows) => (
@@ -41,7 +52,16 @@ export function Failovers({ item, name }: TabProps) {
               keyOf={({ id }) => id}
               empty="No master has changed yet. A drill shows how a failover goes."
               columns={[
-                { title: 'Began', unit: 'time', value: ({ beganAtMs }) => beganAtMs, show: ({ beganAtMs, id }) => <a href={path`#/clusters/${name}/failovers/${id}`}><Time atMs={beganAtMs} /></a> },
+                {
+                  title: 'Began',
+                  unit: 'time',
+                  value: ({ beganAtMs }) => beganAtMs,
+                  show: ({ beganAtMs, id }) => (
+                    <a href={path`#/clusters/${name}/failovers/${id}`}>
+                      <Time atMs={beganAtMs} />
+                    </a>
+                  ),
+                },
                 { title: 'Group', value: ({ group }) => group },
                 { title: 'Kind', value: ({ kind }) => kind },
                 { title: 'Master', value: changeText, isOptional: true },
@@ -66,7 +86,8 @@ function Details({ failover }: { failover: Failover }) {
   const newest = Math.max(...candidates.map(({ offset }) => offset ?? 0));
   const note = (
     <>
-      <Status tone={outcome === 'promoted' ? 'good' : 'warning'}>{capitalized(outcome)}</Status> <Time atMs={beganAtMs} />, {kind}
+      <Status tone={outcome === 'promoted' ? 'good' : 'warning'}>{capitalized(outcome)}</Status>{' '}
+      <Time atMs={beganAtMs} />, {kind}
       {reason && `: ${reason}`}
     </>
   );
@@ -76,9 +97,17 @@ function Details({ failover }: { failover: Failover }) {
         <div class="stack">
           <KeyFigures
             of={[
-              [durationText(totalMs), kind === 'automatic' ? 'from the last answer of the old master to the end' : 'from the request to the end'],
+              [
+                durationText(totalMs),
+                kind === 'automatic'
+                  ? 'from the last answer of the old master to the end'
+                  : 'from the request to the end',
+              ],
               lostBytes === null
-                ? [lostBytesMin > 0 ? `≥ ${bytesText(lostBytesMin)}` : 'Not known', lostBytesMin > 0 ? 'of writes lost' : 'whether writes were lost: the old master could not be asked']
+                ? [
+                    lostBytesMin > 0 ? `≥ ${bytesText(lostBytesMin)}` : 'Not known',
+                    lostBytesMin > 0 ? 'of writes lost' : 'whether writes were lost: the old master could not be asked',
+                  ]
                 : [bytesText(lostBytes), 'of writes lost'],
               ...(longest ? [[capitalized(longest.name), 'was the longest phase'] as const] : []),
             ]}
@@ -94,7 +123,12 @@ function Details({ failover }: { failover: Failover }) {
             rows={phases}
             columns={[
               { title: 'Phase', value: ({ name }) => capitalized(name) },
-              { title: 'ms', unit: 'count', value: ({ endMs, startMs }) => endMs - startMs, show: ({ endMs, startMs }) => <b>{countText(endMs - startMs)}</b> },
+              {
+                title: 'ms',
+                unit: 'count',
+                value: ({ endMs, startMs }) => endMs - startMs,
+                show: ({ endMs, startMs }) => <b>{countText(endMs - startMs)}</b>,
+              },
               { title: 'What happened', value: ({ text }) => text },
             ]}
           />
@@ -109,7 +143,15 @@ function Details({ failover }: { failover: Failover }) {
               { title: 'Node', value: ({ node }) => shortNode(node) },
               { title: 'Priority', unit: 'count', value: ({ priority }) => priority, isOptional: true },
               { title: 'Behind the best', unit: 'bytes', value: ({ offset }) => offset && newest - offset },
-              { title: 'Result', value: ({ why }) => why, show: ({ isChosen, why }) => <>{isChosen && <Status tone="good">Chosen</Status>} {why}</> },
+              {
+                title: 'Result',
+                value: ({ why }) => why,
+                show: ({ isChosen, why }) => (
+                  <>
+                    {isChosen && <Status tone="good">Chosen</Status>} {why}
+                  </>
+                ),
+              },
             ]}
           />
         </Block>

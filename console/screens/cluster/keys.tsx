@@ -31,7 +31,13 @@ export function Keys({ name }: TabProps) {
                 empty="No key is hot: the proxies get few requests, or none."
                 columns={[
                   { title: 'Key', unit: 'code', value: ({ key }) => key },
-                  { title: 'Slot', value: ({ slot }) => slot, show: ({ slot }) => slot !== null && <a href={path`#/clusters/${name}/slots?show=requests&slots=${slot}`}>{slot}</a>, isOptional: true },
+                  {
+                    title: 'Slot',
+                    value: ({ slot }) => slot,
+                    show: ({ slot }) =>
+                      slot !== null && <a href={path`#/clusters/${name}/slots?show=requests&slots=${slot}`}>{slot}</a>,
+                    isOptional: true,
+                  },
                   { title: 'Group', value: ({ group }) => group, isOptional: true },
                   { title: 'Cached in proxy', value: ({ isCached }) => (isCached ? 'yes' : 'no'), isOptional: true },
                   { title: 'Writes/s', unit: 'count', value: ({ writes }) => writes, isOptional: true },
@@ -67,7 +73,11 @@ export function Keys({ name }: TabProps) {
           )}
         </Loaded>
       </Block>
-      <Block title="Analyses" note="prefixes, large keys, times to live" tools={<ActionButton action={runAnalysis} fixed={{ cluster: name }} />}>
+      <Block
+        title="Analyses"
+        note="prefixes, large keys, times to live"
+        tools={<ActionButton action={runAnalysis} fixed={{ cluster: name }} />}
+      >
         <AnalysisTable cluster={name} />
       </Block>
     </>

@@ -21,7 +21,21 @@ interface Props {
 }
 
 export function MigrationView({ cluster, isOfTask, migration }: Props) {
-  const { bytesMoved, bytesPerSecond, bytesTotal, keysMoved, keysPerSecond, leftMs, limits, moves, reason, share, slotsDone, slotsTotal, state } = migration;
+  const {
+    bytesMoved,
+    bytesPerSecond,
+    bytesTotal,
+    keysMoved,
+    keysPerSecond,
+    leftMs,
+    limits,
+    moves,
+    reason,
+    share,
+    slotsDone,
+    slotsTotal,
+    state,
+  } = migration;
   const isRunning = state === 'running';
   const left = !isRunning ? '' : leftMs === null ? 'calculating the time left' : `about ${ageText(leftMs)} left`;
   const fixed = { cluster };
@@ -40,7 +54,12 @@ export function MigrationView({ cluster, isOfTask, migration }: Props) {
             Moved: `${slotsDone} of ${slotsTotal} slots, ${countText(keysMoved)} keys, about ${bytesText(bytesMoved)} of ${bytesText(bytesTotal)}`,
             Rate: isRunning && `${countText(keysPerSecond)} keys and ${bytesText(bytesPerSecond)} per second`,
             Limits: Object.entries(limits).map(([name, value]) => (
-              <ActionButton action={setSetting} fixed={{ cluster, name }} initial={{ value: String(value) }} kind="link">
+              <ActionButton
+                action={setSetting}
+                fixed={{ cluster, name }}
+                initial={{ value: String(value) }}
+                kind="link"
+              >
                 {`${name.replace('move-', '')} ${value}`}
               </ActionButton>
             )),
@@ -60,7 +79,12 @@ export function MigrationView({ cluster, isOfTask, migration }: Props) {
             { title: 'Slots', unit: 'code', value: ({ slots }) => slotsText(slots) },
             { title: 'Groups', value: ({ from, to }) => `${from} → ${to}` },
             { title: 'State', value: (move) => move.reason || move.state },
-            { title: 'Copied', unit: 'share', value: (move) => move.share, show: (move) => <Meter kind="progress" share={move.share} /> },
+            {
+              title: 'Copied',
+              unit: 'share',
+              value: (move) => move.share,
+              show: (move) => <Meter kind="progress" share={move.share} />,
+            },
           ]}
         />
       </div>

@@ -23,7 +23,12 @@ import { troubleOf, useMarks, type TabProps } from './tab';
 export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
   const marks = useMarks(name);
   const node = cluster.nodes.find((each) => each.id === id);
-  if (node === undefined) return <Empty>{name} has no node {id}. It may have been moved or removed.</Empty>;
+  if (node === undefined)
+    return (
+      <Empty>
+        {name} has no node {id}. It may have been moved or removed.
+      </Empty>
+    );
   const { address, group, host, kind, pid, port, restarts, role, zone } = node;
   const isMeasured = kind === 'server' || kind === 'proxy';
   const views = { ...(isMeasured && { charts: 'Charts' }), log: 'Log', ...(kind !== 'balancer' && { info: 'INFO' }) };
@@ -32,9 +37,17 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
   const tools = (
     <>
       {role === 'master' && <ActionButton action={troubleOf(node) ? forceFailover : switchMaster} fixed={ofGroup} />}
-      {role === 'replica' && <ActionButton action={switchMaster} fixed={{ ...ofGroup, to: `${address}:${port}` }}>Make master</ActionButton>}
-      <ActionButton action={restartNodes} fixed={{ cluster: name, node: id }}>Restart node</ActionButton>
-      <ActionButton action={moveNodes} fixed={{ cluster: name, what: id }}>Move node</ActionButton>
+      {role === 'replica' && (
+        <ActionButton action={switchMaster} fixed={{ ...ofGroup, to: `${address}:${port}` }}>
+          Make master
+        </ActionButton>
+      )}
+      <ActionButton action={restartNodes} fixed={{ cluster: name, node: id }}>
+        Restart node
+      </ActionButton>
+      <ActionButton action={moveNodes} fixed={{ cluster: name, what: id }}>
+        Move node
+      </ActionButton>
     </>
   );
   return (
@@ -44,20 +57,30 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
           <Facts
             of={{
               State: troubleOf(node) ? <State of={troubleOf(node)} /> : 'running',
-              Host: <><HostLink name={host} />, zone {zone}</>,
+              Host: (
+                <>
+                  <HostLink name={host} />, zone {zone}
+                </>
+              ),
               Address: <code>{`${address}:${port}`}</code>,
               Process: pid || null,
               Restarts: restarts,
             }}
           />
-          {isMeasured && <div><ScoreView of={health?.nodes.find((each) => each.id === id)} /></div>}
+          {isMeasured && (
+            <div>
+              <ScoreView of={health?.nodes.find((each) => each.id === id)} />
+            </div>
+          )}
         </div>
       </Block>
       <div class="buttons start">
         <Choices label="Show" name="show" of={views} />
         {view === 'charts' && <RangeChoices />}
       </div>
-      {view === 'charts' && isMeasured && <Charts owner={path`/clusters/${name}`} by={kind} only={id} charts={chartsOf(kind)} marks={marks} />}
+      {view === 'charts' && isMeasured && (
+        <Charts owner={path`/clusters/${name}`} by={kind} only={id} charts={chartsOf(kind)} marks={marks} />
+      )}
       {view === 'log' && <Log path={path`/clusters/${name}/nodes/${id}/log?lines=300`} />}
       {view === 'info' && <Info path={path`/clusters/${name}/nodes/${id}/info`} />}
     </>

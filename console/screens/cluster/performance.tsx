@@ -13,20 +13,48 @@ type Level = keyof typeof LEVELS;
 /** Each with the levels that lack it. */
 const CHARTS: readonly (readonly [ChartSpec, ...Level[]])[] = [
   [{ title: 'Requests', note: 'per second', unit: 'count', metrics: { requests: 'all' } }],
-  [{ title: 'Latency', note: 'log axis; 99.9 % of the requests are faster than TP999', unit: 'ms', isLogarithmic: true, metrics: { tp100Ms: 'TP100', tp9999Ms: 'TP9999', tp999Ms: 'TP999', tp99Ms: 'TP99', tp50Ms: 'TP50' } }],
-  [{ title: 'Memory', note: 'counted against maxmemory', unit: 'bytes', metrics: { usedBytes: 'used', limitBytes: 'limit' } }, 'proxy'],
+  [
+    {
+      title: 'Latency',
+      note: 'log axis; 99.9 % of the requests are faster than TP999',
+      unit: 'ms',
+      isLogarithmic: true,
+      metrics: { tp100Ms: 'TP100', tp9999Ms: 'TP9999', tp999Ms: 'TP999', tp99Ms: 'TP99', tp50Ms: 'TP50' },
+    },
+  ],
+  [
+    {
+      title: 'Memory',
+      note: 'counted against maxmemory',
+      unit: 'bytes',
+      metrics: { usedBytes: 'used', limitBytes: 'limit' },
+    },
+    'proxy',
+  ],
   [{ title: 'Connections', note: 'of clients', unit: 'count', metrics: { connections: 'open' } }],
   [{ title: 'CPU', note: 'of one core', unit: 'share', metrics: { cpuShare: 'busiest' } }],
   [{ title: 'Garbage collection', note: 'share of the time', unit: 'share', metrics: { gcShare: 'worst' } }],
   [{ title: 'Errors', note: 'per second', unit: 'count', metrics: { errors: 'all' } }],
-  [{ title: 'Hit ratio', note: 'reads that found their key', unit: 'share', top: 1, metrics: { hitShare: 'hits' } }, 'proxy'],
+  [
+    { title: 'Hit ratio', note: 'reads that found their key', unit: 'share', top: 1, metrics: { hitShare: 'hits' } },
+    'proxy',
+  ],
   [{ title: 'Keys', note: 'in memory', unit: 'count', metrics: { keys: 'all' } }, 'proxy'],
   [{ title: 'Evictions', note: 'keys per second', unit: 'count', metrics: { evictions: 'all' } }, 'proxy'],
-  [{ title: 'Replication lag', note: 'bytes that a replica lacks', unit: 'bytes', metrics: { lagBytes: 'worst' } }, 'proxy'],
+  [
+    { title: 'Replication lag', note: 'bytes that a replica lacks', unit: 'bytes', metrics: { lagBytes: 'worst' } },
+    'proxy',
+  ],
   [{ title: 'Slow commands', note: 'per minute', unit: 'count', metrics: { slowCommands: 'all' } }],
 ];
 
-const TP999: ChartSpec = { title: 'TP999', note: 'log axis', unit: 'ms', isLogarithmic: true, metrics: { tp999Ms: 'TP999' } };
+const TP999: ChartSpec = {
+  title: 'TP999',
+  note: 'log axis',
+  unit: 'ms',
+  isLogarithmic: true,
+  metrics: { tp999Ms: 'TP999' },
+};
 
 export function chartsOf(level: Level): ChartSpec[] {
   return CHARTS.flatMap(([chart, ...lacking]) => (lacking.includes(level) ? [] : [chart]));
@@ -42,7 +70,12 @@ export function Performance({ name }: TabProps) {
         <RangeChoices />
         <Choices label="A line for" name="by" of={LEVELS} />
       </div>
-      <Charts owner={path`/clusters/${name}`} by={level === 'cluster' ? undefined : level} charts={charts} marks={useMarks(name)} />
+      <Charts
+        owner={path`/clusters/${name}`}
+        by={level === 'cluster' ? undefined : level}
+        charts={charts}
+        marks={useMarks(name)}
+      />
     </div>
   );
 }

@@ -43,8 +43,19 @@ export function Replay({ failover: { phases, totalMs } }: { failover: Failover }
             {capitalized(phase.name)} <span class="muted optional">{phase.actor}</span>
           </span>
           <div class="lane" aria-hidden="true">
-            <i class={atMs >= phase.startMs ? 'begun' : ''} style={{ left: place(phase.startMs), width: place(phase.endMs - phase.startMs) }} />
-            <span style={phase.endMs < 0.8 * totalMs ? { left: place(phase.endMs) } : phase.startMs > 0.2 * totalMs ? { right: place(totalMs - phase.startMs) } : { left: place(phase.startMs) }}>
+            <i
+              class={atMs >= phase.startMs ? 'begun' : ''}
+              style={{ left: place(phase.startMs), width: place(phase.endMs - phase.startMs) }}
+            />
+            <span
+              style={
+                phase.endMs < 0.8 * totalMs
+                  ? { left: place(phase.endMs) }
+                  : phase.startMs > 0.2 * totalMs
+                    ? { right: place(totalMs - phase.startMs) }
+                    : { left: place(phase.startMs) }
+              }
+            >
               {countText(phase.endMs - phase.startMs)} ms
             </span>
             <u style={{ left: place(atMs) }} />
@@ -54,7 +65,16 @@ export function Replay({ failover: { phases, totalMs } }: { failover: Failover }
       <label for="replay-time" class="muted">
         0 to {countText(totalMs)} ms
       </label>
-      <input id="replay-time" type="range" min={0} max={totalMs} step="any" value={atMs} aria-valuetext={`${Math.round(atMs)} ms. ${caption}`} onInput={(event) => setAtMs(Number(event.currentTarget.value))} />
+      <input
+        id="replay-time"
+        type="range"
+        min={0}
+        max={totalMs}
+        step="any"
+        value={atMs}
+        aria-valuetext={`${Math.round(atMs)} ms. ${caption}`}
+        onInput={(event) => setAtMs(Number(event.currentTarget.value))}
+      />
     </div>
   );
 }

@@ -17,7 +17,14 @@ import { TaskTable } from '../tasks';
 import { MigrationView } from './migration';
 import type { TabProps } from './tab';
 
-const UNIT_BYTES: Readonly<Record<string, number>> = { m: 1e6, mb: 2 ** 20, mib: 2 ** 20, g: 1e9, gb: 2 ** 30, gib: 2 ** 30 };
+const UNIT_BYTES: Readonly<Record<string, number>> = {
+  m: 1e6,
+  mb: 2 ** 20,
+  mib: 2 ** 20,
+  g: 1e9,
+  gb: 2 ** 30,
+  gib: 2 ** 30,
+};
 
 export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
   const { data: migration } = useResource<Migration | null>(path`/clusters/${name}/migration`, OFTEN_MS);
@@ -46,11 +53,26 @@ export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
       <div class="blocks">
         <Block title="Size" note="more groups add CPU and memory, and move slots; more memory moves nothing">
           <form class="stack" onSubmit={showPlan}>
-            <Fields fields={[SPEC.groups, SPEC.maxmemory, SPEC.replicas, SPEC.proxies].map((field) => ({ ...field, placeholder: present[field.name] }))} values={{ ...present, ...entered }} onChange={setEntered} />
+            <Fields
+              fields={[SPEC.groups, SPEC.maxmemory, SPEC.replicas, SPEC.proxies].map((field) => ({
+                ...field,
+                placeholder: present[field.name],
+              }))}
+              values={{ ...present, ...entered }}
+              onChange={setEntered}
+            />
             <Facts
               of={{
-                Now: <>{capacityOf(spec.groups, spec.maxmemory)} of {bytesText(spec.groups * spec.maxmemory)} used</>,
-                Afterwards: groups * bytes > 0 && Object.keys(changes).length > 0 && <>{capacityOf(groups, bytes)} of {bytesText(groups * bytes)} used</>,
+                Now: (
+                  <>
+                    {capacityOf(spec.groups, spec.maxmemory)} of {bytesText(spec.groups * spec.maxmemory)} used
+                  </>
+                ),
+                Afterwards: groups * bytes > 0 && Object.keys(changes).length > 0 && (
+                  <>
+                    {capacityOf(groups, bytes)} of {bytesText(groups * bytes)} used
+                  </>
+                ),
               }}
             />
             <div class="buttons start">
@@ -60,7 +82,15 @@ export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
         </Block>
         <Block title="Other changes">
           <div class="stack">
-            <Facts of={{ Release: spec.release || 'that of each agent', Workers: spec.workers, 'Load balancers': `${spec.balancers}, ${spec.balancer}`, Drills: spec.drills ? 'allowed' : 'not allowed', ...spec.settings }} />
+            <Facts
+              of={{
+                Release: spec.release || 'that of each agent',
+                Workers: spec.workers,
+                'Load balancers': `${spec.balancers}, ${spec.balancer}`,
+                Drills: spec.drills ? 'allowed' : 'not allowed',
+                ...spec.settings,
+              }}
+            />
             <div class="buttons start">
               <ActionButton action={changeCluster} fixed={{ cluster: name }} />
               <ActionButton action={restartNodes} fixed={{ cluster: name }} />

@@ -23,7 +23,14 @@ interface Props {
 
 const SIDE = 32;
 const ROWS = Array.from({ length: SIDE }, (_, row) => Array.from({ length: SIDE }, (_, column) => row * SIDE + column));
-const STEPS: Readonly<Record<string, number>> = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -SIDE, ArrowDown: SIDE, Home: -SLOT_COUNT, End: SLOT_COUNT };
+const STEPS: Readonly<Record<string, number>> = {
+  ArrowLeft: -1,
+  ArrowRight: 1,
+  ArrowUp: -SIDE,
+  ArrowDown: SIDE,
+  Home: -SLOT_COUNT,
+  End: SLOT_COUNT,
+};
 
 /** The square root keeps ordinary slots visible beside a very hot one. */
 export function heatColor(share: number): string {
@@ -34,20 +41,26 @@ export function SlotGrid({ heat, labelOf, moving, onSelect, owners, selection }:
   const isDragging = useRef(false);
   const hottest = Math.max(...(heat ?? [])) || 1;
   const [first, last] = selection === null ? [-1, -1] : [selection.anchor, selection.focus].sort((a, b) => a - b);
-  const select = (slot: number, extend: boolean): void => onSelect({ anchor: extend ? (selection?.anchor ?? slot) : slot, focus: slot });
+  const select = (slot: number, extend: boolean): void =>
+    onSelect({ anchor: extend ? (selection?.anchor ?? slot) : slot, focus: slot });
   const onKeyDown = (event: KeyboardEvent): void => {
     if (!Object.hasOwn(STEPS, event.key)) return;
     event.preventDefault();
-    select(selection === null ? 0 : Math.min(SLOT_COUNT - 1, Math.max(0, selection.focus + STEPS[event.key])), event.shiftKey);
+    select(
+      selection === null ? 0 : Math.min(SLOT_COUNT - 1, Math.max(0, selection.focus + STEPS[event.key])),
+      event.shiftKey,
+    );
   };
   const onPointer = (event: PointerEvent): void => {
     const { id } = event.target as Element;
     isDragging.current = event.type === 'pointerdown' || (isDragging.current && event.buttons === 1);
-    if (id.startsWith('slot-') && isDragging.current) select(Number(id.slice(5)), event.shiftKey || event.type !== 'pointerdown');
+    if (id.startsWith('slot-') && isDragging.current)
+      select(Number(id.slice(5)), event.shiftKey || event.type !== 'pointerdown');
   };
   const cellOf = (slot: number) => {
     const [owner, move, isSelected] = [owners[slot], moving.get(slot), slot >= first && slot <= last];
-    const fill = heat === null ? `color-mix(in oklab, ${groupColor(owner)} 40%, var(--page))` : heatColor(heat[slot] / hottest);
+    const fill =
+      heat === null ? `color-mix(in oklab, ${groupColor(owner)} 40%, var(--page))` : heatColor(heat[slot] / hottest);
     return (
       <div
         id={`slot-${slot}`}

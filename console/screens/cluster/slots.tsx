@@ -36,8 +36,12 @@ export function Slots({ cluster, name }: TabProps) {
   const { data: sizes } = useResource<SlotSizes | null>(path`/clusters/${name}/slot-sizes`, SELDOM_MS);
   const { data: migration } = useResource<Migration | null>(path`/clusters/${name}/migration`, OFTEN_MS);
   const view = choiceParam('show', Object.keys(VIEWS) as (keyof typeof VIEWS)[]);
-  const open = (migration?.moves ?? []).filter(({ state }) => state === 'queued' || state === 'copying' || state === 'held');
-  const moving = new Map(open.flatMap(({ slots, state, to }) => slots.map((slot) => [slot, { to, isQueued: state === 'queued' }])));
+  const open = (migration?.moves ?? []).filter(
+    ({ state }) => state === 'queued' || state === 'copying' || state === 'held',
+  );
+  const moving = new Map(
+    open.flatMap(({ slots, state, to }) => slots.map((slot) => [slot, { to, isQueued: state === 'queued' }])),
+  );
   const selection = selectionOf(param('slots'));
   return (
     <Loaded of={map}>
@@ -61,21 +65,53 @@ export function Slots({ cluster, name }: TabProps) {
                   <Choices label="Colour by" name="show" of={VIEWS} />
                   <KeyFinder cluster={name} />
                 </div>
-                <SlotGrid owners={owners} heat={heat?.values ?? null} moving={moving} labelOf={labelOf} selection={selection} onSelect={({ anchor, focus }) => setParam('slots', `${anchor}-${focus}`)} />
+                <SlotGrid
+                  owners={owners}
+                  heat={heat?.values ?? null}
+                  moving={moving}
+                  labelOf={labelOf}
+                  selection={selection}
+                  onSelect={({ anchor, focus }) => setParam('slots', `${anchor}-${focus}`)}
+                />
                 <MapLegend heat={heat} isMoving={moving.size > 0} />
                 {view === 'bytes' && (
                   <p class="muted">
-                    {sizes ? <>From an analysis that is <Age sinceMs={sizes.atMs} /> old.</> : 'The bytes come from an analysis, and there is none yet.'}{' '}
+                    {sizes ? (
+                      <>
+                        From an analysis that is <Age sinceMs={sizes.atMs} /> old.
+                      </>
+                    ) : (
+                      'The bytes come from an analysis, and there is none yet.'
+                    )}{' '}
                     <ActionButton action={runAnalysis} fixed={{ cluster: name }} kind="link" />
                   </p>
                 )}
               </div>
               <div class="blocks">
                 {migration && <MigrationView cluster={name} migration={migration} isOfTask={cluster.task !== null} />}
-                <Shares name={name} owners={owners} groups={cluster.nodes.map(({ group }) => group)} figures={Object.values(figures)} />
+                <Shares
+                  name={name}
+                  owners={owners}
+                  groups={cluster.nodes.map(({ group }) => group)}
+                  figures={Object.values(figures)}
+                />
                 <Selected name={name} owners={owners} selection={selection} figures={Object.values(figures)} />
-                <Block title="Slot rules" tools={<ActionButton action={setSlotRules} fixed={{ cluster: name }} initial={{ rules: rules.join(' ') }} kind="link" />}>
-                  {rules.length === 0 ? <p class="muted">None. A key is in slot crc32(key) % 1024, or in that of its {'{tag}'}.</p> : <code>{rules.join(' ')}</code>}
+                <Block
+                  title="Slot rules"
+                  tools={
+                    <ActionButton
+                      action={setSlotRules}
+                      fixed={{ cluster: name }}
+                      initial={{ rules: rules.join(' ') }}
+                      kind="link"
+                    />
+                  }
+                >
+                  {rules.length === 0 ? (
+                    <p class="muted">None. A key is in slot crc32(key) % 1024, or in that of its {'{tag}'}.</p>
+                  ) : (
+                    <code>{rules.join(' ')}</code>
+                  )}
                 </Block>
               </div>
             </div>
@@ -95,7 +131,9 @@ function selectionOf(text: string): Selection | null {
 function KeyFinder({ cluster }: { cluster: string }) {
   const sending = useSending();
   const find = async (form: HTMLFormElement): Promise<void> => {
-    const { slot } = await request<SlotOfKey>(path`GET /clusters/${cluster}/slot-of?key=${new FormData(form).get('key') as string}`);
+    const { slot } = await request<SlotOfKey>(
+      path`GET /clusters/${cluster}/slot-of?key=${new FormData(form).get('key') as string}`,
+    );
     setParam('slots', String(slot));
   };
   return (
@@ -112,7 +150,11 @@ function MapLegend({ heat, isMoving }: { heat: Figure | null; isMoving: boolean 
   return (
     <ul class="map-legend">
       {heat?.values == null ? (
-        <li>{heat === null ? 'A number is the group that owns the slots from there on.' : 'Not measured yet; the colours are the groups.'}</li>
+        <li>
+          {heat === null
+            ? 'A number is the group that owns the slots from there on.'
+            : 'Not measured yet; the colours are the groups.'}
+        </li>
       ) : (
         <>
           <li>{heat.title} of a slot:</li>
@@ -123,8 +165,16 @@ function MapLegend({ heat, isMoving }: { heat: Figure | null; isMoving: boolean 
           ))}
         </>
       )}
-      {isMoving && <li><i class="moving" /> moves now</li>}
-      {isMoving && <li><i class="queued" /> will move</li>}
+      {isMoving && (
+        <li>
+          <i class="moving" /> moves now
+        </li>
+      )}
+      {isMoving && (
+        <li>
+          <i class="queued" /> will move
+        </li>
+      )}
     </ul>
   );
 }
@@ -142,7 +192,9 @@ function totalOf({ values }: Figure, slots: readonly number[]): number | null {
 function Shares({ figures, groups, name, owners }: PartProps & { groups: readonly number[] }) {
   const ids = distinct([...groups.filter((id) => id !== 0), ...owners]).sort((a, b) => a - b);
   const rows = ids.map((id) => ({ id, slots: ALL_SLOTS.filter((slot) => owners[slot] === id) }));
-  const tools = [rebalance, weighGroup, drainGroup].map((action) => <ActionButton action={action} fixed={{ cluster: name }} />);
+  const tools = [rebalance, weighGroup, drainGroup].map((action) => (
+    <ActionButton action={action} fixed={{ cluster: name }} />
+  ));
   return (
     <Block title="Groups" tools={tools}>
       <Table
@@ -151,9 +203,23 @@ function Shares({ figures, groups, name, owners }: PartProps & { groups: readonl
         shownAtFirst={16}
         rows={rows}
         columns={[
-          { title: 'Group', value: ({ id }) => id, show: ({ id }) => (id === 0 ? 'none' : <><i class="swatch" style={{ '--color': groupColor(id) }} />{id}</>) },
+          {
+            title: 'Group',
+            value: ({ id }) => id,
+            show: ({ id }) =>
+              id === 0 ? (
+                'none'
+              ) : (
+                <>
+                  <i class="swatch" style={{ '--color': groupColor(id) }} />
+                  {id}
+                </>
+              ),
+          },
           { title: 'Slots', unit: 'count', value: ({ slots }) => slots.length },
-          ...figures.filter(({ values }) => values !== null).map((figure) => ({ ...figure, value: ({ slots }: (typeof rows)[number]) => totalOf(figure, slots) })),
+          ...figures
+            .filter(({ values }) => values !== null)
+            .map((figure) => ({ ...figure, value: ({ slots }: (typeof rows)[number]) => totalOf(figure, slots) })),
         ]}
       />
     </Block>
@@ -161,14 +227,29 @@ function Shares({ figures, groups, name, owners }: PartProps & { groups: readonl
 }
 
 function Selected({ figures, name, owners, selection }: PartProps & { selection: Selection | null }) {
-  if (selection === null) return <p class="panel muted">Select slots to see their figures or to move them: click, drag, or use the arrow keys and Shift.</p>;
+  if (selection === null)
+    return (
+      <p class="panel muted">
+        Select slots to see their figures or to move them: click, drag, or use the arrow keys and Shift.
+      </p>
+    );
   const [first, last] = [selection.anchor, selection.focus].sort((a, b) => a - b);
   const slots = ALL_SLOTS.slice(first, last + 1);
-  const totals = figures.flatMap((figure) => (figure.values === null ? [] : [[figure.title, cellText(totalOf(figure, slots), figure.unit)] as const]));
+  const totals = figures.flatMap((figure) =>
+    figure.values === null ? [] : [[figure.title, cellText(totalOf(figure, slots), figure.unit)] as const],
+  );
   return (
     <div class="panel">
-      <Block title={`${first === last ? 'Slot' : 'Slots'} ${slotsText(slots)}`} tools={<ActionButton action={moveSlots} fixed={{ cluster: name, slots: slotsText(slots) }} />}>
-        <Facts of={{ Group: distinct(slots.map((slot) => owners[slot] || 'none')).join(', '), ...Object.fromEntries(totals) }} />
+      <Block
+        title={`${first === last ? 'Slot' : 'Slots'} ${slotsText(slots)}`}
+        tools={<ActionButton action={moveSlots} fixed={{ cluster: name, slots: slotsText(slots) }} />}
+      >
+        <Facts
+          of={{
+            Group: distinct(slots.map((slot) => owners[slot] || 'none')).join(', '),
+            ...Object.fromEntries(totals),
+          }}
+        />
       </Block>
     </div>
   );

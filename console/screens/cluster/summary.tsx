@@ -30,9 +30,22 @@ export function Summary(props: TabProps) {
   const failed = health?.exam.filter(({ isPassed }) => !isPassed) ?? [];
   return (
     <>
-      {cluster.task === null && cluster.problems.map((problem) => <Notice tone="warning" title="Problem">{sentence(problem)}</Notice>)}
+      {cluster.task === null &&
+        cluster.problems.map((problem) => (
+          <Notice tone="warning" title="Problem">
+            {sentence(problem)}
+          </Notice>
+        ))}
       <div class="columns">
-        <Block title="Score" tools={<><span class="muted">last day</span><Sparkline values={valuesOf(scores, 'score')} top={100} /></>}>
+        <Block
+          title="Score"
+          tools={
+            <>
+              <span class="muted">last day</span>
+              <Sparkline values={valuesOf(scores, 'score')} top={100} />
+            </>
+          }
+        >
           <ScoreView of={health} />
         </Block>
         <Groups {...props} />
@@ -46,20 +59,24 @@ export function Summary(props: TabProps) {
             <Copyable text={cluster.entrances.map((address) => `redis://${address}`).join('\n')} />
           </Block>
           <Block title="Alerts">
-            <Loaded of={useAlerts()}>{(alerts) => <AlertTable alerts={alerts.filter(({ labels }) => labels['cluster'] === name)} isBrief />}</Loaded>
+            <Loaded of={useAlerts()}>
+              {(alerts) => <AlertTable alerts={alerts.filter(({ labels }) => labels['cluster'] === name)} isBrief />}
+            </Loaded>
           </Block>
         </div>
         <Block title="Checks" note={health && `${health.exam.length - failed.length} of ${health.exam.length} passed`}>
           <ul class="checks">
-            {[...failed, ...(health?.exam.filter(({ isPassed }) => isPassed) ?? [])].map(({ detail, isPassed, title }) => (
-              <li>
-                <Status tone={isPassed ? 'good' : 'warning'}>{isPassed ? 'Yes' : 'No'}</Status>
-                <span>
-                  {title}
-                  {!isPassed && <small>{sentence(detail)}</small>}
-                </span>
-              </li>
-            ))}
+            {[...failed, ...(health?.exam.filter(({ isPassed }) => isPassed) ?? [])].map(
+              ({ detail, isPassed, title }) => (
+                <li>
+                  <Status tone={isPassed ? 'good' : 'warning'}>{isPassed ? 'Yes' : 'No'}</Status>
+                  <span>
+                    {title}
+                    {!isPassed && <small>{sentence(detail)}</small>}
+                  </span>
+                </li>
+              ),
+            )}
           </ul>
         </Block>
       </div>
@@ -68,7 +85,8 @@ export function Summary(props: TabProps) {
 }
 
 export function ScoreView({ of }: { of: Score | undefined }) {
-  if (of?.score == null) return <p class="muted">There is no score: too little was measured so far, or the cluster is being created.</p>;
+  if (of?.score == null)
+    return <p class="muted">There is no score: too little was measured so far, or the cluster is being created.</p>;
   const { band, coverage, lost, score } = of;
   return (
     <>
@@ -85,7 +103,16 @@ export function ScoreView({ of }: { of: Score | undefined }) {
         columns={[
           { title: 'Lost to', value: ({ title }) => title },
           { title: 'Points', unit: 'count', value: ({ points }) => points },
-          { title: 'Where, and what to do', value: ({ detail }) => detail, show: ({ advice, detail }) => <>{sentence(detail)}<small>{advice}</small></> },
+          {
+            title: 'Where, and what to do',
+            value: ({ detail }) => detail,
+            show: ({ advice, detail }) => (
+              <>
+                {sentence(detail)}
+                <small>{advice}</small>
+              </>
+            ),
+          },
         ]}
       />
     </>
@@ -97,11 +124,20 @@ function Groups({ cluster: { nodes, spec }, health, name }: TabProps) {
   const rows = distinct(servers.map(({ group }) => group)).map((id) => {
     const members = servers.filter(({ group }) => group === id);
     const master = members.find(({ role }) => role === 'master');
-    return { id, master, replicas: members.filter((each) => each !== master), now: health?.groups.find((each) => each.id === id)?.now };
+    return {
+      id,
+      master,
+      replicas: members.filter((each) => each !== master),
+      now: health?.groups.find((each) => each.id === id)?.now,
+    };
   });
   const placeOf = (node: Node) => (
     <a class="member" href={path`#/clusters/${name}/topology/${node.id}`}>
-      {troubleOf(node) === '' ? node.host : <Status tone={toneOf(troubleOf(node))}>{`${node.host} ${troubleOf(node)}`}</Status>}
+      {troubleOf(node) === '' ? (
+        node.host
+      ) : (
+        <Status tone={toneOf(troubleOf(node))}>{`${node.host} ${troubleOf(node)}`}</Status>
+      )}
     </a>
   );
   return (
@@ -113,11 +149,24 @@ function Groups({ cluster: { nodes, spec }, health, name }: TabProps) {
         rows={rows}
         columns={[
           { title: 'Group', value: ({ id }) => id },
-          { title: 'Master on', value: ({ master }) => master?.host, show: ({ master }) => (master ? placeOf(master) : <Status tone="unknown">not known</Status>) },
-          { title: 'Replicas on', value: ({ replicas }) => replicas.length, show: ({ replicas }) => replicas.map(placeOf) },
+          {
+            title: 'Master on',
+            value: ({ master }) => master?.host,
+            show: ({ master }) => (master ? placeOf(master) : <Status tone="unknown">not known</Status>),
+          },
+          {
+            title: 'Replicas on',
+            value: ({ replicas }) => replicas.length,
+            show: ({ replicas }) => replicas.map(placeOf),
+          },
           { title: 'Slots', unit: 'count', value: ({ master }) => master?.slots, isOptional: true },
           { title: 'Requests/s', unit: 'count', value: ({ now }) => now?.requests, isOptional: true },
-          { title: 'Memory', unit: 'share', value: ({ now }) => memoryShare(now), show: ({ now }) => <Meter share={memoryShare(now)} limit={MEMORY_ALERT} /> },
+          {
+            title: 'Memory',
+            unit: 'share',
+            value: ({ now }) => memoryShare(now),
+            show: ({ now }) => <Meter share={memoryShare(now)} limit={MEMORY_ALERT} />,
+          },
         ]}
       />
     </Block>

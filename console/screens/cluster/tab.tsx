@@ -27,7 +27,9 @@ export function useMarks(name: string): Mark[] {
     text: `${kind === 'planned' ? 'switch' : 'failover'} of group ${group}`,
   }));
   const tasks = (useTasks().data ?? []).filter(({ cluster }) => cluster === name);
-  return [...failovers, ...tasks.map(({ createdAtMs, kind }) => ({ atMs: createdAtMs, text: kind }))].sort((a, b) => a.atMs - b.atMs);
+  return [...failovers, ...tasks.map(({ createdAtMs, kind }) => ({ atMs: createdAtMs, text: kind }))].sort(
+    (a, b) => a.atMs - b.atMs,
+  );
 }
 
 /** What is wrong with a node; '' for nothing. */

@@ -34,7 +34,14 @@ export function Topology(props: TabProps) {
       <Block title="Where it runs" note={cluster.risks.length === 0 && 'it survives the loss of any one host or zone'}>
         <HostMap name={name} nodes={nodes} />
       </Block>
-      <Block title="Nodes" tools={<ActionButton action={restartNodes} fixed={{ cluster: name, node: '' }}>Restart all in turn</ActionButton>}>
+      <Block
+        title="Nodes"
+        tools={
+          <ActionButton action={restartNodes} fixed={{ cluster: name, node: '' }}>
+            Restart all in turn
+          </ActionButton>
+        }
+      >
         <Table
           name="nodes"
           rows={nodes}
@@ -42,13 +49,22 @@ export function Topology(props: TabProps) {
           columns={[
             { title: 'Node', value: ({ id }) => id, show: ({ id }) => <NodeLink cluster={name} id={id} /> },
             { title: 'Role', value: (node) => nodeName(node, node.role) },
-            { title: 'State', value: (node) => troubleOf(node) || 'running', show: (node) => (troubleOf(node) ? <State of={troubleOf(node)} /> : 'running') },
+            {
+              title: 'State',
+              value: (node) => troubleOf(node) || 'running',
+              show: (node) => (troubleOf(node) ? <State of={troubleOf(node)} /> : 'running'),
+            },
             { title: 'Host', value: ({ host }) => host, show: ({ host }) => <HostLink name={host} /> },
             { title: 'Address', unit: 'code', value: ({ address, port }) => `${address}:${port}`, isOptional: true },
             { title: 'Requests/s', unit: 'count', value: (node) => nowOf(node)?.requests, isOptional: true },
             { title: 'CPU', unit: 'share', value: (node) => nowOf(node)?.cpuShare, isOptional: true },
             { title: 'Resident', unit: 'bytes', value: ({ residentBytes }) => residentBytes || null, isOptional: true },
-            { title: 'Behind', unit: 'bytes', value: (node) => (node.role === 'replica' ? nowOf(node)?.lagBytes : null), isOptional: true },
+            {
+              title: 'Behind',
+              unit: 'bytes',
+              value: (node) => (node.role === 'replica' ? nowOf(node)?.lagBytes : null),
+              isOptional: true,
+            },
             { title: 'Restarts', unit: 'count', value: ({ restarts }) => restarts, isOptional: true },
           ]}
         />

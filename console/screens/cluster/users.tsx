@@ -22,7 +22,14 @@ export function Users({ cluster }: { cluster: string }) {
             columns={[
               { title: 'User', value: ({ name }) => name },
               { title: 'Rules', unit: 'code', value: ({ rules }) => rules },
-              { title: 'Actions', show: ({ name }) => <ActionButton action={deleteUser} fixed={{ cluster, name }} kind="link">Delete</ActionButton> },
+              {
+                title: 'Actions',
+                show: ({ name }) => (
+                  <ActionButton action={deleteUser} fixed={{ cluster, name }} kind="link">
+                    Delete
+                  </ActionButton>
+                ),
+              },
             ]}
           />
         )}

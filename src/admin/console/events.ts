@@ -11,7 +11,18 @@ import type { Platform } from '../platform';
 import { Problem } from '../problem';
 
 /** `metrics` is a round of the monitor. The others are tables of the store. */
-const TOPICS = ['clusters', 'hosts', 'tasks', 'alerts', 'silences', 'drills', 'backups', 'analyses', 'reports', 'metrics'] as const;
+const TOPICS = [
+  'clusters',
+  'hosts',
+  'tasks',
+  'alerts',
+  'silences',
+  'drills',
+  'backups',
+  'analyses',
+  'reports',
+  'metrics',
+] as const;
 export type Topic = (typeof TOPICS)[number];
 
 const STREAMS_MAX = 1000;
@@ -35,7 +46,8 @@ export class Events {
 
   operations(): AnyOperation[] {
     const run = (): RawAnswer => {
-      if (this.streams.size >= STREAMS_MAX) throw new Problem('unavailable', `there are ${STREAMS_MAX} streams already`);
+      if (this.streams.size >= STREAMS_MAX)
+        throw new Problem('unavailable', `there are ${STREAMS_MAX} streams already`);
       return new RawAnswer((response) => this.add(response));
     };
     return [operation({ route: 'GET /events', role: 'viewer', run })];

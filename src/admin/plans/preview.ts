@@ -18,7 +18,9 @@ export function preview(platform: Platform, plan: Plan): PreviewedPlan {
   const { added, leaving, spec, steps } = plan;
   const staying = (platform.store.get(CLUSTERS, spec.name)?.nodes ?? []).filter(({ id }) => !leaving.includes(id));
   const hosts = inventoryOf(platform, { spec, nodes: [...staying, ...added.map(({ node }) => node)] });
-  const charges = hosts.flatMap(({ business, chargedBytes, name }) => (business === spec.business ? [[name, chargedBytes] as const] : []));
+  const charges = hosts.flatMap(({ business, chargedBytes, name }) =>
+    business === spec.business ? [[name, chargedBytes] as const] : [],
+  );
   const finalStep = steps.findIndex((step) => reversibilityOf(step) === 'final');
   return { ...plan, chargedBytesAfter: Object.fromEntries(charges), finalStep };
 }
