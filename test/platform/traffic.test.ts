@@ -21,6 +21,8 @@ beforeAll(async () => {
   build();
   testbed = await Testbed.start();
   await testbed.cachectl('clusters create shop --workers 2 --proxies 1 --setting appendonly=no --yes');
+  // On a busy machine, no master may be replaced by mistake.
+  await testbed.cachectl('--cluster shop settings set down-after-ms 4000');
   const url = (await testbed.cachectl('clusters url shop')).trim();
   clients = [0, 1].map(() => new Redis(url).on('error', () => undefined));
   await clients[0].mset(Array.from({ length: KEY_COUNT }, (_, i) => [`key:${i}`, 'x']).flat());
@@ -85,9 +87,7 @@ test('hot keys and busy slots are those of all workers', async () => {
 });
 
 test('a slow command is shown with its key, and without its values', async () => {
-  const script = `local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end
-    local start = now() while now() < start + 30000 do end`;
-  await clients[0].eval(script, 1, 'slow:key', 'private');
+  await clients[0].eval("for i = 1, 100000 do redis.call('EXISTS', KEYS[1]) end", 1, 'slow:key', 'private');
   const { commands } = await get<Admin.SlowCommands>('slow-commands');
   const found = commands.filter(({ key }) => key === 'slow:key');
   expect(found.map(({ command, node, phases }) => `${node.split('-')[1]} ${command} ${phases?.length}`).sort()).toEqual(
