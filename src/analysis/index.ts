@@ -1,6 +1,10 @@
 /**
  * analysis: what an RDB file contains, by prefix, type, size, time to live and slot, without loading it.
  */
+export { analysisOptions, Analyzer, type Origin } from './analyzer';
+export { compare } from './compare';
+export { analysisDocument, comparisonDocument } from './documents';
+export { merge } from './merge';
 export type {
   Amount,
   Analysis,

@@ -4,7 +4,7 @@ export type { AofFileOptions } from './aof/inspection';
 export { AofLoader } from './aof/loader';
 export { readAofTail, type AofTail } from './aof/tail';
 export { AofWriter } from './aof/writer';
-export type { Address } from './arena';
+export { blockBytes, type Address } from './arena';
 export { REGISTER_COUNT } from './cardinality';
 export { Collection } from './collection';
 export { Database } from './database';
@@ -43,6 +43,7 @@ export {
   ENCODING_SKIPLIST,
   ENCODING_STREAM,
   NO_EXPIRY,
+  Records,
   TYPE_HASH,
   TYPE_LIST,
   TYPE_NAMES,
@@ -68,7 +69,66 @@ export {
 export { memoryUsage, TABLE_ENTRY_BYTES } from './memory-usage';
 export { Dumps } from './rdb/dumps';
 export { RdbFeed } from './rdb/feed';
-export { RDB_VERSION, RDB_VERSION_PACKED_SETS } from './rdb/format';
+export { crc64 } from './rdb/crc64';
+export {
+  COMPRESSED,
+  EXPANSION_MAX,
+  INTEGER_16,
+  INTEGER_32,
+  INTEGER_8,
+  LENGTH_32,
+  LENGTH_64,
+  LENGTH_6_LIMIT,
+  NODE_PLAIN,
+  OPCODE_AUX,
+  OPCODE_DATABASE,
+  OPCODE_END,
+  OPCODE_EXPIRY_MS,
+  OPCODE_EXPIRY_SECONDS,
+  OPCODE_FREQUENCY,
+  OPCODE_FUNCTION,
+  OPCODE_FUNCTION_EARLY,
+  OPCODE_IDLE,
+  OPCODE_MODULE_AUX,
+  OPCODE_RESIZE,
+  OPCODE_SLOT_INFO,
+  RDB_HASH,
+  RDB_HASH_LISTPACK,
+  RDB_HASH_LISTPACK_METADATA,
+  RDB_HASH_LISTPACK_METADATA_EARLY,
+  RDB_HASH_METADATA,
+  RDB_HASH_METADATA_EARLY,
+  RDB_HASH_ZIPLIST,
+  RDB_HASH_ZIPMAP,
+  RDB_HEADER_BYTES,
+  RDB_LIST,
+  RDB_LIST_QUICKLIST,
+  RDB_LIST_QUICKLIST_2,
+  RDB_LIST_ZIPLIST,
+  RDB_MODULE,
+  RDB_MODULE_EARLY,
+  RDB_SET,
+  RDB_SET_INTSET,
+  RDB_SET_LISTPACK,
+  RDB_SORTED_SET,
+  RDB_SORTED_SET_2,
+  RDB_SORTED_SET_LISTPACK,
+  RDB_SORTED_SET_ZIPLIST,
+  RDB_STREAM_LISTPACKS,
+  RDB_STREAM_LISTPACKS_2,
+  RDB_STREAM_LISTPACKS_3,
+  RDB_STREAM_LISTPACKS_4,
+  RDB_STREAM_LISTPACKS_5,
+  RDB_STRING,
+  RDB_VALKEY_HASH_2,
+  RDB_VERSION,
+  RDB_VERSION_CHECKSUM,
+  RDB_VERSION_PACKED_SETS,
+  SCORE_NAN,
+} from './rdb/format';
+export { layoutsOf } from './rdb/layouts';
+export { decompress } from './rdb/lzf';
+export { parseHeader, typeIn } from './rdb/versions';
 export { librariesOfPayload, payloadOfLibraries, readLibraries } from './rdb/function-payload';
 export { isStreamPayload, payloadVersion } from './rdb/payload';
 export { RdbLoader, type RdbLoaderOptions } from './rdb/loader';

@@ -1,0 +1,144 @@
+/**
+ * Memory models: what MEMORY USAGE says about a key, estimated from the sizes in an RDB file.
+ *
+ * The model of cache-server follows storage/memory-usage.ts. That of Redis is for version 7.0 with Debian's jemalloc on
+ * 64 bits, and is also used for other versions and for Valkey. Both assume the default limits of packed collections.
+ */
+import * as storage from '../storage';
+import { NOT_GIVEN, type Entry } from './entry';
+import { ENCODING_LINKED_LIST } from './forms';
+import type { MemoryModelName } from './results';
+
+const { blockBytes, DEFAULT_LIMITS, ENCODING_LISTPACK, ENCODING_QUICKLIST, TABLE_ENTRY_BYTES } = storage;
+const { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STREAM, TYPE_STRING } = storage;
+
+export interface MemoryModel {
+  readonly name: MemoryModelName;
+  /** Adds the element or node that has just ended. */
+  addPart(entry: Entry): void;
+  /** Sets `encoding` and `bytes`. */
+  estimate(entry: Entry, version: number): void;
+}
+
+const EMBEDDED_BYTES_MAX = 44;
+const LIST_NODE_BYTES_MAX = 8192;
+const EMPTY_LISTPACK_BYTES = 7;
+const TREE_ENTRY_BYTES = 15;
+
+const SLOTCACHE: MemoryModel = {
+  name: 'slotcache',
+  addPart(entry) {
+    const { form, length } = entry;
+    const name = form.type === TYPE_HASH ? entry.previousLength : 0;
+    const isPackable = Math.max(name, length) <= DEFAULT_LIMITS['hash-max-listpack-value'];
+    entry.packedBytes += isPackable ? name + length + (form.type === TYPE_SET ? 2 : 4) : Infinity;
+    if (form.type === TYPE_LIST) entry.partBytes += blockBytes(length);
+    else if (form.type === TYPE_STREAM) entry.partBytes += blockBytes(25 + length);
+    else if (form.type === TYPE_SET) entry.partBytes += blockBytes(1 + length) + TABLE_ENTRY_BYTES;
+    else if (form.type === TYPE_SORTED_SET) entry.partBytes += blockBytes(9 + length) + TABLE_ENTRY_BYTES + TREE_ENTRY_BYTES;
+    else {
+      const headBytes = form.encoding === storage.ENCODING_HASHTABLE ? 2 : 8;
+      entry.partBytes += blockBytes(headBytes + name + length) + TABLE_ENTRY_BYTES;
+    }
+  },
+  estimate(entry, version) {
+    const { form, parts } = entry;
+    let inRecord = entry.length;
+    let outside = 0;
+    entry.encoding = encodingOf(entry, true);
+    if (wasPacked(entry, version)) {
+      entry.encoding = ENCODING_LISTPACK;
+      inRecord = EMPTY_LISTPACK_BYTES + entry.packedBytes;
+    } else if (form.type !== TYPE_STRING && (form.packing === null || entry.encoding === ENCODING_QUICKLIST)) {
+      inRecord = 4;
+      outside = entry.partBytes;
+      if (form.type === TYPE_STREAM) outside += 128 + Math.max(128, parts * TREE_ENTRY_BYTES) + 78 * entry.pending;
+    }
+    const recordBytes = storage.Records.size(entry.key.length, inRecord, entry.expiryAtMs === NOT_GIVEN ? 0 : 1);
+    entry.bytes = blockBytes(recordBytes) + TABLE_ENTRY_BYTES + outside;
+  },
+};
+
+/** Whether cache-server had the value in a listpack, although this version of the format has it element by element. */
+function wasPacked({ elements, form, packedBytes }: Entry, version: number): boolean {
+  if (form.packing !== null || packedBytes === Infinity) return false;
+  if (form.type === TYPE_SET)
+    return version < storage.RDB_VERSION_PACKED_SETS && elements <= DEFAULT_LIMITS['set-max-listpack-entries'];
+  if (version >= storage.RDB_VERSION) return false;
+  if (form.type === TYPE_HASH) return elements <= DEFAULT_LIMITS['hash-max-listpack-entries'];
+  return form.type === TYPE_SORTED_SET && elements <= DEFAULT_LIMITS['zset-max-listpack-entries'];
+}
+
+const OBJECT_BYTES = 16;
+const DICT_BYTES = 56;
+const DICT_ENTRY_BYTES = 24;
+/** On average, over the levels. */
+const SKIPLIST_NODE_BYTES = 53;
+const SKIPLIST_BYTES = 688;
+const LIST_NODE_BYTES = 40;
+/** What MEMORY USAGE counts for a node of a radix tree. */
+const RADIX_NODE_BYTES = 244;
+
+const REDIS: MemoryModel = {
+  name: 'redis',
+  addPart(entry) {
+    const { form, length } = entry;
+    if (form.encoding === ENCODING_LINKED_LIST) entry.partBytes += length + 2;
+    else if (form.type === TYPE_LIST) entry.partBytes += LIST_NODE_BYTES + allocated(length);
+    else if (form.type === TYPE_STREAM) entry.partBytes += allocated(length);
+    else entry.partBytes += DICT_ENTRY_BYTES + textBytes(length);
+    if (form.type === TYPE_HASH) entry.partBytes += textBytes(entry.previousLength);
+    if (form.type === TYPE_SORTED_SET) entry.partBytes += SKIPLIST_NODE_BYTES;
+  },
+  estimate(entry, version) {
+    entry.encoding = encodingOf(entry, version >= storage.RDB_VERSION_PACKED_SETS);
+    entry.bytes = DICT_ENTRY_BYTES + textBytes(entry.key.length) + OBJECT_BYTES + redisValueBytes(entry);
+  },
+};
+
+function redisValueBytes({ consumers, encoding, form, groups, length, partBytes, parts, pending }: Entry): number {
+  if (encoding === storage.ENCODING_INT) return 0;
+  if (encoding === storage.ENCODING_EMBSTR) return allocated(OBJECT_BYTES + 4 + length) - OBJECT_BYTES;
+  if (form.type === TYPE_STRING) return textBytes(length);
+  if (form.packing !== null && encoding !== ENCODING_QUICKLIST) return allocated(length);
+  if (form.type === TYPE_LIST) return LIST_NODE_BYTES + partBytes;
+  if (form.type === TYPE_STREAM) {
+    // The last node has room for more entries. Each pending entry is in the trees of its group and of its consumer.
+    const room = parts === 0 ? 0 : Math.max(0, DEFAULT_LIMITS['stream-node-max-bytes'] - allocated(length));
+    const radixNodes = 1 + 2 * parts + groups + consumers + 2.3 * pending + (pending > 0 ? 2 * (groups + consumers) : 0);
+    return 80 + partBytes + room + Math.round(radixNodes * RADIX_NODE_BYTES) + 40 * (groups + consumers) + 56 * pending;
+  }
+  const buckets = 2 ** Math.max(2, 32 - Math.clz32(parts - 1));
+  return DICT_BYTES + 8 * buckets + partBytes + (form.type === TYPE_SORTED_SET ? SKIPLIST_BYTES : 0);
+}
+
+/** The size classes of jemalloc: multiples of 16 up to 128, then four for each power of two. */
+function allocated(bytes: number): number {
+  if (bytes <= 128) return bytes <= 8 ? 8 : (bytes + 15) & ~15;
+  const step = 1 << (29 - Math.clz32(bytes - 1));
+  return Math.ceil(bytes / step) * step;
+}
+
+/** A string of Redis has a head that depends on its length, and a zero at its end. */
+function textBytes(length: number): number {
+  return allocated(length + (length < 32 ? 2 : length < 256 ? 4 : length < 65_536 ? 6 : 10));
+}
+
+/** @param packsLists a list of one node is a listpack, as from Redis 7.2 on */
+function encodingOf({ form, isInteger, length, parts }: Entry, packsLists: boolean): number {
+  if (form.type === TYPE_STRING)
+    return isInteger ? storage.ENCODING_INT : length <= EMBEDDED_BYTES_MAX ? storage.ENCODING_EMBSTR : form.encoding;
+  const isOneNode = form.encoding === ENCODING_QUICKLIST && parts === 1 && length <= LIST_NODE_BYTES_MAX;
+  return packsLists && isOneNode ? ENCODING_LISTPACK : form.encoding;
+}
+
+export const MEMORY_MODELS: Readonly<Record<MemoryModelName, MemoryModel>> = { slotcache: SLOTCACHE, redis: REDIS };
+
+/**
+ * The model for the field `redis-ver` of a file. cache-server calls itself 7.2.5 by default. Whatever it calls itself,
+ * no Redis from 7.2 on writes a version below 11.
+ */
+export function modelOf(release: string, version: number): MemoryModel {
+  const isOurs = release === '7.2.5' || (parseFloat(release) >= 7.2 && version < storage.RDB_VERSION_PACKED_SETS);
+  return isOurs ? SLOTCACHE : REDIS;
+}

@@ -1,0 +1,236 @@
+/**
+ * Scanner: walks through an RDB that arrives in chunks, and reports each key with the sizes of its value.
+ *
+ * It follows the layouts of storage/rdb/layouts.ts in steps: an opcode, the name of a key, or one part of a value. It
+ * can stop after each step, so also inside a collection. It does not look into values; the checksum finds damage there.
+ */
+import { Bytes, CacheError } from '../base';
+import { printable } from '../documents';
+import * as rdb from '../storage';
+import { Entry, NOT_GIVEN } from './entry';
+import { FORMS } from './forms';
+import { STEP_BYTES_MAX, Window } from './window';
+
+export interface Visitor {
+  aux(name: string, value: string): void;
+  /** An element or a node of a large collection has ended. */
+  part(entry: Entry): void;
+  key(entry: Entry): void;
+}
+
+const AUX_BYTES_KEPT = 64;
+/** What a file is if it begins so. */
+const OTHER_FILES = [
+  [/^$/, 'the file is empty'],
+  // oxlint-disable-next-line no-control-regex
+  [/^\x1f\x8b/, 'the file is compressed with gzip; unpack it first'],
+  [/^(\*\d+\r\n|#TS:|file \S)/, 'this is an append-only file or its manifest, not an RDB file'],
+] as const;
+
+export class Scanner {
+  /** 0 before the header. */
+  version = 0;
+
+  private readonly window = new Window((reason) => this.fail(reason));
+  private readonly entry = new Entry();
+  private layouts: readonly string[] = [];
+  private isDone = false;
+  /** The current item: a key, or an opcode with its data. */
+  private offset = 0;
+  private opcode = 0;
+  /** The layout of its value, and the next part of that; '' between items. */
+  private layout = '';
+  private part = 0;
+  /** For each repetition that has begun: its first part, and how often it is left. */
+  private readonly loops: number[] = [];
+  private readonly left: number[] = [];
+  /** Where the repetition over the elements or nodes ends in the layout. */
+  private partsEnd = 0;
+  private lastNumber = 0;
+
+  constructor(private readonly visitor: Visitor) {}
+
+  get bytesFed(): number {
+    return this.window.base + this.window.end;
+  }
+
+  feed(chunk: Uint8Array): void {
+    const { window } = this;
+    for (let from = 0; from < chunk.length;) {
+      from += window.fill(chunk, from, this.entry.key);
+      this.scan(window.end - STEP_BYTES_MAX);
+    }
+  }
+
+  finish(): void {
+    const { window } = this;
+    window.close();
+    if (this.version === 0) this.header();
+    this.scan(window.end);
+    if (!this.isDone || window.at > window.end) this.fail(this.cutText());
+  }
+
+  private scan(limit: number): void {
+    const { window } = this;
+    while (window.at < limit) {
+      if (this.layout !== '') this.value(limit);
+      else if (this.version === 0) this.header();
+      else if (!this.item()) return;
+    }
+  }
+
+  private header(): void {
+    const { window } = this;
+    const text = new Bytes(window.bytes, 0, Math.min(window.end, rdb.RDB_HEADER_BYTES)).toLatin1();
+    const version = OTHER_FILES.find(([start]) => start.test(text))?.[1] ?? rdb.parseHeader(text);
+    if (typeof version === 'string') throw new CacheError('BAD_RDB', printable(version));
+    this.version = version;
+    this.layouts = rdb.layoutsOf(version);
+    window.at = rdb.RDB_HEADER_BYTES;
+  }
+
+  /** Returns false if the item must be read again when more bytes have arrived. */
+  private item(): boolean {
+    const { window } = this;
+    const start = window.at;
+    if (this.isDone) this.fail('more data follow the end of the RDB, as in an append-only file');
+    this.offset = window.base + start;
+    const opcode = (this.opcode = window.bytes[window.at++]);
+    if (opcode < rdb.OPCODE_SLOT_INFO ? this.beginKey(opcode) : this.readOpcode(opcode)) return true;
+    window.at = start;
+    return false;
+  }
+
+  private beginKey(opcode: number): boolean {
+    const { entry, window } = this;
+    const form = FORMS[rdb.typeIn(this.version, opcode)];
+    if (form === undefined) {
+      const isOfModule = opcode === rdb.RDB_MODULE || opcode === rdb.RDB_MODULE_EARLY;
+      this.fail(isOfModule ? 'values of modules cannot be analysed' : 'the type is unknown');
+    }
+    if (!window.name(entry.key)) return false;
+    entry.form = form;
+    if (opcode === rdb.RDB_STRING) {
+      entry.elements = 1;
+      entry.length = window.string();
+      entry.isInteger = window.isInteger();
+      this.endKey();
+      return true;
+    }
+    entry.elements = entry.parts = entry.partBytes = entry.packedBytes = 0;
+    entry.groups = entry.consumers = entry.pending = this.lastNumber = 0;
+    this.layout = this.layouts[opcode];
+    this.part = 1;
+    this.partsEnd = this.layout.indexOf(')');
+    return true;
+  }
+
+  private endKey(): void {
+    const { entry } = this;
+    this.visitor.key(entry);
+    entry.expiryAtMs = entry.idleSeconds = entry.frequency = NOT_GIVEN;
+  }
+
+  private value(limit: number): void {
+    const { entry, layout, window } = this;
+    const { form } = entry;
+    while (this.part < layout.length) {
+      if (window.at >= limit) return;
+      const part = layout[this.part++];
+      if (part === 'S') {
+        entry.previousLength = entry.length;
+        entry.length = window.string();
+        if (form.packing === null) continue;
+        entry.elements += this.lastNumber === rdb.NODE_PLAIN ? 1 : window.packedCount(form);
+      } else if (part === ')') this.endRepetition();
+      else if (part === '(') this.beginRepetitions(window.length());
+      else if (part === 'L') this.number(window.length());
+      else if (part === 'T') window.at += window.bytes[window.at] >= rdb.SCORE_NAN ? 1 : 1 + window.bytes[window.at];
+      else window.at += part === 'I' ? 16 : 8;
+    }
+    this.layout = '';
+    // An empty collection is no key for a server that loads the file.
+    if (entry.elements > 0 || form.type === rdb.TYPE_STREAM) this.endKey();
+    else entry.expiryAtMs = entry.idleSeconds = entry.frequency = NOT_GIVEN;
+  }
+
+  private number(value: number): void {
+    this.lastNumber = value;
+    // The number of entries of a stream follows its nodes.
+    if (this.part === this.partsEnd + 2) this.entry.elements = value;
+  }
+
+  private beginRepetitions(count: number): void {
+    const { entry, layout, part } = this;
+    if (part <= this.partsEnd) {
+      entry.parts = count;
+      if (entry.form.packing === null) entry.elements = count;
+    } else if (layout.startsWith('I8L', part)) entry.pending += count;
+    else if (layout.startsWith('S8', part)) entry.consumers += count;
+    else if (layout.startsWith('SL', part) && this.loops.length === 0) entry.groups = count;
+    if (count > 0) {
+      this.loops.push(part);
+      this.left.push(count);
+      return;
+    }
+    for (let depth = 1; depth > 0; this.part++) depth += layout[this.part] === '(' ? 1 : layout[this.part] === ')' ? -1 : 0;
+  }
+
+  private endRepetition(): void {
+    const { left, loops } = this;
+    const inner = loops.length - 1;
+    if (this.part === this.partsEnd + 1) this.visitor.part(this.entry);
+    if (--left[inner] > 0) this.part = loops[inner];
+    else {
+      loops.pop();
+      left.pop();
+    }
+  }
+
+  private readOpcode(opcode: number): boolean {
+    const { entry, window } = this;
+    if (opcode === rdb.OPCODE_EXPIRY_MS) {
+      const atMs = window.unsigned(8);
+      // A negative time has expired like the time 0.
+      entry.expiryAtMs = atMs < 2 ** 63 ? atMs : 0;
+    } else if (opcode === rdb.OPCODE_IDLE) entry.idleSeconds = window.length();
+    else if (opcode === rdb.OPCODE_FREQUENCY) entry.frequency = window.unsigned(1);
+    else if (opcode === rdb.OPCODE_EXPIRY_SECONDS) entry.expiryAtMs = 1000 * Math.max(0, window.unsigned(4) | 0);
+    else if (opcode === rdb.OPCODE_DATABASE) entry.database = window.length();
+    else if (opcode === rdb.OPCODE_AUX) return this.aux();
+    else if (opcode === rdb.OPCODE_FUNCTION) window.string();
+    else if (opcode === rdb.OPCODE_MODULE_AUX) this.fail('data of modules cannot be analysed');
+    else if (opcode === rdb.OPCODE_FUNCTION_EARLY) this.fail('functions of a release candidate cannot be read');
+    else if (opcode === rdb.OPCODE_END) this.end();
+    else for (let left = this.layouts[opcode].length; left > 0; left--) window.length();
+    return true;
+  }
+
+  private aux(): boolean {
+    const { key: text } = this.entry;
+    const kept = (): string => text.set(text.buffer, text.start, Math.min(text.end, text.start + AUX_BYTES_KEPT)).toLatin1();
+    if (!this.window.name(text)) return false;
+    const name = kept();
+    if (!this.window.name(text)) return false;
+    this.visitor.aux(name, kept());
+    return true;
+  }
+
+  private end(): void {
+    if (this.version >= rdb.RDB_VERSION_CHECKSUM && !this.window.checksum())
+      this.fail('the checksum is wrong: the file is damaged');
+    this.isDone = true;
+  }
+
+  private cutText(): string {
+    return `the file ends too early, after ${this.bytesFed} bytes`;
+  }
+
+  /** The message has no key, because a viewer may see it. */
+  private fail(reason: string): never {
+    const { at, end, isEnded } = this.window;
+    const place = `offset ${this.offset}, opcode 0x${this.opcode.toString(16).padStart(2, '0')}`;
+    const isCut = isEnded && at > end;
+    throw new CacheError('BAD_RDB', `${isCut ? this.cutText() : reason} (${place})`);
+  }
+}
