@@ -3,7 +3,7 @@
  * allocates only for a key that enters a list of largest keys.
  */
 import { CacheError, sameBytes } from '../base';
-import { SLOT_COUNT, SlotRules } from '../slots';
+import { JOB_QUEUE_RULES, SLOT_COUNT, SlotRules } from '../slots';
 import { TYPE_NAMES, TYPE_STRING } from '../storage';
 import { FREQUENCIES, Histogram, IDLE_TIMES, Ranking, SIZES, TTLS } from './counters';
 import { NOT_GIVEN, type Entry } from './entry';
@@ -16,8 +16,8 @@ import type { Analysis, AnalysisOptions, LargeKey, MemoryModelName, TypeAmount }
 import { Scanner } from './scanner';
 
 const DEFAULT_OPTIONS: AnalysisOptions = { depth: 4, delimiters: ':/.', top: 100, prefix: '' };
-const DEPTH_MAX = 8;
-const TOP_MAX = 1000;
+export const DEPTH_MAX = 8;
+export const TOP_MAX = 1000;
 const PREFIX_BYTES_MAX = 256;
 const KEY_BYTES_SHOWN = 200;
 
@@ -25,7 +25,7 @@ const KEY_BYTES_SHOWN = 200;
 export interface Origin {
   /** The time from which TTLs count if the file does not say when it was saved. */
   readonly nowMs: number;
-  /** Those of the cluster; none by default. */
+  /** Those of the cluster. By default those with which a cluster begins. */
   readonly rules?: SlotRules;
   /** By default the file's field `redis-ver` decides. */
   readonly model?: MemoryModelName | undefined;
@@ -79,7 +79,7 @@ export class Analyzer {
   ) {
     this.options = analysisOptions(options);
     this.prefix = Buffer.from(this.options.prefix);
-    this.rules = origin.rules ?? new SlotRules();
+    this.rules = origin.rules ?? new SlotRules(JOB_QUEUE_RULES);
     this.model = MEMORY_MODELS[origin.model ?? 'redis'];
     this.savedAtMs = origin.nowMs;
     this.prefixes = new PrefixTree(this.options);

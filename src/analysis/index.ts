@@ -1,7 +1,7 @@
 /**
  * analysis: what an RDB file contains, by prefix, type, size, time to live and slot, without loading it.
  */
-export { analysisOptions, Analyzer, type Origin } from './analyzer';
+export { analysisOptions, Analyzer, DEPTH_MAX, TOP_MAX, type Origin } from './analyzer';
 export { compare } from './compare';
 export { analysisDocument, comparisonDocument } from './documents';
 export { merge } from './merge';

@@ -37,7 +37,7 @@ const SLOTCACHE: MemoryModel = {
     else if (form.type === TYPE_SET) entry.partBytes += blockBytes(1 + length) + TABLE_ENTRY_BYTES;
     else if (form.type === TYPE_SORTED_SET) entry.partBytes += blockBytes(9 + length) + TABLE_ENTRY_BYTES + TREE_ENTRY_BYTES;
     else {
-      const headBytes = form.encoding === storage.ENCODING_HASHTABLE ? 2 : 8;
+      const headBytes = form.encoding === storage.ENCODING_HASHTABLE ? 2 : 9;
       entry.partBytes += blockBytes(headBytes + name + length) + TABLE_ENTRY_BYTES;
     }
   },
@@ -52,7 +52,7 @@ const SLOTCACHE: MemoryModel = {
     } else if (form.type !== TYPE_STRING && (form.packing === null || entry.encoding === ENCODING_QUICKLIST)) {
       inRecord = 4;
       outside = entry.partBytes;
-      if (form.type === TYPE_STREAM) outside += 128 + Math.max(128, parts * TREE_ENTRY_BYTES) + 78 * entry.pending;
+      if (form.type === TYPE_STREAM) outside += 96 + Math.max(128, parts * TREE_ENTRY_BYTES) + 78 * entry.pending;
     }
     const recordBytes = storage.Records.size(entry.key.length, inRecord, entry.expiryAtMs === NOT_GIVEN ? 0 : 1);
     entry.bytes = blockBytes(recordBytes) + TABLE_ENTRY_BYTES + outside;

@@ -5,7 +5,7 @@
  * after which there are zeros. A string is skipped by moving `at`, also beyond `end`. So a value is never held: its
  * bytes only pass through the checksum.
  */
-import { type Bytes, integerLength, parseIntegerAt, readInt32, widen, writeInteger } from '../base';
+import { type Bytes, INT64_TEXT_MAX, integerLength, isInt64, readInt32, widen, writeInteger } from '../base';
 import * as rdb from '../storage';
 import { PACKED_HEAD_BYTES, type Form } from './forms';
 
@@ -14,7 +14,6 @@ export const STEP_BYTES_MAX = 512;
 const WINDOW_BYTES = 256 * 1024;
 /** A key is needed as a whole for its slot. */
 const NAME_BYTES_MAX = 16 * 2 ** 20;
-const INTEGER_TEXT_MAX = 20;
 
 export class Window {
   bytes = widen(new Uint8Array(WINDOW_BYTES + STEP_BYTES_MAX));
@@ -109,7 +108,7 @@ export class Window {
   isInteger(): boolean {
     const { at, start, storedAs } = this;
     if (storedAs !== 'text') return storedAs === 'integer';
-    return at - start <= INTEGER_TEXT_MAX && !Number.isNaN(parseIntegerAt(this.bytes, start, at));
+    return at - start <= INT64_TEXT_MAX && isInt64(this.bytes, start, at);
   }
 
   /** The number of elements in the last string, which is packed. */

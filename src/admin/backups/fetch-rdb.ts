@@ -1,12 +1,12 @@
 /**
- * Copies a snapshot of a data node into a file. It asks as a replica that wants only the RDB, like `redis-cli --rdb`.
+ * Reads a snapshot of a data node, and copies it into a file. It asks as a replica that wants only the RDB, like `redis-cli --rdb`.
  *
  * The file gets its name only when it is complete and on disk.
  */
 import { createHash } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { CacheError, type World, type WritableFile } from '../../base';
+import { CacheError, type Files, type World, type WritableFile } from '../../base';
 import { addressText } from '../../net';
 import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../replication';
 import { encodeCommand } from '../../resp';
@@ -15,26 +15,27 @@ import { within } from '../waiting';
 /** A node that prepares its snapshot sends an empty line each second. */
 const SILENCE_MS_MAX = 30_000;
 
-interface Source {
+export interface Source {
   readonly host: string;
   readonly port: number;
   /** '' for none. */
   readonly password: string;
 }
 
-/** Replaces the file at `path`. If it rejects, it has written nothing there. */
-export async function fetchRdb(
-  world: World,
-  source: Source,
-  path: string,
-  signal: AbortSignal,
-): Promise<{ bytes: number; sha256: string }> {
-  const { files } = world;
+type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+type Saved = { bytes: number; sha256: string };
+
+export function fetchRdb(world: World, source: Source, path: string, signal: AbortSignal): Promise<Saved> {
+  return replaceFile(world.files, path, snapshotOf(world, source, signal), signal);
+}
+
+/** If it rejects, it has written nothing at `path`. */
+export async function replaceFile(files: Files, path: string, pieces: Pieces, signal: AbortSignal): Promise<Saved> {
   // The name is fixed, so that the next attempt replaces what a crash has left.
   const temporary = `${path}.part`;
   signal.throwIfAborted();
   try {
-    const result = await save(snapshotOf(world, source, signal), files.create(temporary));
+    const result = await save(pieces, files.create(temporary));
     await later((done) => files.renameLater(temporary, path, done));
     await later((done) => files.syncDirectoryLater(dirname(path), done));
     return result;
@@ -45,7 +46,7 @@ export async function fetchRdb(
   }
 }
 
-async function save(pieces: AsyncIterable<Uint8Array>, file: WritableFile): Promise<{ bytes: number; sha256: string }> {
+async function save(pieces: Pieces, file: WritableFile): Promise<Saved> {
   const hash = createHash('sha256');
   try {
     for await (const piece of pieces) {
@@ -59,7 +60,8 @@ async function save(pieces: AsyncIterable<Uint8Array>, file: WritableFile): Prom
   }
 }
 
-async function* snapshotOf(world: World, source: Source, signal: AbortSignal): AsyncIterable<Uint8Array> {
+/** The bytes of an RDB. The node sends them only as fast as they are taken. */
+export async function* snapshotOf(world: World, source: Source, signal: AbortSignal): AsyncIterable<Uint8Array> {
   const node = new Dialogue(world, source, signal);
   try {
     if (source.password !== '') await node.ask('AUTH', source.password);
