@@ -13,6 +13,8 @@ import { BenchError, run, scratchDirectory, ServerProcess } from './processes';
 import { CACHE_SERVER, inDirectory, REDIS_SERVER } from './programs';
 import { circumstances, figure, median, row, type Options, type Report } from './table';
 
+type Usage = { seconds: number; cpuSeconds: number; residentBytes: number };
+
 /** The end marker and the checksum. */
 const TAIL_BYTES = 9;
 const PRINT_USAGE = `data:text/javascript,process.on('exit',()=>console.error('usage',JSON.stringify(process.resourceUsage())))`;
@@ -44,7 +46,7 @@ export async function benchAnalysis(options: Options): Promise<Report> {
     const path = join(scratchDirectory(), 'large.rdb');
     const keys = await makeFile(path, script, fileBytes);
     const megabytes = statSync(path).size / 1e6;
-    const runs = [];
+    const runs: Usage[] = [];
     for (let round = 0; round < rounds; round++) runs.push(await analyse(path));
     const startMs = performance.now();
     await run('redis-check-rdb', [path], 'install the Debian package redis-tools');
@@ -52,9 +54,15 @@ export async function benchAnalysis(options: Options): Promise<Report> {
     rmSync(path);
     const rate = (measure: 'seconds' | 'cpuSeconds'): number => megabytes / median(runs.map((each) => each[measure]));
     rows.push(
-      row(`${name}, ${figure(keys / 1e6, 1)} million in ${figure(megabytes)} MB: MB/s`, rate('seconds'), { must: 50, aim: 150 }),
+      row(`${name}, ${figure(keys / 1e6, 1)} million in ${figure(megabytes)} MB: MB/s`, rate('seconds'), {
+        must: 50,
+        aim: 150,
+      }),
       row('… MB per second of CPU', rate('cpuSeconds'), null),
-      row('… peak resident memory, MB', Math.max(...runs.map((each) => each.residentBytes)) / 1e6, { must: 256, aim: 128 }),
+      row('… peak resident memory, MB', Math.max(...runs.map((each) => each.residentBytes)) / 1e6, {
+        must: 256,
+        aim: 128,
+      }),
       row('… redis-check-rdb, MB/s', megabytes / peerSeconds, null),
     );
   }
@@ -98,7 +106,7 @@ async function makeFile(path: string, script: string, bytes: number): Promise<nu
   return keys * copies;
 }
 
-async function analyse(path: string): Promise<{ seconds: number; cpuSeconds: number; residentBytes: number }> {
+async function analyse(path: string): Promise<Usage> {
   const startMs = performance.now();
   const args = ['--import', PRINT_USAGE, resolve('dist/bin/cachectl.js'), 'analyses', 'file', path];
   const usage = /^usage (.*)$/m.exec(await run(process.execPath, args, CACHE_SERVER.remedy));

@@ -7,6 +7,7 @@
  * failure.
  */
 import { parseArgs } from 'node:util';
+import { benchAnalysis } from './analysis';
 import { benchCollections } from './collections';
 import { benchCommands } from './commands';
 import { benchConnections } from './connections';
@@ -51,6 +52,7 @@ Questions
   replication  a master's cost, a full sync, what a replica can do: cache-server and redis-server
   control      the control plane: views, changes, leases, reads, loss of the leader; its idle cost compared with redis-sentinel
   platform     cache-admin and cache-agent: creating a cluster, a killed master or proxy, the cost of an agent
+  analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   testing      the test kit: time and memory to start servers and clusters
   all          all of them (default)
 
@@ -84,6 +86,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['testing', benchTestKit],
   ['control', benchControl],
   ['platform', benchPlatform],
+  ['analysis', benchAnalysis],
 ]);
 
 function readArguments() {

@@ -15,6 +15,8 @@ import { Accounts } from './access/accounts';
 import { Audit } from './access/audit';
 import { auditOperations } from './access/audit-operations';
 import { Monitor } from './alerts/monitor';
+import { Analyses } from './analyses/analyses';
+import { analysisOperations } from './analyses/operations';
 import { serveHttp } from './api/http-server';
 import { Router } from './api/router';
 import { backupOperations } from './backups/operations';
@@ -115,6 +117,8 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const reports = new Reports(platform, { history, health });
     const events = new Events(platform);
     monitor.listen({ wants: () => false, onRound: async () => events.announce('metrics') });
+    const analyses = new Analyses(platform);
+    analyses.start();
     const router = new Router(platform, accounts, audit, [
       ...loginOperations(platform, accounts),
       ...accountOperations(platform),
@@ -126,6 +130,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...planOperations(platform, planner),
       ...taskOperations(platform, planner, engine, drillOf),
       ...backupOperations(platform),
+      ...analysisOperations(platform, analyses),
       ...drills.operations(),
       ...monitor.operations(),
       ...historyOperations(platform, history),

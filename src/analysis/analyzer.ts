@@ -32,7 +32,9 @@ export interface Origin {
 }
 
 /** Adds the defaults. @throws CacheError BAD_SETTING */
-export function analysisOptions(given: { [Name in keyof AnalysisOptions]?: AnalysisOptions[Name] | undefined }): AnalysisOptions {
+export function analysisOptions(given: {
+  [Name in keyof AnalysisOptions]?: AnalysisOptions[Name] | undefined;
+}): AnalysisOptions {
   const { depth = DEFAULT_OPTIONS.depth, delimiters = DEFAULT_OPTIONS.delimiters } = given;
   const { top = DEFAULT_OPTIONS.top, prefix = DEFAULT_OPTIONS.prefix } = given;
   const isUpTo = (value: number, most: number): boolean => Number.isInteger(value) && value >= 1 && value <= most;
@@ -127,7 +129,10 @@ export class Analyzer {
   private count(entry: Entry): void {
     const { prefix, types } = this;
     const { elements, expiryAtMs, form, key } = entry;
-    if (prefix.length > 0 && (key.length < prefix.length || !sameBytes(prefix, 0, key.buffer, key.start, prefix.length)))
+    if (
+      prefix.length > 0 &&
+      (key.length < prefix.length || !sameBytes(prefix, 0, key.buffer, key.start, prefix.length))
+    )
       return;
     this.model.estimate(entry, this.scanner.version);
     const { bytes } = entry;
@@ -145,7 +150,8 @@ export class Analyzer {
     if (entry.idleSeconds !== NOT_GIVEN) this.idleTimes.add(1000 * entry.idleSeconds, bytes);
     if (entry.frequency !== NOT_GIVEN) this.frequencies.add(entry.frequency, bytes);
     if (bytes > this.byBytes.least) this.byBytes.add(largeKeyOf(entry, slot, ttlMs));
-    if (form.type !== TYPE_STRING && elements > this.byElements.least) this.byElements.add(largeKeyOf(entry, slot, ttlMs));
+    if (form.type !== TYPE_STRING && elements > this.byElements.least)
+      this.byElements.add(largeKeyOf(entry, slot, ttlMs));
   }
 
   private typeAmounts(): TypeAmount[] {

@@ -27,7 +27,9 @@ export function analysisDocument(analysis: Analysis, subject: string): Document 
     title: `Analysis of ${subject}`,
     facts: [
       { title: 'Saved', value: analysis.savedAtMs, unit: 'time' },
-      ...(options.prefix === '' ? [] : [{ title: 'Only keys that begin with', value: options.prefix, unit: 'code' } as const]),
+      ...(options.prefix === ''
+        ? []
+        : [{ title: 'Only keys that begin with', value: options.prefix, unit: 'code' } as const]),
       { title: 'Keys', value: totals.keys, unit: 'count' },
       { title: 'Keys without TTL', value: totals.keysWithoutTtl, unit: 'count' },
       { title: 'Keys already expired', value: totals.expiredKeys, unit: 'count' },
@@ -40,7 +42,15 @@ export function analysisDocument(analysis: Analysis, subject: string): Document 
       {
         title: 'Prefixes',
         note: `The ${PREFIXES_SHOWN} largest. Each includes the longer ones below it. * is an id; (other) has what was too small or too varied to list.`,
-        columns: [{ title: 'Prefix', unit: 'code' }, KEYS, MEMORY, SHARE, { title: 'Average', unit: 'bytes' }, { title: 'Without TTL', unit: 'share' }, text('Types')],
+        columns: [
+          { title: 'Prefix', unit: 'code' },
+          KEYS,
+          MEMORY,
+          SHARE,
+          { title: 'Average', unit: 'bytes' },
+          { title: 'Without TTL', unit: 'share' },
+          text('Types'),
+        ],
         rows: largestPrefixes(analysis.prefixes).map(({ bytes, keys, keysWithoutTtl, prefix, types }) => [
           ...[prefix, keys, bytes, share(bytes)],
           ...[Math.round(bytes / keys), keysWithoutTtl / keys, Object.keys(types).join(', ')],
@@ -86,10 +96,24 @@ export function comparisonDocument({ growth, newer, older, prefixes }: Compariso
       {
         title: 'Prefixes',
         note: `The ${PREFIXES_SHOWN} largest changes. An unlisted prefix may be under (other) on one side, so its growth is the least possible.`,
-        columns: [{ title: 'Prefix', unit: 'code' }, text('Change'), bytes('Before'), bytes('Now'), bytes('Growth'), { title: 'Growth of keys', unit: 'count' }],
+        columns: [
+          { title: 'Prefix', unit: 'code' },
+          text('Change'),
+          bytes('Before'),
+          bytes('Now'),
+          bytes('Growth'),
+          { title: 'Growth of keys', unit: 'count' },
+        ],
         rows: prefixes
           .slice(0, PREFIXES_SHOWN)
-          .map((p) => [p.prefix, p.change, p.older?.bytes ?? null, p.newer?.bytes ?? null, p.growth.bytes, p.growth.keys]),
+          .map((p) => [
+            p.prefix,
+            p.change,
+            p.older?.bytes ?? null,
+            p.newer?.bytes ?? null,
+            p.growth.bytes,
+            p.growth.keys,
+          ]),
         empty: 'No listed prefix has changed.',
       },
     ],
@@ -108,7 +132,15 @@ function largestPrefixes(root: PrefixNode): PrefixNode[] {
 function largeKeys(title: string, keys: readonly LargeKey[]): Section {
   return {
     title,
-    columns: [{ title: 'Key', unit: 'code' }, text('Type'), MEMORY, ELEMENTS, { title: 'TTL', unit: 'ms' }, text('Slot'), text('Database')],
+    columns: [
+      { title: 'Key', unit: 'code' },
+      text('Type'),
+      MEMORY,
+      ELEMENTS,
+      { title: 'TTL', unit: 'ms' },
+      text('Slot'),
+      text('Database'),
+    ],
     rows: keys.map((k) => [k.key, k.type, k.bytes, k.elements, k.ttlMs, k.slot, k.database]),
   };
 }

@@ -27,6 +27,8 @@ export class Entry {
   groups = 0;
   consumers = 0;
   pending = 0;
+  /** How many different milliseconds the ids of the pending entries have. */
+  pendingTimes = 0;
 
   /** The memory model sets the rest: the estimate for the parts so far, and their size if they were one listpack. */
   partBytes = 0;

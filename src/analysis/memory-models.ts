@@ -24,6 +24,8 @@ const EMBEDDED_BYTES_MAX = 44;
 const LIST_NODE_BYTES_MAX = 8192;
 const EMPTY_LISTPACK_BYTES = 7;
 const TREE_ENTRY_BYTES = 15;
+const STREAM_NODE_HEAD_BYTES = 25;
+const STREAM_NODE_BYTES_MAX = DEFAULT_LIMITS['stream-node-max-bytes'];
 
 const SLOTCACHE: MemoryModel = {
   name: 'slotcache',
@@ -33,16 +35,17 @@ const SLOTCACHE: MemoryModel = {
     const isPackable = Math.max(name, length) <= DEFAULT_LIMITS['hash-max-listpack-value'];
     entry.packedBytes += isPackable ? name + length + (form.type === TYPE_SET ? 2 : 4) : Infinity;
     if (form.type === TYPE_LIST) entry.partBytes += blockBytes(length);
-    else if (form.type === TYPE_STREAM) entry.partBytes += blockBytes(25 + length);
+    else if (form.type === TYPE_STREAM) entry.partBytes += blockBytes(STREAM_NODE_HEAD_BYTES + length);
     else if (form.type === TYPE_SET) entry.partBytes += blockBytes(1 + length) + TABLE_ENTRY_BYTES;
-    else if (form.type === TYPE_SORTED_SET) entry.partBytes += blockBytes(9 + length) + TABLE_ENTRY_BYTES + TREE_ENTRY_BYTES;
+    else if (form.type === TYPE_SORTED_SET)
+      entry.partBytes += blockBytes(9 + length) + TABLE_ENTRY_BYTES + TREE_ENTRY_BYTES;
     else {
       const headBytes = form.encoding === storage.ENCODING_HASHTABLE ? 2 : 9;
       entry.partBytes += blockBytes(headBytes + name + length) + TABLE_ENTRY_BYTES;
     }
   },
   estimate(entry, version) {
-    const { form, parts } = entry;
+    const { form } = entry;
     let inRecord = entry.length;
     let outside = 0;
     entry.encoding = encodingOf(entry, true);
@@ -52,12 +55,18 @@ const SLOTCACHE: MemoryModel = {
     } else if (form.type !== TYPE_STRING && (form.packing === null || entry.encoding === ENCODING_QUICKLIST)) {
       inRecord = 4;
       outside = entry.partBytes;
-      if (form.type === TYPE_STREAM) outside += 96 + Math.max(128, parts * TREE_ENTRY_BYTES) + 78 * entry.pending;
+      if (form.type === TYPE_STREAM) outside += streamRestBytes(entry);
     }
     const recordBytes = storage.Records.size(entry.key.length, inRecord, entry.expiryAtMs === NOT_GIVEN ? 0 : 1);
     entry.bytes = blockBytes(recordBytes) + TABLE_ENTRY_BYTES + outside;
   },
 };
+
+/** The root, the tree of nodes, the pending entries, and the room in the last node, which grows by doubling. */
+function streamRestBytes({ length, parts, pending }: Entry): number {
+  const room = parts === 0 ? 0 : Math.max(170, Math.min(Math.round(length / 3), STREAM_NODE_BYTES_MAX - length));
+  return 96 + Math.max(128, parts * TREE_ENTRY_BYTES) + 78 * pending + room;
+}
 
 /** Whether cache-server had the value in a listpack, although this version of the format has it element by element. */
 function wasPacked({ elements, form, packedBytes }: Entry, version: number): boolean {
@@ -96,20 +105,26 @@ const REDIS: MemoryModel = {
   },
 };
 
-function redisValueBytes({ consumers, encoding, form, groups, length, partBytes, parts, pending }: Entry): number {
+function redisValueBytes(entry: Entry): number {
+  const { encoding, form, length, partBytes, parts } = entry;
+  if (form.type === TYPE_STREAM) return redisStreamBytes(entry);
   if (encoding === storage.ENCODING_INT) return 0;
   if (encoding === storage.ENCODING_EMBSTR) return allocated(OBJECT_BYTES + 4 + length) - OBJECT_BYTES;
   if (form.type === TYPE_STRING) return textBytes(length);
   if (form.packing !== null && encoding !== ENCODING_QUICKLIST) return allocated(length);
   if (form.type === TYPE_LIST) return LIST_NODE_BYTES + partBytes;
-  if (form.type === TYPE_STREAM) {
-    // The last node has room for more entries. Each pending entry is in the trees of its group and of its consumer.
-    const room = parts === 0 ? 0 : Math.max(0, DEFAULT_LIMITS['stream-node-max-bytes'] - allocated(length));
-    const radixNodes = 1 + 2 * parts + groups + consumers + 2.3 * pending + (pending > 0 ? 2 * (groups + consumers) : 0);
-    return 80 + partBytes + room + Math.round(radixNodes * RADIX_NODE_BYTES) + 40 * (groups + consumers) + 56 * pending;
-  }
   const buckets = 2 ** Math.max(2, 32 - Math.clz32(parts - 1));
   return DICT_BYTES + 8 * buckets + partBytes + (form.type === TYPE_SORTED_SET ? SKIPLIST_BYTES : 0);
+}
+
+/**
+ * The last node has room for a full one. A pending entry is in the radix trees of its group and of its consumer, each
+ * of which has a node for it and one for its millisecond.
+ */
+function redisStreamBytes({ consumers, groups, length, partBytes, parts, pending, pendingTimes }: Entry): number {
+  const room = parts === 0 ? 0 : Math.max(0, STREAM_NODE_BYTES_MAX - allocated(length));
+  const radixNodes = Math.max(1, 2 * parts) + groups + consumers + 2 * (pending + pendingTimes);
+  return 80 + partBytes + room + radixNodes * RADIX_NODE_BYTES + 40 * (groups + consumers) + 56 * pending;
 }
 
 /** The size classes of jemalloc: multiples of 16 up to 128, then four for each power of two. */

@@ -59,7 +59,12 @@ export function mergeTypes(amounts: readonly TypeAmount[]): TypeAmount[] {
   for (const each of amounts) {
     const name = `${each.type} ${each.encoding}`;
     const { bytes = 0, elements = 0, keys = 0 } = byName.get(name) ?? {};
-    byName.set(name, { ...each, keys: keys + each.keys, bytes: bytes + each.bytes, elements: elements + each.elements });
+    byName.set(name, {
+      ...each,
+      keys: keys + each.keys,
+      bytes: bytes + each.bytes,
+      elements: elements + each.elements,
+    });
   }
   return [...byName.values()].sort((a, b) => b.bytes - a.bytes);
 }

@@ -47,6 +47,7 @@ export class Scanner {
   /** Where the repetition over the elements or nodes ends in the layout. */
   private partsEnd = 0;
   private lastNumber = 0;
+  private lastPendingTime = 0;
 
   constructor(private readonly visitor: Visitor) {}
 
@@ -118,7 +119,7 @@ export class Scanner {
       return true;
     }
     entry.elements = entry.parts = entry.partBytes = entry.packedBytes = 0;
-    entry.groups = entry.consumers = entry.pending = this.lastNumber = 0;
+    entry.groups = entry.consumers = entry.pending = entry.pendingTimes = this.lastNumber = 0;
     this.layout = this.layouts[opcode];
     this.part = 1;
     this.partsEnd = this.layout.indexOf(')');
@@ -127,7 +128,8 @@ export class Scanner {
 
   private endKey(): void {
     const { entry } = this;
-    this.visitor.key(entry);
+    // An empty collection is no key for a server that loads the file.
+    if (entry.elements > 0 || entry.form.type === rdb.TYPE_STREAM) this.visitor.key(entry);
     entry.expiryAtMs = entry.idleSeconds = entry.frequency = NOT_GIVEN;
   }
 
@@ -146,18 +148,27 @@ export class Scanner {
       else if (part === '(') this.beginRepetitions(window.length());
       else if (part === 'L') this.number(window.length());
       else if (part === 'T') window.at += window.bytes[window.at] >= rdb.SCORE_NAN ? 1 : 1 + window.bytes[window.at];
-      else window.at += part === 'I' ? 16 : 8;
+      else if (part === 'I') this.streamId();
+      else window.at += 8;
     }
     this.layout = '';
-    // An empty collection is no key for a server that loads the file.
-    if (entry.elements > 0 || form.type === rdb.TYPE_STREAM) this.endKey();
-    else entry.expiryAtMs = entry.idleSeconds = entry.frequency = NOT_GIVEN;
+    this.endKey();
   }
 
   private number(value: number): void {
     this.lastNumber = value;
     // The number of entries of a stream follows its nodes.
     if (this.part === this.partsEnd + 2) this.entry.elements = value;
+  }
+
+  private streamId(): void {
+    const { window } = this;
+    // The low half of the milliseconds is enough to see a change.
+    window.at += 4;
+    const time = window.unsigned(4);
+    window.at += 8;
+    if (this.layout[this.part] === '8' && time !== this.lastPendingTime) this.entry.pendingTimes++;
+    this.lastPendingTime = time;
   }
 
   private beginRepetitions(count: number): void {
@@ -173,7 +184,8 @@ export class Scanner {
       this.left.push(count);
       return;
     }
-    for (let depth = 1; depth > 0; this.part++) depth += layout[this.part] === '(' ? 1 : layout[this.part] === ')' ? -1 : 0;
+    for (let depth = 1; depth > 0; this.part++)
+      depth += layout[this.part] === '(' ? 1 : layout[this.part] === ')' ? -1 : 0;
   }
 
   private endRepetition(): void {
@@ -208,7 +220,8 @@ export class Scanner {
 
   private aux(): boolean {
     const { key: text } = this.entry;
-    const kept = (): string => text.set(text.buffer, text.start, Math.min(text.end, text.start + AUX_BYTES_KEPT)).toLatin1();
+    const kept = (): string =>
+      text.set(text.buffer, text.start, Math.min(text.end, text.start + AUX_BYTES_KEPT)).toLatin1();
     if (!this.window.name(text)) return false;
     const name = kept();
     if (!this.window.name(text)) return false;

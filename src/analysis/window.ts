@@ -91,7 +91,8 @@ export class Window {
   name(into: Bytes): boolean {
     const length = this.string();
     const { at, bytes, start, storedAs } = this;
-    if (Math.max(length, at - start) > NAME_BYTES_MAX) this.fail('a key is longer than 16 MiB, or its length is damaged');
+    if (Math.max(length, at - start) > NAME_BYTES_MAX)
+      this.fail('a key is longer than 16 MiB, or its length is damaged');
     if (at + (this.isEnded ? 0 : STEP_BYTES_MAX / 2) > this.end) return false;
     if (storedAs === 'text') {
       into.set(bytes, start, at);

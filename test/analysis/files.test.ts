@@ -98,7 +98,10 @@ test('any chunks give the same result, also with keys and values that exceed the
   const hash = bytesOf([4], text('h'), rdbLength(3), ...[1, 2, 3, 4, 5, 6].map(() => text('x'.repeat(100_000))));
   const file = rdbFile(11, ALL_TYPES.subarray(9, -9), hash, stringItem(long), ALL_TYPES.subarray(9, -9));
   const whole = analyse(file);
-  expect(whole.topByBytes.slice(0, 2)).toMatchObject([{ key: 'h' }, { key: `${'k'.repeat(200)}…`, slot: slotOf('tag') }]);
+  expect(whole.topByBytes.slice(0, 2)).toMatchObject([
+    { key: 'h' },
+    { key: `${'k'.repeat(200)}…`, slot: slotOf('tag') },
+  ]);
   for (const chunkBytes of [61, 4096, 262_145]) expect(analyse(file, {}, chunkBytes)).toEqual(whole);
   expect(analyse(ALL_TYPES, {}, 1)).toEqual(analyse(ALL_TYPES));
 });
@@ -107,7 +110,10 @@ test('holds neither a long string nor a large hash', () => {
   const analyzer = new Analyzer({ nowMs: NOW_MS });
   const chunk = Buffer.alloc(2 ** 20, text('x'.repeat(63)));
   const before = process.memoryUsage().arrayBuffers;
-  for (const head of [bytesOf(Buffer.from('REDIS0010'), [0], text('s'), rdbLength(2 ** 26)), bytesOf([4], text('h'), rdbLength(2 ** 19))]) {
+  for (const head of [
+    bytesOf(Buffer.from('REDIS0010'), [0], text('s'), rdbLength(2 ** 26)),
+    bytesOf([4], text('h'), rdbLength(2 ** 19)),
+  ]) {
     analyzer.feed(head);
     for (let i = 0; i < 64; i++) analyzer.feed(chunk);
   }

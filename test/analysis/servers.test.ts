@@ -30,7 +30,8 @@ async function fill(peer: Peer): Promise<Map<string, number>> {
   };
   for (const length of [0, 1, 10, 44, 45, 300, 5000, 70_000])
     await say('SET', `string:${length}`, 1, 'abc'.repeat(length).slice(0, length));
-  for (const number of ['7', '-70000', '1234567890123456789']) await say('SET', `number:{tag}:${number}`, 1, number, 'EX', '7200');
+  for (const number of ['7', '-70000', '1234567890123456789'])
+    await say('SET', `number:{tag}:${number}`, 1, number, 'EX', '7200');
   await say('SET', '12345', 1, 'a key that is saved as a number');
   await say('SET', `long:${'x'.repeat(100)}`, 1, 'a key that is compressed');
   for (const [id, [count, length]] of SHAPES.entries()) {
@@ -41,7 +42,9 @@ async function fill(peer: Peer): Promise<Map<string, number>> {
     await say('SADD', `set:${id}:numbers`, count, ...range(count).map(String));
     await say('ZADD', `zset:${id}`, count, ...names.flatMap((name, i) => [String(i), name]));
     for (const key of [`stream:${id}:plain`, `stream:${id}:read`])
-      await Promise.all(names.map((name, i) => say('XADD', key, count, `${1.7e12 + 37 * i}-0`, 'field', name)));
+      await Promise.all(
+        names.map((name, i) => say('XADD', key, count, `${1.7e12 + (id % 2 === 0 ? 37 * i : 0)}-${i}`, 'field', name)),
+      );
     await peer.say('XGROUP', 'CREATE', `stream:${id}:read`, 'group', '0');
     await peer.say('XREADGROUP', 'GROUP', 'group', 'reader', 'COUNT', '200', 'STREAMS', `stream:${id}:read`, '>');
     // Redis grows a table step by step, with each lookup, and has both tables until then.
@@ -69,8 +72,15 @@ test.for([
 
   expect(analysis.models).toEqual([isOurs ? 'slotcache' : 'redis']);
   expect(analysis.totals).toMatchObject({ keys: elements.size, keysWithoutTtl: elements.size - 3, expiredKeys: 0 });
-  expect((isOurs ? analysis.idleTimes : analysis.frequencies)!.reduce((sum, { keys }) => sum + keys, 0)).toBe(elements.size);
-  expect(countsOf(analysis.prefixes)).toMatchObject({ 'string:*': 8, 'number:{tag}:*': 3, 'set:': 12, 'set:*:names': 6 });
+  expect((isOurs ? analysis.idleTimes : analysis.frequencies)!.reduce((sum, { keys }) => sum + keys, 0)).toBe(
+    elements.size,
+  );
+  expect(countsOf(analysis.prefixes)).toMatchObject({
+    'string:*': 8,
+    'number:{tag}:*': 3,
+    'set:': 12,
+    'set:*:names': 6,
+  });
   expect(new Map(analysis.topByBytes.map((key) => [key.key, key.elements]))).toEqual(elements);
   const slotKeys = range(1024).fill(0);
   for (const key of elements.keys()) slotKeys[slotOf(key)]++;
@@ -79,8 +89,12 @@ test.for([
   const wrong: string[] = [];
   for (const { bytes, encoding, key, type } of analysis.topByBytes) {
     const usage = Number(await peer.say('MEMORY', 'USAGE', key, 'SAMPLES', '0'));
-    const [said, found] = [`${String(await peer.say('TYPE', key))} ${String(await peer.say('OBJECT', 'ENCODING', key))}`, `${type} ${encoding}`];
-    if (Math.abs(bytes / usage - 1) > Number(process.env.TOL ?? 0.25) || said !== found) wrong.push(`${key}: ${found} ${bytes}, not ${said} ${usage}`);
+    const [said, found] = [
+      `${String(await peer.say('TYPE', key))} ${String(await peer.say('OBJECT', 'ENCODING', key))}`,
+      `${type} ${encoding}`,
+    ];
+    if (Math.abs(bytes / usage - 1) > 0.25 || said !== found)
+      wrong.push(`${key}: ${found} ${bytes}, not ${said} ${usage}`);
   }
   expect(wrong).toEqual([]);
 });

@@ -21,16 +21,20 @@ let first: AnalysisDescription;
 beforeAll(async () => {
   build();
   testbed = await Testbed.start({ adminArgs: ['--scrape-interval-ms', '1000'] });
-  await testbed.cachectl('clusters create shop --replicas 2 --configs 1 --proxies 1 --balancers 0 --setting appendonly=no --yes');
+  await testbed.cachectl(
+    'clusters create shop --replicas 2 --configs 1 --proxies 1 --balancers 0 --setting appendonly=no --yes',
+  );
   await write(KEYS);
 });
 afterAll(() => testbed?.stop());
 
-const json = async <Answer>(line: string): Promise<Answer> => JSON.parse(await testbed.cachectl(`--json ${line}`)) as Answer;
+const json = async <Answer>(line: string): Promise<Answer> =>
+  JSON.parse(await testbed.cachectl(`--json ${line}`)) as Answer;
 const refusal = async (line: string): Promise<string> => (await testbed.attempt(line)).err;
 const recordOf = (id: string): Promise<AnalysisDescription> => testbed.request(`GET /analyses/${id}`);
 const folder = (): string => join(testbed.directory, 'admin', 'analyses');
-const nodesIn = async (role: string): Promise<Node[]> => (await testbed.cluster('shop')).nodes.filter((node) => node.kind === 'server' && node.role === role);
+const nodesIn = async (role: string): Promise<Node[]> =>
+  (await testbed.cluster('shop')).nodes.filter((node) => node.kind === 'server' && node.role === role);
 
 async function write(keys: readonly string[]): Promise<void> {
   const { hostname, password, port } = new URL((await testbed.request<string[]>('GET /clusters/shop/urls'))[0]);
@@ -61,7 +65,8 @@ async function delaySnapshots(seconds: number): Promise<void> {
 async function beginWaiting(): Promise<[string, Node]> {
   await delaySnapshots(600);
   const replicas = await nodesIn('replica');
-  const syncs = (): Promise<string[]> => Promise.all(replicas.map(async (node) => /sync_full:\d+/.exec(await ask(node, 'INFO stats'))![0]));
+  const syncs = (): Promise<string[]> =>
+    Promise.all(replicas.map(async (node) => /sync_full:\d+/.exec(await ask(node, 'INFO stats'))![0]));
   const before = await syncs();
   const { id } = await json<AnalysisRecord>('analyses run shop --no-wait');
   const asked = await eventually('a replica is asked', async () => {
@@ -101,7 +106,10 @@ test('compares analyses of the same keys, and takes slot sizes only from complet
   const { prefixes } = await json<Comparison>(`analyses compare ${second.id} ${first.id}`);
   expect(prefixes[0]).toMatchObject({ prefix: 'cart:', change: 'new', growth: { keys: 2 } });
   const part = await json<AnalysisRecord>('analyses run shop --groups 2 --prefix user:');
-  expect(part).toMatchObject({ isPartial: true, totals: { keys: range(2000).filter((i) => slotOf(KEYS[i]) >= 512).length } });
+  expect(part).toMatchObject({
+    isPartial: true,
+    totals: { keys: range(2000).filter((i) => slotOf(KEYS[i]) >= 512).length },
+  });
   expect(await refusal(`analyses compare ${part.id} ${first.id}`)).toContain('is of shop, group 2');
   expect((await testbed.request<SlotSizes>('GET /clusters/shop/slot-sizes')).analysis).toBe(second.id);
   expect(await refusal('analyses run shop --groups 7')).toContain("there is no group '7'");
@@ -118,7 +126,10 @@ test('a viewer sees no keys, and an operator of another business nothing', async
   expect(await viewer('--json analyses list')).toContain(first.id);
   expect(await viewer('--json analyses list')).not.toContain('user:');
   expect(await stranger('--json analyses list')).toBe('[]\n');
-  for (const line of ['run shop', ...['show', 'cancel', 'delete', `compare ${first.id}`].map((verb) => `${verb} ${first.id}`)]) {
+  for (const line of [
+    'run shop',
+    ...['show', 'cancel', 'delete', `compare ${first.id}`].map((verb) => `${verb} ${first.id}`),
+  ]) {
     expect(await viewer(`analyses ${line}`)).toContain('needs the role operator');
     expect(await stranger(`analyses ${line}`)).toContain('there is no');
   }

@@ -95,11 +95,16 @@ function rowOf({ cluster, createdAtMs, createdBy, error, id, isPartial, state, t
 function optionsOf(options: VerbOptions) {
   const { delimiters, depth, prefix, top } = options as Record<string, string | undefined>;
   // The check refuses 0, and names the range.
-  const count = (text?: string): number | undefined => (text === undefined ? text : /^\d{1,9}$/.test(text) ? Number(text) : 0);
+  const count = (text?: string): number | undefined =>
+    text === undefined ? text : /^\d{1,9}$/.test(text) ? Number(text) : 0;
   return { delimiters, depth: count(depth), prefix, top: count(top) };
 }
 
-async function analyseCluster(dialogue: AdminDialogue, [cluster]: readonly string[], options: VerbOptions): Promise<void> {
+async function analyseCluster(
+  dialogue: AdminDialogue,
+  [cluster]: readonly string[],
+  options: VerbOptions,
+): Promise<void> {
   formatOf(dialogue, options);
   const groups = typeof options.groups === 'string' ? options.groups.split(',').map((id) => id.trim()) : undefined;
   const body = { ...optionsOf(options), groups, allowMaster: options.allowMaster };

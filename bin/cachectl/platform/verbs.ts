@@ -3,6 +3,7 @@
  */
 import { ACCESS_VERBS } from './access-verbs';
 import { ALERT_VERBS } from './alert-verbs';
+import { ANALYSIS_VERBS } from './analysis-verbs';
 import { CLUSTER_VERBS } from './cluster-verbs';
 import { DRILL_VERBS } from './drill-verbs';
 import { HEALTH_VERBS } from './health-verbs';
@@ -21,6 +22,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...DRILL_VERBS,
   ...ALERT_VERBS,
   ...REPORT_VERBS,
+  ...ANALYSIS_VERBS,
   ...ACCESS_VERBS,
 ];
 
@@ -33,6 +35,7 @@ export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   silences: 'platform: times in which alerts are not sent',
   drills: 'platform: rehearsals of failures',
   reports: 'platform: capacity, usage, waste and cost',
+  analyses: 'platform: what the keys of a cluster or an RDB file use',
   accounts: 'platform: users of cache-admin',
   tokens: 'platform: their tokens',
   audit: 'platform: the log of their requests',

@@ -112,7 +112,12 @@ export class Analyses {
       const result = await reading.run(signal);
       world.files.makeDirectory(this.directory);
       world.files.syncDirectory(settings.dir);
-      await replaceFile(world.files, this.pathOf(id), [Buffer.from(JSON.stringify({ format: FORMAT, result }))], signal);
+      await replaceFile(
+        world.files,
+        this.pathOf(id),
+        [Buffer.from(JSON.stringify({ format: FORMAT, result }))],
+        signal,
+      );
       if (signal.aborted) world.files.remove(this.pathOf(id));
       else this.end(id, { state: 'done', totals: result.totals });
     } catch (error) {

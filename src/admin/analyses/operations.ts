@@ -21,7 +21,11 @@ const REQUEST = fields({
   top: v.optional(wholeNumber(1, TOP_MAX)),
   prefix: v.optional(v.string('must be text')),
   groups: v.optional(
-    v.pipe(v.array(wholeNumber(0, GROUP_ID_MAX), GROUPS_MESSAGE), v.nonEmpty(GROUPS_MESSAGE), v.maxLength(GROUPS_MAX, GROUPS_MESSAGE)),
+    v.pipe(
+      v.array(wholeNumber(0, GROUP_ID_MAX), GROUPS_MESSAGE),
+      v.nonEmpty(GROUPS_MESSAGE),
+      v.maxLength(GROUPS_MAX, GROUPS_MESSAGE),
+    ),
   ),
   allowMaster: v.optional(v.boolean('must be true or false'), false),
 });
@@ -58,7 +62,9 @@ export function analysisOperations({ world }: Platform, analyses: Analyses): Any
         const record = find(call);
         const result = format === 'json' && record.state !== 'done' ? null : analyses.resultOf(record);
         const description: AnalysisDescription = { ...record, result };
-        return exported(format, `analysis-${record.id}`, description, () => analysisDocument(result!, subjectOf(record)));
+        return exported(format, `analysis-${record.id}`, description, () =>
+          analysisDocument(result!, subjectOf(record)),
+        );
       },
     }),
     operation({
@@ -71,7 +77,9 @@ export function analysisOperations({ world }: Platform, analyses: Analyses): Any
         if (subject !== subjectOf(older))
           throw new Problem('refused', `one analysis is of ${subject}, and the other of ${subjectOf(older)}`);
         const comparison = withProblem('refused', () => compare(analyses.resultOf(newer), analyses.resultOf(older)));
-        return exported(call.input.format, `growth-${newer.id}`, comparison, (data) => comparisonDocument(data, subject));
+        return exported(call.input.format, `growth-${newer.id}`, comparison, (data) =>
+          comparisonDocument(data, subject),
+        );
       },
     }),
     operation({ route: 'POST /analyses/{id}/cancel', role: 'operator', run: (call) => analyses.cancel(find(call).id) }),
@@ -90,9 +98,13 @@ export function analysisOperations({ world }: Platform, analyses: Analyses): Any
       run(call): SlotSizes | null {
         const { createdAtMs, spec } = call.cluster(call.params.cluster);
         // A deleted cluster may have had the same name.
-        const records = analyses.records().filter((each) => each.cluster === spec.name && each.createdAtMs >= createdAtMs);
+        const records = analyses
+          .records()
+          .filter((each) => each.cluster === spec.name && each.createdAtMs >= createdAtMs);
         const newest = records.find(({ isPartial, state }) => state === 'done' && !isPartial);
-        return newest === undefined ? null : { analysis: newest.id, atMs: newest.endedAtMs, ...analyses.resultOf(newest).slots };
+        return newest === undefined
+          ? null
+          : { analysis: newest.id, atMs: newest.endedAtMs, ...analyses.resultOf(newest).slots };
       },
     }),
   ];
