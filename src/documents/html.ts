@@ -13,9 +13,9 @@ body { max-width: 1200px; margin: 24px auto; padding: 0 16px; background: var(--
 h1 { font-size: 18px } h2 { font-size: 14px; margin: 28px 0 4px } p { margin: 0 0 4px } p, dt, th { color: var(--muted) }
 dl { display: grid; grid-template-columns: max-content 1fr; gap: 2px 16px } dd { margin: 0 }
 div { overflow-x: auto } table { border-collapse: collapse; min-width: 50% }
-th, td { padding: 3px 16px 3px 0; border-bottom: 1px solid var(--hair); text-align: left; font-weight: 400 }
-.number { text-align: right; white-space: nowrap }
-.code { font-family: ui-monospace, monospace; white-space: pre-wrap; overflow-wrap: anywhere }
+th, td { padding: 3px 28px 3px 0; vertical-align: top; border-bottom: 1px solid var(--hair); text-align: left; font-weight: 400 }
+.number { text-align: right } td.number { white-space: nowrap }
+td.code { font-family: ui-monospace, monospace; white-space: pre-wrap; overflow-wrap: anywhere }
 i { display: inline-block; width: 80px; height: 8px; margin-left: 8px; print-color-adjust: exact;
   background: linear-gradient(90deg, var(--muted) var(--share), var(--hair) 0) }`;
 

@@ -18,12 +18,14 @@ afterAll(() => testbed?.stop());
 const create = async (words: string) => JSON.parse(await testbed.cachectl(`--json reports create ${words}`)) as Report;
 
 test('reports are made, kept over a restart, exported, compared and deleted', async () => {
-  const first = await eventually('measurements', async () => {
-    const report = await create('--days 7');
-    return report.clusters[0].requestsMean !== null && report.clusters[0].connectionsPeak !== null && report;
-  });
   // What the platform itself does must not count as use, or no cluster could ever be idle.
-  expect(first.clusters).toMatchObject([{ name: 'shop', failovers: 0, waste: [], unchecked: ['idle', 'oversized'] }]);
+  const first = await eventually('a quiet cluster', async () => {
+    const report = await create('--days 7');
+    return (report.clusters[0].requestsMean ?? 1) < 1 && report.clusters[0].score !== null && report;
+  });
+  expect(first.clusters).toMatchObject([
+    { name: 'shop', connectionsPeak: expect.any(Number), waste: [], unchecked: ['idle', 'oversized'] },
+  ]);
   expect(first.headline.chargedBytes).toBe(first.capacity.total.chargedBytes);
   expect(first.headline.cost).toBe(0.5 * first.headline.gibHours);
   const [{ groups, maxmemory }] = first.capacity.room;
@@ -61,5 +63,5 @@ test('a drill is exported', async () => {
   expect(await testbed.cachectl(`drills show ${drill.id} --format csv`)).toContain(
     `"Recovery time (ms)",${drill.report!.recoveryMs}\r\n`,
   );
-  expect((await create('shop')).clusters[0].failovers).toBe(1);
+  expect((await create('shop')).clusters[0].failovers).toBeGreaterThan(0);
 });

@@ -5,11 +5,11 @@ import { tableOf, type Document, type Fact, type Section } from '../../documents
 import type { DrillRecord, DrillReport } from './records';
 
 const PHASES: Readonly<Record<string, string>> = {
-  fencing: 'Making sure that the old master takes no writes',
+  fencing: 'Fencing: making sure that the old master takes no writes',
   holding: 'Holding the writes',
   'catching-up': 'Waiting for the replica to catch up',
   asking: 'Choosing the best replica',
-  promoting: 'Promoting it',
+  promoting: 'Promoting the replica',
   ending: 'Publishing the result',
 };
 
@@ -46,7 +46,7 @@ function effectsOf(report: DrillReport): Section[] {
       title: 'Timeline',
       ...tableOf(events, [
         ['Event', 'text', ([text]) => text],
-        ['After', 'ms', ([, afterMs]) => afterMs, 'bar'],
+        ['Time since the fault began', 'ms', ([, afterMs]) => afterMs, 'bar'],
       ]),
     },
     {
@@ -79,7 +79,7 @@ function failoversOf({ failovers }: DrillReport): Section[] {
     ...tableOf(
       [{ phase: 'Noticing the failure', ms: detectedAfterMs }, ...phases],
       [
-        ['Phase', 'text', ({ phase }) => (Object.hasOwn(PHASES, phase) ? `${PHASES[phase]} (${phase})` : phase)],
+        ['Phase', 'text', ({ phase }) => (Object.hasOwn(PHASES, phase) ? PHASES[phase] : phase)],
         ['Took', 'ms', ({ ms }) => ms, 'bar'],
       ],
     ),

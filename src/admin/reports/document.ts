@@ -50,7 +50,7 @@ function problemsOf({ clusters, riskiest }: Report): Section[] {
     return names.length === 0 ? [] : { check, needs, names };
   });
   const notChecked: Section = {
-    title: 'Too little history to tell',
+    title: 'Not checked: too little history',
     ...tableOf(unchecked, [
       ['Check', 'text', ({ check }) => check],
       ['Needs', 'text', ({ needs }) => needs],
@@ -126,6 +126,7 @@ function figuresOf({ clusters, costs, price }: Report): Section[] {
     },
     {
       title: 'Health',
+      note: 'Alerts and failovers in the period, and the score from its start to its end.',
       ...tableOf(clusters, [
         CLUSTER,
         ['Business', 'text', (each) => each.business],

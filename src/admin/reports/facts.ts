@@ -48,7 +48,9 @@ export async function gatherFacts(platform: Platform, readers: Readers, head: Fa
     await nextTurn();
     asked.push(failoversOf(platform, cluster, period.fromMs));
   }
-  const alerts = store.all(ALERTS).filter((alert) => isFiring(alert) || alert.resolvedAtMs >= period.fromMs);
+  const alerts = store
+    .all(ALERTS)
+    .filter((alert) => alert.isAnnounced && (isFiring(alert) || alert.resolvedAtMs >= period.fromMs));
   const clusters: ClusterReport[] = [];
   for (const [i, cluster] of records.entries()) {
     const failovers = await asked[i];
@@ -62,6 +64,7 @@ export async function gatherFacts(platform: Platform, readers: Readers, head: Fa
   const room: Room[] = [];
   for (const business of [...new Set(hosts.map((host) => host.business))].sort())
     room.push(await roomOf(business, inventory, nextTurn));
+  await nextTurn();
   return { head, hosts, room, clusters, price: settings['report-price'] };
 }
 

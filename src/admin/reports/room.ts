@@ -20,7 +20,7 @@ const GAIN_MIN = 1.05;
 const RESTARTS_PER_TRY = 2;
 const STEPS_PER_TRY = 2000;
 /** A try has one step for each node and host. Larger ones would hold up the event loop. */
-const PAIRS_MAX = 30_000;
+const PAIRS_MAX = 20_000;
 
 /** @param nextTurn is awaited before each try */
 export async function roomOf(

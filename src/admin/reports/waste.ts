@@ -5,7 +5,7 @@ import { bytesText, countText } from '../../documents';
 import { chargeOf } from '../clusters/node-spec';
 import type { ClusterRecord, ClusterSpec } from '../clusters/records';
 import type { Waste } from './records';
-import { known, last, mean, peak, sum, type Values } from './statistics';
+import { known, last, mean, peak, percentile, sum, type Values } from './statistics';
 import type { Usage } from './usage';
 
 type Outcome = Omit<Waste, 'kind'> | null | 'unchecked';
@@ -66,10 +66,10 @@ export function checkOversized(cluster: ClusterRecord, usage: Usage): Outcome {
 export function checkUnbalanced({ spec }: ClusterRecord, usage: Usage): Outcome {
   const outlierOf = (values: Values, noise: number, textOf: (value: number) => string): string | null => {
     const middle = mean(values) ?? 0;
-    const distances = values.map((value) => Math.abs((value ?? middle) - middle));
-    const at = distances.indexOf(Math.max(...distances));
-    if (at < 0 || distances[at] <= Math.max(DEVIATION_MAX * middle, noise)) return null;
-    return `Group ${usage.groups[at]} has ${textOf(values[at]!)}; the mean is ${textOf(middle)}`;
+    const limit = Math.max(DEVIATION_MAX * middle, noise);
+    const far = [peak(values), percentile(values, 0)].find((value) => Math.abs((value ?? middle) - middle) > limit);
+    if (far == null) return null;
+    return `Group ${usage.groups[values.indexOf(far)]} has ${textOf(far)}; the mean is ${textOf(middle)}`;
   };
   const bytes = usage.ofGroups('usedBytes', 'mean').map(({ values }) => last(values));
   if (known(bytes).length < bytes.length) return 'unchecked';
