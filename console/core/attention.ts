@@ -32,6 +32,7 @@ export function concernsOf({ alerts, health, hosts, tasks }: Fleet): Concern[] {
       labels['severity'] !== 'info' &&
       !silent.some(({ name }) => name === labels['host']),
   );
+  firing.sort((a, b) => Number(isCritical(b)) - Number(isCritical(a)));
   const ofCluster = (name: string): AlertView[] => firing.filter(({ labels }) => labels['cluster'] === name);
   const others = firing.filter(({ labels }) => !health.some(({ name }) => name === labels['cluster']));
   const concerns = [

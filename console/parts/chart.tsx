@@ -44,7 +44,6 @@ export const cursorMs = signal<number | null>(null);
 
 const HEIGHT = 150;
 const [AXIS_WIDTH, AXIS_HEIGHT, PADDING] = [64, 24, 8];
-const FONT = '12px system-ui, "Liberation Sans", sans-serif';
 const BYTE_STEPS = Array.from({ length: 50 }, (_, i) => 2 ** i);
 
 export function Chart(props: Props) {
@@ -131,9 +130,14 @@ function optionsOf({ curves, isLogarithmic, top = 0, unit }: Props, element: HTM
     element.style.color = color;
     return getComputedStyle(element).color;
   };
-  const axis = { stroke: resolved('var(--muted)'), font: FONT, ticks: { show: false }, gap: 4 };
+  const axis = {
+    stroke: resolved('var(--muted)'),
+    font: `12px ${getComputedStyle(element).fontFamily}`,
+    ticks: { show: false },
+    gap: 4,
+  };
   const linear: UPlot.Scale = {
-    range: (_, __, max) => [0, top >= max && top > 0 ? top : 1.1 * max || (unit === 'share' ? 0.01 : 1)],
+    range: (_, __, max) => [0, top >= max && top > 0 ? top : Math.max(1.1 * max, unit === 'share' ? 0.01 : 3)],
   };
   const powerOf = (value: number, round: (x: number) => number): number => 10 ** round(Math.log10(value));
   const logarithmic: UPlot.Scale = {

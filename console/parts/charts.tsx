@@ -47,6 +47,7 @@ const RANGES_MS = {
 const RANGES = Object.keys(RANGES_MS) as (keyof typeof RANGES_MS)[];
 /** More lines cannot be told apart. Those with the highest peaks are drawn. */
 const CURVES_MAX = 8;
+const STEPS_MIN = 30;
 
 export function RangeChoices() {
   return (
@@ -69,7 +70,8 @@ export function Charts({ by, charts, isSmall = false, marks = [], only, owner }:
   useEffect(() => () => void (cursorMs.value = null), []);
   return (
     <Loaded of={series}>
-      {(lines) => {
+      {(all) => {
+        const lines = sinceFirstValue(all);
         const drawn = charts.map((chart) => ({
           ...chart,
           curves: isSplit ? curvesOfSubjects(chart, lines) : curvesOfMetrics(chart, lines, only),
@@ -78,6 +80,15 @@ export function Charts({ by, charts, isSmall = false, marks = [], only, owner }:
         return (
           <div class="stack">
             {!isSmall && <CursorControl lines={lines} />}
+            {shownMarks.length > 0 && (
+              <p class="muted">
+                Dashed lines:{' '}
+                {shownMarks
+                  .slice(-8)
+                  .map(({ atMs, text }) => `${shortTime(atMs)} ${text}`)
+                  .join(' · ')}
+              </p>
+            )}
             {param('view') === 'table' && !isSmall ? (
               <ValueTable charts={drawn} lines={lines} />
             ) : (
@@ -87,20 +98,24 @@ export function Charts({ by, charts, isSmall = false, marks = [], only, owner }:
                 ))}
               </div>
             )}
-            {shownMarks.length > 0 && (
-              <p class="muted wide">
-                Dashed lines:{' '}
-                {shownMarks
-                  .slice(-8)
-                  .map(({ atMs, text }) => `${shortTime(atMs)} ${text}`)
-                  .join(' · ')}
-              </p>
-            )}
           </div>
         );
       }}
     </Loaded>
   );
+}
+
+/** So that a young cluster does not have all its lines at the right edge. */
+function sinceFirstValue({ lines, startMs, stepMs }: Lines): Lines {
+  const firsts = lines.map(({ values }) =>
+    Math.min(values.length - STEPS_MIN, values.findIndex((value) => value !== null) >>> 0),
+  );
+  const cut = lines.length === 0 ? 0 : Math.max(0, Math.min(...firsts));
+  return {
+    startMs: startMs + cut * stepMs,
+    stepMs,
+    lines: lines.map((line) => ({ ...line, values: line.values.slice(cut) })),
+  };
 }
 
 function metricsOf({ metrics }: ChartSpec): Metric[] {

@@ -47,6 +47,7 @@ export function Sparkline({ top, values = [] }: { values: readonly (number | nul
   });
   return (
     <svg class="sparkline" viewBox="0 0 80 20" aria-hidden="true">
+      <path class="base" d="M0 19h80" />
       <path d={steps.join('')} />
     </svg>
   );

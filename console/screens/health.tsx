@@ -4,7 +4,7 @@
 import type { Score } from '../../src/admin';
 import { useHealth } from '../core/fleet';
 import { HOUR_MS, useSeries, valuesOf } from '../core/series';
-import { Block, ClusterLink, Heading, HostLink } from '../parts/layout';
+import { Block, ClusterLink, Heading, HostLink, Prose } from '../parts/layout';
 import { Sparkline } from '../parts/meters';
 import { Loaded } from '../parts/states';
 import { ScoreStatus } from '../parts/status';
@@ -13,7 +13,12 @@ import { Table, type Column } from '../parts/table';
 const SCORE: Column<Score> = { title: 'Score', value: ({ score }) => score, show: (row) => <ScoreStatus of={row} /> };
 const CAUSE: readonly Column<Score>[] = [
   { title: 'Largest loss', value: ({ lost }) => lost[0]?.detail ?? '' },
-  { title: 'What to do', value: ({ lost }) => lost[0]?.advice ?? '', isOptional: true },
+  {
+    title: 'What to do',
+    value: ({ lost }) => lost[0]?.advice ?? '',
+    show: ({ lost }) => <Prose of={lost[0]?.advice ?? ''} />,
+    isOptional: true,
+  },
 ];
 
 export function Health() {

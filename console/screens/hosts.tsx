@@ -30,6 +30,14 @@ export function HostMemory({ host }: { host: HostDescription }) {
   );
 }
 
+export function MemoryLegend() {
+  return (
+    <>
+      memory <i class="sample" /> used <i class="sample behind" /> reserved, in %
+    </>
+  );
+}
+
 export function Hosts() {
   return (
     <>

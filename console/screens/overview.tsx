@@ -11,13 +11,13 @@ import { useAlerts, useClusters, useHealth, useHosts, useTasks } from '../core/f
 import { HOUR_MS, useSeries, valuesOf } from '../core/series';
 import { capitalized, counted, distinct, sum } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
-import { Age, Block, Heading, HostLink } from '../parts/layout';
+import { Age, Block, Heading, HostLink, Prose } from '../parts/layout';
 import { Sparkline } from '../parts/meters';
 import { Empty, Loaded, Loading, Refused } from '../parts/states';
 import { BAND_NAMES, State, Status } from '../parts/status';
 import { Zones } from '../parts/zones';
 import { ClusterTable } from './clusters';
-import { HostMemory } from './hosts';
+import { HostMemory, MemoryLegend } from './hosts';
 import { TaskTable } from './tasks';
 
 const CONCERNS_AT_FIRST = 5;
@@ -88,7 +88,9 @@ function Attention({ concerns }: { concerns: readonly Concern[] }) {
               <div>
                 <b>{cellText(title, 'text')}</b>
                 {details.slice(0, DETAILS_MAX).map((detail) => (
-                  <p>{cellText(detail, 'text')}</p>
+                  <p>
+                    <Prose of={detail} />
+                  </p>
                 ))}
                 {details.length > DETAILS_MAX && <p class="muted">and {details.length - DETAILS_MAX} more</p>}
               </div>
@@ -164,7 +166,12 @@ function HostStrips({ hosts }: { hosts: readonly HostDescription[] }) {
   const shown = distinct(hosts.map(({ zone }) => zone)).flatMap((zone) =>
     ranked.filter((host) => host.zone === zone).slice(0, HOSTS_OF_A_ZONE_MAX),
   );
-  const note = `${shown.length < hosts.length ? `the fullest ${shown.length}; ` : ''}memory reserved, and in dark: used`;
+  const note = (
+    <>
+      {shown.length < hosts.length && `the fullest ${shown.length}; `}
+      <MemoryLegend />
+    </>
+  );
   return (
     <Block
       title="Hosts"

@@ -138,7 +138,7 @@ function KeyFinder({ cluster }: { cluster: string }) {
   };
   return (
     <form class="buttons" onSubmit={sending.onSubmit(find)}>
-      <input name="key" aria-label="Key" placeholder="Key" required spellcheck={false} autocapitalize="off" />
+      <input name="key" size={14} aria-label="Key" placeholder="Key" required spellcheck={false} autocapitalize="off" />
       <button class="button">Find its slot</button>
       {sending.refusal && <Refused refusal={sending.refusal} />}
     </form>

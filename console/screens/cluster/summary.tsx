@@ -10,7 +10,7 @@ import { HOUR_MS, useSeries, valuesOf } from '../../core/series';
 import { distinct, sentence } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
-import { Block, Copyable } from '../../parts/layout';
+import { Block, Copyable, Prose } from '../../parts/layout';
 import { MEMORY_ALERT, memoryShare, Meter, Sparkline } from '../../parts/meters';
 import { Loaded, Notice } from '../../parts/states';
 import { BAND_NAMES, Status, toneOf } from '../../parts/status';
@@ -48,22 +48,22 @@ export function Summary(props: TabProps) {
         >
           <ScoreView of={health} />
         </Block>
-        <Groups {...props} />
+        <div class="blocks">
+          <Groups {...props} />
+          <Block title="Connect" tools={<ActionButton action={showUrl} fixed={{ cluster: name }} />}>
+            <Copyable text={cluster.entrances.map((address) => `redis://${address}`).join('\n')} />
+          </Block>
+        </div>
       </div>
       <Block title="Load" tools={<RangeChoices />}>
         <Charts owner={path`/clusters/${name}`} charts={CHARTS} marks={useMarks(name)} isSmall />
       </Block>
       <div class="columns">
-        <div class="blocks">
-          <Block title="Connect" tools={<ActionButton action={showUrl} fixed={{ cluster: name }} />}>
-            <Copyable text={cluster.entrances.map((address) => `redis://${address}`).join('\n')} />
-          </Block>
-          <Block title="Alerts">
-            <Loaded of={useAlerts()}>
-              {(alerts) => <AlertTable alerts={alerts.filter(({ labels }) => labels['cluster'] === name)} isBrief />}
-            </Loaded>
-          </Block>
-        </div>
+        <Block title="Alerts">
+          <Loaded of={useAlerts()}>
+            {(alerts) => <AlertTable alerts={alerts.filter(({ labels }) => labels['cluster'] === name)} isBrief />}
+          </Loaded>
+        </Block>
         <Block title="Checks" note={health && `${health.exam.length - failed.length} of ${health.exam.length} passed`}>
           <ul class="checks">
             {[...failed, ...(health?.exam.filter(({ isPassed }) => isPassed) ?? [])].map(
@@ -72,7 +72,11 @@ export function Summary(props: TabProps) {
                   <Status tone={isPassed ? 'good' : 'warning'}>{isPassed ? 'Yes' : 'No'}</Status>
                   <span>
                     {title}
-                    {!isPassed && <small>{sentence(detail)}</small>}
+                    {!isPassed && (
+                      <small>
+                        <Prose of={sentence(detail)} />
+                      </small>
+                    )}
                   </span>
                 </li>
               ),
@@ -92,16 +96,18 @@ export function ScoreView({ of }: { of: Score | undefined }) {
     <>
       <p class="headline">
         <b>{Math.round(score)}</b> <Status tone={toneOf(band)}>{BAND_NAMES[band]}</Status>
-        <span class="muted">healthy from 90; {percentText(coverage)} of the weights have data</span>
+        <span class="muted">
+          healthy from 90{coverage < 0.8 && `; only ${percentText(coverage)} of it is measured`}
+        </span>
       </p>
       <Table
         name="points lost"
         isPlain
-        shownAtFirst={5}
+        shownAtFirst={4}
         rows={lost}
         empty="No points are lost."
         columns={[
-          { title: 'Lost to', value: ({ title }) => title },
+          { title: 'Lost to', value: ({ title }) => title, show: ({ title }) => <b>{title}</b> },
           { title: 'Points', unit: 'count', value: ({ points }) => points },
           {
             title: 'Where, and what to do',
@@ -109,7 +115,9 @@ export function ScoreView({ of }: { of: Score | undefined }) {
             show: ({ advice, detail }) => (
               <>
                 {sentence(detail)}
-                <small>{advice}</small>
+                <small>
+                  <Prose of={advice} />
+                </small>
               </>
             ),
           },

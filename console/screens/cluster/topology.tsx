@@ -13,7 +13,7 @@ import { Loaded, Notice } from '../../parts/states';
 import { State, Status, toneOf } from '../../parts/status';
 import { Table } from '../../parts/table';
 import { nodeName, Zones } from '../../parts/zones';
-import { HostMemory } from '../hosts';
+import { HostMemory, MemoryLegend } from '../hosts';
 import { NodeScreen } from './node';
 import { NodeLink, troubleOf, type Node, type TabProps } from './tab';
 
@@ -31,7 +31,15 @@ export function Topology(props: TabProps) {
           {sentence(risk)}
         </Notice>
       ))}
-      <Block title="Where it runs" note={cluster.risks.length === 0 && 'it survives the loss of any one host or zone'}>
+      <Block
+        title="Where it runs"
+        note={cluster.risks.length === 0 && 'it survives the loss of any one host or zone'}
+        tools={
+          <span class="muted">
+            <MemoryLegend />
+          </span>
+        }
+      >
         <HostMap name={name} nodes={nodes} />
       </Block>
       <Block

@@ -1,0 +1,98 @@
+/**
+ * The console can do what cachectl can, and the command that a dialog shows sends the same request as the dialog.
+ */
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { PLATFORM_VERBS } from '../../bin/cachectl/platform/verbs';
+import { runProgram } from '../../bin/cachectl/program';
+import { VERBS } from '../../bin/cachectl/verbs';
+import { completed, type Action, type Field } from '../../console/actions/action';
+import { ACTIONS } from '../../console/actions/all';
+import { commandLine } from '../../console/actions/command';
+
+/** Verbs that only show something, each on a screen. */
+const SHOWN =
+  /^(\w+ (list|show|reports|wait|compare|history|scores|rules|dashboard|get)|status|events|clusters (log|health|series|hot-keys|slow-commands|slots|info))$/;
+const WITHOUT_ACTION = {
+  apply: 'the wizard, and Change cluster',
+  setup: 'the login screen',
+  login: 'the login screen',
+  'hosts drain': 'Cordon host, and Move nodes for each cluster',
+  import: 'the four actions of dual write',
+  view: 'Send command, with VIEW GET',
+  'analyses file': 'nothing: it reads a file of the machine on which it runs',
+  'groups create': 'nothing: the admin refuses it',
+  'groups delete': 'nothing: the admin refuses it',
+  'groups add': 'nothing: the admin refuses it',
+  'groups remove': 'nothing: the admin refuses it',
+  'configs add': 'nothing: the admin refuses it',
+  'configs remove': 'nothing: the admin refuses it',
+};
+
+const AWKWARD = `it's $(echo "x") ;&*`;
+const PASSWORD = ' a long password ';
+const received: unknown[] = [];
+const admin = createServer((request, response) => {
+  void text(request).then((body) => {
+    received.push(normalized(`${request.method} ${request.url!.replace('/api/v1', '')}`, JSON.parse(body || '{}')));
+    response.writeHead(422, { 'content-type': 'application/problem+json' });
+    response.end(JSON.stringify({ status: 422, code: 'refused', detail: 'recorded' }));
+  });
+});
+beforeAll(() => once(admin.listen(0, '127.0.0.1'), 'listening'));
+afterAll(() => void admin.close());
+
+test('each verb of cachectl has an action or a screen, or is listed with what replaces it', () => {
+  const others = [...VERBS, ...PLATFORM_VERBS]
+    .map(({ name }) => name)
+    .filter((name) => !SHOWN.test(name) && !ACTIONS.some(({ verb }) => verb === name));
+  expect(others.sort()).toEqual(Object.keys(WITHOUT_ACTION).sort());
+});
+
+describe.each(ACTIONS)('$verb', (action) => {
+  test('with only the required fields', () =>
+    compare(
+      action,
+      action.fields.filter(({ isRequired }) => isRequired),
+    ));
+  test('with all fields', () => compare(action, action.fields));
+});
+
+async function compare(action: Action, filled: readonly Field[]): Promise<void> {
+  const values = completed(action, Object.fromEntries(filled.map((field) => [field.name, exampleOf(field)])));
+  const line = commandLine(action, values);
+  expect(line).not.toContain(PASSWORD.trim());
+  const [, ...words] = execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' })
+    .split('\0')
+    .slice(0, -1);
+  let printed = '';
+  received.length = 0;
+  await runProgram(['--admin', `http://127.0.0.1:${(admin.address() as AddressInfo).port}`, '--token', 't', ...words], {
+    out: () => undefined,
+    err: (each) => (printed += each),
+    password: async () => PASSWORD,
+  });
+  expect(received, `${line}\n${printed}`).toEqual([normalized(...action.request(values))]);
+}
+
+function exampleOf({ choices, kind, name, place }: Field): string {
+  if (place === 'secret') return PASSWORD;
+  if (Array.isArray(choices)) return choices.at(-1);
+  if (kind === 'check') return 'yes';
+  if (kind === 'number') return '3';
+  if (kind === 'words') return 'a=b -@all >p$w';
+  if (kind === 'lines') return 'maxmemory-policy=allkeys-lru\r\n\n save=60 1 ';
+  return choices !== undefined || name === 'cluster' ? `${name}-1` : AWKWARD;
+}
+
+/** A read of the config servers may be sent with GET or with POST. */
+function normalized(route: string, body: object = {}): unknown {
+  const [, path, words] = /^GET (.*\/control)\?words=(.*)/.exec(route) ?? [];
+  return words === undefined
+    ? [route.replaceAll("'", '%27'), body]
+    : [`POST ${path}`, { words: JSON.parse(decodeURIComponent(words)) }];
+}
