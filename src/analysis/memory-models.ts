@@ -4,13 +4,28 @@
  * The model of cache-server follows storage/memory-usage.ts. That of Redis is for version 7.0 with Debian's jemalloc on
  * 64 bits, and is also used for other versions and for Valkey. Both assume the default limits of packed collections.
  */
-import * as storage from '../storage';
+import {
+  blockBytes,
+  DEFAULT_LIMITS,
+  ENCODING_EMBSTR,
+  ENCODING_HASHTABLE,
+  ENCODING_INT,
+  ENCODING_LISTPACK,
+  ENCODING_QUICKLIST,
+  RDB_VERSION,
+  RDB_VERSION_PACKED_SETS,
+  Records,
+  TABLE_ENTRY_BYTES,
+  TYPE_HASH,
+  TYPE_LIST,
+  TYPE_SET,
+  TYPE_SORTED_SET,
+  TYPE_STREAM,
+  TYPE_STRING,
+} from '../storage';
 import { NOT_GIVEN, type Entry } from './entry';
 import { ENCODING_LINKED_LIST } from './forms';
 import type { MemoryModelName } from './results';
-
-const { blockBytes, DEFAULT_LIMITS, ENCODING_LISTPACK, ENCODING_QUICKLIST, TABLE_ENTRY_BYTES } = storage;
-const { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STREAM, TYPE_STRING } = storage;
 
 export interface MemoryModel {
   readonly name: MemoryModelName;
@@ -40,7 +55,7 @@ const SLOTCACHE: MemoryModel = {
     else if (form.type === TYPE_SORTED_SET)
       entry.partBytes += blockBytes(9 + length) + TABLE_ENTRY_BYTES + TREE_ENTRY_BYTES;
     else {
-      const headBytes = form.encoding === storage.ENCODING_HASHTABLE ? 2 : 9;
+      const headBytes = form.encoding === ENCODING_HASHTABLE ? 2 : 9;
       entry.partBytes += blockBytes(headBytes + name + length) + TABLE_ENTRY_BYTES;
     }
   },
@@ -57,7 +72,7 @@ const SLOTCACHE: MemoryModel = {
       outside = entry.partBytes;
       if (form.type === TYPE_STREAM) outside += streamRestBytes(entry);
     }
-    const recordBytes = storage.Records.size(entry.key.length, inRecord, entry.expiryAtMs === NOT_GIVEN ? 0 : 1);
+    const recordBytes = Records.size(entry.key.length, inRecord, entry.expiryAtMs === NOT_GIVEN ? 0 : 1);
     entry.bytes = blockBytes(recordBytes) + TABLE_ENTRY_BYTES + outside;
   },
 };
@@ -72,8 +87,8 @@ function streamRestBytes({ length, parts, pending }: Entry): number {
 function wasPacked({ elements, form, packedBytes }: Entry, version: number): boolean {
   if (form.packing !== null || packedBytes === Infinity) return false;
   if (form.type === TYPE_SET)
-    return version < storage.RDB_VERSION_PACKED_SETS && elements <= DEFAULT_LIMITS['set-max-listpack-entries'];
-  if (version >= storage.RDB_VERSION) return false;
+    return version < RDB_VERSION_PACKED_SETS && elements <= DEFAULT_LIMITS['set-max-listpack-entries'];
+  if (version >= RDB_VERSION) return false;
   if (form.type === TYPE_HASH) return elements <= DEFAULT_LIMITS['hash-max-listpack-entries'];
   return form.type === TYPE_SORTED_SET && elements <= DEFAULT_LIMITS['zset-max-listpack-entries'];
 }
@@ -100,7 +115,7 @@ const REDIS: MemoryModel = {
     if (form.type === TYPE_SORTED_SET) entry.partBytes += SKIPLIST_NODE_BYTES;
   },
   estimate(entry, version) {
-    entry.encoding = encodingOf(entry, version >= storage.RDB_VERSION_PACKED_SETS);
+    entry.encoding = encodingOf(entry, version >= RDB_VERSION_PACKED_SETS);
     entry.bytes = DICT_ENTRY_BYTES + textBytes(entry.key.length) + OBJECT_BYTES + redisValueBytes(entry);
   },
 };
@@ -108,8 +123,8 @@ const REDIS: MemoryModel = {
 function redisValueBytes(entry: Entry): number {
   const { encoding, form, length, partBytes, parts } = entry;
   if (form.type === TYPE_STREAM) return redisStreamBytes(entry);
-  if (encoding === storage.ENCODING_INT) return 0;
-  if (encoding === storage.ENCODING_EMBSTR) return allocated(OBJECT_BYTES + 4 + length) - OBJECT_BYTES;
+  if (encoding === ENCODING_INT) return 0;
+  if (encoding === ENCODING_EMBSTR) return allocated(OBJECT_BYTES + 4 + length) - OBJECT_BYTES;
   if (form.type === TYPE_STRING) return textBytes(length);
   if (form.packing !== null && encoding !== ENCODING_QUICKLIST) return allocated(length);
   if (form.type === TYPE_LIST) return LIST_NODE_BYTES + partBytes;
@@ -142,7 +157,7 @@ function textBytes(length: number): number {
 /** @param packsLists a list of one node is a listpack, as from Redis 7.2 on */
 function encodingOf({ form, isInteger, length, parts }: Entry, packsLists: boolean): number {
   if (form.type === TYPE_STRING)
-    return isInteger ? storage.ENCODING_INT : length <= EMBEDDED_BYTES_MAX ? storage.ENCODING_EMBSTR : form.encoding;
+    return isInteger ? ENCODING_INT : length <= EMBEDDED_BYTES_MAX ? ENCODING_EMBSTR : form.encoding;
   const isOneNode = form.encoding === ENCODING_QUICKLIST && parts === 1 && length <= LIST_NODE_BYTES_MAX;
   return packsLists && isOneNode ? ENCODING_LISTPACK : form.encoding;
 }
@@ -154,6 +169,6 @@ export const MEMORY_MODELS: Readonly<Record<MemoryModelName, MemoryModel>> = { s
  * no Redis from 7.2 on writes a version below 11.
  */
 export function modelOf(release: string, version: number): MemoryModel {
-  const isOurs = release === '7.2.5' || (parseFloat(release) >= 7.2 && version < storage.RDB_VERSION_PACKED_SETS);
+  const isOurs = release === '7.2.5' || (parseFloat(release) >= 7.2 && version < RDB_VERSION_PACKED_SETS);
   return isOurs ? SLOTCACHE : REDIS;
 }

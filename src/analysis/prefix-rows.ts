@@ -2,7 +2,7 @@
  * Prefixes as rows, which are easy to add and to sort, and the tree of the largest rows that a result has.
  */
 import { TYPE_NAMES } from '../storage';
-import type { PrefixNode } from './results';
+import type { PrefixNode, TypeName } from './results';
 
 /** Without the nodes `(other)`. */
 export const LISTED_PREFIXES_MAX = 3000;
@@ -41,10 +41,10 @@ export function mergeTrees(roots: readonly PrefixNode[]): PrefixNode {
   const rows = new Map<string, PrefixRow>();
   const visit = (node: PrefixNode, parent: PrefixRow | null): void => {
     if (node.isOther) return;
-    const { prefix } = node;
+    const { bytes, keys, keysWithoutTtl, prefix } = node;
     const row = rows.get(prefix) ?? { prefix, parent, keys: 0, bytes: 0, keysWithoutTtl: 0, types: [] };
     rows.set(prefix, row);
-    add(row, { ...node, types: TYPE_NAMES.map((type) => node.types[type] ?? 0) }, 1);
+    add(row, { keys, bytes, keysWithoutTtl, types: TYPE_NAMES.map((type) => node.types[type] ?? 0) }, 1);
     for (const child of node.children) visit(child, row);
   };
   for (const root of roots) visit(root, null);
@@ -60,6 +60,7 @@ function add(sums: Sums, more: Sums, sign: 1 | -1): void {
 
 function nodeOf(prefix: string, isOther: boolean, sums: Sums, children: PrefixNode[]): PrefixNode {
   const { bytes, keys, keysWithoutTtl } = sums;
-  const types = Object.fromEntries(sums.types.flatMap((count, type) => (count > 0 ? [[TYPE_NAMES[type], count]] : [])));
+  const types: Partial<Record<TypeName, number>> = {};
+  TYPE_NAMES.forEach((name, type) => sums.types[type] > 0 && (types[name] = sums.types[type]));
   return { prefix, isOther, keys, bytes, keysWithoutTtl, types, children };
 }

@@ -14,21 +14,30 @@ import { keyText } from './key-text';
 import { LISTED_PREFIXES_MAX, treeOf, type PrefixRow } from './prefix-rows';
 import type { AnalysisOptions, PrefixNode } from './results';
 
-export const PREFIXES_MAX = 100_000;
+const PREFIXES_MAX = 100_000;
 /** Children of one node that end with a delimiter, and those that end with their key. */
 const BRANCHES_MAX = 5000;
 const LEAVES_MAX = 500;
 /** Of a segment, so many bytes count. The rest of a name is for `…`, or `*}`, and the delimiter. */
-const SEGMENT_BYTES_MAX = 58;
-const NAME_BYTES = 64;
+const SEGMENT_BYTES_MAX = 56;
+/** A label identifies a node: a word with its parent and the length of its name, and then the name. */
+const LABEL_WORDS = 16;
 const TABLE_MASK = 2 ** 18 - 1;
 
 /** The sums of a node, followed by its keys of each type. */
-const [BYTES, WITHOUT_TTL, TYPES] = [0, 1, 2];
+const BYTES = 0;
+const WITHOUT_TTL = 1;
+const TYPES = 2;
 const SUMS = TYPES + TYPE_NAMES.length;
 
 /** Kinds of bytes. An id may begin after a separator. */
-const [DIGIT, HYPHEN, HEX_LETTER, LETTER, SIGN, SEPARATOR, DELIMITER] = [1, 2, 4, 8, 16, 32, 64];
+const DIGIT = 1;
+const HYPHEN = 2;
+const HEX_LETTER = 4;
+const LETTER = 8;
+const SIGN = 16;
+const SEPARATOR = 32;
+const DELIMITER = 64;
 const KINDS = [
   [/\d/, DIGIT],
   [/-/, HYPHEN],
@@ -39,21 +48,22 @@ const KINDS = [
 ] as const;
 const HEX_ID_BYTES_MIN = 8;
 const TOKEN_BYTES_MIN = 20;
-const [STAR, CLOSING_BRACE] = Buffer.from('*}');
+const STAR = 42;
+const CLOSING_BRACE = 125;
 const ELLIPSIS = Buffer.from('…');
 
 export class PrefixTree {
   /** Node 0 is the root. A parent has a lower number than its children. */
   private count = 1;
-  private readonly parents = new Int32Array(PREFIXES_MAX);
   /** For each node, the number of its leaves and of its branches. */
   private readonly children = new Uint16Array(2 * PREFIXES_MAX);
   private readonly sums = new Float64Array(SUMS * PREFIXES_MAX);
-  private readonly names = new Uint8Array(NAME_BYTES * PREFIXES_MAX);
-  private readonly nameLengths = new Uint8Array(PREFIXES_MAX);
-  /** Nodes by the hash of parent and name, with linear probing. */
+  private readonly labels = new Int32Array(LABEL_WORDS * PREFIXES_MAX);
+  /** Nodes by the hash of their label, with linear probing. Above each node are the other bits of its hash. */
   private readonly table = new Int32Array(TABLE_MASK + 1);
-  private readonly name = new Uint8Array(NAME_BYTES);
+  /** The label of the current segment. */
+  private readonly label = new Int32Array(LABEL_WORDS);
+  private readonly name = new Uint8Array(this.label.buffer, 4);
   private readonly kinds: Uint8Array;
   private readonly depth: number;
   /** So that nobody can choose keys that collide. It does not change the result. */
@@ -76,28 +86,30 @@ export class PrefixTree {
 
   /** May be called once. */
   finish(): PrefixNode {
-    const { count, parents, sums } = this;
+    const { count, sums } = this;
     for (let node = count - 1; node > 0; node--)
-      for (let i = 0; i < SUMS; i++) sums[SUMS * parents[node] + i] += sums[SUMS * node + i];
+      for (let i = 0; i < SUMS; i++) sums[SUMS * this.parentOf(node) + i] += sums[SUMS * node + i];
     const sizes = new Float64Array(count).map((_, node) => sums[SUMS * node + BYTES]);
     const leastBytes = sizes.slice().sort()[Math.max(0, count - LISTED_PREFIXES_MAX)];
     const rows = new Map<number, PrefixRow>();
     let ties = 0;
     for (let node = 0; node < count; node++) {
       if (sizes[node] < leastBytes || (sizes[node] === leastBytes && ++ties > LISTED_PREFIXES_MAX)) continue;
-      const parent = node === 0 ? null : rows.get(parents[node]);
+      const parent = node === 0 ? null : rows.get(this.parentOf(node));
       if (parent === undefined) continue;
       const row = this.rowOf(node, parent);
       // Among too many leaves, a single key is only an arbitrary example.
-      const isExample = node > 0 && row.keys === 1 && this.children[2 * parents[node]] === LEAVES_MAX;
+      const isExample = node > 0 && row.keys === 1 && this.children[2 * this.parentOf(node)] === LEAVES_MAX;
       if (!isExample) rows.set(node, row);
     }
     return treeOf([...rows.values()]);
   }
 
   private rowOf(node: number, parent: PrefixRow | null): PrefixRow {
-    const [bytes, keysWithoutTtl, ...types] = this.sums.subarray(SUMS * node, SUMS * (node + 1));
-    const name = this.names.subarray(NAME_BYTES * node, NAME_BYTES * node + this.nameLengths[node]);
+    const { labels, sums } = this;
+    const [bytes, keysWithoutTtl] = [sums[SUMS * node + BYTES], sums[SUMS * node + WITHOUT_TTL]];
+    const types = TYPE_NAMES.map((_, type) => sums[SUMS * node + TYPES + type]);
+    const name = Buffer.from(labels.buffer, 4 * (LABEL_WORDS * node + 1), labels[LABEL_WORDS * node] & 0xff);
     const keys = types.reduce((sum, each) => sum + each);
     return { prefix: (parent?.prefix ?? '') + keyText(name), parent, keys, bytes, keysWithoutTtl, types };
   }
@@ -149,23 +161,30 @@ export class PrefixTree {
 
   /** Finds or makes the child with the current name. Returns 0 if there is no room for it. */
   private childOf(parent: number, length: number, isBranch: boolean): number {
-    const { name, names, table } = this;
-    let hash = this.seed ^ Math.imul(parent, 0x85ebca6b);
-    for (let i = 0; i < length; i++) hash = Math.imul(hash ^ name[i], 0x9e3779b1) ^ (hash >>> 15);
-    let place = Math.imul(hash, 0x9e3779b1) >>> 14;
-    for (let node = table[place]; node !== 0; node = table[(place = (place + 1) & TABLE_MASK)]) {
-      if (this.parents[node] !== parent || this.nameLengths[node] !== length) continue;
+    const { label, labels, name, table } = this;
+    label[0] = (parent << 8) | length;
+    while ((length & 3) !== 0) name[length++] = 0;
+    const words = 1 + (length >> 2);
+    let hash = this.seed;
+    for (let i = 0; i < words; i++) hash = Math.imul(hash ^ (hash >>> 15) ^ label[i], 0x9e3779b1);
+    let place = (hash ^ (hash >>> 14)) & TABLE_MASK;
+    for (; table[place] !== 0; place = (place + 1) & TABLE_MASK) {
+      if (((table[place] ^ hash) & ~TABLE_MASK) !== 0) continue;
+      const node = table[place] & TABLE_MASK;
       let same = 0;
-      while (same < length && names[NAME_BYTES * node + same] === name[same]) same++;
-      if (same === length) return node;
+      while (same < words && labels[LABEL_WORDS * node + same] === label[same]) same++;
+      if (same === words) return node;
     }
     const counter = 2 * parent + (isBranch ? 1 : 0);
     if (this.count === PREFIXES_MAX || this.children[counter] === (isBranch ? BRANCHES_MAX : LEAVES_MAX)) return 0;
-    const node = (table[place] = this.count++);
+    const node = this.count++;
+    table[place] = (hash & ~TABLE_MASK) | node;
     this.children[counter]++;
-    this.parents[node] = parent;
-    this.nameLengths[node] = length;
-    names.set(name, NAME_BYTES * node);
+    labels.set(label, LABEL_WORDS * node);
     return node;
+  }
+
+  private parentOf(node: number): number {
+    return this.labels[LABEL_WORDS * node] >> 8;
   }
 }

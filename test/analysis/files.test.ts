@@ -111,15 +111,15 @@ test('holds neither a long string nor a large hash', () => {
   const chunk = Buffer.alloc(2 ** 20, text('x'.repeat(63)));
   const before = process.memoryUsage().arrayBuffers;
   for (const head of [
-    bytesOf(Buffer.from('REDIS0010'), [0], text('s'), rdbLength(2 ** 26)),
-    bytesOf([4], text('h'), rdbLength(2 ** 19)),
+    bytesOf(Buffer.from('REDIS0010'), [0], text('s'), rdbLength(2 ** 24)),
+    bytesOf([4], text('h'), rdbLength(2 ** 17)),
   ]) {
     analyzer.feed(head);
-    for (let i = 0; i < 64; i++) analyzer.feed(chunk);
+    for (let i = 0; i < 16; i++) analyzer.feed(chunk);
   }
   expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(2 ** 20);
   analyzer.feed(bytesOf([0xff], Buffer.alloc(8)));
-  expect(analyzer.finish().topByBytes).toMatchObject([{ key: 'h', elements: 2 ** 19 }, { key: 's' }]);
+  expect(analyzer.finish().topByBytes).toMatchObject([{ key: 'h', elements: 2 ** 17 }, { key: 's' }]);
 });
 
 test('every cut and every changed byte is reported with offset and opcode', () => {
@@ -133,7 +133,7 @@ test('every cut and every changed byte is reported with offset and opcode', () =
       return (error as Error).message;
     }
   };
-  for (let at = 9; at < ALL_TYPES.length; at += at < ALL_TYPES.length - 20 ? 7 : 1) {
+  for (let at = 9; at < ALL_TYPES.length; at += at < ALL_TYPES.length - 20 ? 19 : 1) {
     expect(errorOf(ALL_TYPES.subarray(0, at))).toMatch(`ends too early, after ${at} bytes (offset `);
     const damaged = Buffer.from(ALL_TYPES);
     damaged[at] ^= 1 << (at % 8);

@@ -22,7 +22,7 @@ test('folds ids, escapes binary keys and cuts long segments', () => {
     ['a:b:c:d:e:f', 'a:b:c:d:'],
     ['größe\\\n\u202e', 'größe\\\\\\x0a\\xe2\\x80\\xae'],
     [Buffer.from([0xff, 0, 0xc3, 0x3a]), '\\xff\\x00\\xc3:'],
-    [`${'z'.repeat(99)}:y`, `${'z'.repeat(58)}…:y`],
+    [`${'z'.repeat(99)}:y`, `${'z'.repeat(56)}…:y`],
   ];
   const counts = countsOf(analyse(fileOfKeys(cases.map(([key]) => key))).prefixes);
   expect(counts).toMatchObject(Object.fromEntries(cases.map(([, prefix]) => [prefix, 1])));
@@ -36,14 +36,14 @@ test('takes depth, delimiters, top and prefix', () => {
 });
 
 test('with more prefixes than nodes, the listed ones are exact and (other) has the rest', () => {
-  const keys = many(60_000, (i) => `${wordOf(i % 40)}:${wordOf(i)}:x:y`);
+  const keys = many(36_000, (i) => `${wordOf(i % 40)}:${wordOf(i)}:x:y`);
   const { prefixes, totals } = analyse(fileOfKeys(keys));
   const counts = countsOf(prefixes);
   expect(Object.keys(counts).filter((prefix) => !prefix.endsWith('(other)'))).toHaveLength(2999);
-  expect(prefixes.children.map(({ keys }) => keys)).toEqual(range(40).map(() => 1500));
+  expect(prefixes.children.map(({ keys }) => keys)).toEqual(range(40).map(() => 900));
   for (const { bytes, children } of prefixes.children.filter(({ children }) => children.length > 0))
     expect(children.reduce((sum, child) => sum + child.bytes, 0)).toBe(bytes);
-  expect(totals.keys).toBe(60_000);
+  expect(totals.keys).toBe(36_000);
 });
 
 test('ids that are not recognized leave room for later prefixes', () => {

@@ -3,7 +3,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { AnalysisDescription, AnalysisRecord, ClusterDescription, Comparison, SlotSizes } from '../../src/admin';
 import { slotOf } from '../../src/slots';
 import { countsOf } from '../analysis/analyse';
@@ -24,6 +24,8 @@ beforeAll(async () => {
   await testbed.cachectl(
     'clusters create shop --replicas 2 --configs 1 --proxies 1 --balancers 0 --setting appendonly=no --yes',
   );
+  // On a busy machine, roles could change during a test.
+  await testbed.cachectl('--cluster shop failover pause');
   await write(KEYS);
 });
 afterAll(() => testbed?.stop());
@@ -38,9 +40,15 @@ const nodesIn = async (role: string): Promise<Node[]> =>
 
 async function write(keys: readonly string[]): Promise<void> {
   const { hostname, password, port } = new URL((await testbed.request<string[]>('GET /clusters/shop/urls'))[0]);
-  const client = await connectTo({ host: hostname, port: Number(port) });
-  await client.pipeline([['AUTH', password], ...keys.map((key) => ['SET', key, 'value'])]);
-  await client.close();
+  // On a busy machine the proxy can lose its lease for a moment.
+  await vi.waitFor(
+    async () => {
+      const client = await connectTo({ host: hostname, port: Number(port) });
+      await client.command('AUTH', password);
+      await Promise.all(keys.map((key) => client.command('SET', key, 'value'))).finally(() => client.close());
+    },
+    { timeout: 90_000, interval: 500 },
+  );
   for (const master of await nodesIn('master')) {
     const size = await ask(master, 'DBSIZE');
     for (const replica of (await nodesIn('replica')).filter(({ group }) => group === master.group))
@@ -51,7 +59,8 @@ async function write(keys: readonly string[]): Promise<void> {
 async function ask({ address, port }: Node, line: string): Promise<string> {
   const [, secret] = /"secret":"(.+?)"/.exec(readFileSync(join(testbed.directory, 'admin', 'state.log'), 'utf8'))!;
   const client = await connectTo({ host: address, port });
-  const [, reply] = await client.pipeline([['AUTH', secret], line.split(' ')]);
+  await client.command('AUTH', secret);
+  const reply = await client.command(...line.split(' '));
   await client.close();
   return String(reply);
 }
