@@ -6,6 +6,7 @@
  */
 import type { CandidateVerdict, FailoverReportRow } from '../../config';
 import type { Failover, FailoverCandidate, FailoverPhase } from './answers';
+import type { Nodes } from './nodes';
 
 type Meaning = readonly [actor: FailoverPhase['actor'], text: string];
 
@@ -40,9 +41,7 @@ const VERDICTS: Readonly<Record<Exclude<CandidateVerdict, 'chosen'>, string>> = 
   'passed-over': 'Its promotion failed, or it exceeded lag-limit-bytes.',
 };
 
-/** @param ids the id of each node by its `host:port` */
-export function failoverOf(report: FailoverReportRow, ids: ReadonlyMap<string, string>): Failover {
-  const nameOf = (address: string): string => ids.get(address) ?? address;
+export function failoverOf(report: FailoverReportRow, nodes: Pick<Nodes, 'withIds'>): Failover {
   const phases = phasesOf(report);
   const [least, most] = [report['bytes-lost-at-least'], report['bytes-lost-at-most']];
   return {
@@ -50,13 +49,13 @@ export function failoverOf(report: FailoverReportRow, ids: ReadonlyMap<string, s
     group: report.group,
     kind: report.kind,
     outcome: report.outcome,
-    reason: report.reason.replace(/[\d.]+:\d+/g, nameOf),
-    from: nameOf(report['former-master']),
-    to: nameOf(report['new-master']),
+    reason: nodes.withIds(report.reason),
+    from: nodes.withIds(report['former-master']),
+    to: nodes.withIds(report['new-master']),
     beganAtMs: report['began-at-ms'] - (report.kind === 'automatic' ? report['detected-after-ms'] : 0),
     totalMs: phases.at(-1)!.endMs,
     phases,
-    candidates: candidatesOf(report).map((candidate) => ({ ...candidate, node: nameOf(candidate.node) })),
+    candidates: candidatesOf(report).map((candidate) => ({ ...candidate, node: nodes.withIds(candidate.node) })),
     lostBytes: most === least ? most : null,
     lostBytesMin: least,
   };

@@ -11,8 +11,8 @@ import type { MoveFacts } from './progress';
 
 /** All that a config server keeps. */
 const REPORTS_MAX = 1024;
-/** A master with clients gives a move this share of its time at first, and less only if its latency has risen. */
-const INITIAL_SHARE_PERCENT = 20;
+/** A master with clients gives a move 20 to 50 % of its time, and halves that if its latency rises. */
+const SLOWED_BELOW_PERCENT = 15;
 
 /** Null if there is nothing to show; then only one question was asked. */
 export async function readMoveFacts(nodes: Nodes, task: MoveFacts['task']): Promise<MoveFacts | null> {
@@ -26,7 +26,8 @@ export async function readMoveFacts(nodes: Nodes, task: MoveFacts['task']): Prom
     whySlowed(nodes, view),
   ]);
   const limits = Object.fromEntries(Object.entries(settings).filter(([name]) => name.startsWith('move')));
-  return { list, reports, view, task, slowed, limits };
+  const moves = list.moves.map((move) => ({ ...move, why: nodes.withIds(move.why) }));
+  return { list: { ...list, moves }, reports, view, task, slowed, limits };
 }
 
 /** What a task moves now; null if it is at another step. In a rollback, the transfers are reversed. */
@@ -34,10 +35,12 @@ export function movingTaskOf(store: Store, id: string | null): MoveFacts['task']
   if (id === null) return null;
   const steps = store.get(PLANS, id)?.steps ?? [];
   const index = steps.findIndex(({ does }) => does === 'move-slots');
-  const [step, state] = [steps[index], store.get(TASKS, id)?.steps[index]?.state];
+  const task = store.get(TASKS, id);
+  const [step, state] = [steps[index], task?.steps[index]?.state];
   if (step?.does !== 'move-slots' || (state !== 'running' && state !== 'undoing')) return null;
   const reversed = step.transfers.map(({ from, slots, to }) => ({ slots, from: to, to: from }));
-  return { name: `${id} ${state}`, transfers: state === 'running' ? step.transfers : reversed };
+  const transfers = state === 'running' ? step.transfers : reversed;
+  return { name: `${id} ${state}`, isFailed: task?.state === 'failed', transfers };
 }
 
 async function whySlowed(nodes: Nodes, view: ClusterView): Promise<string> {
@@ -47,7 +50,7 @@ async function whySlowed(nodes: Nodes, view: ClusterView): Promise<string> {
     const hasClients = (fields.get('slotcache_move_latency_ratio') ?? 0) > 0;
     return hasClients ? (fields.get('slotcache_move_share_percent') ?? 100) : 100;
   });
-  const slowed = answers.find(({ answer }) => answer < INITIAL_SHARE_PERCENT);
+  const slowed = answers.find(({ answer }) => answer < SLOWED_BELOW_PERCENT);
   if (slowed === undefined) return '';
   return `The latency of group ${slowed.node.group} has risen, so its master gives the move only ${slowed.answer} % of its time.`;
 }

@@ -22,10 +22,19 @@ export interface Gathered<Answer> {
 }
 
 export class Nodes {
+  private readonly ids: ReadonlyMap<string, string>;
+
   constructor(
     private readonly timers: Timers,
     readonly cluster: ClusterRecord,
-  ) {}
+  ) {
+    this.ids = new Map(cluster.nodes.map((node) => [endpointOf(node), node.id]));
+  }
+
+  /** Replaces each `host:port` of a node in a text by its id. */
+  withIds(text: string): string {
+    return text.replace(/[\d.]+:\d+/g, (address) => this.ids.get(address) ?? address);
+  }
 
   /** For data nodes and proxies. Maps become objects, and strings have one character per byte, because keys are bytes. */
   async ask(node: NodeRecord, words: readonly CommandArgument[], limitMs = NODE_MS_MAX): Promise<unknown> {

@@ -5,7 +5,7 @@ import * as v from 'valibot';
 import type { FailoverReportRow } from '../../config';
 import { fields } from '../api/inputs';
 import { operation, type AnyOperation, type Call } from '../api/operation';
-import { CLUSTERS, endpointOf, type ClusterRecord } from '../clusters/records';
+import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import type { SlotOfKey } from './answers';
@@ -101,8 +101,7 @@ export function trafficOperations(
       run: (call) =>
         shared(call, 'failovers', async (nodes) => {
           const reports = await nodes.read<FailoverReportRow[]>('FAILOVER', 'REPORTS', FAILOVERS_MAX);
-          const ids = new Map(nodes.cluster.nodes.map((node) => [endpointOf(node), node.id]));
-          return reports.map((report) => failoverOf(report, ids));
+          return reports.map((report) => failoverOf(report, nodes));
         }),
     }),
     operation({

@@ -13,6 +13,8 @@ import type { Migration, MigrationMove } from './answers';
 const STALLED_AFTER_MS = 60_000;
 /** As in MOVE LIST: each slot counts as so many bytes more, because an empty one takes time too. */
 const SLOT_BYTES = 64 * 1024;
+/** All keys may be copied while the last hand-over still waits. */
+const UNFINISHED_SHARE_MAX = 0.99;
 
 export interface MoveFacts {
   readonly list: MoveListReply;
@@ -20,7 +22,11 @@ export interface MoveFacts {
   readonly reports: readonly MoveReportRow[];
   readonly view: ClusterView;
   /** The task that moves slots now, if any. */
-  readonly task: { readonly name: string; readonly transfers: readonly SlotTransfer[] } | null;
+  readonly task: {
+    readonly name: string;
+    readonly isFailed: boolean;
+    readonly transfers: readonly SlotTransfer[];
+  } | null;
   /** Why running moves are slowed down; else ''. */
   readonly slowed: string;
   readonly limits: Migration['limits'];
@@ -28,9 +34,14 @@ export interface MoveFacts {
 
 type Move = MigrationMove & { readonly bytes: number; readonly keys: number };
 
+/** The furthest state of a migration that was seen, and since when. A move that begins again does not lower it. */
+type Furthest = Pick<Migration, 'share' | 'keysMoved' | 'slotsDone'> & {
+  readonly name: string;
+  readonly changedMs: number;
+};
+
 export class Progress {
-  /** The furthest state that was seen. A move that begins again must not lower the share. */
-  private last = { name: '', share: 0, totals: '', changedMs: 0 };
+  private last: Furthest | null = null;
 
   describe(facts: MoveFacts, nowMs: number): Migration | null {
     const { limits, list, task } = facts;
@@ -44,29 +55,30 @@ export class Progress {
 
     const workOf = ({ bytes, slots }: Move): number => bytes + slots.length * SLOT_BYTES;
     const shareOfQueued = sum((move) => move.share * workOf(move)) / Math.max(1, sum(workOf));
-    const totals = {
-      slotsDone: sum(({ slots, state }) => (state === 'done' ? slots.length : 0)),
-      keysMoved: sum(({ keys }) => keys),
-      bytesMoved: Math.round(sum(({ bytes, share }) => bytes * share)),
-    };
+    const slotsDone = sum(({ slots, state }) => (state === 'done' ? slots.length : 0));
     const name = task?.name ?? `move ${list['first-id']}`;
-    const last = this.last.name === name ? this.last : null;
-    const isStill = last?.totals === JSON.stringify(totals) && list.state !== 'paused';
-    this.last = {
-      name,
-      share: Math.max(last?.share ?? 0, (shareOfQueued * slotsQueued) / slotsTotal),
-      totals: JSON.stringify(totals),
-      changedMs: isStill ? last.changedMs : nowMs,
-    };
+    const last = this.last?.name === name ? this.last : null;
+    const shareMax = slotsDone < slotsTotal ? UNFINISHED_SHARE_MAX : 1;
+    const share = Math.max(last?.share ?? 0, Math.min(shareMax, (shareOfQueued * slotsQueued) / slotsTotal));
+    const keysMoved = Math.max(
+      last?.keysMoved ?? 0,
+      sum(({ keys }) => keys),
+    );
+    const isStill = last?.share === share && last.keysMoved === keysMoved && last.slotsDone === slotsDone;
+    const changedMs = isStill && list.state !== 'paused' ? last.changedMs : nowMs;
+    this.last = { name, share, keysMoved, slotsDone, changedMs };
 
-    const { reason, state } = stateOf(facts, nowMs - this.last.changedMs);
-    const meanKeyBytes = totals.bytesMoved / Math.max(1, totals.keysMoved);
+    const { reason, state } = stateOf(facts, nowMs - changedMs);
+    const bytesMoved = Math.round(sum((move) => move.bytes * move.share));
+    const meanKeyBytes = bytesMoved / Math.max(1, keysMoved);
     return {
       state,
       reason,
-      share: this.last.share,
-      ...totals,
+      share,
+      slotsDone,
       slotsTotal,
+      keysMoved,
+      bytesMoved,
       bytesTotal: sum(({ bytes }) => bytes),
       keysPerSecond: list['keys-per-second'],
       bytesPerSecond: list['bytes-per-second'] ?? Math.round(list['keys-per-second'] * meanKeyBytes),
@@ -106,21 +118,22 @@ function unqueuedSlotsOf({ task, view }: MoveFacts, moves: readonly Move[]): num
   ).length;
 }
 
-function stateOf({ list, slowed }: MoveFacts, stillMs: number): Pick<Migration, 'state' | 'reason'> {
+function stateOf({ list, slowed, task }: MoveFacts, stillMs: number): Pick<Migration, 'state' | 'reason'> {
   const begun = list.moves.filter(({ state }) => state !== 'queued');
   if (list.state === 'paused' && list.moves.length > 0) {
     const ending = begun.length > 0 ? ', but those that have begun go on to their end' : '';
     return { state: 'paused', reason: `An operator has paused the moves${ending}.` };
   }
   if (list.moves.length === 0) {
+    if (task?.isFailed === true) return { state: 'waiting', reason: 'The task has failed, and waits for an operator.' };
     const removal = list.leftovers.at(0);
-    if (removal === undefined) return { state: 'waiting', reason: 'No move is queued; the task says why.' };
+    if (removal === undefined) return { state: 'running', reason: '' };
     const problem = removal.why && `: ${removal.why}`;
     return { state: 'waiting', reason: `Group ${removal.group} is removing keys of slots it does not own${problem}.` };
   }
   const foremost = begun.length > 0 ? begun : list.moves;
   const { id, why } = foremost.find((move) => move.why !== '') ?? foremost[0];
-  if (stillMs >= STALLED_AFTER_MS)
+  if (stillMs >= STALLED_AFTER_MS && list['keys-per-second'] === 0)
     return { state: 'stalled', reason: `Nothing has moved for ${Math.floor(stillMs / 1000)} s${why && `: ${why}`}.` };
   // Each move waits for some milliseconds before its hand-over, which is not worth a message.
   const isWaiting = foremost.every((move) => move.why !== '') && (begun.length === 0 || list['keys-per-second'] === 0);

@@ -9,7 +9,7 @@ import type { SlotMap } from './answers';
 import type { Nodes } from './nodes';
 
 /** A rate over a longer time would not be that of now. */
-const INTERVAL_MS_MAX = 30_000;
+const INTERVAL_MS_MAX = 10_000;
 
 const COUNTS = v.pipe(v.array(v.number()), v.length(SLOT_COUNT));
 const SLOT_STATS = v.object({ processes: v.number(), requests: COUNTS });

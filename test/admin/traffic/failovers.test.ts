@@ -5,11 +5,7 @@ import { expect, test } from 'vitest';
 import { failoverOf } from '../../../src/admin/traffic/failovers';
 import type { FailoverReportRow } from '../../../src/config';
 
-const IDS = new Map([
-  ['10.0.0.1:700', 'wrong'],
-  ['10.0.0.1:7001', 'old'],
-  ['10.0.0.2:7001', 'new'],
-]);
+const NODES = { withIds: (text: string) => text.replace('10.0.0.1:7001', 'old').replace('10.0.0.2:7001', 'new') };
 
 /** As an older release writes it: without candidates. */
 const REPORT: FailoverReportRow = {
@@ -37,12 +33,12 @@ const REPORT: FailoverReportRow = {
 };
 
 function lanesOf(changes: Partial<FailoverReportRow>): string[] {
-  const { phases } = failoverOf({ ...REPORT, ...changes }, IDS);
+  const { phases } = failoverOf({ ...REPORT, ...changes }, NODES);
   return phases.map(({ actor, endMs, name, startMs }) => `${startMs}-${endMs} ${name}: ${actor}`);
 }
 
 test('an automatic failover begins with the last answer of the old master', () => {
-  expect(failoverOf(REPORT, IDS)).toMatchObject({
+  expect(failoverOf(REPORT, NODES)).toMatchObject({
     id: '2-5',
     reason: 'old is down',
     from: 'old',
@@ -84,7 +80,7 @@ test('each verdict becomes a sentence', () => {
     { member: 'a:1', offset: -1, priority: -1, verdict: 'silent' },
     { member: 'b:1', offset: 1, priority: 0, verdict: 'of a newer release' },
   ];
-  expect(failoverOf({ ...REPORT, candidates }, IDS).candidates).toEqual([
+  expect(failoverOf({ ...REPORT, candidates }, NODES).candidates).toEqual([
     { node: 'new', offset: 200, priority: 100, isChosen: true, why: 'It was the best candidate.' },
     { node: 'a:1', offset: null, priority: null, isChosen: false, why: 'It did not answer in time.' },
     { node: 'b:1', offset: 1, priority: 0, isChosen: false, why: '' },

@@ -68,18 +68,28 @@ test('a move that has ended between the two questions counts once', () => {
 });
 
 test('a task counts from its first transfer to its last, although the queue was empty in between', () => {
-  const task = { name: 't', transfers: ['0-9', '10-19', '20-39'].map((slots) => ({ slots, from: 1, to: 2 })) };
+  const task = {
+    name: 't',
+    isFailed: false,
+    transfers: ['0-9', '10-19', '20-39'].map((slots) => ({ slots, from: 1, to: 2 })),
+  };
   const reports = [ended(3, '0-9'), ended(2, '0-39', { from: 2, to: 1 }), ended(1, '0-39')];
   const migration = describe(facts({ 'first-id': 4, moves: [queued(4, '10-19')] }, { reports, task }));
   expect(migration).toMatchObject({ slotsDone: 10, slotsTotal: 40, share: 0.25, leftMs: null });
   expect(migration!.moves.map(({ id }) => id)).toEqual([3, 4]);
 });
 
+test('a task that has queued nothing yet runs, and one that has failed waits', () => {
+  const transfers = [{ slots: '0-9', from: 1, to: 2 }];
+  const stateOf = (isFailed: boolean) => describe(facts({}, { task: { name: 't', isFailed, transfers } }))!.state;
+  expect([stateOf(false), stateOf(true)]).toEqual(['running', 'waiting']);
+});
+
 test('the share does not go back when a move begins again, but with the next migration', () => {
   const progress = new Progress();
   const shareAt = (id: number, percent: number): number =>
     progress.describe(facts({ 'first-id': id, moves: [queued(id, '0', { state: 'copying', percent })] }), 0)!.share;
-  expect([shareAt(1, 50), shareAt(1, 0), shareAt(1, 75), shareAt(2, 25)]).toEqual([0.5, 0.5, 0.75, 0.25]);
+  expect([shareAt(1, 50), shareAt(1, 0), shareAt(1, 100), shareAt(2, 25)]).toEqual([0.5, 0.5, 0.99, 0.25]);
 });
 
 test.each<[Partial<MoveListReply>, string, string]>([
@@ -97,7 +107,10 @@ test.each<[Partial<MoveListReply>, string, string]>([
 test('a minute without progress is a stall, but a pause does not count', () => {
   const progress = new Progress();
   const at = (seconds: number, state: MoveListReply['state']) =>
-    progress.describe(facts({ state, moves: [queued(1, '0', { why: 'group 2 is full' })] }), seconds * 1000)!;
+    progress.describe(
+      facts({ state, 'keys-per-second': 0, moves: [queued(1, '0', { why: 'group 2 is full' })] }),
+      seconds * 1000,
+    )!;
   expect([at(0, 'moving'), at(100, 'paused'), at(159, 'moving')].map(({ state }) => state)).toEqual([
     'waiting',
     'paused',
