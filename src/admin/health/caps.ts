@@ -43,7 +43,7 @@ export const CAPS = {
   slotsUnserved: cap(
     'Slots without a group',
     20,
-    'Finish the task that `tasks list` shows, or assign the slots with `cachectl --cluster`.',
+    'Finish the task that `tasks list` shows, or give the slots to a group with `slots assign`.',
   ),
   noMaster: cap(
     'No master',

@@ -59,7 +59,8 @@ export class ClusterJudge {
     const { score, scores } = isUnfinished
       ? { score: UNKNOWN, scores: measured.nodes.map(() => UNKNOWN) }
       : this.scoresOf(measured, new Structure(measured, changesOf(tasks, plans, wallMs)), findings);
-    this.riskiness.step(score.score, startMs, wallMs);
+    // A restart in turn lowers the score on purpose.
+    if (tasks.length === 0 || score.band === 'critical') this.riskiness.step(score.score, startMs, wallMs);
 
     const nodes = measured.nodes.map(({ figures, node: { id, kind } }, i): NodeHealth => {
       return { id, kind, ...shown(scores[i]), now: withScore(figures, scores[i]) };

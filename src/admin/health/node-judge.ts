@@ -14,6 +14,8 @@ import { scoreOf, UNKNOWN, type Values } from './scoring';
 /** With fewer requests per second, a ratio or a percentile tells more about chance than about the node. */
 const REQUESTS_MIN = 100;
 const PROXY_REQUESTS_MIN = 10;
+/** With fewer, the TP99 of a data node is that of the INFO commands of the config servers. */
+const SERVER_REQUESTS_MIN = 500;
 /** A data node serves at least so many requests per second. */
 const CAPACITY_MIN = 50_000;
 const CAPACITY_PER_PEAK = 1.5;
@@ -96,7 +98,7 @@ function ofServer(measured: NodeMeasurement, around: Surroundings): Values<keyof
   return {
     cpu: figures.cpuShare,
     memory: ratioOf(figures.usedBytes, figures.limitBytes),
-    latencyMs: requests >= REQUESTS_MIN ? figures.tp99Ms : undefined,
+    latencyMs: requests >= SERVER_REQUESTS_MIN ? figures.tp99Ms : undefined,
     load: ratioOf(figures.requests, Math.max(CAPACITY_MIN, CAPACITY_PER_PEAK * peak)),
     hostMemory: ratioOf(around.host?.figures.usedBytes, around.host?.figures.limitBytes),
     lagMs: lagMsOf(measured, around.master),

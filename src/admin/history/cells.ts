@@ -9,6 +9,8 @@ const EXPONENT_MAX = 20;
 /** The codes 0 and 1 are for nothing and for zero. */
 const FIRST_CODE = 2;
 const POWERS = Array.from({ length: 2 * EXPONENT_MAX }, (_, i) => Number(`1e${i}`));
+/** A chart of 90 days decodes thousands of cells for each line. */
+const PAIR_VALUES = Float64Array.from({ length: encode(Infinity, 3) + 1 }, (_, code) => decode(code, 3));
 
 export function singleCell(value: number): number {
   return encode(value, 4);
@@ -23,11 +25,11 @@ export function pairCell(mean: number, peak: number): number {
 }
 
 export function meanOf(cell: number): number {
-  return decode(cell >>> 16, 3);
+  return PAIR_VALUES[cell >>> 16];
 }
 
 export function peakOf(cell: number): number {
-  return decode(cell & 0xffff, 3);
+  return PAIR_VALUES[cell & 0xffff];
 }
 
 function encode(value: number, digits: number): number {

@@ -7,8 +7,8 @@
 import type { ClusterRecord } from '../clusters/records';
 import { maxOf, ratioOf, sumOf, type Measured } from './arithmetic';
 import type { Figures, Metric } from './metrics';
-import { figuresOf, lagOf, NodeMeter, type NodeMeasurement } from './node-meter';
-import { percentilesOf } from './percentiles';
+import { figuresOf, lagOf, NodeMeter, type Draft, type NodeMeasurement } from './node-meter';
+import { percentilesOf, QUANTILES } from './percentiles';
 import { groupBy, type Scraped } from './scraped';
 
 export interface GroupMeasurement {
@@ -54,14 +54,17 @@ function groupOf(id: number, own: readonly NodeMeasurement[], proxies: readonly 
     return lagBytes === undefined ? member : { ...member, figures: { ...member.figures, lagBytes } };
   });
   const sent = proxies.flatMap(({ groupRequests = [] }) => groupRequests.map((rates) => rates.get(id)));
-  const figures = figuresOf({
+  // A proxy has no counter for a group before its first command to it.
+  const requests = sumOf(sent) ?? (total(proxies, 'requests') === undefined ? undefined : 0);
+  const draft: Draft = {
     ...(master ?? answering.at(0))?.figures,
     ...worstOf(members),
-    // A proxy has no counter for a group before its first command to it.
-    requests: sumOf(sent) ?? (total(proxies, 'requests') === undefined ? undefined : 0),
+    requests,
     hitShare: hitShareOf(members),
-  });
-  return { id, members, master, figures };
+  };
+  // These would be the latencies of the commands of the config servers.
+  if (requests === 0) for (const [metric] of QUANTILES) draft[metric] = undefined;
+  return { id, members, master, figures: figuresOf(draft) };
 }
 
 function clusterFiguresOf(

@@ -14,6 +14,7 @@ import { Track, type TrackHead } from './track';
 
 const FORMAT = 1;
 const LENGTH_BYTES = 4;
+const CHUNK_BYTES = 2 ** 16;
 const FRAME_BYTES_MAX = 4 * 2 ** 20;
 
 export interface Saved {
@@ -29,7 +30,7 @@ export async function saveHistory(files: Files, path: string, { tracks, ...times
   const file = files.create(temporary);
   const append = async (json: object, cells: readonly Uint32Array[]): Promise<void> => {
     const parts = [Buffer.from(`${JSON.stringify(json)}\n`), ...cells.map(({ buffer }) => new Uint8Array(buffer))];
-    const packed = await promisify(gzip)(Buffer.concat(parts), { level: 1, chunkSize: 2 ** 16 });
+    const packed = await promisify(gzip)(Buffer.concat(parts), { level: 1, chunkSize: CHUNK_BYTES });
     const frame = Buffer.concat([Buffer.alloc(LENGTH_BYTES), packed]);
     frame.writeUInt32LE(packed.length);
     await later((done) => file.writeLater(frame, done));
@@ -64,7 +65,7 @@ export function loadHistory(files: Files, path: string): Saved | null {
     const start = offset + LENGTH_BYTES;
     if (start > bytes.length) throw new Error('it is cut off');
     offset = start + bytes.readUInt32LE(offset);
-    const frame = gunzipSync(bytes.subarray(start, offset), { maxOutputLength: FRAME_BYTES_MAX });
+    const frame = gunzipSync(bytes.subarray(start, offset), { maxOutputLength: FRAME_BYTES_MAX, chunkSize: CHUNK_BYTES });
     const end = frame.indexOf('\n');
     return [JSON.parse(frame.toString('utf8', 0, end)), frame.subarray(end + 1)];
   };

@@ -98,15 +98,21 @@ export class Track {
     if (cells === undefined) return null;
     const { stepMs, steps } = this.head.tiers[tier];
     const newest = Math.ceil(this.head.lastMs / stepMs);
-    const valueOf = tier === 0 ? singleOf : merge === 'mean' ? meanOf : peakOf;
-    let [result, count] = [0, 0];
-    for (let step = Math.max(first, newest - steps + 1); step <= Math.min(last, newest); step++) {
-      const cell = cells[this.offsets[tier] + ringIndex(step, steps)];
+    const from = Math.max(first, newest - steps + 1);
+    const start = ringIndex(from, steps);
+    const end = start + Math.min(last, newest) - from;
+    const offset = this.offsets[tier];
+    const isMean = merge === 'mean';
+    let result = 0;
+    let count = 0;
+    for (let i = start; i <= end; i++) {
+      const cell = cells[offset + (i < steps ? i : i - steps)];
       if (cell === 0) continue;
-      result = merge === 'mean' ? result + valueOf(cell) : Math.max(result, valueOf(cell));
+      const value = tier === 0 ? singleOf(cell) : isMean ? meanOf(cell) : peakOf(cell);
+      result = isMean ? result + value : Math.max(result, value);
       count++;
     }
-    return count === 0 ? null : merge === 'mean' ? result / count : result;
+    return count === 0 ? null : isMean ? result / count : result;
   }
 
   /** Empties the first tier if the scrape interval has changed. */

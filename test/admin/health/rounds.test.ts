@@ -208,10 +208,11 @@ describe('scores', () => {
     await fleet.rounds();
     fleet.edits.delete('shop-server-3');
     runTask({ steps: [{ does: 'restart', text: '', node: 'shop-server-4' }] });
-    await fleet.rounds();
+    await fleet.rounds(2);
+    expect(fleet.of('shop').riskySinceMs).toBe(0);
     runTask({ steps: [{ does: 'restart', text: '', node: 'shop-server-4' }] }, 'failed');
     await fleet.rounds();
-    expect(fleet.line('score').slice(-3)).toEqual([100, 60, 38]);
+    expect(fleet.line('score').slice(-4)).toEqual([100, 60, 60, 38]);
   });
 });
 
