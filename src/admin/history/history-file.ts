@@ -65,7 +65,10 @@ export function loadHistory(files: Files, path: string): Saved | null {
     const start = offset + LENGTH_BYTES;
     if (start > bytes.length) throw new Error('it is cut off');
     offset = start + bytes.readUInt32LE(offset);
-    const frame = gunzipSync(bytes.subarray(start, offset), { maxOutputLength: FRAME_BYTES_MAX, chunkSize: CHUNK_BYTES });
+    const frame = gunzipSync(bytes.subarray(start, offset), {
+      maxOutputLength: FRAME_BYTES_MAX,
+      chunkSize: CHUNK_BYTES,
+    });
     const end = frame.indexOf('\n');
     return [JSON.parse(frame.toString('utf8', 0, end)), frame.subarray(end + 1)];
   };
