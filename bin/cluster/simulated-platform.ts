@@ -60,18 +60,24 @@ export class SimulatedPlatform {
 
   /** Resolves when all hosts are ready. */
   async start(): Promise<void> {
-    const { adminArgs = [], hostsPerZone } = this.options;
+    const account = { token: await this.startAdmin(), name: 'admin', password: this.password };
+    ({ token: this.token } = await this.request<{ token: string }>('POST /setup', account));
+    ({ token: this.token } = await this.request<{ token: string }>('POST /tokens', { label: 'simulation' }));
+    await this.addHosts();
+  }
+
+  /** Resolves with the setup token. */
+  async startAdmin(): Promise<string> {
+    const { adminArgs = [] } = this.options;
     const port = (await freePort('127.0.0.1', this.options.port)) ?? (await freePort('127.0.0.1', 0))!;
     this.url = `http://127.0.0.1:${port}`;
     this.launch('admin', ['cache-admin.js', '--port', String(port), ...adminArgs]);
     await this.until('admin', async () => this.logOf('admin').includes('Ready to accept connections'));
-    const token = readFileSync(join(this.directory, 'admin', 'setup-token'), 'utf8').trim();
-    ({ token: this.token } = await this.request<{ token: string }>('POST /setup', {
-      token,
-      name: 'admin',
-      password: this.password,
-    }));
-    ({ token: this.token } = await this.request<{ token: string }>('POST /tokens', { label: 'simulation' }));
+    return readFileSync(join(this.directory, 'admin', 'setup-token'), 'utf8').trim();
+  }
+
+  async addHosts(): Promise<void> {
+    const { hostsPerZone } = this.options;
     const hosts = ZONES.flatMap((zone) =>
       Array.from({ length: hostsPerZone }, (_, i) => ({ name: `${zone}${i + 1}`, zone })),
     );

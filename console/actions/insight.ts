@@ -119,7 +119,7 @@ export const createReport: Action = {
   fields: [
     option('days', 'Of the last days', { kind: 'number', placeholder: '1' }),
     option('business', 'Business', { placeholder: 'all' }),
-    option('cluster', 'Cluster', { choices: 'clusters', placeholder: 'all' }),
+    { ...CLUSTER, isRequired: false, placeholder: 'all' },
     option('host', 'Host', { choices: 'hosts', placeholder: 'all' }),
   ],
   request: (values) => ['POST /reports', given(values)],

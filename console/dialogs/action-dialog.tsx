@@ -15,7 +15,7 @@ import { announce } from '../shell/announcements';
 import { opening, type Opening } from './action-button';
 import { Fields } from './fields';
 import { REVIEWS, type Review } from './reviews';
-import { useSending } from './sending';
+import { readingPause, useSending } from './sending';
 
 export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
   const { confirm, role = 'operator' } = action;
@@ -32,6 +32,7 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
   const plan = async (): Promise<void> => {
     const sent = action.request(values);
     setReview(REVIEWS[action.review!](await request<never>(...sent), sent, values));
+    await readingPause();
   };
   const change = async (sent: Request): Promise<void> => {
     const answer = await request<never>(...sent);
@@ -41,6 +42,10 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
     if (next === undefined) announce(`${action.title}: done`);
     else go(next);
     close();
+  };
+  const back = (): void => {
+    setReview(null);
+    sending.clear();
   };
   useEffect(() => void (isAllowed && !isFinal && fields.length === 0 && sending.run(plan)), []);
 
@@ -64,29 +69,31 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
           (review?.view ?? <Fields fields={fields} values={entered} onChange={setEntered} />)
         )}
         {sending.isBusy && !isFinal && <Loading />}
-        {isFinal && confirm !== undefined && values[confirm] !== '' && result === null && (
-          <Confirmation text={values[confirm]} />
-        )}
-        {sending.refusal && <Refused refusal={sending.refusal} />}
-        {result === null && <Command line={commandLine(action, values)} />}
-        <div class="buttons">
-          {review !== null && (
-            <button type="button" class="button" onClick={() => (setReview(null), sending.clear())}>
-              Back
-            </button>
+        <div class="decision">
+          {isFinal && confirm !== undefined && values[confirm] !== '' && result === null && (
+            <Confirmation text={values[confirm]} />
           )}
-          <button type="button" class="button" onClick={close}>
-            Close
-          </button>
-          {result === null && review?.request !== null && (
-            <button
-              class={`button ${isFinal && confirm ? 'dangerous' : 'primary'}`}
-              disabled={!isAllowed}
-              aria-disabled={sending.isBusy}
-            >
-              {sending.isBusy ? 'Waiting …' : isFinal ? (review?.button ?? action.title) : 'Show plan'}
+          {sending.refusal && <Refused refusal={sending.refusal} />}
+          {result === null && <Command line={commandLine(action, values)} />}
+          <div class="buttons">
+            {review !== null && fields.length > 0 && (
+              <button type="button" class="button" onClick={back}>
+                Back
+              </button>
+            )}
+            <button type="button" class="button" onClick={close}>
+              Close
             </button>
-          )}
+            {result === null && review?.request !== null && (
+              <button
+                class={`button ${isFinal && confirm ? 'dangerous' : 'primary'}`}
+                disabled={!isAllowed}
+                aria-disabled={sending.isBusy}
+              >
+                {sending.isBusy ? 'Waiting …' : isFinal ? (review?.button ?? action.title) : 'Show plan'}
+              </button>
+            )}
+          </div>
         </div>
       </form>
     </Modal>

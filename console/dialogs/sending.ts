@@ -4,6 +4,11 @@
 import { useRef, useState } from 'preact/hooks';
 import type { Refusal } from '../core/api';
 
+/** The button that has asked for a plan then runs it. Without this pause, a double click would do both. */
+export function readingPause(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, 600));
+}
+
 export function useSending() {
   const [refusal, setRefusal] = useState<Refusal | null>(null);
   const [isBusy, setBusy] = useState(false);

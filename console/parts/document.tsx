@@ -7,7 +7,7 @@ import { saveFile, send, type Refusal } from '../core/api';
 import { ONCE_MS, useResource } from '../core/resources';
 import { param, setParam } from '../core/router';
 import { shortTime } from '../core/time';
-import { Block, Facts, Time } from './layout';
+import { Block, KeyFigures, Time } from './layout';
 import { Loaded, Refused } from './states';
 import { Table } from './table';
 
@@ -37,13 +37,13 @@ export function Comparing({ older }: { older: readonly { id: string; createdAtMs
 }
 
 function DocumentView({ of: { facts, sections } }: { of: Document }) {
-  const shown = facts.map(({ title, unit, value }) => [
-    title,
-    unit === 'time' && typeof value === 'number' ? <Time atMs={value} /> : cellText(value, unit),
-  ]);
+  const shown = facts.map(
+    ({ title, unit, value }) =>
+      [unit === 'time' && typeof value === 'number' ? <Time atMs={value} /> : cellText(value, unit), title] as const,
+  );
   return (
     <>
-      <Facts of={Object.fromEntries(shown)} />
+      <KeyFigures of={shown} />
       {sections.map((section) => (
         <SectionView of={section} />
       ))}

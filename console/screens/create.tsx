@@ -12,7 +12,7 @@ import { Command } from '../dialogs/action-dialog';
 import { Fields } from '../dialogs/fields';
 import { PlanView } from '../dialogs/plan-view';
 import { planButton } from '../dialogs/reviews';
-import { useSending } from '../dialogs/sending';
+import { readingPause, useSending } from '../dialogs/sending';
 import { Block, Heading } from '../parts/layout';
 import { Loading, Refused } from '../parts/states';
 import { Status } from '../parts/status';
@@ -42,7 +42,9 @@ export function Create() {
   const proceed = async (): Promise<void> => {
     if (plan !== null) return go(runPlan.next(await request(...runPlan.request({ plan: plan.id }))));
     setIndex(Math.min(LAST, index + 1));
-    if (index >= LAST - 1) setPlan(await request<PreviewedPlan>(...createCluster.request(values)));
+    if (index < LAST - 1) return;
+    setPlan(await request<PreviewedPlan>(...createCluster.request(values)));
+    await readingPause();
   };
   const back = (): void => {
     setPlan(null);

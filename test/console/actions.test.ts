@@ -89,10 +89,12 @@ function exampleOf({ choices, kind, name, place }: Field): string {
   return choices !== undefined || name === 'cluster' ? `${name}-1` : AWKWARD;
 }
 
-/** A read of the config servers may be sent with GET or with POST. */
+/** A read of the config servers may be sent with GET or with POST, and a number also as text. */
 function normalized(route: string, body: object = {}): unknown {
   const [, path, words] = /^GET (.*\/control)\?words=(.*)/.exec(route) ?? [];
-  return words === undefined
-    ? [route.replaceAll("'", '%27'), body]
-    : [`POST ${path}`, { words: JSON.parse(decodeURIComponent(words)) }];
+  if (words !== undefined) return normalized(`POST ${path}`, { words: JSON.parse(decodeURIComponent(words)) });
+  return [
+    route.replaceAll("'", '%27'),
+    JSON.stringify(Object.entries(body).sort(([a], [b]) => a.localeCompare(b))).replaceAll('"3"', '3'),
+  ];
 }

@@ -17,8 +17,8 @@ export interface Outcome {
 }
 
 export class Testbed extends SimulatedPlatform {
-  static async start(options: Partial<SimulationOptions> = {}): Promise<Testbed> {
-    const testbed = new Testbed({
+  constructor(options: Partial<SimulationOptions> = {}) {
+    super({
       programs: resolve('dist/bin'),
       network: `127.${randomInt(16, 250)}.${randomInt(256)}`,
       hostsPerZone: 2,
@@ -26,6 +26,10 @@ export class Testbed extends SimulatedPlatform {
       hostMemory: '4gb',
       ...options,
     });
+  }
+
+  static async start(options: Partial<SimulationOptions> = {}): Promise<Testbed> {
+    const testbed = new Testbed(options);
     try {
       await testbed.start();
     } catch (error) {

@@ -10,7 +10,7 @@ import { dirname, join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 
 const root = resolve(import.meta.dirname, '../..');
-const FOLDERS = ['bench', 'bin', 'docs', 'examples', 'scripts', 'src', 'test'];
+const FOLDERS = ['bench', 'bin', 'console', 'docs', 'examples', 'scripts', 'src', 'test'];
 
 const files = [
   ...readdirSync(root),

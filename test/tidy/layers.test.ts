@@ -87,6 +87,22 @@ describe.each(files)('$path', ({ path, module, text, code }) => {
   }
 });
 
+describe.each(sourceFiles('console'))('%s', (path) => {
+  const text = readFileSync(join(root, path), 'utf8');
+
+  test('takes only types from src, except from documents', () => {
+    const imports = importsOf(text.replace(/^import type [^;]*;/gm, ''));
+    expect(
+      imports.filter((target) => /\/(src|bin)\/|^node:/.test(target) && !target.endsWith('/src/documents')),
+    ).toEqual([]);
+  });
+
+  test(`opens with a file comment, and has at most ${LINES_PER_FILE_MAX} lines`, () => {
+    expect(text).toMatch(/^\/\*\*\n/);
+    expect(text.split('\n').length - 1).toBeLessThanOrEqual(LINES_PER_FILE_MAX);
+  });
+});
+
 test('the files listed as exceptions exist', () => {
   expect(Object.keys(FILES_WITH_GLOBALS).filter((path) => !existsSync(join(root, path)))).toEqual([]);
 });
@@ -147,7 +163,7 @@ function sourceFiles(folder: string): string[] {
   if (!existsSync(join(root, folder))) return [];
   const names = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' });
   return names
-    .filter((name) => name.endsWith('.ts'))
+    .filter((name) => /\.tsx?$/.test(name))
     .map((name) => `${folder}/${name}`)
     .sort();
 }

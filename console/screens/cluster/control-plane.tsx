@@ -119,25 +119,10 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
               )}
             </Reply>
           </Block>
-          <Block title="Events">
-            <Reply<EventRow[]> cluster={cluster} words="EVENTS 100">
-              {(rows) => (
-                <Table
-                  name="events"
-                  rows={rows}
-                  shownAtFirst={10}
-                  columns={[
-                    { title: 'Time', unit: 'time', value: (row) => row['at-ms'] },
-                    { title: 'Event', value: ({ text }) => text },
-                  ]}
-                />
-              )}
-            </Reply>
-          </Block>
-        </div>
-        <div class="blocks">
           <Users cluster={cluster} />
           <DualWrite cluster={cluster} />
+        </div>
+        <div class="blocks">
           <Block title="Settings">
             <Reply<Record<string, number>> cluster={cluster} words="SETTINGS">
               {(settings) => (
@@ -168,6 +153,21 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
           </Block>
         </div>
       </div>
+      <Block title="Events">
+        <Reply<EventRow[]> cluster={cluster} words="EVENTS 100">
+          {(rows) => (
+            <Table
+              name="events"
+              rows={rows}
+              shownAtFirst={10}
+              columns={[
+                { title: 'Time', unit: 'time', value: (row) => row['at-ms'] },
+                { title: 'Event', value: ({ text }) => text },
+              ]}
+            />
+          )}
+        </Reply>
+      </Block>
     </>
   );
 }

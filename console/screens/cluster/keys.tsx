@@ -50,14 +50,14 @@ export function Keys({ name }: TabProps) {
           )}
         </Loaded>
       </Block>
-      <Block title="Slow commands" note="from the slow logs of proxies and data nodes">
+      <Block title="Slow commands" note="from the slow logs of proxies and data nodes, slowest first">
         <Loaded of={useResource<SlowCommands>(path`/clusters/${name}/slow-commands`)}>
           {({ commands, missing }) => (
             <>
               <Missing nodes={missing} />
               <Table
                 name="slow commands"
-                rows={commands}
+                rows={[...commands].sort((a, b) => b.durationMs - a.durationMs)}
                 shownAtFirst={10}
                 empty="No command was slow."
                 columns={[

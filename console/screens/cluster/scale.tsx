@@ -51,7 +51,7 @@ export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
   return (
     <div class="columns">
       <div class="blocks">
-        <Block title="Size" note="more groups add CPU and memory, and move slots; more memory moves nothing">
+        <Block title="Size" note="more groups also add CPU; more memory moves no slots">
           <form class="stack" onSubmit={showPlan}>
             <Fields
               fields={[SPEC.groups, SPEC.maxmemory, SPEC.replicas, SPEC.proxies].map((field) => ({
