@@ -28,14 +28,33 @@ export function allPortsOf(node: Listener): number[] {
   return [node.port, metricsPortOf(node), ...(node.kind === 'config' ? [peerPortOf(node)] : [])];
 }
 
-/** In ascending order. Ports that the system gives to outgoing connections could be taken at any time, so none is free. */
+/** In ascending order. */
 export function freePortsOf(
   first: number,
   kind: NodeKind,
   used: ReadonlySet<number>,
   firstEphemeral: number,
 ): number[] {
+  const [start, end] = rangeOf(first, kind, firstEphemeral);
+  return Array.from({ length: end - start }, (_, i) => start + i).filter((port) => !used.has(port));
+}
+
+/** The length of `freePortsOf`, without making the list. */
+export function countFreePorts(
+  first: number,
+  kind: NodeKind,
+  used: ReadonlySet<number>,
+  firstEphemeral: number,
+): number {
+  const [start, end] = rangeOf(first, kind, firstEphemeral);
+  let count = end - start;
+  for (const port of used) if (port >= start && port < end) count--;
+  return count;
+}
+
+/** Ports that the system gives to outgoing connections could be taken at any time, so the range ends before them. */
+function rangeOf(first: number, kind: NodeKind, firstEphemeral: number): [start: number, end: number] {
   const [offset, count] = RANGES[kind];
-  const ports = Array.from({ length: count }, (_, i) => first + offset + i);
-  return ports.filter((port) => !used.has(port) && port + METRICS_DISTANCE < firstEphemeral);
+  const start = first + offset;
+  return [start, Math.max(start, Math.min(start + count, firstEphemeral - METRICS_DISTANCE))];
 }
