@@ -11,6 +11,7 @@ import { benchAnalysis } from './analysis';
 import { benchCollections } from './collections';
 import { benchCommands } from './commands';
 import { benchConnections } from './connections';
+import { benchConsole } from './console';
 import { benchControl } from './control';
 import { benchDualWrite } from './dual-write';
 import { benchLarge } from './large';
@@ -52,6 +53,7 @@ Questions
   replication  a master's cost, a full sync, what a replica can do: cache-server and redis-server
   control      the control plane: views, changes, leases, reads, loss of the leader; its idle cost compared with redis-sentinel
   platform     cache-admin and cache-agent: creating a cluster, a killed master or proxy, the cost of an agent
+  console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   testing      the test kit: time and memory to start servers and clusters
   all          all of them (default)
@@ -86,6 +88,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['testing', benchTestKit],
   ['control', benchControl],
   ['platform', benchPlatform],
+  ['console', benchConsole],
   ['analysis', benchAnalysis],
 ]);
 
