@@ -107,7 +107,7 @@ export class Visitor {
   /** Checks the screen with axe in both schemes, and that it fits 1,280 and 390 pixels. */
   async inspect(name: string): Promise<void> {
     const { page } = this;
-    await page.waitForFunction(`document.querySelector('h1') && !document.querySelector('.loading')`);
+    await page.locator('body:has(h1):not(:has(.loading))').waitFor();
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme });
       const { passes, violations } = await page.evaluate<AxeResults>(

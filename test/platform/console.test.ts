@@ -133,6 +133,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
       phases.map(({ endMs, startMs }) => `${(endMs - startMs).toLocaleString('en')} ms`),
     );
     await visitor.inspect('failover');
+    expect(await visitor.download('Save HTML')).toContain(master.id);
     await visitor.press('Replay');
     await visitor.page.locator('.replay .current').waitFor();
     await untilWhole();

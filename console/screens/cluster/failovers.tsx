@@ -2,8 +2,9 @@
  * The changes of master in a cluster: one of them in detail, and the list of all.
  */
 import type { Failover, FailoverListRow, StatusReply } from '../../../src/admin';
-import { bytesText, countText, durationText } from '../../../src/documents';
+import { bytesText, countText, durationText, htmlOf } from '../../../src/documents';
 import { forceFailover, pauseFailover, resumeFailover, switchMaster } from '../../actions/control';
+import { saveFile } from '../../core/api';
 import { controlPath, path } from '../../core/paths';
 import { OFTEN_MS, useResource } from '../../core/resources';
 import { capitalized, sentence, shortNode } from '../../core/words';
@@ -12,6 +13,7 @@ import { Age, Block, KeyFigures, Time } from '../../parts/layout';
 import { Loaded, Notice } from '../../parts/states';
 import { Status } from '../../parts/status';
 import { Table } from '../../parts/table';
+import { failoverDocument } from './failover-document';
 import { Replay } from './replay';
 import { useFailovers, type TabProps } from './tab';
 
@@ -37,7 +39,7 @@ export function Failovers({ item, name }: TabProps) {
           {sentence(row.reason)}
         </Notice>
       ))}
-      {chosen && <Details key={chosen.id} failover={chosen} />}
+      {chosen && <Details key={chosen.id} cluster={name} failover={chosen} />}
       {failovers.data && item !== '' && !chosen && (
         <Notice tone="unknown" title="Not found">
           The config servers have no report of failover {item}.
@@ -80,10 +82,11 @@ function changeText({ from, to }: Failover): string {
   return to === '' ? `${shortNode(from)} stayed` : `${shortNode(from)} → ${shortNode(to)}`;
 }
 
-function Details({ failover }: { failover: Failover }) {
+function Details({ cluster, failover }: { cluster: string; failover: Failover }) {
   const { beganAtMs, candidates, group, kind, lostBytes, lostBytesMin, outcome, phases, reason, totalMs } = failover;
   const longest = [...phases].sort((a, b) => b.endMs - b.startMs - (a.endMs - a.startMs))[0];
   const newest = Math.max(...candidates.map(({ offset }) => offset ?? 0));
+  const save = (): void => saveFile(`failover-${cluster}-${failover.id}.html`, htmlOf(failoverDocument(cluster, failover)));
   const note = (
     <>
       <Status tone={outcome === 'promoted' ? 'good' : 'warning'}>{capitalized(outcome)}</Status>{' '}
@@ -93,7 +96,7 @@ function Details({ failover }: { failover: Failover }) {
   );
   return (
     <>
-      <Block title={`Group ${group}: ${changeText(failover)}`} note={note}>
+      <Block title={`Group ${group}: ${changeText(failover)}`} note={note} tools={<button type="button" class="button" onClick={save}>Save HTML</button>}>
         <div class="stack">
           <KeyFigures
             of={[

@@ -31,7 +31,7 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
     );
   const { address, group, host, kind, pid, port, restarts, role, zone } = node;
   const isMeasured = kind === 'server' || kind === 'proxy';
-  const views = { ...(isMeasured && { charts: 'Charts' }), log: 'Log', ...(kind !== 'balancer' && { info: 'INFO' }) };
+  const views = { ...(isMeasured && { charts: 'Charts' }), log: 'Log', ...(isMeasured && { info: 'INFO' }) };
   const view = choiceParam('show', Object.keys(views));
   const ofGroup = { cluster: name, group: String(group) };
   const tools = (
