@@ -52,8 +52,13 @@ export function analysisDocument(analysis: Analysis, subject: string): Document 
           text('Types'),
         ],
         rows: largestPrefixes(analysis.prefixes).map(({ bytes, keys, keysWithoutTtl, prefix, types }) => [
-          ...[prefix, keys, bytes, share(bytes)],
-          ...[Math.round(bytes / keys), keysWithoutTtl / keys, Object.keys(types).join(', ')],
+          prefix,
+          keys,
+          bytes,
+          share(bytes),
+          Math.round(bytes / keys),
+          keysWithoutTtl / keys,
+          Object.keys(types).join(', '),
         ]),
       },
       {

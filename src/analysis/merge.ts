@@ -2,7 +2,7 @@
  * Adds the analyses of several files, such as those of the groups of a cluster.
  *
  * All sums stay exact, except in the prefix tree: what one file has under `(other)` stays there, also if another file
- * lists that prefix. So a prefix is too small by at most the `(other)` beside it.
+ * lists that prefix. So a prefix is too small by at most the `(other)` beside and above it.
  */
 import { CacheError } from '../base';
 import { Ranking } from './counters';

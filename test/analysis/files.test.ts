@@ -27,9 +27,19 @@ test.each([10, 11] as const)('counts the elements of every encoding in version %
     const { topByElements, totals } = analyse(save(values.store.keyspace, version, compresses));
     expect(totals.keys).toBe(keys.length);
     expect(Object.fromEntries(topByElements.map(({ elements, key }) => [key, elements]))).toEqual({
-      ...{ 'packed hash': 12, hash: 40, 'packed hash that expires': 12, 'hash that expires': 40 },
-      ...{ 'packed list': 6, list: 40, integers: 12, 'packed set': 12, set: 40 },
-      ...{ 'packed sorted set': 12, 'sorted set': 40, 'short stream': 1, stream: 20 },
+      'packed hash': 12,
+      hash: 40,
+      'packed hash that expires': 12,
+      'hash that expires': 40,
+      'packed list': 6,
+      list: 40,
+      integers: 12,
+      'packed set': 12,
+      set: 40,
+      'packed sorted set': 12,
+      'sorted set': 40,
+      'short stream': 1,
+      stream: 20,
     });
   }
 });

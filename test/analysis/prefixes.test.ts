@@ -7,7 +7,7 @@ import { range } from '../storage/rdb/values';
 import { analyse, countsOf, fileOfKeys } from './analyse';
 
 /** Letters that do not look like an id. */
-const wordOf = (number: number): string => [...String(number)].map((digit) => 'ghijklmnop'[Number(digit)]).join('');
+const wordOf = (number: number): string => String(number).replace(/\d/g, (digit) => 'ghijklmnop'[Number(digit)]);
 const many = (count: number, keyOf: (i: number) => string): string[] => range(count).map(keyOf);
 
 test('folds ids, escapes binary keys and cuts long segments', () => {
@@ -67,8 +67,12 @@ test('a comparison calls a prefix new or gone only if (other) cannot have it', (
   const newer = analyse(fileOfKeys(['same', 'new', 'new', 'grows:1', 'grows:2', 's:a', ...many(700, () => 's:b')]));
   const comparison = compare(newer, older);
   expect(Object.fromEntries(comparison.prefixes.map((p) => [p.prefix, `${p.change} ${p.growth.keys}`]))).toEqual({
-    ...{ new: 'new 2', gone: 'gone -1', 'grows:': 'changed 1', 'grows:*': 'changed 1' },
-    ...{ 's:': 'changed 101', 's:b': 'unlisted 100' },
+    new: 'new 2',
+    gone: 'gone -1',
+    'grows:': 'changed 1',
+    'grows:*': 'changed 1',
+    's:': 'changed 101',
+    's:b': 'unlisted 100',
   });
   expect(comparison.growth.keys).toBe(103);
   expect(comparisonDocument(comparison, 'shop').sections[0].rows).toHaveLength(6);
