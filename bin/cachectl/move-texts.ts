@@ -1,36 +1,13 @@
 /**
  * Plans and the progress of moves as text for people.
  */
+import type { MoveListReply, RebalancePlanReply } from '../../src/config';
 import { parseSlots } from '../../src/slots';
 import { textOf } from './present';
 
-type Numbers<Name extends string> = Readonly<Record<Name, number>>;
-type Texts<Name extends string> = Readonly<Record<Name, string>>;
-
-/** The reply to MOVE LIST. */
-export type MoveList = Numbers<
-  'done' | 'failed' | 'cancelled' | 'percent' | 'keys' | 'bytes' | 'bytes-total' | 'keys-per-second'
-> &
-  Readonly<{
-    state: string;
-    'eta-ms': number | null;
-    moves: readonly (Numbers<'id' | 'from' | 'to' | 'percent' | 'lag-bytes' | 'hold-ms'> &
-      Texts<'slots' | 'state' | 'why'>)[];
-    leftovers: readonly (Numbers<'group' | 'keys'> & Texts<'slots' | 'why'>)[];
-  }>;
-
-/** The reply to REBALANCE PLAN. */
-export type Plan = Texts<'basis' | 'plan'> &
-  Readonly<{
-    groups: readonly Numbers<
-      'id' | 'weight' | 'slots' | 'slots-after' | 'bytes' | 'bytes-after' | 'load' | 'load-after'
-    >[];
-    moves: readonly (Numbers<'from' | 'to' | 'bytes'> & Texts<'slots'>)[];
-  }>;
-
 const UNITS = ['B', 'KB', 'MB', 'GB', 'TB'];
 
-export function planText({ groups, moves }: Plan): string {
+export function planText({ groups, moves }: RebalancePlanReply): string {
   const change = (before: string, after: string): string => (before === after ? before : `${before} -> ${after}`);
   const table = groups.map((group) => ({
     group: group.id,
@@ -46,7 +23,7 @@ export function planText({ groups, moves }: Plan): string {
   return `${textOf(table)}\n${summary}`;
 }
 
-export function movesText(list: MoveList): string {
+export function movesText(list: MoveListReply): string {
   const moves = list.moves.map((move) => ({
     move: move.id,
     slots: move.slots,
@@ -61,7 +38,7 @@ export function movesText(list: MoveList): string {
 }
 
 /** One line, with the reason if nothing advances. */
-export function progressLine(list: MoveList): string {
+export function progressLine(list: MoveListReply): string {
   const { leftovers, moves } = list;
   const first = moves.find(({ state }) => state !== 'queued') ?? moves.at(0);
   if (first === undefined) return [summaryOf(list), ...leftovers.map(removalText)].join('; ');
@@ -73,7 +50,7 @@ export function countText(count: number): string {
   return count.toLocaleString('en-US');
 }
 
-function summaryOf(list: MoveList): string {
+function summaryOf(list: MoveListReply): string {
   const { cancelled, done, failed, moves, percent } = list;
   const total = done + failed + cancelled + moves.length;
   const etaMs = list['eta-ms'];
@@ -94,7 +71,7 @@ function summaryOf(list: MoveList): string {
     .join(', ');
 }
 
-function removalText({ group, keys, slots, why }: MoveList['leftovers'][number]): string {
+function removalText({ group, keys, slots, why }: MoveListReply['leftovers'][number]): string {
   const what = keys < 0 ? 'the keys' : `${countText(keys)} keys`;
   return `group ${group} removes ${what} of ${parseSlots(slots).length} slots${why === '' ? '' : ` (${why})`}`;
 }

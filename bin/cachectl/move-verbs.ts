@@ -2,10 +2,11 @@
  * The verbs that move slots. Each queues its moves, and then shows their progress until they have ended. Interrupting
  * cachectl does not stop them.
  */
+import type { MoveListReply, RebalancePlanReply } from '../../src/config';
 import { pause } from './caller';
 import { progressOf, type Dialogue } from './dialogue';
 import { EXIT, Failure } from './failure';
-import { movesText, planText, progressLine, type MoveList, type Plan } from './move-texts';
+import { movesText, planText, progressLine } from './move-texts';
 import { flag, named, type Verb, type VerbOptions } from './verb';
 
 const POLL_MS = 100;
@@ -111,8 +112,8 @@ function routeOf({ clear, via }: VerbOptions): string[] {
   return [...named('VIA', via), ...flag('CLEAR', clear)];
 }
 
-async function listMoves(dialogue: Dialogue): Promise<MoveList> {
-  return (await dialogue.ask(['MOVE', 'LIST'], 'always')) as MoveList;
+async function listMoves(dialogue: Dialogue): Promise<MoveListReply> {
+  return (await dialogue.ask(['MOVE', 'LIST'], 'always')) as MoveListReply;
 }
 
 async function queueMoves(dialogue: Dialogue, words: readonly string[], { wait }: VerbOptions): Promise<void> {
@@ -122,7 +123,7 @@ async function queueMoves(dialogue: Dialogue, words: readonly string[], { wait }
 }
 
 async function rebalance(dialogue: Dialogue, words: readonly string[], options: VerbOptions): Promise<void> {
-  const plan = (await dialogue.ask(words, 'always')) as Plan;
+  const plan = (await dialogue.ask(words, 'always')) as RebalancePlanReply;
   if (options.dryRun === true || plan.moves.length === 0) return dialogue.show(plan, planText(plan));
   dialogue.say(planText(plan));
   const isConfirmed = options.yes === true || (await dialogue.confirm('Move them?'));

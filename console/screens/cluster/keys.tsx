@@ -13,12 +13,12 @@ import { Table } from '../../parts/table';
 import { AnalysisTable } from '../analyses';
 import type { TabProps } from './tab';
 
-const HOT_KEYS_MS = 3000;
+const HOT_KEYS_MS = 2000;
 
 export function Keys({ name }: TabProps) {
   return (
     <>
-      <Block title="Hot keys" note="estimated from a sample of the last second">
+      <Block title="Hot keys" note="estimated from samples; better after 30 s on this tab">
         <Loaded of={useResource<HotKeys>(path`/clusters/${name}/hot-keys`, HOT_KEYS_MS)}>
           {({ keys, missing }) => (
             <>
@@ -28,7 +28,7 @@ export function Keys({ name }: TabProps) {
                 rows={keys}
                 keyOf={({ database, key }) => `${database} ${key}`}
                 shownAtFirst={10}
-                empty="No key is hot: the proxies get few requests, or none."
+                empty="No key stands out so far."
                 columns={[
                   { title: 'Key', unit: 'code', value: ({ key }) => key },
                   {

@@ -7,11 +7,10 @@
 import { createHash } from 'node:crypto';
 import { timeText } from '../../documents';
 import type { Platform } from '../platform';
-import { within } from '../waiting';
+import { postJson } from '../post-json';
 import { ALERTS, isFiring, type AlertRecord } from './records';
 import { keyOf } from './series';
 
-const POST_MS_MAX = 5000;
 /** Alertmanager ends an alert that is not sent again in this time. It is longer than a restart of the admin. */
 const VALID_MS = 5 * 60_000;
 const REMIND_EVERY_MS = 4 * 3_600_000;
@@ -63,33 +62,12 @@ export class Delivery {
   /** Resolves with whether it has succeeded. @param body null if nothing is due */
   private async post(receiver: string, url: string, body: object | null): Promise<boolean> {
     const { world } = this.platform;
-    const failure = body === null ? null : await postJson(this.platform, url, body);
+    const failure = body === null ? null : await postJson(this.platform.world.timers, url, body);
     // The URL is not logged: it often contains a secret.
     if (failure !== null && this.isFailing.get(receiver) !== true)
       world.log('warning', `Alerts cannot be delivered to the ${receiver}: ${failure}`);
     this.isFailing.set(receiver, failure !== null);
     return failure === null;
-  }
-}
-
-/** Resolves with the reason of a failure, or with null. */
-async function postJson({ world }: Pick<Platform, 'world'>, url: string, body: object): Promise<string | null> {
-  const ending = new AbortController();
-  try {
-    const request = fetch(url, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(body),
-      redirect: 'manual',
-      signal: ending.signal,
-    });
-    const { ok, status } = await within(world.timers, POST_MS_MAX, 'it', request);
-    return ok ? null : `status ${status}`;
-  } catch (error) {
-    const { cause, message } = error as Error;
-    return cause instanceof Error && cause.message !== '' ? cause.message : message;
-  } finally {
-    ending.abort();
   }
 }
 

@@ -5,8 +5,9 @@
  * only one report of each kind is made. The webhook is tried each minute until it accepts, so it may get a report twice.
  */
 import type { Platform } from '../platform';
+import { postJson } from '../post-json';
 import { Table } from '../store';
-import { pause, within } from '../waiting';
+import { pause } from '../waiting';
 import type { Archive } from './archive';
 import { REPORTS, type Report } from './records';
 import { DAY_MS } from './statistics';
@@ -26,7 +27,6 @@ const SCHEDULES = [
 /** Monday, 5 January 1970, 02:00 UTC. */
 const FIRST_DUE_MS = 4 * DAY_MS + 2 * 3_600_000;
 const CHECK_EVERY_MS = 60_000;
-const POST_MS_MAX = 10_000;
 
 export class Schedule {
   /** The last failure of each schedule, so that the log does not repeat it each minute. */
@@ -84,21 +84,8 @@ export class Schedule {
     const { settings, stopping, store, world } = this.platform;
     const mark = store.get(MARKS, name)!;
     if (settings['report-webhook'] === '' || store.get(REPORTS, mark.unposted) === undefined) return;
-    const ending = new AbortController();
-    const request = fetch(settings['report-webhook'], {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(this.archive.read(mark.unposted)),
-      redirect: 'manual',
-      signal: ending.signal,
-    }).catch(({ cause }: Error) => {
-      // The URL is not logged: it often contains a secret.
-      throw new Error(`the webhook cannot be reached (${(cause as { code?: string } | undefined)?.code ?? 'no code'})`);
-    });
-    const { ok, status } = await within(world.timers, POST_MS_MAX, 'the webhook', request).finally(() =>
-      ending.abort(),
-    );
-    if (!ok) throw new Error(`the webhook answers with status ${status}`);
+    const failure = await postJson(world.timers, settings['report-webhook'], this.archive.read(mark.unposted));
+    if (failure !== null) throw new Error(`the webhook has not accepted it: ${failure}`);
     if (!stopping.aborted) store.commit(MARKS.put(name, { ...mark, unposted: '' }));
   }
 }

@@ -11,7 +11,9 @@ import type { Nodes } from './nodes';
 import { shownText } from './shown-text';
 
 const KEYS_MAX = 50;
-const AVERAGED_MS = 10_000;
+const AVERAGED_MS = 30_000;
+/** One sample stands for dozens of requests, so any key would look hot under a light load. */
+const SAMPLES_MIN = 3;
 /** A proxy cuts longer keys, so their slots are unknown. */
 const KEY_BYTES_MAX = 512;
 
@@ -23,7 +25,8 @@ const ROWS = v.pipe(
       requests: v.number(),
       bytes: v.number(),
       writes: v.number(),
-      // Older releases lack these two.
+      // Older releases lack these three.
+      samples: v.optional(v.number()),
       cached: v.optional(v.number()),
       'all-requests': v.optional(v.number()),
     }),
@@ -58,18 +61,22 @@ export function mergeHotKeys(rounds: readonly (readonly HotRows[])[], view: Clus
     for (const rows of replies) {
       const listed = rows.reduce((sum, { requests }) => sum + requests, 0);
       allRequests += Math.max(listed, rows.at(0)?.['all-requests'] ?? 0);
-      for (const { bytes, cached, database, key, requests, writes } of rows) {
+      for (const { bytes, cached, database, key, requests, samples = SAMPLES_MIN, writes } of rows) {
         const name = `${database} ${key}`;
         const sum = sums.get(name) ?? { key, database, requests: 0, bytes: 0, writes: 0 };
         sums.set(name, sum);
         sum.requests += requests;
         sum.bytes += bytes;
+        sum.samples = (sum.samples ?? 0) + samples;
         sum.writes += writes;
         if (cached === 1 && i === rounds.length - 1) sum.cached = 1;
       }
     }
   }
-  const top = [...sums.values()].sort((a, b) => b.requests - a.requests).slice(0, KEYS_MAX);
+  const top = [...sums.values()]
+    .filter(({ samples = 0 }) => samples >= SAMPLES_MIN)
+    .sort((a, b) => b.requests - a.requests)
+    .slice(0, KEYS_MAX);
   const mean = (sum: number): number => Math.round(sum / rounds.length);
   return top.map(({ bytes, cached, database, key, requests, writes }) => {
     const isCut = key.length >= KEY_BYTES_MAX;

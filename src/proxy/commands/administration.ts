@@ -56,12 +56,13 @@ export const administrationCommands: LocalCommands = {
       node.workers.askAll('hotKeys', { measure, count }, (lists) => {
         const cached = new Set(totals.flatMap((each) => each.cached));
         const allRequests = totals.reduce((sum, { requests }) => sum + requests, 0);
-        const top = topOf(lists.flat(), measure, count).map(({ key, database, requests, bytes, writes }) => ({
+        const top = topOf(lists.flat(), measure, count).map(({ key, database, requests, bytes, writes, samples }) => ({
           key,
           database,
           requests,
           bytes,
           writes,
+          samples,
           cached: Number(cached.has(`${database} ${key}`)),
           'all-requests': allRequests,
         }));

@@ -42,6 +42,12 @@ describe('hot keys', () => {
     ]);
   });
 
+  test('are left out until they were sampled three times', () => {
+    const round = (other: string) => [[row('a', 64, { samples: 1 }), row(other, 64, { samples: 1 })]];
+    expect(mergeHotKeys([round('b'), round('c')], view)).toEqual([]);
+    expect(mergeHotKeys([round('b'), round('c'), round('d')], view)).toMatchObject([{ key: 'a', share: 0.5 }]);
+  });
+
   test('have no slot if they are cut, or without a view', () => {
     expect(mergeHotKeys([[[row('k'.repeat(512), 1)]]], view)).toMatchObject([{ slot: null, group: null }]);
     expect(mergeHotKeys([[[row('a', 1)]]], null)).toMatchObject([{ key: 'a', slot: null, group: null }]);

@@ -1,21 +1,13 @@
 /**
  * The steps that assign and move slots. The config servers do the moving, and go on with it while the admin is down.
  */
+import type { MoveListReply } from '../../../config';
 import { parseSlots, slotsText } from '../../../slots';
 import type { SlotTransfer } from '../../plans/plan';
 import { Problem } from '../../problem';
 import type { StepContext, StepHandlers } from './context';
 
 /** The reply to MOVE LIST. */
-interface MoveList {
-  readonly state: string;
-  readonly percent: number;
-  readonly 'keys-per-second': number;
-  readonly 'eta-ms': number | null;
-  readonly moves: readonly { readonly why: string }[];
-  readonly leftovers: readonly { readonly why: string }[];
-}
-
 export const SLOT_STEPS: StepHandlers<'spread' | 'move-slots'> = {
   spread: {
     async run({ groups, rules }, context) {
@@ -28,7 +20,7 @@ export const SLOT_STEPS: StepHandlers<'spread' | 'move-slots'> = {
     reversibility: 'costly',
     run: ({ transfers }, context) => transfer(transfers, context),
     async undo({ transfers }, context) {
-      if ((await context.control.read<MoveList>('MOVE', 'LIST')).moves.length > 0)
+      if ((await context.control.read<MoveListReply>('MOVE', 'LIST')).moves.length > 0)
         await context.change('MOVE', 'CANCEL', 'ALL');
       await transfer(
         transfers.map(({ from, slots, to }) => ({ slots, from: to, to: from })),
@@ -58,7 +50,7 @@ async function transfer(transfers: readonly SlotTransfer[], context: StepContext
 /** Without a limit: a move that waits says why, and an operator can cancel the task. */
 function untilIdle(context: StepContext): Promise<void> {
   return context.until(async () => {
-    const list = await context.control.read<MoveList>('MOVE', 'LIST');
+    const list = await context.control.read<MoveListReply>('MOVE', 'LIST');
     const { 'eta-ms': etaMs, leftovers, moves, percent, state } = list;
     if (moves.length + leftovers.length === 0) return null;
     const why = [...moves, ...leftovers].find((each) => each.why !== '')?.why;
