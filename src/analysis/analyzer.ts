@@ -19,7 +19,6 @@ const DEFAULT_OPTIONS: AnalysisOptions = { depth: 4, delimiters: ':/.', top: 100
 export const DEPTH_MAX = 8;
 export const TOP_MAX = 1000;
 const PREFIX_BYTES_MAX = 256;
-const KEY_BYTES_SHOWN = 200;
 
 /** What the analyzer cannot always learn from the file. */
 export interface Origin {
@@ -165,9 +164,8 @@ export class Analyzer {
 }
 
 function largeKeyOf({ bytes, database, elements, encoding, form, key }: Entry, slot: number, ttlMs: number): LargeKey {
-  const shown = keyText(key.buffer.subarray(key.start, Math.min(key.end, key.start + KEY_BYTES_SHOWN)));
   return {
-    key: key.length > KEY_BYTES_SHOWN ? `${shown}…` : shown,
+    key: keyText(key.buffer.subarray(key.start, key.end)),
     database,
     slot,
     type: TYPE_NAMES[form.type],

@@ -4,6 +4,7 @@
 export { analysisOptions, Analyzer, DEPTH_MAX, TOP_MAX, type Origin } from './analyzer';
 export { compare } from './compare';
 export { analysisDocument, comparisonDocument } from './documents';
+export { keyText } from './key-text';
 export { merge } from './merge';
 export type {
   Amount,

@@ -2,7 +2,7 @@
  * A cluster in this process whose groups a test chooses, with two proxies and cachectl.
  */
 import { expect } from 'vitest';
-import type { MoveList } from '../../bin/cachectl/move-texts';
+import type { MoveListReply } from '../../src/config';
 import { slotOf } from '../../src/slots';
 import { addressOf, startControl } from '../mirror/stage';
 import { startPeers, type Settings } from '../proxy/over-tcp';
@@ -25,7 +25,7 @@ export async function startMoveStage(proxy: Settings = {}) {
   }
 
   const ours = (count = 1, settings: Settings = {}) => startPeers(count, { ...follows, ...settings });
-  const list = async (): Promise<MoveList> => JSON.parse((await ctl('moves --json')).slice(2));
+  const list = async (): Promise<MoveListReply> => JSON.parse((await ctl('moves --json')).slice(2));
   const waitsBecause = (reason: RegExp) =>
     expect.poll(async () => (await list()).moves[0]?.why, PATIENCE).toMatch(reason);
   const ownerOf = (key: string) => config.plane.state.view.ownerOf(slotOf(key))!.id;

@@ -11,13 +11,19 @@ const ROWS_SHOWN = 20;
 /** The admin gives the same answer for about a second. */
 const SECOND_SAMPLE_MS = 1100;
 
+const HOT_KEY_ROUNDS = 4;
+
 export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
   {
     name: 'clusters hot-keys',
     syntax: '<cluster>',
     description: 'the keys with the most requests, estimated from a sample',
     async run(dialogue, [name]) {
-      const answer = await dialogue.request<HotKeys>(route`GET /clusters/${name}/hot-keys`);
+      const ask = (): Promise<HotKeys> => dialogue.request(route`GET /clusters/${name}/hot-keys`);
+      let answer = await ask();
+      // Under a light load the admin needs several samples, and takes one for each request.
+      for (let round = 1; answer.keys.length === 0 && round < HOT_KEY_ROUNDS; round++)
+        answer = await pause(1000).then(ask);
       const rows = answer.keys.map((each) => ({
         'requests/s': each.requests,
         share: percentText(each.share),

@@ -7,9 +7,9 @@
 import { join } from 'node:path';
 import type { Analysis } from '../../analysis';
 import { readWhole } from '../../base';
-import { replaceFile } from '../backups/fetch-rdb';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
+import { replaceFile } from '../replace-file';
 import type { Reading } from './reading';
 import { ANALYSES, type AnalysisRecord } from './records';
 

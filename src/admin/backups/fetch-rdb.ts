@@ -3,13 +3,12 @@
  *
  * The file gets its name only when it is complete and on disk.
  */
-import { createHash } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
-import { dirname } from 'node:path';
-import { CacheError, type Files, type World, type WritableFile } from '../../base';
+import { CacheError, type World } from '../../base';
 import { addressText } from '../../net';
 import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../replication';
 import { encodeCommand } from '../../resp';
+import { replaceFile, type Saved } from '../replace-file';
 import { within } from '../waiting';
 
 /** A node that prepares its snapshot sends an empty line each second. */
@@ -22,42 +21,8 @@ export interface Source {
   readonly password: string;
 }
 
-type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
-type Saved = { bytes: number; sha256: string };
-
 export function fetchRdb(world: World, source: Source, path: string, signal: AbortSignal): Promise<Saved> {
   return replaceFile(world.files, path, snapshotOf(world, source, signal), signal);
-}
-
-/** If it rejects, it has written nothing at `path`. */
-export async function replaceFile(files: Files, path: string, pieces: Pieces, signal: AbortSignal): Promise<Saved> {
-  // The name is fixed, so that the next attempt replaces what a crash has left.
-  const temporary = `${path}.part`;
-  signal.throwIfAborted();
-  try {
-    const result = await save(pieces, files.create(temporary));
-    await later((done) => files.renameLater(temporary, path, done));
-    await later((done) => files.syncDirectoryLater(dirname(path), done));
-    return result;
-  } catch (error) {
-    await new Promise((done) => files.removeLater(temporary, done));
-    signal.throwIfAborted();
-    throw error;
-  }
-}
-
-async function save(pieces: Pieces, file: WritableFile): Promise<Saved> {
-  const hash = createHash('sha256');
-  try {
-    for await (const piece of pieces) {
-      hash.update(piece);
-      await later((done) => file.writeLater(piece, done));
-    }
-    await later((done) => file.syncLater(done));
-    return { bytes: file.size, sha256: hash.digest('hex') };
-  } finally {
-    file.close();
-  }
 }
 
 /** The bytes of an RDB. The node sends them only as fast as they are taken. */
@@ -122,8 +87,4 @@ class Dialogue {
       throw new CacheError('CLOSED', `${name} closed the connection before the end of the snapshot`);
     return next.value;
   }
-}
-
-function later(start: (done: (error: Error | null) => void) => void): Promise<void> {
-  return new Promise((resolve, reject) => start((error) => (error === null ? resolve() : reject(error))));
 }

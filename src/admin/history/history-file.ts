@@ -5,10 +5,10 @@
  * of a track and the totals of its metrics, and after the line their cells. Numbers are little-endian.
  * Compression and writing run on other threads, one track at a time.
  */
-import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzipSync, gzip } from 'node:zlib';
 import { readWhole, type Files } from '../../base';
+import { replaceFile } from '../replace-file';
 import type { Metric } from './metrics';
 import { Track, type TrackHead } from './track';
 
@@ -25,35 +25,27 @@ export interface Saved {
 }
 
 /** Replaces the file atomically. Tracks may change meanwhile; each is saved as it is at one moment. */
-export async function saveHistory(files: Files, path: string, { tracks, ...times }: Saved): Promise<void> {
-  const temporary = `${path}.tmp`;
-  const file = files.create(temporary);
-  const append = async (json: object, cells: readonly Uint32Array[]): Promise<void> => {
-    const parts = [Buffer.from(`${JSON.stringify(json)}\n`), ...cells.map(({ buffer }) => new Uint8Array(buffer))];
-    const packed = await promisify(gzip)(Buffer.concat(parts), { level: 1, chunkSize: CHUNK_BYTES });
-    const frame = Buffer.concat([Buffer.alloc(LENGTH_BYTES), packed]);
-    frame.writeUInt32LE(packed.length);
-    await later((done) => file.writeLater(frame, done));
-  };
-  try {
-    await append({ format: FORMAT, ...times, count: tracks.length }, []);
-    for (const { columns, head } of tracks) {
-      const totals = Array.from(columns, ([metric, column]) => [metric, column.totals]);
-      await append(
-        { head, totals },
-        Array.from(columns.values(), ({ cells }) => cells),
-      );
-    }
-    await later((done) => file.syncLater(done));
-  } catch (error) {
-    // On a full disk, the state needs the room more.
-    files.remove(temporary);
-    throw error;
-  } finally {
-    file.close();
+export async function saveHistory(files: Files, path: string, saved: Saved): Promise<void> {
+  await replaceFile(files, path, framesOf(saved));
+}
+
+async function* framesOf({ tracks, ...times }: Saved): AsyncIterable<Uint8Array> {
+  yield frameOf({ format: FORMAT, ...times, count: tracks.length }, []);
+  for (const { columns, head } of tracks) {
+    const totals = Array.from(columns, ([metric, column]) => [metric, column.totals]);
+    yield frameOf(
+      { head, totals },
+      Array.from(columns.values(), ({ cells }) => cells),
+    );
   }
-  await later((done) => files.renameLater(temporary, path, done));
-  await later((done) => files.syncDirectoryLater(dirname(path), done));
+}
+
+async function frameOf(json: object, cells: readonly Uint32Array[]): Promise<Buffer> {
+  const parts = [Buffer.from(`${JSON.stringify(json)}\n`), ...cells.map(({ buffer }) => new Uint8Array(buffer))];
+  const packed = await promisify(gzip)(Buffer.concat(parts), { level: 1, chunkSize: CHUNK_BYTES });
+  const frame = Buffer.concat([Buffer.alloc(LENGTH_BYTES), packed]);
+  frame.writeUInt32LE(packed.length);
+  return frame;
 }
 
 /** Null if there is no file. Throws if it is damaged, or of another format. */
@@ -87,8 +79,4 @@ function trackOf(json: unknown, bytes: Buffer): Track {
     track.columns.set(metric, { cells: new Uint32Array(buffer), totals });
   }
   return track;
-}
-
-function later(begin: (done: (error: Error | null) => void) => void): Promise<void> {
-  return promisify(begin)();
 }

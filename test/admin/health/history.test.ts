@@ -124,7 +124,7 @@ test('a damaged file is reported, and the history starts empty', async () => {
 test('a failure to save is reported, and keeps the earlier file', async () => {
   addKeys(1);
   await fleet.history.save();
-  mkdirSync(join(fleet.directory, 'history.bin.tmp'));
+  mkdirSync(join(fleet.directory, 'history.bin.part'));
   await fleet.history.save();
   fleet.start();
   expect(fleet.log).toEqual([expect.stringContaining('The history cannot be saved')]);

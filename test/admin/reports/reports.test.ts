@@ -132,7 +132,7 @@ test('the webhook gets scheduled reports, and is tried until it accepts', async 
   bed.restart();
   for (const hour of [4, 5]) await bed.at(hour * HOUR_MS);
   expect(received).toEqual(Array<string>(3).fill(bed.store.all(REPORTS)[1].id));
-  expect(bed.log).toEqual(['The daily report has failed: the webhook answers with status 500']);
+  expect(bed.log).toEqual(['The daily report has failed: the webhook has not accepted it: status 500']);
 });
 
 test('an account that is limited to a business makes and sees only reports within it', async () => {
