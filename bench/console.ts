@@ -75,11 +75,8 @@ export async function benchConsole(options: Options): Promise<Report> {
     browser = await chromium.launch({ executablePath: executablePath.trim(), args: BROWSER_ARGS });
     await untilMeasured(() => get('/health'));
 
-    const blank = await browser.newPage();
-    const closed = await watch(browser, admin, closedSeconds);
-    await blank.context().close();
     const paintsMs: number[] = [];
-    let page = blank;
+    let page = await browser.newPage();
     while (paintsMs.length < paints) {
       await page.context().close();
       page = await openOverview(browser, url, model.token);
@@ -91,6 +88,8 @@ export async function benchConsole(options: Options): Promise<Report> {
     const files = new Set([`${url}/`, ...(await page.evaluate<string[]>(LIST_FILES))]);
     let gzipBytes = 0;
     for (const file of files) gzipBytes += gzipSync(await (await fetch(file)).arrayBuffer()).length;
+    await page.goto('about:blank');
+    const closed = await watch(browser, admin, closedSeconds);
 
     await untilMeasured(() => get('/health'));
     const firing = (await get<AlertView[]>('/alerts')).filter(({ state }) => state === 'firing');

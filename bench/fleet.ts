@@ -25,7 +25,7 @@ const FIRST_EPHEMERAL_PORT = 32_768;
 const NAMES = ['cart', 'feed', 'geo', 'login', 'orders', 'prices', 'quota', 'search', 'sessions', 'stock'].flatMap(
   (name) => Array.from({ length: 10 }, (_, i) => `${name}-${i + 1}`),
 );
-const DOWN = new Set(['cart-3-proxy-1', 'orders-2-server-2', 'search-7-config-1', 'search-7-config-2']);
+const DOWN = new Set(['cart-3-proxy-1', 'orders-2-server-2', 'search-7-config-1']);
 const FULL = new Set(['feed-4', 'sessions-1']);
 const DOWN_TEXT = 'slotcache_node_up 0\nslotcache_node_restarts_total 5\n';
 const HOUR_MS = 3_600_000;
@@ -68,7 +68,9 @@ export class Fleet {
     const [[original], [plan], [task]] = [store.all(CLUSTERS), store.all(PLANS), store.all(TASKS)];
     store.commit(
       ...store.all(HOSTS).map(({ name }) => HOSTS.delete(name)),
-      ...[CLUSTERS.delete(MODEL_NAME), PLANS.delete(plan.id), TASKS.delete(task.id)],
+      CLUSTERS.delete(MODEL_NAME),
+      PLANS.delete(plan.id),
+      TASKS.delete(task.id),
       ...this.hosts.map((host) => HOSTS.put(host.name, host)),
       ...NAMES.flatMap((name, i) => {
         const id = hashOf(name).slice(0, plan.id.length);
@@ -181,9 +183,18 @@ function momentOf(cluster: number, agoMs = 0): Moment {
 
 function reportOf({ address, port }: HostRecord, nodes: readonly Node[], { fill }: Moment): HostReport {
   return {
-    ...{ address, port, version: VERSION, releases: [], hasHaproxy: false, isSimulated: true },
-    ...{ memoryBytes: HOST_BYTES, usedBytes: Math.round(fill * HOST_BYTES), firstEphemeralPort: FIRST_EPHEMERAL_PORT },
-    ...{ cores: 16, cpuBusy: 0.1 + 0.1 * Math.random(), networkBusy: 0 },
+    address,
+    port,
+    version: VERSION,
+    releases: [],
+    hasHaproxy: false,
+    isSimulated: true,
+    memoryBytes: HOST_BYTES,
+    usedBytes: Math.round(fill * HOST_BYTES),
+    firstEphemeralPort: FIRST_EPHEMERAL_PORT,
+    cores: 16,
+    cpuBusy: 0.1 + 0.1 * Math.random(),
+    networkBusy: 0,
     nodes: nodes.map(({ id }, i) =>
       DOWN.has(id)
         ? { id, state: 'crashloop', pid: 0, restarts: 5, residentBytes: 0 }
