@@ -3,6 +3,7 @@
  * under that host, and the other alerts of a cluster under that cluster.
  */
 import type { AlertView, ClusterHealth, HostDescription, TaskDescription } from '../../src/admin';
+import { countText } from '../../src/documents';
 import { path } from './paths';
 import { distinct, sentence, taskTitle } from './words';
 
@@ -73,19 +74,26 @@ function hostConcern({ name, nodes, state }: HostDescription, alerts: readonly A
   };
 }
 
-function clusterConcern(
-  { band, lost, name, riskySinceMs, score }: ClusterHealth,
-  alerts: readonly AlertView[],
-): Concern | null {
-  const isRisky = band === 'critical' || band === 'risk' || riskySinceMs > 0;
-  if (!isRisky && alerts.length === 0) return null;
-  const causes = isRisky ? lost.slice(0, 1).flatMap(({ advice, detail }) => [detail, advice]) : [];
-  const [first, ...rest] = [...causes, ...alerts.map(({ summary }) => summary)];
-  const title = first === undefined ? `the score is ${score ?? 'not known'}` : first;
+function clusterConcern(cluster: ClusterHealth, alerts: readonly AlertView[]): Concern | null {
+  const { band, lost, name, now, riskySinceMs } = cluster;
+  const isLow = band === 'critical' || band === 'risk';
+  if (!isLow && riskySinceMs === 0 && alerts.length === 0) return null;
+  const causes = isLow ? lost.slice(0, 1).flatMap(({ advice, detail }) => [detail, advice]) : [];
+  const [title = `${name} was at risk, and is recovering`, ...rest] = [
+    ...causes,
+    ...alerts.map(({ summary }) => summary),
+  ];
+  // Whether clients are served decides how urgent it is.
+  const service =
+    now.requests === undefined
+      ? []
+      : [
+          `Its proxies get ${countText(now.requests)} requests a second, and ${now.errors ? countText(now.errors) : 'none'} fail`,
+        ];
   return {
     severity: band === 'critical' || alerts.some(isCritical) ? 'critical' : 'warning',
     title: title.includes(name) ? title : `${name}: ${title}`,
-    details: rest.map(sentence),
+    details: [...service, ...rest].map(sentence),
     sinceMs: earliest([riskySinceMs, ...alerts.map(({ firedAtMs }) => firedAtMs)]),
     link: [`Open ${name}`, path`#/clusters/${name}`],
   };

@@ -17,7 +17,7 @@ export const useClusters = () => useResource<ClusterSummary[]>('/clusters');
 export const useHosts = () => useResource<HostDescription[]>('/hosts');
 export const useHealth = () => useResource<HealthOverview>('/health', SELDOM_MS);
 export const useAlerts = () => useResource<AlertView[]>('/alerts', SELDOM_MS);
-export const useTasks = () => useResource<TaskDescription[]>('/tasks?count=200', SELDOM_MS);
+export const useTasks = () => useResource<TaskDescription[]>('/tasks?count=200&steps=open', SELDOM_MS);
 
 export function useRole(role: Role): boolean {
   return useIdentity().data?.roles.includes(role) ?? false;

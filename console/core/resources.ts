@@ -49,7 +49,7 @@ class Entry {
       this.intervalsMs.splice(this.intervalsMs.indexOf(intervalMs), 1);
       if (this.intervalsMs.length > 0) return;
       clearTimeout(this.timer);
-      this.timer = window.setTimeout(() => entries.delete(this.path), KEEP_MS);
+      this.timer = window.setTimeout(() => entries.get(this.path) === this && entries.delete(this.path), KEEP_MS);
     };
   }
 
@@ -70,17 +70,25 @@ class Entry {
       [this.text, this.confirmedAtMs] = [answer.text, nowMs()];
     } catch (error) {
       const refusal = error instanceof Refusal ? error : new Refusal('internal', 'the answer is malformed');
-      const isGone = refusal.code === 'not-found' || refusal.code === 'forbidden';
+
       if (refusal.message !== before.refusal?.message)
-        this.state.value = { data: isGone ? undefined : before.data, refusal, staleSinceMs: this.confirmedAtMs };
+        this.state.value = {
+          data: isLasting(refusal) ? undefined : before.data,
+          refusal,
+          staleSinceMs: this.confirmedAtMs,
+        };
     }
     this.isLoading = false;
     if (this.intervalsMs.length === 0) return;
-    const delayMs = this.isOutdated
-      ? 0
-      : Math.min(...this.intervalsMs, this.state.peek().refusal ? RETRY_MS : Infinity);
+    const { refusal } = this.state.peek();
+    const retryMs = refusal === null || isLasting(refusal) ? Infinity : RETRY_MS;
+    const delayMs = this.isOutdated ? 0 : Math.min(...this.intervalsMs, retryMs);
     this.timer = window.setTimeout(() => this.refresh(), delayMs);
   }
+}
+
+function isLasting({ code }: Refusal): boolean {
+  return code === 'not-found' || code === 'forbidden';
 }
 
 const entries = new Map<string, Entry>();

@@ -3,17 +3,18 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ClusterHealth, HostDescription, Metric, TaskDescription } from '../../src/admin';
+import type { ClusterHealth, HealthOverview, HostDescription, Metric, TaskDescription } from '../../src/admin';
 import { bytesText, cellText } from '../../src/documents';
 import { addHost } from '../actions/hosts';
 import { concernsOf, type Concern } from '../core/attention';
 import { useAlerts, useClusters, useHealth, useHosts, useTasks } from '../core/fleet';
 import { HOUR_MS, useSeries, valuesOf } from '../core/series';
+import { nowMs } from '../core/time';
 import { capitalized, counted, distinct, sum } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
 import { Age, Block, Heading, HostLink, Prose } from '../parts/layout';
 import { Sparkline } from '../parts/meters';
-import { Empty, Loaded, Loading, Refused } from '../parts/states';
+import { Empty, Loaded, Loading, Notice, Refused } from '../parts/states';
 import { BAND_NAMES, State, Status } from '../parts/status';
 import { Zones } from '../parts/zones';
 import { ClusterTable } from './clusters';
@@ -22,6 +23,7 @@ import { TaskTable } from './tasks';
 
 const CONCERNS_AT_FIRST = 5;
 const DETAILS_MAX = 3;
+const OLD_AFTER_MS = 45_000;
 const HOSTS_OF_A_ZONE_MAX = 8;
 
 export function Overview() {
@@ -44,6 +46,7 @@ export function Overview() {
       )}
       {fleet !== undefined && fleet.hosts.length > 0 && (
         <>
+          {health.data && <OldFigures {...health.data} />}
           <Attention concerns={concernsOf(fleet)} />
           <div class="columns">
             <div class="blocks">
@@ -60,6 +63,16 @@ export function Overview() {
         </>
       )}
     </>
+  );
+}
+
+/** The admin answers, but its scrapes do not end. */
+function OldFigures({ atMs, intervalMs }: HealthOverview) {
+  if (atMs === 0 || nowMs() - atMs < OLD_AFTER_MS + intervalMs) return null;
+  return (
+    <Notice tone="warning" title="Old data">
+      Scores and figures are <Age sinceMs={atMs} /> old. The log of cache-admin may say why.
+    </Notice>
   );
 }
 

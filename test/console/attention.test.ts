@@ -13,7 +13,7 @@ const alert = (summary: string, labels: object, more = {}) => ({
   firedAtMs: 5,
   ...more,
 });
-const healthy = (name: string) => ({ name, band: 'healthy', score: 100, lost: [], riskySinceMs: 0 });
+const healthy = (name: string) => ({ name, band: 'healthy', score: 100, lost: [], riskySinceMs: 0, now: {} });
 const concerns = (fleet: object) =>
   concernsOf({ tasks: [], hosts: [], alerts: [], health: [healthy('orders')], ...fleet } as unknown as Fleet);
 
@@ -45,10 +45,21 @@ test('a lost host stands for its alerts, and comes before warnings', () => {
 
 test('a risky cluster names its largest loss and the advice', () => {
   const lost = [{ detail: 'group 2 has no replica', advice: 'Restart it.' }];
-  const health = [{ name: 'orders', band: 'risk', score: 60, lost, riskySinceMs: 9 }];
+  const health = [
+    { name: 'orders', band: 'risk', score: 60, lost, riskySinceMs: 9, now: { requests: 1200, errors: 0 } },
+  ];
   expect(concerns({ health })).toMatchObject([
-    { title: 'orders: group 2 has no replica', details: ['Restart it.'], sinceMs: 9 },
+    {
+      title: 'orders: group 2 has no replica',
+      details: ['Its proxies get 1,200 requests a second, and none fail.', 'Restart it.'],
+      sinceMs: 9,
+    },
   ]);
+});
+
+test('a cluster that has recovered is not blamed for a small loss', () => {
+  const health = [{ ...healthy('orders'), lost: [{ detail: 'slow', advice: 'Look.' }], riskySinceMs: 9 }];
+  expect(concerns({ health })).toMatchObject([{ title: 'orders was at risk, and is recovering', details: [] }]);
 });
 
 test('slots are written and counted as cachectl writes them', () => {

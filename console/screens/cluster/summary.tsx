@@ -103,18 +103,18 @@ export function ScoreView({ of }: { of: Score | undefined }) {
       <Table
         name="points lost"
         isPlain
-        shownAtFirst={4}
+        shownAtFirst={3}
         rows={lost}
         empty="No points are lost."
         columns={[
-          { title: 'Lost to', value: ({ title }) => title, show: ({ title }) => <b>{title}</b> },
-          { title: 'Points', unit: 'count', value: ({ points }) => points },
+          { title: 'Lost', unit: 'count', value: ({ points }) => points },
           {
             title: 'Where, and what to do',
             value: ({ detail }) => detail,
-            show: ({ advice, detail }) => (
+            show: ({ advice, detail, title }) => (
               <>
-                {sentence(detail)}
+                {' '}
+                <b>{title}:</b> {detail}.
                 <small>
                   <Prose of={advice} />
                 </small>

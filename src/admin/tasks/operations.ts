@@ -1,6 +1,7 @@
 /**
  * The operations that run plans, and show and steer tasks.
  */
+import * as v from 'valibot';
 import { COUNT, fields, NAME } from '../api/inputs';
 import { operation, type AnyOperation, type Call } from '../api/operation';
 import type { Plan } from '../plans/plan';
@@ -60,14 +61,15 @@ export function taskOperations(
     operation({
       route: 'GET /tasks',
       role: 'viewer',
-      input: fields({ count: COUNT }),
+      input: fields({ count: COUNT, steps: v.optional(v.picklist(['all', 'open'], 'must be all or open'), 'all') }),
       run: (call) =>
         store
           .all(PLANS)
           .filter((plan) => sees(call, plan))
           .slice(-call.input.count)
           .reverse()
-          .map(({ id }) => describe(id)),
+          .map(({ id }) => describe(id))
+          .map((task) => (call.input.steps === 'all' || task.endedAtMs === 0 ? task : { ...task, steps: [] })),
     }),
     operation({ route: 'GET /tasks/{id}', role: 'viewer', run: (call) => describe(idOf(call)) }),
     steering('cancel', 'cancelled'),
