@@ -112,8 +112,8 @@ export function Age({ sinceMs }: { sinceMs: number }) {
   return <time title={fullTime(sinceMs)}>{ageText(tickMs.value - sinceMs)}</time>;
 }
 
-export function ClusterLink({ name, tab = '' }: { name: string; tab?: string }) {
-  return <a href={path`#/clusters/${name}` + (tab && `/${tab}`)}>{name}</a>;
+export function ClusterLink({ name }: { name: string }) {
+  return <a href={path`#/clusters/${name}`}>{name}</a>;
 }
 
 export function HostLink({ name }: { name: string }) {

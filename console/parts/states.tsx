@@ -45,7 +45,11 @@ export function Loading() {
   );
 }
 
-export function Refused({ refusal: { code, hints = [], message } }: { refusal: Refusal }) {
+export function Refused({
+  refusal: { code = 'internal', hints = [], message },
+}: {
+  refusal: Error & Partial<Refusal>;
+}) {
   return (
     <div class="refused" role="alert">
       <Status tone="critical">{TITLES[code] ?? 'Refused'}</Status>

@@ -34,12 +34,14 @@ export function Alerts() {
   return (
     <>
       <Heading title="Alerts">
-        <SaveButton file="slotcache-rules.yml" path="/alert-rules">
-          Save rules for Prometheus
-        </SaveButton>
-        <SaveButton file="slotcache-dashboard.json" path="/dashboard">
-          Save dashboard for Grafana
-        </SaveButton>
+        <div class="buttons optional">
+          <SaveButton file="slotcache-rules.yml" path="/alert-rules">
+            Save rules for Prometheus
+          </SaveButton>
+          <SaveButton file="slotcache-dashboard.json" path="/dashboard">
+            Save dashboard for Grafana
+          </SaveButton>
+        </div>
       </Heading>
       <Block title="Now">
         <Loaded of={useAlerts()}>{(alerts) => <AlertTable alerts={alerts} />}</Loaded>

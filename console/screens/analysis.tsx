@@ -11,7 +11,7 @@ import { choiceParam, param } from '../core/router';
 import { sentence } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
 import { Comparing, DocumentAt, Exports } from '../parts/document';
-import { Block, Choices, ClusterLink, Heading, KeyFigures, Time } from '../parts/layout';
+import { Block, Choices, Heading, KeyFigures, Time } from '../parts/layout';
 import { Meter } from '../parts/meters';
 import { Empty, Loaded, Notice } from '../parts/states';
 import { State } from '../parts/status';
@@ -32,7 +32,7 @@ export function AnalysisScreen({ id }: { id: string }) {
     <span role="status">
       <State of={data.state} />{' '}
       <span class="muted">
-        began <Time atMs={data.createdAtMs} />
+        · <Time atMs={data.createdAtMs} />
       </span>
     </span>
   );
@@ -90,7 +90,7 @@ function Result({ cluster, result }: { cluster: string; result: Analysis }) {
           [countText(totals.keys), options.prefix ? `keys that begin with ${options.prefix}` : 'keys'],
           [bytesText(totals.bytes), 'of memory, estimated'],
           [percentText(totals.keysWithoutTtl / totals.keys), 'of the keys never expire'],
-          [<ClusterLink name={cluster} tab="slots?show=bytes" />, 'has the bytes of each slot on its map'],
+          [<a href={path`#/clusters/${cluster}/slots?show=bytes`}>Slot map</a>, 'with the bytes of each slot'],
         ]}
       />
       <PrefixTree root={prefixes} />
@@ -118,6 +118,7 @@ function PrefixTree({ root }: { root: PrefixNode }) {
   const [toggled, setToggled] = useState<readonly PrefixNode[]>([]);
   type Row = { node: PrefixNode; depth: number; isOpen: boolean };
   const rowsOf = (node: PrefixNode, depth: number): Row[] => {
+    if (node.children.length === 1) return rowsOf(node.children[0], depth);
     // What has a large part of the memory is open at first.
     const isOpen =
       node.bytes > root.bytes / 4 && node.children.length <= 8 ? !toggled.includes(node) : toggled.includes(node);
@@ -187,12 +188,16 @@ function LargeKeys({ result }: { result: Analysis }) {
 }
 
 function Histogram({ buckets, title }: { title: string; buckets: readonly Bucket[] }) {
+  // An empty bucket such as `under 512 B` stays, because it tells where the next one begins.
+  const used = buckets.flatMap(({ keys }, i) => (keys > 0 ? [i] : []));
   return (
     <Block title={title}>
       <Table
         name={title}
         isPlain
-        rows={buckets.filter(({ keys }) => keys > 0)}
+        rows={buckets
+          .slice(used[0], used.at(-1)! + 1)
+          .filter(({ keys, label }) => keys > 0 || label.startsWith('under'))}
         columns={[
           { title, value: ({ label }) => label },
           { title: 'Keys', unit: 'count', value: ({ keys }) => keys },

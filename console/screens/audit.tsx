@@ -31,7 +31,7 @@ export function Audit() {
               { title: 'Time', unit: 'time', value: ({ atMs }) => atMs },
               { title: 'By', value: ({ by }) => by },
               { title: 'From', value: ({ from }) => from, isOptional: true },
-              { title: 'Request', unit: 'code', value: ({ request }) => request },
+              { title: 'Request', value: ({ request }) => request },
               {
                 title: 'Input',
                 unit: 'code',

@@ -69,8 +69,10 @@ function Progress({ task }: { task: TaskDescription }) {
 export function Task({ id }: { id: string }) {
   const task = useResource<TaskDescription>(path`/tasks/${id}`, OFTEN_MS);
   const { data } = task;
-  const hasEnded = data?.steps.some(({ reversibility, state }) => reversibility === 'final' && state !== 'pending');
-  const canCancel = data !== undefined && isOpenTask(data) && !data.isBackwards && !hasEnded;
+  const hasFinalStepBegun = data?.steps.some(
+    ({ reversibility, state }) => reversibility === 'final' && state !== 'pending',
+  );
+  const canCancel = data !== undefined && isOpenTask(data) && !data.isBackwards && !hasFinalStepBegun;
   return (
     <>
       <Heading
@@ -131,7 +133,7 @@ function TaskDetails({ task }: { task: TaskDescription }) {
                   <>
                     {capitalized(text)}
                     {reversibility === 'final' && <span class="muted"> (cannot be undone)</span>}
-                    {state === 'running' && progress !== '' && <small>{progress}</small>}
+                    {state === 'running' && progress !== '' && !migration && <small>{progress}</small>}
                   </>
                 ),
               },

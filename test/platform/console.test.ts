@@ -189,6 +189,25 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.page.getByText('Moving slots').waitFor({ state: 'detached' });
   });
 
+  test('slots are selected and moved, and a reviewed rebalance moves them back', async () => {
+    await visitor.go('clusters/orders/slots?slots=0-9');
+    await visitor.press('Move slots');
+    await visitor.fill({ 'To group': '9' });
+    await visitor.press('Move slots');
+    await visitor.page.locator('dialog .refused').waitFor();
+    await visitor.fill({ 'To group': '2' });
+    await visitor.press('Move slots');
+    await visitor.page.getByRole('row', { name: /^2 351 / }).waitFor();
+    await testbed.cachectl('--cluster orders moves wait');
+    await visitor.press('Rebalance');
+    await visitor.press('Show plan');
+    await visitor.sees('351 →');
+    await visitor.inspect('rebalance');
+    await visitor.press(/^Move \d+ slots with/);
+    await visitor.page.getByRole('row', { name: /^2 34[12] / }).waitFor();
+    await testbed.cachectl('--cluster orders moves wait');
+  });
+
   test('a drill needs the name of the cluster, and has a report', async () => {
     await visitor.go('drills');
     await visitor.press('Run drill');
@@ -219,10 +238,14 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     const replica = (await testbed.cluster('orders')).nodes.find(({ role }) => role === 'replica')!;
     process.kill(replica.pid, 'SIGSTOP');
     try {
-      await visitor.page.locator('.attention').getByText(new RegExp(replica.id)).first().waitFor();
+      await visitor.page
+        .locator('.attention')
+        .getByText(`${replica.id} on ${replica.host} does not answer`)
+        .first()
+        .waitFor();
       await visitor.inspect('overview');
       await visitor.page.getByRole('link', { name: 'Open orders' }).click();
-      await visitor.sees('Where, and what to do');
+      await visitor.sees('Node down:');
       await visitor.inspect('summary');
       for (const address of ['clusters/orders/topology', 'health', 'alerts']) await inspectAt(address);
     } finally {
@@ -241,7 +264,8 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
   });
 
   test('without the admin the page keeps its data and says so, and recovers alone', async () => {
-    await inspectAt('overview');
+    await visitor.go('overview');
+    await visitor.sees('Slowest TP999');
     await testbed.kill('admin');
     await visitor.sees('No connection');
     await visitor.sees('Slowest TP999');

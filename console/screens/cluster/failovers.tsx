@@ -86,17 +86,26 @@ function Details({ cluster, failover }: { cluster: string; failover: Failover })
   const { beganAtMs, candidates, group, kind, lostBytes, lostBytesMin, outcome, phases, reason, totalMs } = failover;
   const longest = [...phases].sort((a, b) => b.endMs - b.startMs - (a.endMs - a.startMs))[0];
   const newest = Math.max(...candidates.map(({ offset }) => offset ?? 0));
-  const save = (): void => saveFile(`failover-${cluster}-${failover.id}.html`, htmlOf(failoverDocument(cluster, failover)));
+  const save = (): void =>
+    saveFile(`failover-${cluster}-${failover.id}.html`, htmlOf(failoverDocument(cluster, failover)));
   const note = (
     <>
-      <Status tone={outcome === 'promoted' ? 'good' : 'warning'}>{capitalized(outcome)}</Status>{' '}
+      <Status tone={outcome === 'promoted' ? 'good' : 'warning'}>{capitalized(outcome)}</Status> at{' '}
       <Time atMs={beganAtMs} />, {kind}
       {reason && `: ${reason}`}
     </>
   );
   return (
     <>
-      <Block title={`Group ${group}: ${changeText(failover)}`} note={note} tools={<button type="button" class="button" onClick={save}>Save HTML</button>}>
+      <Block
+        title={`Group ${group}: ${changeText(failover)}`}
+        note={note}
+        tools={
+          <button type="button" class="button" onClick={save}>
+            Save HTML
+          </button>
+        }
+      >
         <div class="stack">
           <KeyFigures
             of={[
@@ -151,7 +160,8 @@ function Details({ cluster, failover }: { cluster: string; failover: Failover })
                 value: ({ why }) => why,
                 show: ({ isChosen, why }) => (
                   <>
-                    {isChosen && <Status tone="good">Chosen</Status>} {why}
+                    {isChosen ? <Status tone="good">Chosen</Status> : 'Not chosen'}
+                    <small>{why}</small>
                   </>
                 ),
               },

@@ -34,7 +34,7 @@ const STEPS: Readonly<Record<string, number>> = {
 
 /** The square root keeps ordinary slots visible beside a very hot one. */
 export function heatColor(share: number): string {
-  return `color-mix(in oklab, var(--accent) ${Math.round(100 * Math.sqrt(share))}%, var(--panel))`;
+  return `color-mix(in oklab, var(--accent) ${Math.round(100 * Math.sqrt(share))}%, var(--sunk))`;
 }
 
 export function SlotGrid({ heat, labelOf, moving, onSelect, owners, selection }: Props) {

@@ -29,6 +29,7 @@ interface Figure {
 
 const VIEWS = { owner: 'Owner', requests: 'Requests', keys: 'Keys', bytes: 'Bytes' } as const;
 const MAP_MS = 3000;
+const TOP_SLOTS = 5;
 const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 
 export function Slots({ cluster, name }: TabProps) {
@@ -95,6 +96,7 @@ export function Slots({ cluster, name }: TabProps) {
                   groups={cluster.nodes.map(({ group }) => group)}
                   figures={Object.values(figures)}
                 />
+                {heat?.values && <TopSlots figure={heat} owners={owners} />}
                 <Selected name={name} owners={owners} selection={selection} figures={Object.values(figures)} />
                 <Block
                   title="Slot rules"
@@ -220,6 +222,31 @@ function Shares({ figures, groups, name, owners }: PartProps & { groups: readonl
           ...figures
             .filter(({ values }) => values !== null)
             .map((figure) => ({ ...figure, value: ({ slots }: (typeof rows)[number]) => totalOf(figure, slots) })),
+        ]}
+      />
+    </Block>
+  );
+}
+
+function TopSlots({ figure, owners }: { figure: Figure; owners: readonly number[] }) {
+  const values = figure.values!;
+  const top = ALL_SLOTS.filter((slot) => values[slot] > 0).sort((a, b) => values[b] - values[a]);
+  const select = (slot: number) => (
+    <button type="button" class="link" onClick={() => setParam('slots', String(slot))}>
+      {slot}
+    </button>
+  );
+  return (
+    <Block title="Highest slots">
+      <Table
+        name="highest slots"
+        isPlain
+        rows={top.slice(0, TOP_SLOTS)}
+        keyOf={(slot) => slot}
+        columns={[
+          { title: 'Slot', value: (slot) => slot, show: select },
+          { title: 'Group', value: (slot) => owners[slot] },
+          { title: figure.title, unit: figure.unit, value: (slot) => values[slot], hasBar: true },
         ]}
       />
     </Block>
