@@ -38,7 +38,7 @@ export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> 
     request: [route, { ...body, dryRun: false, nodes: radius.nodes }],
     button: `Hit ${counted(radius.nodes.length, 'node')}`,
   }),
-  rebalance: (plan: RebalancePlanReply, _, { cluster }) => ({
+  rebalance: ({ reply: plan }: { reply: RebalancePlanReply }, _, { cluster }) => ({
     view: plan.moves.length === 0 ? <p>Each group has its share already.</p> : <RebalanceView of={plan} />,
     request: plan.moves.length === 0 ? null : controlRequest(cluster, ['REBALANCE', 'START', plan.basis, plan.plan]),
     button: `Move ${counted(

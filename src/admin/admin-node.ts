@@ -113,10 +113,12 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const health = new Health(platform, history);
     const samples = () => [...adminSamples(platform), ...drills.samples(), ...health.samples()];
     const monitor = new Monitor(platform, { samples, isBusy });
-    monitor.listen(health);
     const reports = new Reports(platform, { history, health });
     const events = new Events(platform);
-    monitor.listen({ wants: () => false, onRound: async () => events.announce('metrics') });
+    monitor.listen({
+      wants: (name) => health.wants(name),
+      onRound: (round) => health.onRound(round).then(() => events.announce('metrics')),
+    });
     const analyses = new Analyses(platform);
     analyses.start();
     const router = new Router(platform, accounts, audit, [

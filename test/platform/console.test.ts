@@ -274,6 +274,32 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.page.getByText('No connection').waitFor({ state: 'detached' });
   });
 
+  test('actions from the palette show their answers, and the events name what has changed', async () => {
+    const events = await fetch(`${testbed.url}/api/v1/events`, {
+      headers: { authorization: `Bearer ${testbed.token}` },
+    });
+    const cases = [
+      ['Add host', { Name: 'd1', Zone: 'd' }, /^cache-agent .* --join-token \S{20,}$/],
+      ['Create token', { Label: 'prometheus' }, /^[\w-]{30,}$/],
+      ['Verify audit log', {}, 'The log is intact'],
+      ['Send command to config servers', { Cluster: 'orders', Command: 'STATUS' }, '"automatic-failover": "on"'],
+    ] as const;
+    for (const [title, values, answer] of cases) {
+      await visitor.page.keyboard.press('Control+k');
+      await visitor.page.getByRole('combobox', { name: 'Find' }).fill(title);
+      await visitor.page.getByRole('option', { name: title }).click();
+      await visitor.page.getByRole('dialog', { name: title }).waitFor();
+      await visitor.fill(values);
+      await visitor.press(title);
+      await visitor.sees(answer);
+      await visitor.press('Close');
+    }
+    let text = '';
+    for await (const chunk of events.body!)
+      if ((text += Buffer.from(chunk).toString()).includes('data: hosts\n')) break;
+    expect(text).toMatch(/^: open\n\n(data: (hosts|metrics|alerts)\n\n)+$/);
+  });
+
   test('logging out revokes the token; a viewer is told which role is missing', async () => {
     const tokenCount = async (): Promise<number> => (await testbed.request<unknown[]>('GET /tokens')).length;
     await testbed.cachectl('accounts set bob viewer');

@@ -10,7 +10,6 @@ import { listing, route, showAs, type PlatformVerb } from './verb';
 const ROWS_SHOWN = 20;
 /** The admin gives the same answer for about a second. */
 const SECOND_SAMPLE_MS = 1100;
-
 const HOT_KEY_ROUNDS = 4;
 
 export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
@@ -23,7 +22,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
       let answer = await ask();
       // Under a light load the admin needs several samples, and takes one for each request.
       for (let round = 1; answer.keys.length === 0 && round < HOT_KEY_ROUNDS; round++)
-        answer = await pause(1000).then(ask);
+        answer = await pause(SECOND_SAMPLE_MS).then(ask);
       const rows = answer.keys.map((each) => ({
         'requests/s': each.requests,
         share: percentText(each.share),
