@@ -83,20 +83,20 @@ function clusterConcern(cluster: ClusterHealth, alerts: readonly AlertView[]): C
     ...causes,
     ...alerts.map(({ summary }) => summary),
   ];
-  // Whether clients are served decides how urgent it is.
-  const service =
-    now.requests === undefined
-      ? []
-      : [
-          `Its proxies get ${countText(now.requests)} requests a second, and ${now.errors ? countText(now.errors) : 'none'} fail`,
-        ];
   return {
     severity: band === 'critical' || alerts.some(isCritical) ? 'critical' : 'warning',
     title: title.includes(name) ? title : `${name}: ${title}`,
-    details: [...service, ...rest].map(sentence),
+    details: [...serviceOf(now), ...rest].map(sentence),
     sinceMs: earliest([riskySinceMs, ...alerts.map(({ firedAtMs }) => firedAtMs)]),
     link: [`Open ${name}`, path`#/clusters/${name}`],
   };
+}
+
+/** Whether clients are served decides how urgent it is. */
+function serviceOf({ errors, requests }: ClusterHealth['now']): string[] {
+  if (requests === undefined) return [];
+  if (requests === 0) return ['Its proxies get no requests'];
+  return [`Its proxies get ${countText(requests)} requests a second, and ${errors ? countText(errors) : 'none'} fail`];
 }
 
 function alertConcern(alert: AlertView): Concern {

@@ -15,7 +15,7 @@ export function capitalized(text: string): string {
 /** A message of the API as a sentence. A name at its start keeps its case. */
 export function sentence(text: string): string {
   const start =
-    /^(the|there|this|that|no|an?|it|its|wrong|only|task|drill|group|another|too|every|all|add|use|lower|wait)\b(?!-)/.test(
+    /^(the|there|this|that|no|an?|it|its|wrong|only|task|drill|group|another|too|every|all|clients|slots|add|use|lower|wait)\b(?!-)/.test(
       text,
     );
   return (start ? capitalized(text) : text) + (/[.?]$/.test(text) ? '' : '.');

@@ -6,7 +6,7 @@ import type { Lines, Metric } from '../../src/admin';
 import type { Unit } from '../../src/documents';
 import { choiceParam, param, setParam } from '../core/router';
 import { HOUR_MS, useSeries } from '../core/series';
-import { shortTime } from '../core/time';
+import { nowMs, shortTime } from '../core/time';
 import { byName, distinct, shortNode } from '../core/words';
 import { Chart, cursorMs, type Curve, type Mark } from './chart';
 import { Choices } from './layout';
@@ -151,6 +151,8 @@ function curvesOfSubjects(chart: ChartSpec, { lines }: Lines): Curve[] {
 function CursorControl({ lines: { lines, startMs, stepMs } }: { lines: Lines }) {
   const endMs = startMs + ((lines[0]?.values.length ?? 1) - 1) * stepMs;
   const atMs = cursorMs.value ?? endMs;
+  // The last step may not have ended yet.
+  const time = shortTime(Math.min(atMs, nowMs()));
   const isTable = param('view') === 'table';
   const move = (toMs: number): void => void (cursorMs.value = toMs === endMs ? null : toMs);
   return (
@@ -158,7 +160,7 @@ function CursorControl({ lines: { lines, startMs, stepMs } }: { lines: Lines }) 
       {!isTable && (
         <label>
           <span>
-            Values at <b>{shortTime(atMs)}</b>
+            Values at <b>{time}</b>
           </span>
           <input
             type="range"
@@ -166,7 +168,7 @@ function CursorControl({ lines: { lines, startMs, stepMs } }: { lines: Lines }) 
             max={endMs}
             step={stepMs}
             value={atMs}
-            aria-valuetext={shortTime(atMs)}
+            aria-valuetext={time}
             onInput={(event) => move(Number(event.currentTarget.value))}
           />
         </label>

@@ -1,7 +1,7 @@
 /**
  * The list of tasks, and one task with its steps.
  */
-import type { Migration, TaskDescription } from '../../src/admin';
+import type { TaskDescription } from '../../src/admin';
 import { durationText } from '../../src/documents';
 import { abandonTask, cancelTask, retryTask } from '../actions/clusters';
 import { isOpenTask, useTasks } from '../core/fleet';
@@ -97,10 +97,9 @@ export function Task({ id }: { id: string }) {
 
 function TaskDetails({ task }: { task: TaskDescription }) {
   const { cluster, createdAtMs, createdBy, endedAtMs, errors, id, kind, progress, retries, state, steps } = task;
-  const { data: migration } = useResource<Migration | null>(
-    isOpenTask(task) && kind === 'change' ? path`/clusters/${cluster}/migration` : null,
-    OFTEN_MS,
-  );
+  const isMoving =
+    isOpenTask(task) &&
+    steps.some(({ reversibility, state }) => reversibility === 'costly' && /^(running|undoing)$/.test(state));
   const isGone = (kind === 'delete' && state === 'succeeded') || (kind === 'create' && state === 'rolled-back');
   const stateOf = (step: (typeof steps)[number]): string =>
     step.state.endsWith('ing') && step.state !== 'pending' && (state === 'failed' || state === 'abandoned')
@@ -133,7 +132,7 @@ function TaskDetails({ task }: { task: TaskDescription }) {
                   <>
                     {capitalized(text)}
                     {reversibility === 'final' && <span class="muted"> (cannot be undone)</span>}
-                    {state === 'running' && progress !== '' && !migration && <small>{progress}</small>}
+                    {state === 'running' && progress !== '' && !isMoving && <small>{progress}</small>}
                   </>
                 ),
               },
@@ -146,7 +145,7 @@ function TaskDetails({ task }: { task: TaskDescription }) {
           />
         </Block>
         <div class="blocks">
-          {migration && <MigrationView cluster={cluster} migration={migration} isOfTask />}
+          {isMoving && <MigrationView cluster={cluster} isOfTask />}
           <Facts
             of={{
               Cluster: isGone ? cluster : <ClusterLink name={cluster} />,

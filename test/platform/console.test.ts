@@ -253,6 +253,23 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     }
   });
 
+  test('without a majority of config servers, the overview names that cause, and the map says that it is old', async () => {
+    await visitor.go('clusters/orders/slots');
+    await visitor.page.getByRole('grid').waitFor();
+    const configs = (await testbed.cluster('orders')).nodes.filter(({ kind }) => kind === 'config').slice(1);
+    for (const { pid } of configs) process.kill(pid, 'SIGSTOP');
+    try {
+      await visitor.sees('No config server of orders can answer');
+      await visitor.sees('Old data');
+      await visitor.go('overview');
+      await visitor.page.locator('.attention b', { hasText: 'the config servers have no leader' }).waitFor();
+    } finally {
+      for (const { pid } of configs) process.kill(pid, 'SIGCONT');
+    }
+    await eventually('a leader', async () => (await testbed.cluster('orders')).problems.length === 0);
+    await untilWhole();
+  });
+
   test('the other screens', async () => {
     await testbed.cachectl('backups create orders');
     await testbed.cachectl(['silences', 'add', 'cluster=orders', '--reason', MARKUP]);

@@ -9,11 +9,11 @@ import { useResource } from '../../core/resources';
 import { counted } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Block, KeyFigures } from '../../parts/layout';
-import { Loaded } from '../../parts/states';
+import { Loaded, Refused } from '../../parts/states';
 import { State, Status } from '../../parts/status';
 import { Table } from '../../parts/table';
 import { DualWrite } from './dual-write';
-import type { TabProps } from './tab';
+import { NodeLink, type TabProps } from './tab';
 import { Users } from './users';
 
 function Reply<Data>({
@@ -33,10 +33,27 @@ function Reply<Data>({
 }
 
 export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
+  const { refusal } = useResource(controlPath(cluster, 'STATUS'));
   const stateOf = (id: number): string =>
     nodes.find(({ kind, number }) => kind === 'config' && number === id)?.state ?? 'unknown';
   const toleranceOf = ({ voters }: StatusReply): number =>
     voters.filter((id) => stateOf(id) === 'running').length - (Math.floor(voters.length / 2) + 1);
+  if (refusal?.code === 'unavailable')
+    return (
+      <>
+        <Refused refusal={refusal} />
+        <p>
+          Without a majority of the config servers, writes stop. Look at{' '}
+          {nodes
+            .filter(({ kind }) => kind === 'config')
+            .map(({ host, id, state }) => (
+              <>
+                <NodeLink cluster={cluster} id={id} /> ({state} on {host}){' '}
+              </>
+            ))}
+        </p>
+      </>
+    );
   return (
     <>
       <Reply<StatusReply> cluster={cluster} words="STATUS">

@@ -4,23 +4,34 @@
 import type { Migration } from '../../../src/admin';
 import { bytesText, countText, percentText } from '../../../src/documents';
 import { cancelMoves, pauseMoves, resumeMoves, setSetting } from '../../actions/control';
+import { path } from '../../core/paths';
+import { OFTEN_MS, useResource } from '../../core/resources';
 import { slotsText } from '../../core/slots';
 import { ageText } from '../../core/time';
 import { sentence } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Block, Facts } from '../../parts/layout';
 import { Bar, Meter } from '../../parts/meters';
+import { Loaded } from '../../parts/states';
 import { State } from '../../parts/status';
 import { Table } from '../../parts/table';
 
 interface Props {
   cluster: string;
-  migration: Migration;
   /** Then the task is rolled back, instead of cancelling its moves. */
   isOfTask: boolean;
 }
 
-export function MigrationView({ cluster, isOfTask, migration }: Props) {
+export const useMigration = (cluster: string) =>
+  useResource<Migration | null>(path`/clusters/${cluster}/migration`, OFTEN_MS);
+
+/** Nothing unless slots move. */
+export function MigrationView(props: Props) {
+  const migration = useMigration(props.cluster);
+  return migration.data ? <Loaded of={migration}>{(data) => <Progress {...props} migration={data!} />}</Loaded> : null;
+}
+
+function Progress({ cluster, isOfTask, migration }: Props & { migration: Migration }) {
   const {
     bytesMoved,
     bytesPerSecond,

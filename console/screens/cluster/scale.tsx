@@ -2,13 +2,10 @@
  * Scaling a cluster: more groups, or more memory for each. Also its other changes.
  */
 import { useState } from 'preact/hooks';
-import type { Migration } from '../../../src/admin';
 import { bytesText } from '../../../src/documents';
 import { completed, given, type Values } from '../../actions/action';
 import { changeCluster, deleteCluster, restartNodes, SPEC } from '../../actions/clusters';
 import { useTasks } from '../../core/fleet';
-import { path } from '../../core/paths';
-import { OFTEN_MS, useResource } from '../../core/resources';
 import { ActionButton, opening } from '../../dialogs/action-button';
 import { Fields } from '../../dialogs/fields';
 import { Block, Facts } from '../../parts/layout';
@@ -27,7 +24,6 @@ const UNIT_BYTES: Readonly<Record<string, number>> = {
 };
 
 export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
-  const { data: migration } = useResource<Migration | null>(path`/clusters/${name}/migration`, OFTEN_MS);
   const tasks = (useTasks().data ?? []).filter(({ cluster }) => cluster === name);
   const [entered, setEntered] = useState<Partial<Values>>({});
   const mebibytes = Math.round(spec.maxmemory / 2 ** 20);
@@ -100,7 +96,7 @@ export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
         </Block>
       </div>
       <div class="blocks">
-        {migration && <MigrationView cluster={name} migration={migration} isOfTask={task !== null} />}
+        <MigrationView cluster={name} isOfTask={task !== null} />
         <Block title="Tasks of this cluster">
           <TaskTable tasks={tasks.slice(0, 10)} isBrief />
         </Block>

@@ -1,13 +1,13 @@
 /**
  * The slots of a cluster: their map, the selected ones, the share of each group, and the moves.
  */
-import type { Migration, SlotMap, SlotOfKey, SlotSizes } from '../../../src/admin';
+import type { SlotMap, SlotOfKey, SlotSizes } from '../../../src/admin';
 import { cellText, type Unit } from '../../../src/documents';
 import { drainGroup, moveSlots, rebalance, setSlotRules, weighGroup } from '../../actions/control';
 import { runAnalysis } from '../../actions/insight';
 import { request } from '../../core/api';
 import { path } from '../../core/paths';
-import { OFTEN_MS, SELDOM_MS, useResource } from '../../core/resources';
+import { SELDOM_MS, useResource } from '../../core/resources';
 import { choiceParam, param, setParam } from '../../core/router';
 import { SLOT_COUNT, slotsText } from '../../core/slots';
 import { distinct, sum } from '../../core/words';
@@ -17,7 +17,7 @@ import { Age, Block, Choices, Facts } from '../../parts/layout';
 import { groupColor } from '../../parts/meters';
 import { Loaded, Missing, Refused } from '../../parts/states';
 import { Table } from '../../parts/table';
-import { MigrationView } from './migration';
+import { MigrationView, useMigration } from './migration';
 import { heatColor, SlotGrid, type Selection } from './slot-grid';
 import type { TabProps } from './tab';
 
@@ -35,7 +35,7 @@ const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 export function Slots({ cluster, name }: TabProps) {
   const map = useResource<SlotMap>(path`/clusters/${name}/slots`, MAP_MS);
   const { data: sizes } = useResource<SlotSizes | null>(path`/clusters/${name}/slot-sizes`, SELDOM_MS);
-  const { data: migration } = useResource<Migration | null>(path`/clusters/${name}/migration`, OFTEN_MS);
+  const { data: migration } = useMigration(name);
   const view = choiceParam('show', Object.keys(VIEWS) as (keyof typeof VIEWS)[]);
   const open = (migration?.moves ?? []).filter(
     ({ state }) => state === 'queued' || state === 'copying' || state === 'held',
@@ -89,7 +89,7 @@ export function Slots({ cluster, name }: TabProps) {
                 )}
               </div>
               <div class="blocks">
-                {migration && <MigrationView cluster={name} migration={migration} isOfTask={cluster.task !== null} />}
+                <MigrationView cluster={name} isOfTask={cluster.task !== null} />
                 <Shares
                   name={name}
                   owners={owners}
@@ -152,11 +152,7 @@ function MapLegend({ heat, isMoving }: { heat: Figure | null; isMoving: boolean 
   return (
     <ul class="map-legend">
       {heat?.values == null ? (
-        <li>
-          {heat === null
-            ? 'A number is the group that owns the slots from there on.'
-            : 'Not measured yet; the colours are the groups.'}
-        </li>
+        <li>{heat === null ? 'Numbers: the owner from there on' : 'Not measured yet; the colours are the groups.'}</li>
       ) : (
         <>
           <li>{heat.title} of a slot:</li>

@@ -30,7 +30,7 @@ export function Summary(props: TabProps) {
   const failed = health?.exam.filter(({ isPassed }) => !isPassed) ?? [];
   return (
     <>
-      {cluster.task === null &&
+      {(cluster.task === null || health?.band === 'critical') &&
         cluster.problems.map((problem) => (
           <Notice tone="warning" title="Problem">
             {sentence(problem)}

@@ -40,6 +40,12 @@ export const CAPS = {
     'Free space on the disk of its host, or replace it with `clusters move`.',
   ),
 
+  // The lowest cap, because it causes the others: without leases, masters and proxies stop.
+  noLeader: cap(
+    'No config leader',
+    10,
+    'Bring a majority of the config servers back; `clusters show` names their hosts and states.',
+  ),
   slotsUnserved: cap(
     'Slots without a group',
     20,

@@ -76,7 +76,7 @@ export class Structure {
       tolerance === undefined &&
       this.ofKind('config').every(({ presence }) => presence === 'up' || presence === 'down')
     )
-      yield CAPS.noTolerance('the config servers have no leader, so no group can fail over');
+      yield CAPS.noLeader('the config servers have no leader, so writes stop and no group can fail over');
     else if ((tolerance ?? 1) < 1) yield CAPS.noTolerance('if one more config server fails, no group can fail over');
   }
 
@@ -93,8 +93,8 @@ export class Structure {
     for (const { node, presence, scraped } of balancers.filter((each) => !this.isAnyChanging([each]))) {
       const count = scraped.sum('haproxy_backend_active_servers') ?? Infinity;
       if (presence === 'down') yield CAPS.fewBackends(`${node.id} does not answer`);
-      else if (count < 2)
-        yield CAPS.fewBackends(`${node.id} sends clients to ${count === 0 ? 'no' : 'only one'} proxy`);
+      else if (count === 0) yield CAPS.noEntrance(`${node.id} has no proxy to send clients to`);
+      else if (count === 1) yield CAPS.fewBackends(`${node.id} sends clients to only one proxy`);
     }
   }
 

@@ -153,7 +153,19 @@ describe('scores', () => {
     ['a link is down', () => fleet.set('shop-server-2', 'redis_master_link_up', 0), 60, 'No replica in sync'],
     ['a disk is full', () => fleet.set('shop-server-2', 'redis_aof_last_write_status', 0), 78, 'Persistence failing'],
     ['slots have no group', () => fleet.set('shop-config-1', 'slotcache_config_slots', 3), 20, 'Slots without a group'],
-    ['there is no leader', () => fleet.stop('shop-config-1'), 70, 'No spare config server'],
+    ['there is no leader', () => fleet.stop('shop-config-1'), 10, 'No config leader'],
+    [
+      'no config server may fail',
+      () => fleet.set('shop-config-1', 'slotcache_config_failure_tolerance', 0),
+      70,
+      'No spare config server',
+    ],
+    [
+      'no proxy is in service',
+      () => fleet.set('shop-balancer-1', 'haproxy_backend_active_servers', 0),
+      20,
+      'No way in for clients',
+    ],
     ['the load balancer is down', () => fleet.stop('shop-balancer-1'), 20, 'No way in for clients'],
     [
       'one proxy is in service',
