@@ -78,11 +78,9 @@ function clusterConcern(cluster: ClusterHealth, alerts: readonly AlertView[]): C
   const { band, lost, name, now, riskySinceMs } = cluster;
   const isLow = band === 'critical' || band === 'risk';
   if (!isLow && riskySinceMs === 0 && alerts.length === 0) return null;
-  const causes = isLow ? lost.slice(0, 1).flatMap(({ advice, detail }) => [detail, advice]) : [];
-  const [title = `${name} was at risk, and is recovering`, ...rest] = [
-    ...causes,
-    ...alerts.map(({ summary }) => summary),
-  ];
+  // The alerts of a cluster with a low score mostly repeat its largest loss.
+  const causes = isLow && lost.length > 0 ? [lost[0].detail, lost[0].advice] : alerts.map(({ summary }) => summary);
+  const [title = `${name} was at risk, and is recovering`, ...rest] = causes;
   return {
     severity: band === 'critical' || alerts.some(isCritical) ? 'critical' : 'warning',
     title: title.includes(name) ? title : `${name}: ${title}`,

@@ -18,7 +18,7 @@ export function sentence(text: string): string {
     /^(the|there|this|that|no|an?|it|its|wrong|only|task|drill|group|another|too|every|all|clients|slots|add|use|lower|wait)\b(?!-)/.test(
       text,
     );
-  return (start ? capitalized(text) : text) + (/[.?]$/.test(text) ? '' : '.');
+  return (start ? capitalized(text) : text).replaceAll(' %', '\u00a0%') + (/[.?]$/.test(text) ? '' : '.');
 }
 
 export function sum<Item>(items: readonly Item[], valueOf: (item: Item) => number | null | undefined): number {

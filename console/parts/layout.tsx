@@ -113,7 +113,11 @@ export function Age({ sinceMs }: { sinceMs: number }) {
 }
 
 export function ClusterLink({ name }: { name: string }) {
-  return <a href={path`#/clusters/${name}`}>{name}</a>;
+  return (
+    <a class="name" href={path`#/clusters/${name}`}>
+      {name}
+    </a>
+  );
 }
 
 export function HostLink({ name }: { name: string }) {

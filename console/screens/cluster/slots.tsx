@@ -1,7 +1,7 @@
 /**
  * The slots of a cluster: their map, the selected ones, the share of each group, and the moves.
  */
-import type { SlotMap, SlotOfKey, SlotSizes } from '../../../src/admin';
+import type { MigrationMove, SlotMap, SlotOfKey, SlotSizes } from '../../../src/admin';
 import { cellText, type Unit } from '../../../src/documents';
 import { drainGroup, moveSlots, rebalance, setSlotRules, weighGroup } from '../../actions/control';
 import { runAnalysis } from '../../actions/insight';
@@ -46,7 +46,8 @@ export function Slots({ cluster, name }: TabProps) {
   const selection = selectionOf(param('slots'));
   return (
     <Loaded of={map}>
-      {({ keys, missing, owners, requests, rules }) => {
+      {({ keys, missing, owners: asked, requests, rules }) => {
+        const owners = withArrivals(asked, migration?.moves ?? []);
         const figures = {
           requests: { title: 'Requests/s', unit: 'count', values: requests },
           keys: { title: 'Keys', unit: 'count', values: keys },
@@ -122,6 +123,14 @@ export function Slots({ cluster, name }: TabProps) {
       }}
     </Loaded>
   );
+}
+
+/** The moves are read more often than the map. */
+function withArrivals(owners: readonly number[], moves: readonly MigrationMove[]): number[] {
+  const now = [...owners];
+  for (const { from, slots, to } of moves.filter(({ state }) => state === 'done'))
+    for (const slot of slots) if (now[slot] === from) now[slot] = to;
+  return now;
 }
 
 function selectionOf(text: string): Selection | null {

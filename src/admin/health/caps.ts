@@ -61,7 +61,7 @@ export const CAPS = {
     20,
     'Start the proxies and load balancers with `clusters restart`, or replace them with `clusters move`.',
   ),
-  criticalAlert: cap('Critical alert', 59, 'See `alerts list`, and remove the cause.'),
+  criticalAlert: cap('Critical alert', 59, 'Remove the cause of the alert; `alerts list` has all of them.'),
   noReplica: cap(
     'No replica in sync',
     60,
