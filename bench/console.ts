@@ -55,7 +55,7 @@ const WATCH_LIVE = `const { parentPort, workerData: { url, seconds } } = require
 })()`;
 
 export async function benchConsole(options: Options): Promise<Report> {
-  const [paints, openSeconds, closedSeconds] = options.quick ? [3, 20, 10] : [5, 60, 30];
+  const [paints, openSeconds, closedSeconds] = options.quick ? [3, 20, 10] : [5, 60, 20];
   const executablePath = await run('which', ['chromium'], '').catch(() => {
     throw new BenchError('chromium: not found; install it (Debian package chromium)');
   });
@@ -139,6 +139,8 @@ async function openOverview(browser: Playwright.Browser, url: string, token: str
   const localStorage = [{ name: 'slotcache / token', value: token }];
   const page = await browser.newPage({ storageState: { cookies: [], origins: [{ origin: url, localStorage }] } });
   await page.addInitScript(WATCH_PAINT);
+  // A new context starts processes, which is part of starting a browser.
+  await sleep(2000);
   await page.goto(`${url}/#/overview`);
   return page;
 }
