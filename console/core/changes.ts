@@ -18,7 +18,7 @@ const PATHS: Readonly<Record<Topic, RegExp>> = {
   backups: /^\/backups/,
   analyses: /^\/analyses$|\/slot-sizes/,
   reports: /^\/reports$/,
-  metrics: /\/(series|health|alerts$)/,
+  metrics: /\/(series|health)|^\/(alerts|hosts|clusters)$/,
 };
 
 export function followChanges(): void {

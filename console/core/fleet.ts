@@ -13,8 +13,8 @@ import type {
 import { SELDOM_MS, useResource } from './resources';
 
 export const useIdentity = () => useResource<Identity>('/me');
-export const useClusters = () => useResource<ClusterSummary[]>('/clusters');
-export const useHosts = () => useResource<HostDescription[]>('/hosts');
+export const useClusters = () => useResource<ClusterSummary[]>('/clusters', SELDOM_MS);
+export const useHosts = () => useResource<HostDescription[]>('/hosts', SELDOM_MS);
 export const useHealth = () => useResource<HealthOverview>('/health', SELDOM_MS);
 export const useAlerts = () => useResource<AlertView[]>('/alerts', SELDOM_MS);
 export const useTasks = () => useResource<TaskDescription[]>('/tasks?count=200&steps=open', SELDOM_MS);

@@ -6,13 +6,14 @@ import { timeZone } from './preferences';
 
 /** The header has whole seconds, and may be late. */
 const SKEW_MS_MIN = 5000;
+const TICK_MS = 5000;
 const DAY_MS = 86_400_000;
 
 let skewMs = 0;
 
-/** Changes each second while the page is visible. Read it only in small components. */
+/** Changes while the page is visible; seldom, because each change costs a repaint. Read it only in small components. */
 export const tickMs = signal(Date.now());
-setInterval(() => document.hidden || (tickMs.value = nowMs()), 1000);
+setInterval(() => document.hidden || (tickMs.value = nowMs()), TICK_MS);
 
 export function nowMs(): number {
   return Date.now() + skewMs;

@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { printable } from '../../src/documents';
 import { path } from '../core/paths';
 import { choiceParam, setParam } from '../core/router';
-import { ageText, fullTime, shortTime, tickMs } from '../core/time';
+import { ageText, fullTime, nowMs, shortTime, tickMs } from '../core/time';
 
 type Children = ComponentChildren;
 
@@ -109,7 +109,7 @@ export function Time({ atMs }: { atMs: number }) {
 }
 
 export function Age({ sinceMs }: { sinceMs: number }) {
-  return <time title={fullTime(sinceMs)}>{ageText(tickMs.value - sinceMs)}</time>;
+  return <time title={fullTime(sinceMs)}>{ageText(Math.max(tickMs.value, nowMs()) - sinceMs)}</time>;
 }
 
 export function ClusterLink({ name }: { name: string }) {

@@ -48,6 +48,7 @@ export function Hosts() {
         {(hosts) => (
           <Table
             name="hosts"
+            shownAtFirst={200}
             rows={[...hosts].sort((a, b) => byName(a.name, b.name))}
             keyOf={({ name }) => name}
             empty="There is no host yet. Add one, and start cache-agent on it."

@@ -14,7 +14,7 @@ import { counted, sentence } from '../core/words';
 import { opening } from '../dialogs/action-button';
 import { ActionDialog } from '../dialogs/action-dialog';
 import { Age, Heading } from '../parts/layout';
-import { Empty, Loading, Notice } from '../parts/states';
+import { Empty, Notice } from '../parts/states';
 import { Status } from '../parts/status';
 import { Create } from '../screens/create';
 import { Announcements } from './announcements';
@@ -75,7 +75,7 @@ function Frame() {
           </div>
         )}
         <RunningDrills />
-        {data !== undefined ? <Screen key={`${name}/${id}`} /> : refusal === null && <Loading />}
+        <Screen key={`${name}/${id}`} />
       </main>
       <Announcements />
       <Overlays />

@@ -26,3 +26,8 @@ export function within<Value>(timers: Timers, limitMs: number, what: string, pro
     promise.then(resolve, reject).finally(cancel);
   });
 }
+
+/** Lets the event loop serve the sockets in between. */
+export function nextTurn(timers: Timers): Promise<void> {
+  return new Promise((resolve) => timers.endOfTurn(resolve));
+}

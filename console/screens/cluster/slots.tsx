@@ -48,6 +48,7 @@ export function Slots({ cluster, name }: TabProps) {
     <Loaded of={map}>
       {({ keys, missing, owners: asked, requests, rules }) => {
         const owners = withArrivals(asked, migration?.moves ?? []);
+        for (const [slot, { to }] of moving) if (owners[slot] === to) moving.delete(slot);
         const figures = {
           requests: { title: 'Requests/s', unit: 'count', values: requests },
           keys: { title: 'Keys', unit: 'count', values: keys },

@@ -5,7 +5,7 @@ import type { Sample } from '../../metrics';
 import type { AnyOperation } from '../api/operation';
 import { CLUSTERS } from '../clusters/records';
 import type { Platform } from '../platform';
-import { pause } from '../waiting';
+import { nextTurn, pause } from '../waiting';
 import { AlertBook, type AlertView } from './alert-book';
 import { Delivery } from './delivery';
 import { Evaluator } from './evaluator';
@@ -106,9 +106,10 @@ export class Monitor {
     const busyBefore = this.busyClusters();
     const wants = (name: string): boolean => evaluator.series.wants(name) || listeners.some((each) => each.wants(name));
     const scraped = await scrape(this.platform, wants);
+    const readings = [...scraped, ...this.ownReadings()];
+    await nextTurn(world.timers);
     if (stopping.aborted) return;
     const failedBefore = new Set(evaluator.failures.keys());
-    const readings = [...scraped, ...this.ownReadings()];
     const alerts = evaluator.step(readings, startMs, world.clock.wallMs());
     for (const [rule, reason] of evaluator.failures)
       if (!failedBefore.has(rule)) world.log('warning', `The rule ${rule} fails: ${reason}`);

@@ -6,6 +6,7 @@ import { CLUSTERS, endpointOf } from '../clusters/records';
 import { HOSTS, type HostRecord } from '../hosts/records';
 import type { Platform } from '../platform';
 import type { Store } from '../store';
+import { nextTurn } from '../waiting';
 import { readExposition } from './exposition';
 import type { Labels } from './promql';
 import type { Reading } from './series';
@@ -60,13 +61,16 @@ export function discoveryOf(store: Store): { targets: string[]; labels: Labels }
 
 /** The wanted samples of all targets, and `up` for each. */
 export async function scrape(platform: Platform, wants: (name: string) => boolean): Promise<Reading[]> {
-  const { agents, stopping, store } = platform;
+  const { agents, stopping, store, world } = platform;
+  let turn = Promise.resolve();
   const ofHosts = [...targetsOf(store)].map(async ([{ name: host }, targets]) => {
     const isLost = agents.livenessOf(host) === 'lost';
     // The admin has just started, and the agent has not found it yet.
     if (!isLost && agents.reportOf(host) === null) return [];
     const options = { limitMs: SCRAPE_MS_MAX, signal: stopping };
     const texts = isLost ? null : await agents.send(host, { does: 'scrape' }, options).catch(() => null);
+    // Parsing takes milliseconds for each host, and all hosts answer at about the same time.
+    await (turn = turn.then(() => nextTurn(world.timers)));
     return targets.flatMap(({ node, labels }) => {
       const text: unknown = texts?.[node];
       const readings = typeof text === 'string' ? readExposition(text, labels, wants) : null;

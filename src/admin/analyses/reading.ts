@@ -12,6 +12,7 @@ import { Control } from '../clusters/control';
 import type { MemberRow } from '../clusters/readiness';
 import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import { notFound, Problem } from '../problem';
+import { nextTurn } from '../waiting';
 
 /** Other work of the admin runs after each slice of so many bytes, which takes about a millisecond. */
 const SLICE_BYTES = 128 * 1024;
@@ -82,7 +83,7 @@ export class Reading {
     for await (const piece of snapshotOf(world, { host: address, port, password: this.cluster().secret }, signal)) {
       for (let at = 0; at < piece.length; at += SLICE_BYTES) {
         analyzer.feed(piece.subarray(at, at + SLICE_BYTES));
-        await new Promise<void>((resolve) => world.timers.endOfTurn(resolve));
+        await nextTurn(world.timers);
       }
       this.progress.bytesRead += piece.length;
     }

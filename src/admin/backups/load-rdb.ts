@@ -11,6 +11,7 @@ import { Bytes, CacheError, quote, type ReadableFile, type World } from '../../b
 import type { Client } from '../../net';
 import type { CommandArgument } from '../../resp';
 import { Dumps, forEachKey, Keyspace, RdbLoader, type Database } from '../../storage';
+import { nextTurn } from '../waiting';
 
 const HASHED_PIECE_BYTES = 1024 * 1024;
 const LOADED_PIECE_BYTES = 128 * 1024;
@@ -39,7 +40,7 @@ export async function loadRdb(
   /** Lets other work of the process run. */
   const reach = async (share: number): Promise<void> => {
     progress(share);
-    await new Promise<void>((resolve) => world.timers.endOfTurn(resolve));
+    await nextTurn(world.timers);
     signal.throwIfAborted();
   };
   try {

@@ -14,6 +14,7 @@ import { groupBy, Scraped, WANTED_SAMPLES } from '../history/scraped';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { TASKS } from '../tasks/engine';
+import { nextTurn } from '../waiting';
 import { CAPS } from './caps';
 import { ClusterJudge, withScore, type ClusterJudgement } from './cluster-judge';
 import { Examiner } from './exam';
@@ -54,7 +55,7 @@ export class Health implements HealthReader, RoundListener {
     let turnBeganMs = -Infinity;
     const yieldIfDue = async (): Promise<void> => {
       if (world.clock.monotonicMs() - turnBeganMs < TURN_MS_MAX) return;
-      await new Promise<void>((resolve) => world.timers.endOfTurn(resolve));
+      await nextTurn(world.timers);
       turnBeganMs = world.clock.monotonicMs();
     };
     // A failed task waits for an operator, so what it has left broken counts.

@@ -9,7 +9,7 @@ import type { HistoryReader } from '../history/metrics';
 import { inventoryOf, type Host } from '../hosts/inventory';
 import { violationsOf, type Violation } from '../placement';
 import type { Platform } from '../platform';
-import { within } from '../waiting';
+import { nextTurn, within } from '../waiting';
 import { clusterReportOf } from './cluster-report';
 import type { ClusterReport, Room } from './records';
 import type { Facts } from './report';
@@ -28,8 +28,8 @@ const ANSWER_MS_MAX = 5000;
 export async function gatherFacts(platform: Platform, readers: Readers, head: Facts['head']): Promise<Facts> {
   const { settings, stopping, store, world } = platform;
   const { businesses, period, scope } = head;
-  const nextTurn = async (): Promise<void> => {
-    await new Promise<void>((resolve) => world.timers.endOfTurn(resolve));
+  const yieldTurn = async (): Promise<void> => {
+    await nextTurn(world.timers);
     stopping.throwIfAborted();
   };
   const isCovered = (business: string): boolean => businesses.includes('') || businesses.includes(business);
@@ -45,7 +45,7 @@ export async function gatherFacts(platform: Platform, readers: Readers, head: Fa
 
   const asked: Promise<number | null>[] = [];
   for (const cluster of records) {
-    await nextTurn();
+    await yieldTurn();
     asked.push(failoversOf(platform, cluster, period.fromMs));
   }
   const alerts = store
@@ -54,7 +54,7 @@ export async function gatherFacts(platform: Platform, readers: Readers, head: Fa
   const clusters: ClusterReport[] = [];
   for (const [i, cluster] of records.entries()) {
     const failovers = await asked[i];
-    await nextTurn();
+    await yieldTurn();
     const { name } = cluster.spec;
     const own = alerts.filter((alert) => alert.labels['cluster'] === name && alert.firedAtMs >= cluster.createdAtMs);
     const state = { health: readers.health.ofCluster(name), violations: brokenRulesOf(inventory, cluster) };
@@ -63,8 +63,8 @@ export async function gatherFacts(platform: Platform, readers: Readers, head: Fa
   }
   const room: Room[] = [];
   for (const business of [...new Set(hosts.map((host) => host.business))].sort())
-    room.push(await roomOf(business, inventory, nextTurn));
-  await nextTurn();
+    room.push(await roomOf(business, inventory, yieldTurn));
+  await yieldTurn();
   return { head, hosts, room, clusters, price: settings['report-price'] };
 }
 
