@@ -40,7 +40,7 @@ export default defineConfig(({ mode }) => ({
     ],
   },
   test:
-    mode === 'slow'
+    mode === 'slow' || mode === 'crashes'
       ? { include: SLOW, setupFiles, testTimeout: 600_000, hookTimeout: 600_000, maxWorkers: 1 }
       : {
           setupFiles,

@@ -11,7 +11,10 @@ import type { Plan, TaskDescription } from '../../src/admin';
 import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
 import { Testbed } from './testbed';
 
-describe.each(['admin', 'agents'])('with kill -9 of the %s', (victim) => {
+/** The kills of the admin take most of the time, so only `npm run test:crashes` has them. */
+const VICTIMS = process.env['MODE'] === 'crashes' ? ['admin', 'agents'] : ['agents'];
+
+describe.each(VICTIMS)('with kill -9 of the %s', (victim) => {
   let testbed: Testbed;
   let application: Application | null = null;
   let url = '';
