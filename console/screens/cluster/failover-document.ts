@@ -5,7 +5,8 @@ import type { Failover } from '../../../src/admin';
 import { tableOf, type Document } from '../../../src/documents';
 
 export function failoverDocument(cluster: string, failover: Failover): Document {
-  const { beganAtMs, candidates, from, group, kind, lostBytes, lostBytesMin, outcome, phases, reason, to, totalMs } = failover;
+  const { beganAtMs, candidates, from, group, kind, lostBytes, lostBytesMin, outcome, phases, reason, to, totalMs } =
+    failover;
   return {
     title: `Change of master in ${cluster}, group ${group}`,
     facts: [
@@ -15,7 +16,11 @@ export function failoverDocument(cluster: string, failover: Failover): Document 
       { title: 'Old master', unit: 'text', value: from },
       { title: 'New master', unit: 'text', value: to || null },
       { title: 'Took', unit: 'ms', value: totalMs },
-      { title: lostBytes === null ? 'Writes lost, at least' : 'Writes lost', unit: 'bytes', value: lostBytes ?? lostBytesMin },
+      {
+        title: lostBytes === null ? 'Writes lost, at least' : 'Writes lost',
+        unit: 'bytes',
+        value: lostBytes ?? lostBytesMin,
+      },
     ],
     sections: [
       {
