@@ -34,6 +34,11 @@ test.each(['SIGINT', 'SIGKILL'] as const)('what it prints works, and %s leaves n
   const client = new Redis(/redis:\S+/.exec(output)![0]);
   expect(await client.set('greeting', 'hello').finally(() => client.disconnect())).toBe('OK');
   const env = Object.fromEntries(output.match(/CACHECTL_\S+/g)!.map((pair) => pair.split('='))) as object;
+  const [, url, name, password] = /The console: (\S+) \(name: (\S+), password: (\S+)\)/.exec(output)!;
+  expect(await (await fetch(url)).text()).toContain('main.js');
+  expect(
+    (await fetch(`${url}/api/v1/login`, { method: 'POST', body: JSON.stringify({ name, password }) })).status,
+  ).toBe(200);
   const lines = output.match(/(?<=npx cachectl ).*/g)!;
   expect(lines).toHaveLength(3);
   if (signal === 'SIGINT') for (const line of lines) await cachectl(env, `${line} --yes`);
