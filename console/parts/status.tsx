@@ -8,10 +8,10 @@ import { capitalized } from '../core/words';
 export type Tone = 'good' | 'warning' | 'critical' | 'active' | 'unknown' | 'draining' | 'waiting';
 
 const STATES: Readonly<Record<Tone, string>> = {
-  good: 'healthy,ready,succeeded,done,passed,up,resolved,completed',
+  good: 'healthy,ready,succeeded,done,passed,up,resolved',
   warning:
-    'watch,warning,suspect,rolling-back,rolled-back,undoing,inconclusive,interrupted,stalled,not in sync,backoff',
-  critical: 'risk,critical,failed,lost,down,crashloop,missing',
+    'watch,risk,warning,suspect,rolling-back,rolled-back,undoing,inconclusive,interrupted,stalled,not in sync,restarting,stopped',
+  critical: 'critical,failed,lost,down,crashloop,missing',
   active: 'running,info,starting',
   draining: 'cordoned,draining,paused',
   waiting: 'pending,queued,joining,waiting',
