@@ -70,7 +70,7 @@ export async function benchAnalysis(options: Options): Promise<Report> {
     name: 'analysis',
     title: 'Analysis of an RDB file',
     method: [
-      `The time is that of the whole process of \`cachectl analyses file\`, the median of ${rounds}, with the file in the page cache.`,
+      `The time is that of a whole run of cachectl with \`analyses file\`, the median of ${rounds}, with the file in the page cache.`,
       'Small keys have values of 10 bytes, and a third has a TTL. Mixed types are strings of up to 100 bytes and all five collections, with 10 or 1,000 elements.',
       'redis-check-rdb does other work: it builds each value in memory, and sums up nothing.',
       ...(await circumstances([CACHE_SERVER, REDIS_SERVER], options)),
