@@ -2,7 +2,7 @@
  * Table: rows that can be sorted, filtered and saved as CSV. Its order and its filter are part of the address.
  */
 import type { ComponentChildren } from 'preact';
-import { useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { cellText, csvOfTable, type Cell, type Unit } from '../../src/documents';
 import { saveFile } from '../core/api';
 import { param, setParam } from '../core/router';
@@ -132,12 +132,10 @@ function Header<Row>({
 /** While the pointer is over the rows they keep their places, so that a click hits the row that was meant. */
 function useSteadyOrder<Row>(rows: readonly Row[], keyOf: Props<Row>['keyOf']) {
   const [places, setPlaces] = useState<Map<string | number, number> | null>(null);
-  const latest = useRef(rows);
-  latest.current = rows;
   const placeOf = (row: Row): number => places!.get(keyOf!(row)) ?? places!.size;
   return {
     rows: places === null ? rows : [...rows].sort((a, b) => placeOf(a) - placeOf(b)),
-    hold: () => keyOf && setPlaces(new Map(latest.current.map((row, i) => [keyOf(row), i]))),
+    hold: () => keyOf && setPlaces(new Map(rows.map((row, i) => [keyOf(row), i]))),
     release: () => setPlaces(null),
   };
 }
@@ -145,12 +143,13 @@ function useSteadyOrder<Row>(rows: readonly Row[], keyOf: Props<Row>['keyOf']) {
 function filtered<Row>(rows: readonly Row[], columns: readonly Column<Row>[], filter: string): readonly Row[] {
   const words = filter.toLowerCase().match(/\S+/g);
   if (words === null) return rows;
-  const textOf = (row: Row): string =>
-    columns
+  return rows.filter((row) => {
+    const text = columns
       .map(({ value }) => value?.(row) ?? '')
       .join(' ')
       .toLowerCase();
-  return rows.filter((row) => words.every((word) => textOf(row).includes(word)));
+    return words.every((word) => text.includes(word));
+  });
 }
 
 /** Unknown values are last in both directions. */

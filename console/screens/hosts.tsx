@@ -21,12 +21,21 @@ import { HOST_LIMIT } from '../parts/zones';
 
 const shareOf = (bytes: number, { memoryBytes }: HostDescription): number => bytes / (memoryBytes || NaN);
 
-export function HostMemory({ host }: { host: HostDescription }) {
+function HostMemory({ host }: { host: HostDescription }) {
   const reserved = shareOf(host.chargedBytes, host);
   return (
     <Meter share={shareOf(host.usedBytes, host)} behind={reserved} limit={HOST_LIMIT}>
       {Number.isNaN(reserved) ? '–' : percentText(reserved)}
     </Meter>
+  );
+}
+
+export function HostRow({ host }: { host: HostDescription }) {
+  return (
+    <div class="host">
+      <HostLink name={host.name} />
+      {host.state === 'ready' ? <HostMemory host={host} /> : <State of={host.state} />}
+    </div>
   );
 }
 

@@ -12,13 +12,13 @@ import { HOUR_MS, useSeries, valuesOf } from '../core/series';
 import { nowMs } from '../core/time';
 import { capitalized, counted, distinct, sum } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
-import { Age, Block, Heading, HostLink, Prose } from '../parts/layout';
+import { Age, Block, Heading, Prose } from '../parts/layout';
 import { Sparkline } from '../parts/meters';
 import { Empty, Loaded, Loading, Notice, Refused } from '../parts/states';
 import { BAND_NAMES, State, Status } from '../parts/status';
 import { Zones } from '../parts/zones';
 import { ClusterTable } from './clusters';
-import { HostMemory, MemoryLegend } from './hosts';
+import { HostRow, MemoryLegend } from './hosts';
 import { TaskTable } from './tasks';
 
 const CONCERNS_AT_FIRST = 5;
@@ -191,14 +191,7 @@ function HostStrips({ hosts }: { hosts: readonly HostDescription[] }) {
       note={note}
       tools={<a href="#/hosts">{capitalized(`all ${counted(hosts.length, 'host')}`)}</a>}
     >
-      <Zones hosts={shown}>
-        {(host) => (
-          <div class="host">
-            <HostLink name={host.name} />
-            {host.state === 'ready' ? <HostMemory host={host} /> : <State of={host.state} />}
-          </div>
-        )}
-      </Zones>
+      <Zones hosts={shown}>{(host) => <HostRow host={host} />}</Zones>
     </Block>
   );
 }

@@ -61,12 +61,13 @@ export function SlotGrid({ heat, labelOf, moving, onSelect, owners, selection }:
     const [owner, move, isSelected] = [owners[slot], moving.get(slot), slot >= first && slot <= last];
     const fill =
       heat === null ? `color-mix(in oklab, ${groupColor(owner)} 40%, var(--page))` : heatColor(heat[slot] / hottest);
+    const label = labelOf(slot);
     return (
       <div
         id={`slot-${slot}`}
         role="gridcell"
-        title={labelOf(slot)}
-        aria-label={labelOf(slot)}
+        title={label}
+        aria-label={label}
         aria-selected={isSelected}
         class={owner === 0 ? 'unowned' : move && (move.isQueued ? 'queued' : 'moving')}
         data-owner={heat === null && owner !== 0 && owner !== owners[slot - 1] && !move ? owner : undefined}

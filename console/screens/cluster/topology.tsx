@@ -13,7 +13,7 @@ import { Loaded, Notice } from '../../parts/states';
 import { State, Status, toneOf } from '../../parts/status';
 import { Table } from '../../parts/table';
 import { nodeName, Zones } from '../../parts/zones';
-import { HostMemory, MemoryLegend } from '../hosts';
+import { HostRow, MemoryLegend } from '../hosts';
 import { NodeScreen } from './node';
 import { NodeLink, troubleOf, type Node, type TabProps } from './tab';
 
@@ -107,10 +107,7 @@ function HostMap({ name, nodes }: { name: string; nodes: readonly Node[] }) {
         <Zones hosts={hosts.filter((host) => nodes.some((node) => node.host === host.name))}>
           {(host) => (
             <>
-              <div class="host">
-                <HostLink name={host.name} />
-                {host.state === 'ready' ? <HostMemory host={host} /> : <State of={host.state} />}
-              </div>
+              <HostRow host={host} />
               <div class="chips">{nodes.filter((node) => node.host === host.name).map(chipOf)}</div>
             </>
           )}

@@ -85,7 +85,9 @@ export class Control {
   }
 }
 
-function plainOf(reply: Reply): unknown {
+/** Maps become objects, and bytes become text with one character for each. */
+export function plainOf(reply: Reply): unknown {
+  if (Buffer.isBuffer(reply)) return reply.toString('latin1');
   if (reply instanceof Map) return Object.fromEntries([...reply].map(([name, each]) => [String(name), plainOf(each)]));
   return Array.isArray(reply) ? reply.map(plainOf) : reply;
 }

@@ -3,9 +3,9 @@
  */
 import type { Timers } from '../../base';
 import { Client } from '../../net';
-import type { CommandArgument, Reply } from '../../resp';
+import type { CommandArgument } from '../../resp';
 import { ClusterView } from '../../slots';
-import { Control } from '../clusters/control';
+import { Control, plainOf } from '../clusters/control';
 import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import { Problem } from '../problem';
 import { pause, within } from '../waiting';
@@ -100,10 +100,4 @@ export class Nodes {
       (node) => groups.includes(node.group) && view.group(node.group)?.master?.id === endpointOf(node),
     );
   }
-}
-
-function plainOf(reply: Reply): unknown {
-  if (Buffer.isBuffer(reply)) return reply.toString('latin1');
-  if (reply instanceof Map) return Object.fromEntries([...reply].map(([name, each]) => [String(name), plainOf(each)]));
-  return Array.isArray(reply) ? reply.map(plainOf) : reply;
 }
