@@ -10,8 +10,7 @@
  * - Only functions that glibc and musl both have are called. The file is linked against neither.
  */
 #define _GNU_SOURCE
-#define NAPI_VERSION 8
-#include <node_api.h>
+#include "values.h"
 #include <uv.h>
 
 #include <arpa/inet.h>
@@ -66,28 +65,8 @@ typedef struct {
 
 /* ── values of JavaScript ── */
 
-static napi_value number(napi_env env, int32_t value) {
-  napi_value result = NULL;
-  napi_create_int32(env, value, &result);
-  return result;
-}
-
 /* The result of a system call, or the negative errno. Linux transfers less than 2^31 bytes in one call. */
 static int32_t resultOf(ssize_t result) { return result < 0 ? -errno : (int32_t)result; }
-
-/* -1 if the value is not a number. */
-static int64_t integer(napi_env env, napi_value value) {
-  int64_t result;
-  return napi_get_value_int64(env, value, &result) == napi_ok ? result : -1;
-}
-
-/* The memory of a typed array of this type; NULL if the value is anything else, empty or detached. */
-static void *elements(napi_env env, napi_value value, napi_typedarray_type wanted, size_t *length) {
-  napi_typedarray_type type;
-  void *data;
-  if (napi_get_typedarray_info(env, value, &type, length, &data, NULL, NULL) != napi_ok) return NULL;
-  return type == wanted && *length > 0 ? data : NULL;
-}
 
 static void readCall(napi_env env, napi_callback_info info, size_t count, Call *call) {
   napi_get_cb_info(env, info, &count, call->values, NULL, (void **)&call->poller);

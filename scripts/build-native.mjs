@@ -1,7 +1,7 @@
 /**
- * `npm run build:native`: compiles native/sockets.c into the prebuilt files beside it.
+ * `npm run build:native`: compiles sockets.c and tls.c of native/ into the prebuilt files beside them.
  * `-- --check` changes nothing, and fails unless the committed files are the same, byte for byte.
- * `-- --sanitized <file>` builds one for this machine with AddressSanitizer and UBSan.
+ * `-- --sanitized <folder>` builds them for this machine with AddressSanitizer and UBSan.
  *
  * It needs Debian 12 on x64 with the packages clang-14, lld-14 and libc6-dev-arm64-cross (libclang-rt-14-dev for the
  * sanitizers), and the headers that come with Node. Another compiler gives other bytes.
@@ -13,6 +13,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
 const COMPILER = 'clang-14';
+const ADDONS = ['sockets', 'tls'];
 const TARGETS = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
 const WARNINGS = ['-Wall', '-Wextra', '-Wconversion', '-Wno-unused-parameter', '-Werror'];
 const HEADERS = resolve(process.execPath, '../../include/node');
@@ -33,21 +34,24 @@ const SANITIZED = ['-O1', '-g', '-fsanitize=address,undefined', '-fno-sanitize-r
 const { values } = parseArgs({ options: { check: { type: 'boolean' }, sanitized: { type: 'string' } } });
 
 if (values.sanitized !== undefined) {
-  compile(SANITIZED, values.sanitized);
+  for (const addon of ADDONS) compile(addon, SANITIZED, join(values.sanitized, `${addon}-linux-x64.node`));
 } else {
   const scratch = mkdtempSync(join(tmpdir(), 'slotcache-native-'));
   process.on('exit', () => rmSync(scratch, { recursive: true }));
   for (const [architecture, target] of Object.entries(TARGETS)) {
-    const committed = `native/linux-${architecture}.node`;
-    const built = values.check ? join(scratch, architecture) : committed;
-    compile([...RELEASE, `--target=${target}`, '-isystem', `/usr/${target}/include`], built);
-    if (!readFileSync(built).equals(readFileSync(committed))) fail(`${committed} is not built from native/sockets.c`);
-    console.log(`${committed}: ${values.check ? 'equal to a new build' : 'built'}`);
+    for (const addon of ADDONS) {
+      const committed = `native/${addon}-linux-${architecture}.node`;
+      const built = values.check ? join(scratch, 'built') : committed;
+      compile(addon, [...RELEASE, `--target=${target}`, '-isystem', `/usr/${target}/include`], built);
+      if (!readFileSync(built).equals(readFileSync(committed)))
+        fail(`${committed} is not built from native/${addon}.c`);
+      console.log(`${committed}: ${values.check ? 'equal to a new build' : 'built'}`);
+    }
   }
 }
 
-function compile(flags, output) {
-  const { status, error } = spawnSync(COMPILER, [...COMMON, ...flags, 'native/sockets.c', '-o', output], {
+function compile(addon, flags, output) {
+  const { status, error } = spawnSync(COMPILER, [...COMMON, ...flags, `native/${addon}.c`, '-o', output], {
     stdio: 'inherit',
   });
   if (error?.code === 'ENOENT') fail(`${COMPILER} is missing: apt-get install clang-14 lld-14 libc6-dev-arm64-cross`);

@@ -20,7 +20,8 @@ export {
 export { memoryPair, type MemoryEnd } from './memory';
 export { type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles } from './open-files';
-export { connect, currentTransport, listen, useTransport, type Transport } from './transport';
+export { connect, listen } from './transport';
+export { currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, TlsGate } from './tls';
 export { clientTls, serverTls, type TlsContext } from './tls-context';
 export { tlsSettings, type TlsSettings } from './tls-settings';

@@ -13,7 +13,8 @@ import { memoryPair, type MemoryEnd } from './memory';
 import { networkOf } from './network';
 import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
-import { connect, currentTransport, listen } from './transport';
+import { connect, listen } from './transport';
+import { currentTransport } from './transport-choice';
 import { listenForTls, TlsGate } from './tls';
 import { followTls, serverTls } from './tls-context';
 
@@ -112,7 +113,9 @@ export class Listeners {
   private makeTlsGate(settings: ListenerSettings): TlsGate {
     const failed = (peer: string, reason: string): void =>
       this.world.log('verbose', `Error accepting a client connection: ${reason} (addr=${peer})`);
-    const gate = new TlsGate(serverTls(settings.values), { accept: this.accept, failed });
+    const fellBack = (reason: string): void =>
+      this.world.log('notice', `The native transport cannot handle TLS: ${reason}; using node:tls`);
+    const gate = new TlsGate(serverTls(settings.values), { accept: this.accept, failed, fellBack });
     followTls(settings, (context) => {
       gate.renew(context);
       this.world.log('notice', 'TLS certificates and settings were reloaded; new connections use them');

@@ -53,7 +53,8 @@ export abstract class SocketConnection implements Connection {
     let failure: Error | null = null;
     socket.on('error', (error) => {
       failure = error;
-      this.isWritable = false;
+      // node:tls leaves an accepted socket open after a bad record.
+      this.destroy();
     });
     socket.on('end', () => this.destroy());
     socket.on('close', () => {

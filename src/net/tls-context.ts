@@ -10,7 +10,17 @@
 import { constants } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
 import { CacheError, type Settings } from '../base';
-import { faultOf, faultOfTlsLists, protocolOptions, readAuthorities, readIdentity, readParameters } from './tls-files';
+import type { Connection, ConnectionHandler } from './connection';
+import {
+  faultOf,
+  faultOfTlsLists,
+  protocolOptions,
+  readAuthorities,
+  readIdentity,
+  readParameters,
+  type Identity,
+  type ProtocolOptions,
+} from './tls-files';
 import { tlsSettings, type TlsSettings } from './tls-settings';
 
 /** The context of outgoing connections; one serves any number of them. */
@@ -18,11 +28,27 @@ export interface TlsContext {
   readonly secureContext: SecureContext;
 }
 
+/** The options that the native transport applies too. A new one must also be added to native/tls-addon.ts. */
+interface ServerOptions extends Identity, ProtocolOptions {
+  readonly ca?: string[];
+  readonly dhparam?: string;
+  readonly sessionTimeout: number;
+  readonly honorCipherOrder: boolean;
+}
+
 /** The context of accepted connections. */
 export interface ServerTls {
-  readonly options: TlsOptions;
+  readonly options: TlsOptions & ServerOptions;
   /** Whether clients must present a certificate. `optional` accepts clients without one, but refuses an invalid one. */
   readonly clientCertificates: 'no' | 'yes' | 'optional';
+}
+
+export interface TlsGateEvents {
+  accept(connection: Connection): ConnectionHandler;
+  /** A handshake failed, or the client's certificate is invalid. */
+  failed(peer: string, reason: string): void;
+  /** The native transport is chosen, but node:tls is used. Called once for each context. */
+  fellBack?(reason: string): void;
 }
 
 const SERVER_IDENTITY = { cert: 'tls-cert-file', key: 'tls-key-file', pass: 'tls-key-file-pass' } as const;
@@ -43,7 +69,7 @@ export function serverTls(settings: TlsSettings): ServerTls {
   if (ca === null && clientCertificates !== 'no') throw missingAuthorities('tls-auth-clients is not no');
   const common = commonOptions(settings);
   const parameters = settings['tls-dh-params-file'];
-  const options: TlsOptions = {
+  const options = {
     ...checked({
       ...identity,
       ...common,
@@ -96,7 +122,7 @@ function authoritiesOf(settings: TlsSettings): string[] | null {
   return readAuthorities(settings['tls-ca-cert-file'], settings['tls-ca-cert-dir']);
 }
 
-function commonOptions(settings: TlsSettings): ReturnType<typeof protocolOptions> {
+function commonOptions(settings: TlsSettings): ProtocolOptions {
   const reason = faultOfTlsLists(settings);
   if (reason !== null) throw new CacheError('BAD_SETTING', reason);
   return protocolOptions(settings['tls-protocols'], settings['tls-ciphers'], settings['tls-ciphersuites']);

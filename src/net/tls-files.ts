@@ -80,15 +80,23 @@ export function readParameters(path: string): string {
   return dhparam;
 }
 
+/** The versions and ciphers of a context, as options of node:tls. */
+export interface ProtocolOptions {
+  readonly minVersion: SecureVersion;
+  readonly maxVersion: SecureVersion;
+  readonly secureOptions: number;
+  readonly ciphers: string;
+}
+
+/** Whether this is the name of a cipher suite of TLS 1.3. */
+export function isSuite(name: string): boolean {
+  return name.startsWith(SUITE_PREFIX);
+}
+
 /** Converts `tls-protocols` and the cipher lists to options of node:tls. The lists must have been checked before. */
-export function protocolOptions(
-  protocols: string,
-  ciphers: string,
-  ciphersuites: string,
-): SecureContextOptions & { readonly secureOptions: number } {
+export function protocolOptions(protocols: string, ciphers: string, ciphersuites: string): ProtocolOptions {
   const wanted = (protocols.trim() === '' ? DEFAULT_PROTOCOLS : protocols).toLowerCase().split(' ');
   const enabled = TLS_VERSIONS.filter(({ name }) => wanted.includes(name.toLowerCase()));
-  const isSuite = (name: string): boolean => name.startsWith(SUITE_PREFIX);
   const defaults = DEFAULT_CIPHERS.split(':');
   return {
     minVersion: enabled[0].name,
@@ -107,10 +115,10 @@ export function faultOfTlsLists(lists: {
   readonly 'tls-ciphersuites'?: string;
 }): string | null {
   const { 'tls-ciphers': ciphers = '', 'tls-ciphersuites': suites = '' } = lists;
-  if (ciphers !== '' && (ciphers.split(':').some((name) => name.startsWith(SUITE_PREFIX)) || !areKnown(ciphers))) {
+  if (ciphers !== '' && (ciphers.split(':').some(isSuite) || !areKnown(ciphers))) {
     return `Failed to configure ciphers: ${ciphers}`;
   }
-  if (suites !== '' && (!suites.split(':').every((name) => name.startsWith(SUITE_PREFIX)) || !areKnown(suites))) {
+  if (suites !== '' && (!suites.split(':').every(isSuite) || !areKnown(suites))) {
     return `Failed to configure ciphersuites: ${suites}`;
   }
   return null;

@@ -5,11 +5,14 @@
  * certificates get a new server. Thus one context applies to a handshake from beginning to end, and
  * session tickets of the former context are not accepted. A socket becomes a connection only after its
  * handshake. Until then it is limited in time and number, and closing the gate closes it.
+ *
+ * With the native transport, the gate passes its sockets on to native/tls-acceptor.ts.
  */
 import * as net from 'node:net';
 import tls from 'node:tls';
 import { asBuffer } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
+import { NativeTlsAcceptor } from './native/tls-acceptor';
 import { StreamWriter } from './stream-writer';
 import {
   awaitOpening,
@@ -21,8 +24,9 @@ import {
   toNodeAddress,
   type ListenOptions,
 } from './sockets';
-import type { ServerTls, TlsContext } from './tls-context';
+import type { ServerTls, TlsContext, TlsGateEvents } from './tls-context';
 import { reasonOf } from './tls-files';
+import { nativeNetwork } from './transport-choice';
 
 /** Longest duration of a handshake; a peer that needs longer is disconnected. */
 const HANDSHAKE_MS_MAX = 30_000;
@@ -55,14 +59,9 @@ class TlsConnection extends SocketConnection {
   }
 }
 
-export interface TlsGateEvents {
-  accept(connection: Connection): ConnectionHandler;
-  /** A handshake failed, or the client's certificate is invalid. */
-  failed(peer: string, reason: string): void;
-}
-
 export class TlsGate {
   private server: tls.Server;
+  private readonly native: NativeTlsAcceptor | null;
   /**
    * Sockets in their handshake, by the addresses of both ends, because a TLSSocket does not tell which
    * socket it uses.
@@ -75,16 +74,25 @@ export class TlsGate {
     private readonly events: TlsGateEvents,
     private readonly handshakeMsMax = HANDSHAKE_MS_MAX,
   ) {
+    const network = nativeNetwork();
     this.server = this.serverFor(context);
+    this.native = network === null ? null : new NativeTlsAcceptor(network, context, events, handshakeMsMax);
+  }
+
+  /** Open sockets that node:net no longer counts, because the native transport has taken them over. */
+  get nativeSockets(): number {
+    return this.native?.sockets ?? 0;
   }
 
   /** Uses this context for handshakes that begin from now on. */
   renew(context: ServerTls): void {
     this.server = this.serverFor(context);
+    this.native?.renew(context);
   }
 
   /** Starts the handshake of a socket that was just accepted. */
   take(socket: net.Socket): void {
+    if (this.native?.take(socket) === true) return;
     const ends = endsOf(socket);
     this.handshakes.set(ends, socket);
     socket.once('close', () => {
@@ -96,6 +104,7 @@ export class TlsGate {
   /** Aborts the handshakes in progress. Open connections stay. */
   close(): void {
     for (const socket of this.handshakes.values()) socket.destroy();
+    this.native?.close();
   }
 
   private serverFor({ options, clientCertificates }: ServerTls): tls.Server {
@@ -132,7 +141,8 @@ export async function listenForTls(
   const server = net.createServer((socket) => {
     tune(socket, options);
     server.maxConnections = options.socketsMax;
-    gate.take(socket);
+    if (gate.nativeSockets >= options.socketsMax) socket.destroy();
+    else gate.take(socket);
   });
   const bound = await startListening(server, address, options.backlog);
   return {

@@ -8,7 +8,7 @@
  */
 import Denque from 'denque';
 import type { Timers } from '../base';
-import { atEndOfTurn } from './transport';
+import { atEndOfTurn } from './transport-choice';
 
 export interface Flushable {
   /** Whether it has joined a turn and waits to be flushed. Only Turn changes this. */

@@ -8,7 +8,7 @@
  * - `disk`: runs random commands on a disk that crashes and fails (disk.ts).
  * - `crash-points`: crashes at every disk operation of all workloads of up to N operations (disk-crash-points.ts).
  * - `lua`: compares the Lua engine with lua5.1 and redis-server (lua/trial.ts).
- * - `sockets`: wrong calls of the addon, and random use of its connections (sockets.ts).
+ * - `sockets`: wrong calls of the addons, and random use of their connections (sockets.ts).
  *
  * If there is a fault, the exit status is 1, and the output contains the seed or the shortest conversation that shows
  * it. The same seed always does the same.
@@ -37,12 +37,12 @@ Subjects
   disk          random commands on a disk that crashes and fails
   crash-points  a crash at every disk operation of all workloads of up to N operations
   lua           random programs, compared with lua5.1, and random scripts, compared with redis-server
-  sockets       wrong calls of the native transport's addon, and random use of its connections
+  sockets       wrong calls of the native transport's addons, and random use of their connections
 
 Options
   --sentences N  how many commands (1000000)
   --rounds N     how many snapshots (100000), rounds (10000), operations (2) or thousands of programs (1000)
-  --addon FILE   sockets: an addon instead of the prebuilt one
+  --addons DIR   sockets: a folder with addons instead of the prebuilt ones
   --seed S       the first seed (1); the same seed always does the same
   --keep-going   continue after a fault
   --help         this text`;
@@ -53,7 +53,7 @@ const { values, positionals } = readArguments(USAGE, ['sentences', 'rounds', 'se
     sentences: { type: 'string', default: '1000000' },
     rounds: { type: 'string' },
     seed: { type: 'string', default: '1' },
-    addon: { type: 'string' },
+    addons: { type: 'string' },
     'keep-going': { type: 'boolean', default: false },
   },
 });
@@ -146,7 +146,7 @@ async function fuzzLua(): Promise<void> {
 
 async function fuzzSockets(): Promise<void> {
   const last = firstSeed + Number(values.rounds ?? 10_000) - 1;
-  const trial = new SocketTrial(values.addon);
+  const trial = new SocketTrial(values.addons);
   const reporter = new Reporter();
   const progress = (): string => `${trial.calls} calls, ${Math.round(trial.bytes / 1e6)} MB`;
   for (let seed = firstSeed; seed <= last; seed++) {

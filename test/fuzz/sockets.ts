@@ -2,7 +2,7 @@
  * Fuzzes the native transport. One half of a round calls the addon with wrong arguments of all kinds. The other half
  * writes, pauses and closes connections at random, mostly from within handlers, and checks every byte that arrives.
  *
- * The seed fixes the choices; the kernel's timing may still differ between runs.
+ * Each round also runs one of tls.ts. The seed fixes the choices; the kernel's timing may still differ between runs.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -13,6 +13,8 @@ import type { Connection, ConnectionHandler } from '../../src/net';
 import { loadAddon, type Addon } from '../../src/net/native/addon';
 import { NativeNetwork } from '../../src/net/native/network';
 import { until } from '../net/until';
+import { TlsTrial } from './tls';
+import { wrongArguments } from './wrong-arguments';
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 };
 const CALLS = 2000;
@@ -28,11 +30,13 @@ export class SocketTrial {
   private readonly addon: Addon;
   private readonly network: NativeNetwork;
   private readonly pattern = Buffer.alloc(PERIOD + WRITE_BYTES_MAX);
+  private readonly tls: TlsTrial;
 
-  /** @param file an addon instead of the prebuilt one */
-  constructor(file?: string) {
-    this.addon = loadAddon(() => undefined, file);
-    this.network = new NativeNetwork(file);
+  /** @param folder instead of that of the prebuilt addons */
+  constructor(folder?: string) {
+    this.addon = loadAddon(() => undefined, folder);
+    this.network = new NativeNetwork(folder);
+    this.tls = new TlsTrial(folder);
     const random = new Random(0);
     this.pattern.fill(Uint8Array.from({ length: PERIOD }, () => random.below(256)));
   }
@@ -45,6 +49,7 @@ export class SocketTrial {
       const descriptors = readdirSync('/proc/self/fd');
       await this.callAtRandom(new Random(seed));
       await this.converse(new Random(seed));
+      await this.tls.round(new Random(seed));
       assert.deepEqual(readdirSync('/proc/self/fd'), descriptors, 'a descriptor was left open, or closed by mistake');
       return null;
     } catch (error) {
@@ -60,22 +65,13 @@ export class SocketTrial {
     const foreign: number[] = [server, peer, accepted].map((each) => each._handle.fd);
     const own = foreign.map((fd) => this.addon.adopt(fd));
     const pick = <T>(values: readonly T[]): T => values[random.below(values.length)];
-    const number = (): number =>
-      pick([pick(own), pick(own), pick(foreign), random.below(4), random.below(100), pick(EXTREMES)]);
-    const argumentsByKind = {
-      n: number,
-      t: () => Int32Array.from({ length: random.below(20) }, number),
-      b: () => new Uint8Array(pick([0, 1, 99, 65_535, 65_536, 65_537, 140_000])).subarray(random.below(2)),
-      x: () => pick([undefined, null, true, 'text', 1n, {}, [], new Float64Array(9), detached(), number]),
-    };
+    const next = wrongArguments(random, own, foreign);
     for (let i = 0; i < CALLS; i++, this.calls++) {
       const [name, kinds] = random.below(300) === 0 ? (['close', 'n'] as const) : pick(SIGNATURES);
-      const args = kinds
-        .split('')
-        .map((kind) => argumentsByKind[(random.below(8) === 0 ? pick(KINDS) : kind) as 'n']());
+      const args = next(kinds);
       // Any socket of the process can be adopted, also that of its standard output.
       if (name === 'adopt' && !foreign.includes(args[0] as number)) args[0] = pick([-1, 2 ** 32 + 1]);
-      const result: unknown = Reflect.apply(this.addon[name], null, args.slice(0, random.below(20)));
+      const result: unknown = Reflect.apply(this.addon[name], null, args);
       if (name === 'adopt' || name === 'accept') own.push(result as number);
       if (name !== 'address') assert.ok(Number.isInteger(result), `${name} returned ${String(result)}`);
     }
@@ -130,9 +126,6 @@ export class SocketTrial {
   }
 }
 
-const EXTREMES = [-1, 0.5, NaN, Infinity, 65_536, 2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 32 + 1, 2 ** 63];
-/** n: a number, t: a table, b: bytes, x: anything else. */
-const KINDS = ['n', 't', 'b', 'x'];
 const SIGNATURES = [
   ['adopt', 'n'],
   ['accept', 'n'],
@@ -146,12 +139,6 @@ const SIGNATURES = [
   ['address', 'nx'],
   ['shutDown', 'x'],
 ] as const;
-
-function detached(): Uint8Array {
-  const bytes = new Uint8Array(100);
-  structuredClone(bytes.buffer, { transfer: [bytes.buffer] });
-  return bytes;
-}
 
 /** One end of a connection. Both directions carry the pattern. */
 class Stream implements ConnectionHandler {

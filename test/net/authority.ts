@@ -5,6 +5,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Settings } from '../../src/base';
+import { tlsSettings } from '../../src/net';
+import { serverTls, type ServerTls } from '../../src/net/tls-context';
 
 /** Elliptic curves, because RSA keys would take a second each. */
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'];
@@ -33,21 +36,50 @@ export class Authority {
   constructor(
     private readonly folder: string,
     readonly name: string,
+    signer: string[] = [],
   ) {
     this.cert = join(folder, `${name}.crt`);
     this.key = join(folder, `${name}.key`);
-    openssl('req', '-x509', ...NEW_KEY, '-nodes', '-subj', `/CN=${name}`, '-keyout', this.key, '-out', this.cert);
+    openssl(
+      'req',
+      '-x509',
+      ...NEW_KEY,
+      '-nodes',
+      '-subj',
+      `/CN=${name}`,
+      '-keyout',
+      this.key,
+      '-out',
+      this.cert,
+      ...signer,
+    );
+  }
+
+  /** An authority whose certificate this one signs. */
+  intermediate(name: string): Authority {
+    return new Authority(this.folder, name, ['-CA', this.cert, '-CAkey', this.key]);
   }
 
   /** Creates a certificate in files with this name. The key is encrypted if a password is given. */
-  issue(name: string, password = ''): Issued {
+  issue(name: string, password = '', days = 2): Issued {
     const at = (extension: string): string => join(this.folder, `${name}.${extension}`);
     const secrecy = password === '' ? ['-nodes'] : ['-passout', `pass:${password}`];
     openssl('req', ...NEW_KEY, ...secrecy, '-subj', `/CN=${name}`, '-keyout', at('key'), '-out', at('csr'));
     const signer = ['-CA', this.cert, '-CAkey', this.key, '-CAcreateserial'];
-    openssl('x509', '-req', '-in', at('csr'), ...signer, '-days', '2', '-out', at('crt'));
+    openssl('x509', '-req', '-in', at('csr'), ...signer, '-days', String(days), '-out', at('crt'));
     return { cert: at('crt'), key: at('key') };
   }
+}
+
+/** The context of a server for clients that check no certificate and have none. */
+export function anyServerTls(): ServerTls {
+  const folder = makeFolder();
+  const { cert, key } = new Authority(folder, 'authority').issue('server');
+  const settings = new Settings(tlsSettings());
+  settings.assign({ 'tls-cert-file': cert, 'tls-key-file': key, 'tls-auth-clients': 'no' });
+  const context = serverTls(settings.values);
+  removeFolder(folder);
+  return context;
 }
 
 /** The file name by which OpenSSL finds an authority in a directory. */

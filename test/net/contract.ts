@@ -12,8 +12,19 @@ import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import * as tls from 'node:tls';
 import { Output, realTimers } from '../../src/base';
-import { connect, listen, Turn, type Address, type Connection, type ConnectionHandler } from '../../src/net';
+import type { ServerTls } from '../../src/net/tls-context';
+import {
+  connect,
+  listen,
+  listenForTls,
+  TlsGate,
+  Turn,
+  type Address,
+  type Connection,
+  type ConnectionHandler,
+} from '../../src/net';
 import { until } from './until';
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 };
@@ -57,22 +68,34 @@ class Scene {
   readonly folder = mkdtempSync(join(tmpdir(), 'slotcache-net-'));
   private readonly cleanUps: (() => unknown)[] = [];
 
+  /** @param context null for no TLS */
+  constructor(private readonly context: ServerTls | null) {}
+
   async listen(address: Address = ANY_PORT, options = {}, onAccept = (_end: End): unknown => null) {
-    const listener = await listen(address, options, (connection) => {
+    const accept = (connection: Connection): End => {
       const end = Object.assign(new End(), { connection });
       this.ends.push(end);
       onAccept(end);
       return end;
-    });
+    };
+    const listener = await (this.context === null
+      ? listen(address, options, accept)
+      : listenForTls(
+          address,
+          { socketsMax: 10 },
+          new TlsGate(this.context, { accept, failed: (_, why) => assert.fail(why) }),
+        ));
     this.cleanUps.push(() => listener.close());
     return listener;
   }
 
   /** The peer reads nothing until it is told to. */
-  async dial(address: Address): Promise<{ peer: net.Socket; end: End }> {
+  async dial(address: Address, greeting = ''): Promise<{ peer: net.Socket; end: End }> {
     const index = this.ends.length;
-    const peer = net.connect({ ...address, allowHalfOpen: true, noDelay: true });
+    const options = { ...address, allowHalfOpen: true, rejectUnauthorized: false };
+    const peer = (this.context === null ? net.connect(options) : tls.connect(options)).setNoDelay();
     peer.on('error', () => undefined).pause();
+    if (greeting !== '') peer.write(greeting);
     this.cleanUps.push(() => peer.destroy());
     await once(peer, 'connect');
     await until(() => this.ends.length > index);
@@ -238,6 +261,17 @@ const CASES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     assert.ok(end.bytes.equals(data));
   },
 
+  async 'reads nothing from a connection that is paused when it is accepted'(scene) {
+    const { address } = await scene.listen(ANY_PORT, {}, (end) => end.connection.pauseReading());
+    const { peer, end } = await scene.dial(address, 'early');
+    peer.end(' and late');
+    await sleep(50);
+    assert.deepEqual([end.chunks, end.closings], [[], []]);
+    end.connection.resumeReading();
+    assert.equal(await end.closing(), null);
+    assert.equal(String(end.bytes), 'early and late');
+  },
+
   async 'holds the bytes of a connection that another handler pauses in the same turn'(scene) {
     const paused = await race(scene, (other) => other.connection.pauseReading());
     assert.equal(paused.chunks.length, 0);
@@ -297,12 +331,19 @@ const CASES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   },
 };
 
-export const CONTRACT: readonly (readonly [name: string, run: () => Promise<void>])[] = Object.entries(CASES).map(
-  ([name, run]) => {
-    const runInScene = async (): Promise<void> => {
-      const scene = new Scene();
-      await run(scene).finally(() => scene.close());
-    };
-    return [name, runInScene];
-  },
-);
+/** The other cases are about listeners, or about memory that a connection keeps; under TLS it keeps none. */
+const STREAM_CASES =
+  /^(echoes 3 MB|keeps the order|sends what|reads nothing|holds the|delivers nothing|answers a peer|goes on)/;
+
+type Case<Arguments extends unknown[]> = readonly [name: string, run: (...args: Arguments) => Promise<void>];
+
+async function runInScene(name: string, context: ServerTls | null): Promise<void> {
+  const scene = new Scene(context);
+  await CASES[name](scene).finally(() => scene.close());
+}
+
+export const CONTRACT = Object.keys(CASES).map((name): Case<[]> => [name, () => runInScene(name, null)]);
+
+export const TLS_CONTRACT = Object.keys(CASES)
+  .filter((name) => STREAM_CASES.test(name))
+  .map((name): Case<[ServerTls]> => [name, (context) => runInScene(name, context)]);

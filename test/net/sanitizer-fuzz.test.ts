@@ -11,21 +11,20 @@ import { build, hasProgram, ROOT } from '../bin/daemon';
 const node = (args: string[], env = {}): string =>
   execFileSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env } });
 
-describe.skipIf(!hasProgram('clang-14'))('the addon (needs clang-14)', () => {
+describe.skipIf(!hasProgram('clang-14'))('each addon (needs clang-14)', () => {
   test('equals a new build, byte for byte', () => {
-    expect(node(['scripts/build-native.mjs', '--check']).match(/equal to a new build/g)).toHaveLength(2);
+    expect(node(['scripts/build-native.mjs', '--check']).match(/equal to a new build/g)).toHaveLength(4);
   });
 
   test('passes the fuzzer under the sanitizers', () => {
     const folder = mkdtempSync(join(tmpdir(), 'slotcache-sanitized-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    const addon = join(folder, 'sockets.node');
     build();
-    node(['scripts/build-native.mjs', '--sanitized', addon]);
+    node(['scripts/build-native.mjs', '--sanitized', folder]);
     const runtime = execFileSync('clang-14', ['-print-file-name=libclang_rt.asan-x86_64.so'], { encoding: 'utf8' });
     // Node does not free its own memory at its end. The soak drill looks for leaks.
     const env = { LD_PRELOAD: runtime.trim(), ASAN_OPTIONS: 'detect_leaks=0' };
     const rounds = process.env.ROUNDS ?? '40';
-    expect(node(['build/fuzz.js', 'sockets', '--addon', addon, '--rounds', rounds], env)).toMatch(/ 0 faults\n$/);
+    expect(node(['build/fuzz.js', 'sockets', '--addons', folder, '--rounds', rounds], env)).toMatch(/ 0 faults\n$/);
   });
 });

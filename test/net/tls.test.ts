@@ -3,7 +3,7 @@
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import tls from 'node:tls';
@@ -22,12 +22,24 @@ import {
   type RunningServer,
 } from '../../src';
 import { realTimers, type SettingsInput } from '../../src/base';
-import { Client, clientTls } from '../../src/net';
+import { Client, clientTls, currentTransport, useTransport } from '../../src/net';
 import { serverTls } from '../../src/net/tls-context';
 import { TlsGate } from '../../src/net/tls';
 import { serverSettings, type ServerSettings } from '../../src/server';
 import { freePort, hasProgram } from '../bin/daemon';
-import { Authority, hasOpenssl, makeFolder, pemOf, removeFolder, type Issued } from './authority';
+import {
+  anyServerTls,
+  Authority,
+  hasOpenssl,
+  makeFolder,
+  makeParameters,
+  pemOf,
+  removeFolder,
+  type Issued,
+} from './authority';
+import { TLS_CONTRACT } from './contract';
+import { TRANSPORTS } from './transports';
+import { until } from './until';
 
 type Input = SettingsInput<ServerSettings['table']>;
 
@@ -35,7 +47,8 @@ const run = promisify(execFile);
 const hasCliWithTls =
   hasProgram('redis-cli') && execFileSync('redis-cli', ['--help'], { encoding: 'utf8' }).includes('--tls');
 
-describe.skipIf(!hasOpenssl)('TLS', () => {
+describe.skipIf(!hasOpenssl).for(TRANSPORTS)('TLS over the transport %s', (transport) => {
+  const before = currentTransport();
   let folder: string;
   let authority: Authority;
   let untrusted: Authority;
@@ -48,6 +61,7 @@ describe.skipIf(!hasOpenssl)('TLS', () => {
   const clients: Client[] = [];
 
   beforeAll(() => {
+    useTransport(transport);
     folder = makeFolder();
     authority = new Authority(folder, 'authority');
     untrusted = new Authority(folder, 'untrusted');
@@ -55,7 +69,10 @@ describe.skipIf(!hasOpenssl)('TLS', () => {
     clientPair = authority.issue('client');
     foreignPair = untrusted.issue('foreign');
   });
-  afterAll(() => removeFolder(folder));
+  afterAll(() => {
+    useTransport(before);
+    removeFolder(folder);
+  });
 
   beforeEach(async () => {
     port = await freePort();
@@ -119,6 +136,15 @@ describe.skipIf(!hasOpenssl)('TLS', () => {
     socket.destroy();
     return String(CN);
   }
+
+  test('is handled by that transport', async () => {
+    const { node } = await start();
+    await (await open()).command('PING');
+    const [{ connection }] = node.sessions.values();
+    expect(connection.constructor.name).toBe(transport === 'native' ? 'NativeTlsConnection' : 'TlsConnection');
+  });
+
+  if (transport === 'native') for (const [name, check] of TLS_CONTRACT) test(name, () => check(anyServerTls()));
 
   // ── clients ──────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -236,6 +262,55 @@ describe.skipIf(!hasOpenssl)('TLS', () => {
     expect(await own.command('PING')).toBe('PONG');
   });
 
+  test('an intermediate authority is sent with a certificate, and accepted from a client', async () => {
+    const intermediate = authority.intermediate('intermediate');
+    const [ours, theirs] = [intermediate.issue('chained-server'), intermediate.issue('chained-client')];
+    const withoutChain = pemOf(theirs);
+    for (const { cert } of [ours, theirs]) appendFileSync(cert, readFileSync(intermediate.cert));
+    await start({ 'tls-cert-file': ours.cert, 'tls-key-file': ours.key });
+    expect(await isServed(pemOf(theirs))).toBe(true);
+    expect(await isServed(withoutChain)).toBe(false);
+  });
+
+  test('an expired client certificate is refused', async () => {
+    const expired = authority.issue('expired', '', -1);
+    for (const rule of ['yes', 'optional'] as const) {
+      const server = await start({ 'tls-auth-clients': rule });
+      for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+        expect(await isServed({ ...pemOf(expired), maxVersion })).toBe(false);
+        expect(await isServed({ ...pemOf(clientPair), maxVersion })).toBe(true);
+      }
+      await server.stop();
+    }
+  });
+
+  test.each([
+    [true, 'TLS_AES_128_GCM_SHA256'],
+    [false, 'TLS_AES_256_GCM_SHA384'],
+  ])('with tls-prefer-server-ciphers %s the cipher is %s', async (isPreferred, name) => {
+    const suites = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384'];
+    const parameters = join(folder, 'parameters.pem');
+    makeParameters(parameters);
+    await start({
+      'tls-ciphersuites': suites.join(':'),
+      'tls-prefer-server-ciphers': isPreferred,
+      'tls-dh-params-file': parameters,
+    });
+    const socket = openSocket({ ...pemOf(clientPair), ciphers: [...suites].reverse().join(':') });
+    await once(socket, 'secureConnect');
+    expect(socket.getCipher().name).toBe(name);
+    expect(log.join()).not.toContain('cannot handle TLS');
+    socket.destroy();
+  });
+
+  test('a client that allows only short records gets long replies', async () => {
+    await start({ 'tls-auth-clients': 'no' });
+    await (await open()).command('SET', 'long', 'x'.repeat(200_000));
+    const asking = run('openssl', ['s_client', '-quiet', '-maxfraglen', '512', '-connect', `127.0.0.1:${port}`]);
+    asking.child.stdin!.end('GET long\r\nQUIT\r\n');
+    expect((await asking).stdout).toBe(`$200000\r\n${'x'.repeat(200_000)}\r\n+OK\r\n`);
+  });
+
   test('versions and ciphers follow the settings', async () => {
     await start({ 'tls-protocols': 'TLSv1.2 tlsv1.3', 'tls-ciphers': 'ECDHE-ECDSA-AES128-GCM-SHA256' });
     const pem = pemOf(clientPair);
@@ -334,6 +409,37 @@ describe.skipIf(!hasOpenssl)('TLS', () => {
     await Promise.all(clients.splice(0).map((client) => client.close()));
     await server.stop();
     await Promise.all(gone);
+  });
+
+  test('sockets beyond the limit are closed, and those that leave make room', async () => {
+    await start({ maxclients: 1 });
+    const silent = Array.from({ length: 140 }, () => net.connect(port, '127.0.0.1').on('error', () => undefined));
+    await until(() => silent.filter(({ closed }) => closed).length >= 140 - 129);
+    expect(silent.filter(({ closed }) => !closed)).toHaveLength(129);
+    await Promise.all(silent.filter(({ closed }) => !closed).map((socket) => closeOf(socket.end())));
+    await expect.poll(() => isServed(pemOf(clientPair))).toBe(true);
+  });
+
+  test('a changed record closes its connection, and its command does not run', async () => {
+    await start();
+    let isTampering = false;
+    const relay = net.createServer((client) => {
+      const server = net.connect(port, '127.0.0.1').on('error', () => undefined);
+      server.pipe(client.on('error', () => undefined));
+      client.on('data', (chunk) => {
+        if (isTampering) chunk[10] ^= 1;
+        server.write(chunk);
+      });
+    });
+    await once(relay.listen(0, '127.0.0.1'), 'listening');
+    const socket = openSocket({ ...pemOf(clientPair), port: (relay.address() as net.AddressInfo).port });
+    socket.write('INCR n\r\n');
+    await once(socket, 'data');
+    isTampering = true;
+    socket.write('INCR n\r\n');
+    await closeOf(socket);
+    relay.close();
+    expect(await (await open()).command('GET', 'n')).toBe('1');
   });
 
   test('a handshake that takes too long is aborted', async () => {

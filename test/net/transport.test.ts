@@ -3,16 +3,18 @@
  * exception, and without descriptors.
  */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import tls from 'node:tls';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { currentTransport, useTransport } from '../../src/net';
 import { build, connectTo, Daemon, endAll, freePort, ROOT, startServer } from '../bin/daemon';
+import { Authority, hasOpenssl } from './authority';
 import { CONTRACT } from './contract';
-
-const HAS_ADDON = process.platform === 'linux' && ['x64', 'arm64'].includes(process.arch);
+import { HAS_ADDON } from './transports';
 
 beforeAll(build);
 afterEach(endAll);
@@ -135,13 +137,43 @@ test.runIf(HAS_ADDON)('a daemon uses the addon by default', async () => {
   await client.close();
 });
 
-test('with a damaged addon, auto says so in one line and uses node:net; native refuses to start', async () => {
+/** A copy of the package in which this addon is damaged. */
+function copyWithDamaged(addon: string): string {
   const copy = mkdtempSync(join(tmpdir(), 'slotcache-copy-'));
   onTestFinished(() => rmSync(copy, { recursive: true }));
   for (const name of ['dist', 'native', 'package.json'])
     cpSync(join(ROOT, name), join(copy, name), { recursive: true });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
-  writeFileSync(join(copy, 'native', `linux-${process.arch}.node`), 'damaged');
+  writeFileSync(join(copy, 'native', `${addon}-linux-${process.arch}.node`), 'damaged');
+  return copy;
+}
+
+test.runIf(HAS_ADDON && hasOpenssl)('with a damaged TLS addon, a daemon says so once and uses node:tls', async () => {
+  const copy = copyWithDamaged('tls');
+  const { cert, key } = new Authority(copy, 'authority').issue('server');
+  const port = await freePort();
+  const args = ['--port', '0', '--tls-port', String(port), '--tls-auth-clients', 'no'];
+  const daemon = new Daemon(join(copy, 'dist/bin/cache-server.js'), [
+    ...args,
+    '--tls-cert-file',
+    cert,
+    '--tls-key-file',
+    key,
+  ]);
+  await daemon.says(/Ready to accept/);
+  for (let i = 0; i < 2; i++) {
+    const socket = tls.connect({ host: '127.0.0.1', port, rejectUnauthorized: false });
+    socket.write('INFO server\r\n');
+    expect(String(await once(socket, 'data'))).toContain('transport:native');
+    socket.destroy();
+  }
+  expect(daemon.stdout.match(/.*transport.*/g)).toEqual([
+    expect.stringMatching(/cannot handle TLS: .+; using node:tls$/),
+  ]);
+});
+
+test('with a damaged addon, auto says so in one line and uses node:net; native refuses to start', async () => {
+  const copy = copyWithDamaged('sockets');
   const port = await freePort();
   const start = (transport: string): Daemon =>
     new Daemon(join(copy, 'dist/bin/cache-server.js'), ['--port', String(port), '--transport', transport]);

@@ -42,6 +42,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/base/process-gauge.ts': 'measures this process for INFO',
   'src/agent/processes.ts': 'signals other processes',
   'src/net/native/addon.ts': 'loads the addon for this platform',
+  'src/net/native/tls-addon.ts': 'checks the version of OpenSSL',
 };
 
 const root = resolve(import.meta.dirname, '../..');

@@ -4,6 +4,7 @@
  * No function blocks. A negative result is an errno.
  */
 import { createRequire } from 'node:module';
+import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { getSystemErrorName } from 'node:util';
 
@@ -45,16 +46,22 @@ export interface Addon {
 
 /**
  * Loads the addon. It calls `onReady` in each iteration of the event loop in which a socket is ready.
- * @param file instead of the prebuilt one
+ * @param folder instead of that of the prebuilt addons
  * @throws Error if the addon does not run here
  */
-export function loadAddon(onReady: () => void, file = prebuiltFile()): Addon {
-  const module = { exports: {} as { start(onReady: () => void): Addon } };
-  process.dlopen(module, file);
-  return module.exports.start(onReady);
+export function loadAddon(onReady: () => void, folder?: string): Addon {
+  return openAddon<{ start(onReady: () => void): Addon }>('sockets', folder).start(onReady);
 }
 
-function prebuiltFile(): string {
+/** Returns the exports of an addon of native/. @throws Error if it does not run here */
+export function openAddon<Exports>(name: 'sockets' | 'tls', folder = prebuiltFolder()): Exports {
+  const module = { exports: {} };
+  // With lazy binding, a missing function would end the process at its first call.
+  process.dlopen(module, join(folder, `${name}-linux-${process.arch}.node`), constants.dlopen.RTLD_NOW);
+  return module.exports as Exports;
+}
+
+function prebuiltFolder(): string {
   const { arch, platform, versions } = process;
   if (platform !== 'linux' || (arch !== 'x64' && arch !== 'arm64'))
     throw new Error(`it is built for Linux on x64 and arm64, not for ${platform} on ${arch}`);
@@ -62,7 +69,7 @@ function prebuiltFile(): string {
   const runtime = ['bun', 'deno', 'electron'].find((name) => name in versions);
   if (runtime !== undefined) throw new Error(`it is built for Node, not for ${runtime}`);
   const manifest = createRequire(import.meta.url).resolve('slotcache/package.json');
-  return join(dirname(manifest), 'native', `linux-${arch}.node`);
+  return join(dirname(manifest), 'native');
 }
 
 /** An error in the form of those of node:net. */

@@ -11,16 +11,24 @@ import { systemError } from './addon';
 import { NativeConnection } from './connection';
 import { NativeListener } from './listener';
 import { Poller } from './poller';
+import { loadTlsAddon } from './tls-addon';
+import { TlsCodec } from './tls-connection';
 
 export class NativeNetwork {
   readonly poller: Poller;
+  private codec: TlsCodec | null = null;
 
   /**
-   * @param file an addon instead of the prebuilt one
+   * @param folder instead of that of the prebuilt addons
    * @throws Error if the addon does not run here
    */
-  constructor(file?: string) {
-    this.poller = new Poller(file);
+  constructor(private readonly folder?: string) {
+    this.poller = new Poller(folder);
+  }
+
+  /** Loaded at the first use. @throws Error if this Node does not share its OpenSSL with addons */
+  get tlsCodec(): TlsCodec {
+    return (this.codec ??= new TlsCodec(loadTlsAddon(this.folder)));
   }
 
   async listen(
@@ -33,10 +41,8 @@ export class NativeNetwork {
     const path = pathOf(address);
     const server = net.createServer({ pauseOnConnect: true }, (socket) => {
       if (path === null) tune(socket, options);
-      const fd = this.takeOver(socket);
-      if (fd < 0) return;
-      const connection = new NativeConnection(this.poller, fd, path);
-      connection.handler = accept(connection);
+      const connection = this.connectionOf(socket, path);
+      if (connection !== null) connection.handler = accept(connection);
     });
     const listener = listenerOf(server, await startListening(server, address, options.backlog), options);
     // The server goes on accepting if closing it would remove its file, or if the primary of a cluster owns the port.
@@ -55,6 +61,12 @@ export class NativeNetwork {
       connection.handler = handler;
       opened(connection);
     });
+  }
+
+  /** For a socket that node:net has just accepted. The caller must set the handler. Null if it had to be closed. */
+  connectionOf(socket: net.Socket, path: string | null): NativeConnection | null {
+    const fd = this.takeOver(socket);
+    return fd < 0 ? null : new NativeConnection(this.poller, fd, path);
   }
 
   /** For a socket that has not read anything. Returns its new descriptor, or an errno; then the connection is closed. */

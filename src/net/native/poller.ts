@@ -44,8 +44,8 @@ export class Poller {
   private readonly run = (): void => this.runTurn();
 
   /** @throws Error if the addon does not run here */
-  constructor(file?: string) {
-    this.addon = loadAddon(this.run, file);
+  constructor(folder?: string) {
+    this.addon = loadAddon(this.run, folder);
     this.outbox = new Outbox(this.addon);
   }
 
