@@ -109,10 +109,11 @@ setFlagsFromString('--max-valid-polymorphic-map-count=10');
 // type, and then every compilation of code that stores there is aborted, without end. That doubled the cost of all
 // commands (measured, Node 20).
 setFlagsFromString('--no-track-field-types');
-// A command passes many small functions. With three times the default budget V8 inlines most of them, which saves 5 to
-// 15 % (measured, Node 20).
-setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
-setFlagsFromString('--max-inlined-bytecode-size-absolute=10000');
+// A command passes many small functions. With six times the default budget V8 inlines most of them, which saves 10 to
+// 20 % and takes 10 MB more for compiling (measured, Node 20).
+setFlagsFromString('--max-inlined-bytecode-size=1000');
+setFlagsFromString('--max-inlined-bytecode-size-cumulative=6000');
+setFlagsFromString('--max-inlined-bytecode-size-absolute=20000');
 
 /** Runs a daemon to its end. */
 export async function runDaemon<Table extends SettingsTable, N extends Node>(daemon: Daemon<Table, N>): Promise<void> {

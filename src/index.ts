@@ -43,7 +43,8 @@ export async function startServer(
   all.assign({ bind: ['127.0.0.1'], save: [], ...(isPortOpen ? { port: 0 } : {}), ...settings });
   const node = new DataNode(world, all);
   await node.start();
-  const where = isPortOpen ? await node.listen({ host: '127.0.0.1', port: 0 }) : node.addresses[0];
+  const where =
+    isPortOpen || node.addresses.length === 0 ? await node.listen({ host: '127.0.0.1', port: 0 }) : node.addresses[0];
   const { host, port } = 'port' in where ? where : { host: where.path, port: 0 };
   return disposable({ host, port, url: `redis://${addressText(where)}`, node, stop: () => node.stop() });
 }

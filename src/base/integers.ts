@@ -81,15 +81,9 @@ const INT64_MIN_DIGITS = '9223372036854775808';
 
 /** The number of characters that `writeInteger` writes for a safe integer. */
 export function integerLength(value: number): number {
-  let length = 1;
-  if (value < 0) {
-    value = -value;
-    length = 2;
-  }
-  while (value >= 10) {
-    value = value < 1e9 ? (value / 10) | 0 : Math.floor(value / 10);
-    length++;
-  }
+  const size = Math.abs(value);
+  let length = value < 0 ? 2 : 1;
+  for (let limit = 10; size >= limit; limit *= 10) length++;
   return length;
 }
 
@@ -113,7 +107,7 @@ export function writeInteger(target: Uint8Array, at: number, value: number): num
   let small = value | 0;
   do {
     const quotient = (small / 10) | 0;
-    target[--i] = ZERO + small - quotient * 10;
+    target[--i] = ZERO + small - Math.imul(quotient, 10);
     small = quotient;
   } while (small > 0);
   return end;

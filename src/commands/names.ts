@@ -7,7 +7,7 @@
  * without reading it, so unknown words cost no more than known ones. A lookup takes about 20 ns for a name of usual
  * length (measured, Node 20); with a hash of every byte it took 30 ns.
  */
-import { ascii, assert } from '../base';
+import { ascii, assert, wordsOf } from '../base';
 
 export const NAME_UNKNOWN = -1;
 
@@ -22,8 +22,8 @@ export class NameIndex {
   private readonly lower: Uint8Array;
   private readonly upper: Uint8Array;
   private readonly stride: number;
-  /** The slot of the name that was found last. */
-  private recent = 0;
+  /** Of the last short name that was searched: its first four bytes, its last four, its length, and the result. */
+  private readonly recent = new Int32Array(4);
 
   /** A name's number is its index in the list. Names are ASCII, not empty, and differ in more than case. */
   constructor(names: readonly string[]) {
@@ -38,7 +38,7 @@ export class NameIndex {
   }
 
   private add(bytes: Uint8Array, name: string, number: number): void {
-    const unknown = this.find(bytes, 0, bytes.length) === NAME_UNKNOWN;
+    const unknown = this.search(bytes, 0, bytes.length) === NAME_UNKNOWN;
     assert(bytes.length > 0 && unknown, `the name "${name}" is empty or occurs twice`);
     let at = hash(bytes, 0, bytes.length) & this.mask;
     while (this.lower[at * this.stride] !== 0) at = (at + 1) & this.mask;
@@ -50,16 +50,29 @@ export class NameIndex {
 
   /** The number of the name `buffer[start, end)`, ignoring case, or NAME_UNKNOWN. */
   find(buffer: Uint8Array, start: number, end: number): number {
-    // A pipeline often repeats the same command.
-    if (this.spells(this.recent, buffer, start, end)) return this.numbers[this.recent];
+    const length = end - start;
+    const words = wordsOf(buffer);
+    if (words === undefined || length < 3 || length > 8 || start === 0 || end === buffer.length)
+      return this.search(buffer, start, end);
+    // A pipeline often repeats the same command. Two words cover its name; with three letters, also the bytes around it.
+    const head = words.getInt32(start, true);
+    const tail = words.getInt32(end - 4, true);
+    const { recent } = this;
+    if (recent[0] !== head || recent[1] !== tail || recent[2] !== length) {
+      recent[0] = head;
+      recent[1] = tail;
+      recent[2] = length;
+      recent[3] = this.search(buffer, start, end);
+    }
+    return recent[3];
+  }
+
+  private search(buffer: Uint8Array, start: number, end: number): number {
     const length = end - start;
     if (length >= this.stride || length === 0) return NAME_UNKNOWN;
     for (let at = hash(buffer, start, end) & this.mask; ; at = (at + 1) & this.mask) {
       if (this.lower[at * this.stride] === 0) return NAME_UNKNOWN;
-      if (this.spells(at, buffer, start, end)) {
-        this.recent = at;
-        return this.numbers[at];
-      }
+      if (this.spells(at, buffer, start, end)) return this.numbers[at];
     }
   }
 
@@ -68,7 +81,7 @@ export class NameIndex {
     const { lower, upper } = this;
     const row = at * this.stride;
     const length = end - start;
-    if (lower[row] !== length || length === 0) return false;
+    if (lower[row] !== length) return false;
     const shift = row + 1 - start;
     let i = start;
     while (i < end && (buffer[i] === upper[i + shift] || buffer[i] === lower[i + shift])) i++;

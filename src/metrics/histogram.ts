@@ -5,6 +5,11 @@
 const BUCKETS_PER_DOUBLING = 8;
 const DOUBLINGS_BELOW_MICROSECOND = 4;
 const BUCKETS = 36 * BUCKETS_PER_DOUBLING;
+/** By bucket, in microseconds. */
+const UPPER_BOUNDS = Float64Array.from(
+  { length: BUCKETS },
+  (_, bucket) => 2 ** (bucket / BUCKETS_PER_DOUBLING - DOUBLINGS_BELOW_MICROSECOND),
+);
 
 /** Of the counts that proxies export for the history of cache-admin: each bucket is 19 % wide. */
 export const EXPORTED_BUCKETS_PER_DOUBLING = 4;
@@ -13,8 +18,12 @@ export class Histogram {
   readonly counts = new Float64Array(BUCKETS);
 
   static bucketOf(microseconds: number): number {
-    const bucket = Math.ceil((Math.log2(microseconds) + DOUBLINGS_BELOW_MICROSECOND) * BUCKETS_PER_DOUBLING);
-    return bucket > 0 ? Math.min(bucket, BUCKETS - 1) | 0 : 0;
+    if (!(microseconds > UPPER_BOUNDS[0])) return 0;
+    // The highest bit gives the doubling. That is faster than `Math.log2`.
+    const doubling = 31 - Math.clz32(Math.min(microseconds / UPPER_BOUNDS[0], 2 ** 30));
+    let bucket = doubling * BUCKETS_PER_DOUBLING;
+    while (bucket < BUCKETS - 1 && microseconds > UPPER_BOUNDS[bucket]) bucket++;
+    return bucket;
   }
 
   get count(): number {
@@ -30,7 +39,7 @@ export class Histogram {
   quantile(part: number): number {
     let missing = Math.max(1, Math.ceil(part * this.count));
     const bucket = this.counts.findIndex((count) => (missing -= count) <= 0);
-    return bucket < 0 ? 0 : 2 ** (bucket / BUCKETS_PER_DOUBLING - DOUBLINGS_BELOW_MICROSECOND);
+    return bucket < 0 ? 0 : UPPER_BOUNDS[bucket];
   }
 
   /** The upper bound in microseconds and the count of each exported bucket that is not empty. */

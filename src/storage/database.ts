@@ -14,6 +14,7 @@ import { Bytes, copyBytes } from '../base';
 import type { Address } from './arena';
 import { KeyIndex } from './key-index';
 import type { Keyspace } from './keyspace';
+import { FETCH_MAX } from './prefetch';
 import { NO_EXPIRY, TYPE_STRING, type Records } from './records';
 
 /** How many expired keys that may not be deleted `randomRecord` draws before it returns one of them. */
@@ -75,19 +76,14 @@ export class Database {
   /** Returns the record of a key, or 0. Does not count as an access (TYPE, TTL, OBJECT …). */
   peek(key: Bytes): Address {
     const { lookahead } = this.keyspace;
-    let slot: number;
-    let hash: number;
-    if (lookahead.isNext(key)) {
-      slot = lookahead.slots[lookahead.at];
-      hash = lookahead.hashes[lookahead.at];
-    } else {
-      slot = this.keyspace.slots.of(key.buffer, key.start, key.end);
-      hash = this.keyspace.hash.of(key.buffer, key.start, key.end);
-    }
+    const isNext = lookahead.isNext(key);
+    const { at } = lookahead;
+    const slot = isNext ? lookahead.slots[at] : this.keyspace.slots.of(key.buffer, key.start, key.end);
+    const hash = isNext ? lookahead.hashes[at] : this.keyspace.hash.of(key.buffer, key.start, key.end);
     this.slot = slot;
     this.hash = hash;
     this.lookups++;
-    const record = this.keys.find(slot, hash, key);
+    const record = this.keys.findFetched(isNext && lookahead.isFetched ? at : FETCH_MAX, slot, hash, key);
     if (record === 0) return 0;
     const expiry = this.records.expiry(record);
     return expiry === NO_EXPIRY || this.keyspace.nowMs <= expiry ? record : this.expire(key, record, expiry);

@@ -320,8 +320,9 @@ export abstract class HashFields extends Collection {
   // ── large ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   protected find(field: Bytes): Address {
-    this.hash = this.keyspace.hash.of(field.buffer, field.start, field.end);
-    return this.tables.find(this.words, this.at, this.hash, field);
+    const { words, at } = this;
+    this.hash = this.keyspace.memberLookahead.hashOf(field, words, at);
+    return this.tables.find(words, at, this.hash, field);
   }
 
   private setInTable(field: Bytes, value: Bytes, keepsExpiry: boolean): boolean {

@@ -8,12 +8,9 @@ import type { Bytes, Random } from '../base';
 import { SLOT_COUNT } from '../slots';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import { homeOf, PAGE_HEADER_WORDS, type Pages } from './pages';
+import { FETCH_MAX, Prefetch } from './prefetch';
 import type { Records } from './records';
 import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables';
-
-/** The number of keys that `fetch` takes at a time: about as many loads as a processor can have in flight. */
-export const FETCH_MAX = 16;
-const NO_PAGE = -1;
 
 export class KeyIndex {
   /** Lower bound of the expiries in each slot's table, in ms; ∞ if no key expires. */
@@ -31,14 +28,17 @@ export class KeyIndex {
   /** The hash up to which the table that is being freed is already freed. */
   private dismantled = 0;
 
-  /** Positions of entries, between the passes of `fetch`. */
-  private readonly entrySegments = new Int32Array(FETCH_MAX);
+  private readonly prefetch: Prefetch;
+  /** How many entries of `prefetch` are valid. 0 as soon as an entry or a page may have moved. */
+  private fetchedCount = 0;
+  /** Between the passes of `fetchPages`. */
   private readonly entryWords = new Int32Array(FETCH_MAX);
 
   constructor(
     private readonly arena: Arena,
-    records: Records,
+    private readonly records: Records,
   ) {
+    this.prefetch = new Prefetch(arena);
     this.tables = new Tables(arena, records);
     this.pages = this.tables.pages;
   }
@@ -54,40 +54,26 @@ export class KeyIndex {
     return this.tables.find(this.words, slot * TABLE_WORDS, hash, key);
   }
 
+  /** Like `find`, but first tries the entry that `fetch` has found for its key number `i`. */
+  findFetched(i: number, slot: number, hash: number, key: Bytes): Address {
+    const page = i < this.fetchedCount ? this.prefetch.pages[i] : 0;
+    if (page !== 0) {
+      const record = this.tables.select(page, this.prefetch.entries[i]);
+      this.foundSlot = slot;
+      if (this.records.hasKey(record, key)) return record;
+    }
+    return this.find(slot, hash, key);
+  }
+
   /**
    * Reads the index entries of several keys at a time (see Lookahead). Writes the most likely record of each key
    * to `addresses`, or 0.
    */
   fetch(slots: Int32Array, hashes: Uint32Array, count: number, addresses: Address[]): void {
-    const { u32s } = this.arena;
-    const { entrySegments, entryWords, words } = this;
-    for (let i = 0; i < count; i++) {
-      let page = words[slots[i] * TABLE_WORDS];
-      const shape = words[slots[i] * TABLE_WORDS + 1];
-      const depth = shape & 0xff;
-      let capacity = shape >>> 8;
-      if (depth > 0) {
-        const directory = u32s[page >>> SEGMENT_SHIFT];
-        const at = ((page & SEGMENT_MASK) << 1) + ((hashes[i] >>> (32 - depth)) << 1);
-        page = directory[at];
-        capacity = directory[at + 1];
-      }
-      entrySegments[i] = page === 0 ? NO_PAGE : page >>> SEGMENT_SHIFT;
-      entryWords[i] = ((page & SEGMENT_MASK) << 1) + PAGE_HEADER_WORDS + (homeOf(hashes[i], capacity) << 1);
-    }
-    for (let i = 0; i < count; i++) {
-      const segment = entrySegments[i];
-      addresses[i] = segment === NO_PAGE ? 0 : u32s[segment][entryWords[i] + 1];
-    }
-    // Some entries are not at their home position. As a rule, they are in a cache line that was loaded with it.
-    for (let i = 0; i < count; i++) {
-      if (addresses[i] === 0) continue;
-      const entries = u32s[entrySegments[i]];
-      let at = entryWords[i];
-      const end = Math.min(at + 16, entries.length - 1);
-      while (at < end && entries[at] !== hashes[i]) at += 2;
-      addresses[i] = at < end ? entries[at + 1] : 0;
-    }
+    const { prefetch, words } = this;
+    for (let i = 0; i < count; i++) prefetch.locate(i, words, slots[i] * TABLE_WORDS, hashes[i]);
+    prefetch.findEntries(hashes, count, addresses);
+    this.fetchedCount = count;
   }
 
   /**
@@ -117,12 +103,14 @@ export class KeyIndex {
   /** Removes the entry that `find` found. */
   removeFound(): void {
     const slot = this.foundSlot;
+    this.fetchedCount = 0;
     this.tables.removeFound(this.words, slot * TABLE_WORDS);
     if (this.count(slot) === 0) this.soonest[slot] = Infinity;
   }
 
   /** Adds an entry for a key that is not in the index. */
   insert(slot: number, hash: number, record: Address): void {
+    this.fetchedCount = 0;
     this.tables.insert(this.words, slot * TABLE_WORDS, hash, record);
   }
 
@@ -155,6 +143,7 @@ export class KeyIndex {
 
   /** `Tables.relocate` for the table of one slot. */
   relocate(slot: number, hash: number): void {
+    this.fetchedCount = 0;
     this.tables.relocate(this.words, slot * TABLE_WORDS, hash);
   }
 
@@ -168,6 +157,7 @@ export class KeyIndex {
    * everything is freed. Only for tables that are not in use any more.
    */
   dismantle(slot: number, free: (record: Address) => void, isTimeUp: () => boolean): boolean {
+    this.fetchedCount = 0;
     this.dismantled = this.tables.dismantle(this.words, slot * TABLE_WORDS, this.dismantled, free, isTimeUp);
     if (this.dismantled < HASH_LIMIT) return false;
     this.dismantled = 0;

@@ -26,6 +26,7 @@ import { KeySlots } from './key-slots';
 import { DEFAULT_LIMITS, type PackingLimits } from './limits';
 import { List } from './list';
 import { Lookahead } from './lookahead';
+import { MemberLookahead } from './member-lookahead';
 import { withObserver, withoutObserver } from './observers';
 import { Reclaimer, type ReclaimJob } from './reclaimer';
 import { Records, TYPE_HASH } from './records';
@@ -97,6 +98,7 @@ export class Keyspace {
   readonly compactor: Compactor;
   /** Fetches what the next commands of a pipeline need. */
   readonly lookahead: Lookahead;
+  readonly memberLookahead: MemberLookahead;
   /** Up to which size collections are packed. May be changed at any time. */
   readonly limits: PackingLimits = { ...DEFAULT_LIMITS };
 
@@ -143,6 +145,7 @@ export class Keyspace {
     this.random = options.random;
     this.hash = new KeyHash(options.random);
     this.lookahead = new Lookahead(this);
+    this.memberLookahead = new MemberLookahead(this, this.lookahead);
     this.eviction = new Eviction(this);
     this.databaseCount = options.databases ?? 16;
     const cursors = {

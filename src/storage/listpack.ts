@@ -191,13 +191,13 @@ export class Listpack {
     let at = base + from;
     for (;;) {
       const first = u8[at];
-      if (first < INT13) {
-        if (first === head) {
-          const hasSameEnd = u8[at + length] === last && u8[at + beforeLastAt] === beforeLast;
-          if (hasSameEnd && sameBytes(u8, at + 1, buffer, start, length)) return at - base;
-        } else if (first === small) {
-          return at - base;
-        }
+      if (first === head) {
+        const hasSameEnd = u8[at + length] === last && u8[at + beforeLastAt] === beforeLast;
+        if (hasSameEnd && sameBytes(u8, at + 1, buffer, start, length)) return at - base;
+        // Not computed from `first`, so that the processor need not wait for that byte before the next step.
+        at += length + 2;
+      } else if (first < INT13) {
+        if (first === small) return at - base;
         at += first < SHORT_STRING ? INT7_BYTES : first - SHORT_STRING_BIAS;
       } else if (first < MIDDLE_STRING) {
         if (first === middle && u8[at + 1] === lowest) return at - base;

@@ -2,10 +2,9 @@
  * Lookahead: loads the data that the next commands of a pipeline need into the processor's cache.
  *
  * If the keys do not fit into the cache, a lookup waits two or three times for main memory, and each wait takes
- * longer than the whole computation. With one command after the other, these waits add up. JavaScript has no
- * prefetch instruction, but a processor can execute many independent loads at the same time. So for a batch of
- * keys, this class first computes the hashes, then reads all index entries in one tight loop, and then all
- * records. The commands that follow find their data in the cache and reuse the hashes. At 64 commands per read,
+ * longer than the whole computation. With one command after the other, these waits add up. So for a batch of
+ * keys, this class first computes the hashes, then reads all index entries together (prefetch.ts), and then all
+ * records. The commands that follow find their data in the cache, and reuse the hashes and entries. At 64 commands per read,
  * this saves a quarter of a data node's CPU time (measured, Node 20, 100,000 keys).
  *
  * The class only reads. It remembers only hashes of bytes that do not move during the batch, so changes of the
@@ -14,13 +13,13 @@
 import { EMPTY_BUFFER, sameBytes, type Bytes } from '../base';
 import type { Address } from './arena';
 import type { Database } from './database';
-import { FETCH_MAX } from './key-index';
 import type { Keyspace } from './keyspace';
+import { FETCH_MAX } from './prefetch';
 
 /** Maximum number of keys in a batch. */
 export const LOOKAHEAD_MAX = FETCH_MAX;
-/** So many keys and their index are in the processor's cache anyway. */
-const CACHED_KEYS_MAX = 2048;
+/** So many keys or members and their index are in the processor's cache anyway. */
+export const CACHED_ENTRIES_MAX = 2048;
 
 /** The part of a command that is needed here. All commands of a batch are in one buffer. */
 interface KeyedCommand {
@@ -39,8 +38,13 @@ export class Lookahead {
   /** The index of the next key of the batch. */
   at = 0;
   count = 0;
+  /** Whether the index was read for this batch. */
+  isFetched = false;
+  /** The number of batches so far, and the commands of the last one, which are all in `buffer`. */
+  batches = 0;
+  commands: readonly KeyedCommand[] = [];
+  buffer: Uint8Array = EMPTY_BUFFER;
 
-  private buffer: Uint8Array = EMPTY_BUFFER;
   private readonly addresses: Address[] = Array.from({ length: LOOKAHEAD_MAX }, () => 0);
   /** The sum of the loaded words. Stored so that V8 does not optimize the loads away. */
   private sum = 0;
@@ -52,6 +56,8 @@ export class Lookahead {
     const { starts, ends, slots, hashes, addresses } = this;
     const { buffer } = commands[0];
     this.buffer = buffer;
+    this.commands = commands;
+    this.batches++;
     this.count = count;
     this.at = 0;
     let distinct = 0;
@@ -77,7 +83,8 @@ export class Lookahead {
         distinct++;
       }
     }
-    if (distinct < 2 || database.size <= CACHED_KEYS_MAX) return;
+    this.isFetched = distinct > 1 && database.size > CACHED_ENTRIES_MAX;
+    if (!this.isFetched) return;
     database.keys.fetch(slots, hashes, count, addresses);
     this.sum = (this.sum + this.keyspace.records.fetch(addresses, count)) | 0;
   }

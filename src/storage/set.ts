@@ -407,8 +407,9 @@ export class MemberSet extends Collection {
   // ── large ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   private find(member: Bytes): Address {
-    this.hash = this.keyspace.hash.of(member.buffer, member.start, member.end);
-    return this.tables.find(this.words, this.at, this.hash, member);
+    const { words, at } = this;
+    this.hash = this.keyspace.memberLookahead.hashOf(member, words, at);
+    return this.tables.find(words, at, this.hash, member);
   }
 
   private addToTable(member: Bytes): boolean {

@@ -10,6 +10,7 @@ import { Bytes, type Random } from '../base';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import type { KeyHash } from './key-hash';
 import type { Keyspace } from './keyspace';
+import type { MemberLookahead } from './member-lookahead';
 import { Members } from './members';
 import { OrderedTree } from './ordered-tree';
 import type { ReclaimJob } from './reclaimer';
@@ -25,6 +26,7 @@ const SCORE_BYTES = 8;
 export class SortedRoots {
   private readonly arena: Arena;
   private readonly hashes: KeyHash;
+  private readonly lookahead: MemberLookahead;
   private readonly members: Members;
   private readonly tables: Tables;
   private readonly tree: OrderedTree;
@@ -36,6 +38,7 @@ export class SortedRoots {
   constructor(keyspace: Keyspace) {
     this.arena = keyspace.arena;
     this.hashes = keyspace.hash;
+    this.lookahead = keyspace.memberLookahead;
     this.members = new Members(this.arena, SCORE_BYTES, 'none');
     this.tables = new Tables(this.arena, this.members);
     this.tree = new OrderedTree(this.arena, this.members);
@@ -68,8 +71,10 @@ export class SortedRoots {
 
   /** The member with this name, or 0. */
   find(root: Address, name: Bytes): Address {
-    this.hash = this.hashes.of(name.buffer, name.start, name.end);
-    return this.tables.find(this.words(root), this.at(root), this.hash, name);
+    const words = this.words(root);
+    const at = this.at(root);
+    this.hash = this.lookahead.hashOf(name, words, at);
+    return this.tables.find(words, at, this.hash, name);
   }
 
   /**

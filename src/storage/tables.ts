@@ -102,6 +102,13 @@ export class Tables {
     }
   }
 
+  /** Makes an entry the one that was found, and returns its address. `word` is its position in the page's segment. */
+  select(page: Address, word: number): Address {
+    this.foundPage = page;
+    this.foundWord = word;
+    return this.arena.u32s[page >>> SEGMENT_SHIFT][word + 1];
+  }
+
   /** Makes the entry that `find` found point at another block with the same name. */
   replaceFound(address: Address): void {
     this.arena.u32s[this.foundPage >>> SEGMENT_SHIFT][this.foundWord + 1] = address;

@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { widen } from '../../src/base';
 import {
   ARGC_UNLIMITED,
   FLAG_WRITE,
@@ -66,6 +67,16 @@ describe('lookup', () => {
     }
     expect(index.find(Buffer.from('xNo-Evictx'), 1, 9)).toBe(0);
     expect(index.find(Buffer.from('A[B'), 0, 3)).toBe(1);
+  });
+
+  it('does not take a name for the one before it', () => {
+    const names = ['get', 'gets', 'set', 'getset', 'getgetset', 'getset12', 'aaa', 'aaaa', 'aaaaa'];
+    const index = new NameIndex(names);
+    const words = [...names, 'GET', 'ge', 'getsex', 'getsetset', 'aaaaaa'];
+    for (const word of words.flatMap((first) => words.flatMap((second) => [first, second]))) {
+      const buffer = widen(Buffer.from(`a${word}a`));
+      expect(index.find(buffer, 1, 1 + word.length), word).toBe(names.indexOf(word.toLowerCase()));
+    }
   });
 
   it('rejects duplicate names', () => {

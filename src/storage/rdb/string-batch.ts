@@ -9,7 +9,7 @@
 import { type Bytes } from '../../base';
 import type { Address } from '../arena';
 import type { Database } from '../database';
-import { FETCH_MAX } from '../key-index';
+import { FETCH_MAX } from '../prefetch';
 import type { Keyspace } from '../keyspace';
 import { Strings } from '../strings';
 
