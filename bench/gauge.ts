@@ -3,7 +3,7 @@
  *
  * Resident memory is measured by the operating system. V8's heap and the longest event-loop iteration are
  * reported by cache-server itself, in the INFO section "slotcache"; CONFIG RESETSTAT resets the latter to 0.
- * Redis reports neither.
+ * Redis reports its longest iteration from version 7.2 on.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ask } from './loader';
@@ -60,8 +60,11 @@ export class Gauge {
   }
 
   /** The longest event-loop iteration since `forgetPauses`. */
-  longestPauseMs(): Promise<number | null> {
-    return infoField(this.server, PAUSE_FIELD);
+  async longestPauseMs(): Promise<number | null> {
+    const ours = await infoField(this.server, PAUSE_FIELD);
+    if (ours !== null) return ours;
+    const micros = await infoField(this.server, 'eventloop_duration_max', 'debug');
+    return micros === null ? null : micros / 1000;
   }
 }
 

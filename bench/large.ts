@@ -4,7 +4,7 @@
  * Each structure is built in a server of its own, with one element per command, so that it grows through all
  * sizes. Then each command that need not read all elements runs alone, one at a time. An event-loop iteration
  * is then one command, and the longest one is the time that another client would have waited. Finally the
- * structure is removed, and the longest iteration until its memory is free again is measured. Redis does not
+ * structure is removed, and the longest iteration until its memory is free again is measured. Redis 7.0 does not
  * report its longest iteration; the time of its reply to a removal gives the same information.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -42,6 +42,8 @@ const STAR = 42;
 
 /** Number of arguments for which memory is kept between commands; 8 bytes each. */
 const ARGUMENTS_KEPT = 64;
+/** Until `next()` reads a command. Many connections send only simple commands, which `nextBatch` reads. */
+const NO_ARGUMENTS = new Int32Array(0);
 
 /** Result of the internal steps of `next()`, in addition to the public ones: an empty command was skipped. */
 const SKIPPED = 3;
@@ -57,8 +59,8 @@ export class CommandParser extends MessageAssembler {
    * Argument i is `buffer[starts[i], ends[i])`. The arrays are replaced when a command needs larger
    * ones, and after it.
    */
-  starts = new Int32Array(ARGUMENTS_KEPT);
-  ends = new Int32Array(ARGUMENTS_KEPT);
+  starts = NO_ARGUMENTS;
+  ends = NO_ARGUMENTS;
   /** Where the message begins in `buffer`; always an array of bulk strings. */
   commandStart = 0;
   commandEnd = 0;
@@ -295,8 +297,9 @@ export class CommandParser extends MessageAssembler {
     return PROTOCOL_ERROR;
   }
 
-  /** Resizes the arrays to `length` arguments and keeps the first `kept`. */
-  private resizeArguments(length: number, kept: number): void {
+  /** Resizes the arrays to at least `wanted` arguments and keeps the first `kept`. */
+  private resizeArguments(wanted: number, kept: number): void {
+    const length = Math.max(wanted, ARGUMENTS_KEPT);
     const starts = new Int32Array(length);
     const ends = new Int32Array(length);
     starts.set(this.starts.subarray(0, kept));

@@ -14,10 +14,10 @@ export function quickHash(view: DataView, start: number, end: number): number {
   // The last words may overlap those before them.
   if (hash >= 8) {
     for (let at = start; at < end - 8; at += 8)
-      hash = mix(mix(hash, view.getInt32(at, true)), view.getInt32(at + 4, true));
+      hash = mixTwo(hash, view.getInt32(at, true), view.getInt32(at + 4, true));
     start = end - 8;
   }
-  if (end - start >= 4) hash = mix(mix(hash, view.getInt32(start, true)), view.getInt32(end - 4, true));
+  if (end - start >= 4) hash = mixTwo(hash, view.getInt32(start, true), view.getInt32(end - 4, true));
   else for (let at = start; at < end; at++) hash = (hash << 8) | view.getUint8(at);
   return mix(hash, 0);
 }
@@ -25,6 +25,11 @@ export function quickHash(view: DataView, start: number, end: number): number {
 /** The same for bytes whose buffer has a DataView (see `widen`). */
 export function quickHashOf({ buffer, start, end }: Bytes): number {
   return quickHash(wordsOf(buffer)!, start, end);
+}
+
+/** The inner call does not wait for `hash`, so the processor computes it ahead. */
+function mixTwo(hash: number, first: number, second: number): number {
+  return mix(hash, (first + mix(0, second)) | 0);
 }
 
 /** A product carries differences only to higher bits. The shift carries them back. */

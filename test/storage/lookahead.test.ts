@@ -74,3 +74,17 @@ test('a key at another position does not belong to the batch', () => {
   lookahead.clear();
   expect(lookahead.isNext(views[0])).toBe(false);
 });
+
+test('a fetched entry is not used after its page was replaced', () => {
+  const store = new Store();
+  const { keyspace } = store;
+  for (let i = 0; i < 5000; i++) store.set(`{tag}${i}`, 'value');
+  for (let i = 0, added = 5000; i < 20; i++) {
+    const [view] = batchOf(store, [`{tag}${i}`, 'other']).views;
+    const pageOfKey = () => store.database().keys.pageOf(keyspace.lookahead.slots[0], keyspace.lookahead.hashes[0]);
+    for (const fetched = pageOfKey(); pageOfKey() === fetched;) store.set(`{tag}${added++}`, 'value');
+    expect(store.database().delete(view)).toBe(true);
+    keyspace.lookahead.clear();
+    expect(store.database().peek(view)).toBe(0);
+  }
+});

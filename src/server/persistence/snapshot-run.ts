@@ -6,8 +6,8 @@
  * Without the pause, clients compete with the snapshot for CPU: with 20,000 operations a second on two cores, half of
  * them waited 1.3 ms instead of 0.3 (measured).
  *
- * If clients write faster than the snapshot proceeds, memory fills with pre-images. Then slices get longer until the
- * snapshot ends, which slows the clients down and limits the memory.
+ * If clients write faster than the snapshot proceeds, memory fills with pre-images. Then slices get longer and follow
+ * each other without a pause until the snapshot ends, which slows the clients down and limits the memory.
  */
 import type { Snapshot } from '../../storage';
 import type { World } from '../../base';
@@ -18,7 +18,7 @@ import type { Statistics } from '../statistics';
 const SLICE_MS = 0.5;
 const PAUSE_MS = 1;
 /** Duration of a slice after the pre-images have exceeded this size. */
-const PRESSED_SLICE_MS = 4;
+const PRESSED_SLICE_MS = 2;
 const PRE_IMAGE_BYTES_EASY = 64 * 1024 * 1024;
 /**
  * A shorter slice means that the snapshot waits for the disk or for a replica. Then the next slice comes after
@@ -93,7 +93,8 @@ export class SnapshotRun {
     // Replies leave first.
     node.turn.flush();
     const startMs = clock.monotonicMs();
-    this.sliceEndMs = startMs + (snapshot.preImageBytes > PRE_IMAGE_BYTES_EASY ? PRESSED_SLICE_MS : SLICE_MS);
+    const isPressed = snapshot.preImageBytes > PRE_IMAGE_BYTES_EASY;
+    this.sliceEndMs = startMs + (isPressed ? PRESSED_SLICE_MS : SLICE_MS);
     snapshot.run(this.isTimeUp);
     const durationMs = clock.monotonicMs() - startMs;
     node.statistics.sawTurn(durationMs);
@@ -102,7 +103,7 @@ export class SnapshotRun {
     const isBusy = commands !== this.commandsSeen;
     this.commandsSeen = commands;
     if (durationMs < IDLE_SLICE_MS) timers.after(WAIT_MS, this.runSlice, true);
-    else if (isBusy) timers.after(PAUSE_MS, this.runSlice, true);
+    else if (isBusy && !isPressed) timers.after(PAUSE_MS, this.runSlice, true);
     else timers.endOfTurn(this.runSlice);
   }
 }
