@@ -40,6 +40,8 @@ export interface Connection extends ByteSink {
 export interface ConnectionHandler {
   /** `buffer[start, end)` has arrived. The range is valid only until this function returns. */
   received(buffer: Uint8Array, start: number, end: number): void;
+  /** A hint: these bytes will probably be `received` in this turn, and so will bytes of other connections. */
+  announced?(buffer: Uint8Array, start: number, end: number): void;
   /** All bytes that could not be sent immediately have now been sent. */
   drained?(): void;
   /** The connection is closed. Called once; no other event follows. */

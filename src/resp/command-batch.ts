@@ -5,7 +5,8 @@
  * in one tight loop costs half as much as calling `next()` for each, because `next()` must handle every other
  * case too. With a batch, the server can also prefetch the data of all its commands before it runs the first one.
  */
-import { EMPTY_BUFFER } from '../base';
+import { EMPTY_BUFFER, type Bytes } from '../base';
+import { afterShortLine, SHORT_LINE_BYTES_MAX, shortLength } from './line';
 
 /** Most words that a command in a batch can have. */
 export const BATCHED_WORDS_MAX = 8;
@@ -63,4 +64,21 @@ export type CommandBatch = readonly BatchedCommand[];
 
 export function makeBatch(size: number): CommandBatch {
   return Array.from({ length: size }, () => new BatchedCommand());
+}
+
+/**
+ * Guesses the first argument after the name, if a simple command begins at `start`. Only for prefetching: the bytes are
+ * not validated, but the result is always within `[start, end)`. Returns false if there is no guess.
+ */
+export function findFirstArgument(buffer: Uint8Array, start: number, end: number, into: Bytes): boolean {
+  let at = start;
+  // The lines of the array, the name and the argument.
+  for (let line = 0; at + SHORT_LINE_BYTES_MAX <= end; line++) {
+    const length = shortLength(buffer, at);
+    if (length < 0) return false;
+    at = afterShortLine(at, length);
+    if (line === 1) at += length + 2;
+    if (line === 2) return into.set(buffer, at, Math.min(at + length, end)).length === length;
+  }
+  return false;
 }

@@ -6,11 +6,19 @@
  * blocked: see blocking.ts), the session still reads, because otherwise it would not notice that the client
  * disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
  */
-import { Output } from '../base';
+import { Bytes, Output } from '../base';
 import { replyName, type CommandSpec } from '../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../net';
 import { ReplicaFeed } from '../replication';
-import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../resp';
+import {
+  BatchedCommand,
+  COMMAND,
+  CommandParser,
+  findFirstArgument,
+  NEED_MORE,
+  ReplyWriter,
+  type ReceivedCommand,
+} from '../resp';
 import type { Database } from '../storage';
 import type { Parked } from './blocking';
 import type { DataSession } from './call';
@@ -30,6 +38,10 @@ export const REPLY_SKIP_THIS = 3;
 
 /** Output limits are checked within a turn too from this size on: one read can ask for gigabytes. */
 export const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
+
+/** A longer read is probably a pipeline, which has its own lookahead. */
+const SINGLE_COMMAND_BYTES_MAX = 512;
+const firstArgument = new Bytes();
 
 export class Session extends ClientState implements ConnectionHandler, DataSession, Flushable {
   inTurn = false;
@@ -83,6 +95,11 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.lastActiveMs = this.createdMs;
   }
 
+  announced(buffer: Uint8Array, start: number, end: number): void {
+    if (end - start > SINGLE_COMMAND_BYTES_MAX || !findFirstArgument(buffer, start, end, firstArgument)) return;
+    this.node.keyspace.turnLookahead.add(this.database, buffer, firstArgument.start, firstArgument.end);
+  }
+
   received(buffer: Uint8Array, start: number, end: number): void {
     if (this.closing) return this.diverted?.(buffer, start, end);
     const { node } = this;
@@ -91,6 +108,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.inputBytes += end - start;
     node.statistics.inputBytes += end - start;
     node.statistics.reads++;
+    node.keyspace.turnLookahead.fetch();
     this.parser.feed(buffer, start, end);
     this.runCommands();
     this.endBatch();

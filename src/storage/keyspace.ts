@@ -27,6 +27,7 @@ import { DEFAULT_LIMITS, type PackingLimits } from './limits';
 import { List } from './list';
 import { Lookahead } from './lookahead';
 import { MemberLookahead } from './member-lookahead';
+import { TurnLookahead } from './turn-lookahead';
 import { withObserver, withoutObserver } from './observers';
 import { Reclaimer, type ReclaimJob } from './reclaimer';
 import { Records, TYPE_HASH } from './records';
@@ -99,6 +100,7 @@ export class Keyspace {
   /** Fetches what the next commands of a pipeline need. */
   readonly lookahead: Lookahead;
   readonly memberLookahead: MemberLookahead;
+  readonly turnLookahead = new TurnLookahead(this);
   /** Up to which size collections are packed. May be changed at any time. */
   readonly limits: PackingLimits = { ...DEFAULT_LIMITS };
 

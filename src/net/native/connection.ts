@@ -67,6 +67,10 @@ export class NativeConnection implements Connection, Polled, Sender {
     return this.knownLocalAddress;
   }
 
+  announce(buffer: Uint8Array, start: number, end: number): void {
+    this.handler.announced?.(buffer, start, end);
+  }
+
   ready(events: number, buffer: Uint8Array, start: number, result: number): void {
     if ((events & READ) !== 0) {
       if (start >= 0) this.deliver(buffer, start, result);

@@ -22,6 +22,8 @@ const BAD_DESCRIPTOR = -9;
 export interface Polled {
   /** The turn in which it was added. Only Poller changes this. */
   addedInTurn: number;
+  /** Called for all sockets that were read, before any of them is `ready`; not if there is only one. */
+  announce?(buffer: Uint8Array, start: number, end: number): void;
   /** Unless `start` is −1, the socket was read already: `result` is that of `receive`, and the bytes are in `buffer`. */
   ready(events: number, buffer: Uint8Array, start: number, result: number): void;
 }
@@ -77,6 +79,7 @@ export class Poller {
       this.turn++;
       this.nextRow = 0;
       this.endRow = Math.max(0, this.addon.collect(this.events, this.inbox)) * ROW_WORDS;
+      if (this.endRow > ROW_WORDS) this.announce();
     }
     this.isInTurn = this.takesTasks = true;
     try {
@@ -90,6 +93,14 @@ export class Poller {
       this.isInTurn = this.takesTasks = false;
     }
     this.outbox.flush();
+  }
+
+  private announce(): void {
+    const { events, inbox, sockets, endRow } = this;
+    for (let row = 0; row < endRow; row += ROW_WORDS) {
+      const start = events[row + 2];
+      if (start >= 0 && events[row + 3] > 0) sockets[events[row]]?.announce?.(inbox, start, start + events[row + 3]);
+    }
   }
 
   private callHandlers(): void {

@@ -1,0 +1,42 @@
+/**
+ * TurnLookahead: what lookahead.ts does for the commands of a pipeline, for those of different clients in one turn.
+ *
+ * Without pipelining, a read has one command, and its waits for main memory are a tenth of its CPU time (measured,
+ * 100,000 keys). The class only reads the keyspace, and the commands use nothing of it but the processor's cache.
+ */
+import type { Address } from './arena';
+import type { Database } from './database';
+import type { Keyspace } from './keyspace';
+import { CACHED_ENTRIES_MAX } from './lookahead';
+import { FETCH_MAX } from './prefetch';
+
+export class TurnLookahead {
+  /** Of the keys that are not fetched yet; they are all in `database`. */
+  private readonly slots = new Int32Array(FETCH_MAX);
+  private readonly hashes = new Uint32Array(FETCH_MAX);
+  private count = 0;
+  private database: Database | null = null;
+  private readonly addresses: Address[] = Array.from({ length: FETCH_MAX }, () => 0);
+  /** Of the loaded words. Stored so that V8 does not optimize the loads away. */
+  private sum = 0;
+
+  constructor(private readonly keyspace: Keyspace) {}
+
+  /** Announces that the key `buffer[start, end)` will probably be looked up in this turn. */
+  add(database: Database, buffer: Uint8Array, start: number, end: number): void {
+    if (database.size <= CACHED_ENTRIES_MAX) return;
+    if (this.count === FETCH_MAX || this.database !== database) this.fetch();
+    this.database = database;
+    this.slots[this.count] = this.keyspace.slots.of(buffer, start, end);
+    this.hashes[this.count++] = this.keyspace.hash.of(buffer, start, end);
+  }
+
+  /** Loads the records of the announced keys. */
+  fetch(): void {
+    const { addresses, count, database } = this;
+    this.count = 0;
+    if (count < 2 || database === null) return;
+    database.keys.fetch(this.slots, this.hashes, count, addresses);
+    this.sum = (this.sum + this.keyspace.records.fetch(addresses, count)) | 0;
+  }
+}
