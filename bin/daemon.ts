@@ -90,7 +90,7 @@ export interface Daemon<Table extends SettingsTable, N extends Node> {
   make(world: World, settings: Settings<Table>, configFile: string | null): N;
   /** For a daemon with the setting `metrics-port`. */
   metrics?(node: N): MetricsSource;
-  /** Runs before the node starts to listen. */
+  /** Runs before the node is made, so that its objects get the shapes for which a warm-up has compiled the code. */
   prepare?(world: World): Promise<void>;
   /** Logs warnings about the settings before the start. Returns a reason not to start, or null. */
   check?(settings: Settings<Table>, log: Log): string | null;
@@ -217,6 +217,7 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
     if (isBackgroundProcess) reportListening();
   };
   const { workers = 0 } = values;
+  await daemon.prepare?.(world);
   const made = workers > 0 && workerLink === null ? null : daemon.make(world, settings, configFile);
   node = made ?? new Supervisor(workers, log, startDirectory, stdin);
   if ('once' in node && typeof node.once === 'function') {
@@ -235,7 +236,6 @@ export async function runDaemon<Table extends SettingsTable, N extends Node>(dae
     }
     // A worker that is starting must not answer /ready for the others.
     if (workerLink === null) await serve?.();
-    await daemon.prepare?.(world);
     await node.start();
     listening();
     if (workerLink !== null) await serve?.();

@@ -6,19 +6,11 @@
  * blocked: see blocking.ts), the session still reads, because otherwise it would not notice that the client
  * disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
  */
-import { Bytes, Output } from '../base';
+import { Output } from '../base';
 import { replyName, type CommandSpec } from '../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../net';
 import { ReplicaFeed } from '../replication';
-import {
-  BatchedCommand,
-  COMMAND,
-  CommandParser,
-  findFirstArgument,
-  NEED_MORE,
-  ReplyWriter,
-  type ReceivedCommand,
-} from '../resp';
+import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../resp';
 import type { Database } from '../storage';
 import type { Parked } from './blocking';
 import type { DataSession } from './call';
@@ -38,10 +30,6 @@ export const REPLY_SKIP_THIS = 3;
 
 /** Output limits are checked within a turn too from this size on: one read can ask for gigabytes. */
 export const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
-
-/** A longer read is probably a pipeline, which has its own lookahead. */
-const SINGLE_COMMAND_BYTES_MAX = 512;
-const firstArgument = new Bytes();
 
 export class Session extends ClientState implements ConnectionHandler, DataSession, Flushable {
   inTurn = false;
@@ -96,8 +84,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   }
 
   announced(buffer: Uint8Array, start: number, end: number): void {
-    if (end - start > SINGLE_COMMAND_BYTES_MAX || !findFirstArgument(buffer, start, end, firstArgument)) return;
-    this.node.keyspace.turnLookahead.add(this.database, buffer, firstArgument.start, firstArgument.end);
+    this.node.keyspace.turnLookahead.add(this.database, buffer, start, end);
   }
 
   received(buffer: Uint8Array, start: number, end: number): void {

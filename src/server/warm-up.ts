@@ -1,11 +1,11 @@
 /**
  * Warm-up: makes V8 compile the hot path before the first client connects.
  *
- * Without it, the first turn of fifty pipelining clients took 21 ms, because the code was interpreted. Afterwards no
- * turn of the same load takes more than 2 ms (measured, Node 20). So before a daemon listens, it sends commands to a
- * separate node over the loopback interface: the compiled code belongs to the functions and is used by all nodes. The
- * sockets must be real, because code that was compiled for a fake connection is discarded at the first real one. An
- * embedded server has no warm-up, because its user waits for the start.
+ * Without it, the first turn of fifty pipelining clients takes 21 ms, because the code is interpreted (measured, Node
+ * 20). So before a daemon listens, it sends commands to a separate node over the loopback interface: the compiled code
+ * belongs to the functions and is used by all nodes. The sockets must be real, because code that was compiled for a
+ * fake connection is discarded at the first real one. An embedded server has no warm-up, because its user waits for the
+ * start.
  */
 import { silentLog, type World } from '../base';
 import { connect, type Connection } from '../net';
@@ -19,24 +19,33 @@ import { serverSettings } from './settings';
 
 const CONNECTIONS = 16;
 const PIPELINE = 32;
+const FIRST_ROUNDS = 8;
 const ROUNDS = 80;
+const HZ = 500;
 const SNAPSHOTS = 50;
 const SNAPSHOT_BYTES = 64 * 1024;
 
 /**
- * Runs string commands on a temporary node, for about 250 ms. Never fails, because the server works without a warm-up
+ * Runs string commands on a temporary node, for about 350 ms. Never fails, because the server works without a warm-up
  * too.
  */
 export async function warmUp(world: World): Promise<void> {
   const settings = serverSettings();
-  settings.assign({ port: 0, save: '' });
+  settings.assign({ port: 0, save: '', hz: HZ });
   const node = new DataNode({ ...world, log: silentLog }, settings);
   try {
     const address = await node.listen({ host: '127.0.0.1', port: 0 });
-    await Promise.all(Array.from({ length: CONNECTIONS }, () => converse(address, world)));
+    const converseAll = (rounds: number): Promise<unknown> =>
+      Promise.all(Array.from({ length: CONNECTIONS }, () => converse(address, world, rounds)));
+    // V8 discards compiled code when a field that it uses changes for the first time, or gets its first fraction. So
+    // everything else happens first: periodic work, which a connection in memory starts, closing, and snapshots.
+    node.connectInMemory().connection.end();
+    await converseAll(FIRST_ROUNDS);
+    await new Promise<void>((resolve) => world.timers.after(2000 / HZ, resolve, true));
     warmSnapshots(node);
     // The first checksum builds the tables of CRC-64.
     new LocalClient(node).run(['FUNCTION', 'DUMP']);
+    await converseAll(ROUNDS);
   } catch (error) {
     world.log('debug', `No warm-up: ${(error as Error).message}`);
   }
@@ -64,15 +73,16 @@ function warmSnapshots(node: DataNode): void {
 function never(): void {}
 
 /** Sends pipelines one after the other, and waits for all replies of each. */
-function converse(address: Parameters<typeof connect>[0], world: World): Promise<void> {
+function converse(address: Parameters<typeof connect>[0], world: World, rounds: number): Promise<void> {
   return new Promise((resolve, reject) => {
     let connection: Connection;
     let round = 0;
     let missing = 0;
     const send = (): void => {
-      const commands = Buffer.concat(Array.from({ length: PIPELINE }, () => command(world, round)));
+      const length = round % 5 === 3 ? 1 : PIPELINE;
+      const commands = Buffer.concat(Array.from({ length }, () => command(world, round)));
       // Each reply has one line. The pipeline is answered when as many lines have arrived as commands were sent.
-      missing = PIPELINE;
+      missing = length;
       connection.write(commands);
     };
     connect(
@@ -81,7 +91,7 @@ function converse(address: Parameters<typeof connect>[0], world: World): Promise
         received(buffer, start, end) {
           for (let at = start; at < end; at++) if (buffer[at] === 10 && buffer[at - 1] === 13) missing--;
           if (missing > 0) return;
-          if (++round < ROUNDS) send();
+          if (++round < rounds) send();
           else connection.end();
         },
         closed: (error) => (error === null ? resolve() : reject(error)),

@@ -4,11 +4,16 @@
  * Without pipelining, a read has one command, and its waits for main memory are a tenth of its CPU time (measured,
  * 100,000 keys). The class only reads the keyspace, and the commands use nothing of it but the processor's cache.
  */
+import { Bytes } from '../base';
+import { findFirstArgument } from '../resp';
 import type { Address } from './arena';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
 import { CACHED_ENTRIES_MAX } from './lookahead';
 import { FETCH_MAX } from './prefetch';
+
+/** A longer read is probably a pipeline, which has its own lookahead. */
+const SINGLE_COMMAND_BYTES_MAX = 512;
 
 export class TurnLookahead {
   /** Of the keys that are not fetched yet; they are all in `database`. */
@@ -16,15 +21,18 @@ export class TurnLookahead {
   private readonly hashes = new Uint32Array(FETCH_MAX);
   private count = 0;
   private database: Database | null = null;
+  private readonly key = new Bytes();
   private readonly addresses: Address[] = Array.from({ length: FETCH_MAX }, () => 0);
   /** Of the loaded words. Stored so that V8 does not optimize the loads away. */
   private sum = 0;
 
   constructor(private readonly keyspace: Keyspace) {}
 
-  /** Announces that the key `buffer[start, end)` will probably be looked up in this turn. */
-  add(database: Database, buffer: Uint8Array, start: number, end: number): void {
-    if (database.size <= CACHED_ENTRIES_MAX) return;
+  /** Announces the bytes of a read, which will run in this turn. */
+  add(database: Database, buffer: Uint8Array, readStart: number, readEnd: number): void {
+    if (database.size <= CACHED_ENTRIES_MAX || readEnd - readStart > SINGLE_COMMAND_BYTES_MAX) return;
+    if (!findFirstArgument(buffer, readStart, readEnd, this.key)) return;
+    const { start, end } = this.key;
     if (this.count === FETCH_MAX || this.database !== database) this.fetch();
     this.database = database;
     this.slots[this.count] = this.keyspace.slots.of(buffer, start, end);

@@ -1,5 +1,5 @@
 /**
- * The addon native/sockets.c: its functions, and where its prebuilt file is.
+ * The addon native/sockets.c: its functions, and how the prebuilt files of both addons are loaded.
  *
  * No function blocks. A negative result is an errno.
  */
