@@ -177,7 +177,8 @@ describe('servers with files', () => {
   });
 
   it('both with append-only files continue from their offsets, in either order of their ends', async () => {
-    const keeping = { appendonly: 'yes', save: '' };
+    // A replica that ends first could miss a PING, and the master's backlog does not survive its restart.
+    const keeping = { appendonly: 'yes', save: '', 'repl-ping-replica-period': '1000000' };
     let master = await start(keeping);
     let replica = await start(keeping);
     for (const endsFirst of ['master', 'replica']) {
