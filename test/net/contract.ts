@@ -83,7 +83,7 @@ class Scene {
       : listenForTls(
           address,
           { socketsMax: 10 },
-          new TlsGate(this.context, { accept, failed: (_, why) => assert.fail(why) }),
+          new TlsGate(this.context, { accept, failed: (_, why) => assert.fail(why), fellBack: assert.fail }),
         ));
     this.cleanUps.push(() => listener.close());
     return listener;
