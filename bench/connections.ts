@@ -36,7 +36,7 @@ export async function benchConnections(options: Options): Promise<Report> {
   const count = options.quick ? QUICK_BURST : BURST;
   const short = shortRounds(options);
   const burstRounds = { ...longRounds(options), rounds: options.quick ? 1 : BURST_ROUNDS };
-  const tlsRounds = { ...longRounds(options), warmUps: options.quick ? 0 : 1 };
+  const tlsRounds = { ...longRounds(options), ...(options.quick ? {} : { rounds: 15, warmUps: 3 }) };
 
   const reconnect = pacedLoad({ words: ['-k', '0', 'PING'], pipeline: 1, range: 1 });
   const [accepts, bursts] = await withServers(programs, async (servers) => [

@@ -14,7 +14,7 @@ import { figure, judge, labelOf, type Options, type Report, type Table, type Tar
 
 const VALUE_BYTES = 32;
 const KEYS = 100_000;
-const ROUNDS = 11;
+const ROUNDS = 21;
 const PIPELINES = [1, 16, 64] as const;
 const COMMANDS = ['SET', 'GET'] as const;
 /** Enough to fill the key range, except one key in 20,000. */

@@ -23,7 +23,7 @@ const CAPACITY_SHIFT = 16;
 const LARGE_FLAG = 0x80000000;
 const LARGE_CAPACITY_MASK = 0x7fffffff;
 /**
- * Larger blocks use the format with bit 31. In smaller ones, at least half is in use, so that the listpack begins
+ * Larger blocks use the format with bit 31. Smaller ones have at most 64 KiB or are half in use, so that the listpack begins
  * within 2^16 bytes.
  */
 const SMALL_BYTES_MAX = 96 * 1024;
@@ -46,6 +46,13 @@ export class ChainNodes {
     if (pack.u8 !== u8) pack.u8 = u8;
     pack.base = ((node & SEGMENT_MASK) << 3) + startOf(this.header(node));
     return pack;
+  }
+
+  /** Creates an empty node in a block of `capacity` bytes, at most 64 KiB, for elements that are added at one end. */
+  reserve(capacity: number, atHead: boolean): Address {
+    const node = this.allocate(capacity, atHead ? capacity - LISTPACK_EMPTY_BYTES : WORD_BYTES);
+    this.open(node, this.pack).writeFrame(LISTPACK_EMPTY_BYTES, 0);
+    return node;
   }
 
   /** Creates an empty node with space for a listpack of `bytes` bytes. */

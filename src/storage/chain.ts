@@ -31,6 +31,8 @@ const COUNTED_NODE_BYTES_MAX = 8192;
 const NODE_ELEMENTS_MAX = 32767;
 /** Redis adds this to the length of a string when it checks whether a node has space for it. */
 const ELEMENT_OVERHEAD_BYTES = 8;
+/** From this length on, a new node at an end gets its full size at once. That saves twenty copies while it grows. */
+const LONG_CHAIN_NODES = 8;
 /** How many nodes are freed between two time checks. */
 const FREE_NODES = 64;
 
@@ -342,7 +344,13 @@ export class Chain {
 
   /** Inserts a node with one element before the node at `index`. */
   private insertNode(index: number, text: Bytes, size: number): void {
-    const node = this.nodes.create(LISTPACK_EMPTY_BYTES + size);
+    const { length } = this.deque;
+    const limit = this.limits['list-max-listpack-size'];
+    const isGrowing = length >= LONG_CHAIN_NODES && (index === 0 || index === length);
+    const node =
+      isGrowing && limit < 0 && size < nodeBytes(limit) / 2
+        ? this.nodes.reserve(nodeBytes(limit), index === 0)
+        : this.nodes.create(LISTPACK_EMPTY_BYTES + size);
     this.nodes.open(node, this.pack);
     this.deque.insert(index, this.nodes.insert(node, this.pack, LISTPACK_HEADER_BYTES, text, size, 1), 1);
   }

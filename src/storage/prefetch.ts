@@ -9,14 +9,14 @@ import { homeOf, PAGE_HEADER_WORDS } from './pages';
 
 /** The number of names at a time: about as many loads as a processor can have in flight. */
 export const FETCH_MAX = 16;
-/** An entry is searched in so many words from its home position on. As a rule they are in two cache lines. */
-const PROBED_WORDS = 16;
+/** Most searches end within so many words, which may be in the next cache line. */
+const SEARCH_WORDS = 8;
 
 export class Prefetch {
   /** By name: the page of an entry with its hash, or 0; and the position of that entry in the words of the segment. */
   readonly pages = new Uint32Array(FETCH_MAX);
   readonly entries = new Int32Array(FETCH_MAX);
-  /** Until the entry is found: the end of the page in these words. */
+  /** The end of the page in these words. */
   private readonly ends = new Int32Array(FETCH_MAX);
   /** The loaded words are stored, so that V8 does not optimize the loads away. */
   private readonly loaded = new Uint32Array(FETCH_MAX);
@@ -46,16 +46,24 @@ export class Prefetch {
     const { u32s } = this.arena;
     const { pages, entries, ends, loaded } = this;
     // Without a branch on the loaded word, which would be mispredicted and cancel the loads after it.
-    for (let i = 0; i < count; i++) if (pages[i] !== 0) loaded[i] = u32s[pages[i] >>> SEGMENT_SHIFT][entries[i]];
     for (let i = 0; i < count; i++) {
+      if (pages[i] === 0) continue;
+      const words = u32s[pages[i] >>> SEGMENT_SHIFT];
+      const at = entries[i];
+      loaded[i] = words[at] ^ words[Math.min(at + SEARCH_WORDS, ends[i] - 1)];
+    }
+    for (let i = 0; i < count; i++) {
+      const page = pages[i];
       let address = 0;
-      if (pages[i] !== 0) {
-        const words = u32s[pages[i] >>> SEGMENT_SHIFT];
+      if (page !== 0) {
+        const words = u32s[page >>> SEGMENT_SHIFT];
         const hash = hashes[i];
+        const end = ends[i];
         let at = entries[i];
-        const end = Math.min(at + PROBED_WORDS, ends[i]);
-        while (at < end && words[at] !== hash) at += 2;
-        if (at < end) address = words[at + 1];
+        while ((address = words[at + 1]) !== 0 && words[at] !== hash) {
+          at += 2;
+          if (at === end) at = ((page & SEGMENT_MASK) << 1) + PAGE_HEADER_WORDS;
+        }
         entries[i] = at;
       }
       if (address === 0) pages[i] = 0;
