@@ -4,9 +4,10 @@
  */
 import { VERSION } from '../src/base';
 import { ProxyNode, proxyMetrics, proxySettings } from '../src/proxy';
-import { runDaemon } from './daemon';
+import { inlineMore, runDaemon } from './daemon';
 import { workerLink } from './workers/worker';
 
+inlineMore();
 await runDaemon({
   name: 'cache-proxy',
   description: 'A stateless gateway: routes every command by crc32(key) % 1024 to the group that owns the slot.',

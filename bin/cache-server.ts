@@ -4,8 +4,9 @@
  */
 import { VERSION } from '../src/base';
 import { DataNode, REDIS_VERSION, SERVER_DIRECTIVES, serverMetrics, serverSettings, warmUp } from '../src/server';
-import { runDaemon } from './daemon';
+import { inlineMore, runDaemon } from './daemon';
 
+inlineMore();
 await runDaemon({
   name: 'cache-server',
   description: 'A Redis-compatible in-memory data node. Understands redis.conf and the flags of redis-server.',

@@ -109,11 +109,20 @@ setFlagsFromString('--max-valid-polymorphic-map-count=10');
 // type, and then every compilation of code that stores there is aborted, without end. That doubled the cost of all
 // commands (measured, Node 20).
 setFlagsFromString('--no-track-field-types');
-// A command passes many small functions. With six times the default budget V8 inlines most of them, which saves 10 to
-// 20 % and takes 10 MB more for compiling (measured, Node 20).
-setFlagsFromString('--max-inlined-bytecode-size=1000');
-setFlagsFromString('--max-inlined-bytecode-size-cumulative=6000');
-setFlagsFromString('--max-inlined-bytecode-size-absolute=20000');
+// A command passes many small functions. With three times the default budget V8 inlines most of them, which saves 5 to
+// 15 % (measured, Node 20).
+setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
+setFlagsFromString('--max-inlined-bytecode-size-absolute=10000');
+
+/**
+ * For daemons that run the commands of clients. Saves another 5 % of CPU. Compiling then takes 10 MB more, and on two
+ * cores it makes the longest pause after the start of a load 8 ms instead of 5 (measured, Node 20).
+ */
+export function inlineMore(): void {
+  setFlagsFromString('--max-inlined-bytecode-size=1000');
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=6000');
+  setFlagsFromString('--max-inlined-bytecode-size-absolute=20000');
+}
 
 /** Runs a daemon to its end. */
 export async function runDaemon<Table extends SettingsTable, N extends Node>(daemon: Daemon<Table, N>): Promise<void> {

@@ -201,6 +201,20 @@ describe('as a queue', () => {
   });
 });
 
+test.each([-1, -5])('a long chain with nodes of %i grows and shrinks at both ends', (limit) => {
+  const list = new List(limit);
+  const text = (i: number): string => String(i).padEnd(limit * -200, 'x');
+  for (let i = 0; list.chain.nodeCount < 14; i++) {
+    list.pushHead(text(i));
+    list.pushTail(text(-i));
+    if (i % 7 === 0) list.remove(0, true);
+    if (i % 11 === 5) list.remove(list.model.length - 1, false);
+  }
+  list.check();
+  list.removeRange(1, list.model.length - 2);
+  list.check();
+});
+
 describe('whole chains', () => {
   test('a copy has the same nodes and is independent of the original', () => {
     const list = new List(4);
