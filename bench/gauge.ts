@@ -3,7 +3,7 @@
  *
  * Resident memory is measured by the operating system. V8's heap and the longest event-loop iteration are
  * reported by cache-server itself, in the INFO section "slotcache"; CONFIG RESETSTAT resets the latter to 0.
- * Redis reports its longest iteration from version 7.2 on.
+ * Redis 8 and Valkey report their longest iteration too; Redis 7.0 does not.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ask } from './loader';

@@ -48,7 +48,7 @@ export class ChainNodes {
     return pack;
   }
 
-  /** Creates an empty node in a block of `capacity` bytes, at most 64 KiB, for elements that are added at one end. */
+  /** Creates an empty node in a block of `capacity` bytes, to be filled at one end. With `atHead`, at most 64 KiB. */
   reserve(capacity: number, atHead: boolean): Address {
     const node = this.allocate(capacity, atHead ? capacity - LISTPACK_EMPTY_BYTES : WORD_BYTES);
     this.open(node, this.pack).writeFrame(LISTPACK_EMPTY_BYTES, 0);
@@ -57,9 +57,7 @@ export class ChainNodes {
 
   /** Creates an empty node with space for a listpack of `bytes` bytes. */
   create(bytes: number): Address {
-    const node = this.allocate(blockBytes(WORD_BYTES + bytes), WORD_BYTES);
-    this.open(node, this.pack).writeFrame(LISTPACK_EMPTY_BYTES, 0);
-    return node;
+    return this.reserve(blockBytes(WORD_BYTES + bytes), false);
   }
 
   /** Creates a node with the `count` elements in `buffer[start, end)`. */
