@@ -1,16 +1,20 @@
 /**
  * The drill `soak`: clients come and go for many minutes, at a cache-server and through a cache-proxy in front of it.
- * They leave in all ways, also with unread replies and half-sent commands. The daemons must not keep a descriptor, and
- * their memory must not grow after the first third of the time, in which heaps and pools reach their size.
+ * Half of them use TLS. They leave in all ways, also with unread replies, half-sent commands and unfinished handshakes.
+ * The daemons must not keep a descriptor, and their memory must not grow after the first third of the time, in which
+ * heaps and pools reach their size.
  */
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { encodeCommand } from '../../src/resp';
+import { freePort } from '../bin/daemon';
+import { Authority, pemOf } from '../net/authority';
 import { Folder } from './folder';
 import { quantile, type Report } from './report';
-import { ourTarget, ServerProcess } from './server-process';
+import { ourTarget, ServerProcess, type Settings } from './server-process';
 
 const CLIENTS = 8;
 const PAUSE_MS = 40;
@@ -19,11 +23,12 @@ const GROWTH_MIB_MAX = 8;
 const LARGE = Buffer.alloc(300_000, 'v');
 const SET_LARGE = encodeCommand(['SET', 'large', LARGE]);
 
-type Visit = (socket: Socket) => Promise<unknown>;
+/** `tcp` is the same as `socket`, or the socket below its TLS. */
+type Visit = (socket: Socket, tcp: Socket) => Promise<unknown>;
 
 const VISITS: readonly Visit[] = [
   (socket) => ask(socket, 'PING\r\n', '+PONG\r\n').then(() => socket.end()),
-  (socket) => ask(socket, 'PING\r\n', '+PONG\r\n').then(() => socket.resetAndDestroy()),
+  (socket, tcp) => ask(socket, 'PING\r\n', '+PONG\r\n').then(() => tcp.resetAndDestroy()),
   (socket) => ask(socket, 'QUIT\r\n', '+OK\r\n'),
   (socket) => ask(socket, 'SET a 1\r\n'.repeat(100), '+OK\r\n'.repeat(100)).then(() => socket.destroy()),
   (socket) => ask(socket, SET_LARGE, '+OK\r\n').then(() => socket.end()),
@@ -35,18 +40,42 @@ const VISITS: readonly Visit[] = [
   (socket) => abandon(socket, ''),
 ];
 
+/** Bytes that a client sends to the TLS port instead of a handshake. The last are the start of a ClientHello. */
+const FALSE_HANDSHAKES = ['', 'PING\r\n', Buffer.from('16030102000100', 'hex')];
+/** One visit in so many fails its handshake. A prime, so that it replaces every kind of visit in turn. */
+const FALSE_HANDSHAKE_PERIOD = 13;
+
+interface Daemon {
+  readonly name: string;
+  readonly process: ServerProcess;
+  readonly tlsPort: number;
+  readonly samples: Sample[];
+}
+
 export async function drillSoak(binDirectory: string, transport: string, minutes: number): Promise<Report> {
   const folder = new Folder();
-  const common = { dir: folder.at(), transport };
-  const server = await ServerProcess.start(ourTarget(`${binDirectory}/cache-server.js`), { ...common, save: '' });
-  const routes = { 'config-servers': '', group: `1 127.0.0.1:${server.port}` };
-  const proxy = await ServerProcess.start(ourTarget(`${binDirectory}/cache-proxy.js`), { ...common, ...routes });
-  const daemons = Object.entries({ server, proxy }).map(([name, { pid }]) => ({ name, pid, samples: [] as Sample[] }));
+  const authority = new Authority(folder.at(), 'authority');
+  const pair = authority.issue('node');
+  const secureContext = createSecureContext(pemOf(pair));
+  const files = { 'tls-cert-file': pair.cert, 'tls-key-file': pair.key, 'tls-ca-cert-file': authority.cert };
+  const start = async (name: string, settings: Settings): Promise<Daemon> => {
+    const tlsPort = await freePort();
+    const all = { dir: folder.at(), transport, 'tls-port': String(tlsPort), ...files, ...settings };
+    const process = await ServerProcess.start(ourTarget(`${binDirectory}/cache-${name}.js`), all);
+    return { name, process, tlsPort, samples: [] };
+  };
+  const server = await start('server', { save: '' });
+  const daemons = [server, await start('proxy', { 'config-servers': '', group: `1 127.0.0.1:${server.process.port}` })];
   let visits = 0;
   const visitUntil = async (endMs: number): Promise<void> => {
     while (performance.now() < endMs) {
       const number = visits++;
-      await visit(number % 2 === 0 ? server.port : proxy.port, VISITS[number % VISITS.length]);
+      const { process, tlsPort } = daemons[number % 2];
+      const act = VISITS[number % VISITS.length];
+      if (number % FALSE_HANDSHAKE_PERIOD === 0)
+        await visit(tlsPort, (socket) => abandon(socket, FALSE_HANDSHAKES[number % FALSE_HANDSHAKES.length]));
+      else if (number % 4 < 2) await visit(process.port, act);
+      else await visit(tlsPort, act, secureContext);
       await sleep(PAUSE_MS);
     }
   };
@@ -55,10 +84,10 @@ export async function drillSoak(binDirectory: string, transport: string, minutes
       const endMs = performance.now() + 60_000 / SAMPLES_PER_MINUTE - 1000;
       await Promise.all(Array.from({ length: CLIENTS }, () => visitUntil(endMs)));
       await sleep(1000);
-      for (const { pid, samples } of daemons) samples.push(sampleOf(pid));
+      for (const { process, samples } of daemons) samples.push(sampleOf(process.pid));
     }
   } finally {
-    await Promise.all([server.kill(), proxy.kill()]);
+    await Promise.all(daemons.map(({ process }) => process.kill()));
     folder.dispose();
   }
   const results = daemons.map(({ name, samples }) => judge(name, samples));
@@ -68,12 +97,18 @@ export async function drillSoak(binDirectory: string, transport: string, minutes
   };
 }
 
-async function visit(port: number, act: Visit): Promise<void> {
-  const socket = connect(port, '127.0.0.1');
-  await once(socket, 'connect');
-  socket.on('error', () => undefined);
+async function visit(port: number, act: Visit, secureContext?: SecureContext): Promise<void> {
+  const tcp = connect(port, '127.0.0.1');
+  await once(tcp, 'connect');
+  tcp.on('error', () => undefined);
+  let socket = tcp;
+  if (secureContext !== undefined) {
+    socket = connectTls({ socket: tcp, secureContext, rejectUnauthorized: false });
+    await once(socket, 'secureConnect');
+    socket.on('error', () => undefined);
+  }
   const closed = new Promise((resolve) => socket.once('close', resolve));
-  await act(socket);
+  await act(socket, tcp);
   await closed;
 }
 
