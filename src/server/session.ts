@@ -146,14 +146,18 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     const { batch, keyspace } = this.node;
     const { lookahead } = keyspace;
     if (count > 1) lookahead.fetch(this.database, batch, count);
-    for (let i = 0; i < count; i++) {
-      this.runCommand(batch[i]);
-      lookahead.at = i + 1;
-      if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.node.checkOutputLimit(this);
-      if (this.isWaiting) this.parser.rewind(batch[i].commandEnd);
-      if (this.closing || this.isWaiting) break;
+    try {
+      for (let i = 0; i < count; i++) {
+        this.runCommand(batch[i]);
+        lookahead.at = i + 1;
+        if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.node.checkOutputLimit(this);
+        if (this.isWaiting) this.parser.rewind(batch[i].commandEnd);
+        if (this.closing || this.isWaiting) break;
+      }
+    } finally {
+      // An embedding program may survive an error, and the next read has other keys at the same positions.
+      lookahead.clear();
     }
-    lookahead.clear();
   }
 
   /** Runs a parsed command, keeps it if a pause is in force, or replies why it is invalid. */

@@ -14,7 +14,6 @@ import { Bytes, copyBytes } from '../base';
 import type { Address } from './arena';
 import { KeyIndex } from './key-index';
 import type { Keyspace } from './keyspace';
-import { FETCH_MAX } from './prefetch';
 import { NO_EXPIRY, TYPE_STRING, type Records } from './records';
 
 /** How many expired keys that may not be deleted `randomRecord` draws before it returns one of them. */
@@ -75,18 +74,27 @@ export class Database {
 
   /** Returns the record of a key, or 0. Does not count as an access (TYPE, TTL, OBJECT …). */
   peek(key: Bytes): Address {
-    const { lookahead } = this.keyspace;
-    const isNext = lookahead.isNext(key);
-    const { at } = lookahead;
-    const slot = isNext ? lookahead.slots[at] : this.keyspace.slots.of(key.buffer, key.start, key.end);
-    const hash = isNext ? lookahead.hashes[at] : this.keyspace.hash.of(key.buffer, key.start, key.end);
-    this.slot = slot;
-    this.hash = hash;
     this.lookups++;
-    const record = this.keys.findFetched(isNext && lookahead.isFetched ? at : FETCH_MAX, slot, hash, key);
+    const record = this.keyspace.lookahead.isNext(key) ? this.searchNext(key) : this.search(key);
     if (record === 0) return 0;
     const expiry = this.records.expiry(record);
     return expiry === NO_EXPIRY || this.keyspace.nowMs <= expiry ? record : this.expire(key, record, expiry);
+  }
+
+  private search(key: Bytes): Address {
+    const { buffer, start, end } = key;
+    this.slot = this.keyspace.slots.of(buffer, start, end);
+    this.hash = this.keyspace.hash.of(buffer, start, end);
+    return this.keys.find(this.slot, this.hash, key);
+  }
+
+  /** The same for the next key of the lookahead. */
+  private searchNext(key: Bytes): Address {
+    const { lookahead } = this.keyspace;
+    this.slot = lookahead.nextSlot;
+    this.hash = lookahead.nextHash;
+    const record = lookahead.selectNext(this.keys);
+    return record !== 0 ? record : this.keys.find(this.slot, this.hash, key);
   }
 
   /** The result of a lookup that has found an expired key. */

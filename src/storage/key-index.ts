@@ -8,7 +8,7 @@ import type { Bytes, Random } from '../base';
 import { SLOT_COUNT } from '../slots';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import { homeOf, PAGE_HEADER_WORDS, type Pages } from './pages';
-import { FETCH_MAX, Prefetch } from './prefetch';
+import { FETCH_MAX, locateEntry } from './prefetch';
 import type { Records } from './records';
 import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables';
 
@@ -28,17 +28,15 @@ export class KeyIndex {
   /** The hash up to which the table that is being freed is already freed. */
   private dismantled = 0;
 
-  private readonly prefetch: Prefetch;
-  /** How many entries of `prefetch` are valid. 0 as soon as an entry or a page may have moved. */
-  private fetchedCount = 0;
+  /** Set by Lookahead. False as soon as an entry or a page may have moved. */
+  hasStableEntries = false;
   /** Between the passes of `fetchPages`. */
   private readonly entryWords = new Int32Array(FETCH_MAX);
 
   constructor(
     private readonly arena: Arena,
-    private readonly records: Records,
+    records: Records,
   ) {
-    this.prefetch = new Prefetch(arena);
     this.tables = new Tables(arena, records);
     this.pages = this.tables.pages;
   }
@@ -54,26 +52,15 @@ export class KeyIndex {
     return this.tables.find(this.words, slot * TABLE_WORDS, hash, key);
   }
 
-  /** Like `find`, but first tries the entry that `fetch` has found for its key number `i`. */
-  findFetched(i: number, slot: number, hash: number, key: Bytes): Address {
-    const page = i < this.fetchedCount ? this.prefetch.pages[i] : 0;
-    if (page !== 0) {
-      const record = this.tables.select(page, this.prefetch.entries[i]);
-      this.foundSlot = slot;
-      if (this.records.hasKey(record, key)) return record;
-    }
-    return this.find(slot, hash, key);
+  /** Makes an entry the one that was found, and returns its record. `word` is its position in the page's segment. */
+  select(slot: number, page: Address, word: number): Address {
+    this.foundSlot = slot;
+    return this.tables.select(page, word);
   }
 
-  /**
-   * Reads the index entries of several keys at a time (see Lookahead). Writes the most likely record of each key
-   * to `addresses`, or 0.
-   */
-  fetch(slots: Int32Array, hashes: Uint32Array, count: number, addresses: Address[]): void {
-    const { prefetch, words } = this;
-    for (let i = 0; i < count; i++) prefetch.locate(i, words, slots[i] * TABLE_WORDS, hashes[i]);
-    prefetch.findEntries(hashes, count, addresses);
-    this.fetchedCount = count;
+  /** `locateEntry` in the table of one slot. */
+  locate(row: number, slot: number, hash: number): void {
+    locateEntry(this.arena, row, this.words, slot * TABLE_WORDS, hash);
   }
 
   /**
@@ -103,14 +90,14 @@ export class KeyIndex {
   /** Removes the entry that `find` found. */
   removeFound(): void {
     const slot = this.foundSlot;
-    this.fetchedCount = 0;
+    this.hasStableEntries = false;
     this.tables.removeFound(this.words, slot * TABLE_WORDS);
     if (this.count(slot) === 0) this.soonest[slot] = Infinity;
   }
 
   /** Adds an entry for a key that is not in the index. */
   insert(slot: number, hash: number, record: Address): void {
-    this.fetchedCount = 0;
+    this.hasStableEntries = false;
     this.tables.insert(this.words, slot * TABLE_WORDS, hash, record);
   }
 
@@ -143,7 +130,7 @@ export class KeyIndex {
 
   /** `Tables.relocate` for the table of one slot. */
   relocate(slot: number, hash: number): void {
-    this.fetchedCount = 0;
+    this.hasStableEntries = false;
     this.tables.relocate(this.words, slot * TABLE_WORDS, hash);
   }
 
@@ -157,7 +144,7 @@ export class KeyIndex {
    * everything is freed. Only for tables that are not in use any more.
    */
   dismantle(slot: number, free: (record: Address) => void, isTimeUp: () => boolean): boolean {
-    this.fetchedCount = 0;
+    this.hasStableEntries = false;
     this.dismantled = this.tables.dismantle(this.words, slot * TABLE_WORDS, this.dismantled, free, isTimeUp);
     if (this.dismantled < HASH_LIMIT) return false;
     this.dismantled = 0;

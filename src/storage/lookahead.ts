@@ -7,14 +7,16 @@
  * records. The commands that follow find their data in the cache, and reuse the hashes and entries. At 64 commands per read,
  * this saves a quarter of a data node's CPU time (measured, Node 20, 100,000 keys).
  *
- * The class only reads. It remembers only hashes of bytes that do not move during the batch, so changes of the
- * keyspace do not matter. The data is valid from `fetch` to `clear`, for keys in the same buffer.
+ * The class only reads. Slots and hashes are those of bytes that do not move during the batch. Entries are used only
+ * while the index has not gained, lost or moved one. The data is valid from `fetch` to `clear`, for keys in the same
+ * buffer. A `fetch` in another keyspace also ends the batch, because they share the arrays.
  */
-import { EMPTY_BUFFER, sameBytes, type Bytes } from '../base';
+import { Bytes, EMPTY_BUFFER, sameBytes } from '../base';
 import type { Address } from './arena';
 import type { Database } from './database';
+import type { KeyIndex } from './key-index';
 import type { Keyspace } from './keyspace';
-import { FETCH_MAX } from './prefetch';
+import { ENTRY_BLOCKS, ENTRY_PAGES, ENTRY_WORDS, FETCH_MAX, fetchEntries, NAME_HASHES } from './prefetch';
 
 /** Maximum number of keys in a batch. */
 export const LOOKAHEAD_MAX = FETCH_MAX;
@@ -29,75 +31,113 @@ interface KeyedCommand {
   readonly ends: Int32Array;
 }
 
+/** By command: the position of its key in the buffer (−1 if it has none), and the key's slot. */
+const KEY_STARTS = new Int32Array(LOOKAHEAD_MAX);
+const KEY_ENDS = new Int32Array(LOOKAHEAD_MAX);
+const KEY_SLOTS = new Int32Array(LOOKAHEAD_MAX);
+/** By command: 1 if it has the key of the command before it. */
+const REPEATS_KEY = new Uint8Array(LOOKAHEAD_MAX);
+
+/** The lookahead whose batch is in the arrays. */
+let current: Lookahead | null = null;
+
 export class Lookahead {
-  /** Positions of the batch's keys in its buffer; −1 for a command without a key. */
-  private readonly starts = new Int32Array(LOOKAHEAD_MAX);
-  private readonly ends = new Int32Array(LOOKAHEAD_MAX);
-  readonly slots = new Int32Array(LOOKAHEAD_MAX);
-  readonly hashes = new Uint32Array(LOOKAHEAD_MAX);
+  readonly slots = KEY_SLOTS;
+  readonly hashes = NAME_HASHES.subarray(0, LOOKAHEAD_MAX);
   /** The index of the next key of the batch. */
   at = 0;
   count = 0;
-  /** Whether the index was read for this batch. */
-  isFetched = false;
   /** The number of batches so far, and the commands of the last one, which are all in `buffer`. */
   batches = 0;
   commands: readonly KeyedCommand[] = [];
   buffer: Uint8Array = EMPTY_BUFFER;
-
-  private readonly addresses: Address[] = Array.from({ length: LOOKAHEAD_MAX }, () => 0);
-  /** The sum of the loaded words. Stored so that V8 does not optimize the loads away. */
-  private sum = 0;
+  /** The index in which the entries were searched. */
+  private index: KeyIndex | null = null;
+  private readonly key = new Bytes();
 
   constructor(private readonly keyspace: Keyspace) {}
 
   /** Loads the data for the first arguments of the first `count` commands. Most of them are keys of `database`. */
-  fetch(database: Database, commands: readonly KeyedCommand[], count: number): void {
-    const { starts, ends, slots, hashes, addresses } = this;
+  fetch({ keys }: Database, commands: readonly KeyedCommand[], count: number): void {
+    const { keyspace } = this;
     const { buffer } = commands[0];
+    current?.clear();
+    // oxlint-disable-next-line typescript/no-this-alias
+    current = this;
     this.buffer = buffer;
     this.commands = commands;
+    this.index = keys;
     this.batches++;
     this.count = count;
     this.at = 0;
-    let distinct = 0;
-    for (let i = 0; i < count; i++) {
-      const command = commands[i];
-      if (command.argc < 2) {
-        starts[i] = -1;
-        slots[i] = 0;
-        hashes[i] = 0;
-        continue;
-      }
-      const start = command.starts[1];
-      const end = command.ends[1];
-      starts[i] = start;
-      ends[i] = end;
+    for (let i = 0, lastStart = -1, lastEnd = -1; i < count; i++) {
+      const { argc, starts, ends } = commands[i];
+      const start = argc < 2 ? -1 : starts[1];
+      const end = argc < 2 ? -1 : ends[1];
+      KEY_STARTS[i] = start;
+      KEY_ENDS[i] = end;
+      ENTRY_PAGES[i] = REPEATS_KEY[i] = 0;
       // A pipeline often has many commands for one collection.
-      if (i > 0 && isSameKey(buffer, start, end, starts[i - 1], ends[i - 1])) {
-        slots[i] = slots[i - 1];
-        hashes[i] = hashes[i - 1];
-      } else {
-        slots[i] = this.keyspace.slots.of(buffer, start, end);
-        hashes[i] = this.keyspace.hash.of(buffer, start, end);
-        distinct++;
+      if (start >= 0 && isSameKey(buffer, start, end, lastStart, lastEnd)) {
+        REPEATS_KEY[i] = 1;
+        KEY_SLOTS[i] = KEY_SLOTS[i - 1];
+        NAME_HASHES[i] = NAME_HASHES[i - 1];
+      } else if (start >= 0) {
+        const slot = (KEY_SLOTS[i] = keyspace.slots.of(buffer, start, end));
+        keys.locate(i, slot, keyspace.hash.of(buffer, start, end));
+      }
+      lastStart = start;
+      lastEnd = end;
+    }
+    fetchEntries(keyspace.arena, 0, count);
+    this.compareKeys();
+    keys.hasStableEntries = true;
+  }
+
+  /** Afterwards a row has a page only if its entry is that of the command's key. */
+  private compareKeys(): void {
+    const { buffer, count, key } = this;
+    const { records } = this.keyspace;
+    for (let i = 0; i < count; i++) {
+      if (REPEATS_KEY[i] === 1) {
+        ENTRY_PAGES[i] = ENTRY_PAGES[i - 1];
+        ENTRY_WORDS[i] = ENTRY_WORDS[i - 1];
+      } else if (
+        ENTRY_BLOCKS[i] === 0 ||
+        !records.hasKey(ENTRY_BLOCKS[i], key.set(buffer, KEY_STARTS[i], KEY_ENDS[i]))
+      ) {
+        ENTRY_PAGES[i] = 0;
       }
     }
-    this.isFetched = distinct > 1 && database.size > CACHED_ENTRIES_MAX;
-    if (!this.isFetched) return;
-    database.keys.fetch(slots, hashes, count, addresses);
-    this.sum = (this.sum + this.keyspace.records.fetch(addresses, count)) | 0;
   }
 
   clear(): void {
     this.at = 0;
     this.count = 0;
+    this.index = null;
+    if (current === this) current = null;
   }
 
   /** Whether `key` is the next key of the batch. If so, `slots[at]` and `hashes[at]` are its slot and hash. */
   isNext(key: Bytes): boolean {
     const { at } = this;
-    return at < this.count && key.start === this.starts[at] && key.end === this.ends[at] && key.buffer === this.buffer;
+    return at < this.count && key.start === KEY_STARTS[at] && key.end === KEY_ENDS[at] && key.buffer === this.buffer;
+  }
+
+  get nextSlot(): number {
+    return KEY_SLOTS[this.at];
+  }
+
+  get nextHash(): number {
+    return NAME_HASHES[this.at];
+  }
+
+  /** Selects the entry of the next key in `keys` and returns its record. 0 if the key must be searched. */
+  selectNext(keys: KeyIndex): Address {
+    const { at } = this;
+    const page = ENTRY_PAGES[at];
+    if (page === 0 || keys !== this.index || !keys.hasStableEntries) return 0;
+    return keys.select(KEY_SLOTS[at], page, ENTRY_WORDS[at]);
   }
 }
 

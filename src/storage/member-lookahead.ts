@@ -7,10 +7,9 @@
  * The class only reads, and remembers only hashes of bytes that do not move during the batch.
  */
 import type { Bytes } from '../base';
-import type { Address } from './arena';
 import type { Keyspace } from './keyspace';
 import { CACHED_ENTRIES_MAX, type Lookahead } from './lookahead';
-import { FETCH_MAX, Prefetch } from './prefetch';
+import { FETCH_MAX, fetchEntries, locateEntry, SCRATCH_ROW } from './prefetch';
 
 export class MemberLookahead {
   /** Position and hash of a member of command `first` and of each later one, `count` in all. */
@@ -21,17 +20,11 @@ export class MemberLookahead {
   private count = 0;
   /** The number of the batch that they belong to. */
   private batch = -1;
-  private readonly prefetch: Prefetch;
-  private readonly addresses: Address[] = Array.from({ length: FETCH_MAX }, () => 0);
-  /** Of the loaded words. Stored so that V8 does not optimize the loads away. */
-  private sum = 0;
 
   constructor(
     private readonly keyspace: Keyspace,
     private readonly keys: Lookahead,
-  ) {
-    this.prefetch = new Prefetch(keyspace.arena);
-  }
+  ) {}
 
   /** The hash of a name that is about to be looked up in the table at `words[at]`. */
   hashOf(name: Bytes, words: Uint32Array, at: number): number {
@@ -45,7 +38,7 @@ export class MemberLookahead {
   }
 
   private fetch(name: Bytes, words: Uint32Array, at: number): void {
-    const { keys, keyspace, starts, ends, hashes, prefetch, addresses } = this;
+    const { keys, keyspace, starts, ends, hashes } = this;
     const { commands } = keys;
     const first = (this.first = keys.at);
     this.batch = keys.batches;
@@ -62,8 +55,7 @@ export class MemberLookahead {
     }
     this.count = count;
     if (count < 2) return;
-    for (let i = 0; i < count; i++) prefetch.locate(i, words, at, hashes[i]);
-    prefetch.findEntries(hashes, count, addresses);
-    this.sum = (this.sum + keyspace.records.fetch(addresses, count)) | 0;
+    for (let i = 0; i < count; i++) locateEntry(keyspace.arena, SCRATCH_ROW + i, words, at, hashes[i]);
+    fetchEntries(keyspace.arena, SCRATCH_ROW, SCRATCH_ROW + count);
   }
 }

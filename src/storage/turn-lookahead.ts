@@ -6,11 +6,10 @@
  */
 import { Bytes } from '../base';
 import { findFirstArgument } from '../resp';
-import type { Address } from './arena';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
 import { CACHED_ENTRIES_MAX } from './lookahead';
-import { FETCH_MAX } from './prefetch';
+import { FETCH_MAX, fetchEntries, SCRATCH_ROW } from './prefetch';
 
 /** A longer read is probably a pipeline, which has its own lookahead. */
 const SINGLE_COMMAND_BYTES_MAX = 512;
@@ -22,9 +21,6 @@ export class TurnLookahead {
   private count = 0;
   private database: Database | null = null;
   private readonly key = new Bytes();
-  private readonly addresses: Address[] = Array.from({ length: FETCH_MAX }, () => 0);
-  /** Of the loaded words. Stored so that V8 does not optimize the loads away. */
-  private sum = 0;
 
   constructor(private readonly keyspace: Keyspace) {}
 
@@ -41,10 +37,10 @@ export class TurnLookahead {
 
   /** Loads the records of the announced keys. */
   fetch(): void {
-    const { addresses, count, database } = this;
+    const { count, database, slots, hashes } = this;
     this.count = 0;
     if (count < 2 || database === null) return;
-    database.keys.fetch(this.slots, this.hashes, count, addresses);
-    this.sum = (this.sum + this.keyspace.records.fetch(addresses, count)) | 0;
+    for (let i = 0; i < count; i++) database.keys.locate(SCRATCH_ROW + i, slots[i], hashes[i]);
+    fetchEntries(this.keyspace.arena, SCRATCH_ROW, SCRATCH_ROW + count);
   }
 }

@@ -88,3 +88,31 @@ test('a fetched entry is not used after its page was replaced', () => {
     expect(store.database().peek(view)).toBe(0);
   }
 });
+
+test('a fetched entry is used only for its own key and database', () => {
+  const store = new Store();
+  store.set('a', '1');
+  const [view] = batchOf(store, ['a', 'b']).views;
+  store.keyspace.lookahead.fetch(store.keyspace.database(1), store.keyspace.lookahead.commands, 2);
+  expect(store.database().peek(view)).not.toBe(0);
+  const [again] = batchOf(store, ['a', 'b']).views;
+  expect(store.keyspace.database(1).peek(again)).toBe(0);
+});
+
+test('a repeated key finds the record that has replaced the fetched one', () => {
+  const store = new Store();
+  store.set('a', '1');
+  const { views } = batchOf(store, ['a', 'a']);
+  store.set('a', 'long'.repeat(100));
+  store.keyspace.lookahead.at++;
+  expect(store.keyspace.records.value(store.database().peek(views[1]), new Bytes()).length).toBe(400);
+});
+
+test('the batches of two keyspaces do not mix', () => {
+  const [one, other] = [new Store(), new Store()];
+  one.set('a', 'one');
+  other.set('c', 'other');
+  const [view] = batchOf(one, ['a', 'b']).views;
+  batchOf(other, ['c', 'd']);
+  expect(one.keyspace.records.value(one.database().peek(view), new Bytes()).toString()).toBe('one');
+});

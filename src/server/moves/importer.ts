@@ -167,8 +167,11 @@ export class Importer implements PacedJob, KeyspaceObserver {
     const count = parser.nextBatch(batch);
     if (count > 0) {
       keyspace.lookahead.fetch(replayer.database, batch, count);
-      for (let i = 0; i < count && this.copy === copy; keyspace.lookahead.at = ++i) this.runCommand(copy, batch[i]);
-      keyspace.lookahead.clear();
+      try {
+        for (let i = 0; i < count && this.copy === copy; keyspace.lookahead.at = ++i) this.runCommand(copy, batch[i]);
+      } finally {
+        keyspace.lookahead.clear();
+      }
       return true;
     }
     const answer = parser.next();

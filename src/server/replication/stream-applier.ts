@@ -112,11 +112,11 @@ export class StreamApplier {
       const count = parser.nextBatch(batch);
       if (count > 1) lookahead.fetch(this.replayer.database, batch, count);
       let areWhole = true;
-      for (let i = 0; i < count && areWhole; i++) {
-        areWhole = this.apply(batch[i]);
-        lookahead.at = i + 1;
+      try {
+        for (let i = 0; i < count && areWhole; lookahead.at = ++i) areWhole = this.apply(batch[i]);
+      } finally {
+        lookahead.clear();
       }
-      lookahead.clear();
       this.flushRelay();
       if (!areWhole) return false;
       if (count > 0) continue;
