@@ -12,7 +12,7 @@ import { load, Template } from './loader';
 import { ServerProcess } from './processes';
 import { again, CACHE_SERVER, REDIS_SERVER, startContenders, stopContenders } from './programs';
 import { CLIENTS, RANDOM } from './redis-benchmark';
-import { fixedLoad, type Measurement, pacedLoad, shortRounds } from './rounds';
+import { fixedLoad, type Measurement, pacedLoad, slicedRounds } from './rounds';
 import { circumstances, figure, type Options, type Report, type Target } from './table';
 
 const SMALL = 100;
@@ -20,10 +20,10 @@ const LARGE = 1_000_000;
 const QUICK_LARGE = 20_000;
 const SMALL_LISTS = 10_000;
 const PIPELINE = 16;
-const ROUNDS = 9;
-const ROUND_MS = 150;
+const ROUNDS = 7;
+const ROUND_MS = 300;
 /** Pushes and pops have the same number of requests, so that the lists keep their length. */
-const LIST_REQUESTS = 64_000;
+const LIST_REQUESTS = 128_000;
 const QUICK_LIST_REQUESTS = 8_000;
 
 const TIGHT: Target = { must: 1, aim: 0.8 };
@@ -57,7 +57,7 @@ export async function benchCollections(options: Options): Promise<Report> {
   const ours = options.calibrate ? again(REDIS_SERVER) : CACHE_SERVER;
   const large = options.quick ? QUICK_LARGE : LARGE;
   const trials = trialsOf(large);
-  const schedule = shortRounds(options, ROUNDS, ROUND_MS);
+  const schedule = slicedRounds(options, ROUNDS, ROUND_MS);
   const contenders = await startContenders(ours, REDIS_SERVER);
   try {
     for (const server of [contenders.ours, contenders.peer]) {

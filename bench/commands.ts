@@ -12,12 +12,13 @@ import { ask, load, Template } from './loader';
 import { BenchError, type ServerProcess } from './processes';
 import { again, CACHE_SERVER, REDIS_SERVER, startContenders, stopContenders } from './programs';
 import { CLIENTS, RANDOM } from './redis-benchmark';
-import { type Measurement, paced, pacedLoad, shortRounds } from './rounds';
+import { type Measurement, paced, pacedLoad, slicedRounds } from './rounds';
+import { exclusively } from './slices';
 import { circumstances, figure, type Options, type Report, type Target } from './table';
 
 const PIPELINE = 16;
-const ROUNDS = 9;
-const ROUND_MS = 170;
+const ROUNDS = 7;
+const ROUND_MS = 300;
 
 /** Number of bitmaps, strings and hashes. */
 const KEYS = 100;
@@ -68,7 +69,7 @@ export async function benchCommands(options: Options): Promise<Report> {
       console.error(`${server.name}: loading`);
       await fill(server);
     }
-    const schedule = shortRounds(options, ROUNDS, ROUND_MS);
+    const schedule = slicedRounds(options, ROUNDS, ROUND_MS);
     const outcomes = await compareMeasurements(
       contenders,
       TRIALS.map((trial) => trial.measure),
@@ -78,7 +79,7 @@ export async function benchCommands(options: Options): Promise<Report> {
       name: 'commands',
       title: `${ours.name} and ${REDIS_SERVER.name}: CPU per operation on bitmaps, payloads, streams, places and sets`,
       method: [
-        `redis-benchmark (RESTORE: the bench's own loader): ${CLIENTS} clients, pipeline ${PIPELINE}. The stream has ${figure(ENTRIES)} entries of three fields. Two sets share half of their members.`,
+        `redis-benchmark (RESTORE: the bench's own loader, without slices): ${CLIENTS} clients, pipeline ${PIPELINE}. The stream has ${figure(ENTRIES)} entries of three fields. Two sets share half of their members.`,
         `A set of ${PACKED_MEMBERS} strings is a listpack for cache-server, as for Redis 7.2, and a table for Redis 7.0. cache-server checks every element of a payload; Redis by default does not.`,
         costMethod(schedule),
         ...(await circumstances([ours, REDIS_SERVER], options)),
@@ -101,7 +102,7 @@ function restoring(name: string, prefix: string): Trial {
   const measure = paced(PIPELINE, async (server, requests) => {
     const payload = await payloadOf(server, `${prefix}:${padded(0)}`);
     const template = new Template('RESTORE', `${prefix}:00000#######`, '0', payload, 'REPLACE');
-    return (await load(server.port, template, 0, requests, KEYS)).commandsPerSecond;
+    return (await exclusively(() => load(server.port, template, 0, requests, KEYS))).commandsPerSecond;
   });
   return { name, measure };
 }

@@ -12,15 +12,15 @@ import { describeRounds, middleOf, ratioOf } from './cost-comparison';
 import { expectReply, infoField } from './gauge';
 import { BenchError, freePort, type Program, run, scratchDirectory, type ServerProcess } from './processes';
 import { bothTransports, CACHE_SERVER, REDIS_SERVER, withServers, withSettings } from './programs';
-import { CLIENTS, redisBenchmark } from './redis-benchmark';
-import { type Cost, costOf, inRounds, longRounds, pacedLoad, type Schedule, type Series, shortRounds } from './rounds';
+import { CLIENTS, type Load, redisBenchmarkInSlices } from './redis-benchmark';
+import { type Cost, costOf, inRounds, longRounds, pacedLoad, type Schedule, type Series, slicedRounds } from './rounds';
 import { circumstances, figure, judge, type Options, type Report, type Target } from './table';
 
 const BURST = 5_000;
 const QUICK_BURST = 500;
 const BURST_ROUNDS = 3;
 const BURST_MS_MAX = 60_000;
-const TLS_REQUESTS = 12_000;
+const TLS_REQUESTS = 24_000;
 const QUICK_TLS_REQUESTS = 4_000;
 /** After so many replies, all clients have finished their handshakes. */
 const TLS_SKIPPED_REQUESTS = 1_000;
@@ -34,9 +34,9 @@ export async function benchConnections(options: Options): Promise<Report> {
   const [native, node] = bothTransports(CACHE_SERVER, REDIS_SERVER, options);
   const programs = [native, REDIS_SERVER, node];
   const count = options.quick ? QUICK_BURST : BURST;
-  const short = shortRounds(options);
+  const short = slicedRounds(options);
   const burstRounds = { ...longRounds(options), rounds: options.quick ? 1 : BURST_ROUNDS };
-  const tlsRounds = { ...longRounds(options), ...(options.quick ? {} : { rounds: 15, warmUps: 3 }) };
+  const tlsRounds = { ...short, roundMs: 0 };
 
   const reconnect = pacedLoad({ words: ['-k', '0', 'PING'], pipeline: 1, range: 1 });
   const [accepts, bursts] = await withServers(programs, async (servers) => [
@@ -111,25 +111,20 @@ async function getOverTls(programs: readonly Program[], schedule: Schedule, requ
   const load = { words: ['--tls', '--cacert', cert, 'GET', 'key'], pipeline: 1, range: 1, requests };
   return withServers(secured, async (servers) => {
     for (const server of servers) if (server !== null) await expectReply(server, `SET key ${VALUE}`, '+OK');
-    const get = (server: ServerProcess): Promise<Cost> =>
-      afterHandshakes(server, () => redisBenchmark(ports[servers.indexOf(server)], load));
+    const get = (server: ServerProcess): Promise<Cost> => afterHandshakes(server, ports[servers.indexOf(server)], load);
     const [costs] = await inRounds(servers, [get], schedule);
     return costs;
   });
 }
 
 /** The cost of a GET once all clients are connected. A handshake costs as much as many of them. */
-async function afterHandshakes(server: ServerProcess, send: () => Promise<number>): Promise<Cost> {
+async function afterHandshakes(server: ServerProcess, port: number, load: Load): Promise<Cost> {
   const hits = async (): Promise<number> => (await infoField(server, 'keyspace_hits', 'stats')) ?? 0;
-  const skipped = (await hits()) + TLS_SKIPPED_REQUESTS;
-  const sending = send();
-  let [hitsBefore, hasEnded] = [0, false];
-  while (hitsBefore < skipped && !hasEnded) {
-    hasEnded = await Promise.race([sending.then(() => true), sleep(POLL_MS, false)]);
-    hitsBefore = await hits();
-  }
-  const cpuBefore = server.cpuMicros();
-  const operationsPerSecond = await sending;
+  let [hitsBefore, cpuBefore] = [await hits(), server.cpuMicros()];
+  const skipped = hitsBefore + TLS_SKIPPED_REQUESTS;
+  const operationsPerSecond = await redisBenchmarkInSlices(port, load, async () => {
+    if (hitsBefore < skipped) [hitsBefore, cpuBefore] = [await hits(), server.cpuMicros()];
+  });
   const micros = server.cpuMicros() - cpuBefore;
   const count = (await hits()) - hitsBefore;
   if (count === 0) throw new BenchError(`${server.name}: the load over TLS ended before it could be measured`);

@@ -9,7 +9,8 @@
  */
 import type { Contenders } from './programs';
 import { type Cost, inRounds, type Measurement, type Schedule, type Series } from './rounds';
-import { figure, judge, median, type Target } from './table';
+import { SLICE_MS } from './slices';
+import { figure, judge, median, NONE, type Target } from './table';
 
 /** The costs of both sides, and our CPU divided by the peer's; null if a side is missing. */
 export interface Outcome {
@@ -19,8 +20,9 @@ export interface Outcome {
 }
 
 /** Describes rounds in a report. */
-export function describeRounds({ rounds, roundMs }: Schedule): string {
-  return `${rounds} interleaved round${rounds === 1 ? '' : 's'}${roundMs === 0 ? '' : ` of ${roundMs / 1000} s`}`;
+export function describeRounds({ rounds, roundMs, isSliced }: Schedule): string {
+  const length = roundMs === 0 ? '' : ` of ${roundMs / 1000} s`;
+  return `${rounds} interleaved round${rounds === 1 ? '' : 's'}${length}${isSliced ? `, in slices of ${SLICE_MS} ms` : ''}`;
 }
 
 /** Describes the measurement in a report. */
@@ -46,6 +48,13 @@ export function outcomeOf(ours: Series, peer: Series): Outcome {
 export function ratioOf(ours: Series, peer: Series, of = (cost: Cost) => cost.cpuMicros): number | null {
   if (ours.length === 0 || peer.length === 0) return null;
   return median(ours.map((cost, round) => of(cost) / of(peer[round])));
+}
+
+/** The least and the greatest ratio of CPU in a round, as text. */
+export function rangeOf(ours: Series, peer: Series): string {
+  if (ours.length === 0 || peer.length === 0) return NONE;
+  const ratios = ours.map((cost, round) => cost.cpuMicros / peer[round].cpuMicros);
+  return `${figure(Math.min(...ratios), 2)}–${figure(Math.max(...ratios), 2)}`;
 }
 
 export function middleOf(costs: Series): Cost | null {

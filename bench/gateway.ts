@@ -10,7 +10,7 @@ import { run, ServerProcess } from './processes';
 import { cacheProxy, REDIS_SERVER, twemproxy } from './programs';
 import { allocations, hotKeyCounting } from './proxy-internals';
 import { RANDOM, redisBenchmark } from './redis-benchmark';
-import { pacedLoad, shortRounds } from './rounds';
+import { pacedLoad, slicedRounds } from './rounds';
 import { circumstances, figure, median, row, type Options, type Report } from './table';
 
 /** A key of each group. */
@@ -60,7 +60,7 @@ async function divided(ours: ServerProcess, peer: ServerProcess, options: Option
   for (const { port } of [ours, peer]) {
     await redisBenchmark(port, { ...loads[1], requests: 40_000, words: ['SET', words[1], 'v'.repeat(32)] });
   }
-  const outcomes = await compareMeasurements({ ours, peer }, loads.map(pacedLoad), shortRounds(options));
+  const outcomes = await compareMeasurements({ ours, peer }, loads.map(pacedLoad), slicedRounds(options));
   return outcomes.map((each, i) =>
     row(`MGET of 10 keys, P=${loads[i].pipeline}: CPU ÷ that of twemproxy`, each.ratio!, { must: 1, aim: 0.5 }),
   );

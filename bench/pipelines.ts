@@ -4,17 +4,17 @@
  *
  * Targets apply to the mean of SET and GET with the native transport, which is the default on Linux.
  */
-import { costMethod, middleOf, ratioOf } from './cost-comparison';
+import { costMethod, middleOf, rangeOf, ratioOf } from './cost-comparison';
 import type { Program } from './processes';
 import { bothTransports, withServers } from './programs';
 import { CLIENTS, type Load, redisBenchmark } from './redis-benchmark';
-import { type Cost, inRounds, pacedLoad, type Series, shortRounds } from './rounds';
+import { type Cost, inRounds, pacedLoad, type Series, slicedRounds } from './rounds';
 import { headline } from './summary';
 import { figure, judge, labelOf, type Options, type Report, type Table, type Target } from './table';
 
 const VALUE_BYTES = 32;
 const KEYS = 100_000;
-const ROUNDS = 21;
+const ROUNDS = 11;
 const PIPELINES = [1, 16, 64] as const;
 const COMMANDS = ['SET', 'GET'] as const;
 /** Enough to fill the key range, except one key in 20,000. */
@@ -60,6 +60,7 @@ export async function comparePipelines(field: Field, options: Options): Promise<
         `P=${pipeline} ÷ ${peer.label}`,
         ...ours.commands.map((costs, j) => figure(ratioOf(costs, peer.commands[j]), 2)),
         figure(ratio, 2),
+        rangeOf(ours.mean, peer.mean),
         ...judge(ratio, options.calibrate ? null : targets[pipeline]),
         figure(ratioOf(results[i](node).mean, peer.mean), 2),
       ];
@@ -69,9 +70,9 @@ export async function comparePipelines(field: Field, options: Options): Promise<
   return {
     method: [
       `redis-benchmark: ${CLIENTS} clients, ${VALUE_BYTES}-byte values, ${figure(KEYS)} keys; P is the pipeline.`,
-      costMethod(shortRounds(options, ROUNDS)),
+      costMethod(slicedRounds(options, ROUNDS)),
     ],
-    columns: ['CPU, native transport', ...COMMANDS, 'mean', 'must', 'aim', '', 'mean, node transport'],
+    columns: ['CPU, native transport', ...COMMANDS, 'mean', 'all rounds', 'must', 'aim', '', 'mean, node transport'],
     rows,
     details: [
       tableOf('µs/op', all, results, (cost) => figure(cost?.cpuMicros ?? null, 2)),
@@ -90,7 +91,7 @@ async function measure(programs: readonly Program[], { backendPort }: Field, opt
   const costs = await withServers(programs, async (servers) => {
     const ports = backendPort === undefined ? servers.flatMap((server) => server?.port ?? []) : [backendPort];
     for (const port of ports) await redisBenchmark(port, fill);
-    return inRounds(servers, cases, shortRounds(options, ROUNDS));
+    return inRounds(servers, cases, slicedRounds(options, ROUNDS));
   });
   const labels = await Promise.all(programs.map(labelOf));
   return PIPELINES.map((_, i) => (program) => {

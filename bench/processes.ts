@@ -22,7 +22,7 @@ const CLOCK_TICK_MICROS = 10_000;
 const HAS_SCHEDSTAT = existsSync('/proc/self/schedstat');
 const START_MS_MAX = 10_000;
 const STOP_MS_MAX = 5_000;
-const RUN_MS_MAX = 300_000;
+export const RUN_MS_MAX = 300_000;
 /** Below the range from which Linux chooses ports for outgoing connections, so that no client can use one of them. */
 const FIRST_PORT = 17_000;
 const LAST_PORT = 29_999;
@@ -200,7 +200,7 @@ export async function run(command: string, args: readonly string[], remedy: stri
 }
 
 /** A child process that records how it ended and the end of its output. */
-class Child {
+export class Child {
   /** How the process ended, as text; null while it runs. */
   ending: string | null = null;
   lastOutput = '';

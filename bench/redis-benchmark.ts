@@ -3,8 +3,10 @@
  * enough to keep a server busy, and it is widely known.
  */
 import { BenchError, run } from './processes';
+import { runInSlices } from './slices';
 
 export const CLIENTS = 50;
+const REMEDY = 'install it (Debian package redis-tools)';
 
 /** The placeholder for a random number of 12 digits below the load's `range`, new for each command. */
 export const RANDOM = '__rand_int__';
@@ -21,12 +23,24 @@ export interface Load {
 
 /** Runs a load. Resolves with the operations per second that redis-benchmark reports. @throws BenchError */
 export async function redisBenchmark(port: number, load: Load): Promise<number> {
-  const { words, requests, pipeline, range, clients = CLIENTS } = load;
-  const options = ['-p', port, '-n', requests, '-P', pipeline, '-c', clients, '-r', range, '--csv'].map(String);
-  const said = await run('redis-benchmark', [...options, ...words], 'install it (Debian package redis-tools)');
+  const { words, requests } = load;
+  const said = await run('redis-benchmark', argumentsOf(port, load), REMEDY);
   // The last line of its CSV: "SET","81300.81","0.352",…: name, operations per second, latencies.
   const match = /^".*?","([0-9.]+|inf)",[^\n]*$/.exec(said.trimEnd().split('\n').at(-1) ?? '');
   if (match === null) throw new BenchError(`redis-benchmark printed no figure for ${words.join(' ')}: ${said.trim()}`);
   // It prints "inf" for a run of less than 1 ms, so the rate is at least that of 1 ms.
   return match[1] === 'inf' ? requests * 1000 : Number(match[1]);
+}
+
+/** The same in turns with other loads (see slices.ts). Resolves with the operations per second of its own slices. */
+export async function redisBenchmarkInSlices(
+  port: number,
+  load: Load,
+  afterSlice?: () => Promise<void>,
+): Promise<number> {
+  return (1000 * load.requests) / (await runInSlices('redis-benchmark', argumentsOf(port, load), REMEDY, afterSlice));
+}
+
+function argumentsOf(port: number, { words, requests, pipeline, range, clients = CLIENTS }: Load): string[] {
+  return ['-p', port, '-n', requests, '-P', pipeline, '-c', clients, '-r', range, '--csv', ...words].map(String);
 }

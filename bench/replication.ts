@@ -25,7 +25,7 @@ import {
   stopContenders,
 } from './programs';
 import { type Load, redisBenchmark } from './redis-benchmark';
-import { type Cost, pacedLoad, shortRounds } from './rounds';
+import { type Cost, pacedLoad, slicedRounds } from './rounds';
 import { manyKeys } from './snapshot-datasets';
 import { circumstances, figure, judge, median, NONE, type Options, type Report, type Target } from './table';
 
@@ -72,7 +72,7 @@ export async function benchReplication(options: Options): Promise<Report> {
     name: 'replication',
     title: `${ours.name} and ${peer.name}: what replication costs`,
     method: [
-      `CPU: of the master alone, all threads, from /proc, with one redis-server as its replica; redis-benchmark SET, 50 clients, 100,000 keys, ${describeRounds(shortRounds(options))}.`,
+      `CPU: of the master alone, all threads, from /proc, with one redis-server as its replica; redis-benchmark SET, 50 clients, 100,000 keys, ${describeRounds(slicedRounds(options))}.`,
       'Full sync: master and an empty replica of the same kind; from REPLICAOF until the replica says that its link is up and has all keys; values of 64 bytes, half of which compresses. The pause is the longest turn of the event loop by its own measure.',
       `Applying: SET of ${APPLIED_RANGE.toLocaleString('en-US')} keys with 32 bytes, sent by a process that does nothing else, until they are acknowledged; in turns, median of ${APPLY_ROUNDS} rounds.`,
       ...(await circumstances([ours, peer], options)),
@@ -97,7 +97,7 @@ async function compareMasters(
     const fill = { ...loadOf(64), requests: REQUESTS / (options.quick ? QUICK_DIVISOR : 1) };
     for (const { port } of present(contenders)) await redisBenchmark(port, fill);
     const pipelines = [1, 16, 64];
-    const outcomes = await compareMeasurements(contenders, pipelines.map(loadOf).map(pacedLoad), shortRounds(options));
+    const outcomes = await compareMeasurements(contenders, pipelines.map(loadOf).map(pacedLoad), slicedRounds(options));
     for (const replica of replicas) await untilUp(replica, SYNC_MS_MAX);
     return outcomes.map((outcome, i) => {
       const judged = pipelines[i] === 16 ? target : null;

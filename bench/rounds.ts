@@ -1,12 +1,12 @@
 /**
  * Measures any number of servers in interleaved rounds.
  *
- * The speed of a shared machine can change by a factor of 1.7 within seconds (measured). So rounds are short, and
- * in each round all servers run a case one after the other before the next case begins. The order is reversed every
- * round. Only figures of the same round are divided by each other; cost-comparison.ts does that.
+ * In each round all servers run a case before the next case begins: either one after the other, or at the same time
+ * in slices (slices.ts), which has much less noise. The order is reversed every round. Only figures of the same round
+ * are divided by each other; cost-comparison.ts does that.
  */
 import type { ServerProcess } from './processes';
-import { CLIENTS, type Load, redisBenchmark } from './redis-benchmark';
+import { CLIENTS, type Load, redisBenchmarkInSlices } from './redis-benchmark';
 import type { Options } from './table';
 
 /** The least number of pipelines that each client sends in a round, and the least number of requests. */
@@ -35,21 +35,19 @@ export interface Schedule {
   readonly warmUps: number;
   /** How long one server runs one case; 0 if the case has a fixed amount of work. */
   readonly roundMs: number;
-  /**
-   * Whether the CPU for opening and closing connections is subtracted. It is up to a tenth of a short round
-   * (measured), and differs between servers. In a quick run the noise of compilation is larger than the rest.
-   */
-  readonly subtractsSetup: boolean;
+  /** Whether the servers run a case at the same time. Its load must then wait for its turns (see slices.ts). */
+  readonly isSliced: boolean;
 }
 
-export function shortRounds({ quick }: Pick<Options, 'quick'>, rounds = 9, roundMs = 200): Schedule {
-  if (quick) return { rounds: 1, warmUps: 1, roundMs: 40, subtractsSetup: false };
-  return { rounds, warmUps: 3, roundMs, subtractsSetup: true };
+/** For the cases of `paced`, `pacedLoad` and `fixedLoad`. */
+export function slicedRounds({ quick }: Pick<Options, 'quick'>, rounds = 7, roundMs = 400): Schedule {
+  if (quick) return { rounds: 1, warmUps: 1, roundMs: 40, isSliced: true };
+  return { rounds, warmUps: 3, roundMs, isSliced: true };
 }
 
 /** For cases that take a second or more. The caller warms the servers up. */
 export function longRounds({ quick }: Pick<Options, 'quick'>): Schedule {
-  return { rounds: quick ? 1 : 5, warmUps: 0, roundMs: 0, subtractsSetup: false };
+  return { rounds: quick ? 1 : 5, warmUps: 0, roundMs: 0, isSliced: false };
 }
 
 /** Runs all cases on all servers. Returns the costs by case, then by server. */
@@ -64,11 +62,13 @@ export async function inRounds(
   for (let round = -warmUps; round < rounds; round++) {
     console.error(round < 0 ? 'warming up' : `round ${round + 1} of ${rounds}`);
     for (const [i, measure] of cases.entries()) {
-      for (const [j, server] of order) {
-        if (server === null) continue;
+      const measureOne = async ([j, server]: (typeof order)[number]): Promise<void> => {
+        if (server === null) return;
         const cost = await measure(server, schedule);
         if (round >= 0) costs[i][j].push(cost);
-      }
+      };
+      if (schedule.isSliced) await Promise.all(order.map(measureOne));
+      else for (const entry of order) await measureOne(entry);
     }
     order.reverse();
   }
@@ -84,7 +84,7 @@ export function paced(pipeline: number, send: Send): Measurement {
   const rates = new Map<ServerProcess, number>();
   return async (server, schedule) => {
     const wanted = Math.max(((rates.get(server) ?? 0) * schedule.roundMs) / 1000, BATCHES_MIN * batch, REQUESTS_MIN);
-    const cost = await runOnce(server, send, Math.round(wanted / batch) * batch, schedule.subtractsSetup ? batch : 0);
+    const cost = await runOnce(server, send, Math.round(wanted / batch) * batch);
     rates.set(server, cost.operationsPerSecond);
     return cost;
   };
@@ -92,24 +92,20 @@ export function paced(pipeline: number, send: Send): Measurement {
 
 /** A paced case of redis-benchmark. */
 export function pacedLoad(load: Omit<Load, 'requests'>): Measurement {
-  return paced(load.pipeline, ({ port }, requests) => redisBenchmark(port, { ...load, requests }));
+  return paced(load.pipeline, ({ port }, requests) => redisBenchmarkInSlices(port, { ...load, requests }));
 }
 
 /** A case of redis-benchmark with the same number of requests in every round. */
 export function fixedLoad(load: Load): Measurement {
-  const send: Send = ({ port }, requests) => redisBenchmark(port, { ...load, requests });
-  return (server, { subtractsSetup }) =>
-    runOnce(server, send, load.requests, subtractsSetup ? CLIENTS * load.pipeline : 0);
+  const send: Send = ({ port }, requests) => redisBenchmarkInSlices(port, { ...load, requests });
+  return (server) => runOnce(server, send, load.requests);
 }
 
-/** The cost of a run of `requests`, less that of a run of `subtracted` requests, which is mostly setup. */
-async function runOnce(server: ServerProcess, send: Send, requests: number, subtracted: number): Promise<Cost> {
+/** The CPU includes that for opening the connections, and that of the idle server between its slices. */
+async function runOnce(server: ServerProcess, send: Send, requests: number): Promise<Cost> {
   const before = server.cpuMicros();
-  if (subtracted > 0) await send(server, subtracted);
-  const between = server.cpuMicros();
   const operationsPerSecond = await send(server, requests);
-  const micros = server.cpuMicros() - between - (between - before);
-  return { cpuMicros: micros / (requests - subtracted), operationsPerSecond };
+  return { cpuMicros: (server.cpuMicros() - before) / requests, operationsPerSecond };
 }
 
 /** The cost of each of the `count` operations that `work` causes. */

@@ -10,7 +10,7 @@ import { expectReply } from './gauge';
 import { run, type ServerProcess } from './processes';
 import { again, CACHE_SERVER, REDIS_SERVER, startContenders, stopContenders } from './programs';
 import { CLIENTS, RANDOM, redisBenchmark } from './redis-benchmark';
-import { type Cost, costOf, longRounds, type Measurement, pacedLoad, shortRounds } from './rounds';
+import { type Cost, costOf, longRounds, type Measurement, pacedLoad, slicedRounds } from './rounds';
 import { circumstances, figure, type Options, type Report, type Target } from './table';
 
 const KEYS = 100_000;
@@ -68,7 +68,7 @@ export async function benchScripts(options: Options): Promise<Report> {
   );
   try {
     for (const server of [contenders.ours, contenders.peer]) if (server !== null) await warmUp(server, divisor);
-    const short = await compareMeasurements(contenders, loads, shortRounds(options));
+    const short = await compareMeasurements(contenders, loads, slicedRounds(options));
     const [queue, ...computing] = await compareMeasurements(
       contenders,
       [(server) => runJobs(server, JOBS / divisor), ...computations],
@@ -82,7 +82,7 @@ export async function benchScripts(options: Options): Promise<Report> {
         `EVALSHA: redis-benchmark, ${CLIENTS} clients, pipeline ${PIPELINE}, ${figure(KEYS)} keys. The lock always matches; its DEL is for a missing key, so that the lock stays.`,
         `BullMQ: jobs are added ${JOBS_AT_ONCE} at a time, and then finished by a worker with that concurrency; after ${figure((2 * JOBS) / divisor)} jobs to warm up. The client limits the jobs per second.`,
         'Loop and sort: the peer is lua5.1, by its own `os.clock`.',
-        `CPU of all threads per operation. EVALSHA: ${describeRounds(shortRounds(options))}. Others: ${describeRounds(longRounds(options))}.`,
+        `CPU of all threads per operation. EVALSHA: ${describeRounds(slicedRounds(options))}. Others: ${describeRounds(longRounds(options))}.`,
         ...(await circumstances([ours, REDIS_SERVER], options)),
       ],
       columns: comparisonColumns(ours.name, 'peer'),
