@@ -215,7 +215,10 @@ export class MemberSet extends Collection {
         sets[i].findBatch(this, count, from, to);
         count = keepFound(count, shared);
       }
-      for (let i = 0; i < count; i++) positions.push(POSITIONS[i]);
+      // One allocation for the batch; `push` would copy the array several times.
+      const first = positions.length;
+      positions.length = first + count;
+      for (let i = 0; i < count; i++) positions[first + i] = POSITIONS[i];
     }
     return positions;
   }

@@ -152,7 +152,7 @@ export class Tables {
 
   /** The first hash after the range of `page`, which contains `hash`; HASH_LIMIT after the last page. */
   pageEnd(page: Address, hash: number): number {
-    const span = 2 ** (32 - this.pages.localDepth(page));
+    const span = HASH_LIMIT / (1 << this.pages.localDepth(page));
     return Math.floor(hash / span) * span + span;
   }
 
