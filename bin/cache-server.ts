@@ -3,7 +3,9 @@
  * cache-server: a Redis-compatible data node. Takes a redis.conf and redis-server's flags.
  */
 import { VERSION } from '../src/base';
+import { currentTransport } from '../src/net';
 import { DataNode, REDIS_VERSION, SERVER_DIRECTIVES, serverMetrics, serverSettings, warmUp } from '../src/server';
+import { useBatchThreads } from './batch-threads';
 import { inlineMore, runDaemon } from './daemon';
 
 inlineMore();
@@ -30,7 +32,11 @@ await runDaemon({
     ['metrics-port 9121', 'HTTP port for /metrics, /ready and /live'],
     ['loglevel notice', 'debug, verbose, notice, warning or nothing'],
   ],
-  prepare: warmUp,
+  async prepare(world) {
+    await warmUp(world);
+    const reason = currentTransport() === 'native' ? useBatchThreads() : null;
+    if (reason !== null) world.log('verbose', `Background threads keep their scheduling policy: ${reason}`);
+  },
   metrics: serverMetrics,
   make: (world, settings, configFile) => new DataNode(world, settings, configFile),
 });

@@ -1,4 +1,4 @@
-/* Values of JavaScript, for both addons. */
+/* Values of JavaScript, for all addons. */
 #define NAPI_VERSION 8
 #include <node_api.h>
 
@@ -15,7 +15,8 @@ static int64_t integer(napi_env env, napi_value value) {
 }
 
 /* The memory of a typed array of this type; NULL if the value is anything else, empty or detached. */
-static void *elements(napi_env env, napi_value value, napi_typedarray_type wanted, size_t *length) {
+__attribute__((unused)) static void *elements(napi_env env, napi_value value, napi_typedarray_type wanted,
+                                              size_t *length) {
   napi_typedarray_type type;
   void *data;
   if (napi_get_typedarray_info(env, value, &type, length, &data, NULL, NULL) != napi_ok) return NULL;

@@ -1,5 +1,5 @@
 /**
- * `npm run build:native`: compiles sockets.c and tls.c of native/ into the prebuilt files beside them.
+ * `npm run build:native`: compiles the C files of native/ into the prebuilt files beside them.
  * `-- --check` changes nothing, and fails unless the committed files are the same, byte for byte.
  * `-- --sanitized <folder>` builds them for this machine with AddressSanitizer and UBSan.
  *
@@ -13,7 +13,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
 const COMPILER = 'clang-14';
-const ADDONS = ['sockets', 'tls'];
+const ADDONS = ['sockets', 'tls', 'threads'];
 const TARGETS = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
 const WARNINGS = ['-Wall', '-Wextra', '-Wconversion', '-Wno-unused-parameter', '-Werror'];
 const HEADERS = resolve(process.execPath, '../../include/node');

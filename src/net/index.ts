@@ -21,6 +21,7 @@ export { memoryPair, type MemoryEnd } from './memory';
 export { type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles } from './open-files';
 export { connect, listen } from './transport';
+export { makeBatchThreads } from './native/threads-addon';
 export { currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, TlsGate } from './tls';
 export { clientTls, serverTls, type TlsContext } from './tls-context';
