@@ -43,7 +43,7 @@ describe.runIf(process.platform === 'linux')('the threads of cache-server', () =
   });
 
   test('the addon refuses other processes and other values', async () => {
-    const { makeBatch } = openAddon<{ makeBatch(thread?: unknown): number }>('threads');
+    const { makeBatch } = openAddon<{ makeBatch: (thread?: unknown) => number }>('threads');
     const other = spawn('sleep', ['60']);
     onTestFinished(() => void other.kill());
     await once(other, 'spawn');
