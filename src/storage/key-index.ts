@@ -8,7 +8,7 @@ import type { Bytes, Random } from '../base';
 import { SLOT_COUNT } from '../slots';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import { homeOf, PAGE_HEADER_WORDS, type Pages } from './pages';
-import { FETCH_MAX, locateEntry } from './prefetch';
+import { ENTRY_BLOCKS, FETCH_MAX, fetchEntries, locateEntry, SCRATCH_ROW } from './prefetch';
 import type { Records } from './records';
 import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables';
 
@@ -61,6 +61,16 @@ export class KeyIndex {
   /** `locateEntry` in the table of one slot. */
   locate(row: number, slot: number, hash: number): void {
     locateEntry(this.arena, row, this.words, slot * TABLE_WORDS, hash);
+  }
+
+  /**
+   * Loads the entries and records of up to FETCH_MAX keys into the processor's cache. Writes the most likely record of each
+   * key to `addresses`, or 0.
+   */
+  fetch(slots: Int32Array, hashes: Uint32Array, count: number, addresses?: Address[]): void {
+    for (let i = 0; i < count; i++) this.locate(SCRATCH_ROW + i, slots[i], hashes[i]);
+    fetchEntries(this.arena, SCRATCH_ROW, SCRATCH_ROW + count);
+    if (addresses !== undefined) for (let i = 0; i < count; i++) addresses[i] = ENTRY_BLOCKS[SCRATCH_ROW + i];
   }
 
   /**

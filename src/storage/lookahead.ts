@@ -3,9 +3,9 @@
  *
  * If the keys do not fit into the cache, a lookup waits two or three times for main memory, and each wait takes
  * longer than the whole computation. With one command after the other, these waits add up. So for a batch of
- * keys, this class first computes the hashes, then reads all index entries together (prefetch.ts), and then all
- * records. The commands that follow find their data in the cache, and reuse the hashes and entries. At 64 commands per read,
- * this saves a quarter of a data node's CPU time (measured, Node 20, 100,000 keys).
+ * keys, this class first computes the hashes, then reads all index entries together (prefetch.ts), then all
+ * records, and compares their keys. The commands that follow find their data in the cache, and reuse hashes and entries.
+ * At 64 commands per read, this saves a quarter of a data node's CPU time (measured, Node 20, 100,000 keys).
  *
  * The class only reads. Slots and hashes are those of bytes that do not move during the batch. Entries are used only
  * while the index has not gained, lost or moved one. The data is valid from `fetch` to `clear`, for keys in the same

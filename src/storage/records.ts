@@ -265,7 +265,7 @@ export class Records {
   }
 
   /**
-   * Reads word 0 and word 13 of several records at a time: the cache lines of a short record (see Lookahead).
+   * Reads word 0 and word 13 of several records at a time: the cache lines of a short record (see prefetch.ts).
    * Returns the XOR of these words, so that V8 does not optimize the reads away.
    */
   fetch(records: readonly Address[], count: number): number {

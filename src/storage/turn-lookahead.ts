@@ -9,7 +9,7 @@ import { findFirstArgument } from '../resp';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
 import { CACHED_ENTRIES_MAX } from './lookahead';
-import { FETCH_MAX, fetchEntries, SCRATCH_ROW } from './prefetch';
+import { FETCH_MAX } from './prefetch';
 
 /** A longer read is probably a pipeline, which has its own lookahead. */
 const SINGLE_COMMAND_BYTES_MAX = 512;
@@ -39,8 +39,6 @@ export class TurnLookahead {
   fetch(): void {
     const { count, database, slots, hashes } = this;
     this.count = 0;
-    if (count < 2 || database === null) return;
-    for (let i = 0; i < count; i++) database.keys.locate(SCRATCH_ROW + i, slots[i], hashes[i]);
-    fetchEntries(this.keyspace.arena, SCRATCH_ROW, SCRATCH_ROW + count);
+    if (count >= 2) database?.keys.fetch(slots, hashes, count);
   }
 }
