@@ -2,7 +2,7 @@
  * Lets the loads of several servers take turns in slices of a few milliseconds.
  *
  * The speed of a shared machine can change by a factor of 1.7 within a second. With whole runs of 0.3 s in turns, the
- * ratio of two equal servers was 0.8 to 1.1 in single rounds. With slices it was 0.96 to 1.01 (measured).
+ * ratio of two equal servers was 0.76 to 1.12 in single rounds. With slices it was 0.90 to 1.01 (measured).
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchError, Child, RUN_MS_MAX } from './processes';
