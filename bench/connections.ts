@@ -127,6 +127,7 @@ async function afterHandshakes(server: ServerProcess, port: number, load: Load):
   });
   const micros = server.cpuMicros() - cpuBefore;
   const count = (await hits()) - hitsBefore;
-  if (count === 0) throw new BenchError(`${server.name}: the load over TLS ended before it could be measured`);
+  if (hitsBefore < skipped || count === 0)
+    throw new BenchError(`${server.name}: the load over TLS ended before it could be measured`);
   return { cpuMicros: micros / count, operationsPerSecond };
 }

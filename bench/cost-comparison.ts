@@ -45,16 +45,20 @@ export function outcomeOf(ours: Series, peer: Series): Outcome {
 }
 
 /** The median of the ratios within a round, by default those of CPU. */
-export function ratioOf(ours: Series, peer: Series, of = (cost: Cost) => cost.cpuMicros): number | null {
-  if (ours.length === 0 || peer.length === 0) return null;
-  return median(ours.map((cost, round) => of(cost) / of(peer[round])));
+export function ratioOf(ours: Series, peer: Series, of?: (cost: Cost) => number): number | null {
+  const ratios = ratiosOf(ours, peer, of);
+  return ratios.length === 0 ? null : median(ratios);
 }
 
 /** The least and the greatest ratio of CPU in a round, as text. */
 export function rangeOf(ours: Series, peer: Series): string {
-  if (ours.length === 0 || peer.length === 0) return NONE;
-  const ratios = ours.map((cost, round) => cost.cpuMicros / peer[round].cpuMicros);
-  return `${figure(Math.min(...ratios), 2)}–${figure(Math.max(...ratios), 2)}`;
+  const ratios = ratiosOf(ours, peer);
+  return ratios.length === 0 ? NONE : `${figure(Math.min(...ratios), 2)}–${figure(Math.max(...ratios), 2)}`;
+}
+
+/** By round; empty if a side is missing. */
+function ratiosOf(ours: Series, peer: Series, of = (cost: Cost) => cost.cpuMicros): number[] {
+  return peer.length === 0 ? [] : ours.map((cost, round) => of(cost) / of(peer[round]));
 }
 
 export function middleOf(costs: Series): Cost | null {
