@@ -9,7 +9,7 @@ static napi_value number(napi_env env, int32_t value) {
 }
 
 /* -1 if the value is not a number. */
-static int64_t integer(napi_env env, napi_value value) {
+__attribute__((unused)) static int64_t integer(napi_env env, napi_value value) {
   int64_t result;
   return napi_get_value_int64(env, value, &result) == napi_ok ? result : -1;
 }

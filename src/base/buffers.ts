@@ -7,15 +7,15 @@
  *
  * Therefore buffers are cut from slabs of 32 MiB (slab.ts). malloc gets every piece of that size directly from the
  * operating system and returns it as a whole; a page of it takes memory only after it was written to. Released buffers
- * are used again. A slab that has been unused for one to two seconds is returned by `discard`: one at a time, because
+ * are used again. A slab that has been unused for one to two seconds is returned (discard.ts): one at a time, because
  * that takes 3 ms (measured, Linux). Larger buffers have memory of their own, and are returned when they are released.
  *
  * A pool refers to a slab that is in use only weakly. So if an owner forgets a buffer instead of releasing it, its slab is
  * collected as garbage after the last of its buffers. Buffers that live long should have another pool than short-lived
  * ones: one of them is enough to keep a slab.
  */
-import { MessageChannel } from 'node:worker_threads';
 import { widen, wordsOf } from './bytes';
+import { discard, discardGradually } from './discard';
 import { BLOCK_BYTES, Slab } from './slab';
 import { realClock, realTimers } from './world';
 
@@ -159,7 +159,7 @@ export class BufferPool {
         nextMs = UNUSED_MS;
       } else {
         slabs.splice(i, 1);
-        discard(unused);
+        discardGradually(unused);
         nextMs = BETWEEN_SLABS_MS;
       }
     }
@@ -181,13 +181,4 @@ function cut(slab: PooledSlab, blocks: number): Buffer | null {
   if (memory === undefined) return null;
   slab.unused = null;
   return widen(Buffer.from(memory, first * BLOCK_BYTES, blocks * BLOCK_BYTES));
-}
-
-/** Frees a buffer at once, without a garbage collection. All views of it have the length 0 afterwards. */
-function discard(memory: ArrayBuffer): void {
-  // The buffer moves into a message that can no longer be received.
-  const { port1, port2 } = new MessageChannel();
-  port1.postMessage(null, [memory]);
-  port1.close();
-  port2.close();
 }

@@ -1,9 +1,11 @@
 /**
  * The choice between the two transports: node:net (tcp.ts, tls.ts) and the addons (native/).
  *
- * The choice applies to the whole thread, and to sockets that are opened after it.
+ * The choice applies to the whole thread, and to sockets that are opened after it. It also decides how memory is
+ * returned to the system, because `node` must load no addon.
  */
-import { CacheError, realTimers, type Log, type Timers } from '../base';
+import { CacheError, discardBy, realTimers, type Log, type Timers } from '../base';
+import { loadDropPages } from './native/memory-addon';
 import { NativeNetwork } from './native/network';
 
 export type Transport = 'native' | 'node';
@@ -20,7 +22,9 @@ export function useTransport(wanted: Transport | 'auto', log?: Log): Transport {
   if (!['auto', 'native', 'node'].includes(wanted))
     throw new CacheError('BAD_SETTING', `The transport must be auto, native or node, not '${wanted}'`);
   try {
+    const dropPages = wanted === 'node' ? null : loadDropPages();
     chosen = wanted === 'node' ? null : (loaded ??= new NativeNetwork());
+    discardBy(dropPages);
   } catch (cause) {
     const reason = `The native transport cannot be loaded: ${(cause as Error).message.split('\n')[0]}`;
     if (wanted === 'native') throw new CacheError('BAD_SETTING', reason, { cause });

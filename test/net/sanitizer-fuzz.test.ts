@@ -13,7 +13,7 @@ const node = (args: string[], env = {}): string =>
 
 describe.skipIf(!hasProgram('clang-14'))('each addon (needs clang-14)', () => {
   test('equals a new build, byte for byte', () => {
-    expect(node(['scripts/build-native.mjs', '--check']).match(/equal to a new build/g)).toHaveLength(6);
+    expect(node(['scripts/build-native.mjs', '--check']).match(/equal to a new build/g)).toHaveLength(8);
   });
 
   test('passes the fuzzer under the sanitizers', () => {

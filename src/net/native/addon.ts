@@ -54,7 +54,7 @@ export function loadAddon(onReady: () => void, folder?: string): Addon {
 }
 
 /** Returns the exports of an addon of native/. @throws Error if it does not run here */
-export function openAddon<Exports>(name: 'sockets' | 'tls' | 'threads', folder = prebuiltFolder()): Exports {
+export function openAddon<Exports>(name: 'sockets' | 'tls' | 'threads' | 'memory', folder = prebuiltFolder()): Exports {
   const module = { exports: {} };
   // With lazy binding, a missing function would end the process at its first call.
   process.dlopen(module, join(folder, `${name}-linux-${process.arch}.node`), constants.dlopen.RTLD_NOW);

@@ -1,0 +1,45 @@
+/**
+ * Returns the memory of a buffer to the operating system, without waiting for a garbage collection.
+ *
+ * JavaScript can do this only by detaching the buffer. But at the first detached buffer of a thread, V8 drops all compiled
+ * code that uses typed arrays, and from then on checks each access for it. That makes every command about a tenth slower
+ * (measured, Node 20). So a function of an addon is used instead if there is one. It frees the pages, and leaves the empty
+ * buffer to the garbage collector.
+ */
+import { MessageChannel } from 'node:worker_threads';
+import { realTimers } from './world';
+
+/** Freeing so many bytes takes 0.4 ms (measured, Linux). */
+const STEP_BYTES = 4 * 1024 * 1024;
+const BETWEEN_STEPS_MS = 1;
+
+/** Frees the pages that lie completely within these bytes. Returns false if the system refuses. */
+export type DropPages = (bytes: Uint8Array) => boolean;
+
+let dropPages: DropPages | null = null;
+
+/** Applies to the whole thread. With null, buffers are detached. */
+export function discardBy(drop: DropPages | null): void {
+  dropPages = drop;
+}
+
+/** Frees a buffer at once. Its views must not be used afterwards: they are empty, or read zeros. */
+export function discard(memory: ArrayBuffer): void {
+  if (dropPages?.(new Uint8Array(memory)) !== true) detach(memory);
+}
+
+/** The same in short steps, if that is possible. The first step runs at once. */
+export function discardGradually(memory: ArrayBuffer, end = STEP_BYTES): void {
+  // Each step begins at 0, so that no page is left between two steps. Pages that are free cost almost nothing.
+  if (end >= memory.byteLength) discard(memory);
+  else if (dropPages?.(new Uint8Array(memory, 0, end)) !== true) detach(memory);
+  else realTimers.after(BETWEEN_STEPS_MS, () => discardGradually(memory, end + STEP_BYTES));
+}
+
+function detach(memory: ArrayBuffer): void {
+  // The buffer moves into a message that can no longer be received.
+  const { port1, port2 } = new MessageChannel();
+  port1.postMessage(null, [memory]);
+  port1.close();
+  port2.close();
+}

@@ -1,0 +1,16 @@
+/**
+ * The addon native/memory.c, which returns the pages of a buffer to the operating system.
+ */
+import type { DropPages } from '../../base';
+import { openAddon } from './addon';
+
+export interface MemoryAddon {
+  /** Returns 0, or a negative errno. */
+  dropPages(bytes: Uint8Array): number;
+}
+
+/** @throws Error if the addon does not run here */
+export function loadDropPages(): DropPages {
+  const addon = openAddon<MemoryAddon>('memory');
+  return (bytes) => addon.dropPages(bytes) === 0;
+}
