@@ -1,15 +1,15 @@
 /**
  * A batch: several commands of a pipeline, parsed in one call.
  *
- * Most pipelined commands are simple: an array of a few short words, complete in the chunk. Parsing many of them
- * in one tight loop costs half as much as calling `next()` for each, because `next()` must handle every other
- * case too. With a batch, the server can also prefetch the data of all its commands before it runs the first one.
+ * Most pipelined commands are simple: an array of some words of up to 9,999 bytes, complete in the chunk. Parsing
+ * many of them in one tight loop costs half as much as calling `next()` for each, because `next()` must handle every
+ * other case too. With a batch, the server can also prefetch the data of all its commands before it runs the first one.
  */
 import { EMPTY_BUFFER, type Bytes } from '../base';
 import { afterShortLine, SHORT_LINE_BYTES_MAX, shortLength } from './line';
 
 /** Most words that a command in a batch can have. */
-export const BATCHED_WORDS_MAX = 8;
+export const BATCHED_WORDS_MAX = 32;
 
 /** One command. Argument i is `buffer[starts[i], ends[i])`, the whole message is `buffer[commandStart, commandEnd)`. */
 export interface ReceivedCommand {

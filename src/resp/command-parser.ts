@@ -14,7 +14,7 @@
  */
 import { EMPTY_BUFFER, readInt32, wordsOf } from '../base';
 import { MessageAssembler } from './message-assembler';
-import { BATCHED_WORDS_MAX, type CommandBatch } from './command-batch';
+import type { CommandBatch } from './command-batch';
 import { inlineToArray, isHttpLine } from './inline';
 import {
   COMMAND,
@@ -25,10 +25,12 @@ import {
   type ProtocolLimits,
 } from './limits';
 import {
+  afterMiddleLine,
   afterShortLine,
   CUT,
   Line,
   MALFORMED,
+  middleLength,
   SHORT_LINE_BYTES_MAX,
   shortLength,
   shortLengthIn,
@@ -107,6 +109,8 @@ export class CommandParser extends MessageAssembler {
     if (this.owned || this.argumentsTotal !== 0) return 0;
     const { data, limit } = this;
     const words = wordsOf(data);
+    const { argumentsMax } = this.limits;
+    const argcMax = this.authenticated ? argumentsMax : Math.min(argumentsMax, UNAUTHENTICATED_ARGUMENTS_MAX);
     let commandStart = this.position;
     let count = 0;
     while (count < batch.length && commandStart + SHORT_LINE_BYTES_MAX <= limit) {
@@ -114,15 +118,19 @@ export class CommandParser extends MessageAssembler {
         words === undefined ? readInt32(data, commandStart) : words.getInt32(commandStart, true),
         STAR,
       );
-      if (argc <= 0 || argc > BATCHED_WORDS_MAX) break;
       const command = batch[count];
       const { starts, ends } = command;
+      if (argc <= 0 || argc > starts.length || argc > argcMax) break;
       let at = afterShortLine(commandStart, argc);
       let i = 0;
       for (; i < argc && at + SHORT_LINE_BYTES_MAX <= limit; i++) {
-        const length = shortLengthIn(words === undefined ? readInt32(data, at) : words.getInt32(at, true), DOLLAR);
-        if (length < 0) break;
-        const start = afterShortLine(at, length);
+        let length = shortLengthIn(words === undefined ? readInt32(data, at) : words.getInt32(at, true), DOLLAR);
+        let start = afterShortLine(at, length);
+        if (length < 0) {
+          length = middleLength(data, at, limit);
+          if (length < 0 || length > this.limits.bulkBytesMax || data[at] !== DOLLAR) break;
+          start = afterMiddleLine(at, length);
+        }
         starts[i] = start;
         ends[i] = start + length;
         at = start + length + 2;

@@ -27,6 +27,8 @@ const ZERO = 48;
 const SMALL_DIGITS_MAX = 9;
 /** Type byte, two digits, CR LF. */
 export const SHORT_LINE_BYTES_MAX = 5;
+/** The same with four digits. */
+const MIDDLE_LINE_BYTES_MAX = 7;
 
 export class Line {
   /** The position after the line's CR LF; valid unless the last result was `CUT` or `TOO_LONG`. */
@@ -120,4 +122,21 @@ export function shortLength(data: Uint8Array, position: number): number {
 
 export function afterShortLine(position: number, length: number): number {
   return length < 10 ? position + 4 : position + 5;
+}
+
+/** Like `shortLength`, for a length of three or four digits. Returns −1 also if the line does not end before `limit`. */
+export function middleLength(data: Uint8Array, position: number, limit: number): number {
+  if (position + MIDDLE_LINE_BYTES_MAX > limit || data[position + 1] === ZERO) return -1;
+  const end = data[position + 4] === CR ? position + 4 : position + 5;
+  let length = 0;
+  for (let at = position + 1; at < end; at++) {
+    const digit = data[at] - ZERO;
+    if (digit < 0 || digit > 9) return -1;
+    length = length * 10 + digit;
+  }
+  return data[end] === CR ? length : -1;
+}
+
+export function afterMiddleLine(position: number, length: number): number {
+  return length < 1000 ? position + 6 : position + 7;
 }

@@ -16,9 +16,13 @@ import {
 
 const word = fc.oneof(
   fc.string({ maxLength: 12 }),
-  fc.constantFrom('', 'GET', 'x'.repeat(99), 'x'.repeat(100), 'y'.repeat(3000), '*3\r\n$1\r\n', '$5'),
+  fc.constantFrom('', 'GET', '*3\r\n$1\r\n', '$5'),
+  fc.constantFrom(99, 100, 999, 1000, 9999, 10_000).map((length) => 'x'.repeat(length)),
 );
-const command = fc.array(word, { minLength: 1, maxLength: 10 });
+const command = fc.oneof(
+  fc.array(word, { minLength: 1, maxLength: 4 }),
+  fc.array(fc.string({ maxLength: 12 }), { minLength: 1, maxLength: 40, size: 'max' }),
+);
 
 /** The commands that a parser returns for these chunks, as words. */
 function read(chunks: readonly Buffer[], batchSize: number): string[][] {
@@ -82,6 +86,32 @@ test('any bytes produce the same commands with and without batches', () => {
     }),
     { numRuns: 1000 },
   );
+});
+
+test.for(['$0100', '$010', '$10x', '$1x00', '$100x', '$-100', ':100', '$+100', '$1000x'])(
+  'the line %s is refused with and without batches',
+  (line) => {
+    for (const length of [10, 100, 1000]) {
+      const chunks = [Buffer.from(`*1\r\n${line}\r\n${'x'.repeat(length)}\r\n*1\r\n$4\r\nPING\r\n`)];
+      expect([read(chunks, 16), read(chunks, 0)]).toEqual([[], []]);
+    }
+  },
+);
+
+test('a batch takes long words and many words, but only within the limits', () => {
+  const batched = (words: string[], limits = {}, authenticated = true): number => {
+    const parser = new CommandParser({ ...defaultProtocolLimits(), ...limits });
+    const message = encodeCommand(words);
+    parser.authenticated = authenticated;
+    parser.feed(message, 0, message.length);
+    return parser.nextBatch(makeBatch(1));
+  };
+  const words = (count: number): string[] => Array<string>(count).fill('word');
+  expect([batched(['x'.repeat(9999)]), batched(words(32)), batched(words(10), {}, false)]).toEqual([1, 1, 1]);
+  expect(batched(words(11), {}, false)).toBe(0);
+  expect(batched(words(11), { argumentsMax: 10 })).toBe(0);
+  expect(batched(words(9), { argumentsMax: 8 }, false)).toBe(0);
+  expect(batched(['x'.repeat(501)], { bulkBytesMax: 500 })).toBe(0);
 });
 
 test('rewind makes commands of a batch unread again', () => {
