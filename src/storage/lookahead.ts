@@ -1,5 +1,5 @@
 /**
- * Lookahead: loads the data that the next commands of a pipeline need into the processor's cache.
+ * Lookahead: loads the data for the next commands of a pipeline, or the next keys of a command, into the processor's cache.
  *
  * If the keys do not fit into the cache, a lookup waits two or three times for main memory, and each wait takes
  * longer than the whole computation. With one command after the other, these waits add up. So for a batch of
@@ -59,23 +59,41 @@ export class Lookahead {
 
   /** Loads the data for the first arguments of the first `count` commands. Most of them are keys of `database`. */
   fetch({ keys }: Database, commands: readonly KeyedCommand[], count: number): void {
+    for (let i = 0; i < count; i++) {
+      const { argc, starts, ends } = commands[i];
+      KEY_STARTS[i] = argc < 2 ? -1 : starts[1];
+      KEY_ENDS[i] = argc < 2 ? -1 : ends[1];
+    }
+    this.commands = commands;
+    this.fetchKeys(keys, commands[0].buffer, count);
+  }
+
+  /**
+   * The same for the keys of one command: argument `first` and every `step`th after it, at most LOOKAHEAD_MAX. They
+   * replace the current batch. No member of a collection may be looked up before `clear`.
+   */
+  fetchArguments({ keys }: Database, { argc, buffer, starts, ends }: KeyedCommand, first: number, step: number): void {
+    let count = 0;
+    for (let i = first; i < argc && count < LOOKAHEAD_MAX; i += step) {
+      KEY_STARTS[count] = starts[i];
+      KEY_ENDS[count++] = ends[i];
+    }
+    this.fetchKeys(keys, buffer, count);
+  }
+
+  private fetchKeys(keys: KeyIndex, buffer: Uint8Array, count: number): void {
     const { keyspace } = this;
-    const { buffer } = commands[0];
     current?.clear();
     // oxlint-disable-next-line typescript/no-this-alias
     current = this;
     this.buffer = buffer;
-    this.commands = commands;
     this.index = keys;
     this.batches++;
     this.count = count;
     this.at = 0;
     for (let i = 0, lastStart = -1, lastEnd = -1; i < count; i++) {
-      const { argc, starts, ends } = commands[i];
-      const start = argc < 2 ? -1 : starts[1];
-      const end = argc < 2 ? -1 : ends[1];
-      KEY_STARTS[i] = start;
-      KEY_ENDS[i] = end;
+      const start = KEY_STARTS[i];
+      const end = KEY_ENDS[i];
       ENTRY_PAGES[i] = REPEATS_KEY[i] = 0;
       // A pipeline often has many commands for one collection.
       if (start >= 0 && isSameKey(buffer, start, end, lastStart, lastEnd)) {

@@ -13,6 +13,7 @@ import type { NodeHandler } from '../node-call';
 import { NO_SUCH_KEY, SAME_OBJECT } from '../error-replies';
 import { dumpHandlers } from './dump';
 import { expireHandlers } from './expire';
+import { visitKeys } from './many-keys';
 import { objectHandlers } from './object';
 import { scanHandlers } from './scan';
 import { sortHandlers } from './sort';
@@ -53,9 +54,7 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
   DEL: remove,
 
   EXISTS(call) {
-    let count = 0;
-    for (let i = 1; i < call.argc; i++) if (call.peek(i) !== 0) count++;
-    call.reply.integer(count);
+    call.reply.integer(visitKeys(call, 1, exists));
   },
 
   MOVE(call) {
@@ -82,9 +81,7 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
   },
 
   TOUCH(call) {
-    let count = 0;
-    for (let i = 1; i < call.argc; i++) if (call.touch(i) !== 0) count++;
-    call.reply.integer(count);
+    call.reply.integer(visitKeys(call, 1, touch));
   },
 
   TYPE(call) {
@@ -96,14 +93,22 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
   UNLINK: remove,
 };
 
+function exists(call: Call, i: number): boolean {
+  return call.peek(i) !== 0;
+}
+
+function touch(call: Call, i: number): boolean {
+  return call.touch(i) !== 0;
+}
+
 function remove(call: Call): void {
-  let count = 0;
-  for (let i = 1; i < call.argc; i++) {
-    if (!call.database.delete(call.arg(i))) continue;
-    call.changed(1, 'del', i);
-    count++;
-  }
-  call.reply.integer(count);
+  call.reply.integer(visitKeys(call, 1, removeKey));
+}
+
+function removeKey(call: Call, i: number): boolean {
+  const existed = call.database.delete(call.arg(i));
+  if (existed) call.changed(1, 'del', i);
+  return existed;
 }
 
 /** Renames the key in argument 1 to argument 2. Returns 1 if it was renamed, else 0, or WRONG after the error reply. */

@@ -21,6 +21,7 @@ import {
   writeTime,
 } from './effects';
 import { lcsHandlers } from './lcs';
+import { visitKeys } from './many-keys';
 import {
   ALWAYS,
   expiresAtOnce,
@@ -122,11 +123,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
 
   MGET(call) {
     call.reply.array(call.argc - 1);
-    for (let i = 1; i < call.argc; i++) {
-      const record = call.lookup(i);
-      if (record !== 0 && call.keyspace.records.type(record) === TYPE_STRING) call.reply.bulk(call.stringOf(record));
-      else call.reply.null();
-    }
+    visitKeys(call, 1, replyIfString);
   },
 
   MSET(call) {
@@ -134,7 +131,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
       call.wrongArity();
       return;
     }
-    setPairs(call);
+    visitKeys(call, 2, setPair);
     call.reply.ok();
   },
 
@@ -149,7 +146,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
         return;
       }
     }
-    setPairs(call);
+    visitKeys(call, 2, setPair);
     call.reply.integer(1);
   },
 
@@ -295,11 +292,20 @@ function propagatePair(call: Call, keyAt: number, expiryAtMs: number): void {
 }
 
 /** Sets all pairs. If a key occurs several times, the last pair counts. */
-function setPairs(call: Call): void {
-  for (let i = 1; i < call.argc; i += 2) {
-    call.strings.set(call.database, call.arg(i), call.arg(i + 1), NO_EXPIRY);
-    call.changed(1, 'set', i);
-  }
+/** Sets the key in argument i to the argument after it. */
+function setPair(call: Call, i: number): boolean {
+  call.strings.set(call.database, call.arg(i), call.arg(i + 1), NO_EXPIRY);
+  call.changed(1, 'set', i);
+  return true;
+}
+
+/** Replies null also for a key of another type. */
+function replyIfString(call: Call, i: number): boolean {
+  const record = call.lookup(i);
+  const isString = record !== 0 && call.keyspace.records.type(record) === TYPE_STRING;
+  if (isString) call.reply.bulk(call.stringOf(record));
+  else call.reply.null();
+  return isString;
 }
 
 /** Replies the string under the key in argument 1, or null. Returns its record, 0, or WRONG after the error reply. */
