@@ -277,20 +277,24 @@ export class Database {
 
   /** Returns the record of a random key, or 0 if the database is empty. All keys are about equally likely. */
   randomRecord(): Address {
-    const { hidden, random } = this.keyspace;
+    const { random } = this.keyspace;
     let expiredDraws = 0;
     for (let visible = this.visibleSize; visible > 0; visible = this.visibleSize) {
-      let slot = -1;
-      for (let skip = random.below(visible); skip >= 0;) {
-        slot++;
-        if (hidden === null || hidden[slot] === 0) skip -= this.keys.count(slot);
-      }
-      const record = this.keys.random(slot, random);
+      const record = this.keys.random(this.slotOfVisible(random.below(visible)), random);
       // On a replica, all remaining keys may be expired ones that must stay. Then one of them is returned, as in Redis.
       const { size } = this;
       if (!this.removeIfExpired(record) || (this.size === size && ++expiredDraws === EXPIRED_DRAWS_MAX)) return record;
     }
     return 0;
+  }
+
+  /** `KeyIndex.slotOfRank` without the keys of hidden slots. */
+  private slotOfVisible(rank: number): number {
+    const { hidden } = this.keyspace;
+    if (hidden === null) return this.keys.slotOfRank(rank);
+    let slot = -1;
+    while (rank >= 0) if (hidden[++slot] === 0) rank -= this.keys.count(slot);
+    return slot;
   }
 
   /** Whether the key of a record has expired and is not found any more. Deletes the key if the policy allows it. */
@@ -391,7 +395,8 @@ export class Database {
     if (to !== NO_EXPIRY) {
       this.expiring++;
       this.expirySumMs += to - this.keyspace.bornMs;
-      this.keys.noteExpiry(this.slot, this.hash, to);
+      // The bounds already cover a later time, and the header of the page is seldom in the processor's cache.
+      if (from === NO_EXPIRY || to < from) this.keys.noteExpiry(this.slot, this.hash, to);
     }
   }
 }

@@ -2,9 +2,8 @@
  * Eviction: chooses the keys to remove when memory is full, according to Redis' policies.
  *
  * As in Redis, keys are not kept sorted. Eviction draws a few random keys and removes the best candidate, until
- * there is enough memory. Tables are pages of hashes, so a random key costs no more than a lookup. If only keys
- * with an expiry may be removed and there are few of them, the earliest expiry of each page shows whether it
- * contains any, which avoids a long search.
+ * there is enough memory. If only keys with an expiry may be removed and there are few of them, the earliest expiry
+ * of each page shows whether it contains any, which avoids a long search.
  *
  * The access stamp (24 bits of a record) is the time of the last access in seconds. Under an LFU policy it has
  * Redis' format: 16 bits for the minute of the last counter update, and a counter of 8 bits that grows
@@ -14,6 +13,7 @@ import type { Random } from '../base';
 import { SLOT_COUNT } from '../slots';
 import type { Address } from './arena';
 import type { Database } from './database';
+import { KeySampler, SAMPLES_MAX } from './key-sampler';
 import type { Keyspace } from './keyspace';
 import { NO_EXPIRY } from './records';
 
@@ -35,7 +35,7 @@ const LFU_COUNTER_MAX = 255;
 const MINUTE_MS = 60_000;
 /** Access clocks are below this limit. */
 const ACCESS_CLOCK_LIMIT = 2 ** 24;
-/** After this many random draws without success, keys with an expiry are searched page by page. */
+/** After this many random draws for each sample, the missing ones are searched in a slower way that cannot fail. */
 const RANDOM_DRAWS_MAX = 32;
 
 export class Eviction {
@@ -55,11 +55,17 @@ export class Eviction {
   evictedKeys = 0;
 
   private readonly random: Random;
+  private readonly sampler: KeySampler;
+  /** The best candidate of the current eviction. */
+  private victim: Address = 0;
+  private owner: Database | null = null;
+  private bestScore = -Infinity;
   private readonly hashes: number[] = [];
   private readonly records: Address[] = [];
 
   constructor(private readonly keyspace: Keyspace) {
     this.random = keyspace.random;
+    this.sampler = new KeySampler(keyspace);
   }
 
   /**
@@ -135,48 +141,46 @@ export class Eviction {
 
   /** Removes the best candidate of a few random keys. Returns false if there are no keys that may be removed. */
   private evictOne(): boolean {
+    const { isVolatile, sampler } = this;
     const databases = this.keyspace.usedDatabases();
-    let victim: Address = 0;
-    let owner: Database | null = null;
-    let best = -Infinity;
-    for (let i = 0; i < this.samples; i++) {
-      const database = this.drawDatabase(databases);
-      if (database === null) return false;
-      const record = this.isVolatile ? this.drawExpiring(database) : database.randomRecord();
-      if (record === 0) continue;
-      const score = this.evictionScore(record);
-      if (score > best) {
-        best = score;
-        victim = record;
-        owner = database;
-      }
+    this.owner = null;
+    this.bestScore = -Infinity;
+    let missing = this.samples;
+    for (let drawn = 0; missing > 0 && drawn < RANDOM_DRAWS_MAX * this.samples;) {
+      const count = Math.min(missing, SAMPLES_MAX);
+      if (!sampler.draw(databases, isVolatile, count)) return false;
+      drawn += count;
+      for (let i = 0; i < count; i++) if (this.consider(sampler.record(i), sampler.database(i))) missing--;
     }
-    // If there is no victim, or it does not exist any more, expired keys were removed instead, or all are hidden.
-    if (owner !== null && owner.evict(victim)) this.evictedKeys++;
-    return owner !== null || this.keyspace.hidden === null;
+    // `randomRecord` removes expired keys, so it must not run while there is a victim.
+    for (; missing > 0 && (isVolatile || this.owner === null); missing--) {
+      const database = sampler.drawDatabase(databases, isVolatile);
+      if (database !== null)
+        this.consider(isVolatile ? this.searchExpiring(database) : database.randomRecord(), database);
+    }
+    return this.evictVictim();
   }
 
-  /** Draws a database, weighted by its number of keys that may be removed. */
-  private drawDatabase(databases: readonly Database[]): Database | null {
-    let total = 0;
-    for (const database of databases) total += this.isVolatile ? database.expiring : database.visibleSize;
-    if (total === 0) return null;
-    let skip = this.random.below(total);
-    for (const database of databases) {
-      skip -= this.isVolatile ? database.expiring : database.visibleSize;
-      if (skip < 0) return database;
+  /** Makes a record the victim if it is the best so far. Returns false if it is 0, or may not be removed. */
+  private consider(record: Address, database: Database): boolean {
+    if (record === 0) return false;
+    const { expiredKeyPolicy, nowMs, records } = this.keyspace;
+    const expiry = records.expiry(record);
+    const hasExpired = expiry !== NO_EXPIRY && expiry < nowMs;
+    if (hasExpired ? expiredKeyPolicy === 'hide' : expiry === NO_EXPIRY && this.isVolatile) return false;
+    const score = hasExpired ? Infinity : this.evictionScore(record);
+    if (score > this.bestScore) {
+      this.bestScore = score;
+      this.victim = record;
+      this.owner = database;
     }
-    return null;
+    return true;
   }
 
-  /** Returns a random key with an expiry, or 0 if none was found. */
-  private drawExpiring(database: Database): Address {
-    const { records } = this.keyspace;
-    for (let draw = 0; draw < RANDOM_DRAWS_MAX; draw++) {
-      const record = database.randomRecord();
-      if (record === 0 || records.expiry(record) !== NO_EXPIRY) return record;
-    }
-    return this.searchExpiring(database);
+  /** Returns false if there is no victim. One that has expired counts as expired, not as evicted. */
+  private evictVictim(): boolean {
+    if (this.owner?.evict(this.victim) === true) this.evictedKeys++;
+    return this.owner !== null;
   }
 
   /** Searches the pages that contain keys with an expiry, starting at a random slot. */

@@ -12,6 +12,9 @@ import { ENTRY_BLOCKS, FETCH_MAX, fetchEntries, locateEntry, SCRATCH_ROW } from 
 import type { Records } from './records';
 import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables';
 
+/** Slots are counted in ranges of 32, so that `slotOfRank` needs about 32 steps instead of 512. */
+const RANGE_SHIFT = 5;
+
 export class KeyIndex {
   /** Lower bound of the expiries in each slot's table, in ms; ∞ if no key expires. */
   readonly soonest = new Float64Array(SLOT_COUNT).fill(Infinity);
@@ -24,6 +27,8 @@ export class KeyIndex {
   private readonly tables: Tables;
   /** The tables of all slots. */
   private readonly words = new Uint32Array(SLOT_COUNT * TABLE_WORDS);
+  /** The number of keys in each range of slots. */
+  private readonly rangeCounts = new Uint32Array(SLOT_COUNT >>> RANGE_SHIFT);
   private foundSlot = 0;
   /** The hash up to which the table that is being freed is already freed. */
   private dismantled = 0;
@@ -44,6 +49,16 @@ export class KeyIndex {
   /** The number of keys in a slot's table. */
   count(slot: number): number {
     return this.words[slot * TABLE_WORDS + 2];
+  }
+
+  /** The slot of key number `rank`, if all keys are numbered from 0 in the order of their slots. The key must exist. */
+  slotOfRank(rank: number): number {
+    const { rangeCounts } = this;
+    let range = 0;
+    while (rank >= rangeCounts[range]) rank -= rangeCounts[range++];
+    let slot = range << RANGE_SHIFT;
+    while (rank >= this.count(slot)) rank -= this.count(slot++);
+    return slot;
   }
 
   /** The record of a key, or 0. */
@@ -102,6 +117,7 @@ export class KeyIndex {
     const slot = this.foundSlot;
     this.hasStableEntries = false;
     this.tables.removeFound(this.words, slot * TABLE_WORDS);
+    this.rangeCounts[slot >>> RANGE_SHIFT]--;
     if (this.count(slot) === 0) this.soonest[slot] = Infinity;
   }
 
@@ -109,6 +125,7 @@ export class KeyIndex {
   insert(slot: number, hash: number, record: Address): void {
     this.hasStableEntries = false;
     this.tables.insert(this.words, slot * TABLE_WORDS, hash, record);
+    this.rangeCounts[slot >>> RANGE_SHIFT]++;
   }
 
   /** Records in the key's page and table that one of their keys expires at `expiryAtMs`. */

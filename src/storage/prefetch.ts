@@ -8,7 +8,7 @@
  * faster than arrays in fields. The first FETCH_MAX rows belong to the batch of a Lookahead. The others are valid only
  * during one call.
  */
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Arena } from './arena';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import { homeOf, PAGE_HEADER_WORDS } from './pages';
 
 /** The number of names at a time: about as many loads as a processor can have in flight. */
@@ -55,14 +55,7 @@ export function locateEntry(arena: Arena, row: number, words: Uint32Array, at: n
 
 /** Searches the entries of the rows `[from, to)`, which were located, and loads their blocks. */
 export function fetchEntries({ u32s }: Arena, from: number, to: number): void {
-  // Without a branch on the loaded word, which would be mispredicted and cancel the loads after it.
-  for (let row = from; row < to; row++) {
-    const page = ENTRY_PAGES[row];
-    if (page === 0) continue;
-    const words = u32s[page >>> SEGMENT_SHIFT];
-    const at = ENTRY_WORDS[row];
-    LOADED[row] = words[at] ^ words[Math.min(at + SEARCH_WORDS, PAGE_ENDS[row] - 1)];
-  }
+  loadHomes(u32s, from, to);
   for (let row = from; row < to; row++) {
     const page = ENTRY_PAGES[row];
     ENTRY_BLOCKS[row] = 0;
@@ -78,11 +71,47 @@ export function fetchEntries({ u32s }: Arena, from: number, to: number): void {
     ENTRY_WORDS[row] = at;
     ENTRY_BLOCKS[row] = words[at + 1];
   }
+  for (let row = from; row < to; row++) LOADED[row] = loadBlock(u32s, ENTRY_BLOCKS[row]);
+}
+
+/** The same, but takes the first entry from the home position on, whatever its hash. The block is 0 if the page is empty. */
+export function fetchAnyEntries({ u32s }: Arena, from: number, to: number): void {
+  loadHomes(u32s, from, to);
   for (let row = from; row < to; row++) {
-    const block = ENTRY_BLOCKS[row];
-    if (block === 0) continue;
-    const words = u32s[block >>> SEGMENT_SHIFT];
-    const at = (block & SEGMENT_MASK) << 1;
-    LOADED[row] = words[at] ^ words[Math.min(at + BLOCK_LAST_WORD, words.length - 1)];
+    const page = ENTRY_PAGES[row];
+    ENTRY_BLOCKS[row] = 0;
+    if (page === 0) continue;
+    const words = u32s[page >>> SEGMENT_SHIFT];
+    const home = ENTRY_WORDS[row];
+    let at = home;
+    while (words[at + 1] === 0) {
+      at += 2;
+      if (at === PAGE_ENDS[row]) at = ((page & SEGMENT_MASK) << 1) + PAGE_HEADER_WORDS;
+      if (at === home) break;
+    }
+    ENTRY_BLOCKS[row] = words[at + 1];
   }
+  for (let row = from; row < to; row++) LOADED[row] = loadBlock(u32s, ENTRY_BLOCKS[row]);
+}
+
+/** Has no branch on a loaded word, which would be mispredicted and cancel the loads after it. */
+function loadHomes(u32s: readonly Uint32Array[], from: number, to: number): void {
+  for (let row = from; row < to; row++) {
+    const page = ENTRY_PAGES[row];
+    if (page === 0) continue;
+    const words = u32s[page >>> SEGMENT_SHIFT];
+    const at = ENTRY_WORDS[row];
+    LOADED[row] = words[at] ^ words[Math.min(at + SEARCH_WORDS, PAGE_ENDS[row] - 1)];
+  }
+}
+
+/**
+ * Reads the cache lines of a short record or member; nothing for address 0. The caller must keep the result, so that V8
+ * does not optimize the loads away.
+ */
+export function loadBlock(u32s: readonly Uint32Array[], block: Address): number {
+  if (block === 0) return 0;
+  const words = u32s[block >>> SEGMENT_SHIFT];
+  const at = (block & SEGMENT_MASK) << 1;
+  return words[at] ^ words[Math.min(at + BLOCK_LAST_WORD, words.length - 1)];
 }

@@ -16,6 +16,7 @@
 import { Bytes, copyBytes, sameBytes } from '../base';
 import { sameBlock, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import { lengthBytes, lengthBytesAt, readLength, SHORT_LENGTH_MAX, writeLength } from './lengths';
+import { loadBlock } from './prefetch';
 
 /** Value types, in the order of Redis' RDB and TYPE. */
 export const TYPE_STRING = 0;
@@ -264,21 +265,18 @@ export class Records {
     if (hasExpiry) this.writeExpiry(record, expiryAtMs);
   }
 
-  /**
-   * Reads word 0 and word 13 of several records at a time: the cache lines of a short record (see prefetch.ts).
-   * Returns the XOR of these words, so that V8 does not optimize the reads away.
-   */
+  /** `loadBlock` for several records at a time, so that the waits for memory overlap. Returns the XOR of its results. */
   fetch(records: readonly Address[], count: number): number {
     const { u32s } = this.arena;
     let sum = 0;
-    for (let i = 0; i < count; i++) {
-      const record = records[i];
-      if (record === 0) continue;
-      const words = u32s[record >>> SEGMENT_SHIFT];
-      const at = (record & SEGMENT_MASK) << 1;
-      sum ^= words[at];
-      if (at + 13 < words.length) sum ^= words[at + 13];
-    }
+    for (let i = 0; i < count; i++) sum ^= loadBlock(u32s, records[i]);
+    return sum;
+  }
+
+  /** The same for only the first word, which is nearly always in one cache line with the expiry. */
+  fetchHeaders(records: readonly Address[], count: number): number {
+    let sum = 0;
+    for (let i = 0; i < count; i++) sum ^= this.header(records[i]);
     return sum;
   }
 

@@ -2,6 +2,7 @@
  * Eviction: memory stays within its limit, the right kind of key is removed, and keys in use stay.
  */
 import { describe, expect, test } from 'vitest';
+import { slotOf } from '../../src/slots';
 import { NO_EXPIRY } from '../../src/storage';
 import type { EvictionPolicy } from '../../src/storage';
 import { BORN_MS, checkDatabase, Store } from './store';
@@ -121,4 +122,35 @@ test('a victim that has expired frees memory, but does not count as evicted', ()
   expect(store.keyspace.eviction.makeRoom(store.usedBytes - 1000, never)).toBe(true);
   expect(store.keyspace.eviction.evictedKeys).toBe(0);
   checkDatabase(store);
+});
+
+test('the keys of a full slot and those of other slots are evicted equally often', () => {
+  const store = filled('allkeys-random', 5000, 0);
+  for (let i = 0; i < 5000; i++) store.set(`{tag}${i}`, 'x'.repeat(50));
+  store.keyspace.eviction.makeRoom(store.usedBytes / 2, never);
+  const tagged = store.keys().filter((key) => key.startsWith('{')).length;
+  expect(tagged / store.database().size).toBeCloseTo(0.5, 1);
+});
+
+test.each(['allkeys-lru', 'volatile-lru'] as const)('%s evicts all keys but those of a hidden slot', (policy) => {
+  const store = filled(policy, 10, 10);
+  for (let i = 0; i < 5000; i++) store.set(`{tag}${i}`, 'value', BORN_MS + 1000);
+  store.keyspace.hide([slotOf('tag')]);
+  expect(store.keyspace.eviction.makeRoom(0, never)).toBe(false);
+  expect([store.database().size, store.database().visibleSize]).toEqual([5000, 0]);
+});
+
+test('ends if only expired keys are left that may not be deleted', () => {
+  const store = filled('allkeys-lru', 200, 100);
+  store.advance(2_000_000);
+  store.keyspace.expiredKeyPolicy = 'hide';
+  expect(store.keyspace.eviction.makeRoom(0, never)).toBe(false);
+  expect([store.database().size, store.database().expiring]).toEqual([100, 100]);
+});
+
+test('compares more samples than one draw has', () => {
+  const store = filled('volatile-ttl', 20, 20);
+  store.keyspace.eviction.samples = 500;
+  store.keyspace.eviction.makeRoom(store.usedBytes - 1, never);
+  expect([store.database().size, store.get('key:19')]).toEqual([19, null]);
 });

@@ -117,6 +117,10 @@ export function checkDatabase(store: Store, index = 0): void {
   }
   expect([size, expiring, expiringHashes]).toEqual([database.size, database.expiring, database.expiringHashes]);
   expect(counts).toEqual(counts.map((_, slot) => database.keys.count(slot)));
+  for (let slot = 0, rank = 0; slot < SLOT_COUNT; rank += counts[slot++]) {
+    const ends = counts[slot] === 0 ? [] : [rank, rank + counts[slot] - 1];
+    if (ends.some((end) => database.keys.slotOfRank(end) !== slot)) expect.fail(`slot ${slot}: wrong ranks`);
+  }
 }
 
 function pagesOf({ keys }: Database): { slot: number; page: Address; from: number; end: number }[] {
