@@ -22,7 +22,7 @@ import {
   type MemoryEnd,
 } from '../net';
 import { makeBatch, type CommandBatch, type ProtocolLimits } from '../resp';
-import { ExpiryCycle, Journal, Keyspace, LOOKAHEAD_MAX, Strings } from '../storage';
+import { Journal, Keyspace, LOOKAHEAD_MAX, Strings } from '../storage';
 import { BackgroundTasks } from './background-tasks';
 import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';
@@ -194,7 +194,7 @@ export class DataNode extends DeprecatedDataNode {
     this.keyspace.removals = new Removals(settings, this.journal, this.keyEvents, this.tracing.tracking);
     this.scripting = new Scripting(this, this.suspension);
     this.dispatch = new Dispatch(this);
-    this.periodicWork = new PeriodicWork(this, new ExpiryCycle(this.keyspace));
+    this.periodicWork = new PeriodicWork(this);
   }
 
   /**

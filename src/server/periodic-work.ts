@@ -6,7 +6,7 @@
  * is followed by another one 3 ms later. So this takes at most a quarter of a core.
  */
 import { RATE_SAMPLE_EVERY_MS } from '../metrics';
-import type { ExpiryCycle } from '../storage';
+import { ActiveExpiry } from './active-expiry';
 import { clientsToEvict } from './client-eviction';
 import type { DataNode } from './data-node';
 
@@ -15,19 +15,19 @@ const BETWEEN_SLICES_MS = 3;
 const CHECK_SESSIONS_EVERY_MS = 1000;
 const EVICT_CLIENTS_EVERY_MS = 100;
 const TRIM_EVERY_MS = 1000;
-const NEWEST_SAMPLE_WEIGHT = 0.05;
 
 export class PeriodicWork {
   private readonly cancel: (() => void)[] = [];
   private sliceEndMs = 0;
   private slicePending = false;
   private readonly isTimeUp = (): boolean => this.node.world.clock.monotonicMs() >= this.sliceEndMs;
-  private readonly runSlice = (): void => this.slice();
+  private readonly runSlice = (): void => this.slice(true);
+  private readonly continueSlice = (): void => this.slice(this.expiry.isBehind);
+  private readonly expiry: ActiveExpiry;
 
-  constructor(
-    private readonly node: DataNode,
-    private readonly expiry: ExpiryCycle,
-  ) {}
+  constructor(private readonly node: DataNode) {
+    this.expiry = new ActiveExpiry(node);
+  }
 
   start(): void {
     if (this.cancel.length > 0) return;
@@ -48,14 +48,14 @@ export class PeriodicWork {
     this.cancel.length = 0;
   }
 
-  private slice(): void {
+  private slice(expires: boolean): void {
     const { node } = this;
     const { clock, timers } = node.world;
     const startMs = clock.monotonicMs();
     this.sliceEndMs = startMs + SLICE_MS;
     node.keyspace.setTime(clock.wallMs());
     if (node.keyspace.needsReclaim) node.keyspace.reclaim(this.isTimeUp);
-    if (node.activeExpiry && !this.isTimeUp()) this.expire();
+    if (expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
     if (!this.isTimeUp()) node.makeRoom(this.isTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
     // Commands that wait for a key may have to end because it was deleted, and deletions must leave the journal.
@@ -69,7 +69,7 @@ export class PeriodicWork {
       this.slicePending = true;
       timers.after(BETWEEN_SLICES_MS, () => {
         this.slicePending = false;
-        node.tasks.outsideScripts(this.runSlice);
+        node.tasks.outsideScripts(this.continueSlice);
       });
     }
   }
@@ -79,20 +79,6 @@ export class PeriodicWork {
     statistics.sawTurn(endMs - startMs);
     statistics.overMemoryLimit.sample(memory.usedBytes() > (settings.values['maxmemory'] || Infinity), endMs);
     statistics.compacting.sample(keyspace.compactor.isRunning, endMs);
-  }
-
-  private expire(): void {
-    const { keyspace, statistics, tracing, world } = this.node;
-    const startMs = world.clock.monotonicMs();
-    const { expiredKeys } = keyspace;
-    const expiring = keyspace.usedDatabases().reduce((sum, database) => sum + database.expiring, 0);
-    this.expiry.run(this.isTimeUp);
-    const share = (keyspace.expiredKeys - expiredKeys) / Math.max(1, expiring);
-    statistics.staleShare += (share - statistics.staleShare) * NEWEST_SAMPLE_WEIGHT;
-    const endMs = world.clock.monotonicMs();
-    statistics.expiryMs += endMs - startMs;
-    if (endMs >= this.sliceEndMs) statistics.unfinishedExpiries++;
-    tracing.latency.observe('expire-cycle', endMs - startMs);
   }
 
   private sampleRates(): void {

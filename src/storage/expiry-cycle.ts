@@ -7,10 +7,13 @@
  * continues at the same position. The bounds include the expiries of fields. The fields of a hash are found in the same
  * way (hash-expiries.ts).
  *
+ * A visit reads all keys of its page, so it is expensive if only one of them has expired. `staleShare` lets the caller
+ * run the cycle less often in that case. The databases take turns, and each has its own position.
+ *
  * Between two runs anything can happen: keys are added to the part of a table that was already visited, the table
  * disappears, the database is flushed or swapped. Therefore a table's bound is replaced only at the end of its
- * walk, and the new bound includes the expiries that were noted in the meantime. A walk continues only in the
- * index in which it began.
+ * walk, and the new bound includes the expiries that were noted in the meantime. A position belongs to an index, not
+ * to the number of a database.
  */
 import { Bytes, widen } from '../base';
 import { SLOT_COUNT } from '../slots';
@@ -20,15 +23,23 @@ import { Hash } from './hash';
 import type { KeyIndex } from './key-index';
 import type { Keyspace } from './keyspace';
 import { NO_EXPIRY } from './records';
+import { HASH_LIMIT } from './tables';
+
+/** Where the walk over an index continues. */
+interface Position {
+  slot: number;
+  hash: number;
+  /** Earliest expiry so far in the table of `slot`. */
+  tableSoonest: number;
+}
 
 export class ExpiryCycle {
   private databaseIndex = 0;
-  private slot = 0;
-  private hash = 0;
-  /** The index to which the positions `slot` and `hash` refer. */
-  private keys: KeyIndex | null = null;
-  /** Earliest expiry so far in the table that is being walked. */
-  private tableSoonest = Infinity;
+  private readonly positions = new WeakMap<KeyIndex, Position>();
+  /** For `staleShare`. A hash with expired fields counts as a removed key. */
+  private removed = 0;
+  private kept = 0;
+  private fetched = 0;
   private readonly hashes: number[] = [];
   private readonly records: Address[] = [];
   private readonly fields: Hash;
@@ -38,87 +49,115 @@ export class ExpiryCycle {
     this.fields = new Hash(keyspace);
   }
 
-  /** Visits all databases once, or stops when `isTimeUp()` returns true, which is checked after each page. */
-  run(isTimeUp: () => boolean): void {
+  /** Which share of the keys with an expiry had expired in the database that the last run has visited last. */
+  get staleShare(): number {
+    return this.removed / Math.max(1, this.removed + this.kept);
+  }
+
+  /**
+   * Visits all databases once, or stops when `isTimeUp()` returns true, which is checked after each page. Returns
+   * false in that case. The next run continues in the same database, unless `skipDatabase` is called.
+   */
+  run(isTimeUp: () => boolean): boolean {
     const { keyspace } = this;
-    if (keyspace.expiredKeyPolicy !== 'delete') return;
+    if (keyspace.expiredKeyPolicy !== 'delete') return true;
     for (let left = keyspace.databaseCount; left > 0; left--) {
       if (keyspace.hasDatabase(this.databaseIndex)) {
         const database = keyspace.database(this.databaseIndex);
-        if (database.expiring + database.expiringHashes > 0 && !this.runDatabase(database, isTimeUp)) return;
+        if (database.expiring + database.expiringHashes > 0 && !this.runDatabase(database, isTimeUp)) return false;
       }
-      this.databaseIndex = (this.databaseIndex + 1) % keyspace.databaseCount;
-      this.slot = 0;
-      this.hash = 0;
+      this.skipDatabase();
     }
+    return true;
+  }
+
+  /** Lets the next run begin with the next database. The current one keeps its position. */
+  skipDatabase(): void {
+    this.databaseIndex = (this.databaseIndex + 1) % this.keyspace.databaseCount;
   }
 
   /** Returns false if time was up first. */
   private runDatabase(database: Database, isTimeUp: () => boolean): boolean {
     const { keys } = database;
-    if (keys !== this.keys) {
-      this.keys = keys;
-      this.hash = 0;
-    }
-    for (; this.slot < SLOT_COUNT; this.slot++) {
-      if (this.keyspace.isArriving(this.slot)) {
-        this.hash = 0;
+    let at = this.positions.get(keys);
+    if (at === undefined) this.positions.set(keys, (at = { slot: 0, hash: 0, tableSoonest: Infinity }));
+    this.removed = this.kept = 0;
+    for (; at.slot < SLOT_COUNT; at.slot++) {
+      if (this.keyspace.isArriving(at.slot)) {
+        at.hash = 0;
         continue;
       }
-      if (this.hash === 0) {
-        if (keys.soonest[this.slot] >= this.keyspace.nowMs || keys.count(this.slot) === 0) continue;
-        this.tableSoonest = Infinity;
+      if (at.hash === 0) {
+        if (keys.soonest[at.slot] >= this.keyspace.nowMs || keys.count(at.slot) === 0) continue;
+        at.tableSoonest = Infinity;
         keys.soonestNoted = Infinity;
       }
-      while (this.hash < 2 ** 32) {
-        if (!this.visitPage(database, this.slot, isTimeUp) || isTimeUp()) return false;
+      while (at.hash < HASH_LIMIT) {
+        if (!this.visitPage(database, at, isTimeUp) || isTimeUp()) return false;
       }
-      keys.soonest[this.slot] = Math.min(this.tableSoonest, keys.soonestNoted);
-      this.hash = 0;
+      keys.soonest[at.slot] = Math.min(at.tableSoonest, keys.soonestNoted);
+      at.hash = 0;
     }
+    at.slot = 0;
     return true;
   }
 
   /** Returns false if time was up in the middle of a hash. Then the page must be visited again. */
-  private visitPage(database: Database, slot: number, isTimeUp: () => boolean): boolean {
+  private visitPage(database: Database, at: Position, isTimeUp: () => boolean): boolean {
     const { keys } = database;
-    const { nowMs, records } = this.keyspace;
-    let page = keys.pageOf(slot, this.hash);
+    const { nowMs } = this.keyspace;
+    let page = keys.pageOf(at.slot, at.hash);
     // A removal may merge the page with its neighbour, which may have expired keys too, or free the table. Hence
     // the loop.
     while (page !== 0 && keys.pages.soonest(page) < nowMs) {
-      const before = keys.pages.read(page, this.hashes, this.records);
-      for (let i = 0; i < before; i++) {
-        const record = this.records[i];
-        if (database.removeIfExpired(record) || !records.hasFieldExpiries(record)) continue;
-        if (!this.removeFields(database, record, isTimeUp)) return false;
-      }
-      page = keys.pageOf(slot, this.hash);
-      if (page !== 0) {
-        const after = keys.pages.read(page, this.hashes, this.records);
-        let soonest = Infinity;
-        for (let i = 0; i < after; i++) {
-          const record = this.records[i];
-          const expiry = records.expiry(record);
-          if (expiry !== NO_EXPIRY && expiry < soonest) soonest = expiry;
-          if (records.hasFieldExpiries(record)) soonest = Math.min(soonest, this.keyspace.soonestFieldExpiry(record));
-        }
-        keys.pages.setSoonest(page, soonest);
-      }
+      if (!this.removeExpired(database, page, isTimeUp)) return false;
+      page = keys.pageOf(at.slot, at.hash);
+      if (page !== 0) this.updateBound(keys, page);
     }
     if (page === 0) {
-      this.hash = 2 ** 32;
+      at.hash = HASH_LIMIT;
       return true;
     }
-    this.tableSoonest = Math.min(this.tableSoonest, keys.pages.soonest(page));
-    this.hash = keys.pageEnd(page, this.hash);
+    at.tableSoonest = Math.min(at.tableSoonest, keys.pages.soonest(page));
+    at.hash = keys.pageEnd(page, at.hash);
     return true;
+  }
+
+  /** Removes the expired keys and fields of a page. Returns false if time was up in the middle of a hash. */
+  private removeExpired(database: Database, page: Address, isTimeUp: () => boolean): boolean {
+    const { records } = this.keyspace;
+    const count = database.keys.pages.read(page, this.hashes, this.records);
+    this.fetched ^= records.fetchHeaders(this.records, count);
+    for (let i = 0; i < count; i++) {
+      const record = this.records[i];
+      if (database.removeIfExpired(record)) this.removed++;
+      else if (records.hasFieldExpiries(record) && !this.removeFields(database, record, isTimeUp)) return false;
+    }
+    return true;
+  }
+
+  /** Sets the bound of a page to its earliest expiry. */
+  private updateBound({ pages }: KeyIndex, page: Address): void {
+    const { keyspace } = this;
+    const { records } = keyspace;
+    const count = pages.read(page, this.hashes, this.records);
+    let soonest = Infinity;
+    for (let i = 0; i < count; i++) {
+      const record = this.records[i];
+      let expiry = records.expiry(record);
+      if (expiry === NO_EXPIRY) expiry = Infinity;
+      if (records.hasFieldExpiries(record)) expiry = Math.min(expiry, keyspace.soonestFieldExpiry(record));
+      if (expiry !== Infinity) this.kept++;
+      if (expiry < soonest) soonest = expiry;
+    }
+    pages.setSoonest(page, soonest);
   }
 
   /** Removes the expired fields of a hash. Returns false if time was up first. */
   private removeFields(database: Database, record: Address, isTimeUp: () => boolean): boolean {
     const { keyspace, fields } = this;
     if (keyspace.soonestFieldExpiry(record) >= keyspace.nowMs) return true;
+    this.removed++;
     // The record may move while its fields are removed.
     const { buffer, start, end } = keyspace.records.key(record, this.key);
     const key = new Bytes(widen(buffer.slice(start, end)), 0, end - start);

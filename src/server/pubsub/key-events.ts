@@ -76,6 +76,12 @@ export class KeyEvents {
     node.settings.onChange('notify-keyspace-events', (letters) => this.configure(letters));
   }
 
+  /** Whether a subscriber may get the events of expired keys or fields. */
+  get reportsExpiries(): boolean {
+    const { isOn, node, wanted } = this;
+    return isOn && node.broker.hasSubscribers && (wanted.has('expired') || wanted.has('hexpired'));
+  }
+
   notify(event: KeyEvent, { index }: Database, key: Bytes): void {
     const { broker, keyspace, states } = this.node;
     const name = this.wanted.get(event);

@@ -1,0 +1,47 @@
+/**
+ * ActiveExpiry: decides how much time the expiry cycle gets, and counts it.
+ *
+ * The cycle gets one slice per tick (`hz`). That is enough to remove a few thousand keys per second on time. With more, it
+ * falls behind, and each page that it visits has more expired keys, so each key costs less. It gets further slices only
+ * while the share of expired keys is above a limit. Redis does the same, with a limit of 10 %.
+ *
+ * There is no limit while clients may wait for the removal of keys.
+ */
+import { ExpiryCycle } from '../storage';
+import type { DataNode } from './data-node';
+
+/** The limit with `active-expire-effort 1`. It falls to 0 at the highest effort. */
+const STALE_SHARE_MAX = 0.09;
+const EFFORT_MAX = 10;
+const NEWEST_SAMPLE_WEIGHT = 0.05;
+
+export class ActiveExpiry {
+  /** Whether the cycle should continue before the next tick. */
+  isBehind = false;
+  private readonly cycle: ExpiryCycle;
+
+  constructor(private readonly node: DataNode) {
+    this.cycle = new ExpiryCycle(node.keyspace);
+  }
+
+  run(isTimeUp: () => boolean): void {
+    const { cycle } = this;
+    const { statistics, tracing, world } = this.node;
+    const startMs = world.clock.monotonicMs();
+    const isComplete = cycle.run(isTimeUp);
+    const durationMs = world.clock.monotonicMs() - startMs;
+    this.isBehind = !isComplete && cycle.staleShare >= this.staleShareMax;
+    // Another database may have more expired keys.
+    if (!isComplete && !this.isBehind) cycle.skipDatabase();
+    statistics.staleShare += ((isComplete ? 0 : cycle.staleShare) - statistics.staleShare) * NEWEST_SAMPLE_WEIGHT;
+    statistics.expiryMs += durationMs;
+    if (!isComplete) statistics.unfinishedExpiries++;
+    tracing.latency.observe('expire-cycle', durationMs);
+  }
+
+  private get staleShareMax(): number {
+    const { keyEvents, settings, tracing } = this.node;
+    if (keyEvents.reportsExpiries || tracing.tracking.clients.size > 0) return 0;
+    return (STALE_SHARE_MAX * (EFFORT_MAX - settings.values['active-expire-effort'])) / (EFFORT_MAX - 1);
+  }
+}
