@@ -40,6 +40,10 @@ const DECIMAL_POWER_MIN = -4953;
 const PLACES = 17;
 const PLACES_SCALE = 10n ** BigInt(PLACES);
 
+/** The powers that usual numbers need. Each operation on BigInts allocates. */
+const POWERS_OF_TWO = Array.from({ length: 200 }, (_, i) => 1n << BigInt(i));
+const POWERS_OF_TEN = Array.from({ length: 40 }, (_, i) => 10n ** BigInt(i));
+
 const DECIMAL = /^([+-]?)([0-9]*)(?:\.([0-9]*))?(?:e([+-]?[0-9]+))?$/i;
 const HEXADECIMAL = /^([+-]?)0x([0-9a-f]*)(?:\.([0-9a-f]*))?(?:p([+-]?[0-9]+))?$/i;
 const INFINITE_WORD = /^[+-]?inf(?:inity)?$/i;
@@ -107,15 +111,14 @@ function nearestDecimal(digits: string, fractionDigits: number, exponent: number
   if (firstDigitPower > DECIMAL_POWER_MAX) return INFINITE;
   if (firstDigitPower < DECIMAL_POWER_MIN) return ZERO;
   const numerator = BigInt(digits);
-  if (power >= 0) return rounded(numerator * 10n ** BigInt(power), 0);
-  const denominator = 10n ** BigInt(-power);
-  // Two more bits than the result keeps, and a last bit that is 1 if there is a remainder, make rounding
-  // as exact as for the full quotient.
+  if (power >= 0) return rounded(numerator * powerOfTen(power), 0);
+  const denominator = powerOfTen(-power);
+  // Two more bits than the result keeps, of which the last is 1 if there is a remainder, make rounding as exact as
+  // for the full quotient.
   const shift = Math.max(0, MANTISSA_BITS + 2 - (bitLength(numerator) - bitLength(denominator)));
   const shifted = numerator << BigInt(shift);
   const quotient = shifted / denominator;
-  const sticky = quotient * denominator === shifted ? 0n : 1n;
-  return rounded((quotient << 1n) | sticky, -shift - 1);
+  return rounded(quotient * denominator === shifted ? quotient : quotient | 1n, -shift);
 }
 
 function nearestHexadecimal(digits: string, fractionDigits: number, exponent: number): LongDouble {
@@ -129,22 +132,32 @@ function rounded(value: bigint, exponent: number): LongDouble {
   const kept = shiftedRight(magnitude, surplus);
   if (kept === 0n) return ZERO;
   const power = exponent + surplus;
-  if (bitLength(kept) + power > MAGNITUDE_BITS_MAX) return INFINITE;
+  if (power >= MAGNITUDE_BITS_MAX - MANTISSA_BITS && bitLength(kept) + power > MAGNITUDE_BITS_MAX) return INFINITE;
   return { mantissa: value < 0n ? -kept : kept, exponent: power };
 }
 
 /** `value / 2^count`, rounded to the nearest integer, ties to even. */
 function shiftedRight(value: bigint, count: number): bigint {
   if (count === 0) return value;
-  const shift = BigInt(count);
-  const quotient = value >> shift;
-  const rest = value - (quotient << shift);
-  const half = 1n << (shift - 1n);
-  return rest > half || (rest === half && (quotient & 1n) === 1n) ? quotient + 1n : quotient;
+  const half = powerOfTwo(count - 1);
+  const raised = value + half;
+  const quotient = raised >> BigInt(count);
+  return BigInt.asUintN(count, raised) === 0n ? quotient & ~1n : quotient;
+}
+
+function powerOfTwo(exponent: number): bigint {
+  return exponent < POWERS_OF_TWO.length ? POWERS_OF_TWO[exponent] : 1n << BigInt(exponent);
+}
+
+function powerOfTen(exponent: number): bigint {
+  return exponent < POWERS_OF_TEN.length ? POWERS_OF_TEN[exponent] : 10n ** BigInt(exponent);
 }
 
 function bitLength(magnitude: bigint): number {
   if (magnitude === 0n) return 0;
+  // The logarithm is nearly exact, so the length is this number or the next.
+  const nearest = Math.round(Math.log2(Number(magnitude)));
+  if (nearest < POWERS_OF_TWO.length) return magnitude < POWERS_OF_TWO[nearest] ? nearest : nearest + 1;
   const text = magnitude.toString(16);
   return text.length * 4 - (Math.clz32(parseInt(text[0], 16)) - 28);
 }

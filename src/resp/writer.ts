@@ -6,7 +6,7 @@
  * `array(n)`, the handler must write n values. Bytes, integers, headers and constants allocate nothing.
  * Error lines are encoded once and cached, because a client that causes an error often repeats it.
  */
-import { ascii, asBuffer, writeInteger, type Bytes, type Output } from '../base';
+import { ascii, asBuffer, integerLength, writeInteger, type Bytes, type Output } from '../base';
 import { doubleText, isPlainInteger } from './double';
 import { writeBulk, writeHead } from './encode';
 import * as type from './types';
@@ -95,8 +95,14 @@ export class ReplyWriter {
 
   /** A safe integer as decimal text in a bulk string. */
   bulkInteger(value: number): void {
-    const length = writeInteger(digits, 0, value);
-    writeBulk(this.out, digits, 0, length);
+    const { out } = this;
+    out.reserve(2 * HEAD_BYTES_MAX);
+    out.position = writeInteger(
+      out.buffer,
+      writeHead(out.buffer, out.position, type.BULK, integerLength(value)),
+      value,
+    );
+    this.lineEnd();
   }
 
   /** A bulk string of UTF-8 text. */
@@ -216,8 +222,6 @@ export class ReplyWriter {
     out.buffer[out.position++] = LF;
   }
 }
-
-const digits = new Uint8Array(HEAD_BYTES_MAX);
 
 function encodeLine(kind: number, text: string): Uint8Array {
   return Buffer.from(`${String.fromCharCode(kind)}${text.replace(/[\r\n]/g, ' ')}\r\n`);

@@ -32,6 +32,7 @@ import {
   PAGE_HEADER_WORDS,
   Pages,
 } from './pages';
+import { sortHashes } from './sort-hashes';
 
 /** Number of words of a table. */
 export const TABLE_WORDS = 3;
@@ -45,6 +46,8 @@ const DIRECTORY_ENTRY_BYTES = 8;
 const DEPTH_MAX = 22;
 /** Two neighbours that have at most this many entries together are merged. */
 const MERGE_MAX = 40;
+/** For `collect`. */
+const ORDER = new Int32Array(PAGE_CAPACITY_MAX);
 
 /** Checks the names of the blocks that a table's entries point at. */
 export interface NameMatcher {
@@ -59,7 +62,6 @@ export class Tables {
   /** The contents of a page, for methods that read a whole page. */
   private readonly hashes: number[] = [];
   private readonly found: Address[] = [];
-  private readonly order: number[] = [];
 
   constructor(
     private readonly arena: Arena,
@@ -185,17 +187,16 @@ export class Tables {
    * Returns the position for the next call; HASH_LIMIT after the last page.
    */
   collect(words: Uint32Array, at: number, from: number, limit: number, addresses: Address[]): number {
-    const { order, hashes, found } = this;
+    const { hashes, found } = this;
     const page = this.pageOf(words, at, from);
     const count = this.pages.read(page, hashes, found);
-    order.length = 0;
-    for (let i = 0; i < count; i++) if (hashes[i] >= from) order.push(i);
-    order.sort((a, b) => hashes[a] - hashes[b]);
-    let taken = Math.min(limit, order.length);
-    while (taken > 0 && taken < order.length && hashes[order[taken]] === hashes[order[taken - 1]]) taken++;
-    addresses.length = taken;
+    const order = count <= ORDER.length ? ORDER : new Int32Array(count);
+    const sorted = sortHashes(hashes, count, from, this.pages.localDepth(page), order);
+    let taken = Math.min(limit, sorted);
+    while (taken > 0 && taken < sorted && hashes[order[taken]] === hashes[order[taken - 1]]) taken++;
     for (let i = 0; i < taken; i++) addresses[i] = found[order[i]];
-    return taken < order.length ? hashes[order[taken]] : this.pageEnd(page, from);
+    if (addresses.length !== taken) addresses.length = taken;
+    return taken < sorted ? hashes[order[taken]] : this.pageEnd(page, from);
   }
 
   /**
