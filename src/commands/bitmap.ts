@@ -30,6 +30,7 @@ export const bitmap = family('bitmap', {
     does: 'Reads, sets and increments integers of any width at any bit offset; returns one result for each operation.',
     since: '3.2.0',
     cost: 'O(N), N = operations',
+    isTimedByHandler: true,
     types: { value: 'integer' },
   },
   BITFIELD_RO: {
@@ -40,6 +41,7 @@ export const bitmap = family('bitmap', {
     does: 'Reads integers of any width at any bit offset.',
     since: '6.0.0',
     cost: 'O(N), N = operations',
+    isTimedByHandler: true,
   },
   BITOP: {
     usage: '<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key...',
@@ -79,6 +81,7 @@ export const bitmap = family('bitmap', {
     does: 'Sets the bit of a value at an offset, filling a gap with zeros, and returns the old bit.',
     since: '2.2.0',
     cost: 'O(1), amortized',
+    isTimedByHandler: true,
     types: { value: 'integer' },
   },
 });

@@ -74,6 +74,11 @@ export interface Declaration {
   readonly notInRedis?: true;
   /** Time complexity; exactly "O(1)" if no input makes the command slower. */
   readonly cost: string;
+  /**
+   * The command is short unless it has many arguments or its handler calls `call.timeAlone()`. Short commands are timed
+   * together, and do not appear in the slow log.
+   */
+  readonly isTimedByHandler?: true;
   /** What later versions added, by version. */
   readonly history?: Readonly<Record<string, string>>;
   /** For commands that still work but are no longer recommended. */

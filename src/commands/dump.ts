@@ -16,6 +16,7 @@ export const dumpCommands = {
     does: 'Returns the value of a key, serialized for RESTORE.',
     since: '2.6.0',
     cost: 'O(N), N = bytes of the value',
+    isTimedByHandler: true,
     tips: 'nondeterministic_output',
   },
   RESTORE: {
@@ -26,6 +27,7 @@ export const dumpCommands = {
     does: 'Creates a key from a value that DUMP serialized, with a time to live in milliseconds; 0 for no expiry.',
     since: '2.6.0',
     cost: 'O(N), N = bytes of the value; O(N*log(M)) for a sorted set of M members',
+    isTimedByHandler: true,
     history: { '3.0.0': '`REPLACE`.', '5.0.0': '`ABSTTL`, `IDLETIME` and `FREQ`.' },
     effect: 'rewritten',
     categories: 'keyspace dangerous',

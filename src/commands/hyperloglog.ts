@@ -15,7 +15,7 @@ export const hyperloglog = family('hyperloglog', {
     reply: 'integer',
     does: 'Adds elements to a HyperLogLog, creating it if it does not exist; returns 1 if this changed it, else 0.',
     since: '2.8.9',
-    cost: 'O(1) per element',
+    cost: 'O(N), N = elements named',
   },
   PFCOUNT: {
     usage: 'key...',

@@ -208,6 +208,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Returns the members in a range of ranks, of scores or in byte order, in ascending or descending order.',
     since: '1.2.0',
     cost: RANGE_COST,
+    isTimedByHandler: true,
     history: { '6.2.0': '`REV`, `BYSCORE`, `BYLEX` and `LIMIT`.' },
     types: { start: 'string', stop: 'string' },
   },
@@ -219,6 +220,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Returns the members between two bounds in byte order.',
     since: '2.8.9',
     cost: RANGE_COST,
+    isTimedByHandler: true,
     deprecated: { since: '6.2.0', instead: '`ZRANGE` with `BYLEX`' },
   },
   ZRANGEBYSCORE: {
@@ -229,6 +231,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Returns the members with scores between two bounds.',
     since: '1.0.5',
     cost: RANGE_COST,
+    isTimedByHandler: true,
     history: { '2.0.0': '`WITHSCORES`.' },
     deprecated: { since: '6.2.0', instead: '`ZRANGE` with `BYSCORE`' },
     types: SCORES,
@@ -298,6 +301,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Returns the members between two ranks in descending order; the highest score has rank 0.',
     since: '1.2.0',
     cost: RANGE_COST,
+    isTimedByHandler: true,
     deprecated: { since: '6.2.0', instead: '`ZRANGE` with `REV`' },
   },
   ZREVRANGEBYLEX: {
@@ -308,6 +312,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Returns the members between two bounds in reverse byte order.',
     since: '2.8.9',
     cost: RANGE_COST,
+    isTimedByHandler: true,
     deprecated: { since: '6.2.0', instead: '`ZRANGE` with `REV` and `BYLEX`' },
   },
   ZREVRANGEBYSCORE: {
@@ -318,6 +323,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Returns the members with scores between two bounds, the highest first.',
     since: '2.2.0',
     cost: RANGE_COST,
+    isTimedByHandler: true,
     history: { '2.1.6': 'Bounds that are excluded.' },
     deprecated: { since: '6.2.0', instead: '`ZRANGE` with `REV` and `BYSCORE`' },
     types: SCORES,

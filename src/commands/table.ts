@@ -69,8 +69,8 @@ export class CommandSpec {
   readonly movableKeys: boolean;
   readonly isWrite: boolean;
   /**
-   * With at most this many arguments the command is short, whatever the keys hold, so it need not be timed by
-   * itself.
+   * With at most this many arguments the command is short, so it need not be timed by itself; but see
+   * `Declaration.isTimedByHandler`.
    */
   readonly briefArgcMax: number;
   readonly effect: Effect;
@@ -110,7 +110,7 @@ export class CommandSpec {
       categoriesImpliedBy(this.flags) | categoriesOf(declaration.categories ?? FAMILY_CATEGORIES[family]);
     this.lowerCaseName = name.toLowerCase();
     this.isWrite = (this.flags & FLAG_WRITE) !== 0;
-    this.briefArgcMax = briefArgcMaxOf(declaration.cost);
+    this.briefArgcMax = declaration.isTimedByHandler === true ? BRIEF_NAMES_MAX : briefArgcMaxOf(declaration.cost);
     this.isInRedis = declaration.notInRedis !== true;
     this.effect = declaration.effect ?? (!this.isWrite ? 'never' : this.isInRedis ? 'verbatim' : 'rewritten');
     this.fanout = declaration.fanout ?? null;

@@ -42,6 +42,10 @@ import type { ServerSettings } from './settings';
 /** Returned if the key holds a value of another type. The error reply is already written. */
 export const WRONG = -1;
 
+/** Work on more bytes, or on more elements, needs `timeAlone`. */
+export const BRIEF_BYTES_MAX = 4096;
+export const BRIEF_ELEMENTS_MAX = 100;
+
 /** Size of the buffer for `keep`. If it is full, a new one is allocated. */
 const KEPT_BYTES_MIN = 65_536;
 /** A larger buffer is released after the command. */
@@ -61,6 +65,7 @@ export interface CallHost extends CallNode {
     keyspaceHits: number;
     keyspaceMisses: number;
     checkedPayloads: number;
+    beginTimed(nowMs: () => number): number;
   };
   changes: number;
 }
@@ -87,6 +92,8 @@ export class Call extends CommandCall {
   isInScript = false;
   /** Whether the command propagates itself if it changes something; see `propagate`. */
   propagatesItself = true;
+  /** Set by `timeAlone`, and cleared by Dispatch. */
+  isTimedAlone = false;
   /** The blocked command that is being run again; else null. */
   retried: Parked | null = null;
 
@@ -138,6 +145,12 @@ export class Call extends CommandCall {
     if (this.database !== session.database) this.database = session.database;
     if (this.keptBytes > 0) this.forgetKept();
     this.take(spec, args, session.reply);
+  }
+
+  /** Times the rest of this command by itself, for the slow log. See `Declaration.isTimedByHandler`. */
+  timeAlone(): void {
+    this.isTimedAlone = true;
+    this.node.statistics.beginTimed(this.node.world.clock.monotonicMs);
   }
 
   /** Argument i as an integer of at least 0, limited to 2^53 − 1. NaN after the error reply. */

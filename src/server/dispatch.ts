@@ -274,7 +274,7 @@ export class Dispatch {
     }
     this.call.begin(session, spec, args);
     if (node.tracing.isActive) this.runTraced(session, spec, handler, args);
-    else if (args.argc <= spec.briefArgcMax) this.runBrief(session, spec, handler);
+    else if (args.argc <= spec.briefArgcMax) this.runBrief(session, spec, handler, args);
     else this.runTimed(session, spec, handler, args);
     if (node.controlPlane !== null && (spec.flags & FLAG_WRITE) !== 0) session.holdReplies().awaitsLease = true;
     if (reply.errors !== errorsBefore) {
@@ -294,16 +294,23 @@ export class Dispatch {
     }
   }
 
-  private runBrief(session: Session, spec: CommandSpec, handler: NodeHandler): void {
+  private runBrief(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const { statistics } = this.node;
     this.run(handler, session);
-    if (session.parked === null) this.node.statistics.ranBriefly(spec, this.nowMs);
+    if (this.call.isTimedAlone) this.endTimed(session, spec, args, statistics.measuredMs);
+    else if (session.parked === null) statistics.ranBriefly(spec, this.nowMs);
   }
 
   private runTimed(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const startMs = this.node.statistics.beginTimed(this.nowMs);
+    this.run(handler, session);
+    this.endTimed(session, spec, args, startMs);
+  }
+
+  private endTimed(session: Session, spec: CommandSpec, args: ReceivedCommand, startMs: number): void {
     const { statistics } = this.node;
     const { latency, slowLog } = this.node.tracing;
-    const startMs = statistics.beginTimed(this.nowMs);
-    this.run(handler, session);
+    this.call.isTimedAlone = false;
     const endMs = this.nowMs();
     statistics.ranTimed(spec, startMs, endMs, session.parked === null);
     latency.observe((spec.flags & FLAG_FAST) === 0 ? 'command' : 'fast-command', endMs - startMs);
@@ -316,7 +323,7 @@ export class Dispatch {
   private runTraced(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
     const { tracing } = this.node;
     tracing.before(this.call, session, spec, args);
-    if (args.argc <= spec.briefArgcMax && !tracing.timesAllCommands) this.runBrief(session, spec, handler);
+    if (args.argc <= spec.briefArgcMax && !tracing.timesAllCommands) this.runBrief(session, spec, handler, args);
     else this.runTimed(session, spec, handler, args);
     tracing.after(this.call, session, spec, args);
   }

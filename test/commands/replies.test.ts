@@ -60,7 +60,7 @@ describe('COMMAND DOCS', () => {
   it('contains history and arguments', () => {
     expect(text(commandDocs(spec('EXISTS')))).toBe(
       '%{"summary": "Returns how many of the keys exist; a key that is named twice counts twice.", "since": "1.0.0", ' +
-        '"group": "generic", "complexity": "O(N), N = keys", "history": ~[["3.0.3", "Several keys."]], ' +
+        '"group": "generic", "complexity": "O(N), N = keys named", "history": ~[["3.0.3", "Several keys."]], ' +
         '"arguments": [%{"name": "key", "type": "key", "key_spec_index": 0, "flags": ~[+multiple]}]}',
     );
   });

@@ -8,7 +8,7 @@
 import { Bytes, parseInt64, parseIntegerAt, readBits, writeBits } from '../../base';
 import type { bitmap, Handlers } from '../../commands';
 import type { Address } from '../../storage';
-import { WRONG, type Call, type Handler } from '../call';
+import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../call';
 import { BAD_BITFIELD_TYPE, BAD_OVERFLOW_TYPE, BIT_OFFSET_OUT_OF_RANGE, BITFIELD_RO_ONLY_GETS } from '../error-replies';
 
 const NONE = -1;
@@ -182,6 +182,7 @@ function writeFields(call: Call): void {
   if (record === WRONG) return;
   const { list, count, bytesWritten } = operations;
   const isLonger = record === 0 || call.stringOf(record).length < bytesWritten;
+  if (isLonger && bytesWritten > BRIEF_BYTES_MAX) call.timeAlone();
   const value = call.strings.stretch(call.database, call.arg(1), record, bytesWritten);
   call.reply.array(count);
   let changes = 0;

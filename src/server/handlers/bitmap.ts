@@ -10,7 +10,7 @@
 import { countBitsBetween, findBitBetween, parseInteger, type Bytes } from '../../base';
 import type { bitmap, Handlers } from '../../commands';
 import { NO_EXPIRY, TYPE_STRING } from '../../storage';
-import { WRONG, type Call, type Handler } from '../call';
+import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../call';
 import {
   BIT_IS_NOT_0_OR_1,
   BIT_OFFSET_OUT_OF_RANGE,
@@ -36,6 +36,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     if (record === WRONG) return;
     const at = Math.floor(offset / 8);
     const isLonger = record === 0 || at >= call.stringOf(record).length;
+    if (isLonger && at > BRIEF_BYTES_MAX) call.timeAlone();
     const { buffer, start } = call.strings.stretch(call.database, call.arg(1), record, at + 1);
     const shift = 7 - (offset & 7);
     const old = (buffer[start + at] >>> shift) & 1;

@@ -7,7 +7,7 @@
 import { Bytes, parseInteger } from '../../base';
 import type { generic, Handlers } from '../../commands';
 import { fixedWord, NO_EXPIRY, payloadVersion, RDB_VERSION_PACKED_SETS } from '../../storage';
-import { WRONG, type Call, type Handler } from '../call';
+import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../call';
 import { BAD_DATA, BAD_FREQUENCY, BAD_IDLE_TIME, BAD_PAYLOAD, BAD_TTL, KEY_EXISTS } from '../error-replies';
 import { propagateDeletion, writeTime } from './effects';
 
@@ -30,6 +30,8 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
   DUMP(call) {
     const record = call.lookup(1);
     if (record === 0) return call.reply.null();
+    const { records } = call.keyspace;
+    if (records.root(record) !== 0 || records.sizeOf(record) > BRIEF_BYTES_MAX) call.timeAlone();
     const { rdbcompression, 'rdb-version': version } = call.node.settings.values;
     call.dumps.dumpInto(call.reply.out, call.database, record, rdbcompression, version);
   },
@@ -41,6 +43,7 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
     if (!options.mayReplace && database.find(key) !== 0) return call.reply.error(KEY_EXISTS);
     const expiryMs = parseExpiry(call, options.isAbsolute);
     if (expiryMs === WRONG) return;
+    if (call.arg(3).length > BRIEF_BYTES_MAX) call.timeAlone();
     if (!dumps.open(call.arg(3))) return call.reply.error(BAD_PAYLOAD);
     const stringBytesMax = call.isReplay ? REPLAYED_BYTES_MAX : call.node.settings.values['proto-max-bulk-len'];
     try {

@@ -2,7 +2,7 @@
  * Functions that several sorted-set commands use: replying members in order, and storing a new sorted set.
  */
 import type { SortedSet } from '../../storage';
-import type { Call } from '../call';
+import { BRIEF_ELEMENTS_MAX, type Call } from '../call';
 
 /**
  * How a reply contains scores: not at all, each after its member in a flat array, or each in a pair with its
@@ -35,12 +35,13 @@ export function writeMembers(
   scores: number,
 ): void {
   if (count === 0) return;
+  if (count > BRIEF_ELEMENTS_MAX) call.timeAlone();
   const { reply, value } = call;
   set.seek(from);
   for (let left = count; ;) {
     if (scores === SCORES_IN_PAIRS) reply.array(2);
     reply.bulk(set.name(value));
-    if (scores !== NO_SCORES) reply.double(set.score);
+    if (scores !== NO_SCORES) reply.double(set.walkScore);
     if (--left === 0) return;
     if (isReversed) set.previous();
     else set.next();
