@@ -16,6 +16,7 @@ export const string = family('string', {
     does: 'Appends bytes to a value and returns its new length; a missing key counts as an empty value.',
     since: '2.0.0',
     cost: 'O(1), amortized',
+    isTimedByHandler: true,
   },
   DECR: {
     usage: 'key',

@@ -9,8 +9,23 @@
  *
  * Redis 7.0 prints 17 significant digits instead: there, 0.1 is 0.10000000000000001.
  */
+import { integerLength, writeInteger, writeString } from '../base';
 
 const WHOLE_MAX = 2 ** 52;
+/** Numbers of this size never have an exponent. Larger ones have none with up to PLAIN_PLACES_MAX places. */
+const PLAIN_MIN = 1e-3;
+const PLAIN_LIMIT = 1e4;
+const PLAIN_PLACES_MAX = 6;
+
+/** No two decimals with so many digits have the same nearest double. */
+const UNIQUE_DIGITS = 15;
+const POWERS_OF_TEN = Float64Array.from({ length: UNIQUE_DIGITS + 1 }, (_, power) => Number(`1e${power}`));
+
+const MINUS = 45;
+const POINT = 46;
+
+/** More than the length of any double as text. */
+export const DOUBLE_TEXT_MAX = 40;
 
 /** Whether a double is printed like an integer. Most scores are. */
 export function isPlainInteger(value: number): boolean {
@@ -25,12 +40,39 @@ export function doubleText(value: number): string {
   if (value === 0) return Object.is(value, -0) ? '-0' : '0';
   if (isPlainInteger(value)) return String(value);
   const size = Math.abs(value);
-  if (size >= 1e-3 && size < 1e4) return String(value); // JavaScript and Redis agree here, for most scores
+  // JavaScript and Redis agree in these cases, which most scores are.
+  if (size >= PLAIN_MIN && size < WHOLE_MAX) {
+    const plain = String(value);
+    if (size < PLAIN_LIMIT || plain.length - plain.indexOf('.') - 1 <= PLAIN_PLACES_MAX) return plain;
+  }
   const text = size.toExponential();
   const mark = text.indexOf('e');
   const exponent = Number(text.slice(mark + 1));
   const digits = text[0] + text.slice(2, mark);
   return (value < 0 ? '-' : '') + layOut(digits, exponent);
+}
+
+/** Writes `doubleText` at the beginning of `target`, and returns its length. Allocates nothing for short decimals. */
+export function writeDouble(target: Uint8Array, value: number): number {
+  const size = Math.abs(value);
+  const whole = Math.floor(size);
+  if (size >= PLAIN_MIN && size !== whole && size < POWERS_OF_TEN[UNIQUE_DIGITS]) {
+    const placesMax = size < PLAIN_LIMIT ? UNIQUE_DIGITS : PLAIN_PLACES_MAX;
+    const limit = Math.min(placesMax, UNIQUE_DIGITS - integerLength(whole));
+    for (let places = 1; places <= limit; places++) {
+      const scale = POWERS_OF_TEN[places];
+      const digits = Math.floor(size * scale + 0.5);
+      // The division rounds as a parser does, because both operands are exact.
+      if (digits / scale !== size) continue;
+      if (value < 0) target[0] = MINUS;
+      const pointAt = writeInteger(target, value < 0 ? 1 : 0, whole);
+      // The leading 1 keeps the zeros after it, and is then replaced by the point.
+      const end = writeInteger(target, pointAt, scale + (digits - whole * scale));
+      target[pointAt] = POINT;
+      return end;
+    }
+  }
+  return writeString(doubleText(value), target, 0);
 }
 
 /** `digits` with the point after the first one, times 10^exponent. */

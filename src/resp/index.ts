@@ -7,7 +7,7 @@ import * as replyTypes from './types';
 export { BatchedCommand, findFirstArgument, makeBatch, type CommandBatch, type ReceivedCommand } from './command-batch';
 export { CommandParser } from './command-parser';
 export { DECODE_DEPTH_MAX, decodeReply, PushReply, ReplyError, type DecodeOptions, type Reply } from './decode';
-export { doubleText } from './double';
+export { DOUBLE_TEXT_MAX, doubleText, writeDouble } from './double';
 export { encodeCommand, HEAD_BYTES_MAX, writeBulk, writeCommand, writeHead, type CommandArgument } from './encode';
 export {
   COMMAND,

@@ -4,10 +4,10 @@
  * A handler calls a method for the meaning of a value (a map, a null, a double). Only this class knows
  * how RESP2 and RESP3 encode it, and chooses by `protocol`. No reply is built in memory first: after
  * `array(n)`, the handler must write n values. Bytes, integers, headers and constants allocate nothing.
- * Error lines are encoded once and cached, because a client that causes an error often repeats it.
+ * Errors and short simple strings are encoded once and cached, because they are often repeated.
  */
-import { ascii, asBuffer, integerLength, writeInteger, type Bytes, type Output } from '../base';
-import { doubleText, isPlainInteger } from './double';
+import { ascii, asBuffer, integerLength, widen, writeInteger, type Bytes, type Output } from '../base';
+import { DOUBLE_TEXT_MAX, isPlainInteger, writeDouble } from './double';
 import { writeBulk, writeHead } from './encode';
 import * as type from './types';
 
@@ -30,12 +30,13 @@ const HEAD_BYTES_MAX = 24;
 /** Text of up to this many UTF-16 units is encoded directly into the output, longer text by way of a Buffer. */
 const TEXT_IN_PLACE_MAX = 1024;
 
-/**
- * Encoded error lines by text. Cleared when full, because texts that quote a client's words would otherwise fill it.
- */
+/** Encoded lines by text. Cleared when full, because texts that quote a client's words would otherwise fill them. */
 const errorLines = new Map<string, Uint8Array>();
-const ERROR_LINES_MAX = 512;
-const ERROR_LINE_LENGTH_MAX = 256;
+const simpleLines = new Map<string, Uint8Array>();
+const CACHED_LINES_MAX = 512;
+const CACHED_LINE_LENGTH_MAX = 256;
+/** Longer simple strings, such as the lines of MONITOR, are seldom repeated. */
+const WORD_LENGTH_MAX = 16;
 
 export class ReplyWriter {
   protocol: 2 | 3 = 2;
@@ -64,14 +65,15 @@ export class ReplyWriter {
 
   /** A simple string; CR and LF in it become blanks. */
   simple(text: string): void {
-    this.out.constant(encodeLine(type.SIMPLE, text));
+    const isWord = text.length <= WORD_LENGTH_MAX;
+    this.out.constant(isWord ? cachedLine(simpleLines, type.SIMPLE, text) : encodeLine(type.SIMPLE, text));
   }
 
   /** An error reply; `text` begins with its code and has no "-": "ERR syntax error". CR and LF become blanks. */
   error(text: string): void {
     this.errors++;
     this.lastError = text;
-    this.out.constant(errorLine(text));
+    this.out.constant(cachedLine(errorLines, type.ERROR, text));
   }
 
   /** A safe integer. */
@@ -155,7 +157,7 @@ export class ReplyWriter {
 
   /** A double, formatted as in Redis 7.2. RESP2: a bulk string. */
   double(value: number): void {
-    if (!isPlainInteger(value)) this.spelled(type.DOUBLE, doubleText(value));
+    if (!isPlainInteger(value)) this.fraction(writeDouble(doubleBytes, value));
     else if (this.protocol === 3) this.head(type.DOUBLE, value);
     else this.bulkInteger(value);
   }
@@ -200,6 +202,16 @@ export class ReplyWriter {
     out.position = writeHead(out.buffer, out.position, kind, value);
   }
 
+  /** The double whose text is in the first `length` bytes of `doubleBytes`. */
+  private fraction(length: number): void {
+    const { out } = this;
+    if (this.protocol !== 3) return writeBulk(out, doubleBytes, 0, length);
+    out.byte(type.DOUBLE);
+    out.bytes(doubleBytes, 0, length);
+    out.reserve(2);
+    this.lineEnd();
+  }
+
   /** A value for which RESP3 has a type; RESP2 sends the same characters as a bulk string. */
   private spelled(kind: number, characters: string): void {
     const { out } = this;
@@ -223,17 +235,18 @@ export class ReplyWriter {
   }
 }
 
+const doubleBytes = widen(new Uint8Array(DOUBLE_TEXT_MAX));
+
 function encodeLine(kind: number, text: string): Uint8Array {
   return Buffer.from(`${String.fromCharCode(kind)}${text.replace(/[\r\n]/g, ' ')}\r\n`);
 }
 
-function errorLine(text: string): Uint8Array {
-  const known = errorLines.get(text);
-  if (known !== undefined) return known;
-  const line = encodeLine(type.ERROR, text);
-  if (text.length <= ERROR_LINE_LENGTH_MAX) {
-    if (errorLines.size === ERROR_LINES_MAX) errorLines.clear();
-    errorLines.set(text, line);
+function cachedLine(lines: Map<string, Uint8Array>, kind: number, text: string): Uint8Array {
+  if (text.length > CACHED_LINE_LENGTH_MAX) return encodeLine(kind, text);
+  let line = lines.get(text);
+  if (line === undefined) {
+    if (lines.size === CACHED_LINES_MAX) lines.clear();
+    lines.set(text, (line = encodeLine(kind, text)));
   }
   return line;
 }

@@ -5,23 +5,22 @@
  * any other score as the shortest text that represents the same double. (Redis 7.2: zzlInsertAt.) As a
  * consequence, -0 becomes 0.
  */
-import { asBuffer, Bytes, readDouble, widen, writeInteger } from '../base';
-import { doubleText } from '../resp';
+import { Bytes, readDouble, widen, writeInteger, writeString } from '../base';
+import { DOUBLE_TEXT_MAX, doubleText, writeDouble } from '../resp';
 
-/** More than the length of any double as text. */
-const TEXT_BYTES_MAX = 40;
 /** Whole scores up to this limit are stored as integers. */
 const WHOLE_MAX = 2 ** 62;
 
-const text = new Bytes(widen(new Uint8Array(TEXT_BYTES_MAX)), 0, 0);
+const text = new Bytes(widen(new Uint8Array(DOUBLE_TEXT_MAX)), 0, 0);
 
 /** Returns the text for a listpack; valid until the next call. */
 export function spellScore(score: number): Bytes {
   if (Number.isSafeInteger(score)) {
     text.end = writeInteger(text.buffer, 0, score);
+  } else if (Number.isInteger(score) && Math.abs(score) <= WHOLE_MAX) {
+    text.end = writeString(BigInt(score).toString(), text.buffer, 0);
   } else {
-    const isWhole = Number.isInteger(score) && Math.abs(score) <= WHOLE_MAX;
-    text.end = asBuffer(text.buffer).write(isWhole ? BigInt(score).toString() : doubleText(score), 'latin1');
+    text.end = writeDouble(text.buffer, score);
   }
   return text;
 }
@@ -49,22 +48,26 @@ export function preciseScoreText(score: number): string {
 const DIGITS = 17;
 /** Enough digits to distinguish an exact half from a slightly larger number. */
 const DIGITS_TO_SEE_A_HALF = 60;
+/** An exact half has 18 digits. With more than 25 binary places a number has more, because 5^26 has 19. */
+const HALF_SCALE = 2 ** 25;
 
 /**
  * The first 17 digits of a positive number, and the decimal exponent of the first digit. Exact halves are rounded
  * to even, as in C, not up.
  */
 function roundedDigits(value: number): { digits: string; exponent: number } {
-  const [exact, exactPower] = value.toExponential(DIGITS_TO_SEE_A_HALF).replace('.', '').split('e');
-  const kept = exact.slice(0, DIGITS);
-  if (/^50*$/.test(exact.slice(DIGITS)) && Number(kept[DIGITS - 1]) % 2 === 0) {
-    return { digits: kept, exponent: Number(exactPower) };
+  if (Number.isInteger(value * HALF_SCALE)) {
+    const { digits, exponent } = digitsOf(value, DIGITS_TO_SEE_A_HALF);
+    const isHalfAfterEven = /^50*$/.test(digits.slice(DIGITS)) && Number(digits[DIGITS - 1]) % 2 === 0;
+    if (isHalfAfterEven) return { digits: digits.slice(0, DIGITS), exponent };
   }
-  const [digits, power] = value
-    .toExponential(DIGITS - 1)
-    .replace('.', '')
-    .split('e');
-  return { digits, exponent: Number(power) };
+  return digitsOf(value, DIGITS);
+}
+
+/** Exact halves are rounded up. */
+function digitsOf(value: number, count: number): { digits: string; exponent: number } {
+  const text = value.toExponential(count - 1);
+  return { digits: text[0] + text.slice(2, count + 1), exponent: Number(text.slice(count + 2)) };
 }
 
 /** Removes the zeros at the end of a fraction, and the point if no fraction is left. */

@@ -25,6 +25,7 @@ test('short commands are timed by themselves if they have much work', () => {
   const twice = (...words: string[]): boolean[] => [isLogged(...words), isLogged(...words)];
   expect(twice('SETBIT', 'bits', '1000000', '1')).toEqual([true, false]);
   expect(twice('BITFIELD', 'bits', 'SET', 'u8', '2000000', '1')).toEqual([true, false]);
+  expect(['text', 'bits'].map((key) => isLogged('APPEND', key, 'tail'))).toEqual([false, true]);
   expect(['short', 'bits', 'scores'].map((key) => isLogged('DUMP', key))).toEqual([false, true, true]);
   expect(['short', 'scores'].map((key) => isLogged('RESTORE', `${key}2`, '0', payloadOf(key)))).toEqual([false, true]);
   expect(['9', '-1'].map((last) => isLogged('ZRANGE', 'scores', '0', last))).toEqual([false, true]);

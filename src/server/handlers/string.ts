@@ -7,7 +7,7 @@
 import { Bytes } from '../../base';
 import type { Handlers, string } from '../../commands';
 import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, TYPE_STRING } from '../../storage';
-import { WRONG, type Call, type Handler } from '../call';
+import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../call';
 import { NUMKEYS_INVALID, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG, TOO_FEW_PAIRS } from '../error-replies';
 import { counterHandlers } from './counters';
 import {
@@ -171,6 +171,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
     if (record === WRONG) return;
     const tail = call.arg(2);
     let length = tail.length;
+    if (length + (record === 0 ? 0 : call.stringOf(record).length) > BRIEF_BYTES_MAX) call.timeAlone();
     if (record === 0) {
       call.strings.set(call.database, call.arg(1), tail, NO_EXPIRY);
     } else {
