@@ -42,8 +42,9 @@ const CR = 13;
 const DOLLAR = 36;
 const STAR = 42;
 
-/** Number of arguments for which memory is kept between commands; 8 bytes each. */
-const ARGUMENTS_KEPT = 64;
+/** Memory is allocated for at least so many arguments, and kept between commands up to the second number; 8 bytes each. */
+const ARGUMENTS_MIN = 64;
+const ARGUMENTS_KEPT = 512;
 /** Until `next()` reads a command. Many connections send only simple commands, which `nextBatch` reads. */
 const NO_ARGUMENTS = new Int32Array(0);
 
@@ -90,7 +91,7 @@ export class CommandParser extends MessageAssembler {
   next(): number {
     if (this.failed) return PROTOCOL_ERROR;
     this.returnToChunk();
-    if (this.starts.length > ARGUMENTS_KEPT && this.argumentsTotal === 0) this.resizeArguments(ARGUMENTS_KEPT, 0);
+    if (this.starts.length > ARGUMENTS_KEPT && this.argumentsTotal === 0) this.resizeArguments(ARGUMENTS_MIN, 0);
     for (;;) {
       const answer = this.step();
       if (answer === SKIPPED) continue;
@@ -307,7 +308,7 @@ export class CommandParser extends MessageAssembler {
 
   /** Resizes the arrays to at least `wanted` arguments and keeps the first `kept`. */
   private resizeArguments(wanted: number, kept: number): void {
-    const length = Math.max(wanted, ARGUMENTS_KEPT);
+    const length = Math.max(wanted, ARGUMENTS_MIN);
     const starts = new Int32Array(length);
     const ends = new Int32Array(length);
     starts.set(this.starts.subarray(0, kept));

@@ -18,19 +18,22 @@ export const BYTES_PER_ARGUMENT = 8;
 /** Used for all commands that fit. No two of them run at the same time. */
 const sharedCommand = new BatchedCommand(64);
 
+/** The first chunk of the queue that has ended last. Allocating one costs as much as the commands of a short transaction. */
+let spareChunk: Uint8Array | null = null;
+
 export class CommandQueue {
   /** The number of commands that were added. */
   count = 0;
   /** The arguments of the command that `shift` has returned last. */
   args = sharedCommand;
+  private firstChunk: Uint8Array | null = null;
   private readonly chunks: { readonly bytes: Uint8Array; start: number; end: number }[] = [];
 
   push(spec: CommandSpec, { buffer, argc, starts, ends, commandStart, commandEnd }: ReceivedCommand): void {
     const size = HEADER_BYTES + argc * BYTES_PER_ARGUMENT + commandEnd - commandStart;
     let chunk = this.chunks.at(-1);
     if (chunk === undefined || chunk.end + size > chunk.bytes.length) {
-      const usualSize = Math.min(CHUNK_BYTES_MAX, CHUNK_BYTES_MIN * 2 ** this.chunks.length);
-      this.chunks.push((chunk = { bytes: widen(Buffer.allocUnsafe(Math.max(size, usualSize))), start: 0, end: 0 }));
+      this.chunks.push((chunk = { bytes: this.allocate(size), start: 0, end: 0 }));
     }
     const words = wordsOf(chunk.bytes)!;
     const shift = chunk.end + size - commandEnd;
@@ -45,10 +48,22 @@ export class CommandQueue {
     this.count++;
   }
 
-  /** Removes the first command and returns it; null if there is none. */
+  private allocate(size: number): Uint8Array {
+    if (this.count > 0 || size > CHUNK_BYTES_MIN) {
+      const usualSize = Math.min(CHUNK_BYTES_MAX, CHUNK_BYTES_MIN * 2 ** this.chunks.length);
+      return widen(Buffer.allocUnsafe(Math.max(size, usualSize)));
+    }
+    this.firstChunk = spareChunk ?? widen(Buffer.allocUnsafe(CHUNK_BYTES_MIN));
+    spareChunk = null;
+    return this.firstChunk;
+  }
+
+  /** Removes the first command and returns it; null if there is none. Then the bytes of all earlier ones are invalid. */
   shift(): CommandSpec | null {
     if (this.chunks.length === 0) {
       sharedCommand.buffer = EMPTY_BUFFER;
+      spareChunk = this.firstChunk ?? spareChunk;
+      this.firstChunk = null;
       return null;
     }
     const chunk = this.chunks[0];

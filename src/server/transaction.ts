@@ -9,18 +9,18 @@
  * The bytes of the queue count as input of the client: together with the query buffer they must stay within
  * client-query-buffer-limit (see Session.queue).
  */
-import { FLAG_DENYOOM, type CommandSpec } from '../commands';
+import { commands, FLAG_DENYOOM, type CommandSpec } from '../commands';
 import type { ReceivedCommand } from '../resp';
 import { BYTES_PER_ARGUMENT, CommandQueue } from './command-queue';
 
 /** What a queued command counts in addition to its bytes, so that the limit also bounds the work of EXEC. */
 const COMMAND_OVERHEAD_BYTES = 256;
 
-/** Commands that run at once and are not queued. */
-const RUN_AT_ONCE: ReadonlySet<string> = new Set(['DISCARD', 'EXEC', 'MULTI', 'QUIT', 'RESET', 'WATCH']);
+/** By id: commands that run at once and are not queued. */
+const RUNS_AT_ONCE = among('DISCARD', 'EXEC', 'MULTI', 'QUIT', 'RESET', 'WATCH');
 
-/** Commands that are accepted when memory is short, because they end a transaction. */
-const ENDS_TRANSACTION: ReadonlySet<string> = new Set(['DISCARD', 'EXEC', 'QUIT', 'RESET']);
+/** By id: commands that are accepted when memory is short, because they end a transaction. */
+const ENDS_TRANSACTION = among('DISCARD', 'EXEC', 'QUIT', 'RESET');
 
 export class Transaction {
   readonly queue = new CommandQueue();
@@ -41,13 +41,12 @@ export class Transaction {
 
   /** Whether this command is queued until EXEC. */
   queues(spec: CommandSpec): boolean {
-    return !RUN_AT_ONCE.has(spec.name);
+    return !RUNS_AT_ONCE[spec.id];
   }
 
   /** Whether this command must be refused when memory is short. */
   needsMemory(spec: CommandSpec): boolean {
-    if (spec.name === 'EXEC') return (this.flags & FLAG_DENYOOM) !== 0;
-    return !ENDS_TRANSACTION.has(spec.name);
+    return !ENDS_TRANSACTION[spec.id] || (spec.name === 'EXEC' && (this.flags & FLAG_DENYOOM) !== 0);
   }
 
   /** Appends a copy of a command. */
@@ -57,4 +56,8 @@ export class Transaction {
     this.commonFlags &= flags;
     this.memoryBytes += args.commandEnd - args.commandStart + args.argc * BYTES_PER_ARGUMENT + COMMAND_OVERHEAD_BYTES;
   }
+}
+
+function among(...names: string[]): readonly boolean[] {
+  return commands.all.map(({ name }) => names.includes(name));
 }

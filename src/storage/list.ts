@@ -11,6 +11,7 @@
  * `insert`, `replace` and `remove` apply to it. Texts that are passed to a list must not point into it.
  */
 import { Bytes, copyBytes, type Output } from '../base';
+import type { ReceivedCommand } from '../resp';
 import type { Address } from './arena';
 import { Chain, exceedsNode, exceedsPacked } from './chain';
 import { Collection } from './collection';
@@ -25,6 +26,7 @@ export class List extends Collection {
   private readonly chain: Chain;
   /** The position of the current element in a packed list. */
   private position = NO_POSITION;
+  private readonly word = new Bytes();
 
   constructor(keyspace: Keyspace) {
     super(keyspace, TYPE_LIST);
@@ -121,8 +123,29 @@ export class List extends Collection {
       this.touch();
       this.chain.pushTail(text);
     } else {
-      this.insertPacked(this.record === 0 ? LISTPACK_HEADER_BYTES : this.unpack().length - 1, text);
+      this.insertPacked(this.tailPosition, text);
     }
+  }
+
+  /** Pushes the arguments from `first` on, one after the other. A packed list is resized only once. */
+  pushAll({ argc, buffer, starts, ends }: ReceivedCommand, first: number, atHead: boolean): void {
+    const { word } = this;
+    if (this.root !== 0) {
+      for (let i = first; i < argc; i++) {
+        if (atHead) this.pushHead(word.set(buffer, starts[i], ends[i]));
+        else this.pushTail(word.set(buffer, starts[i], ends[i]));
+      }
+      return;
+    }
+    let bytes = 0;
+    for (let i = first; i < argc; i++) bytes += elementSize(word.set(buffer, starts[i], ends[i]));
+    let at = atHead ? LISTPACK_HEADER_BYTES : this.tailPosition;
+    const listpack = this.splice(at, 0, bytes, argc - first);
+    for (let done = 0; done < argc - first; done++) {
+      const i = atHead ? argc - 1 - done : first + done;
+      at = listpack.write(at, word.set(buffer, starts[i], ends[i]));
+    }
+    this.position = NO_POSITION;
   }
 
   /**
@@ -255,6 +278,11 @@ export class List extends Collection {
   private setPosition(position: number): boolean {
     this.position = position;
     return position !== NO_POSITION;
+  }
+
+  /** The position after the last element. */
+  private get tailPosition(): number {
+    return this.record === 0 ? LISTPACK_HEADER_BYTES : this.unpack().length - 1;
   }
 
   private insertPacked(at: number, text: Bytes): void {

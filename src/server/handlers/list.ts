@@ -117,10 +117,7 @@ function push(call: Call, list: List | null, atHead: boolean): void {
   let bytes = 0;
   for (let i = 2; i < argc; i++) bytes += args.ends[i] - args.starts[i];
   list.expect(bytes, argc - 2);
-  for (let i = 2; i < argc; i++) {
-    if (atHead) list.pushHead(call.arg(i));
-    else list.pushTail(call.arg(i));
-  }
+  list.pushAll(args, 2, atHead);
   call.changed(argc - 2, atHead ? 'lpush' : 'rpush');
   call.reply.integer(list.length);
 }
