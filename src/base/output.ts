@@ -14,6 +14,8 @@ import { assert } from './errors';
 
 /** Standard chunk size: four times the replies of a pipeline of 64 small GETs. */
 const CHUNK_BYTES = 16 * 1024;
+/** The size after a chunk has become full. Each chunk needs a system call, and a TCP packet has up to so many bytes. */
+const LATER_CHUNK_BYTES = 64 * 1024;
 
 /** A destination for bytes. */
 export interface ByteSink {
@@ -46,7 +48,7 @@ export class Output {
     return this.fullBytes + this.position;
   }
 
-  /** Ensures room for `count` more bytes in the current chunk; `count` must be small (≤ 16 KiB). */
+  /** Ensures room for `count` more bytes in the current chunk. If that has too little, its rest stays unused. */
   reserve(count: number): void {
     if (this.position + count > this.buffer.length) this.nextChunk(count);
   }
@@ -77,7 +79,7 @@ export class Output {
 
   private nextChunk(count: number): void {
     this.closeChunk();
-    this.buffer = buffers.take(Math.max(count, CHUNK_BYTES));
+    this.buffer = buffers.take(Math.max(count, this.full === null ? CHUNK_BYTES : LATER_CHUNK_BYTES));
     this.position = 0;
   }
 

@@ -70,7 +70,8 @@ export function writeBulk(out: Output, source: Uint8Array, start: number, end: n
     }
   }
   if (length > SMALL_BULK_BYTES_MAX) {
-    out.reserve(HEAD_BYTES_MAX);
+    // A single long reply gets one chunk, so that one system call sends it.
+    out.reserve(out.length === 0 ? HEAD_BYTES_MAX + length + 2 : HEAD_BYTES_MAX);
     out.position = writeHead(out.buffer, out.position, DOLLAR, length);
     out.bytes(source, start, end);
     out.reserve(2);
