@@ -8,6 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 import { benchAnalysis } from './analysis';
+import { benchCache } from './cache';
 import { benchCollections } from './collections';
 import { benchCommands } from './commands';
 import { benchConnections } from './connections';
@@ -41,6 +42,7 @@ Questions
   connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
   memory       bytes per key, V8 heap, pauses while loading: cache-server, Redis and Valkey
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
+  cache        CPU with many keys per command, larger values, eviction and expiry: cache-server, Redis and Valkey
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
   commands     CPU per operation on bitmaps, payloads, streams, places, pairs of sets: cache-server and redis-server
   gateway      cache-proxy over two groups: MGET, p99, a frozen server, 10,000 clients, a hot key
@@ -66,7 +68,7 @@ Options
 
 Environment
   SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
-                   server and memory also measure the newest of each
+                   server, memory and cache also measure the newest of each
 `;
 
 const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = new Map([
@@ -75,6 +77,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['connections', benchConnections],
   ['memory', benchMemory],
   ['reclaim', benchReclaim],
+  ['cache', benchCache],
   ['collections', benchCollections],
   ['commands', benchCommands],
   ['gateway', benchGateway],

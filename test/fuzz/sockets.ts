@@ -10,7 +10,8 @@ import { readdirSync } from 'node:fs';
 import * as net from 'node:net';
 import { Output, Random } from '../../src/base';
 import type { Connection, ConnectionHandler } from '../../src/net';
-import { loadAddon, type Addon } from '../../src/net/native/addon';
+import { loadAddon, openAddon, type Addon } from '../../src/net/native/addon';
+import type { MemoryAddon } from '../../src/net/native/memory-addon';
 import { NativeNetwork } from '../../src/net/native/network';
 import { until } from '../net/until';
 import { TlsTrial } from './tls';
@@ -28,6 +29,7 @@ export class SocketTrial {
   calls = 0;
   bytes = 0;
   private readonly addon: Addon;
+  private readonly memory: MemoryAddon;
   private readonly network: NativeNetwork;
   private readonly pattern = Buffer.alloc(PERIOD + WRITE_BYTES_MAX);
   private readonly tls: TlsTrial;
@@ -35,6 +37,7 @@ export class SocketTrial {
   /** @param folder instead of that of the prebuilt addons */
   constructor(folder?: string) {
     this.addon = loadAddon(() => undefined, folder);
+    this.memory = openAddon('memory', folder);
     this.network = new NativeNetwork(folder);
     this.tls = new TlsTrial(folder);
     const random = new Random(0);
@@ -73,6 +76,7 @@ export class SocketTrial {
       if (name === 'adopt' && !foreign.includes(args[0] as number)) args[0] = pick([-1, 2 ** 32 + 1]);
       const result: unknown = Reflect.apply(this.addon[name], null, args);
       if (name === 'adopt' || name === 'accept') own.push(result as number);
+      if (i % 10 === 0) assert.ok(Reflect.apply(this.memory.dropPages, null, next('b')) <= 0);
       if (name !== 'address') assert.ok(Number.isInteger(result), `${name} returned ${String(result)}`);
     }
     for (const fd of own) this.addon.close(fd);

@@ -6,7 +6,7 @@ import { openAddon } from './addon';
 
 export interface MemoryAddon {
   /** Returns 0, or a negative errno. */
-  dropPages(bytes: Uint8Array): number;
+  readonly dropPages: (bytes: Uint8Array) => number;
 }
 
 /** @throws Error if the addon does not run here */
