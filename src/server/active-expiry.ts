@@ -3,9 +3,9 @@
  *
  * The cycle gets one slice per tick (`hz`). That is enough to remove a few thousand keys per second on time. With more, it
  * falls behind, and each page that it visits has more expired keys, so each key costs less. It gets further slices only
- * while the share of expired keys is above a limit. Redis does the same, with a limit of 10 %.
+ * while the share of expired keys is above a limit. Redis has such a limit too, of 10 %.
  *
- * There is no limit while clients may wait for the removal of keys.
+ * The limit is 0 while clients may wait for the removal of keys, or if expired keys could cause OOM errors.
  */
 import { ExpiryCycle } from '../storage';
 import type { DataNode } from './data-node';
@@ -13,6 +13,7 @@ import type { DataNode } from './data-node';
 /** The limit with `active-expire-effort 1`. It falls to 0 at the highest effort. */
 const STALE_SHARE_MAX = 0.09;
 const EFFORT_MAX = 10;
+const NEARLY_FULL_SHARE = 0.8;
 const NEWEST_SAMPLE_WEIGHT = 0.05;
 
 export class ActiveExpiry {
@@ -40,8 +41,10 @@ export class ActiveExpiry {
   }
 
   private get staleShareMax(): number {
-    const { keyEvents, settings, tracing } = this.node;
+    const { keyEvents, memory, settings, tracing } = this.node;
+    const { 'active-expire-effort': effort, maxmemory, 'maxmemory-policy': policy } = settings.values;
     if (keyEvents.reportsExpiries || tracing.tracking.clients.size > 0) return 0;
-    return (STALE_SHARE_MAX * (EFFORT_MAX - settings.values['active-expire-effort'])) / (EFFORT_MAX - 1);
+    if (policy === 'noeviction' && maxmemory > 0 && memory.usedBytes() > maxmemory * NEARLY_FULL_SHARE) return 0;
+    return (STALE_SHARE_MAX * (EFFORT_MAX - effort)) / (EFFORT_MAX - 1);
   }
 }

@@ -74,6 +74,7 @@ test('a database with few expired keys does not delay one with many', () => {
 
 test.for([
   ['CONFIG SET active-expire-effort 10'],
+  ['CONFIG SET maxmemory 1000000'],
   ['CONFIG SET notify-keyspace-events Ex', 'SUBSCRIBE __keyevent@0__:expired'],
   ['HELLO 3', 'CLIENT TRACKING ON BCAST'],
 ])('after %s, few expired keys are removed at once too', (lines) => {
