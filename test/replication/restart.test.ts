@@ -16,7 +16,13 @@ test.each([
   let laterMs = 0;
   const clock = { wallMs: () => realClock.wallMs() + laterMs, monotonicMs: realClock.monotonicMs };
   const disk = simulatedDisk();
-  const settings = { dir: '/data', 'repl-diskless-sync-delay': '0', ...persistence };
+  // A PING between the save and the stop would put the replica ahead of the file.
+  const settings = {
+    dir: '/data',
+    'repl-diskless-sync-delay': '0',
+    'repl-ping-replica-period': '3600',
+    ...persistence,
+  };
   let master = await StoredNode.start(settings, { clock, files: disk });
   const replica = new StoredNode({ 'repl-diskless-load': 'swapdb' }, { clock });
   replica.node.replication.replicaRole.connect = (_address, handler, opened) => {
