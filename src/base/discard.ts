@@ -2,14 +2,14 @@
  * Returns the memory of a buffer to the operating system, without waiting for a garbage collection.
  *
  * JavaScript can do this only by detaching the buffer. But at the first detached buffer of a thread, V8 drops all compiled
- * code that uses typed arrays, and from then on checks each access for it. That makes every command about a tenth slower
+ * code that uses typed arrays, and from then on checks each access for it. That makes commands up to a quarter slower
  * (measured, Node 20). So a function of an addon is used instead if there is one. It frees the pages, and leaves the empty
  * buffer to the garbage collector.
  */
 import { MessageChannel } from 'node:worker_threads';
 import { realTimers } from './world';
 
-/** Freeing so many bytes takes 0.4 ms (measured, Linux). */
+/** Freeing so many bytes takes about 0.4 ms on Linux. */
 const STEP_BYTES = 4 * 1024 * 1024;
 const BETWEEN_STEPS_MS = 1;
 

@@ -1,9 +1,9 @@
 /**
  * ActiveExpiry: decides how much time the expiry cycle gets, and counts it.
  *
- * The cycle gets one slice per tick (`hz`). That is enough to remove a few thousand keys per second on time. With more, it
- * falls behind, and each page that it visits has more expired keys, so each key costs less. It gets further slices only
- * while the share of expired keys is above a limit. Redis has such a limit too, of 10 %.
+ * The cycle gets one slice per tick (`hz`). If more keys expire than that removes, it falls behind. Then each page that
+ * it visits has more expired keys, so each key costs less. It gets further slices only while the share of expired keys
+ * is above a limit. Redis has such a limit too, of 10 %.
  *
  * The limit is 0 while clients may wait for the removal of keys, or if expired keys could cause OOM errors.
  */

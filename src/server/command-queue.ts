@@ -18,7 +18,7 @@ export const BYTES_PER_ARGUMENT = 8;
 /** Used for all commands that fit. No two of them run at the same time. */
 const sharedCommand = new BatchedCommand(64);
 
-/** The first chunk of the queue that has ended last. Allocating one costs as much as the commands of a short transaction. */
+/** The first chunk of the queue that has ended last, so that short transactions need no new one. */
 let spareChunk: Uint8Array | null = null;
 
 export class CommandQueue {

@@ -3,7 +3,8 @@
  * keys, returns memory, checks idle sessions and samples rates.
  *
  * Long work is divided into slices of about a millisecond, so that no client waits for it. A slice that did not finish
- * is followed by another one 3 ms later. So this takes at most a quarter of a core.
+ * is followed by another one 3 ms later. So this takes at most a quarter of a core. ActiveExpiry may wait for the
+ * next tick instead.
  */
 import { RATE_SAMPLE_EVERY_MS } from '../metrics';
 import { ActiveExpiry } from './active-expiry';

@@ -2,7 +2,7 @@
  * Sorts the hashes of one page, for walks in order of hash.
  *
  * The hashes are evenly distributed, because they depend on a secret. So a counting sort by a few bits leaves little work
- * for an insertion sort. That takes a fifth of the time of `Array.prototype.sort` (measured, Node 20).
+ * for an insertion sort. That takes about a tenth of the time of `Array.prototype.sort` (measured, Node 20).
  */
 
 const BUCKET_BITS = 7;

@@ -292,7 +292,6 @@ function propagatePair(call: Call, keyAt: number, expiryAtMs: number): void {
   else if (words === 4) entry.fixed(KEEPTTL);
 }
 
-/** Sets all pairs. If a key occurs several times, the last pair counts. */
 /** Sets the key in argument i to the argument after it. */
 function setPair(call: Call, i: number): boolean {
   call.strings.set(call.database, call.arg(i), call.arg(i + 1), NO_EXPIRY);
