@@ -30,10 +30,10 @@ const FILLING_KEYS = 2_000_000;
 
 const EXPIRING_KEYS = 1_000_000;
 /** They expire evenly, in so many steps. */
-const EXPIRY_STEPS = 1000;
-const EXPIRY_STEP_MS = 200;
+const EXPIRY_STEPS = 200;
+const EXPIRY_STEP_MS = 1000;
 /** Before the first key expires; from then until the measurement; and its length. */
-const EXPIRY_LOADING_MS = 30_000;
+const EXPIRY_LOADING_MS = 60_000;
 const EXPIRY_SETTLING_MS = 20_000;
 const EXPIRY_MEASURED_MS = 15_000;
 
@@ -130,7 +130,7 @@ async function compareExpiries(servers: Servers, divisor: number): Promise<strin
   for (const server of servers) {
     for (let step = 0; server !== null && step < steps; step++) {
       const template = new Template('SET', 'key:#######', VALUE, 'PXAT', (firstMs + step * EXPIRY_STEP_MS).toFixed());
-      await load(server.port, template, step * keysPerStep, (step + 1) * keysPerStep, NUMBERS_MAX, 4);
+      await load(server.port, template, step * keysPerStep, (step + 1) * keysPerStep, NUMBERS_MAX);
     }
   }
   if (Date.now() > firstMs) throw new BenchError('the first keys have expired before the last ones were loaded');
