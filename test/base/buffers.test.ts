@@ -1,8 +1,9 @@
 /** The pool of buffers and its slabs. */
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
-import { BufferPool } from '../../src/base';
+import { expect, onTestFinished, test } from 'vitest';
+import { BufferPool, discardBy } from '../../src/base';
 import { BLOCK_BYTES, Slab } from '../../src/base/slab';
+import { currentTransport, useTransport } from '../../src/net';
 
 test('a slab gives each block to one buffer, and is free as a whole after all are released', () => {
   const lengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 64 }), fc.constant(0)), { maxLength: 100 });
@@ -65,6 +66,9 @@ test('a part of a buffer releases all of it, even if it is as long as a block', 
 });
 
 test('unused slabs go back to the operating system', async () => {
+  // With the native transport the buffers would keep their length; see test/net/memory-addon.test.ts.
+  discardBy(null);
+  onTestFinished(() => void useTransport(currentTransport()));
   const pool = new BufferPool();
   const taken = Array.from({ length: 5 }, () => pool.take(20_000_000));
   for (const buffer of taken) pool.release(buffer);
