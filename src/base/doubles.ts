@@ -10,7 +10,8 @@ import { asBuffer, type Bytes } from './bytes';
 
 /** Longest number, without its sign, whose digits can be exact. */
 const SHORT_MAX = 16;
-const POWERS_OF_TEN = Array.from({ length: SHORT_MAX + 1 }, (_, i) => 10 ** i);
+/** 10^0 to 10^16, which are all exact. */
+export const POWERS_OF_TEN: readonly number[] = Array.from({ length: SHORT_MAX + 1 }, (_, i) => 10 ** i);
 
 const ZERO = 48;
 const MINUS = 45;

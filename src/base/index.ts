@@ -4,7 +4,7 @@ export { BufferPool, buffers, lastingBuffers } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
 export { daemonSettings } from './daemon-settings';
 export { discardBy, type DropPages } from './discard';
-export { parseDouble, readDouble } from './doubles';
+export { parseDouble, POWERS_OF_TEN, readDouble } from './doubles';
 export { assert, CacheError, type CacheErrorCode } from './errors';
 export { fileFailed, readWhole, type Files, type ReadableFile, type WritableFile } from './files';
 export {

@@ -9,7 +9,7 @@
  *
  * Redis 7.0 prints 17 significant digits instead: there, 0.1 is 0.10000000000000001.
  */
-import { integerLength, writeInteger, writeString } from '../base';
+import { integerLength, POWERS_OF_TEN, writeInteger, writeString } from '../base';
 
 const WHOLE_MAX = 2 ** 52;
 /** Numbers of this size never have an exponent. Larger ones have none with up to PLAIN_PLACES_MAX places. */
@@ -19,7 +19,6 @@ const PLAIN_PLACES_MAX = 6;
 
 /** No two decimals with so many digits have the same nearest double. */
 const UNIQUE_DIGITS = 15;
-const POWERS_OF_TEN = Float64Array.from({ length: UNIQUE_DIGITS + 1 }, (_, power) => Number(`1e${power}`));
 
 const MINUS = 45;
 const POINT = 46;

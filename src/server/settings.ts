@@ -71,7 +71,7 @@ const EFFECTIVE_SETTINGS = {
   'active-expire-effort': integer(1, {
     min: 1,
     max: 10,
-    does: 'From 1 to 10: a higher effort uses more CPU to keep fewer expired keys in memory; at most 9 % with 1.',
+    does: 'From 1 to 10: a higher effort uses more CPU to keep fewer expired keys in memory; about 9 % with 1.',
   }),
   ...ACCESS_SETTINGS,
   ...PACKING_SETTINGS,
