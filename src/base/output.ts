@@ -1,7 +1,8 @@
 /**
  * Output: collects the bytes that a connection sends during a turn, to write them once at its end.
  *
- * It is a list of chunks, of which only the last one grows; bytes are never moved or joined. Callers ask for room
+ * It is a list of chunks, of which only the last one grows. Bytes are moved at most once, when a small first chunk is
+ * replaced by a large one. Callers ask for room
  * with `reserve(n)`, then write into `buffer` at `position` and advance it. Chunks of the standard size come from
  * a pool and return to it when the transport has taken the bytes, so that continuous operation allocates nothing.
  *
@@ -78,6 +79,14 @@ export class Output {
   }
 
   private nextChunk(count: number): void {
+    const { buffer, position } = this;
+    if (this.full === null && position > 0 && position <= CHUNK_BYTES && position + count <= LATER_CHUNK_BYTES) {
+      // Copying a small chunk costs much less than sending it with a system call of its own.
+      this.buffer = buffers.take(LATER_CHUNK_BYTES);
+      copyBytes(buffer, 0, position, this.buffer, 0);
+      buffers.release(buffer);
+      return;
+    }
     this.closeChunk();
     this.buffer = buffers.take(Math.max(count, this.full === null ? CHUNK_BYTES : LATER_CHUNK_BYTES));
     this.position = 0;

@@ -89,3 +89,12 @@ test('clear also discards an output that was partly flushed', () => {
   output.flush(sink);
   expect(sink.arrived.subarray(10).equals(after)).toBe(true);
 });
+
+test('replies of up to 64 KiB together leave in one write', () => {
+  const output = new Output();
+  const expected = fill(output, Array<number>(64).fill(1024), 0);
+  const writes: Buffer[] = [];
+  output.flush({ write: (bytes) => writes.push(Buffer.from(bytes)) > 0 });
+  expect(writes.length).toBe(1);
+  expect(writes[0].equals(expected)).toBe(true);
+});
