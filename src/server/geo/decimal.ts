@@ -41,6 +41,12 @@ export function writeDistance(distance: number, target: Uint8Array): number {
   return end;
 }
 
+/** Whether all distances that differ from this one by less than the fraction `error` have the same text. False for NaN. */
+export function hasCertainDigits(distance: number, error: number): boolean {
+  const scaled = distance * DISTANCE_SCALE;
+  return Math.abs(scaled - Math.floor(scaled) - 0.5) > scaled * error;
+}
+
 /** Formats degrees like C's "%.17f", without zeros at the end. */
 export function degreesText(degrees: number): string {
   const text = fixedText(degrees, DEGREE_PLACES);

@@ -8,6 +8,7 @@
  * The haversine formula first computes a *square*: that of the sine of half the angle between two places. It grows
  * with the distance, so most comparisons of distances need only this square (see Limit).
  */
+import type { Place } from './geohash';
 import { arcSine, cosine, sine } from './trigonometry';
 
 /** The quadratic mean radius of WGS 84. */
@@ -22,6 +23,21 @@ export function distanceBetween(longitude1: number, latitude1: number, longitude
   const radians2 = latitude2 * RADIANS_PER_DEGREE;
   const u = sine((radians2 - radians1) / 2);
   return distanceOfSquare(u * u + cosine(radians1) * cosine(radians2) * v * v);
+}
+
+/** The relative error of `estimateDistance` is less than this. It is about 1e-15 if `Math` is off by one bit. */
+export const ESTIMATE_ERROR = 1e-13;
+/** Beyond this square, the arc sine enlarges errors. */
+const ESTIMATED_SQUARE_MAX = 0.9;
+
+/** Nearly the result of `distanceBetween`, in less time. NaN if the places are almost opposite. */
+export function estimateDistance(from: Place, to: Place): number {
+  const v = Math.sin((to.longitude * RADIANS_PER_DEGREE - from.longitude * RADIANS_PER_DEGREE) / 2);
+  const radians1 = from.latitude * RADIANS_PER_DEGREE;
+  const radians2 = to.latitude * RADIANS_PER_DEGREE;
+  const u = Math.sin((radians2 - radians1) / 2);
+  const square = u * u + Math.cos(radians1) * Math.cos(radians2) * v * v;
+  return square > ESTIMATED_SQUARE_MAX ? NaN : 2 * EARTH_RADIUS_METERS * Math.asin(Math.sqrt(square));
 }
 
 /** The distance in meters for a square. */

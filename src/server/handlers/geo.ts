@@ -4,7 +4,8 @@
 import type { geo, Handlers } from '../../commands';
 import { ADD_IF_MISSING, ADD_IF_PRESENT, ADDED, fixedWord, UPDATED } from '../../storage';
 import type { Call, Handler } from '../call';
-import { distanceBetween } from '../geo/distance';
+import { hasCertainDigits } from '../geo/decimal';
+import { distanceBetween, ESTIMATE_ERROR, estimateDistance } from '../geo/distance';
 import { decode, encode, Place, TEXT_LENGTH, writeText } from '../geo/geohash';
 import { BY_MEMBER, BY_OPTIONS, BY_PLACE, place, readPlace, readUnit } from './geo-arguments';
 import { replyDistance, replyPlace, search } from './geo-search';
@@ -59,9 +60,11 @@ export const geoHandlers: Handlers<typeof geo, Handler> = {
     const score = set.scoreOf(call.arg(2));
     const otherScore = set.scoreOf(call.arg(3));
     if (Number.isNaN(score) || Number.isNaN(otherScore)) return call.reply.null();
-    const { longitude, latitude } = decode(score, place);
-    const other = decode(otherScore, otherPlace);
-    replyDistance(call, distanceBetween(longitude, latitude, other.longitude, other.latitude) / unit);
+    const from = decode(score, place);
+    const to = decode(otherScore, otherPlace);
+    const estimate = estimateDistance(from, to) / unit;
+    if (hasCertainDigits(estimate, ESTIMATE_ERROR)) return replyDistance(call, estimate);
+    replyDistance(call, distanceBetween(from.longitude, from.latitude, to.longitude, to.latitude) / unit);
   },
 
   GEOHASH(call) {
