@@ -24,7 +24,7 @@ export { isPlanted } from './deprecated';
 export { isFailpointOn } from './failpoints';
 export { Output, type ByteSink } from './output';
 export { openFilesMax, ProcessGauge } from './process-gauge';
-export { quote, splitArguments } from './quoting';
+export { quote, splitArguments, UNBALANCED, unquoteArguments } from './quoting';
 export { Random } from './random';
 export { copyShort, sameShort } from './short-ranges';
 export { RealFiles } from './real-files';

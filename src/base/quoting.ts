@@ -15,23 +15,40 @@ const BACKSLASH = 92;
 
 /** The arguments of a line, each in its own memory; null if the quotes are unbalanced. */
 export function splitArguments(line: Uint8Array, start = 0, end = line.length): Buffer[] | null {
-  const args: Buffer[] = [];
-  const scratch = Buffer.allocUnsafe(end - start);
+  const words = Buffer.allocUnsafe(end - start);
+  const ends: number[] = [];
+  if (unquoteArguments(line, start, end, words, ends) === UNBALANCED) return null;
+  return ends.map((wordEnd, i) => Buffer.from(words.subarray(i === 0 ? 0 : ends[i - 1], wordEnd)));
+}
+
+export const UNBALANCED = -1;
+
+/**
+ * Writes the arguments of a line one after the other into `words`, which must be as long as the line. Argument i ends
+ * at `ends[i]`. Returns their number, or UNBALANCED.
+ */
+export function unquoteArguments(
+  line: Uint8Array,
+  start: number,
+  end: number,
+  words: Uint8Array,
+  ends: number[],
+): number {
   let at = start;
-  for (;;) {
+  let length = 0;
+  for (let count = 0; ; ends[count++] = length) {
     while (at < end && isBlank(line[at])) at++;
-    if (at >= end) return args;
-    let length = 0;
+    if (at >= end) return count;
     while (at < end && !isBlank(line[at])) {
       const byte = line[at];
       if (byte !== DOUBLE_QUOTE && byte !== SINGLE_QUOTE) {
-        scratch[length++] = byte;
+        words[length++] = byte;
         at++;
         continue;
       }
       at++;
       for (;;) {
-        if (at >= end) return null;
+        if (at >= end) return UNBALANCED;
         let inner = line[at++];
         if (inner === byte) break;
         if (inner === BACKSLASH && at < end) {
@@ -44,11 +61,10 @@ export function splitArguments(line: Uint8Array, start = 0, end = line.length): 
             inner = unescape(line[at++]);
           }
         }
-        scratch[length++] = inner;
+        words[length++] = inner;
       }
-      if (at < end && !isBlank(line[at])) return null;
+      if (at < end && !isBlank(line[at])) return UNBALANCED;
     }
-    args.push(Buffer.from(scratch.subarray(0, length)));
   }
 }
 
@@ -70,7 +86,7 @@ export function quote(bytes: Bytes | Uint8Array): string {
 }
 
 function isBlank(byte: number): boolean {
-  return byte === SPACE || (byte >= 9 && byte <= 13) || byte === 0;
+  return byte <= SPACE && (byte === SPACE || (byte >= 9 && byte <= 13) || byte === 0);
 }
 
 function isHex(byte: number): boolean {

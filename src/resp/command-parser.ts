@@ -15,7 +15,7 @@
 import { EMPTY_BUFFER, readInt32, wordsOf } from '../base';
 import { MessageAssembler } from './message-assembler';
 import type { CommandBatch } from './command-batch';
-import { inlineToArray, isHttpLine } from './inline';
+import { InlineRewriter, isHttpLine } from './inline';
 import {
   COMMAND,
   NEED_MORE,
@@ -82,6 +82,8 @@ export class CommandParser extends MessageAssembler {
   /** Bytes of an incomplete inline command that have already been searched for LF. */
   private searched = 0;
   private readonly line = new Line();
+  /** Null until the first inline command. */
+  private rewriter: InlineRewriter | null = null;
 
   constructor(private readonly limits: ProtocolLimits) {
     super();
@@ -156,7 +158,7 @@ export class CommandParser extends MessageAssembler {
   }
 
   override get memoryBytes(): number {
-    return super.memoryBytes + this.starts.byteLength + this.ends.byteLength;
+    return super.memoryBytes + this.starts.byteLength + this.ends.byteLength + (this.rewriter?.memoryBytes ?? 0);
   }
 
   protected override moved(distance: number): void {
@@ -258,7 +260,8 @@ export class CommandParser extends MessageAssembler {
     this.searched = 0;
     this.position = at + 1;
     if (isHttpLine(data, position, at)) return this.fail('Protocol error: this is no web server');
-    const message = inlineToArray(data, position, at > position && data[at - 1] === CR ? at - 1 : at);
+    this.rewriter ??= new InlineRewriter();
+    const message = this.rewriter.rewrite(data, position, at > position && data[at - 1] === CR ? at - 1 : at);
     if (message === null) return this.fail('Protocol error: unbalanced quotes in request');
     if (message.length === 0) return this.skipped();
     this.readRewritten(message);
@@ -270,7 +273,8 @@ export class CommandParser extends MessageAssembler {
     const { line } = this;
     this.argc = line.read(message, 0, message.length, message.length);
     if (this.argc > this.starts.length) this.resizeArguments(this.argc, 0);
-    for (let i = 0, at = line.end; i < this.argc; i++) {
+    let at = line.end;
+    for (let i = 0; i < this.argc; i++) {
       const length = line.read(message, at, message.length, message.length);
       this.starts[i] = line.end;
       this.ends[i] = line.end + length;
@@ -278,7 +282,7 @@ export class CommandParser extends MessageAssembler {
     }
     this.buffer = message;
     this.commandStart = 0;
-    this.commandEnd = message.length;
+    this.commandEnd = at;
     this.inline = true;
     this.messageStart = this.position;
   }

@@ -122,7 +122,8 @@ export function writeHead(target: Uint8Array, at: number, type: number, value: n
   return at + 2;
 }
 
-function headLength(value: number): number {
+/** The number of bytes that `writeHead` writes. */
+export function headLength(value: number): number {
   return integerLength(value) + 3;
 }
 

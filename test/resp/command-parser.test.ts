@@ -104,6 +104,28 @@ describe('CommandParser', () => {
     ]);
   });
 
+  it('reads inline commands of any lengths in any order, also on two connections in turn', () => {
+    const word = fc.oneof(bytes, longBytes).map((each) => Buffer.from(each.toString('hex')));
+    fc.assert(
+      fc.property(fc.array(fc.array(word, { minLength: 1, maxLength: 5 })), (lines) => {
+        const streams = [lines, [...lines].reverse()];
+        const parsers = streams.map((stream) => {
+          const parser = new CommandParser(defaultProtocolLimits());
+          const text = Buffer.from(stream.map((words) => `"${words.join('" "')}"\r\n`).join(''));
+          parser.feed(text, 0, text.length);
+          return parser;
+        });
+        for (let i = 0; i < lines.length; i++) {
+          expect(parsers.map((parser) => parser.next())).toEqual([COMMAND, COMMAND]);
+          for (const [which, { buffer, commandStart, commandEnd, memoryBytes }] of parsers.entries()) {
+            expect(encodeCommand(streams[which][i]).equals(buffer.subarray(commandStart, commandEnd))).toBe(true);
+            expect(memoryBytes).toBeLessThan(10_000);
+          }
+        }
+      }),
+    );
+  });
+
   it('retain keeps the bytes that a paused caller has not read', () => {
     fc.assert(
       fc.property(
