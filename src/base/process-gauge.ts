@@ -7,6 +7,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { machine, release, totalmem, type } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
 
 /** Architectures with 32-bit pointers; all others that Node supports have 64 bits. */
@@ -23,10 +24,17 @@ export class ProcessGauge {
   readonly operatingSystem = `${type()} ${release()} ${machine()}`;
   readonly pointerBits = NARROW_ARCHITECTURES.includes(process.arch) ? 32 : 64;
   readonly nodeVersion = process.versions.node;
+  private readonly machineBytes = totalmem();
 
   memory(): { residentBytes: number; heapUsedBytes: number; heapTotalBytes: number; machineBytes: number } {
     const { rss, heapUsed, heapTotal } = process.memoryUsage();
-    return { residentBytes: rss, heapUsedBytes: heapUsed, heapTotalBytes: heapTotal, machineBytes: totalmem() };
+    return { residentBytes: rss, heapUsedBytes: heapUsed, heapTotalBytes: heapTotal, machineBytes: this.machineBytes };
+  }
+
+  /** A part of `memory` that needs no system call. */
+  heap(): { heapUsedBytes: number; heapTotalBytes: number } {
+    const { used_heap_size: heapUsedBytes, total_heap_size: heapTotalBytes } = getHeapStatistics();
+    return { heapUsedBytes, heapTotalBytes };
   }
 
   /** CPU time of all threads since the process started. */

@@ -2,9 +2,10 @@
  * metrics: the statistics of nodes, and their text in INFO. Extend `TrafficStatistics` to count, and
  * use `infoText` for INFO.
  */
+export { clientTotals } from './client-totals';
 export { ErrorCounts } from './error-counts';
 export { EXPORTED_BUCKETS_PER_DOUBLING, Histogram } from './histogram';
-export { fixed, human, infoText, type Fields, type Section, type Sections } from './info';
+export { fixed, human, infoText, sectionInParts, type Fields, type Section, type Sections } from './info';
 export {
   byteRateFields,
   clientMemory,

@@ -126,7 +126,7 @@ export function errorFields({ byCode }: ErrorCounts): Fields {
 
 /** The first fields of the section "slotcache", which Redis does not have. */
 export function ownFields({ processGauge }: NodeFacts, { longestTurnMs }: TrafficStatistics): Fields {
-  const { heapUsedBytes, heapTotalBytes } = processGauge.memory();
+  const { heapUsedBytes, heapTotalBytes } = processGauge.heap();
   return {
     slotcache_version: VERSION,
     slotcache_node_version: processGauge.nodeVersion,

@@ -11,12 +11,14 @@ import { commands, replyName } from '../commands';
 import {
   byteRateFields,
   clientMemory,
+  clientTotals,
   cpuFields,
   errorFields,
   fixed,
   human,
   limitFields,
   ownFields,
+  sectionInParts,
   serverFields,
   trafficFields,
   turnFields,
@@ -29,18 +31,14 @@ import { moveFields } from './moves/info';
 import type { DataNode } from './data-node';
 import { persistenceFields } from './persistence/info';
 import { replicationFields, replicationMemoryFields } from './replication/info';
-import type { Session } from './session';
 
 export const SECTIONS: Sections<DataNode> = {
-  server: { title: 'Server', fields: nodeFields },
+  server: sectionInParts('Server', nodeFields),
   clients: { title: 'Clients', fields: clientFields },
-  memory: { title: 'Memory', fields: memoryFields },
+  memory: sectionInParts('Memory', memoryFields),
   persistence: { title: 'Persistence', fields: persistenceFields },
-  stats: { title: 'Stats', fields: statisticsFields },
-  replication: {
-    title: 'Replication',
-    fields: (node) => ({ ...replicationFields(node), ...controlPlaneFields(node) }),
-  },
+  stats: sectionInParts('Stats', statisticsFields),
+  replication: sectionInParts('Replication', (node) => [replicationFields(node), controlPlaneFields(node)]),
   cpu: { title: 'CPU', fields: cpuFields },
   modules: { title: 'Modules', fields: () => ({}) },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
@@ -51,23 +49,25 @@ export const SECTIONS: Sections<DataNode> = {
   slotcache: { title: 'Slotcache', fields: slotcacheFields },
 };
 
-function nodeFields(node: DataNode): Fields {
+function nodeFields(node: DataNode): Fields[] {
   const { values } = node.settings;
-  return {
-    ...serverFields(node),
-    hz: values['hz'],
-    configured_hz: values['hz'],
-    lru_clock: node.keyspace.accessClock,
-    executable: node.processGauge.executable,
-    config_file: node.configFile ?? '',
-    io_threads_active: 0,
-    ...(node.isShuttingDown ? { shutdown_in_milliseconds: node.gracefulShutdown.remainingMs } : {}),
-    ...node.serverSockets.infoFields,
-  };
+  return [
+    serverFields(node),
+    {
+      hz: values['hz'],
+      configured_hz: values['hz'],
+      lru_clock: node.keyspace.accessClock,
+      executable: node.processGauge.executable,
+      config_file: node.configFile ?? '',
+      io_threads_active: 0,
+    },
+    node.isShuttingDown ? { shutdown_in_milliseconds: node.gracefulShutdown.remainingMs } : {},
+    node.serverSockets.infoFields,
+  ];
 }
 
 function clientFields(node: DataNode): Fields {
-  const { maxInputBytes, maxOutputBytes } = clientMemory(normalClients(node));
+  const { maxInputBytes, maxOutputBytes } = memoryOfClients(node);
   return {
     connected_clients: node.sessions.size - node.replication.feeds.all.length,
     cluster_connections: 0,
@@ -82,11 +82,11 @@ function clientFields(node: DataNode): Fields {
   };
 }
 
-function normalClients({ sessions }: DataNode): Session[] {
-  return [...sessions.values()].filter(({ isReplica }) => !isReplica);
-}
+const memoryOfClients = clientTotals(({ sessions }: DataNode) =>
+  clientMemory([...sessions.values()].filter(({ isReplica }) => !isReplica)),
+);
 
-function memoryFields(node: DataNode): Fields {
+function memoryFields(node: DataNode): Fields[] {
   const { values } = node.settings;
   const { residentBytes, heapUsedBytes, heapTotalBytes, machineBytes } = node.processGauge.memory();
   const dataset = node.memory.usedBytes();
@@ -95,119 +95,135 @@ function memoryFields(node: DataNode): Fields {
   const active = node.keyspace.arena.committedBytes + heapTotalBytes;
   const { cache, functions } = node.scripting;
   const libraryBytes = functions.libraries.reduce((sum, { code }) => sum + code.length, 0);
-  return {
-    used_memory: used,
-    used_memory_human: human(used),
-    used_memory_rss: residentBytes,
-    used_memory_rss_human: human(residentBytes),
-    used_memory_peak: peak,
-    used_memory_peak_human: human(peak),
-    used_memory_peak_perc: percent(used, peak),
-    used_memory_overhead: heapUsedBytes,
-    used_memory_startup: Math.min(node.memory.startupBytes, heapUsedBytes),
-    used_memory_dataset: dataset,
-    used_memory_dataset_perc: percent(dataset, used),
-    allocator_allocated: used,
-    allocator_active: active,
-    allocator_resident: active,
-    total_system_memory: machineBytes,
-    total_system_memory_human: human(machineBytes),
-    used_memory_lua: 0,
-    used_memory_vm_eval: 0,
-    used_memory_lua_human: human(0),
-    used_memory_scripts_eval: cache.sourceBytes,
-    number_of_cached_scripts: cache.size,
-    number_of_functions: functions.functionCount,
-    number_of_libraries: functions.libraries.length,
-    used_memory_vm_functions: 0,
-    used_memory_vm_total: 0,
-    used_memory_vm_total_human: human(0),
-    used_memory_functions: libraryBytes,
-    used_memory_scripts: cache.sourceBytes + libraryBytes,
-    used_memory_scripts_human: human(cache.sourceBytes + libraryBytes),
-    maxmemory: values['maxmemory'],
-    maxmemory_human: human(values['maxmemory']),
-    maxmemory_policy: values['maxmemory-policy'],
-    allocator_frag_ratio: ratio(active, used),
-    allocator_frag_bytes: active - used,
-    allocator_rss_ratio: ratio(active, active),
-    allocator_rss_bytes: 0,
-    rss_overhead_ratio: ratio(residentBytes, active),
-    rss_overhead_bytes: residentBytes - active,
-    mem_fragmentation_ratio: ratio(residentBytes, used),
-    mem_fragmentation_bytes: residentBytes - used,
-    mem_not_counted_for_evict: 0,
-    ...replicationMemoryFields(node),
-    mem_clients_normal: clientMemory(normalClients(node)).totalBytes,
-    mem_cluster_links: 0,
-    mem_aof_buffer: node.persistence.appendOnly.pendingBytes,
-    mem_allocator: 'arena',
-    active_defrag_running: node.keyspace.compactor.isRunning ? 1 : 0,
-    lazyfree_pending_objects: node.keyspace.lazyFrees.pending,
-    lazyfreed_objects: node.keyspace.lazyFrees.freed,
-  };
+  return [
+    {
+      used_memory: used,
+      used_memory_human: human(used),
+      used_memory_rss: residentBytes,
+      used_memory_rss_human: human(residentBytes),
+      used_memory_peak: peak,
+      used_memory_peak_human: human(peak),
+      used_memory_peak_perc: percent(used, peak),
+      used_memory_overhead: heapUsedBytes,
+      used_memory_startup: Math.min(node.memory.startupBytes, heapUsedBytes),
+      used_memory_dataset: dataset,
+      used_memory_dataset_perc: percent(dataset, used),
+      allocator_allocated: used,
+      allocator_active: active,
+      allocator_resident: active,
+      total_system_memory: machineBytes,
+      total_system_memory_human: human(machineBytes),
+      used_memory_lua: 0,
+      used_memory_vm_eval: 0,
+      used_memory_lua_human: human(0),
+      used_memory_scripts_eval: cache.sourceBytes,
+      number_of_cached_scripts: cache.size,
+      number_of_functions: functions.functionCount,
+      number_of_libraries: functions.libraries.length,
+      used_memory_vm_functions: 0,
+      used_memory_vm_total: 0,
+      used_memory_vm_total_human: human(0),
+      used_memory_functions: libraryBytes,
+      used_memory_scripts: cache.sourceBytes + libraryBytes,
+      used_memory_scripts_human: human(cache.sourceBytes + libraryBytes),
+      maxmemory: values['maxmemory'],
+      maxmemory_human: human(values['maxmemory']),
+      maxmemory_policy: values['maxmemory-policy'],
+      allocator_frag_ratio: ratio(active, used),
+      allocator_frag_bytes: active - used,
+      allocator_rss_ratio: ratio(active, active),
+      allocator_rss_bytes: 0,
+      rss_overhead_ratio: ratio(residentBytes, active),
+      rss_overhead_bytes: residentBytes - active,
+      mem_fragmentation_ratio: ratio(residentBytes, used),
+      mem_fragmentation_bytes: residentBytes - used,
+      mem_not_counted_for_evict: 0,
+    },
+    replicationMemoryFields(node),
+    {
+      mem_clients_normal: memoryOfClients(node).totalBytes,
+      mem_cluster_links: 0,
+      mem_aof_buffer: node.persistence.appendOnly.pendingBytes,
+      mem_allocator: 'arena',
+      active_defrag_running: node.keyspace.compactor.isRunning ? 1 : 0,
+      lazyfree_pending_objects: node.keyspace.lazyFrees.pending,
+      lazyfreed_objects: node.keyspace.lazyFrees.freed,
+    },
+  ];
 }
 
-function statisticsFields({ statistics, keyspace, persistence, replication, broker, tracing }: DataNode): Fields {
+function statisticsFields({ statistics, keyspace, persistence, replication, broker, tracing }: DataNode): Fields[] {
   const expiredFields = keyspace.expiredFields - statistics.expiredFieldsBefore;
-  return {
-    ...trafficFields(statistics),
-    total_net_repl_input_bytes: replication.replicaRole.receivedBytes,
-    total_net_repl_output_bytes: replication.feeds.sentBytes,
-    ...byteRateFields(statistics),
-    instantaneous_input_repl_kbps: fixed(statistics.replicationInputRate.perSecond / 1024),
-    instantaneous_output_repl_kbps: fixed(statistics.replicationOutputRate.perSecond / 1024),
-    rejected_connections: statistics.connectionsRejected,
-    sync_full: statistics.fullSyncs,
-    sync_partial_ok: statistics.partialSyncs,
-    sync_partial_err: statistics.partialRefusals,
+  return [
+    trafficFields(statistics),
+    {
+      total_net_repl_input_bytes: replication.replicaRole.receivedBytes,
+      total_net_repl_output_bytes: replication.feeds.sentBytes,
+    },
+    byteRateFields(statistics),
+    {
+      instantaneous_input_repl_kbps: fixed(statistics.replicationInputRate.perSecond / 1024),
+      instantaneous_output_repl_kbps: fixed(statistics.replicationOutputRate.perSecond / 1024),
+      rejected_connections: statistics.connectionsRejected,
+      sync_full: statistics.fullSyncs,
+      sync_partial_ok: statistics.partialSyncs,
+      sync_partial_err: statistics.partialRefusals,
+    },
     // Redis has this field since 7.4.
-    ...(expiredFields > 0 ? { expired_subkeys: expiredFields } : {}),
-    expired_keys: keyspace.expiredKeys - statistics.expiredBefore,
-    expired_stale_perc: fixed(statistics.staleShare * 100),
-    expired_time_cap_reached_count: statistics.unfinishedExpiries,
-    expire_cycle_cpu_milliseconds: Math.floor(statistics.expiryMs),
-    evicted_keys: keyspace.eviction.evictedKeys - statistics.evictedBefore,
-    evicted_clients: statistics.evictedClients,
-    total_eviction_exceeded_time: statistics.overMemoryLimit.totalMs,
-    current_eviction_exceeded_time: statistics.overMemoryLimit.currentMs,
-    keyspace_hits: statistics.keyspaceHits,
-    keyspace_misses: statistics.keyspaceMisses,
-    pubsub_channels: broker.topics.channel.size,
-    pubsub_patterns: broker.topics.pattern.size,
-    pubsubshard_channels: broker.topics.shard.size,
-    // No process is forked. These are the time to begin the last snapshot, and the number of snapshots.
-    latest_fork_usec: persistence.lastBeginMicroseconds,
-    total_forks: persistence.snapshots,
-    migrate_cached_sockets: 0,
-    slave_expires_tracked_keys: 0,
-    active_defrag_hits: keyspace.compactor.movedKeys,
-    active_defrag_misses: 0,
-    active_defrag_key_hits: keyspace.compactor.movedKeys,
-    active_defrag_key_misses: 0,
-    total_active_defrag_time: statistics.compacting.totalMs,
-    current_active_defrag_time: statistics.compacting.currentMs,
-    tracking_total_keys: tracing.tracking.readers.size,
-    tracking_total_items: tracing.tracking.readerCount,
-    tracking_total_prefixes: tracing.tracking.broadcasts.size,
-    unexpected_error_replies: statistics.unexpectedErrors,
-    total_error_replies: statistics.errors.total,
-    dump_payload_sanitizations: statistics.checkedPayloads,
-    total_reads_processed: statistics.reads,
-    total_writes_processed: statistics.writes,
-    io_threaded_reads_processed: 0,
-    io_threaded_writes_processed: 0,
-    ...limitFields(statistics),
-    reply_buffer_shrinks: 0,
-    reply_buffer_expands: 0,
-    ...turnFields(statistics),
-    eventloop_duration_cmd_sum: Math.round(statistics.microseconds.reduce((sum, each) => sum + each, 0)),
-    ...turnRateFields(statistics),
-    acl_access_denied_auth: statistics.deniedAuthentications,
-    acl_access_denied_cmd: statistics.denials.command,
-    acl_access_denied_key: statistics.denials.key,
-    acl_access_denied_channel: statistics.denials.channel,
-  };
+    expiredFields > 0 ? { expired_subkeys: expiredFields } : {},
+    {
+      expired_keys: keyspace.expiredKeys - statistics.expiredBefore,
+      expired_stale_perc: fixed(statistics.staleShare * 100),
+      expired_time_cap_reached_count: statistics.unfinishedExpiries,
+      expire_cycle_cpu_milliseconds: Math.floor(statistics.expiryMs),
+      evicted_keys: keyspace.eviction.evictedKeys - statistics.evictedBefore,
+      evicted_clients: statistics.evictedClients,
+      total_eviction_exceeded_time: statistics.overMemoryLimit.totalMs,
+      current_eviction_exceeded_time: statistics.overMemoryLimit.currentMs,
+      keyspace_hits: statistics.keyspaceHits,
+      keyspace_misses: statistics.keyspaceMisses,
+      pubsub_channels: broker.topics.channel.size,
+      pubsub_patterns: broker.topics.pattern.size,
+      pubsubshard_channels: broker.topics.shard.size,
+      // No process is forked. These are the time to begin the last snapshot, and the number of snapshots.
+      latest_fork_usec: persistence.lastBeginMicroseconds,
+      total_forks: persistence.snapshots,
+      migrate_cached_sockets: 0,
+      slave_expires_tracked_keys: 0,
+      active_defrag_hits: keyspace.compactor.movedKeys,
+      active_defrag_misses: 0,
+      active_defrag_key_hits: keyspace.compactor.movedKeys,
+      active_defrag_key_misses: 0,
+      total_active_defrag_time: statistics.compacting.totalMs,
+      current_active_defrag_time: statistics.compacting.currentMs,
+      tracking_total_keys: tracing.tracking.readers.size,
+      tracking_total_items: tracing.tracking.readerCount,
+      tracking_total_prefixes: tracing.tracking.broadcasts.size,
+      unexpected_error_replies: statistics.unexpectedErrors,
+      total_error_replies: statistics.errors.total,
+      dump_payload_sanitizations: statistics.checkedPayloads,
+      total_reads_processed: statistics.reads,
+      total_writes_processed: statistics.writes,
+      io_threaded_reads_processed: 0,
+      io_threaded_writes_processed: 0,
+    },
+    limitFields(statistics),
+    {
+      reply_buffer_shrinks: 0,
+      reply_buffer_expands: 0,
+    },
+    turnFields(statistics),
+    {
+      eventloop_duration_cmd_sum: Math.round(statistics.microseconds.reduce((sum, each) => sum + each, 0)),
+    },
+    turnRateFields(statistics),
+    {
+      acl_access_denied_auth: statistics.deniedAuthentications,
+      acl_access_denied_cmd: statistics.denials.command,
+      acl_access_denied_key: statistics.denials.key,
+      acl_access_denied_channel: statistics.denials.channel,
+    },
+  ];
 }
 
 function commandFields({ statistics }: DataNode): Fields {

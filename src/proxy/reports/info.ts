@@ -7,6 +7,7 @@ import { commands, replyName } from '../../commands';
 import {
   byteRateFields,
   clientMemory,
+  clientTotals,
   cpuFields,
   errorFields,
   human,
@@ -77,27 +78,37 @@ function nodeFields(node: ProxyNode): Fields {
   };
 }
 
-function clientFields({ clientPause, sessions, settings, tracing }: ProxyNode): Fields {
-  const { maxInputBytes, maxOutputBytes } = clientMemory(sessions.values());
+const totalsOf = clientTotals(({ sessions }: ProxyNode) => {
+  let blockedCount = 0;
+  let repliesOwed = 0;
+  for (const { blocked, owed } of sessions.values()) {
+    if (blocked?.isSent === true) blockedCount++;
+    repliesOwed += owed;
+  }
+  return { ...clientMemory(sessions.values()), blockedCount, repliesOwed };
+});
+
+function clientFields(node: ProxyNode): Fields {
+  const { clientPause, sessions, settings, tracing } = node;
+  const { maxInputBytes, maxOutputBytes, blockedCount } = totalsOf(node);
   return {
     connected_clients: sessions.size,
     maxclients: settings.values['maxclients'],
     client_recent_max_input_buffer: maxInputBytes,
     client_recent_max_output_buffer: maxOutputBytes,
-    blocked_clients:
-      [...sessions.values()].filter(({ blocked }) => blocked?.isSent).length + clientPause.sessions.length,
+    blocked_clients: blockedCount + clientPause.sessions.length,
     tracking_clients: tracing.tracking.clients.size,
   };
 }
 
-function memoryFields({ sessions, processGauge }: ProxyNode): Fields {
-  const { residentBytes, machineBytes } = processGauge.memory();
+function memoryFields(node: ProxyNode): Fields {
+  const { residentBytes, machineBytes } = node.processGauge.memory();
   return {
     used_memory_rss: residentBytes,
     used_memory_rss_human: human(residentBytes),
     total_system_memory: machineBytes,
     total_system_memory_human: human(machineBytes),
-    mem_clients_normal: clientMemory(sessions.values()).totalBytes,
+    mem_clients_normal: totalsOf(node).totalBytes,
   };
 }
 
@@ -124,10 +135,8 @@ function commandFields({ statistics }: ProxyNode): Fields {
 }
 
 function slotcacheFields(node: ProxyNode): Fields {
-  const { router, backends, sessions, settings, statistics, controlPlane, parkedSessions } = node;
+  const { router, backends, settings, statistics, controlPlane, parkedSessions } = node;
   const { view } = router;
-  let repliesOwed = 0;
-  for (const session of sessions.values()) repliesOwed += session.owed;
   const fields: Fields = {
     ...ownFields(node, statistics),
     slotcache_role: 'proxy',
@@ -142,7 +151,7 @@ function slotcacheFields(node: ProxyNode): Fields {
     slotcache_hold_ms_last: Math.round(node.heldSlots.lastMs),
     slotcache_hold_ms_max: Math.round(node.heldSlots.longestMs),
     slotcache_groups: view.groups.length,
-    slotcache_replies_owed: repliesOwed,
+    slotcache_replies_owed: totalsOf(node).repliesOwed,
     slotcache_pinned_connections: node.pinned.all.length,
     slotcache_pubsub_gaps: node.broker.gaps,
     slotcache_replica_reads: statistics.readRoutes.local.replica + statistics.readRoutes.remote.replica,

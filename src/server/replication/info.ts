@@ -35,8 +35,7 @@ export function replicationFields(node: DataNode): Fields {
     fields.min_slaves_good_slaves = feeds.countGood(values['min-replicas-max-lag']);
   }
   feeds.all.forEach((feed, i) => (fields[`slave${i}`] = replicaText(feed, secondsSince(node, feed.ackedAtMs))));
-  return {
-    ...fields,
+  return Object.assign(fields, {
     master_failover_state: replication.manualFailover.state,
     master_replid: history.id,
     master_replid2: history.formerId,
@@ -46,7 +45,7 @@ export function replicationFields(node: DataNode): Fields {
     repl_backlog_size: values['repl-backlog-size'],
     repl_backlog_first_byte_offset: backlog === null ? 0 : backlog.start + 1,
     repl_backlog_histlen: backlog === null ? 0 : backlog.end - backlog.start,
-  };
+  });
 }
 
 /** The state of a replica in INFO and in the log. */
