@@ -64,7 +64,7 @@ export class HashExpiries {
       const page = tables.pageOf(words, at, position);
       position = tables.pageEnd(page, position);
       if (tables.pages.soonest(page) >= nowMs) continue;
-      const count = tables.pages.read(page, hashes, found);
+      const count = tables.readPage(words, at, page, hashes, found);
       for (let i = 0; i < count; i++) if (this.isBefore(found[i], nowMs)) expired++;
     }
     return expired;

@@ -20,8 +20,6 @@ import { ENTRY_BLOCKS, ENTRY_PAGES, ENTRY_WORDS, FETCH_MAX, fetchEntries, NAME_H
 
 /** Maximum number of keys in a batch. */
 export const LOOKAHEAD_MAX = FETCH_MAX;
-/** So many keys or members and their index are in the processor's cache anyway. */
-export const CACHED_ENTRIES_MAX = 2048;
 
 /** The part of a command that is needed here. All commands of a batch are in one buffer. */
 interface KeyedCommand {

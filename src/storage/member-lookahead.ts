@@ -8,8 +8,8 @@
  */
 import type { Bytes } from '../base';
 import type { Keyspace } from './keyspace';
-import { CACHED_ENTRIES_MAX, type Lookahead } from './lookahead';
-import { FETCH_MAX, fetchEntries, locateEntry, SCRATCH_ROW } from './prefetch';
+import type { Lookahead } from './lookahead';
+import { CACHED_ENTRIES_MAX, FETCH_MAX, fetchEntries, locateEntry, SCRATCH_ROW } from './prefetch';
 
 export class MemberLookahead {
   /** Position and hash of a member of command `first` and of each later one, `count` in all. */

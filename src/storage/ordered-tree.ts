@@ -20,8 +20,9 @@
  * child. All other invariants hold.)
  */
 import { Bytes, CacheError } from '../base';
-import type { Address, Arena } from './arena';
+import { SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import type { Members } from './members';
+import { loadBlocks } from './prefetch';
 import type { TreeCursor } from './tree-cursor';
 import { capacityFor, TreeNodes } from './tree-nodes';
 import { COUNT, HEIGHT, ROOT, TREE_WORDS, TreePath } from './tree-path';
@@ -177,6 +178,8 @@ export class OrderedTree {
       nodes.dropLast(node);
       if (last > 0) return false;
     } else {
+      const first = nodes.membersAt(node);
+      loadBlocks(nodes.arena, nodes.arena.u32s[node >>> SEGMENT_SHIFT], first, first + last + 1);
       for (let i = 0; i <= last; i++) onMember(nodes.member(node, i));
       words[at + COUNT] -= last + 1;
     }

@@ -13,6 +13,8 @@ import { homeOf, PAGE_HEADER_WORDS } from './pages';
 
 /** The number of names at a time: about as many loads as a processor can have in flight. */
 export const FETCH_MAX = 16;
+/** So many keys or members and their index are in the processor's cache anyway. */
+export const CACHED_ENTRIES_MAX = 2048;
 /** The first row after those of the batch. */
 export const SCRATCH_ROW = FETCH_MAX;
 const ROWS = 2 * FETCH_MAX;
@@ -114,4 +116,11 @@ export function loadBlock(u32s: readonly Uint32Array[], block: Address): number 
   const words = u32s[block >>> SEGMENT_SHIFT];
   const at = (block & SEGMENT_MASK) << 1;
   return words[at] ^ words[Math.min(at + BLOCK_LAST_WORD, words.length - 1)];
+}
+
+/** Loads the blocks at `addresses[from, to)` before they are visited one by one. */
+export function loadBlocks({ u32s }: Arena, addresses: ArrayLike<Address>, from: number, to: number): void {
+  let sum = 0;
+  for (let i = from; i < to; i++) sum ^= loadBlock(u32s, addresses[i]);
+  LOADED[SCRATCH_ROW] = sum;
 }

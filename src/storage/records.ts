@@ -265,7 +265,7 @@ export class Records {
     if (hasExpiry) this.writeExpiry(record, expiryAtMs);
   }
 
-  /** `loadBlock` for several records at a time, so that the waits for memory overlap. Returns the XOR of its results. */
+  /** @deprecated It only prefetches, which the walks over keys now do themselves. */
   fetch(records: readonly Address[], count: number): number {
     const { u32s } = this.arena;
     let sum = 0;
@@ -273,7 +273,7 @@ export class Records {
     return sum;
   }
 
-  /** The same for only the first word, which is nearly always in one cache line with the expiry. */
+  /** Prefetches the first word of each record, which is nearly always in one cache line with the expiry. See `loadBlock`. */
   fetchHeaders(records: readonly Address[], count: number): number {
     let sum = 0;
     for (let i = 0; i < count; i++) sum ^= this.header(records[i]);

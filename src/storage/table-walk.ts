@@ -35,7 +35,7 @@ export class TableWalk {
       if (this.position >= HASH_LIMIT) return 0;
       const page = this.tables.pageOf(this.words, this.at, this.position);
       this.position = this.tables.pageEnd(page, this.position);
-      this.count = this.tables.pages.read(page, this.hashes, this.addresses);
+      this.count = this.tables.readPage(this.words, this.at, page, this.hashes, this.addresses);
       this.next = 0;
     }
     return this.addresses[this.next++];

@@ -32,6 +32,7 @@ import {
   PAGE_HEADER_WORDS,
   Pages,
 } from './pages';
+import { CACHED_ENTRIES_MAX, loadBlocks } from './prefetch';
 import { sortHashes } from './sort-hashes';
 
 /** Number of words of a table. */
@@ -181,6 +182,13 @@ export class Tables {
     }
   }
 
+  /** `Pages.read` for a caller that visits all blocks next. In a large table, their waits for main memory then overlap. */
+  readPage(words: Uint32Array, at: number, page: Address, hashes: number[], addresses: Address[]): number {
+    const count = this.pages.read(page, hashes, addresses);
+    if (this.count(words, at) > CACHED_ENTRIES_MAX) loadBlocks(this.arena, addresses, 0, count);
+    return count;
+  }
+
   /**
    * Collects entries of the page that contains `from`, with hashes of at least `from`, in order of hash: about
    * `limit` entries, but always all entries of one hash. Their addresses replace the contents of `addresses`.
@@ -196,6 +204,7 @@ export class Tables {
     while (taken > 0 && taken < sorted && hashes[order[taken]] === hashes[order[taken - 1]]) taken++;
     for (let i = 0; i < taken; i++) addresses[i] = found[order[i]];
     if (addresses.length !== taken) addresses.length = taken;
+    loadBlocks(this.arena, addresses, 0, taken);
     return taken < sorted ? hashes[order[taken]] : this.pageEnd(page, from);
   }
 
@@ -247,7 +256,7 @@ export class Tables {
     while (from < HASH_LIMIT) {
       const page = this.pageOf(words, at, from);
       if (free !== null) {
-        const count = this.pages.read(page, hashes, found);
+        const count = this.readPage(words, at, page, hashes, found);
         for (let i = 0; i < count; i++) free(found[i]);
       }
       from = this.pageEnd(page, from);

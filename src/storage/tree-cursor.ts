@@ -8,6 +8,7 @@
  */
 import { SEGMENT_SHIFT, type Address } from './arena';
 import type { OrderedTree } from './ordered-tree';
+import { loadBlocks } from './prefetch';
 import type { TreeNodes } from './tree-nodes';
 
 export class TreeCursor {
@@ -23,6 +24,8 @@ export class TreeCursor {
   private words: Uint32Array = new Uint32Array(0);
   private scoresAt = 0;
   private membersAt = 0;
+  /** Whether the cursor has moved to another leaf since it was set. */
+  private hasLeftLeaf = false;
 
   constructor(tree: OrderedTree) {
     this.nodes = tree.nodes;
@@ -56,7 +59,7 @@ export class TreeCursor {
     if (--this.index < 0 && this.leaf !== 0) {
       const leaf = this.nodes.previous(this.leaf);
       if (leaf !== 0) {
-        this.enter(leaf);
+        this.walkTo(leaf);
         this.index = this.count - 1;
       }
     }
@@ -66,6 +69,7 @@ export class TreeCursor {
   /** For the tree: moves to an index of a leaf, 0 … its count. */
   set(leaf: Address, index: number): void {
     this.enter(leaf);
+    this.hasLeftLeaf = false;
     this.index = index;
     if (index === this.count) this.enterNext();
   }
@@ -81,8 +85,15 @@ export class TreeCursor {
   private enterNext(): void {
     const leaf = this.leaf === 0 ? 0 : this.nodes.next(this.leaf);
     if (leaf === 0) return;
-    this.enter(leaf);
+    this.walkTo(leaf);
     this.index = 0;
+  }
+
+  /** A walk that has passed a whole leaf probably continues, so the members of the next one are prefetched. */
+  private walkTo(leaf: Address): void {
+    this.enter(leaf);
+    if (this.hasLeftLeaf) loadBlocks(this.nodes.arena, this.words, this.membersAt, this.membersAt + this.count);
+    this.hasLeftLeaf = true;
   }
 
   private enter(leaf: Address): void {

@@ -8,8 +8,7 @@ import { Bytes } from '../base';
 import { findFirstArgument } from '../resp';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
-import { CACHED_ENTRIES_MAX } from './lookahead';
-import { FETCH_MAX } from './prefetch';
+import { CACHED_ENTRIES_MAX, FETCH_MAX } from './prefetch';
 
 /** A longer read is probably a pipeline, which has its own lookahead. */
 const SINGLE_COMMAND_BYTES_MAX = 512;

@@ -55,7 +55,7 @@ export class FrozenTable extends Frozen {
     if (words[at] === 0) return true;
     while (this.position < HASH_LIMIT) {
       const page = tables.pageOf(words, at, this.position);
-      const count = tables.pages.read(page, hashes, found);
+      const count = tables.readPage(words, at, page, hashes, found);
       for (let i = 0; i < count; i++) {
         const hash = hashes[i];
         if (hash < this.position) continue;

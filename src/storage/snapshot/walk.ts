@@ -32,6 +32,7 @@ import type { Database } from '../database';
 import type { KeyIndex } from '../key-index';
 import type { Keyspace, KeyspaceObserver } from '../keyspace';
 import { Marks } from '../marks';
+import { loadBlocks } from '../prefetch';
 import { HASH_LIMIT } from '../tables';
 import type { SnapshotFormat } from './format';
 import { Freezer, LARGE_LIMITS } from './freezer';
@@ -84,8 +85,6 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   private readonly hashes: number[] = [];
   private readonly records: Address[] = [];
   private readonly found: Address[] = [];
-  /** Sum of the prefetched data. It only prevents the engine from optimizing the reads away. */
-  private fetched = 0;
 
   /** `chosen`: by slot, 1 if the slot is walked; null for all slots. */
   constructor(
@@ -203,7 +202,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     const count = keys.pages.read(page, hashes, records);
     // The records are prefetched together, so that the waits for main memory overlap. One after the other,
     // these waits take a quarter of the time of a walk (measured).
-    this.fetched = (this.fetched + this.keyspace.records.fetch(records, count)) | 0;
+    loadBlocks(this.keyspace.arena, records, 0, count);
     const hasMarks = !marks.isEmpty(slot);
     const bytesBefore = out.length;
     for (let i = 0; i < count; i++) {
