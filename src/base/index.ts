@@ -20,6 +20,7 @@ export {
   writeInteger,
 } from './integers';
 export { addLongDoubles, formatLongDouble, isFiniteLongDouble, parseLongDouble, type LongDouble } from './long-double';
+export { addDecimals, DECIMAL_SUM_BYTES_MAX, isShortDecimal, NO_SUM } from './long-double-sum';
 export { isPlanted } from './deprecated';
 export { isFailpointOn } from './failpoints';
 export { Output, type ByteSink } from './output';

@@ -2,25 +2,15 @@
  * Counters: INCR, DECR, INCRBY, DECRBY and INCRBYFLOAT, on values that are numbers written as text.
  *
  * Integers within ±2^53 are added as JavaScript numbers and written straight into the keyspace. The rest of int64
- * takes the slow path with BigInt, as do all errors. INCRBYFLOAT computes in 80-bit long doubles, because clients
- * see these results from Redis (base/long-double.ts).
+ * takes the slow path with BigInt, as do all errors.
  */
-import {
-  addLongDoubles,
-  Bytes,
-  formatLongDouble,
-  INT64_MAX,
-  INT64_MIN,
-  isFiniteLongDouble,
-  parseInt64,
-  parseInteger,
-  parseLongDouble,
-} from '../../base';
+import { Bytes, INT64_MAX, INT64_MIN, parseInt64, parseInteger } from '../../base';
 import { NOT_AN_INTEGER, type Handlers, type string } from '../../commands';
 import { KEEP_EXPIRY, type Address } from '../../storage';
 import { WRONG, type Call, type Handler } from '../call';
-import { DECREMENT_WOULD_OVERFLOW, NOT_A_FLOAT, NOT_FINITE, WOULD_OVERFLOW } from '../error-replies';
+import { DECREMENT_WOULD_OVERFLOW, NOT_A_FLOAT, WOULD_OVERFLOW } from '../error-replies';
 import { KEEPTTL, SET } from './effects';
+import { floatSum } from './float-sum';
 
 type CounterName = 'INCR' | 'DECR' | 'INCRBY' | 'DECRBY' | 'INCRBYFLOAT';
 
@@ -58,18 +48,8 @@ export const counterHandlers: Pick<Handlers<typeof string, Handler>, CounterName
   INCRBYFLOAT(call) {
     const record = call.findString(1);
     if (record === WRONG) return;
-    const value = parseLongDouble(record === 0 ? ZERO : call.stringOf(record));
-    const increment = value === null ? null : parseLongDouble(call.arg(2));
-    if (value === null || increment === null) {
-      call.reply.error(NOT_A_FLOAT);
-      return;
-    }
-    const sum = addLongDoubles(value, increment);
-    if (!isFiniteLongDouble(sum)) {
-      call.reply.error(NOT_FINITE);
-      return;
-    }
-    const text = Bytes.of(formatLongDouble(sum));
+    const text = floatSum(call, record === 0 ? null : call.stringOf(record), call.arg(2), NOT_A_FLOAT);
+    if (text === null) return;
     call.strings.setText(call.database, call.arg(1), record, text);
     // Propagates the sum, because floats can add up to a different result on another machine.
     if (call.isPropagating) call.propagate(4).fixed(SET).word(call.arg(1)).word(text).fixed(KEEPTTL);
@@ -77,8 +57,6 @@ export const counterHandlers: Pick<Handlers<typeof string, Handler>, CounterName
     call.reply.bulk(text);
   },
 };
-
-const ZERO = Bytes.of('0');
 
 function add(call: Call, increment: number): void {
   const record = call.findString(1);

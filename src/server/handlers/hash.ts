@@ -2,12 +2,11 @@
  * Hash commands: fields and values under one key.
  */
 import {
-  addLongDoubles,
   Bytes,
-  formatLongDouble,
   INT64_MAX,
   INT64_MIN,
   isFiniteLongDouble,
+  isShortDecimal,
   parseInt64,
   parseInteger,
   parseLongDouble,
@@ -21,12 +20,12 @@ import {
   HASH_VALUE_IS_NOT_AN_INTEGER,
   NOT_A_COUNT,
   NOT_A_FLOAT,
-  NOT_FINITE,
   OUT_OF_RANGE,
   VALUE_IS_NOT_FINITE,
   WOULD_OVERFLOW,
 } from '../error-replies';
 import { replyScan } from './collection-scan';
+import { floatSum } from './float-sum';
 import { firstField, hashExpireHandlers, propagateFieldDeletions, propagateFieldValue } from './hash-expire';
 import { sample } from './sampling';
 
@@ -113,16 +112,16 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
   },
 
   HINCRBYFLOAT(call) {
-    const increment = parseLongDouble(call.arg(3));
-    if (increment === null) return call.reply.error(NOT_A_FLOAT);
-    if (!isFiniteLongDouble(increment)) return call.reply.error(VALUE_IS_NOT_FINITE);
+    if (!isShortDecimal(call.arg(3))) {
+      const increment = parseLongDouble(call.arg(3));
+      if (increment === null) return call.reply.error(NOT_A_FLOAT);
+      if (!isFiniteLongDouble(increment)) return call.reply.error(VALUE_IS_NOT_FINITE);
+    }
     const hash = call.writable(call.hash, 1);
     if (hash === null) return;
-    const value = parseLongDouble(hash.get(call.arg(2), call.value) ? call.value : ZERO);
-    if (value === null) return call.reply.error(HASH_VALUE_IS_NOT_A_FLOAT);
-    const sum = addLongDoubles(value, increment);
-    if (!isFiniteLongDouble(sum)) return call.reply.error(NOT_FINITE);
-    const text = Bytes.of(formatLongDouble(sum));
+    const value = hash.get(call.arg(2), call.value) ? call.value : null;
+    const text = floatSum(call, value, call.arg(3), HASH_VALUE_IS_NOT_A_FLOAT);
+    if (text === null) return;
     hash.set(call.arg(2), text, true);
     propagateFieldValue(call, hash, 2, text);
     call.changed(1, 'hincrbyfloat');
@@ -207,7 +206,6 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
   },
 };
 
-const ZERO = Bytes.of('0');
 /** Buffer for the text of an integer. */
 const digits = new Bytes(new Uint8Array(24), 0, 0);
 
