@@ -52,6 +52,7 @@ const MERGE_SCAN_RUNS = 5;
 /** A larger buffer for copies is released after use. */
 const SCRATCH_KEPT_BYTES = 64 * 1024;
 
+const BIT_6_OF_EACH = 0x4040_4040;
 const TWO_TO_32 = 2 ** 32;
 /** The upper half of the first number that is not a safe integer. */
 const UNSAFE_HIGH = 2 ** 21;
@@ -154,18 +155,22 @@ export class Sketch {
     if (!this.isSparse) return true;
     workRegisters.fill(0);
     if (!this.mergeInto(workRegisters)) return false;
+    this.setDense(workRegisters);
+    return true;
+  }
+
+  /** Makes this a dense string with these registers of one byte each. */
+  setDense(registers: Uint8Array): void {
     const { scratch } = this;
     if (!this.isOwn) copyBytes(this.buffer, this.start, this.start + HEADER_BYTES, scratch, 0);
     scratch[ENCODING_AT] = DENSE;
     for (let i = 0, at = HEADER_BYTES; i < REGISTER_COUNT; i += 4) {
-      const four =
-        workRegisters[i] | (workRegisters[i + 1] << 6) | (workRegisters[i + 2] << 12) | (workRegisters[i + 3] << 18);
+      const four = registers[i] | (registers[i + 1] << 6) | (registers[i + 2] << 12) | (registers[i + 3] << 18);
       scratch[at++] = four;
       scratch[at++] = four >>> 8;
       scratch[at++] = four >>> 16;
     }
     this.moveTo(scratch, DENSE_BYTES);
-    return true;
   }
 
   /** Whether the cardinality in the header is out of date. */
@@ -325,13 +330,17 @@ export class Sketch {
     }
   }
 
+  /** Compares four registers at a time and without a branch, which the processor could not predict. */
   private mergeDenseInto(registers: Uint8Array): void {
     const { buffer } = this;
-    for (let i = 0, at = this.start + HEADER_BYTES; i < REGISTER_COUNT; at += 3) {
-      let four = buffer[at] | (buffer[at + 1] << 8) | (buffer[at + 2] << 16);
-      for (const end = i + 4; i < end; i++, four >>>= 6) {
-        if ((four & 63) > registers[i]) registers[i] = four & 63;
-      }
+    const view = new DataView(registers.buffer, registers.byteOffset, REGISTER_COUNT);
+    for (let i = 0, at = this.start + HEADER_BYTES; i < REGISTER_COUNT; i += 4, at += 3) {
+      const four = buffer[at] | (buffer[at + 1] << 8) | (buffer[at + 2] << 16);
+      const own = (four & 0x3f) | ((four << 2) & 0x3f00) | ((four << 4) & 0x3f_0000) | ((four << 6) & 0x3f00_0000);
+      const known = view.getInt32(i, true);
+      // Bit 6 of a byte stays set if the own register is not less.
+      const isHigher = ((own | BIT_6_OF_EACH) - known) & BIT_6_OF_EACH;
+      view.setInt32(i, known ^ ((known ^ own) & (isHigher - (isHigher >>> 6))), true);
     }
   }
 

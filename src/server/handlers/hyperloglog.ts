@@ -68,9 +68,10 @@ export const hyperloglogHandlers: Handlers<typeof hyperloglog, Handler> = {
     if (wasDense === WRONG) return;
     const record = open(call, call.findString(1));
     if (record === WRONG) return;
-    if (wasDense === DENSE_SEEN) sketch.toDense();
     const bytesMax = call.node.settings.values['hll-sparse-max-bytes'];
-    for (let i = 0; i < REGISTER_COUNT; i++) if (union[i] !== 0) sketch.raise(i, union[i], bytesMax);
+    // The destination is one of the merged keys.
+    if (wasDense === DENSE_SEEN) sketch.setDense(union);
+    else for (let i = 0; i < REGISTER_COUNT; i++) if (union[i] !== 0) sketch.raise(i, union[i], bytesMax);
     sketch.markStale();
     // PFMERGE counts as a change even if no register changed.
     if (!sketch.isOwn) call.database.changing(record);
