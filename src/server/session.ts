@@ -151,8 +151,8 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
         this.runCommand(batch[i]);
         lookahead.at = i + 1;
         if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.node.checkOutputLimit(this);
-        if (this.isWaiting) this.parser.rewind(batch[i].commandEnd);
-        if (this.closing || this.isWaiting) break;
+        // After RESET, the next command must be parsed with the limits before authentication.
+        if (this.closing || this.isWaiting || !this.authenticated) return this.parser.rewind(batch[i].commandEnd);
       }
     } finally {
       // An embedding program may survive an error, and the next read has other keys at the same positions.

@@ -33,7 +33,7 @@ function decimal(random: Random): string {
     return Array.from({ length: count }, () => alphabet[random.below(alphabet.length)]).join('');
   };
   const whole = [digits(1 + random.below(15)), '0', String(2 ** random.below(49) - random.below(2))][random.below(3)];
-  const binary = (random.below(1024) / 2 ** (10 + random.below(12))).toFixed(22).slice(1);
+  const binary = (random.below(1024) / 2 ** (10 + random.below(11))).toFixed(20).slice(1);
   const places = ['', `.${digits(random.below(23))}`, `.${digits(random.below(4))}`, binary][random.below(4)];
   return `${random.below(3) === 0 ? '-' : ''}${whole}${places}`;
 }

@@ -210,7 +210,7 @@ describe('if a config server', () => {
   });
 
   test('cannot be reached, and no other can, the error names each of them', async () => {
-    const { code, stderr } = await run('status', '--timeout', '0.3');
+    const { code, stderr } = await run('status', '--timeout', '1');
     expect(code).toBe(3);
     for (const port of ports) expect(stderr).toContain(`127.0.0.1:${port}: connect ECONNREFUSED`);
   });

@@ -320,6 +320,10 @@ describe('before authentication', () => {
   test.each([
     ['*11\r\n', '-ERR Protocol error: unauthenticated multibulk length\r\n'],
     ['*2\r\n$4\r\nAUTH\r\n$16385\r\n', '-ERR Protocol error: unauthenticated bulk length\r\n'],
+    [
+      `*2\r\n$4\r\nAUTH\r\n$6\r\nsecret\r\nPING\r\n*1\r\n$5\r\nRESET\r\n*11\r\n${'$3\r\nDEL\r\n'.repeat(11)}`,
+      '+OK\r\n+PONG\r\n+RESET\r\n-ERR Protocol error: unauthenticated multibulk length\r\n',
+    ],
   ])('%j is refused', async (text, answer) => {
     expect(await fateOf(text)).toBe(answer);
   });

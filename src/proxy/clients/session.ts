@@ -126,7 +126,8 @@ export class Session extends ClientState implements ConnectionHandler {
   private performBatch(batch: CommandBatch, count: number): void {
     for (let i = 0; i < count && !this.closing; i++) {
       this.node.dispatch.perform(this, batch[i]);
-      if (this.isWaiting) return this.parser.rewind(batch[i].commandEnd);
+      // After RESET, the next command must be parsed with the limits before authentication.
+      if (this.isWaiting || !this.authenticated) return this.parser.rewind(batch[i].commandEnd);
     }
   }
 
