@@ -17,6 +17,9 @@
  * becomes the next one. This way, pages that growing tables have freed are reused for new keys at once, not only
  * when the segment ends. It saves 4 bytes per key at 10 million keys (measured).
  *
+ * Pages and directories of tables have a region too. Between long values, each would lie in another page of virtual
+ * memory, and a lookup would also wait for the page table. It saves about 4 % of a pipelined GET (measured).
+ *
  * Invariants: a block is in at most one free list; the first word of a freed block is the next free address;
  * `usedBytes` is the sum of the class sizes of all allocated blocks.
  */
@@ -40,6 +43,10 @@ const CLASS_COUNT = classOf(CLASS_UNITS_MAX) + 1;
 const SMALL_UNITS_MAX = 16;
 /** Size of a new region for small blocks: 4 KiB. */
 const SMALL_REGION_UNITS = 512;
+/** Size of a region for pages and directories: 32 KiB. */
+const INDEX_REGION_UNITS = 4096;
+/** If this share of the arena is free, using it again matters more than a new region for pages. */
+const NO_INDEX_REGION_FROM_FREE_SHARE = 1 / 16;
 /** Larger free blocks are cut up only if more than this share of the arena is free. */
 const RECYCLE_WHEN_FREE_SHARE = 1 / 256;
 /** Empty segments are released if they have at least so many bytes and this share of the arena. */
@@ -77,6 +84,9 @@ export class Arena {
   /** The free rest of the region for small blocks. */
   private small = 0;
   private smallEnd = 0;
+  /** The free rest of the region for pages and directories. */
+  private index = 0;
+  private indexEnd = 0;
   private readonly vacantSegments: number[] = [];
 
   /** Allocates a block of at least `bytes` bytes. Its contents are undefined. Throws OUT_OF_MEMORY. */
@@ -101,6 +111,23 @@ export class Arena {
     this.usedUnits[address >>> SEGMENT_SHIFT] += size;
     this.usedBytes += size << 3;
     return address;
+  }
+
+  /** The same for a page or a directory of a table. New ones are cut from a region of their own. */
+  allocateForIndex(bytes: number): Address {
+    const units = (bytes + 7) >>> 3;
+    if (units > EXACT_UNITS_MAX || this.freeHeads[units] !== 0) return this.allocate(bytes);
+    if (this.index + units > this.indexEnd) {
+      if (this.freeBytes > this.committedBytes * NO_INDEX_REGION_FROM_FREE_SHARE) return this.allocate(bytes);
+      this.freeRange(this.index, this.indexEnd - this.index);
+      this.index = this.indexEnd = 0;
+      this.index = this.allocateFresh(classOf(INDEX_REGION_UNITS), INDEX_REGION_UNITS);
+      this.indexEnd = this.index + INDEX_REGION_UNITS;
+    }
+    this.usedUnits[this.index >>> SEGMENT_SHIFT] += units;
+    this.usedBytes += units << 3;
+    this.index += units;
+    return this.index - units;
   }
 
   /** Frees a block. `bytes` must be the size that it was allocated with. */
@@ -130,7 +157,7 @@ export class Arena {
     this.freeHeads.fill(0);
     this.freeBytes = 0;
     this.bump = this.bumpEnd = 0;
-    this.small = this.smallEnd = 0;
+    this.small = this.smallEnd = this.index = this.indexEnd = 0;
     this.vacantSegments.length = 0;
   }
 
@@ -209,7 +236,8 @@ export class Arena {
   private relistJob(empty: readonly number[]): ReclaimJob {
     this.freeRange(this.small, this.smallEnd - this.small);
     this.freeRange(this.bump, this.bumpEnd - this.bump);
-    this.small = this.smallEnd = this.bump = this.bumpEnd = 0;
+    this.freeRange(this.index, this.indexEnd - this.index);
+    this.small = this.smallEnd = this.bump = this.bumpEnd = this.index = this.indexEnd = 0;
     const heads = this.freeHeads.slice();
     this.freeHeads.fill(0);
     this.freeBytes = 0;

@@ -99,12 +99,15 @@ export class Lookahead {
         KEY_SLOTS[i] = KEY_SLOTS[i - 1];
         NAME_HASHES[i] = NAME_HASHES[i - 1];
       } else if (start >= 0) {
-        const slot = (KEY_SLOTS[i] = keyspace.slots.of(buffer, start, end));
-        keys.locate(i, slot, keyspace.hash.of(buffer, start, end));
+        KEY_SLOTS[i] = keyspace.slots.of(buffer, start, end);
+        NAME_HASHES[i] = keyspace.hash.of(buffer, start, end);
       }
       lastStart = start;
       lastEnd = end;
     }
+    // In the loop above, hashing would keep the loads of directories too far apart to overlap.
+    for (let i = 0; i < count; i++)
+      if (KEY_STARTS[i] >= 0 && REPEATS_KEY[i] === 0) keys.locate(i, KEY_SLOTS[i], NAME_HASHES[i]);
     fetchEntries(keyspace.arena, 0, count);
     this.compareKeys();
     keys.hasStableEntries = true;

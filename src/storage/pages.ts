@@ -26,7 +26,7 @@ export class Pages {
   constructor(private readonly arena: Arena) {}
 
   create(capacity: number, localDepth: number, soonest: number): Address {
-    const page = this.arena.allocate(HEADER_BYTES + capacity * ENTRY_BYTES);
+    const page = this.arena.allocateForIndex(HEADER_BYTES + capacity * ENTRY_BYTES);
     const words = this.arena.u32s[page >>> SEGMENT_SHIFT];
     const base = (page & SEGMENT_MASK) << 1;
     words.fill(0, base, base + PAGE_HEADER_WORDS + (capacity << 1));

@@ -319,7 +319,7 @@ export class Tables {
   private doubleDirectory(words: Uint32Array, at: number): void {
     const depth = words[at + 1] & 0xff;
     const old = words[at];
-    const directory = this.arena.allocate(DIRECTORY_ENTRY_BYTES << (depth + 1));
+    const directory = this.arena.allocateForIndex(DIRECTORY_ENTRY_BYTES << (depth + 1));
     const to = this.arena.u32s[directory >>> SEGMENT_SHIFT];
     let entry = (directory & SEGMENT_MASK) << 1;
     if (depth === 0) {
@@ -353,7 +353,7 @@ export class Tables {
         words[at] = from[start];
         words[at + 1] = from[start + 1] << 8;
       } else {
-        const directory = this.arena.allocate(DIRECTORY_ENTRY_BYTES << (depth - 1));
+        const directory = this.arena.allocateForIndex(DIRECTORY_ENTRY_BYTES << (depth - 1));
         const to = this.arena.u32s[directory >>> SEGMENT_SHIFT];
         let entry = (directory & SEGMENT_MASK) << 1;
         for (let source = start; source < end; source += 4, entry += 2) {

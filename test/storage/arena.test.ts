@@ -29,7 +29,8 @@ class MarkedArena {
   private marks = 0;
 
   allocate(bytes: number): Block {
-    const block = { address: this.arena.allocate(bytes), bytes, mark: (this.marks++ % 255) + 1 };
+    const address = this.marks % 3 === 2 ? this.arena.allocateForIndex(bytes) : this.arena.allocate(bytes);
+    const block = { address, bytes, mark: (this.marks++ % 255) + 1 };
     if (block.address === 0) expect.fail(`${bytes} bytes at address 0`);
     for (const stripe of this.stripes(block)) stripe.fill(block.mark);
     this.blocks.push(block);
@@ -298,5 +299,25 @@ describe('trim', () => {
     marked.allocate(3 * MIB);
     marked.allocate(100);
     marked.check();
+  });
+});
+
+describe('blocks of an index', () => {
+  test('lie together between long values', () => {
+    const arena = new Arena();
+    const addresses = Array.from({ length: 100 }, () => {
+      arena.allocate(5000);
+      return arena.allocateForIndex(256);
+    });
+    expect(addresses.map((address) => (address - addresses[0]) * 8)).toEqual(addresses.map((_, i) => i * 256));
+  });
+
+  test('use the memory of freed values before new segments', () => {
+    const arena = new Arena();
+    const values = Array.from({ length: 10_000 }, () => arena.allocate(2048));
+    const { committedBytes } = arena;
+    for (const value of values) arena.free(value, 2048);
+    for (let i = 0; i < 15_000; i++) arena.allocateForIndex(1024);
+    expect(arena.committedBytes).toBe(committedBytes);
   });
 });
