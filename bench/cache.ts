@@ -1,6 +1,6 @@
 /**
  * What does the usual work of a cache cost, compared with Redis and Valkey: many keys per command, larger values,
- * eviction and expiry? The last rows are the commands on which cache-server is known to lose most.
+ * eviction and expiry? It also has the commands on which cache-server is known to lose most.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { costMethod, middleOf, ratioOf } from './cost-comparison';
@@ -23,6 +23,10 @@ const LARGE_KEYS = 250;
 const VALUE = 'v'.repeat(32);
 const KILOBYTE = 'v'.repeat(1000);
 const HUNDRED_KILOBYTES = 'v'.repeat(100_000);
+
+/** These do not fit into any processor's cache. */
+const MANY_KEYS = 1_000_000;
+const HALF_KILOBYTE = 'v'.repeat(500);
 
 const MEMORY_MB = 100;
 /** More than fit into that memory. */
@@ -57,6 +61,7 @@ const TRIALS: readonly Trial[] = [
   { name: 'INCRBYFLOAT', line: `INCRBYFLOAT float:${RANDOM} 0.1`, range: 100 },
   { name: 'ZUNIONSTORE, 2 × 100', line: 'ZUNIONSTORE union 2 scores scores', pipeline: 1 },
   { name: 'BITCOUNT, 100 KB', line: `BITCOUNT large:${RANDOM}`, range: LARGE_KEYS, pipeline: 1 },
+  { name: 'PFCOUNT of 2 keys', line: 'PFCOUNT visitors:0 visitors:1', pipeline: 1 },
   { name: 'INFO, P=1', line: 'INFO', pipeline: 1 },
 ];
 
@@ -69,6 +74,7 @@ export async function benchCache(options: Options): Promise<Report> {
   const divisor = options.quick ? QUICK_DIVISOR : 1;
   const rows = [
     ...(await withServers(programs, (servers) => compareCommands(servers, options))),
+    ...(await withServers(programs, (servers) => compareManyKeys(servers, MANY_KEYS / divisor, options))),
     await compareEvictions(programs, divisor, options),
     ...(await withServers(programs, (servers) => compareExpiries(servers, divisor))),
   ];
@@ -103,9 +109,22 @@ async function fill(server: ServerProcess): Promise<void> {
   await put(KEYS, 'SET', 'expiring:00000#######', VALUE, 'EX', '1000');
   await put(KEYS, 'SET', 'middle:00000#######', KILOBYTE);
   await put(LARGE_KEYS, 'SET', 'large:00000#######', HUNDRED_KILOBYTES);
+  for (const key of ['visitors:0', 'visitors:1']) await put(KEYS, 'PFADD', key, `${key}:#######`);
   const scores = Array.from({ length: 100 }, (_, i) => `${i * 37}.${i}1 member:${i}`);
   await expectReply(server, `ZADD scores ${scores.join(' ')}`, ':100');
-  await expectReply(server, 'DBSIZE', `:${3 * KEYS + LARGE_KEYS + 1}`);
+  await expectReply(server, 'DBSIZE', `:${3 * KEYS + LARGE_KEYS + 3}`);
+}
+
+async function compareManyKeys(servers: Servers, range: number, options: Options): Promise<string[][]> {
+  const template = new Template('SET', 'key:00000#######', HALF_KILOBYTE);
+  for (const server of servers) if (server !== null) await load(server.port, template, 0, range, range);
+  const commands = [
+    ['GET', `key:${RANDOM}`],
+    ['SET', `key:${RANDOM}`, HALF_KILOBYTE],
+  ];
+  const cases = commands.map((words) => pacedLoad({ words, pipeline: PIPELINE, range }));
+  const costs = await inRounds(servers, cases, slicedRounds(options, ROUNDS, ROUND_MS));
+  return commands.map(([name], i) => rowOfCosts(`${name} of 500 bytes, ${figure(range)} keys`, costs[i]));
 }
 
 function compareEvictions(programs: readonly Program[], divisor: number, options: Options): Promise<string[]> {
