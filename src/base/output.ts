@@ -1,10 +1,10 @@
 /**
  * Output: collects the bytes that a connection sends during a turn, to write them once at its end.
  *
- * It is a list of chunks, of which only the last one grows. Bytes are moved at most once, when a small first chunk is
- * replaced by a large one. Callers ask for room
- * with `reserve(n)`, then write into `buffer` at `position` and advance it. Chunks of the standard size come from
- * a pool and return to it when the transport has taken the bytes, so that continuous operation allocates nothing.
+ * It is a list of chunks, of which only the last one grows. A small first chunk is copied into a large one when it is
+ * full; larger ones are never joined. Callers ask for room with `reserve(n)`, then write into `buffer` at `position` and
+ * advance it. Chunks of the standard size come from a pool and return to it when the transport has taken the bytes, so
+ * that continuous operation allocates nothing.
  *
  * Usually everything is sent at once (`flush`). If a part must wait, only the first bytes are sent
  * (`flushFirst`). The first chunk then begins with bytes that are already sent, and stays in the list.

@@ -6,7 +6,7 @@
  */
 import { copyBytes, EMPTY_BUFFER, UNBALANCED, unquoteArguments, widen } from '../base';
 import { headLength, writeHead } from './encode';
-import { BULK, ARRAY } from './types';
+import { ARRAY, BULK } from './types';
 
 const CR = 13;
 const LF = 10;
