@@ -89,9 +89,11 @@ test.each(SEEDS)('data of all types are moved while random commands run, seed %i
 test('moved keys do not count as changed', () => {
   const node = new Fragmented(setKey);
   const { usedBytes } = node.keyspace.arena;
-  node.writer.say('WATCH', '{one}700');
+  node.writer.say('WATCH', ...Array.from({ length: FILLERS }, (_, i) => `{one}${i}`));
   node.compact();
-  expect(node.keyspace.compactor.movedKeys).toBeGreaterThan(FILLERS / 2);
+  // Keys in the first segment stay where they are. Their number depends on the allocator.
+  expect(node.keyspace.compactor.movedKeys).toBeGreaterThan(0);
+  expect(node.keyspace.arena.wastedBytes).toBeLessThan(16 * MIB);
   expect(node.keyspace.arena.usedBytes).toBe(usedBytes);
   expect([node.writer.say('MULTI'), node.writer.say('EXEC')]).toEqual(['+OK\r\n', '*0\r\n']);
 });
