@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
 import { AgentNode, agentSettings } from '../src/agent';
 import { VERSION } from '../src/base';
 import { runDaemon } from './daemon';
+import { nodeFlags } from './node-flags';
 
 // The files of the agent and of its nodes hold passwords and data.
 process.umask(0o077);
@@ -31,5 +32,6 @@ await runDaemon({
     ['haproxy /path', 'HAProxy, if it is not in PATH or /usr/sbin'],
     ['loglevel notice', 'debug, verbose, notice, warning or nothing'],
   ],
-  make: (world, settings) => new AgentNode(world, settings, { nodePath: process.execPath, programs }),
+  make: (world, settings) =>
+    new AgentNode(world, settings, { nodePath: process.execPath, nodeFlags: nodeFlags(), programs }),
 });

@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
+import { nodeFlags } from '../node-flags';
 import { freePort } from './free-port';
 import { portOwner } from './port-owner';
 
@@ -68,7 +69,7 @@ export class Processes {
     const log = openSync(`${folder}.log`, 'a');
     const path = join(PROGRAMS, `${program}.js`);
     const words = [path, '--port', String(port), '--bind', HOST, '--dir', folder, ...args];
-    const child = spawn(process.execPath, ['--import', END_WITH_PARENT, ...words], {
+    const child = spawn(process.execPath, [...nodeFlags(), '--import', END_WITH_PARENT, ...words], {
       stdio: ['pipe', log, log],
       // Ctrl-C signals the whole foreground process group. The daemons are in groups of their own, so that
       // `stop` can end them in order.

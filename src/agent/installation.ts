@@ -11,6 +11,8 @@ import { replaceFile } from './state-files';
 export interface Programs {
   /** The executable of Node. */
   readonly nodePath: string;
+  /** Its flags for proxies, data nodes and config servers. */
+  readonly nodeFlags?: readonly string[];
   /** dist/bin of the agent's own package. */
   readonly programs: string;
 }
@@ -54,7 +56,8 @@ export class Installation {
     const directory = this.directoryOf(spec.id);
     const path = join(directory, 'node.conf');
     replaceFile(this.world.files, path, configurationText(spec, this.address, directory));
-    return [this.own.nodePath, join(this.programsOf(spec.release), `cache-${spec.kind}.js`), path];
+    const { nodePath, nodeFlags = [] } = this.own;
+    return [nodePath, ...nodeFlags, join(this.programsOf(spec.release), `cache-${spec.kind}.js`), path];
   }
 
   syncBackends(spec: NodeSpec): Promise<void> {

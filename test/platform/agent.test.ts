@@ -8,6 +8,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { nodeFlags } from '../../bin/node-flags';
 import type { AgentCommand } from '../../src/agent';
 import { build, endAll, ROOT } from '../bin/daemon';
 import { hasOpenssl, pemOf } from '../net/authority';
@@ -183,7 +184,8 @@ describeOnLinux('commands', () => {
     symlinkSync(ROOT, join(host.directory, 'releases/9.1.0/node_modules/slotcache'));
     expect(await host.ensure(next)).toBe(pid);
     await admin.send({ does: 'restart', spec: next });
-    expect(readFileSync(`/proc/${host.processesOf('a')[0]}/cmdline`, 'utf8')).toContain('releases/9.1.0/');
+    const words = readFileSync(`/proc/${host.processesOf('a')[0]}/cmdline`, 'utf8').split('\0');
+    expect(words.slice(1, -2)).toEqual([...nodeFlags(), expect.stringContaining('releases/9.1.0/')]);
     expect(admin.poll?.report.releases).toEqual(['9.1.0']);
   });
 
