@@ -85,6 +85,8 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.press(/^Create 10 nodes on/);
     await visitor.sees('Succeeded');
     await visitor.inspect('task');
+    // Twenty processes and a browser share this machine. Only the tests may cause a failover.
+    await testbed.cachectl('--cluster orders settings set down-after-ms 3000');
   });
 
   test('load shows in charts with one cursor, in the map of slots, and as hot keys', async () => {
@@ -354,7 +356,7 @@ async function startLoad(url: string): Promise<() => Promise<void>> {
   const filling = client.pipeline().set(MARKUP, 'x'.repeat(2000)).set(FORMULA, 'x'.repeat(5000));
   for (let i = 0; i < 5000; i++)
     filling.set(`session:${i}`, 'x'.repeat(500), 'EX', 7200).hset(`user:${i}:profile`, 'name', i);
-  await filling.exec();
+  expect((await filling.exec())!.find(([error]) => error !== null)).toBeUndefined();
   let isStopping = false;
   const reading = (async () => {
     for (let round = 0; !isStopping; round++) {
