@@ -8,6 +8,7 @@
  */
 import { spawn } from 'node:child_process';
 import { openSync } from 'node:fs';
+import { nodeFlags } from './node-flags';
 
 /** Set for the background process only. */
 const MARK = 'SLOTCACHE_IN_BACKGROUND';
@@ -28,7 +29,7 @@ export function isSupervised(supervised: string): boolean {
  * to standard error when it crashes goes to the log file, if there is one. Resolves with the exit code for this process.
  */
 export function startInBackground(directory: string, stdin: string, logFile: string | null): Promise<number> {
-  const child = spawn(process.execPath, [...process.execArgv, ...process.argv.slice(1)], {
+  const child = spawn(process.execPath, [...nodeFlags(), ...process.execArgv, ...process.argv.slice(1)], {
     cwd: directory,
     env: { ...process.env, [MARK]: 'yes' },
     detached: true,

@@ -1,5 +1,5 @@
 /**
- * Flags of Node for the daemons that another program starts. A running process cannot change them.
+ * Flags of Node for the daemons and workers that this package starts. A running process cannot change them.
  *
  * Node starts four threads for V8, whatever the machine. They all compile when the first load arrives. If several daemons
  * share few cores, an event loop then waits more than a second for a core: leases end, and a master is replaced.

@@ -10,6 +10,7 @@ import { EventEmitter, once } from 'node:events';
 import type { Log } from '../../src/base';
 import type { Address } from '../../src/net';
 import type { WorkerQuestion } from '../../src/proxy';
+import { nodeFlags } from '../node-flags';
 import { WORKER_NUMBER, WORKER_STDIN, type WorkerMessage } from './messages';
 
 const RESTART_AFTER_MS = 500;
@@ -39,7 +40,7 @@ export class Supervisor extends EventEmitter {
     private readonly stdin: string,
   ) {
     super();
-    cluster.setupPrimary({ cwd: directory });
+    cluster.setupPrimary({ cwd: directory, execArgv: [...nodeFlags(), ...process.execArgv] });
   }
 
   async start(): Promise<void> {

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { nodeFlags } from '../../bin/node-flags';
 import { build, connectTo, Daemon, endAll, freePort, runServer, startServer } from './daemon';
 
 let folder: string;
@@ -40,6 +41,12 @@ test('daemonize: the started process ends when clients can connect; files are re
   await expect(client.command('SHUTDOWN', 'NOSAVE')).rejects.toMatchObject({ code: 'CLOSED' });
   await expect.poll(() => existsSync(pidFile())).toBe(false);
   expect(readFileSync(join(folder, 'data', 'server.log'), 'utf8')).toMatch(/Ready to accept[^]*bye bye/);
+});
+
+test.skipIf(process.platform !== 'linux')('daemonize passes the flags of Node for this machine', async () => {
+  await runServer([writeConfig('daemonize yes', 'pidfile run.pid')], folder);
+  const words = readFileSync(`/proc/${runningPid()}/cmdline`, 'utf8').split('\0');
+  expect(words.filter((word) => word.startsWith('--'))).toEqual(nodeFlags());
 });
 
 test('daemonize with settings from standard input', async () => {
