@@ -87,12 +87,17 @@ test.each(SEEDS)('data of all types are moved while random commands run, seed %i
 });
 
 test('moved keys do not count as changed', () => {
-  const node = new Fragmented(setKey);
+  const ballast = Array.from({ length: 50_000 }, (_, i) => `ballast:${i}`);
+  const node = new Fragmented((each, i) => {
+    // Compaction never empties the first segment, so it is filled before the first key is stored.
+    if (i === 0) for (const key of ballast) each.writer.say('SET', key, 'x'.repeat(80));
+    setKey(each, i);
+  });
+  for (const key of ballast) node.writer.say('DEL', key);
   const { usedBytes } = node.keyspace.arena;
   node.writer.say('WATCH', ...Array.from({ length: FILLERS }, (_, i) => `{one}${i}`));
   node.compact();
-  // Keys in the first segment stay where they are. Their number depends on the allocator.
-  expect(node.keyspace.compactor.movedKeys).toBeGreaterThan(0);
+  expect(node.keyspace.compactor.movedKeys).toBeGreaterThan(FILLERS / 2);
   expect(node.keyspace.arena.wastedBytes).toBeLessThan(16 * MIB);
   expect(node.keyspace.arena.usedBytes).toBe(usedBytes);
   expect([node.writer.say('MULTI'), node.writer.say('EXEC')]).toEqual(['+OK\r\n', '*0\r\n']);
