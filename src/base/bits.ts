@@ -85,14 +85,15 @@ function carry(a: number, b: number, c: number): number {
 /**
  * The number of 1 bits from bit `from` to bit `to` of a value, both included. Requires `from ≤ to`,
  * both within the value.
+ * @param count does the same as `countBits`
  */
-export function countBitsBetween(value: Bytes, from: number, to: number): number {
+export function countBitsBetween(value: Bytes, from: number, to: number, count = countBits): number {
   const first = value.start + Math.floor(from / 8);
   const last = value.start + Math.floor(to / 8);
   const { buffer } = value;
   const before = buffer[first] >>> (8 - (from & 7));
   const after = buffer[last] & (0x7f >>> (to & 7));
-  return countBits(buffer, first, last + 1) - countOnes(before) - countOnes(after);
+  return count(buffer, first, last + 1) - countOnes(before) - countOnes(after);
 }
 
 /**

@@ -132,7 +132,10 @@ export function copyBytes(source: Uint8Array, start: number, end: number, target
   const to = wordsOf(target);
   if (from !== undefined && to !== undefined) {
     const length = end - start;
-    if (length <= WIDE_LOOP_COPY_MAX && (from !== to || at >= end || at + length <= start)) {
+    if (
+      length <= WIDE_LOOP_COPY_MAX &&
+      (from !== to || (length <= LOOP_COPY_MAX && (at >= end || at + length <= start)))
+    ) {
       copyShort(from, start, to, at, length);
       return at + length;
     }

@@ -29,6 +29,7 @@ import {
   XZERO_BIT,
 } from './hyperloglog-runs';
 import { MurmurHash } from './murmur-hash';
+import { countPacked, countRegisters, mergePacked, PACKED_BYTES, packRegisters } from './register-kernel';
 
 /** Results of `add` and `raise`. The sum of UNCHANGED and CHANGED results is the number of changes. */
 const UNCHANGED = 0;
@@ -41,7 +42,7 @@ const CARDINALITY_AT = 8;
 const HEADER_BYTES = 16;
 const DENSE = 0;
 const SPARSE = 1;
-const DENSE_BYTES = HEADER_BYTES + (REGISTER_COUNT * 6) / 8;
+const DENSE_BYTES = HEADER_BYTES + PACKED_BYTES;
 /** Set in the last byte of the header if the cardinality is out of date. */
 const STALE_BIT = 0x80;
 
@@ -52,7 +53,6 @@ const MERGE_SCAN_RUNS = 5;
 /** A larger buffer for copies is released after use. */
 const SCRATCH_KEPT_BYTES = 64 * 1024;
 
-const BIT_6_OF_EACH = 0x4040_4040;
 const TWO_TO_32 = 2 ** 32;
 /** The upper half of the first number that is not a safe integer. */
 const UNSAFE_HIGH = 2 ** 21;
@@ -72,8 +72,7 @@ export function isHyperLogLog(value: Bytes): boolean {
 
 /** The estimate for registers of one byte each. */
 export function estimateOf(registers: Uint8Array): number {
-  histogram.fill(0);
-  for (let i = 0; i < REGISTER_COUNT; i++) histogram[registers[i]]++;
+  countRegisters(registers, histogram);
   return estimateCardinality(histogram);
 }
 
@@ -133,7 +132,7 @@ export class Sketch {
    */
   mergeInto(registers: Uint8Array): boolean {
     if (!this.isSparse) {
-      this.mergeDenseInto(registers);
+      mergePacked(this.buffer, this.start + HEADER_BYTES, registers);
       return true;
     }
     let index = 0;
@@ -164,12 +163,7 @@ export class Sketch {
     const { scratch } = this;
     if (!this.isOwn) copyBytes(this.buffer, this.start, this.start + HEADER_BYTES, scratch, 0);
     scratch[ENCODING_AT] = DENSE;
-    for (let i = 0, at = HEADER_BYTES; i < REGISTER_COUNT; i += 4) {
-      const four = registers[i] | (registers[i + 1] << 6) | (registers[i + 2] << 12) | (registers[i + 3] << 18);
-      scratch[at++] = four;
-      scratch[at++] = four >>> 8;
-      scratch[at++] = four >>> 16;
-    }
+    packRegisters(registers, scratch, HEADER_BYTES);
     this.moveTo(scratch, DENSE_BYTES);
   }
 
@@ -196,7 +190,7 @@ export class Sketch {
   /** Computes the cardinality and writes it to the header. Returns false if the sketch is corrupt. */
   refresh(): boolean {
     histogram.fill(0);
-    if (!this.countRegisters()) return false;
+    if (!this.fillHistogram()) return false;
     this.ensureOwnCopy(0);
     let rest = BigInt(estimateCardinality(histogram));
     for (let i = 0; i < 8; i++, rest >>= 8n) {
@@ -302,9 +296,9 @@ export class Sketch {
   }
 
   /** Counts the registers for each value. Returns false if the sketch is corrupt. */
-  private countRegisters(): boolean {
+  private fillHistogram(): boolean {
     if (!this.isSparse) {
-      this.countDenseRegisters();
+      countPacked(this.buffer, this.start + HEADER_BYTES, histogram);
       return true;
     }
     let index = 0;
@@ -314,34 +308,6 @@ export class Sketch {
       index += run;
     }
     return index === REGISTER_COUNT;
-  }
-
-  // Three bytes contain four registers. Reading them together takes 20 µs for all registers, one by one 400
-  // (measured, Node 20).
-  private countDenseRegisters(): void {
-    const { buffer } = this;
-    const end = this.start + DENSE_BYTES;
-    for (let at = this.start + HEADER_BYTES; at < end; at += 3) {
-      const four = buffer[at] | (buffer[at + 1] << 8) | (buffer[at + 2] << 16);
-      histogram[four & 63]++;
-      histogram[(four >>> 6) & 63]++;
-      histogram[(four >>> 12) & 63]++;
-      histogram[four >>> 18]++;
-    }
-  }
-
-  /** Compares four registers at a time and without a branch, which the processor could not predict. */
-  private mergeDenseInto(registers: Uint8Array): void {
-    const { buffer } = this;
-    const view = new DataView(registers.buffer, registers.byteOffset, REGISTER_COUNT);
-    for (let i = 0, at = this.start + HEADER_BYTES; i < REGISTER_COUNT; i += 4, at += 3) {
-      const four = buffer[at] | (buffer[at + 1] << 8) | (buffer[at + 2] << 16);
-      const own = (four & 0x3f) | ((four << 2) & 0x3f00) | ((four << 4) & 0x3f_0000) | ((four << 6) & 0x3f00_0000);
-      const known = view.getInt32(i, true);
-      // Bit 6 of a byte stays set if the own register is not less.
-      const isHigher = ((own | BIT_6_OF_EACH) - known) & BIT_6_OF_EACH;
-      view.setInt32(i, known ^ ((known ^ own) & (isHigher - (isHigher >>> 6))), true);
-    }
   }
 
   private byte(at: number): number {

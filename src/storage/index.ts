@@ -11,6 +11,15 @@ export { Database } from './database';
 export { Draft } from './draft';
 export type { Deed, DueKeys, StreamPlace } from './deprecated';
 export { Digests } from './digest';
+export {
+  BIT_BLOCK_BYTES,
+  combineBitBlocks,
+  countManyBits,
+  fillBitBlock,
+  loadBitBlock,
+  storeBitBlock,
+  type BitBlock,
+} from './bitmap-kernel';
 export { Eviction, EVICTION_POLICIES, type EvictionPolicy } from './eviction';
 export { ExpiryCycle } from './expiry-cycle';
 export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from './hyperloglog';

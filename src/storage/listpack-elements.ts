@@ -22,10 +22,10 @@ export const END = 0xff;
 export const SHORT_STRING = 0x80;
 export const INT13 = 0xc0;
 export const MIDDLE_STRING = 0xe0;
-const LONG_STRING = 0xf0;
-const INT16 = 0xf1;
+export const LONG_STRING = 0xf0;
+export const INT16 = 0xf1;
 const INT24 = 0xf2;
-const INT64 = 0xf4;
+export const INT64 = 0xf4;
 
 /** Strings below this length are short. */
 export const SHORT_STRING_LIMIT = 64;

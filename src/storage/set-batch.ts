@@ -11,11 +11,8 @@
 import { Bytes, sameShort, wordsOf } from '../base';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import { SHORT_LENGTH_MAX } from './lengths';
-import { LISTPACK_HEADER_BYTES, type Listpack } from './listpack';
-import { END, SHORT_STRING, SHORT_STRING_BIAS } from './listpack-elements';
 import type { Members } from './members';
 import { PAGE_HEADER_WORDS } from './pages';
-import { quickHash, quickHashOf } from './quick-hash';
 import { HASH_LIMIT, type Tables } from './tables';
 
 /** The most members of a batch. */
@@ -27,7 +24,7 @@ const SCANNED_PER_MEMBER_MAX = 6;
 
 /** `MemberSet.position` of each member. */
 export const POSITIONS = new Uint32Array(BATCH_MAX);
-/** For members of a table, their hashes in it. For those of a listpack, `findInListpack` stores their quick hashes. */
+/** For members of a table, their hashes in it. */
 const HASHES = new Int32Array(BATCH_MAX);
 /** For each member, 1 if the filtering set has it, else 0. */
 export const FOUND = new Uint8Array(BATCH_MAX);
@@ -125,41 +122,4 @@ function haveSameName(members: Members, block: Address, otherBlock: Address): bo
   const length = own.getUint8(at);
   if (length > SHORT_LENGTH_MAX) return members.hasKey(otherBlock, members.key(block, name));
   return length === other.getUint8(otherAt) && sameShort(own, at + 1, other, otherAt + 1, length);
-}
-
-/**
- * Sets FOUND for a batch of the listpack `own`: whether `other` has its members. Both must be in the arena. Names that
- * a client has made collide cost no more steps than a search of the listpack for each member.
- */
-export function findInListpack(own: Listpack, other: Listpack, count: number): void {
-  const ownView = wordsOf(own.u8)!;
-  const view = wordsOf(other.u8)!;
-  const { base } = other;
-  for (let i = 0; i < count; i++) HASHES[i] = hashAt(own, ownView, POSITIONS[i] | 0);
-  const mask = makeIndex(count);
-  for (let at = LISTPACK_HEADER_BYTES; ;) {
-    const first = view.getUint8(base + at);
-    if (first === END) return;
-    const isShort = (first & 0xc0) === SHORT_STRING;
-    const hash = hashAt(other, view, at);
-    for (let slot = hash & mask; INDEX[slot] !== 0; slot = (slot + 1) & mask) {
-      const i = INDEX[slot] - 1;
-      if (HASHES[i] !== hash) continue;
-      const ownAt = own.base + POSITIONS[i];
-      const isSame =
-        isShort && ownView.getUint8(ownAt) === first
-          ? sameShort(ownView, ownAt + 1, view, base + at + 1, first - SHORT_STRING)
-          : own.isAt(POSITIONS[i], other.read(at, name));
-      if (isSame) FOUND[i] = 1;
-    }
-    at += isShort ? first - SHORT_STRING_BIAS : other.sizeAt(at);
-  }
-}
-
-/** The hash of the text of an element, so that an integer equals the string that spells it. */
-function hashAt(listpack: Listpack, view: DataView, at: number): number {
-  const place = listpack.base + at;
-  const first = view.getUint8(place);
-  if ((first & 0xc0) === SHORT_STRING) return quickHash(view, place + 1, place + 1 + first - SHORT_STRING);
-  return quickHashOf(listpack.read(at, name));
 }

@@ -21,15 +21,16 @@ import { writeIntegerBulks, writeIntsetBulk } from './intset-bulks';
 import type { Keyspace } from './keyspace';
 import { elementSize, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES, NO_POSITION } from './listpack';
 import { writeBulks } from './listpack-bulks';
+import { findInListpack } from './listpack-kernel';
 import { Members } from './members';
 import type { ReclaimJob } from './reclaimer';
 import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from './records';
-import { addPage, BATCH_MAX, findInListpack, findInTable, FOUND, keepFound, POSITIONS } from './set-batch';
+import { addPage, BATCH_MAX, findInTable, FOUND, keepFound, POSITIONS } from './set-batch';
 import { TableRoots } from './table-roots';
 import { TableWalk } from './table-walk';
 import { HASH_LIMIT, Tables } from './tables';
 
-/** For fewer members, searching a listpack for each is faster than an index of the batch. */
+/** For fewer members, searching a listpack for each is faster than an index of its names. */
 const INDEXED_BATCH_MIN = 8;
 
 export class MemberSet extends Collection {
@@ -291,9 +292,9 @@ export class MemberSet extends Collection {
       findInTable(this.members, this.tables, this.words, this.at, count, from, to);
     } else if (isSamePacking && this.isIntset) {
       this.integers().findAll(other.intset, POSITIONS, count, FOUND);
-    } else if (isSamePacking && count >= INDEXED_BATCH_MIN) {
-      findInListpack(other.listpack, this.unpack(), count);
     } else {
+      const isIndexed = isSamePacking && count >= INDEXED_BATCH_MIN;
+      if (isIndexed && findInListpack(other.listpack, this.unpack(), POSITIONS, count, FOUND)) return;
       for (let i = 0; i < count; i++) FOUND[i] = this.has(other.nameAt(POSITIONS[i], this.scratch)) ? 1 : 0;
     }
   }

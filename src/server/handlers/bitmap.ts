@@ -3,13 +3,21 @@
  *
  * A string is first made long enough and then changed in place; its encoding becomes "raw". BITOP processes its
  * values in blocks that fit into the processor's cache, so it needs no copy of a whole value. Each block is read
- * from all sources before the result is written, so the destination can be one of the sources. Blocks are copied
- * before they are combined, because operations on words are fast only at aligned addresses, and values are seldom
- * aligned.
+ * from all sources before the result is written, so the destination can be one of the sources.
  */
-import { countBitsBetween, findBitBetween, parseInteger, type Bytes } from '../../base';
+import { Bytes, countBitsBetween, findBitBetween, parseInteger } from '../../base';
 import type { bitmap, Handlers } from '../../commands';
-import { NO_EXPIRY, TYPE_STRING } from '../../storage';
+import {
+  BIT_BLOCK_BYTES,
+  combineBitBlocks,
+  countManyBits,
+  fillBitBlock,
+  loadBitBlock,
+  NO_EXPIRY,
+  storeBitBlock,
+  TYPE_STRING,
+  type BitBlock,
+} from '../../storage';
 import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../call';
 import {
   BIT_IS_NOT_0_OR_1,
@@ -85,7 +93,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
       from = fromStart(start, units) * unitBits;
       to = lastBit(end, units, unitBits);
     }
-    call.reply.integer(from > to ? 0 : countBitsBetween(value, from, to));
+    call.reply.integer(from > to ? 0 : countBitsBetween(value, from, to, countManyBits));
   },
 
   BITPOS(call) {
@@ -142,8 +150,8 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     }
     if (length > 0) {
       prepareResult(call, length);
-      for (let at = 0; at < length; at += BLOCK_BYTES) {
-        combineBlock(call, operation, at, Math.min(BLOCK_BYTES, length - at));
+      for (let at = 0; at < length; at += BIT_BLOCK_BYTES) {
+        combineBlock(call, operation, at, Math.min(BIT_BLOCK_BYTES, length - at));
       }
       if (operation >= DIFF) propagateResult(call);
       call.changed(1, 'set', 2);
@@ -222,16 +230,14 @@ function propagateResult(call: Call): void {
   call.propagate(3).fixed(SET).word(call.arg(2)).word(value);
 }
 
-/** Bytes of each value that are combined at a time. Two such blocks take half of a small second-level cache. */
-const BLOCK_BYTES = 64 * 1024;
+/** The blocks of BITOP: the result so far, and the next value. */
+const RESULT = 0;
+const NEXT = 1;
+/** For ONE: the bits that more than one value has, and those of them that the next value has. */
+const SHARED = 2;
+const NEWLY_SHARED = 3;
 
-/** The result so far, and the next block to combine with it. */
-const block = new Uint8Array(BLOCK_BYTES);
-const other = new Uint8Array(BLOCK_BYTES);
-const blockWords = new Int32Array(block.buffer);
-const otherWords = new Int32Array(other.buffer);
-/** For ONE: the bits that more than one value has. */
-const sharedWords = new Int32Array(BLOCK_BYTES / 4);
+const NO_VALUE = new Bytes();
 
 /**
  * Makes the destination (argument 2) a string of `length` bytes without expiry. If it is also a source, it keeps
@@ -251,79 +257,34 @@ function prepareResult(call: Call, length: number): void {
 
 /** Combines bytes `at` to `at + count - 1` of all sources and writes them to the destination. */
 function combineBlock(call: Call, operation: number, at: number, count: number): void {
-  const words = (count + 3) >>> 2;
   const hasRest = isAgainstRest(operation);
   const firstAt = hasRest ? 4 : 3;
-  loadBlock(call, firstAt, at, count, block);
-  if (operation === ONE) sharedWords.fill(0, 0, words);
+  const operator = operation === AND ? 'and' : operation === XOR || operation === ONE ? 'xor' : 'or';
+  loadBlock(call, firstAt, at, count, RESULT);
+  if (operation === ONE) fillBitBlock(SHARED, 0, count);
   for (let i = firstAt + 1; i < call.argc; i++) {
-    loadBlock(call, i, at, count, other);
-    if (operation === ONE) noteShared(words);
-    combineWords(hasRest ? OR : operation === ONE ? XOR : operation, blockWords, otherWords, words);
+    loadBlock(call, i, at, count, NEXT);
+    if (operation === ONE) {
+      combineBitBlocks(NEWLY_SHARED, RESULT, 'and', NEXT, count);
+      combineBitBlocks(SHARED, SHARED, 'or', NEWLY_SHARED, count);
+    }
+    combineBitBlocks(RESULT, RESULT, operator, NEXT, count);
   }
   if (hasRest) {
-    loadBlock(call, 3, at, count, other);
-    compareWithRest(operation, words);
+    loadBlock(call, 3, at, count, NEXT);
+    if (operation === DIFF) combineBitBlocks(RESULT, NEXT, 'andNot', RESULT, count);
+    else combineBitBlocks(RESULT, RESULT, operation === DIFF1 ? 'andNot' : 'and', NEXT, count);
   } else if (operation === NOT) {
-    for (let i = 0; i < words; i++) blockWords[i] = ~blockWords[i];
+    fillBitBlock(NEXT, 0xff, count);
+    combineBitBlocks(RESULT, RESULT, 'xor', NEXT, count);
   } else if (operation === ONE) {
-    for (let i = 0; i < words; i++) blockWords[i] &= ~sharedWords[i];
+    combineBitBlocks(RESULT, RESULT, 'andNot', SHARED, count);
   }
-  const { buffer, start } = call.stringOf(call.database.peek(call.arg(2)));
-  buffer.set(block.subarray(0, count), start + at);
+  storeBitBlock(RESULT, call.stringOf(call.database.peek(call.arg(2))), at, count);
 }
 
-/** Copies bytes `at` to `at + count - 1` of the string whose key is argument i; bytes beyond its end are 0. */
-function loadBlock(call: Call, i: number, at: number, count: number, into: Uint8Array): void {
+/** Loads bytes `at` to `at + count - 1` of the string whose key is argument i. */
+function loadBlock(call: Call, i: number, at: number, count: number, into: BitBlock): void {
   const record = call.database.peek(call.arg(i));
-  let length = 0;
-  if (record !== 0) {
-    const { buffer, start, end } = call.stringOf(record);
-    length = Math.max(0, Math.min(count, end - start - at));
-    if (length > 0) into.set(buffer.subarray(start + at, start + at + length));
-  }
-  if (length < count) into.fill(0, length, count);
-}
-
-/**
- * Combines `count` words, or up to three more. The loops are unrolled to four words, which takes half the time
- * (measured, Node 20).
- */
-function combineWords(operation: number, to: Int32Array, from: Int32Array, count: number): void {
-  if (operation === AND) {
-    for (let i = 0; i < count; i += 4) {
-      to[i] &= from[i];
-      to[i + 1] &= from[i + 1];
-      to[i + 2] &= from[i + 2];
-      to[i + 3] &= from[i + 3];
-    }
-  } else if (operation === OR) {
-    for (let i = 0; i < count; i += 4) {
-      to[i] |= from[i];
-      to[i + 1] |= from[i + 1];
-      to[i + 2] |= from[i + 2];
-      to[i + 3] |= from[i + 3];
-    }
-  } else {
-    for (let i = 0; i < count; i += 4) {
-      to[i] ^= from[i];
-      to[i + 1] ^= from[i + 1];
-      to[i + 2] ^= from[i + 2];
-      to[i + 3] ^= from[i + 3];
-    }
-  }
-}
-
-/** Notes which bits of the next value the values before it have. */
-function noteShared(count: number): void {
-  for (let i = 0; i < count; i++) sharedWords[i] |= blockWords[i] & otherWords[i];
-}
-
-/** Combines the first value, which is in `other`, with the others, which are joined in `block`. */
-function compareWithRest(operation: number, count: number): void {
-  for (let i = 0; i < count; i++) {
-    const first = otherWords[i];
-    const rest = blockWords[i];
-    blockWords[i] = operation === DIFF ? first & ~rest : operation === DIFF1 ? ~first & rest : first & rest;
-  }
+  loadBitBlock(into, record === 0 ? NO_VALUE : call.stringOf(record), at, count);
 }

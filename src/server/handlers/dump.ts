@@ -44,7 +44,7 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
     const expiryMs = parseExpiry(call, options.isAbsolute);
     if (expiryMs === WRONG) return;
     if (call.arg(3).length > BRIEF_BYTES_MAX) call.timeAlone();
-    if (!dumps.open(call.arg(3))) return call.reply.error(BAD_PAYLOAD);
+    if (!dumps.openExclusively(call.arg(3))) return call.reply.error(BAD_PAYLOAD);
     const stringBytesMax = call.isReplay ? REPLAYED_BYTES_MAX : call.node.settings.values['proto-max-bulk-len'];
     try {
       call.node.statistics.checkedPayloads++;

@@ -3,26 +3,14 @@
  * sorted by score. Without these checks, a key could have elements that cannot be found or that are found
  * twice.
  */
-import { Bytes, readDouble, wordsOf } from '../../base';
+import { Bytes, readDouble } from '../../base';
 import type { KeyHash } from '../key-hash';
-import { isValidListpack, Listpack, LISTPACK_HEADER_BYTES, NO_POSITION } from '../listpack';
-import { checkedElementBytes, SHORT_STRING, SHORT_STRING_BIAS } from '../listpack-elements';
+import { isValidListpack, Listpack, NO_POSITION } from '../listpack';
 import { compareBytes } from '../members';
-import { quickHash, quickHashOf } from '../quick-hash';
 
 /** The position table for smaller collections is reused; larger ones get their own. */
 const POSITIONS_KEPT = 4096;
 const keptPositions = new Uint32Array(POSITIONS_KEPT);
-
-/** The quick check is for up to this many names. Its table has at least two slots for each. */
-const QUICK_NAMES_MAX = 512;
-/** It gives up after this many occupied slots for each name, on average, because a client can cause collisions. */
-const QUICK_PROBES_PER_NAME = 4;
-/** By slot: a hash in the upper 24 bits, and the number of the check that wrote it in the lower 8. So few checks clear it. */
-const QUICK_SLOTS = new Int32Array(2 * QUICK_NAMES_MAX);
-const QUICK_SHIFT = Math.clz32(QUICK_SLOTS.length - 1);
-const CHECK_MASK = 0xff;
-let lastCheck = 0;
 
 const listpack = new Listpack();
 const name = new Bytes();
@@ -36,51 +24,6 @@ export const NOT_PACKED = 'a packed collection is corrupt';
 /** The number of elements of an unchecked listpack, or NO_LISTPACK. */
 export function countElements(bytes: Bytes): number {
   return isValidListpack(bytes.buffer, bytes.start, bytes.end, true) ? listpack.over(bytes).count : NO_LISTPACK;
-}
-
-/**
- * Checks an unchecked listpack in one pass. True means that it is valid and has 1 to `countMax` different names, each
- * the first of `step` elements. False proves nothing: the other checks must decide.
- */
-export function passesQuickCheck(bytes: Bytes, step: number, countMax: number): boolean {
-  const { buffer, start, end } = bytes;
-  const view = wordsOf(buffer);
-  if (view === undefined || !isValidListpack(buffer, start, end, false)) return false;
-  const elements = view.getUint16(start + 4, true);
-  if (elements === 0 || elements % step !== 0 || elements > Math.min(countMax, QUICK_NAMES_MAX) * step) return false;
-  const check = nextCheck();
-  const last = end - 1;
-  let probesLeft = (elements / step) * QUICK_PROBES_PER_NAME;
-  let at = start + LISTPACK_HEADER_BYTES;
-  for (let i = 0, nameIndex = 0; i < elements; i++) {
-    const first = buffer[at];
-    const isShort = (first & 0xc0) === SHORT_STRING;
-    const size = isShort ? first - SHORT_STRING_BIAS : checkedElementBytes(buffer, at, last);
-    if (size === 0 || at + size > last || (isShort && buffer[at + size - 1] !== size - 1)) return false;
-    if (i === nameIndex) {
-      // An integer has the hash of the string that spells it.
-      const hash = isShort
-        ? quickHash(view, at + 1, at + size - 1)
-        : quickHashOf(listpack.over(bytes).read(at - start, name));
-      const mark = (hash & ~CHECK_MASK) | check;
-      let slot = hash >>> QUICK_SHIFT;
-      for (; (QUICK_SLOTS[slot] & CHECK_MASK) === check; slot = (slot + 1) & (QUICK_SLOTS.length - 1)) {
-        if (QUICK_SLOTS[slot] === mark || --probesLeft === 0) return false;
-      }
-      QUICK_SLOTS[slot] = mark;
-      nameIndex += step;
-    }
-    at += size;
-  }
-  return at === last;
-}
-
-function nextCheck(): number {
-  if (lastCheck === CHECK_MASK) {
-    QUICK_SLOTS.fill(0);
-    lastCheck = 0;
-  }
-  return ++lastCheck;
 }
 
 /** Whether a checked listpack, in which members and scores alternate, has valid scores and is sorted by them. */

@@ -24,6 +24,7 @@ import { Intset, isValidIntset } from '../intset';
 import type { Keyspace } from '../keyspace';
 import { List } from '../list';
 import { Listpack, NO_POSITION } from '../listpack';
+import { passesQuickCheck } from '../listpack-kernel';
 import {
   ENCODING_INTSET,
   ENCODING_LISTPACK,
@@ -39,7 +40,7 @@ import { MemberSet } from '../set';
 import { ADDED, SortedSet } from '../sorted-set';
 import { Stream } from '../stream';
 import { Strings } from '../strings';
-import { areSortedByScore, countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED, passesQuickCheck } from './checks';
+import { areSortedByScore, countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED } from './checks';
 import { decodeList } from './decode-list';
 import { StreamDecoder } from './decode-stream';
 import {

@@ -13,6 +13,7 @@ import { Bytes, Output } from '../../base';
 import type { Address } from '../arena';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
+import { AREA_BYTES, DUMP_AT, RESTORE_AT, stage, workspace } from '../wasm/workspace';
 import { ValueDecoder } from './decode';
 import { ValueEncoder } from './encode';
 import { RDB_VERSION, RDB_VERSION_VALKEY } from './format';
@@ -23,6 +24,10 @@ import { RdbWriter } from './writer';
 
 /** Empty between calls. All instances share it, because it keeps a chunk of the pool. */
 const out = new Output();
+/** Writes into the workspace. Its buffer is never flushed or released. */
+const workspaceOut = new Output();
+/** A record of this size has a payload that fits into the workspace: no form of a packed value is eight times as long. */
+const SMALL_RECORD_BYTES = AREA_BYTES / 8;
 
 export class Dumps {
   private readonly writer = new RdbWriter(out);
@@ -32,7 +37,7 @@ export class Dumps {
   private readonly body = new Bytes();
   private bodyVersion = 0;
 
-  constructor(keyspace: Keyspace) {
+  constructor(private readonly keyspace: Keyspace) {
     this.encoder = new ValueEncoder(keyspace);
     this.decoder = new ValueDecoder(keyspace);
   }
@@ -43,18 +48,23 @@ export class Dumps {
    */
   dump(database: Database, record: Address, compresses: boolean, version = RDB_VERSION): Uint8Array {
     const written = writtenVersion(version);
-    return sealPayload(out, this.encode(database, record, compresses, written), written);
+    return sealPayload(out, this.encode(out, database, record, compresses, written), written);
   }
 
   /** Like `dump`, but appends the payload to `to` as a bulk string. */
   dumpInto(to: Output, database: Database, record: Address, compresses: boolean, version: number): void {
+    const { records } = this.keyspace;
+    const isSmall = records.root(record) === 0 && records.sizeOf(record) <= SMALL_RECORD_BYTES;
+    const target = isSmall ? outputInWorkspace() : out;
+    const start = target.position;
     const written = writtenVersion(version);
-    sealPayloadInto(to, out, this.encode(database, record, compresses, written), written);
+    sealPayloadInto(to, target, start, this.encode(target, database, record, compresses, written), written);
   }
 
-  /** Writes the type and the value of a record to `out`. Returns the type. */
-  private encode(database: Database, record: Address, compresses: boolean, version: number): number {
+  /** Writes the type and the value of a record to `to`. Returns the type. */
+  private encode(to: Output, database: Database, record: Address, compresses: boolean, version: number): number {
     const { writer } = this;
+    writer.out = to;
     writer.compresses = compresses;
     writer.version = version;
     const type = this.encoder.typeOf(record, version);
@@ -66,6 +76,7 @@ export class Dumps {
 
   /** The length of a record's value in a payload or RDB file, without its type. O(N). */
   valueBytes(database: Database, record: Address, compresses: boolean): number {
+    this.writer.out = out;
     this.writer.compresses = compresses;
     this.encoder.encode(database, record, this.writer);
     const { length } = out;
@@ -80,6 +91,14 @@ export class Dumps {
   open(payload: Bytes): boolean {
     this.bodyVersion = payloadVersion(payload);
     return openPayload(payload, this.body);
+  }
+
+  /** Like `open`, but faster. Until `discard`, no other payload of this thread may be opened in this way. */
+  openExclusively(payload: Bytes): boolean {
+    const { buffer, start, end, length } = payload;
+    if (length > AREA_BYTES) return this.open(payload);
+    const at = stage(buffer, start, end, RESTORE_AT);
+    return this.open(this.body.set(workspace().bytes, at, at + length));
   }
 
   /**
@@ -108,6 +127,12 @@ export class Dumps {
   discard(): void {
     this.decoder.discard();
   }
+}
+
+function outputInWorkspace(): Output {
+  workspaceOut.buffer = workspace().bytes;
+  workspaceOut.position = DUMP_AT;
+  return workspaceOut;
 }
 
 /** The version of payloads if `wanted` is requested. */

@@ -16,7 +16,7 @@
  *
  * A test compares the output with that of a real redis-server. For files, where the exact bytes do not
  * matter, there is a faster compressor: lzf-quick.ts. Strings of up to 64 KiB are handled by the same
- * algorithms in WebAssembly: lzf-machine.ts.
+ * algorithms in WebAssembly: lzf-kernel.ts.
  */
 
 const TABLE_BITS = 16;

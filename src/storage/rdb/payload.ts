@@ -40,20 +40,20 @@ const remainder = new Uint32Array(2);
 export function sealPayload(out: Output, type: number, writtenVersion = RDB_VERSION): Uint8Array {
   writeFooter(out, type, writtenVersion);
   const payload = out.take();
-  writeCrc(payload, payload.length);
+  writeCrc(payload, 0, payload.length);
   return payload;
 }
 
 /**
  * Like `sealPayload`, but appends the payload to `to` as a bulk string. Allocates nothing if the payload is in one
- * chunk of `out`.
+ * chunk of `out`; only then may `start`, its position there, be other than 0.
  */
-export function sealPayloadInto(to: Output, out: Output, type: number, writtenVersion: number): void {
+export function sealPayloadInto(to: Output, out: Output, start: number, type: number, writtenVersion: number): void {
   writeFooter(out, type, writtenVersion);
   const { length } = out;
   const payload = length === out.position ? out.buffer : out.take();
-  writeCrc(payload, length);
-  writeBulk(to, payload, 0, length);
+  writeCrc(payload, start, length);
+  writeBulk(to, payload, start, length);
   // `out` keeps its chunk for the next payload.
   out.position = 0;
 }
@@ -67,10 +67,10 @@ function writeFooter(out: Output, type: number, writtenVersion: number): void {
   out.position += FOOTER_BYTES;
 }
 
-/** Fills in the CRC of the payload `buffer[0, length)`. */
-function writeCrc(buffer: Uint8Array, length: number): void {
-  const crcAt = length - CRC_BYTES;
-  takeCrc(buffer, 0, crcAt);
+/** Fills in the CRC of the payload `buffer[start, end)`. */
+function writeCrc(buffer: Uint8Array, start: number, end: number): void {
+  const crcAt = end - CRC_BYTES;
+  takeCrc(buffer, start, crcAt);
   writeInt32(buffer, crcAt, remainder[0] | 0);
   writeInt32(buffer, crcAt + 4, remainder[1] | 0);
 }

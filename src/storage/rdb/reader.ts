@@ -11,6 +11,7 @@
  */
 import { Bytes, EMPTY_BUFFER, readInt32, widen, writeInteger } from '../../base';
 import { Int64 } from '../int64';
+import { AREA_BYTES, isWorkspace, RESTORED_STRINGS_AT } from '../wasm/workspace';
 import {
   COMPRESSED,
   EXPANSION_MAX,
@@ -26,13 +27,13 @@ import {
   LENGTH_KIND_SHIFT,
 } from './format';
 import { decompress } from './lzf';
-import { decompressByMachine } from './lzf-machine';
+import { decompressByKernel } from './lzf-kernel';
 import { CHUNK_BYTES, type RdbSource } from './source';
 
 const LENGTH_MASK = (1 << LENGTH_KIND_SHIFT) - 1;
 const EIGHT_BYTES = 8;
 /** Size of each buffer for decompressed strings and spelled integers. Longer strings get their own memory. */
-const SCRATCH_BYTES = 64 * 1024;
+const SCRATCH_BYTES = AREA_BYTES;
 /** The default maximum length of a string, which is Redis' default of `proto-max-bulk-len`. */
 const STRING_BYTES_MAX = 512 * 1024 * 1024;
 /**
@@ -283,12 +284,14 @@ export class RdbReader {
     if (!isPossible) this.fail('a compressed string has an impossible length');
     const { buffer, start, end } = this.raw(this.isFailed ? 0 : compressedLength, this.compressed);
     if (this.isFailed) return into.set(EMPTY_BUFFER, 0, 0);
-    const scratch = length <= SCRATCH_BYTES ? this.nextScratch() : widen(new Uint8Array(length));
-    if (!(length <= SHORT_COMPRESSED_MAX ? decompress : decompressByMachine)(buffer, start, end, scratch, 0, length)) {
-      this.fail('a compressed string is corrupt');
-      return into.set(EMPTY_BUFFER, 0, 0);
-    }
-    return into.set(scratch, 0, length);
+    const isInPlace = length <= AREA_BYTES && isWorkspace(buffer);
+    const own = length <= SCRATCH_BYTES ? this.nextScratch() : widen(new Uint8Array(length));
+    const target = isInPlace ? buffer : own;
+    const at = isInPlace ? RESTORED_STRINGS_AT[this.scratch] : 0;
+    const run = isInPlace || length > SHORT_COMPRESSED_MAX ? decompressByKernel : decompress;
+    if (run(buffer, start, end, target, at, at + length)) return into.set(target, at, at + length);
+    this.fail('a compressed string is corrupt');
+    return into.set(EMPTY_BUFFER, 0, 0);
   }
 
   private nextScratch(): Uint8Array {

@@ -8,7 +8,7 @@
 import { Bytes, EMPTY_BUFFER, Output, parseIntegerAt, widen } from '../../base';
 import type { Int64 } from '../int64';
 import { writeInt32 } from '../int64';
-import { compressByMachine } from './lzf-machine';
+import { compressByKernel } from './lzf-kernel';
 import { compressQuickly } from './lzf-quick';
 import {
   COMPRESSED,
@@ -145,7 +145,7 @@ export class RdbWriter {
     const limit = end - start - COMPRESSION_GAIN_BYTES;
     const { result } = this;
     if (this.isExact) {
-      compressByMachine(buffer, start, end, limit, result);
+      compressByKernel(buffer, start, end, limit, result);
     } else {
       const scratch = (this.scratch ??= widen(new Uint8Array(QUICK_BYTES_MAX)));
       result.set(scratch, 0, compressQuickly(buffer, start, end, scratch, 0, limit));

@@ -22,6 +22,7 @@ const keys = values.makeAll();
 const { store } = values;
 const { keyspace } = store;
 const dumps = new Dumps(keyspace);
+const otherDumps = new Dumps(keyspace);
 const digests = new Digests(keyspace);
 
 function payloadOf(key: string, compresses = true): Buffer {
@@ -36,11 +37,17 @@ function sealed(body: Buffer, version = 10): Buffer {
   return Buffer.concat([payload, Buffer.from(remainder.buffer)]);
 }
 
-/** Whether a payload is accepted. Its value is then stored under `copy`. */
+/** Whether a payload is accepted, which must not depend on how it is opened. Its value is then stored under `copy`. */
 function restore(payload: Buffer): boolean {
   expect(dumps.open(viewOf(payload))).toBe(true);
+  const isValid = dumps.restore(STRING_BYTES_MAX);
+  dumps.discard();
+  expect(dumps.openExclusively(viewOf(payload))).toBe(true);
   try {
-    if (!dumps.restore(STRING_BYTES_MAX)) return false;
+    expect(dumps.restore(STRING_BYTES_MAX)).toBe(isValid);
+    if (!isValid) return false;
+    // A snapshot may do this before the key changes.
+    otherDumps.dumpInto(new Output(), store.database(), values.record(keys[payload.length % keys.length]), true, 10);
     dumps.moveTo(store.database(), bytes('copy'), NO_EXPIRY);
     return true;
   } finally {
@@ -69,6 +76,26 @@ describe('a payload', () => {
       expect(reply.take().toString('latin1')).toBe(`$${payload.length}\r\n${payload}\r\n`);
     }
     forget('long');
+  });
+
+  test.each(keys)('of "%s" is the same as a reply and in a buffer of its own', (key) => {
+    const reply = new Output();
+    for (const version of [9, 10, 80]) {
+      dumps.dumpInto(reply, store.database(), values.record(key), true, version);
+      const payload = Buffer.from(dumps.dump(store.database(), values.record(key), true, version)).toString('latin1');
+      expect(reply.take().toString('latin1')).toBe(`$${payload.length}\r\n${payload}\r\n`);
+    }
+  });
+
+  test.each([true, false])('is restored on both sides of the size of the workspace (compressed: %s)', (compresses) => {
+    for (let length = 65_515; length < 65_540; length++) {
+      const text = 'abcdefghijk'.repeat(6000).slice(0, length);
+      store.set('long', text);
+      expect(restore(payloadOf('long', compresses))).toBe(true);
+      expect(store.get('copy')).toBe(text);
+    }
+    forget('long');
+    forget('copy');
   });
 
   test.each(keys)('of "%s" restores an equal value', (key) => {

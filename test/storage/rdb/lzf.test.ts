@@ -7,8 +7,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
 import { compress, decompress } from '../../../src/storage/rdb/lzf';
-import { compressByMachine, decompressByMachine, MACHINE_BYTES_MAX } from '../../../src/storage/rdb/lzf-machine';
+import { compressByKernel, decompressByKernel } from '../../../src/storage/rdb/lzf-kernel';
 import { compressQuickly } from '../../../src/storage/rdb/lzf-quick';
+import { AREA_BYTES } from '../../../src/storage/wasm/workspace';
 import { disturbed } from '../packed';
 
 const GUARD = 0xa5;
@@ -23,7 +24,7 @@ function compressed(source: Uint8Array, limit: number, isExact = true): Buffer |
   expect(length).toBeLessThanOrEqual(limit);
   expectGuards(target, limit);
   if (isExact) {
-    const other = compressByMachine(shifted, BEFORE, BEFORE + source.length, limit, new Bytes());
+    const other = compressByKernel(shifted, BEFORE, BEFORE + source.length, limit, new Bytes());
     expect(other.toLatin1()).toBe(target.toString('latin1', BEFORE, BEFORE + length));
   }
   return length === 0 ? null : Buffer.from(target.subarray(BEFORE, BEFORE + length));
@@ -36,7 +37,7 @@ function decompressed(source: Uint8Array, length: number): Buffer | null {
   const isSound = decompress(shifted, BEFORE, BEFORE + source.length, target, BEFORE, BEFORE + length);
   expectGuards(target, length);
   const other = Buffer.alloc(target.length, GUARD);
-  expect(decompressByMachine(shifted, BEFORE, BEFORE + source.length, other, BEFORE, BEFORE + length)).toBe(isSound);
+  expect(decompressByKernel(shifted, BEFORE, BEFORE + source.length, other, BEFORE, BEFORE + length)).toBe(isSound);
   if (isSound) expect(other.equals(target)).toBe(true);
   return isSound ? Buffer.from(target.subarray(BEFORE, BEFORE + length)) : null;
 }
@@ -92,7 +93,7 @@ describe('LZF', () => {
   });
 
   test.each([-1, 0, 1])('restores a string of %i bytes more than WebAssembly takes', (more) => {
-    const source = Buffer.from(Array.from({ length: MACHINE_BYTES_MAX + more }, (_, i) => (i * i) % 8209));
+    const source = Buffer.from(Array.from({ length: AREA_BYTES + more }, (_, i) => (i * i) % 8209));
     expect(decompressed(compressed(source, source.length) as Buffer, source.length)?.equals(source)).toBe(true);
   });
 
