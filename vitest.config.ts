@@ -26,7 +26,7 @@ const ISOLATED = [
   'test/base/buffers.test.ts',
   'test/embedded/faked-timers.test.ts',
   'test/server/blocking.test.ts',
-  'test/storage/{arena,register-kernel}.test.ts',
+  'test/storage/{arena,register-kernel,without-webassembly}.test.ts',
   'test/testing/examples.test.ts',
   'test/transcripts/transcripts.test.ts',
 ];

@@ -24,7 +24,7 @@ import {
   type Kernel,
   type Routine,
 } from './wasm/assembler';
-import { AREA_BYTES, compile, INPUT_AT, workspace } from './wasm/workspace';
+import { AREA_BYTES, compile, hasKernels, INPUT_AT, workspace } from './wasm/workspace';
 
 /** Two blocks fit into the processor's first cache. */
 export const BIT_BLOCK_BYTES = AREA_BYTES / 4;
@@ -48,7 +48,7 @@ function createKernels() {
 /** The number of 1 bits in `buffer[start, end)`. */
 export function countManyBits(buffer: Uint8Array, start: number, end: number): number {
   let count = 0;
-  while (end - start >= COUNTED_BYTES_MIN) {
+  while (end - start >= COUNTED_BYTES_MIN && hasKernels()) {
     const length = Math.min(end - start, BIT_BLOCK_BYTES) & -STEP_BYTES;
     copyBytes(buffer, start, start + length, workspace().bytes, INPUT_AT);
     count += (kernels ??= createKernels()).count(INPUT_AT, INPUT_AT + length);
@@ -72,12 +72,22 @@ export function fillBitBlock(block: BitBlock, byte: number, count: number): void
 
 /** Combines the first `count` bytes of blocks `a` and `b` into block `into`, which may be one of them. */
 export function combineBitBlocks(into: BitBlock, a: BitBlock, operator: BitOperator, b: BitBlock, count: number): void {
+  if (!hasKernels()) return combineByLoop(addressOf(into), addressOf(a), operator, addressOf(b), count);
   (kernels ??= createKernels())[operator](addressOf(a), addressOf(a) + count, addressOf(b), addressOf(into));
 }
 
 /** Copies the first `count` bytes of a block into a value at `offset`. */
 export function storeBitBlock(block: BitBlock, { buffer, start }: Bytes, offset: number, count: number): void {
   copyBytes(workspace().bytes, addressOf(block), addressOf(block) + count, buffer, start + offset);
+}
+
+function combineByLoop(into: number, a: number, operator: BitOperator, b: number, count: number): void {
+  const { words } = workspace();
+  for (let i = 0; i < count; i += 4) {
+    const left = words[(a + i) >> 2];
+    const right = operator === 'andNot' ? ~words[(b + i) >> 2] : words[(b + i) >> 2];
+    words[(into + i) >> 2] = operator === 'or' ? left | right : operator === 'xor' ? left ^ right : left & right;
+  }
 }
 
 function addressOf(block: BitBlock): number {

@@ -66,6 +66,7 @@ import {
 import {
   AREA_BYTES,
   compile,
+  hasKernels,
   INPUT_AT,
   NAME_SLOTS,
   NAME_TABLE_AT,
@@ -100,7 +101,7 @@ function createKernels() {
  * `step` elements. False proves nothing: the checks of rdb/checks.ts must decide.
  */
 export function passesQuickCheck({ buffer, start, end }: Bytes, step: number, countMax: number): boolean {
-  if (end - start > AREA_BYTES || !isValidListpack(buffer, start, end, false)) return false;
+  if (end - start > AREA_BYTES || !hasKernels() || !isValidListpack(buffer, start, end, false)) return false;
   const elements = readInt32(buffer, start + 2) >>> 16;
   if (elements === 0 || elements % step !== 0 || elements > Math.min(countMax, NAMES_MAX) * step) return false;
   const at = stage(buffer, start, end);
@@ -116,7 +117,7 @@ export function findInListpack(
   found: Uint8Array,
 ): boolean {
   const { base, length, count: names } = other;
-  if (names === 0 || names > NAMES_MAX || Math.max(own.length, length) > AREA_BYTES) return false;
+  if (names === 0 || names > NAMES_MAX || Math.max(own.length, length) > AREA_BYTES || !hasKernels()) return false;
   const { index, mark } = (kernels ??= createKernels());
   const shift = shiftFor(names);
   stage(other.u8, base, base + length, INPUT_AT);

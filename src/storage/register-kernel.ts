@@ -2,7 +2,7 @@
  * Kernels for the 16,384 registers of a dense HyperLogLog (hyperloglog.ts). Registers are *packed* in a string, four in
  * three bytes, or are in an array with one byte each.
  *
- * The conversions use vector instructions, and plain loops on a processor without them.
+ * The conversions use vector instructions. Each kernel has a plain loop for where it cannot run.
  */
 import { copyBytes } from '../base';
 import { REGISTER_COUNT } from './cardinality';
@@ -29,10 +29,9 @@ import {
   store32,
   whileTrue,
   type Code,
-  type Kernel,
   type Routine,
 } from './wasm/assembler';
-import { compile, INPUT_AT, OUTPUT_AT, workspace } from './wasm/workspace';
+import { compile, hasKernels, INPUT_AT, OUTPUT_AT, workspace } from './wasm/workspace';
 
 export const PACKED_BYTES = (REGISTER_COUNT * 6) / 8;
 const VALUES = 64;
@@ -43,11 +42,11 @@ const PACKED_AT = INPUT_AT;
 const REGISTERS_AT = OUTPUT_AT;
 const HISTOGRAMS_AT = OUTPUT_AT + REGISTER_COUNT;
 
-let kernels: { readonly count: Kernel; readonly merge: () => void; readonly pack: () => void } | null = null;
+let kernels: Readonly<Record<'count' | 'merge' | 'pack', () => void>> | null = null;
 
 function createKernels() {
-  const [merge, pack] = hasVectors() ? compile(merger(), packer()) : [mergeByLoop, packByLoop];
-  return { count: compile(counter())[0], merge, pack };
+  const [merge, pack] = hasKernels() && hasVectors() ? compile(merger(), packer()) : [mergeByLoop, packByLoop];
+  return { count: hasKernels() ? compile(counter())[0] : countByLoop, merge, pack };
 }
 
 /** Raises each of `registers` to its value in the packed registers at `start`, if that is higher. */
@@ -104,6 +103,12 @@ function packByLoop(): void {
     const four = bytes[i] | (bytes[i + 1] << 6) | (bytes[i + 2] << 12) | (bytes[i + 3] << 18);
     for (let shift = 0; shift < 24; shift += 8) bytes[at++] = four >>> shift;
   }
+}
+
+function countByLoop(): void {
+  const { bytes, words } = workspace();
+  bytes.fill(0, HISTOGRAMS_AT, HISTOGRAMS_AT + 4 * VALUES * HISTOGRAMS);
+  for (let i = 0; i < REGISTER_COUNT; i++) words[HISTOGRAMS_AT / 4 + bytes[REGISTERS_AT + i]]++;
 }
 
 const [index, packed, sixteen, order, ...masks] = locals(8);

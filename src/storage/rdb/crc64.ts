@@ -7,19 +7,33 @@
  * sixteen bytes can be looked up independently ("slicing-by-16", Kounavis and Berry 2005). Table k contains the effect
  * of a byte on the CRC when k more bytes follow it.
  */
-import type { Kernel } from '../wasm/assembler';
-import { AREA_BYTES, compile, CRC_TABLES_AT, stage, workspace } from '../wasm/workspace';
+import { AREA_BYTES, compile, CRC_TABLES_AT, hasKernels, stage, workspace } from '../wasm/workspace';
 import { CRC_AT, crcRoutine, ROW_BYTES } from './crc64-kernel';
 
 /** The polynomial with reversed bits, as reflected arithmetic needs it: 0x95ac9329ac4bc9b5. */
 const POLYNOMIAL_LOW = 0xac4bc9b5;
 const POLYNOMIAL_HIGH = 0x95ac9329;
 
-let kernel: Kernel | null = null;
+type Update = (from: number, to: number) => void;
 
-function createKernel(): Kernel {
+let kernel: Update | null = null;
+
+function createKernel(): Update {
   makeTables(workspace().words.subarray(CRC_TABLES_AT / 4, CRC_AT / 4));
-  return compile(crcRoutine())[0];
+  return hasKernels() ? compile(crcRoutine())[0] : updateByLoop;
+}
+
+function updateByLoop(from: number, to: number): void {
+  const { bytes, words } = workspace();
+  let low = words[CRC_AT / 4] | 0;
+  let high = words[CRC_AT / 4 + 1] | 0;
+  for (; from < to; from++) {
+    const entry = CRC_TABLES_AT / 4 + 2 * ((low ^ bytes[from]) & 255);
+    low = ((low >>> 8) | (high << 24)) ^ words[entry];
+    high = (high >>> 8) ^ words[entry + 1];
+  }
+  words[CRC_AT / 4] = low;
+  words[CRC_AT / 4 + 1] = high;
 }
 
 /**

@@ -41,7 +41,7 @@ import {
   type Kernel,
   type Routine,
 } from '../wasm/assembler';
-import { AREA_BYTES, compile, LZF_TABLE_AT, OUTPUT_AT, stage, workspace } from '../wasm/workspace';
+import { AREA_BYTES, compile, hasKernels, LZF_TABLE_AT, OUTPUT_AT, stage, workspace } from '../wasm/workspace';
 import { compress, decompress, DISTANCE_MAX, MATCH_MAX, RUN_MAX } from './lzf';
 
 const TABLE_SLOTS = 1 << 16;
@@ -69,7 +69,7 @@ function createKernels() {
 export function compressByKernel(source: Uint8Array, start: number, end: number, limit: number, into: Bytes): Bytes {
   const length = end - start;
   if (length === 0 || limit === 0) return into.set(source, start, start);
-  if (length > AREA_BYTES) {
+  if (length > AREA_BYTES || !hasKernels()) {
     const target = new Uint8Array(limit);
     return into.set(target, 0, compress(source, start, end, target, 0, limit));
   }
@@ -95,7 +95,8 @@ export function decompressByKernel(
   targetEnd: number,
 ): boolean {
   const length = targetEnd - at;
-  if (Math.max(end - start, length) > AREA_BYTES) return decompress(source, start, end, target, at, targetEnd);
+  if (Math.max(end - start, length) > AREA_BYTES || !hasKernels())
+    return decompress(source, start, end, target, at, targetEnd);
   const { unpack } = (kernels ??= createKernels());
   const { bytes } = workspace();
   const from = stage(source, start, end);

@@ -134,9 +134,13 @@ export const resultIf = (condition: Code, value: Value): Code => when(condition,
 export const whileTrue = (condition: Code, ...body: Code): Code =>
   loop('while', when(condition, body, branch('while')));
 
-/** A memory of at least so many bytes, filled with zeros. */
-export function createMemory(bytes: number): Memory {
-  return new (runtime().Memory)({ initial: Math.ceil(bytes / PAGE_BYTES) });
+/** A memory of at least so many bytes, filled with zeros. Null if there is no WebAssembly, or no room for a memory. */
+export function createMemory(bytes: number): Memory | null {
+  try {
+    return new (runtime().Memory)({ initial: Math.ceil(bytes / PAGE_BYTES) });
+  } catch {
+    return null;
+  }
 }
 
 /** Compiles at most ten functions over a memory. */

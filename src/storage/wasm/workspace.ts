@@ -5,6 +5,9 @@
  * RESTORE stays here from its checksum to its last check, which saves the copies between the kernels.
  *
  * Kernels read and write words of eight bytes, also beyond the end of their data. So spare bytes follow each area.
+ *
+ * Under `--jitless` or `ulimit -v` there is no such memory. The workspace is then a plain buffer, and the callers of
+ * kernels use slower JavaScript (`hasKernels`).
  */
 import { copyBytes, widen } from '../../base';
 import { createMemory, instantiate, type Kernel, type Memory, type Routine } from './assembler';
@@ -38,7 +41,7 @@ export const RESTORED_STRINGS_AT = [reserve(AREA_BYTES), reserve(AREA_BYTES)] as
 export const DUMP_AT = reserve(AREA_BYTES);
 
 export interface Workspace {
-  readonly memory: Memory;
+  readonly memory: Memory | null;
   readonly bytes: Uint8Array;
   readonly words: Uint32Array;
 }
@@ -52,7 +55,12 @@ export function workspace(): Workspace {
 
 function createWorkspace(): Workspace {
   const memory = createMemory(usedBytes);
-  return { memory, bytes: widen(Buffer.from(memory.buffer)), words: new Uint32Array(memory.buffer) };
+  const buffer = memory?.buffer ?? new ArrayBuffer(usedBytes);
+  return { memory, bytes: widen(Buffer.from(buffer)), words: new Uint32Array(buffer) };
+}
+
+export function hasKernels(): boolean {
+  return workspace().memory !== null;
 }
 
 export function isWorkspace(buffer: Uint8Array): boolean {
@@ -67,7 +75,7 @@ export function stage(buffer: Uint8Array, start: number, end: number, at = INPUT
   return at;
 }
 
-/** Takes about a millisecond, so callers do it at their first use. */
+/** Needs `hasKernels`. Callers do it at their first use, because it takes time. */
 export function compile(...routines: Routine[]): readonly Kernel[] {
-  return instantiate(workspace().memory, routines);
+  return instantiate(workspace().memory!, routines);
 }
