@@ -2,8 +2,9 @@
  * The batch: some consecutive members of a set, which other sets then filter, for intersections and differences.
  *
  * One set after the other checks the whole batch. So the loop for a pair of encodings is chosen once per batch and
- * not once per member. A set of similar size is not searched for each member. It is read once, and its elements are
- * looked up in a sparse index of the batch, where most searches end at the first slot.
+ * not once per member. A table of similar size is not searched for each member. It is read once, and its elements are
+ * looked up in a sparse index of the batch, where most searches end at the first slot. For listpacks, see
+ * listpack-kernel.ts.
  *
  * There is only one batch, because V8 reads constant arrays much faster than arrays in fields. Functions take the
  * number of its members.
