@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { realTimers } from '../../src/base';
 import { Client, type Address } from '../../src/net';
+import { randomPort } from '../ports';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -140,7 +141,7 @@ export async function runServer(
 /** Finds a free port, below the range from which the system chooses ports for outgoing connections. */
 export async function freePort(): Promise<number> {
   for (;;) {
-    const port = 17000 + Math.floor(Math.random() * 15000);
+    const port = randomPort();
     if (await isFree(port)) return port;
   }
 }

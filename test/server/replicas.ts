@@ -10,11 +10,9 @@ import { Client } from '../../src/net';
 import type { Reply } from '../../src/resp';
 import { DataNode } from '../../src/server/data-node';
 import { serverSettings } from '../../src/server/settings';
+import { randomPort } from '../ports';
 
 const HOST = '127.0.0.1';
-/** Below the range of ports that the system uses for outgoing connections. */
-const PORT_MIN = 17000;
-const PORT_MAX = 32000;
 const CHECK_EVERY_MS = 10;
 const TIMEOUT_MS = 15_000;
 
@@ -25,9 +23,7 @@ export interface Peer {
   stop(): Promise<void>;
 }
 
-export function randomPort(): number {
-  return PORT_MIN + Math.floor(Math.random() * (PORT_MAX - PORT_MIN));
-}
+export { randomPort };
 
 /** Waits until a condition is true. */
 export async function until(condition: () => boolean | Promise<boolean>, what = 'it'): Promise<void> {

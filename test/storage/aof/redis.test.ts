@@ -13,6 +13,7 @@ import { AofDirectory } from '../../../src/storage/aof/directory';
 import { AofWriter } from '../../../src/storage/aof/writer';
 import { oracleVersion } from '../../oracle/oracle-stage';
 import { beginRewrite, finishRewrite, load, resp } from './files';
+import { randomPort } from '../../ports';
 
 describe.skipIf(oracleVersion === null)('with a real Redis', () => {
   const { files, log } = realWorld();
@@ -40,7 +41,7 @@ describe.skipIf(oracleVersion === null)('with a real Redis', () => {
 
   /** Starts a redis-server on our files. Returns a function that sends commands to it. */
   async function start(): Promise<(line: string) => Promise<string>> {
-    const port = 17000 + Math.floor(Math.random() * 15000);
+    const port = randomPort();
     const words = `--port ${port} --bind 127.0.0.1 --dir ${folder} --appendonly yes`.split(' ');
     const process = spawn('redis-server', [...words, '--save', ''], { stdio: ['ignore', 'pipe', 'ignore'] });
     server = process;
