@@ -5,7 +5,6 @@
  */
 import { copyBytes, countBits, type Bytes } from '../base';
 import {
-  add,
   add64,
   and64,
   countOnes64,
@@ -16,7 +15,6 @@ import {
   low32,
   or64,
   result,
-  set,
   store64,
   whileTrue,
   xor64,
@@ -24,7 +22,7 @@ import {
   type Kernel,
   type Routine,
 } from './wasm/assembler';
-import { AREA_BYTES, compile, hasKernels, INPUT_AT, workspace } from './wasm/workspace';
+import { AREA_BYTES, compile, hasKernels, INPUT_AT, stage, workspace } from './wasm/workspace';
 
 /** Two blocks fit into the processor's first cache. */
 export const BIT_BLOCK_BYTES = AREA_BYTES / 4;
@@ -50,8 +48,8 @@ export function countManyBits(buffer: Uint8Array, start: number, end: number): n
   let count = 0;
   while (end - start >= COUNTED_BYTES_MIN && hasKernels()) {
     const length = Math.min(end - start, BIT_BLOCK_BYTES) & -STEP_BYTES;
-    copyBytes(buffer, start, start + length, workspace().bytes, INPUT_AT);
-    count += (kernels ??= createKernels()).count(INPUT_AT, INPUT_AT + length);
+    const at = stage(buffer, start, start + length);
+    count += (kernels ??= createKernels()).count(at, at + length);
     start += length;
   }
   return count + countBits(buffer, start, end);
@@ -99,10 +97,7 @@ const OFFSETS = Array.from({ length: STEP_BYTES / 8 }, (_, i) => 8 * i);
 
 function counter(): Routine {
   const sum = OFFSETS.map((offset) => countOnes64(load64(from, offset))).reduce((a, b) => add64(a, b));
-  const body = [
-    whileTrue(less(from, to), set(other, add(other, low32(sum))), increase(from, STEP_BYTES)),
-    result(other),
-  ];
+  const body = [whileTrue(less(from, to), increase(other, low32(sum)), increase(from, STEP_BYTES)), result(other)];
   return { parameters: 2, locals32: 1, locals64: 0, hasResult: true, body };
 }
 
