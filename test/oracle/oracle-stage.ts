@@ -12,11 +12,9 @@ import type { CommandSpec } from '../../src/commands';
 import { isAtLeast } from '../transcripts/play';
 import { TcpStage } from '../transcripts/tcp-stage';
 import type { StageSession } from '../transcripts/session';
+import { randomPort } from '../ports';
 
 const HOST = '127.0.0.1';
-/** Below the range from which the system chooses ports for outgoing connections. */
-const PORT_MIN = 17000;
-const PORT_MAX = 32000;
 const START_ATTEMPTS_MAX = 5;
 
 /**
@@ -70,7 +68,7 @@ export class OracleStage extends TcpStage {
     this.folder = await mkdtemp(join(tmpdir(), 'slotcache-oracle-'));
     process.on('exit', this.killServer);
     for (let attempt = 1; attempt <= START_ATTEMPTS_MAX; attempt++) {
-      this.port = PORT_MIN + Math.floor(Math.random() * (PORT_MAX - PORT_MIN));
+      this.port = randomPort();
       if (await this.startOn(this.port)) return;
     }
     throw new Error(`redis-server did not start on any of ${START_ATTEMPTS_MAX} ports`);

@@ -8,11 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { command, type StageSession } from '../transcripts/session';
 import { openTcp } from '../transcripts/tcp-stage';
+import { randomPort } from '../ports';
 
 const HOST = '127.0.0.1';
-/** Below the range from which the system chooses ports for outgoing connections. */
-const PORT_MIN = 17000;
-const PORT_MAX = 32000;
 const FILE = 'dump.rdb';
 
 export class RedisOnFile {
@@ -31,7 +29,7 @@ export class RedisOnFile {
     if (typeof file === 'string') await copyFile(file, join(folder, FILE));
     else if (file !== null) await writeFile(join(folder, FILE), file);
     for (;;) {
-      const port = PORT_MIN + Math.floor(Math.random() * (PORT_MAX - PORT_MIN));
+      const port = randomPort();
       const settings = `--port ${port} --bind ${HOST} --dir ${folder} --dbfilename ${FILE} --enable-debug-command yes`;
       const server = spawn('redis-server', [...settings.split(' '), '--save', ''], {
         stdio: ['ignore', 'pipe', 'ignore'],

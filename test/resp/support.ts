@@ -6,6 +6,7 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { COMMAND, CommandParser, defaultProtocolLimits, type ProtocolLimits } from '../../src/resp';
+import { randomPort } from '../ports';
 
 export interface Found {
   /** Arguments of each command, one character per byte. */
@@ -65,7 +66,7 @@ export interface Oracle {
 /** A real redis-server on a free port. */
 export async function startRedis(...settings: string[]): Promise<Oracle> {
   for (;;) {
-    const port = 17_000 + Math.floor(Math.random() * 30_000);
+    const port = randomPort();
     const args = ['--port', String(port), '--save', '', '--dir', tmpdir(), ...settings];
     const server = spawn('redis-server', args, { stdio: ['ignore', 'pipe', 'ignore'] });
     if (await isReady(server)) return { port, stop: () => void server.kill('SIGKILL') };
