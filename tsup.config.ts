@@ -2,20 +2,21 @@ import { transform } from 'esbuild';
 import { defineConfig, type Options } from 'tsup';
 import manifest from './package.json';
 
-/** The published files: dist/<path>.js is built from src/<path>.ts, and dist/bin/<name>.js from bin/<name>.ts. */
-const entryPoints = Object.values(manifest.exports).flatMap((entry) =>
-  typeof entry === 'string' ? [] : [pathInDist(entry.import.default)],
+/** The entry point `slotcache/<name>` is dist/<name>/index.js, which is built from src/public/<name>.ts. */
+const library = Object.fromEntries(
+  Object.keys(manifest.exports)
+    .filter((path) => !path.endsWith('.json'))
+    .map((path) => path.slice('./'.length))
+    .map((name) => (name === '' ? ['index', 'src/public/index.ts'] : [`${name}/index`, `src/public/${name}.ts`])),
 );
-const programs = [
-  ...Object.values(manifest.bin).map(pathInDist),
-  'bin/cluster/end-with-parent',
-  'bin/cluster/reaper',
-  'bin/agent/balancer',
-];
 
-function pathInDist(file: string): string {
-  return file.slice('./dist/'.length, -'.js'.length);
-}
+/** The paths in dist/bin must stay, because running agents and supervisors start the programs of newer versions. */
+const programs = {
+  ...Object.fromEntries(Object.keys(manifest.bin).map((name) => [`bin/${name}`, `bin/${name}.ts`])),
+  'bin/cluster/end-with-parent': 'bin/cluster/end-with-parent.ts',
+  'bin/cluster/reaper': 'bin/cluster/reaper.ts',
+  'bin/agent/balancer': 'bin/agent/balancer.ts',
+};
 
 /**
  * esbuild turns top-level `const` into `var` when it bundles, and V8 then no longer folds these constants into code:
@@ -38,37 +39,12 @@ const dropComments: typeof keepConstants = {
   }),
 };
 
-/** dist/ is the package as it is published; build/ has the programs of this repository's own npm scripts. */
-const common: Options = {
-  target: 'node20',
-  platform: 'node',
-  clean: false,
-  sourcemap: false,
-  plugins: [dropComments, keepConstants],
-};
-
-export default defineConfig([
-  {
-    ...common,
-    entry: Object.fromEntries(entryPoints.map((path) => [path, `src/${path}.ts`])),
-    format: ['esm', 'cjs'],
-    // The addon is found by `createRequire`, which takes a URL or a path.
-    esbuildOptions(options, { format }) {
-      if (format === 'cjs') options.define = { ...options.define, 'import.meta.url': '__filename' };
-    },
-    splitting: true,
-    // TypeScript 6 objects to an option that tsup's declaration build sets by itself.
-    dts: process.env.SLOTCACHE_DECLARATIONS !== 'no' && { compilerOptions: { ignoreDeprecations: '6.0' } },
-  },
-  {
-    ...common,
-    entry: Object.fromEntries(programs.map((path) => [path, `${path}.ts`])),
-    format: ['esm'],
-    splitting: true,
-    dts: false,
-  },
-  {
-    ...common,
+/** scripts/build.mjs chooses one of these passes by its name. */
+const PASSES: Record<string, Options> = {
+  esm: { entry: { ...library, ...programs }, format: 'esm' },
+  // The addon is found by `createRequire`, which takes a URL or a path.
+  cjs: { entry: library, format: 'cjs', define: { 'import.meta.url': '__filename' } },
+  tools: {
     outDir: 'build',
     external: ['bullmq'],
     entry: {
@@ -78,8 +54,14 @@ export default defineConfig([
       fuzz: 'test/fuzz/index.ts',
       sim: 'test/sim/main.ts',
     },
-    format: ['esm'],
-    splitting: true,
-    dts: false,
+    format: 'esm',
   },
-]);
+};
+
+export default defineConfig(({ name = 'esm' }) => ({
+  target: 'node20',
+  platform: 'node',
+  splitting: true,
+  plugins: [dropComments, keepConstants],
+  ...PASSES[name],
+}));

@@ -35,8 +35,8 @@ export default defineConfig(({ mode }) => ({
   resolve: {
     // Examples import the package by its name, as its users do; here that is the source.
     alias: [
-      { find: /^slotcache$/, replacement: `${source}/index.ts` },
-      { find: /^slotcache\/(.*)$/, replacement: `${source}/$1/index.ts` },
+      { find: /^slotcache$/, replacement: `${source}/public/index.ts` },
+      { find: /^slotcache\/(.*)$/, replacement: `${source}/public/$1.ts` },
     ],
   },
   test:

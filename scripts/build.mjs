@@ -1,73 +1,87 @@
 /**
- * `npm run build [-- --if-stale] [--no-declarations]`: builds dist/, which is the package as it is published, and build/,
- * the programs that the other npm scripts run.
+ * `npm run build [-- --if-stale] [part …]`: builds the named parts. Without a name it builds dist/, the package as it is
+ * published.
  *
- * Those scripts and the tests call it with `--if-stale`: it then builds only if a source is newer than the last build.
- * Type declarations take most of the time, and a program runs without them.
+ * The npm scripts and the tests ask only for the parts that they run, with `--if-stale`. A part is then built only if
+ * one of its sources is newer than its last build.
  */
-import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildConsole } from './build-console.mjs';
 
-const FOLDERS = ['dist', 'build'];
-const SOURCES = ['src', 'bin', 'console', 'bench', 'test', 'package.json', 'tsup.config.ts', 'tsconfig.json'];
-/** No program imports tests; without this, each edit of one would cost a build. */
-const isSource = (path) => /\.(tsx?|json|css|html|svg)$/.test(path) && !path.endsWith('.test.ts');
-/** Files that every build writes, the second one only with declarations. */
-const CODE = 'dist/bin/cache-server.js';
-const DECLARATIONS = 'dist/index.d.ts';
+const SOURCES = ['src', 'scripts', 'package.json', 'tsup.config.ts', 'tsconfig.json', 'tsconfig.build.json'];
 
-const { values } = parseArgs({
-  options: {
-    'if-stale': { type: 'boolean', default: false },
-    'no-declarations': { type: 'boolean', default: false },
+/** A part owns the files that match `files` below the folder of `stamp`. The time of `stamp` is that of its build. */
+const PARTS = {
+  /** The programs, the console, and the library for `import`. */
+  esm: {
+    sources: [...SOURCES, 'bin', 'console'],
+    stamp: 'dist/index.js',
+    files: /\.js$/,
+    async build() {
+      await bundle('esm');
+      (await import('./build-console.mjs')).buildConsole();
+    },
   },
-});
-const withDeclarations = !values['no-declarations'];
+  /** The library for `require`. */
+  cjs: { sources: SOURCES, stamp: 'dist/index.cjs', files: /\.cjs$/, build: () => bundle('cjs') },
+  types: {
+    sources: SOURCES,
+    stamp: 'dist/index.d.ts',
+    files: /\.d\.c?ts$/,
+    build: async () => (await import('./build-declarations.mjs')).buildDeclarations(),
+  },
+  /** The programs of `npm run bench`, `drill`, `fuzz` and `sim`. */
+  tools: {
+    sources: [...SOURCES, 'bench', 'test'],
+    stamp: 'build/bench.js',
+    files: /\.js$/,
+    build: () => bundle('tools'),
+  },
+};
 
-if (!values['if-stale'] || isStale()) build();
+const { values, positionals } = parseArgs({ options: { 'if-stale': { type: 'boolean' } }, allowPositionals: true });
+const names = positionals.length > 0 ? positionals : ['esm', 'cjs', 'types'];
+if (!names.every((name) => Object.hasOwn(PARTS, name))) {
+  console.error(`The parts of the build are: ${Object.keys(PARTS).join(', ')}`);
+  process.exit(1);
+}
+const parts = names.map((name) => PARTS[name]).filter((part) => !values['if-stale'] || isStale(part));
+if (parts.length > 0) console.log('Building slotcache …');
+await Promise.all(parts.map(buildPart));
 
-function isStale() {
-  const changedMs = newest(SOURCES);
-  const stamps = withDeclarations ? [CODE, DECLARATIONS] : [CODE];
-  return stamps.some((stamp) => !existsSync(stamp) || statSync(stamp).mtimeMs < changedMs);
+async function bundle(name) {
+  await (await import('tsup')).build({ name, silent: true });
 }
 
-function build() {
-  console.log('Building slotcache …');
+function isStale({ sources, stamp }) {
+  return !existsSync(stamp) || statSync(stamp).mtimeMs < newest(sources);
+}
+
+async function buildPart({ build, stamp, files }) {
   const startMs = Date.now();
-  const env = { ...process.env, SLOTCACHE_DECLARATIONS: withDeclarations ? 'yes' : 'no' };
-  const tsup = 'node_modules/tsup/dist/cli-default.js';
-  const { status } = spawnSync(process.execPath, [tsup, '--silent'], { stdio: 'inherit', env });
-  if (status !== 0) process.exit(1);
-  buildConsole();
-  FOLDERS.forEach((folder) => removeLeftovers(folder, startMs));
-}
-
-/**
- * Removes what earlier builds wrote and this one did not: everything in dist/ would be published. Done after the build,
- * not before, because tests and daemons may be using these files.
- */
-function removeLeftovers(folder, startMs) {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) {
-      removeLeftovers(path, startMs);
-      if (readdirSync(path).length === 0) rmSync(path, { recursive: true });
-    } else if (statSync(path).mtimeMs < startMs && (withDeclarations || !/\.d\.c?ts$/.test(path))) {
-      rmSync(path, { force: true });
-    }
+  try {
+    await build();
+  } catch (error) {
+    console.error(error.message);
+    if (existsSync(stamp)) utimesSync(stamp, 0, 0);
+    process.exitCode = 1;
+    return;
+  }
+  // Everything in dist/ would be published. Old files go only now, because tests and daemons may be using them.
+  for (const name of readdirSync(dirname(stamp), { recursive: true })) {
+    const path = join(dirname(stamp), name);
+    if (files.test(name) && statSync(path).mtimeMs < startMs) rmSync(path, { force: true });
   }
 }
 
+/** No program imports tests or transcripts, so an edit of one costs no build. */
 function newest(paths) {
   let latest = 0;
   for (const path of paths) {
     const stat = statSync(path);
     if (stat.isDirectory()) latest = Math.max(latest, newest(readdirSync(path).map((name) => join(path, name))));
-    else if (isSource(path)) latest = Math.max(latest, stat.mtimeMs);
+    else if (/(?<!\.test)\.(tsx?|mjs|json|css|html|svg)$/.test(path)) latest = Math.max(latest, stat.mtimeMs);
   }
   return latest;
 }

@@ -1,7 +1,7 @@
 /**
  * Generates docs/COMMANDS.md from the command table. Do not edit that file by hand.
  *
- * A test compares the file with this text; `UPDATE=1 npx vitest run test/commands/markdown.test.ts` writes it.
+ * A test compares the file with this text; `npm run generate` writes it.
  */
 import { commands, families } from './catalogue';
 import { flagNames } from './flags';

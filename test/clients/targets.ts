@@ -5,7 +5,7 @@
  * A target starts once per test file. It may be stopped and started again on the same port, as after a
  * crash.
  */
-import { ProxyNode, proxySettings, realWorld, startServer } from '../../src';
+import { ProxyNode, proxySettings, realWorld, startServer } from '../../src/public';
 
 export interface RunningTarget {
   readonly host: string;

@@ -3,7 +3,7 @@
  */
 import { Redis } from 'ioredis';
 import { afterEach, expect, test, vi } from 'vitest';
-import { startServer, type RunningServer } from '../../src';
+import { startServer, type RunningServer } from '../../src/public';
 
 let server: RunningServer | undefined;
 

@@ -5,7 +5,7 @@ import { afterEach, beforeAll, expect, test } from 'vitest';
 import { realWorld } from '../../src/base';
 import { ConfigState, type ConfigNode } from '../../src/config';
 import { MirrorNode, mirrorSettings } from '../../src/mirror';
-import { startCluster } from '../../src/testing';
+import { startCluster } from '../../src/public/testing';
 import { build, connectTo, Daemon, endAll, freePort, startServer } from '../bin/daemon';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
 import { startPeers } from '../proxy/over-tcp';

@@ -3,7 +3,7 @@
  */
 import { expect, onTestFinished } from 'vitest';
 import { runProgram } from '../../bin/cachectl/program';
-import { ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../src';
+import { ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../src/public';
 import { MirrorNode, mirrorSettings } from '../../src/mirror';
 import { connectTo, freePort } from '../bin/daemon';
 import { makeFolder, removeFolder } from '../net/authority';

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { build, hasProgram, ROOT } from '../bin/daemon';
+import { hasProgram, ROOT } from '../bin/daemon';
 
 const node = (args: string[], env = {}): string =>
   execFileSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env } });
@@ -19,7 +19,7 @@ describe.skipIf(!hasProgram('clang-14'))('each addon (needs clang-14)', () => {
   test('passes the fuzzer under the sanitizers', () => {
     const folder = mkdtempSync(join(tmpdir(), 'slotcache-sanitized-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    build();
+    node(['scripts/build.mjs', '--if-stale', 'esm', 'tools']);
     node(['scripts/build-native.mjs', '--sanitized', folder]);
     const runtime = execFileSync('clang-14', ['-print-file-name=libclang_rt.asan-x86_64.so'], { encoding: 'utf8' });
     // Node does not free its own memory at its end. The soak drill looks for leaks.

@@ -20,7 +20,7 @@ import {
   realWorld,
   startServer,
   type RunningServer,
-} from '../../src';
+} from '../../src/public';
 import { realTimers, type SettingsInput } from '../../src/base';
 import { Client, clientTls, currentTransport, useTransport } from '../../src/net';
 import { serverTls } from '../../src/net/tls-context';

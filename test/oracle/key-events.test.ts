@@ -2,7 +2,7 @@
  * Random commands publish the same keyspace notifications as in redis-server.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import { Client, startServer } from '../../src';
+import { Client, startServer } from '../../src/public';
 import { Random, realTimers } from '../../src/base';
 import { commands } from '../../src/commands';
 import { hasNewerOption, isSpoken } from '../fuzz/comparison';

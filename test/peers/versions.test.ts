@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { Client, ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../src';
+import { Client, ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../src/public';
 import { realTimers } from '../../src/base';
 import { freePort } from '../bin/daemon';
 import { Authority, makeFolder, removeFolder } from '../net/authority';

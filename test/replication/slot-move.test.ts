@@ -4,7 +4,7 @@
  */
 import { createConnection, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
-import { startServer, type RunningServer } from '../../src';
+import { startServer, type RunningServer } from '../../src/public';
 import { Bytes, realTimers } from '../../src/base';
 import { Client } from '../../src/net';
 import { SlotFeed, SlotSweep, type SlotFeedSink } from '../../src/replication';

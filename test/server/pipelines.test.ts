@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { startServer } from '../../src';
+import { startServer } from '../../src/public';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
 

@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base';
-import { expiring, startCluster, type NodeName } from '../../src/testing';
+import { expiring, startCluster, type NodeName } from '../../src/public/testing';
 import { connectTo } from '../bin/daemon';
 import { SEED } from '../oracle/oracle-stage';
 

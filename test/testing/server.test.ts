@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { Redis as Redis5 } from 'ioredis5';
 import { expect, test } from 'vitest';
-import { expiring, startCluster, startGateway, startServer } from '../../src/testing';
+import { expiring, startCluster, startGateway, startServer } from '../../src/public/testing';
 import { connectTo } from '../bin/daemon';
 import { write } from '../peers/workload';
 import { TextClient } from '../net/text-client';

@@ -24,8 +24,11 @@ const code = files
   .map((path) => readFileSync(join(root, path), 'utf8'))
   .join('\n');
 
-test.each(pages)('%s names only what exists', (page) => {
-  expect(faultsOf(page, readFileSync(join(root, page), 'utf8'))).toEqual([]);
+test('pages name only what exists', () => {
+  const faults = pages.flatMap((page) =>
+    faultsOf(page, readFileSync(join(root, page), 'utf8')).map((fault) => `${page}: ${fault}`),
+  );
+  expect(faults).toEqual([]);
 });
 
 test('comments name only source files that exist', () => {
@@ -40,10 +43,12 @@ test('comments name only source files that exist', () => {
 
 test('the checks detect faults', () => {
   const faults = (text: string): string[] => faultsOf('/docs/PAGE.md', text);
-  expect(faults('[a](../src/index.ts), [b](https://redis.io/x.md), [c](../README.md#documentation)')).toEqual([]);
+  expect(faults('[a](../src/public/index.ts), [b](https://redis.io/x.md), [c](../README.md#documentation)')).toEqual(
+    [],
+  );
   expect(faults('[a](../src/gone.ts)')).toEqual(['link to ../src/gone.ts']);
   expect(faults('[a](../README.md#gone)')).toEqual(['link to ../README.md#gone']);
-  expect(faults('`src/index.ts`, `base/index.ts`, `index.ts`, `src/base/`, `dump.rdb`')).toEqual([]);
+  expect(faults('`src/public/index.ts`, `base/index.ts`, `index.ts`, `src/base/`, `dump.rdb`')).toEqual([]);
   expect(faults('`ndex.ts`, `base/gone.ts`, `src/gone/`')).toEqual(['ndex.ts', 'base/gone.ts', 'src/gone/']);
   expect(faults('```\nserver/gone.ts  does something\n```')).toEqual(['server/gone.ts']);
   expect(faults('`DataNode`, `GoneNode`, `GoneNode.start`')).toEqual(['GoneNode', 'GoneNode.start']);

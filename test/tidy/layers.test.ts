@@ -6,8 +6,8 @@
  * the process are reached through World.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { dirname, join, relative, resolve } from 'node:path';
+import { expect, test } from 'vitest';
 
 /** The layers from bottom to top. A module imports only from lower layers. */
 const LAYERS: readonly (readonly string[])[] = [
@@ -17,18 +17,19 @@ const LAYERS: readonly (readonly string[])[] = [
   ['replication', 'acl', 'sessions', 'views', 'analysis'],
   ['server', 'proxy', 'config', 'mirror', 'agent'],
   ['admin', 'sim', 'testing'],
-
-  ['the package entry'],
-  ['bin'],
+  ['daemon', 'ctl'],
+  ['local'],
+  ['public', 'bin'],
 ];
+
+/** The code of the programs is not exported. It may use the process, and is imported file by file to load less. */
+const PROGRAMS = ['daemon', 'ctl', 'local', 'bin'];
 
 /** Imports that the layers would allow but that are forbidden. */
 const FORBIDDEN: readonly (readonly [string, string])[] = [
   ['proxy', 'storage'],
   ['config', 'storage'],
 ];
-
-const LINES_PER_FILE_MAX = 450;
 
 /** Globals that a file may not use directly, because they belong to World. */
 const WORLD_GLOBALS =
@@ -50,58 +51,46 @@ const files = [...sourceFiles('src'), ...sourceFiles('bin')].map((path) => {
   const text = readFileSync(join(root, path), 'utf8');
   return {
     path,
-    module: path.startsWith('bin/') ? 'bin' : path === 'src/index.ts' ? 'the package entry' : path.split('/')[1],
+    module: path.startsWith('bin/') ? 'bin' : path.split('/')[1],
     text,
     code: withoutCommentsAndStrings(text),
   };
 });
-const modules = [...new Set(files.map(({ module }) => module))];
 
-test.each(modules)('module %s belongs to a layer and has an entry point', (module) => {
-  expect(LAYERS.flat()).toContain(module);
-  if (existsSync(join(root, 'src', module))) expect(files.map(({ path }) => path)).toContain(`src/${module}/index.ts`);
+/** Applies a rule to all source files, and returns each fault with the path of its file. */
+function faultsOf(rule: (file: (typeof files)[number]) => string[]): string[] {
+  return files.flatMap((file) => rule(file).map((fault) => `${file.path}: ${fault}`));
+}
+
+test('every module belongs to a layer', () => {
+  expect(faultsOf(({ module }) => (layerOf(module) < 0 ? [module] : []))).toEqual([]);
 });
 
-describe.each(files)('$path', ({ path, module, text, code }) => {
-  test('imports only from lower layers, and only through entry points', () => {
-    expect(importsOf(text).flatMap((target) => importFault(path, module, target))).toEqual([]);
-  });
-
-  test('names what it exports', () => {
-    expect(code).not.toMatch(/\bexport\s*\*/);
-  });
-
-  test('opens with a file comment', () => {
-    const isEntryPoint = basename(path) === 'index.ts';
-    if (!isEntryPoint) expect(text).toMatch(/^(#!.*\n)?\/\*\*\n/);
-  });
-
-  test(`has at most ${LINES_PER_FILE_MAX} lines`, () => {
-    expect(text.split('\n').length - 1).toBeLessThanOrEqual(LINES_PER_FILE_MAX);
-  });
-
-  const mayUseGlobals = module === 'bin' || path in FILES_WITH_GLOBALS;
-  if (!mayUseGlobals) {
-    test('takes time, randomness and the process from its World', () => {
-      expect(code.split('\n').filter((line) => WORLD_GLOBALS.test(line))).toEqual([]);
-    });
-  }
+test('files import only from lower layers, and only through entry points', () => {
+  expect(
+    faultsOf(({ path, module, text }) => importsOf(text).flatMap((target) => importFault(path, module, target))),
+  ).toEqual([]);
 });
 
-describe.each(sourceFiles('console'))('%s', (path) => {
-  const text = readFileSync(join(root, path), 'utf8');
+test('files name what they export', () => {
+  expect(faultsOf(({ code }) => code.match(/\bexport\s*\*/g) ?? [])).toEqual([]);
+});
 
-  test('takes only types from src, except from documents', () => {
-    const imports = importsOf(text.replace(/^import type [^;]*;/gm, ''));
-    expect(
-      imports.filter((target) => /\/(src|bin)\/|^node:/.test(target) && !target.endsWith('/src/documents')),
-    ).toEqual([]);
+test('files take time, randomness and the process from their World', () => {
+  const faults = faultsOf(({ path, module, code }) => {
+    if (PROGRAMS.includes(module) || path in FILES_WITH_GLOBALS) return [];
+    return code.split('\n').filter((line) => WORLD_GLOBALS.test(line));
   });
+  expect(faults).toEqual([]);
+});
 
-  test(`opens with a file comment, and has at most ${LINES_PER_FILE_MAX} lines`, () => {
-    expect(text).toMatch(/^\/\*\*\n/);
-    expect(text.split('\n').length - 1).toBeLessThanOrEqual(LINES_PER_FILE_MAX);
-  });
+test('the console takes only types from src, except from documents', () => {
+  const faults = sourceFiles('console').flatMap((path) =>
+    importsOf(readFileSync(join(root, path), 'utf8').replace(/^import type [^;]*;/gm, ''))
+      .filter((target) => /\/(src|bin)\/|^node:/.test(target) && !target.endsWith('/src/documents'))
+      .map((target) => `${path}: ${target}`),
+  );
+  expect(faults).toEqual([]);
 });
 
 test('the files listed as exceptions exist', () => {
@@ -135,14 +124,16 @@ test('the checks detect faults', () => {
 
 /** Returns what is wrong with an import of `target` by a file: a list of at most one message. */
 function importFault(path: string, module: string, target: string): string[] {
-  if (/^node:(timers|process)/.test(target) && path !== 'src/base/world.ts') return [`${target}: belongs to World`];
+  if (/^node:(timers|process)/.test(target) && path !== 'src/base/world.ts' && !PROGRAMS.includes(module))
+    return [`${target}: belongs to World`];
   if (!target.startsWith('.')) return [];
   if (/\.(js|ts)$/.test(target)) return [`${target}: with an extension`];
   const parts = relative(root, resolve(root, dirname(path), target)).split('/');
   if (parts[0] !== 'src') return parts[0] === 'bin' && module === 'bin' ? [] : [`${target}: outside src`];
   const targetModule = parts[1];
   if (targetModule === module) return parts.length === 2 ? [`${target}: the entry point of its own module`] : [];
-  if (parts.length !== 2) return [`${target}: not through the entry point`];
+  const needsEntryPoint = module !== 'public' && !PROGRAMS.includes(targetModule);
+  if (needsEntryPoint && parts.length !== 2) return [`${target}: not through the entry point`];
   if (layerOf(targetModule) >= layerOf(module)) return [`${target}: not from a lower layer`];
   if (FORBIDDEN.some(([from, to]) => from === module && to === targetModule)) return [`${target}: forbidden`];
   return [];

@@ -1,5 +1,5 @@
 /**
- * Checks that every module, a folder of src/, is listed in the places that name modules one by one. The build follows
+ * Checks that every entry point, a file of src/public, is listed in the places that name them. The build follows
  * `exports` in package.json, and a pattern in `typesVersions` serves TypeScript's old `moduleResolution: node`, which does
  * not read `exports`.
  */
@@ -9,14 +9,14 @@ import { expect, test } from 'vitest';
 import manifest from '../../package.json';
 
 const root = resolve(import.meta.dirname, '../..');
-const modules = readdirSync(join(root, 'src'), { withFileTypes: true })
-  .filter((entry) => entry.isDirectory())
-  .map(({ name }) => name);
+const modules = readdirSync(join(root, 'src/public'))
+  .filter((name) => name !== 'index.ts')
+  .map((name) => name.slice(0, -'.ts'.length));
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
 const architecture = readFileSync(join(root, 'docs/ARCHITECTURE.md'), 'utf8');
 
-test.each(modules)('module %s is published and documented', (module) => {
-  expect(gapsOf(module)).toEqual([]);
+test('every entry point is published and documented', () => {
+  expect(modules.flatMap(gapsOf)).toEqual([]);
 });
 
 test('a module that is listed nowhere is reported with every place where it belongs', () => {

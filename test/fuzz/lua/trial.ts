@@ -6,7 +6,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { connect } from 'node:net';
-import { startServer } from '../../../src';
+import { startServer } from '../../../src/public';
 import { Random } from '../../../src/base';
 import { describe, firstOf, LuaState, type LuaFunction } from '../../../src/lua';
 import { VM } from '../../../src/lua/runtime/machine';

@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { Client, ConfigNode, configSettings, realWorld } from '../../../src';
+import { Client, ConfigNode, configSettings, realWorld } from '../../../src/public';
 import { realTimers } from '../../../src/base';
 import { endAll, makeFolder } from '../persistence/stored-node';
 import { OwnPeer, stopAll, stopLater, until, untilEqual } from '../replicas';

@@ -1,18 +1,9 @@
 /**
- * testing: real servers and clusters inside a test, with control over their data, time and faults.
- *
  * The code of clusters and gateways is loaded at their first use, because most tests need only a server.
  */
 import type { GatewayOptions, RunningGateway } from '../proxy';
 import type { ClusterOptions } from './cluster/formation';
 import type { TestCluster } from './cluster/test-cluster';
-
-export type { ClusterNode } from './cluster/cluster-node';
-export type { NodeName } from './cluster/node-names';
-export { expiring, sortedSet, type Data, type DataValue } from './data';
-export type { Fault } from './faults';
-export { startServer, type ServerOptions, type Snapshot, type TestServer } from './test-server';
-export type { ClusterOptions, GatewayOptions, RunningGateway, TestCluster };
 
 /**
  * Starts config servers, data nodes and proxies in this process. Resolves when every group serves.

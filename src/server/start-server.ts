@@ -1,20 +1,7 @@
-/**
- * slotcache: the package entry.
- *
- * It exports the nodes that the programs in bin/ run, for use inside another program, and
- * `startServer()`, which starts a Redis-compatible server in this process on a free port. Each module has
- * an entry point of its own (`slotcache/resp`, `slotcache/slots`, …) for programs that need only parts.
- */
-import { disposable, realWorld, type SettingsInput, type World } from './base';
-import { addressText } from './net';
-import { DataNode, serverSettings, type ServerSettings } from './server';
-
-export { CacheError, realWorld, VERSION, type CacheErrorCode, type World } from './base';
-export { Client } from './net';
-export { ConfigNode, configSettings } from './config';
-export { ProxyNode, proxySettings, startGateway } from './proxy';
-export { DataNode, serverSettings } from './server';
-export { crc32, slotOf } from './slots';
+import { disposable, realWorld, type SettingsInput, type World } from '../base';
+import { addressText } from '../net';
+import { DataNode } from './data-node';
+import { serverSettings, type ServerSettings } from './settings';
 
 /** A running server. */
 export interface RunningServer {

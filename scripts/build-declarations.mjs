@@ -1,0 +1,53 @@
+/**
+ * Writes the type declarations of the package: one file for each source file that a public name needs.
+ *
+ * tsgo copies imports as the source has them, without an extension, and Node's module resolution rejects those. So each
+ * file is written twice with complete imports: as .d.ts for `import`, and as .d.cts for `require`.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, posix } from 'node:path';
+import { promisify } from 'node:util';
+
+const EXTENSIONS = { '.d.ts': '.js', '.d.cts': '.cjs' };
+const RELATIVE_IMPORT = /(?<=(?:from |import |import\()['"])\.[\w./-]*(?=['"])/g;
+
+export async function buildDeclarations() {
+  const emitted = mkdtempSync(join(tmpdir(), 'slotcache-types-'));
+  try {
+    const args = ['node_modules/tsgo/bin/tsc', '-p', 'tsconfig.build.json', '--outDir', emitted];
+    await promisify(execFile)(process.execPath, args).catch((error) => {
+      throw new Error(error.stdout || error.message);
+    });
+    publish(emitted);
+  } finally {
+    rmSync(emitted, { recursive: true });
+  }
+}
+
+/** A module is named by its path below src/, without an extension. The set grows while it is walked. */
+function publish(emitted) {
+  const fileOf = (module) => join(emitted, `${module}.d.ts`);
+  const modules = new Set(readdirSync('src/public').map((name) => `public/${posix.basename(name, '.ts')}`));
+  for (const module of modules) {
+    const text = readFileSync(fileOf(module), 'utf8');
+    const folder = posix.dirname(pathInDist(module));
+    mkdirSync(folder, { recursive: true });
+    for (const [extension, importExtension] of Object.entries(EXTENSIONS)) {
+      const complete = text.replace(RELATIVE_IMPORT, (specifier) => {
+        const path = posix.join(posix.dirname(module), specifier);
+        const imported = existsSync(fileOf(path)) ? path : `${path}/index`;
+        modules.add(imported);
+        return posix.relative(folder, pathInDist(imported)).replace(/^(?!\.)/, './') + importExtension;
+      });
+      writeFileSync(pathInDist(module) + extension, complete);
+    }
+  }
+}
+
+/** The declarations of an entry point lie beside its code. */
+function pathInDist(module) {
+  if (module === 'public/index') return 'dist/index';
+  return module.startsWith('public/') ? `dist/${posix.basename(module)}/index` : `dist/types/${module}`;
+}

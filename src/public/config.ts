@@ -1,0 +1,56 @@
+export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from '../config/cluster-settings';
+export { type ControlIdentity } from '../config/peer-directory';
+export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from '../config/commands';
+export { ConfigNode, type ConfigNodeEvents } from '../config/config-node';
+export { refusalText, type ConfigReply, type Operation } from '../config/config-reply';
+export {
+  type ControlHost,
+  type ControlPart,
+  type ControlParts,
+  type Figures,
+  type LeaseAnswer,
+  type LinkReply,
+  type Opinions,
+  type PartsMaker,
+  type ForwardedRequest,
+  type PeerMessage,
+  type PeerNetwork,
+  type ServerDialer,
+  type ServerLink,
+  type ServerLinkEvents,
+  type SwitchOutcome,
+} from '../config/control-host';
+export { controlParts } from '../config/control-parts';
+export { ControlPlane, type ControlOptions, type ControlPorts } from '../config/control-plane';
+export { type ControlAnswer } from '../config/request-forwarder';
+export {
+  type CandidateVerdict,
+  type ConfigCommand,
+  type ConfigMember,
+  type FailoverKind,
+  type FailoverReport,
+  type MemberRecord,
+  type ForkPoint,
+  type PhaseRecord,
+  type ProxyRecord,
+  type RunningFailover,
+} from '../config/records';
+export { type Follower, type ReplyValue, type ClusterStatus } from '../config/cluster-status';
+export { type Parting, type PassedRequest, type Scene } from '../config/deprecated';
+export { configSettings, type ConfigSettings } from '../config/settings';
+export { ConfigState, type Acceptance, type Refusal } from '../config/state';
+export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from '../config/state-parts';
+export { configMetrics } from '../config/metrics';
+export type {
+  ConfigListRow,
+  DualWriteReply,
+  EventRow,
+  FailoverListRow,
+  FailoverReportRow,
+  MoveListReply,
+  MoveReportRow,
+  ProxyListRow,
+  RebalancePlanReply,
+  StatusReply,
+  UserListReply,
+} from '../config/reply-types';

@@ -1,0 +1,29 @@
+export { chooseReplica, type Candidate, type ChoiceRules } from '../failover/choose';
+export {
+  withEra,
+  type Era,
+  type Lineage,
+  type MemberSight,
+  type Sighting,
+  type Surroundings,
+} from '../failover/deprecated';
+export {
+  Detector,
+  type DetectorRules,
+  type DownOpinion,
+  type DownReason,
+  type OpinionsOfOne,
+} from '../failover/detector';
+export { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../failover/replication-history';
+export { CLOCK_RATE_MARGIN, LeaseTable } from '../failover/lease-table';
+export {
+  FailoverMachine,
+  type FailoverPhase,
+  type FailoverPlan,
+  type FailoverWork,
+  type FailoverInput,
+} from '../failover/machine';
+export { whyNotNow, type FailoverOccasion, type FailoverPolicy } from '../failover/policy';
+export { holdsData, mayReturn } from '../failover/returning';
+export { positionOf, type MemberReport, type Position } from '../failover/report';
+export type { MemberStatus, LastSeenPosition } from '../failover/member-status';

@@ -1,0 +1,9 @@
+export { SimulatedDisk, type DiskOptions } from '../disk';
+export type { Deed } from '../sim/deprecated';
+export { DiskCrash, type DiskOperation } from '../disk';
+export { isLinearizable, type RegisterOperation } from '../sim/linearizability';
+export { SimulatedMachine } from '../sim/simulated-machine';
+export { FAIR_WEATHER, SimulatedNetwork, type NetworkWeather } from '../sim/simulated-network';
+export { SimulatedTime, type Planned } from '../sim/simulated-time';
+export { PROBES, simulate, STAGES, type Stage, type Verdict } from '../sim/simulation';
+export { Violation } from '../sim/violation';

@@ -1,0 +1,32 @@
+export { crc32 } from '../slots/crc32';
+export { SLOT_COUNT, slotOf, slotOfBytes, type SlotId } from '../slots/slot-of';
+export {
+  GROUP_ID_MAX,
+  GROUP_MEMBERS_MAX,
+  groupId,
+  type Engine,
+  type Epoch,
+  type Group,
+  type GroupId,
+  type GroupParts,
+  type GroupState,
+  type Member,
+  type MemberParts,
+  type Role,
+} from '../slots/groups';
+export { ClusterView, GROUP_NONE } from '../slots/view';
+export { GROUPS_MAX, VIEW_CHARS_MAX, type SlotRange, type ViewParts } from '../slots/view-text';
+export { SlotRouter } from '../slots/router';
+export { planRebalance, spread, type Move } from '../slots/rebalance';
+export { batchesOf, planByCount, planBySize, type Batch, type GroupShare } from '../slots/plan';
+export { parseSlots, slotsText } from '../slots/slot-list';
+export type { Leftovers, SlotMove } from '../slots/moves';
+export { JOB_QUEUE_RULES, SlotRules } from '../slots/rules';
+export {
+  DUAL_WRITE_MODES,
+  holdsCommands,
+  isExternalPrimary,
+  routesOutside,
+  type DualWrite,
+  type DualWriteMode,
+} from '../slots/dual-write';

@@ -1,0 +1,5 @@
+import { test } from 'vitest';
+import { commandsMarkdown } from '../../src/commands';
+import { expectCurrent } from '../generated';
+
+test('the reference of commands is current', () => expectCurrent('docs/COMMANDS.md', commandsMarkdown()));
