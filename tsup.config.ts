@@ -13,9 +13,9 @@ const library = Object.fromEntries(
 /** The paths in dist/bin must stay, because running agents and supervisors start the programs of newer versions. */
 const programs = {
   ...Object.fromEntries(Object.keys(manifest.bin).map((name) => [`bin/${name}`, `bin/${name}.ts`])),
-  'bin/cluster/end-with-parent': 'bin/cluster/end-with-parent.ts',
-  'bin/cluster/reaper': 'bin/cluster/reaper.ts',
-  'bin/agent/balancer': 'bin/agent/balancer.ts',
+  'bin/cluster/end-with-parent': 'src/local/end-with-parent.ts',
+  'bin/cluster/reaper': 'src/local/reaper.ts',
+  'bin/agent/balancer': 'src/daemon/balancer/balancer.ts',
 };
 
 /**

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { gzipSync } from 'node:zlib';
 import type * as Playwright from 'playwright-core';
-import { callAdmin } from '../bin/cachectl/platform/admin-caller';
+import { callAdmin } from '../src/ctl/platform/admin-caller';
 import type { AlertView, HealthOverview } from '../src/admin';
 import { cpuSecondsOf, numberAfter, systemFile } from '../src/agent/metrics/system';
 import { Fleet } from './fleet';

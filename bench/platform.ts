@@ -6,8 +6,8 @@
  */
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runProgram } from '../bin/cachectl/program';
-import { SimulatedPlatform } from '../bin/cluster/simulated-platform';
+import { runProgram } from '../src/ctl/program';
+import { SimulatedPlatform } from '../src/local/simulated-platform';
 import type { ClusterDescription, HostDescription } from '../src/admin';
 import { cpuSecondsOf, residentBytesOf } from '../src/agent/metrics/system';
 import { realTimers } from '../src/base';

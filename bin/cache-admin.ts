@@ -4,7 +4,7 @@
  */
 import { AdminNode, adminSettings } from '../src/admin';
 import { VERSION } from '../src/base';
-import { runDaemon } from './daemon';
+import { runDaemon } from '../src/daemon/daemon';
 
 // The state has the passwords of all clusters.
 process.umask(0o077);

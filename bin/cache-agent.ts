@@ -6,8 +6,8 @@ import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { AgentNode, agentSettings } from '../src/agent';
 import { VERSION } from '../src/base';
-import { runDaemon } from './daemon';
-import { nodeFlags } from './node-flags';
+import { runDaemon } from '../src/daemon/daemon';
+import { nodeFlags } from '../src/daemon/node-flags';
 
 // The files of the agent and of its nodes hold passwords and data.
 process.umask(0o077);

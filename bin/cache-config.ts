@@ -5,7 +5,7 @@
  */
 import { VERSION } from '../src/base';
 import { ConfigNode, configMetrics, configSettings } from '../src/config';
-import { runDaemon } from './daemon';
+import { runDaemon } from '../src/daemon/daemon';
 
 await runDaemon({
   name: 'cache-config',

@@ -4,7 +4,7 @@
  */
 import { VERSION } from '../src/base';
 import { mirrorMetrics, MirrorNode, mirrorSettings } from '../src/mirror';
-import { runDaemon } from './daemon';
+import { runDaemon } from '../src/daemon/daemon';
 
 await runDaemon({
   name: 'cache-mirror',

@@ -4,8 +4,8 @@
  */
 import { VERSION } from '../src/base';
 import { ProxyNode, proxyMetrics, proxySettings } from '../src/proxy';
-import { inlineMore, runDaemon } from './daemon';
-import { workerLink } from './workers/worker';
+import { inlineMore, runDaemon } from '../src/daemon/daemon';
+import { workerLink } from '../src/daemon/workers/worker';
 
 inlineMore();
 await runDaemon({

@@ -5,8 +5,8 @@
 import { VERSION } from '../src/base';
 import { currentTransport } from '../src/net';
 import { DataNode, REDIS_VERSION, SERVER_DIRECTIVES, serverMetrics, serverSettings, warmUp } from '../src/server';
-import { useBatchThreads } from './batch-threads';
-import { inlineMore, runDaemon } from './daemon';
+import { useBatchThreads } from '../src/daemon/batch-threads';
+import { inlineMore, runDaemon } from '../src/daemon/daemon';
 
 inlineMore();
 await runDaemon({

@@ -5,7 +5,7 @@
  */
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
-import { runProgram } from './cachectl/program';
+import { runProgram } from '../src/ctl/program';
 
 async function question(text: string): Promise<string> {
   const lines = createInterface({ input: process.stdin, output: process.stderr });

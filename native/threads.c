@@ -1,5 +1,5 @@
 /*
- * Changes the scheduling policy of a thread, for which Node has no function. See bin/batch-threads.ts.
+ * Changes the scheduling policy of a thread, for which Node has no function. See src/daemon/batch-threads.ts.
  *
  * It uses `syscall`, because musl's sched_setscheduler does nothing.
  */

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readSpecFile } from '../../bin/cachectl/platform/spec-file';
+import { readSpecFile } from '../../src/ctl/platform/spec-file';
 import { checked } from '../../src/admin/api/inputs';
 import { DEFAULT_SPEC, differencesOf, SPEC, specOf } from '../../src/admin/clusters/spec';
 

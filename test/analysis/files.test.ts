@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
-import { runProgram } from '../../bin/cachectl/program';
+import { runProgram } from '../../src/ctl/program';
 import { Analyzer, type Analysis } from '../../src/analysis';
 import { FORMS } from '../../src/analysis/forms';
 import { Scanner } from '../../src/analysis/scanner';

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { nodeFlags } from '../../bin/node-flags';
+import { nodeFlags } from '../../src/daemon/node-flags';
 import { build, connectTo, Daemon, endAll, freePort, runServer, startServer } from './daemon';
 
 let folder: string;

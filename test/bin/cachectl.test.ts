@@ -5,8 +5,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runProgram } from '../../bin/cachectl/program';
-import { VERBS } from '../../bin/cachectl/verbs';
+import { runProgram } from '../../src/ctl/program';
+import { VERBS } from '../../src/ctl/verbs';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { realWorld, silentLog } from '../../src/base';
 import { ConfigNode, configSettings, ConfigState, perform } from '../../src/config';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nodeFlags } from '../../bin/node-flags';
+import { nodeFlags } from '../../src/daemon/node-flags';
 
 test.each([
   [1, '', ['--v8-pool-size=1']],

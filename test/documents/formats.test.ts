@@ -3,7 +3,7 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { documentText } from '../../bin/cachectl/platform/export';
+import { documentText } from '../../src/ctl/platform/export';
 import { csvOf, csvOfTable, htmlOf, printable, tableOf, type Document, type Unit } from '../../src/documents';
 
 const PIECES = [

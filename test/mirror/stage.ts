@@ -2,7 +2,7 @@
  * A cluster with two groups, two proxies and a mirror in this process, and cachectl for it.
  */
 import { expect, onTestFinished } from 'vitest';
-import { runProgram } from '../../bin/cachectl/program';
+import { runProgram } from '../../src/ctl/program';
 import { ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../src/public';
 import { MirrorNode, mirrorSettings } from '../../src/mirror';
 import { connectTo, freePort } from '../bin/daemon';

@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { nodeFlags } from '../../bin/node-flags';
+import { nodeFlags } from '../../src/daemon/node-flags';
 import type { AgentCommand } from '../../src/agent';
 import { build, endAll, ROOT } from '../bin/daemon';
 import { hasOpenssl, pemOf } from '../net/authority';

@@ -6,8 +6,8 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { runProgram } from '../../bin/cachectl/program';
-import { SimulatedPlatform, type SimulationOptions } from '../../bin/cluster/simulated-platform';
+import { runProgram } from '../../src/ctl/program';
+import { SimulatedPlatform, type SimulationOptions } from '../../src/local/simulated-platform';
 import type { ClusterDescription } from '../../src/admin';
 
 export interface Outcome {

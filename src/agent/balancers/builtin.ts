@@ -1,5 +1,5 @@
 /**
- * The engine `builtin`: the program bin/agent/balancer.ts. It reads its file again whenever a line arrives on its socket.
+ * The engine `builtin`: the program src/daemon/balancer/balancer.ts. It reads its file again whenever a line arrives on its socket.
  */
 import { join } from 'node:path';
 import { CacheError } from '../../base';

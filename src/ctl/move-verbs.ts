@@ -1,0 +1,152 @@
+/**
+ * The verbs that move slots. Each queues its moves, and then shows their progress until they have ended. Interrupting
+ * cachectl does not stop them.
+ */
+import type { MoveListReply, RebalancePlanReply } from '../config';
+import { pause } from './caller';
+import { progressOf, type Dialogue } from './dialogue';
+import { EXIT, Failure } from './failure';
+import { movesText, planText, progressLine } from './move-texts';
+import { flag, named, type Verb, type VerbOptions } from './verb';
+
+const POLL_MS = 100;
+const MOVING = [
+  ['--via <address>', 'for a source of stock servers: a cache-server that is in no group'],
+  ['--clear', 'a target first removes the keys that it has in these slots'],
+  ['--wait', 'show the progress until the end (default)'],
+  ['--no-wait', 'only queue the moves'],
+] as const;
+
+export const MOVE_VERBS: readonly Verb[] = [
+  {
+    name: 'slots move',
+    syntax: '<slots> <group>',
+    description: 'move slots (17, or 0-15,40) with their keys to a group',
+    options: MOVING,
+    kind: 'long',
+    words: (args, options) => ['SLOTS', 'MOVE', ...args, ...routeOf(options)],
+    steps: queueMoves,
+  },
+  {
+    name: 'rebalance',
+    syntax: '',
+    description: 'move slots until each group has its share; shows the plan and asks',
+    options: [
+      ['--by <measure>', 'slots (default), bytes or load'],
+      ['--groups <groups>', 'only among these groups, such as 1,2,3'],
+      ['--dry-run', 'only show the plan'],
+      ['--yes', 'do not ask'],
+      ...MOVING,
+    ],
+    kind: 'long',
+    words: (_, { by, groups }) => ['REBALANCE', 'PLAN', ...named('BY', by), ...named('GROUPS', groups)],
+    steps: rebalance,
+  },
+  {
+    name: 'groups drain',
+    syntax: '<group>',
+    description: 'move all slots of a group to the others, so that it can be deleted',
+    options: MOVING,
+    kind: 'long',
+    words: ([group], options) => ['GROUP', 'DRAIN', group, ...routeOf(options)],
+    steps: queueMoves,
+  },
+  {
+    name: 'groups weight',
+    syntax: '<group> <weight>',
+    description: 'set the share of a group for rebalance: 0 to 1000 (default: 100)',
+    kind: 'change',
+    words: (args) => ['GROUP', 'WEIGHT', ...args],
+  },
+  {
+    name: 'moves list',
+    syntax: '',
+    description: 'progress of the moves, and why they wait',
+    kind: 'read',
+    words: () => ['MOVE', 'LIST'],
+    async steps(dialogue) {
+      const list = await listMoves(dialogue);
+      dialogue.show(list, movesText(list));
+    },
+  },
+  {
+    name: 'moves wait',
+    syntax: '',
+    description: 'show the progress until all moves have ended',
+    kind: 'read',
+    words: () => ['MOVE', 'LIST'],
+    steps: awaitMoves,
+  },
+  {
+    name: 'moves reports',
+    syntax: '[count]',
+    description: 'the last moves that have ended',
+    kind: 'read',
+    words: (args) => ['MOVE', 'REPORTS', ...args],
+  },
+  {
+    name: 'moves pause',
+    syntax: '',
+    description: 'begin no more moves',
+    options: [['--now', 'also put the running ones back into the queue']],
+    kind: 'change',
+    words: (_, { now }) => ['MOVE', 'PAUSE', ...flag('NOW', now)],
+  },
+  {
+    name: 'moves resume',
+    syntax: '',
+    description: 'go on after a pause',
+    kind: 'change',
+    words: () => ['MOVE', 'RESUME'],
+  },
+  {
+    name: 'moves cancel',
+    syntax: '<move>',
+    description: 'end a move, or all; its slots stay where they are',
+    kind: 'change',
+    words: (args) => ['MOVE', 'CANCEL', ...args],
+  },
+];
+
+function routeOf({ clear, via }: VerbOptions): string[] {
+  return [...named('VIA', via), ...flag('CLEAR', clear)];
+}
+
+async function listMoves(dialogue: Dialogue): Promise<MoveListReply> {
+  return (await dialogue.ask(['MOVE', 'LIST'], 'always')) as MoveListReply;
+}
+
+async function queueMoves(dialogue: Dialogue, words: readonly string[], { wait }: VerbOptions): Promise<void> {
+  const version = await dialogue.ask(words, 'with-id');
+  if (wait === false) dialogue.show(version, `queued: version ${Number(version)}`);
+  else await awaitMoves(dialogue);
+}
+
+async function rebalance(dialogue: Dialogue, words: readonly string[], options: VerbOptions): Promise<void> {
+  const plan = (await dialogue.ask(words, 'always')) as RebalancePlanReply;
+  if (options.dryRun === true || plan.moves.length === 0) return dialogue.show(plan, planText(plan));
+  dialogue.say(planText(plan));
+  const isConfirmed = options.yes === true || (await dialogue.confirm('Move them?'));
+  if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes moves them');
+  if (!isConfirmed) throw new Failure(EXIT.refused, 'nothing was moved');
+  await queueMoves(dialogue, ['REBALANCE', 'START', plan.basis, plan.plan, ...routeOf(options)], options);
+}
+
+async function awaitMoves(dialogue: Dialogue): Promise<void> {
+  const sayProgress = progressOf(dialogue);
+  let list = await listMoves(dialogue);
+  for (; list.moves.length + list.leftovers.length > 0; list = await listMoves(dialogue)) {
+    sayProgress(progressLine(list));
+    await pause(POLL_MS);
+  }
+  dialogue.show(list, progressLine(list));
+  if (list.failed + list.cancelled === 0) return;
+  const reports = (await dialogue.ask(
+    ['MOVE', 'REPORTS', String(list.done + list.failed + list.cancelled)],
+    'always',
+  )) as readonly Readonly<Record<string, string>>[];
+  const reasons = new Set(
+    reports.filter(({ outcome }) => outcome !== 'done').map(({ outcome, reason }) => `${outcome}: ${reason}`),
+  );
+  throw new Failure(EXIT.refused, [...reasons].join('\n'));
+}

@@ -1,0 +1,40 @@
+/**
+ * Reads the YAML file of a cluster. The admin checks its fields.
+ */
+import { readFileSync } from 'node:fs';
+import { decodeText, systemReason } from '../../base';
+import { EXIT, Failure } from '../failure';
+
+/** `-` is standard input. */
+export function readUserFile(path: string): Uint8Array {
+  try {
+    return readFileSync(path === '-' ? 0 : path);
+  } catch (error) {
+    throw new Failure(EXIT.usage, `cannot read '${path}': ${systemReason(error)}`);
+  }
+}
+
+/** Every value stays text, so that a name such as `007` or a release such as `1.10` is not taken for a number. */
+export async function readSpecFile(path: string): Promise<object> {
+  const { parse } = await import('yaml');
+  const text = decodeText(readUserFile(path))
+    // Text that was copied from a page may have no-break spaces, and DOS ends a file with Ctrl-Z.
+    .replaceAll('\u00a0', ' ')
+    .replaceAll('\x1a', '');
+  let spec: unknown;
+  try {
+    spec = parse(text, { schema: 'failsafe', logLevel: 'error' });
+  } catch (error) {
+    const { code, message } = error as Error & { code?: string };
+    throw new Failure(
+      EXIT.usage,
+      `${path}: ${code === 'MULTIPLE_DOCS' ? 'a file describes one cluster' : message.trimEnd()}`,
+    );
+  }
+  if (typeof spec !== 'object' || spec === null || Array.isArray(spec))
+    throw new Failure(EXIT.usage, `${path} must have lines like 'name: orders'`);
+  const fields = Object.entries(spec).map(([name, value]: [string, unknown]) => [name.toLowerCase(), value] as const);
+  const twice = fields.find(([name], i) => fields.findIndex(([other]) => other === name) < i);
+  if (twice !== undefined) throw new Failure(EXIT.usage, `${path} has '${twice[0]}' twice`);
+  return Object.fromEntries(fields.map(([name, value]) => [name, name === 'settings' && !value ? {} : value]));
+}

@@ -1,0 +1,64 @@
+/**
+ * The verbs for tasks.
+ */
+import type { TaskDescription } from '../../admin';
+import { textOf } from '../present';
+import { follow, WAITING } from './tasks';
+import { listing, route, showAs, type PlatformVerb } from './verb';
+
+export const TASK_VERBS: readonly PlatformVerb[] = [
+  {
+    name: 'tasks list',
+    syntax: '[count]',
+    description: 'the last tasks, newest first',
+    run: (dialogue, [count = '20']) => listing(dialogue, route`GET /tasks?count=${count}`, rowOf),
+  },
+  {
+    name: 'tasks show',
+    syntax: '<task>',
+    description: 'a task with its steps',
+    async run(dialogue, [id]) {
+      const task = await dialogue.request<TaskDescription>(route`GET /tasks/${id}`);
+      const steps = task.steps.map(({ beganAtMs, endedAtMs, reversibility, state, text }) => ({
+        step: reversibility === 'final' ? `${text} (cannot be undone)` : text,
+        state,
+        seconds: endedAtMs === 0 ? null : ((endedAtMs - beganAtMs) / 1000).toFixed(1),
+      }));
+      const errors = task.errors.map((error) => [error]);
+      showAs(dialogue, task, textOf({ ...rowOf(task), changes: task.changes, steps, errors }));
+    },
+  },
+  {
+    name: 'tasks run',
+    syntax: '<plan>',
+    description: 'run a plan that --dry-run has shown, exactly so or not at all',
+    options: WAITING,
+    run: async (dialogue, [plan], options) =>
+      follow(dialogue, await dialogue.request('POST /tasks', { plan }), options),
+  },
+  {
+    name: 'tasks wait',
+    syntax: '<task>',
+    description: 'show the progress until the end',
+    run: async (dialogue, [id]) => follow(dialogue, await dialogue.request(route`GET /tasks/${id}`), {}),
+  },
+  steering('cancel', 'stop a task and undo what it has done', ['rolled-back']),
+  steering('retry', 'continue a failed task, or its rollback', ['succeeded', 'rolled-back']),
+  steering('abandon', 'give up a failed task, and leave everything as it is', ['abandoned']),
+];
+
+function steering(verb: string, description: string, expected: readonly string[]): PlatformVerb {
+  return {
+    name: `tasks ${verb}`,
+    syntax: '<task>',
+    description,
+    options: WAITING,
+    run: async (dialogue, [id], options) =>
+      follow(dialogue, await dialogue.request(route`POST /tasks/${id}/${verb}`), options, expected),
+  };
+}
+
+function rowOf({ cluster, createdAtMs, createdBy, id, kind, progress, state, steps }: TaskDescription) {
+  const done = `${steps.filter((step) => step.state === 'done').length}/${steps.length}`;
+  return { id, kind, cluster, state, done, by: createdBy, began: new Date(createdAtMs).toISOString(), progress };
+}

@@ -1,0 +1,87 @@
+/**
+ * Showing a plan, running it after consent, and following its task. Interrupting cachectl does not stop a task.
+ */
+import type { Plan, TaskDescription } from '../../admin';
+import { formatMemory } from '../../base';
+import { pause } from '../caller';
+import { progressOf } from '../dialogue';
+import { EXIT, Failure } from '../failure';
+import { textOf } from '../present';
+import type { VerbOptions } from '../verb';
+import { route, showAs, type AdminDialogue } from './verb';
+
+const POLL_MS = 150;
+
+export const WAITING = [['--no-wait', 'do not wait for the end of the task']] as const;
+export const PLANNING = [['--dry-run', 'only show the plan'], ['--yes', 'do not ask'], ...WAITING] as const;
+
+export async function planAndRun(
+  dialogue: AdminDialogue,
+  kind: string,
+  body: object,
+  options: VerbOptions,
+): Promise<void> {
+  const plan = await dialogue.request<Plan>(`POST /plans/${kind}`, body);
+  if (plan.steps.length === 0) return showAs(dialogue, plan, `${plan.spec.name} is so already`);
+  if (options.dryRun === true)
+    return showAs(dialogue, plan, `${planText(plan)}\n\nTo run it: cachectl tasks run ${plan.id}`);
+  dialogue.say(`${planText(plan)}\n`);
+  const isConfirmed = options.yes === true || (await dialogue.confirm('Run it?'));
+  if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes runs it');
+  if (!isConfirmed) throw new Failure(EXIT.refused, 'nothing was changed');
+  await follow(dialogue, await dialogue.request('POST /tasks', { plan: plan.id }), options);
+}
+
+/** Fails unless the task ends in the expected state. */
+export async function follow(
+  dialogue: AdminDialogue,
+  first: TaskDescription,
+  { wait }: VerbOptions,
+  expected: readonly string[] = ['succeeded'],
+): Promise<void> {
+  let task = first;
+  if (wait === false) return showAs(dialogue, task, `task ${task.id}: ${task.state}`);
+  const sayProgress = progressOf(dialogue);
+  const said: string[] = task.steps.map(({ state }) => (state === 'running' || state === 'undoing' ? '' : state));
+  for (; ; task = await dialogue.request(route`GET /tasks/${task.id}`)) {
+    const lines = task.steps.flatMap(({ state, text }, i) => {
+      const now = { pending: '', running: 'done', done: 'done', undoing: 'undone', undone: 'undone' }[state];
+      if (now === '' || said[i] === now) return [];
+      said[i] = now;
+      return [`[${i + 1}/${task.steps.length}] ${now === 'undone' ? 'undo: ' : ''}${text}`];
+    });
+    for (const line of task.state.startsWith('roll') ? lines.reverse() : lines) dialogue.say(line);
+    if (task.state !== 'running' && task.state !== 'rolling-back') break;
+    if (task.progress !== '') sayProgress(`      ${task.progress}`);
+    await pause(POLL_MS);
+  }
+  if (expected.includes(task.state)) {
+    const seconds = ((task.endedAtMs - task.createdAtMs) / 1000).toFixed(1);
+    return showAs(dialogue, task, `task ${task.id}: ${task.state} after ${seconds} s`);
+  }
+  const hint = task.state === 'failed' ? [`try: cachectl tasks retry, cancel or abandon ${task.id}`] : [];
+  throw new Failure(EXIT.refused, [`task ${task.id}: ${task.state}`, ...task.errors, ...hint].join('\n  '));
+}
+
+function planText({ added, changes, id, kind, spec, steps, warnings }: Plan): string {
+  const nodes = added.map(({ alternates, isMaster, node, score }) => ({
+    'new node': node.id,
+    role: node.kind === 'server' ? `group ${node.group} ${isMaster ? 'master' : 'replica'}` : '',
+    host: node.host,
+    zone: node.zone,
+    address: `${node.address}:${node.port}`,
+    score: Math.round(score),
+    alternates: alternates.map((each) => `${each.host} (${Math.round(each.score)})`),
+  }));
+  const size = `${spec.groups} × ${formatMemory(spec.maxmemory)}, each with ${spec.replicas + 1} server${spec.replicas ? 's' : ''}`;
+  const sections = [
+    [`Plan ${id}: ${kind} ${spec.name}`, ...(kind === 'create' ? [size] : changes).map((line) => `  ${line}`)],
+    nodes.length === 0 ? [] : [textOf(nodes)],
+    steps.map(({ text }, i) => `${String(i + 1).padStart(3)}. ${text}`),
+    warnings.map((warning) => `Warning: ${warning}`),
+  ];
+  return sections
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join('\n'))
+    .join('\n\n');
+}

@@ -1,0 +1,323 @@
+/**
+ * The program behind `cachectl`: its options, the tree of commands built from the table of verbs, and how a
+ * call runs.
+ *
+ * Replies go to standard output. Everything else (errors, progress, help that was not requested) goes to
+ * standard error, so that a pipe receives only replies. Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no
+ * config server or admin could answer.
+ */
+import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { CacheError, decodeText, Settings, VERSION } from '../base';
+import { clientTls, listenerSettings, type Address, type TlsContext } from '../net';
+import { joinAddresses, joinOptionAddresses } from './addresses';
+import { Caller, type CallerOptions, type Retry } from './caller';
+import { completionScript, SHELLS, type Shell } from './completion';
+import type { Dialogue } from './dialogue';
+import { EXIT, Failure } from './failure';
+import { followEvents, showProgress } from './follow';
+import { callAdmin, type AdminOptions } from './platform/admin-caller';
+import { readUserFile } from './platform/spec-file';
+import { route, type AdminDialogue, type PlatformVerb } from './platform/verb';
+import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
+import { plainOf, textOf, type Plain } from './present';
+import type { Verb, VerbOptions } from './verb';
+import { VERBS } from './verbs';
+
+/** The options of every command. */
+interface CommonOptions {
+  readonly servers: readonly Address[];
+  readonly password: string;
+  readonly admin: URL;
+  readonly token: string;
+  /** A managed cluster, whose config servers are reached through the admin. */
+  readonly cluster?: string;
+  readonly json?: boolean;
+  /** Seconds. */
+  readonly timeout?: number;
+  readonly tls?: boolean;
+  readonly cacert?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+const DEFAULT_SERVER: Address = { host: '127.0.0.1', port: 6390 };
+const DEFAULT_ADMIN = 'http://127.0.0.1:6399';
+const TIMEOUT_SECONDS = 5;
+/** For long changes, which reply when they are complete. */
+const LONG_TIMEOUT_SECONDS = 60;
+const EVENTS_SHOWN = 20;
+const PARENTS: Readonly<Record<string, string>> = {
+  groups: 'groups of servers: one master, its replicas',
+  slots: 'slots, and which group owns them',
+  moves: 'slots on their way to another group',
+  nodes: 'data nodes, and their health',
+  proxies: 'proxies that follow the view',
+  users: 'users of the proxies',
+  dualwrite: 'moving in from another Redis, or out to one',
+  failover: 'changes of master',
+  settings: 'settings of the cluster',
+  configs: 'the config servers themselves',
+  ...PLATFORM_PARENTS,
+};
+
+/** Where text goes: `out` takes the replies, `err` everything else. */
+export interface Terminal {
+  readonly out: (text: string) => void;
+  readonly err: (text: string) => void;
+  /** Asks for a line; missing if the input is not a terminal. */
+  readonly question?: (text: string) => Promise<string>;
+  /** Reads a line without showing it. */
+  readonly password?: (prompt: string) => Promise<string>;
+}
+
+/** Runs one call. Resolves with the exit code; rejects only because of a bug. */
+export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
+  const program = makeProgram(terminal);
+  try {
+    await program.parseAsync(joinOptionAddresses(args.map(trimFileMarks)), { from: 'user' });
+    return EXIT.done;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
+    if (!(error instanceof Failure || error instanceof CacheError)) throw error;
+    terminal.err(`${program.name()}: ${error.message}\n`);
+    return error instanceof Failure ? error.exitCode : EXIT.usage;
+  }
+}
+
+function makeProgram(terminal: Terminal): Command {
+  const program = new Command('cachectl')
+    .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
+    .version(`cachectl v=${VERSION}`, '-v, --version')
+    .addOption(
+      new Option('--servers <addresses>', 'config servers, host:port separated by commas')
+        .env('CACHECTL_SERVERS')
+        .argParser(parseServers)
+        .default([DEFAULT_SERVER], '127.0.0.1:6390'),
+    )
+    .addOption(
+      new Option('--password <text>', 'password of the config servers')
+        .env('CACHECTL_PASSWORD')
+        .argParser(trimFileMarks)
+        .default(''),
+    )
+    .addOption(
+      new Option('--admin <url>', 'cache-admin')
+        .env('CACHECTL_ADMIN')
+        .argParser(parseUrl)
+        .default(new URL(DEFAULT_ADMIN), DEFAULT_ADMIN),
+    )
+    .addOption(
+      new Option('--token <text>', 'token for cache-admin').env('CACHECTL_TOKEN').argParser(parseToken).default(''),
+    )
+    .addOption(
+      new Option('--cluster <name>', 'instead of --servers: a cluster of cache-admin')
+        .env('CACHECTL_CLUSTER')
+        .argParser(trimFileMarks),
+    )
+    .option('--json', 'print replies as JSON')
+    .option('--timeout <seconds>', `how long to wait (${TIMEOUT_SECONDS}, or ${LONG_TIMEOUT_SECONDS})`, parseSeconds)
+    .option('--tls', 'connect under TLS')
+    .option('--cacert <file>', 'certificate authorities to trust, PEM')
+    .option('--cert <file>', 'client certificate, PEM')
+    .option('--key <file>', 'its private key, PEM')
+    .exitOverride()
+    .configureOutput({ writeOut: terminal.out, writeErr: terminal.err })
+    .showHelpAfterError('(cachectl --help says more)');
+  for (const verb of VERBS) addVerb(program, verb, terminal);
+  for (const verb of PLATFORM_VERBS) addPlatformVerb(program, verb, terminal);
+  program
+    .command('raw')
+    .argument('<words...>', 'words of the API; HELP lists them')
+    .description('send words unchanged')
+    .action(async (words: string[], _, command: Command) => {
+      const common = command.optsWithGlobals<CommonOptions>();
+      show(terminal, await askerOf(common, callerOptions(common, TIMEOUT_SECONDS))(words, 'never'), common);
+    });
+  program
+    .command('completion')
+    .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(SHELLS))
+    .description('print the completion script of a shell')
+    .action((shell: Shell) => terminal.out(completionScript(shell, program)));
+  return program;
+}
+
+function addVerb(program: Command, verb: Verb, terminal: Terminal): void {
+  addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
+}
+
+function addPlatformVerb(program: Command, verb: PlatformVerb, terminal: Terminal): void {
+  addCommand(program, verb, (args, options, common) => verb.run(adminDialogueOf(terminal, common), args, options));
+}
+
+function addCommand(
+  program: Command,
+  verb: Verb | PlatformVerb,
+  run: (args: readonly string[], options: VerbOptions, common: CommonOptions) => Promise<void>,
+): void {
+  const [first, second] = verb.name.split(' ');
+  const parent = second === undefined ? program : parentOf(program, first);
+  const command = parent.command(`${second ?? first} ${verb.syntax}`.trimEnd()).description(verb.description);
+  for (const [flags, description] of verb.options ?? []) command.option(flags, description);
+  // The port of an address may be a word of its own.
+  command.allowExcessArguments(verb.syntax.includes('address>'));
+  command.action(() =>
+    run(joinAddresses(command), command.opts<VerbOptions>(), command.optsWithGlobals<CommonOptions>()),
+  );
+  if (!['list', 'get', 'show'].includes(second) || verb.syntax.includes('<')) return;
+  // An object without an operation is listed. Commander would drop `help` from a command that has an action.
+  parent.helpCommand(true);
+  parent.allowExcessArguments().action(async () => {
+    if (parent.args.length > 0) parent.error(`error: unknown command '${parent.args[0]}'`);
+    await run([], {}, parent.optsWithGlobals<CommonOptions>());
+  });
+}
+
+function parentOf(program: Command, name: string): Command {
+  const known = program.commands.find((command) => command.name() === name);
+  return known ?? program.command(name).description(PARENTS[name]);
+}
+
+async function perform(
+  terminal: Terminal,
+  verb: Verb,
+  args: readonly string[],
+  options: VerbOptions,
+  common: CommonOptions,
+): Promise<void> {
+  const calling = callerOptions(common, verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS);
+  const ask = askerOf(common, calling);
+  if (options.follow === true) {
+    if (common.cluster) throw new Failure(EXIT.usage, '--follow does not work with --cluster');
+    const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
+    await followEvents(calling, count, (event) => show(terminal, event, common));
+  }
+  const words = verb.words(args, options);
+  if (verb.steps !== undefined)
+    return verb.steps({ ...conversationOf(terminal, common), ask, timeoutMs: calling.timeoutMs }, words, options);
+  const sayProgress = (text: string): void => terminal.err(`${text}\n`);
+  const endProgress =
+    verb.kind === 'long' && words[0] !== 'DUALWRITE' && !common.cluster
+      ? showProgress(calling, words, sayProgress)
+      : null;
+  try {
+    const answer = await ask(words, verb.kind === 'read' ? 'always' : 'with-id');
+    show(terminal, verb.name === 'settings get' && args.length > 0 ? settingOf(answer, args[0]) : answer, common, verb);
+  } finally {
+    endProgress?.();
+  }
+}
+
+function conversationOf(terminal: Terminal, common: CommonOptions): Pick<Dialogue, 'show' | 'say' | 'confirm'> {
+  return {
+    show: (value, text) => show(terminal, common.json === true ? value : text, common),
+    say: (line) => terminal.err(`${line}\n`),
+    confirm: async (question) =>
+      terminal.question ? /^y(?:es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim()) : null,
+  };
+}
+
+function adminDialogueOf(terminal: Terminal, common: CommonOptions): AdminDialogue {
+  const options = adminOptions(common, TIMEOUT_SECONDS);
+  return {
+    ...conversationOf(terminal, common),
+    isJson: common.json === true,
+    print: terminal.out,
+    request: (route, body) => callAdmin(options, route, body),
+    password: async (prompt) => trimFileMarks((await terminal.password?.(prompt)) ?? ''),
+  };
+}
+
+function askerOf(common: CommonOptions, calling: CallerOptions): Dialogue['ask'] {
+  if (!common.cluster) return (words, retry) => askConfigs(calling, words, retry);
+  const options = adminOptions(common, calling.timeoutMs / 1000);
+  const path = route`/clusters/${common.cluster}/control`;
+  return async (words, retry) => {
+    const isPublic = retry === 'always' && !['USER', 'VIEW'].includes(words[0]);
+    const answer = isPublic
+      ? callAdmin<{ reply: Plain }>(options, `GET ${path}${route`?words=${JSON.stringify(words)}`}`)
+      : callAdmin<{ reply: Plain }>(options, `POST ${path}`, { words });
+    return (await answer).reply;
+  };
+}
+
+async function askConfigs(options: CallerOptions, words: readonly string[], retry: Retry): Promise<Plain> {
+  const caller = new Caller(options);
+  try {
+    return plainOf(await caller.call(words, retry));
+  } finally {
+    caller.close();
+  }
+}
+
+function show(terminal: Terminal, answer: Plain, { json }: CommonOptions, verb?: Verb): void {
+  // A change without further results replies with the version of the view that it made.
+  const isVersion = verb !== undefined && verb.kind !== 'read' && typeof answer === 'number';
+  const text = json === true ? JSON.stringify(answer) : isVersion ? `done: version ${answer}` : textOf(answer);
+  terminal.out(`${text}\n`);
+}
+
+function settingOf(answer: Plain, name: string): Plain {
+  const found = typeof answer === 'object' && answer !== null && !Array.isArray(answer) && Object.hasOwn(answer, name);
+  if (!found) throw new Failure(EXIT.refused, `there is no setting '${name}'`);
+  return (answer as { readonly [name: string]: Plain })[name];
+}
+
+function callerOptions(common: CommonOptions, timeoutSeconds: number): CallerOptions {
+  const { servers, password, timeout = timeoutSeconds } = common;
+  return { servers, password, timeoutMs: timeout * 1000, tls: tlsOf(common) };
+}
+
+function adminOptions(common: CommonOptions, timeoutSeconds: number): AdminOptions {
+  const { admin: url, cacert, timeout = timeoutSeconds, token } = common;
+  return { url, token, ca: cacert && decodeText(readUserFile(cacert)), timeoutMs: timeout * 1000 };
+}
+
+/** @throws CacheError BAD_SETTING: a file is missing or invalid */
+function tlsOf({ tls, cacert = '', cert = '', key = '' }: CommonOptions): TlsContext | null {
+  if (tls !== true) return null;
+  const settings = new Settings(listenerSettings(0));
+  settings.assign({ 'tls-ca-cert-file': cacert, 'tls-client-cert-file': cert, 'tls-client-key-file': key });
+  return clientTls(settings.values);
+}
+
+/**
+ * Removes a byte-order mark and the carriage return of Windows, which are left over if a script takes an argument from
+ * a file.
+ */
+function trimFileMarks(word: string): string {
+  return word.replace(/^\uFEFF|[\r\n]+$/g, '');
+}
+
+/** Addresses may also be on lines of their own, as in a file. */
+function parseServers(text: string): Address[] {
+  return text.split(/[,\r\n]+/).map((each) => {
+    const parts = /^\s*(?:\[([^\]]+)\]|([^:[\]\s]+))(?::([0-9]{1,5}))?\s*$/.exec(each);
+    if (parts === null) throw new InvalidArgumentError(`'${each}' is not host:port.`);
+    return { host: parts[1] ?? parts[2], port: Number(parts[3] ?? 6390) };
+  });
+}
+
+function parseUrl(given: string): URL {
+  const text = trimFileMarks(given).trim();
+  const full = text.includes('://') ? text : `http://${text}`;
+  if (!/^https?:/i.test(full) || !URL.canParse(full)) throw new InvalidArgumentError('Not an http or https URL.');
+  return new URL(full);
+}
+
+/** The error does not repeat the token, as commander's would. */
+function parseToken(given: string): string {
+  const token = trimFileMarks(given).trim();
+  if (!/^[!-~]*$/.test(token)) throw new Failure(EXIT.usage, 'the token has characters that no token has');
+  return token;
+}
+
+function parseSeconds(text: string): number {
+  const seconds = Number(text);
+  if (!(seconds > 0)) throw new InvalidArgumentError('Not a number of seconds.');
+  return seconds;
+}
+
+function parseCount(text: string): number {
+  if (!/^[0-9]{1,9}$/.test(text)) throw new Failure(EXIT.usage, `'${text}' is not a number of events`);
+  return Number(text);
+}
