@@ -14,7 +14,7 @@
  * is the system's error (ENOSPC, EIO …).
  */
 import { CacheError } from './errors';
-import { systemReason } from './settings-file';
+import { systemReason } from './settings/file';
 
 /** A file opened for reading. */
 export interface ReadableFile {

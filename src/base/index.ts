@@ -2,7 +2,7 @@ export { byteAt, decodeUtf8, encodeUtf8, flatCopy, HEAP_STRING_MAX, stringOfByte
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from './bits';
 export { BufferPool, buffers, lastingBuffers } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
-export { daemonSettings } from './daemon-settings';
+export { daemonSettings } from './settings/daemon-settings';
 export { discardBy, type DropPages } from './discard';
 export { parseDouble, POWERS_OF_TEN, readDouble } from './doubles';
 export { assert, CacheError, type CacheErrorCode } from './errors';
@@ -45,7 +45,7 @@ export {
 export { decodeText, encodingOf } from './text-encoding';
 export { VERSION } from './version';
 export { globMatch, isGlob } from './glob';
-export { assignmentLine, parseCommandLine, type CommandLine } from './command-line';
+export { assignmentLine, parseCommandLine, type CommandLine } from './settings/command-line';
 export {
   BAD_DIRECTIVE,
   changeFailed,
@@ -54,7 +54,7 @@ export {
   type SettingSource,
   type SettingsTable,
   type SettingsValues,
-} from './settings';
+} from './settings/settings';
 export {
   outputLimits,
   percentiles,
@@ -63,7 +63,7 @@ export {
   type OutputLimit,
   type OutputLimits,
   type SavePoint,
-} from './settings-composites';
+} from './settings/composites';
 export {
   loadSettings,
   loadSettingsText,
@@ -71,7 +71,7 @@ export {
   type Directives,
   type LoadOptions,
   type SettingsReader,
-} from './settings-file';
+} from './settings/file';
 export {
   formatMemory,
   INT32_MAX,
@@ -92,7 +92,7 @@ export {
   type Setting,
   type SettingLine,
   type Traits,
-} from './settings-kinds';
-export { settingsFromDisk } from './settings-reader';
-export { readSettingsBytes, rewriteSettingsFile, rewriteSettingsText, writeSettingsBytes } from './settings-rewrite';
+} from './settings/kinds';
+export { settingsFromDisk } from './settings/reader';
+export { readSettingsBytes, rewriteSettingsFile, rewriteSettingsText, writeSettingsBytes } from './settings/rewrite';
 export { disposable } from './disposable';

@@ -23,17 +23,17 @@ import {
 import { DiskLog, NOBODY } from '../raft';
 import { defaultProtocolLimits, type ProtocolLimits } from '../resp';
 import type { ClusterView } from '../slots';
-import { ConfigSession } from './config-session';
+import { ConfigSession } from './api/config-session';
 import { controlParts } from './control-parts';
 import { ControlPlane } from './control-plane';
 import { DeprecatedConfigNode } from './deprecated';
-import { readViewFile, retireViewFile, ownIdentity, type OwnIdentity } from './own-identity';
+import { readViewFile, retireViewFile, ownIdentity, type OwnIdentity } from './peers/own-identity';
 import { PeerMesh } from './peers/peer-mesh';
 import { peerSockets } from './peers/sockets';
-import { serverDialer } from './server-link';
+import { serverDialer } from './failover/server-link';
 import type { ConfigSettings } from './settings';
-import type { ConfigEvent } from './state-parts';
-import { RefusalLog } from './refusal-log';
+import type { ConfigEvent } from './state/state-parts';
+import { RefusalLog } from './peers/refusal-log';
 
 export interface ConfigNodeEvents {
   ready: (addresses: readonly Address[]) => void;

@@ -9,8 +9,8 @@ import type { Message, NodeId } from '../raft';
 import type { ClusterView } from '../slots';
 import type { DualWriteDriver } from './dual-write/driver';
 import type { MoveDriver } from './moves/driver';
-import type { ConfigCommand, FailoverKind } from './records';
-import type { Acceptance, ConfigState, Refusal } from './state';
+import type { ConfigCommand, FailoverKind } from './state/records';
+import type { Acceptance, ConfigState, Refusal } from './state/state';
 
 /**
  * The opinion of one config server on the health of the data nodes. It is sent to all others regularly, and when it

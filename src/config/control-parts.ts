@@ -6,11 +6,11 @@
  */
 import type { ControlHost, ControlParts } from './control-host';
 import { DualWriteDriver } from './dual-write/driver';
-import { FailoverDriver } from './failover-driver';
-import { LeaseManager } from './lease-manager';
-import { Monitor } from './monitor';
+import { FailoverDriver } from './failover/failover-driver';
+import { LeaseManager } from './leases/lease-manager';
+import { Monitor } from './failover/monitor';
 import { MoveDriver } from './moves/driver';
-import { Reconciler } from './reconciler';
+import { Reconciler } from './failover/reconciler';
 
 /** Creates the parts; the host starts them later. */
 export function controlParts(host: ControlHost): ControlParts {

@@ -29,10 +29,10 @@ import {
   type Transport,
 } from '../raft';
 import { JOB_QUEUE_RULES } from '../slots';
-import { PeerDirectory, announcementOf, foundingState, type ControlIdentity } from './peer-directory';
-import { perform, treatmentOf } from './commands';
-import { ConfigMachine, encodeCommand, type Applied } from './config-machine';
-import { printable } from './config-reply';
+import { PeerDirectory, announcementOf, foundingState, type ControlIdentity } from './peers/peer-directory';
+import { perform, treatmentOf } from './api/commands';
+import { ConfigMachine, encodeCommand, type Applied } from './state/config-machine';
+import { printable } from './api/config-reply';
 import type {
   ControlHost,
   ControlParts,
@@ -42,15 +42,15 @@ import type {
   PeerNetwork,
   ServerDialer,
 } from './control-host';
-import { MembershipReconciler } from './membership-reconciler';
+import { MembershipReconciler } from './peers/membership-reconciler';
 import { KNOWS_MOVES } from './moves/requests';
-import { Operations } from './operations';
-import { RequestForwarder, type ControlAnswer, type Verdict } from './request-forwarder';
-import type { ConfigCommand } from './records';
-import type { Follower, ClusterStatus } from './cluster-status';
-import { BootstrapLog } from './bootstrap-log';
-import { ConfigState, type Acceptance, type Refusal } from './state';
-import type { ConfigEvent } from './state-parts';
+import { Operations } from './api/operations';
+import { RequestForwarder, type ControlAnswer, type Verdict } from './api/request-forwarder';
+import type { ConfigCommand } from './state/records';
+import type { Follower, ClusterStatus } from './api/cluster-status';
+import { BootstrapLog } from './state/bootstrap-log';
+import { ConfigState, type Acceptance, type Refusal } from './state/state';
+import type { ConfigEvent } from './state/state-parts';
 
 export interface ControlPorts {
   readonly storage: LogStorage;

@@ -2,11 +2,11 @@
  * Names that this module exported earlier. They still work; use the new ones.
  */
 import { EventEmitter } from 'eventemitter3';
-import type { ClusterStatus } from './cluster-status';
+import type { ClusterStatus } from './api/cluster-status';
 import type { ConfigNodeEvents } from './config-node';
 import type { ForwardedRequest } from './control-host';
-import type { ForkPoint } from './records';
-import type { RefusalLog } from './refusal-log';
+import type { ForkPoint } from './state/records';
+import type { RefusalLog } from './peers/refusal-log';
 
 /** @deprecated Use `ForwardedRequest`. */
 export type PassedRequest = ForwardedRequest;

@@ -11,11 +11,11 @@
  * - how slots move: moves/attempt.ts and moves/changes.ts
  * - how data nodes learn their roles: lease-manager.ts for our own, reconciler.ts for stock servers
  */
-export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
-export { type ControlIdentity } from './peer-directory';
-export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from './commands';
+export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './state/cluster-settings';
+export { type ControlIdentity } from './peers/peer-directory';
+export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from './api/commands';
 export { ConfigNode, type ConfigNodeEvents } from './config-node';
-export { refusalText, type ConfigReply, type Operation } from './config-reply';
+export { refusalText, type ConfigReply, type Operation } from './api/config-reply';
 export {
   type ControlHost,
   type ControlPart,
@@ -35,7 +35,7 @@ export {
 } from './control-host';
 export { controlParts } from './control-parts';
 export { ControlPlane, type ControlOptions, type ControlPorts } from './control-plane';
-export { type ControlAnswer } from './request-forwarder';
+export { type ControlAnswer } from './api/request-forwarder';
 export {
   type CandidateVerdict,
   type ConfigCommand,
@@ -47,12 +47,12 @@ export {
   type PhaseRecord,
   type ProxyRecord,
   type RunningFailover,
-} from './records';
-export { type Follower, type ReplyValue, type ClusterStatus } from './cluster-status';
+} from './state/records';
+export { type Follower, type ReplyValue, type ClusterStatus } from './api/cluster-status';
 export { type Parting, type PassedRequest, type Scene } from './deprecated';
 export { configSettings, type ConfigSettings } from './settings';
-export { ConfigState, type Acceptance, type Refusal } from './state';
-export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from './state-parts';
+export { ConfigState, type Acceptance, type Refusal } from './state/state';
+export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from './state/state-parts';
 export { configMetrics } from './metrics';
 export type {
   ConfigListRow,
@@ -66,4 +66,4 @@ export type {
   RebalancePlanReply,
   StatusReply,
   UserListReply,
-} from './reply-types';
+} from './api/reply-types';

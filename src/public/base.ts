@@ -10,7 +10,7 @@ export {
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from '../base/bits';
 export { BufferPool, buffers, lastingBuffers } from '../base/buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from '../base/bytes';
-export { daemonSettings } from '../base/daemon-settings';
+export { daemonSettings } from '../base/settings/daemon-settings';
 export { discardBy, type DropPages } from '../base/discard';
 export { parseDouble, POWERS_OF_TEN, readDouble } from '../base/doubles';
 export { assert, CacheError, type CacheErrorCode } from '../base/errors';
@@ -59,7 +59,7 @@ export {
 export { decodeText, encodingOf } from '../base/text-encoding';
 export { VERSION } from '../base/version';
 export { globMatch, isGlob } from '../base/glob';
-export { assignmentLine, parseCommandLine, type CommandLine } from '../base/command-line';
+export { assignmentLine, parseCommandLine, type CommandLine } from '../base/settings/command-line';
 export {
   BAD_DIRECTIVE,
   changeFailed,
@@ -68,7 +68,7 @@ export {
   type SettingSource,
   type SettingsTable,
   type SettingsValues,
-} from '../base/settings';
+} from '../base/settings/settings';
 export {
   outputLimits,
   percentiles,
@@ -77,7 +77,7 @@ export {
   type OutputLimit,
   type OutputLimits,
   type SavePoint,
-} from '../base/settings-composites';
+} from '../base/settings/composites';
 export {
   loadSettings,
   loadSettingsText,
@@ -85,7 +85,7 @@ export {
   type Directives,
   type LoadOptions,
   type SettingsReader,
-} from '../base/settings-file';
+} from '../base/settings/file';
 export {
   formatMemory,
   INT32_MAX,
@@ -106,12 +106,12 @@ export {
   type Setting,
   type SettingLine,
   type Traits,
-} from '../base/settings-kinds';
-export { settingsFromDisk } from '../base/settings-reader';
+} from '../base/settings/kinds';
+export { settingsFromDisk } from '../base/settings/reader';
 export {
   readSettingsBytes,
   rewriteSettingsFile,
   rewriteSettingsText,
   writeSettingsBytes,
-} from '../base/settings-rewrite';
+} from '../base/settings/rewrite';
 export { disposable } from '../base/disposable';

@@ -1,8 +1,8 @@
-export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from '../config/cluster-settings';
-export { type ControlIdentity } from '../config/peer-directory';
-export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from '../config/commands';
+export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from '../config/state/cluster-settings';
+export { type ControlIdentity } from '../config/peers/peer-directory';
+export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from '../config/api/commands';
 export { ConfigNode, type ConfigNodeEvents } from '../config/config-node';
-export { refusalText, type ConfigReply, type Operation } from '../config/config-reply';
+export { refusalText, type ConfigReply, type Operation } from '../config/api/config-reply';
 export {
   type ControlHost,
   type ControlPart,
@@ -22,7 +22,7 @@ export {
 } from '../config/control-host';
 export { controlParts } from '../config/control-parts';
 export { ControlPlane, type ControlOptions, type ControlPorts } from '../config/control-plane';
-export { type ControlAnswer } from '../config/request-forwarder';
+export { type ControlAnswer } from '../config/api/request-forwarder';
 export {
   type CandidateVerdict,
   type ConfigCommand,
@@ -34,12 +34,12 @@ export {
   type PhaseRecord,
   type ProxyRecord,
   type RunningFailover,
-} from '../config/records';
-export { type Follower, type ReplyValue, type ClusterStatus } from '../config/cluster-status';
+} from '../config/state/records';
+export { type Follower, type ReplyValue, type ClusterStatus } from '../config/api/cluster-status';
 export { type Parting, type PassedRequest, type Scene } from '../config/deprecated';
 export { configSettings, type ConfigSettings } from '../config/settings';
-export { ConfigState, type Acceptance, type Refusal } from '../config/state';
-export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from '../config/state-parts';
+export { ConfigState, type Acceptance, type Refusal } from '../config/state/state';
+export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from '../config/state/state-parts';
 export { configMetrics } from '../config/metrics';
 export type {
   ConfigListRow,
@@ -53,4 +53,4 @@ export type {
   RebalancePlanReply,
   StatusReply,
   UserListReply,
-} from '../config/reply-types';
+} from '../config/api/reply-types';

@@ -4,7 +4,7 @@ export type { AofFileOptions } from '../storage/aof/inspection';
 export { AofLoader } from '../storage/aof/loader';
 export { readAofTail, type AofTail } from '../storage/aof/tail';
 export { AofWriter } from '../storage/aof/writer';
-export { blockBytes, type Address } from '../storage/arena';
+export { blockBytes, type Address } from '../storage/memory/arena';
 export { REGISTER_COUNT } from '../storage/cardinality';
 export { Collection } from '../storage/collection';
 export { Database } from '../storage/database';
@@ -43,8 +43,8 @@ export {
 } from '../storage/keyspace';
 export { DEFAULT_LIMITS, type PackingLimits } from '../storage/limits';
 export { List } from '../storage/list';
-export { Lookahead, LOOKAHEAD_MAX } from '../storage/lookahead';
-export { compareBytes } from '../storage/members';
+export { Lookahead, LOOKAHEAD_MAX } from '../storage/tables/lookahead';
+export { compareBytes } from '../storage/structures/members';
 export {
   ENCODING_EMBSTR,
   ENCODING_HASHTABLE,
@@ -67,7 +67,7 @@ export {
   TYPE_SORTED_SET,
   TYPE_STREAM,
   TYPE_STRING,
-} from '../storage/records';
+} from '../storage/memory/records';
 export { MemberSet } from '../storage/set';
 export {
   ADD_IF_GREATER,
@@ -159,7 +159,7 @@ export {
   type Snapshot,
   type SnapshotSink,
   type SnapshotStreamOptions,
-} from '../storage/snapshot/stream';
+} from '../storage/snapshot/snapshot-stream';
 export { SnapshotWalk } from '../storage/snapshot/walk';
 export { Stream, type Trim } from '../storage/stream';
 export { UNKNOWN } from '../storage/stream-groups';

@@ -21,8 +21,8 @@ import {
   type Code,
   type Kernel,
   type Routine,
-} from './wasm/assembler';
-import { AREA_BYTES, compile, hasKernels, INPUT_AT, stage, workspace } from './wasm/workspace';
+} from './memory/wasm/assembler';
+import { AREA_BYTES, compile, hasKernels, INPUT_AT, stage, workspace } from './memory/wasm/workspace';
 
 /** Two blocks fit into the processor's first cache. */
 export const BIT_BLOCK_BYTES = AREA_BYTES / 4;

@@ -12,12 +12,12 @@
  * the change. Returned views (names, values) point into the collection's memory and are valid until the next write.
  */
 import { Bytes } from '../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
-import { Listpack, LISTPACK_EMPTY_BYTES } from './listpack';
-import type { ReclaimJob } from './reclaimer';
-import { ENCODING_LISTPACK, NO_EXPIRY, ROOT_BYTES, type Records } from './records';
+import { Listpack, LISTPACK_EMPTY_BYTES } from './structures/listpack';
+import type { ReclaimJob } from './memory/reclaimer';
+import { ENCODING_LISTPACK, NO_EXPIRY, ROOT_BYTES, type Records } from './memory/records';
 
 /** No lookup has this number. */
 const NO_LOOKUP = -1;

@@ -11,10 +11,10 @@
  * removals that no command asked for.
  */
 import { Bytes, copyBytes } from '../base';
-import type { Address } from './arena';
-import { KeyIndex } from './key-index';
+import type { Address } from './memory/arena';
+import { KeyIndex } from './tables/key-index';
 import type { Keyspace } from './keyspace';
-import { NO_EXPIRY, TYPE_STRING, type Records } from './records';
+import { NO_EXPIRY, TYPE_STRING, type Records } from './memory/records';
 
 /** How many expired keys that may not be deleted `randomRecord` draws before it returns one of them. */
 const EXPIRED_DRAWS_MAX = 100;

@@ -8,12 +8,12 @@
  */
 import { createHash } from 'node:crypto';
 import { ascii, Bytes } from '../base';
-import type { Address } from './arena';
+import type { Address } from './memory/arena';
 import type { Database } from './database';
 import { Hash } from './hash';
 import type { Keyspace } from './keyspace';
 import { List } from './list';
-import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STREAM } from './records';
+import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STREAM } from './memory/records';
 import { preciseScoreText } from './score-text';
 import { MemberSet } from './set';
 import { SortedSet } from './sorted-set';

@@ -13,7 +13,7 @@ import { Bytes } from '../base';
 import type { Collection } from './collection';
 import { Database, INTERNAL_DATABASE } from './database';
 import type { Keyspace } from './keyspace';
-import { NO_EXPIRY } from './records';
+import { NO_EXPIRY } from './memory/records';
 
 const KEY = new Bytes();
 

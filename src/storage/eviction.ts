@@ -11,11 +11,11 @@
  */
 import type { Random } from '../base';
 import { SLOT_COUNT } from '../slots';
-import type { Address } from './arena';
+import type { Address } from './memory/arena';
 import type { Database } from './database';
-import { KeySampler, SAMPLES_MAX } from './key-sampler';
+import { KeySampler, SAMPLES_MAX } from './tables/key-sampler';
 import type { Keyspace } from './keyspace';
-import { NO_EXPIRY } from './records';
+import { NO_EXPIRY } from './memory/records';
 
 export const EVICTION_POLICIES = [
   'volatile-lru',

@@ -17,13 +17,13 @@
  */
 import { Bytes, widen } from '../base';
 import { SLOT_COUNT } from '../slots';
-import type { Address } from './arena';
+import type { Address } from './memory/arena';
 import type { Database } from './database';
 import { Hash } from './hash';
-import type { KeyIndex } from './key-index';
+import type { KeyIndex } from './tables/key-index';
 import type { Keyspace } from './keyspace';
-import { NO_EXPIRY } from './records';
-import { HASH_LIMIT } from './tables';
+import { NO_EXPIRY } from './memory/records';
+import { HASH_LIMIT } from './tables/tables';
 
 /** Where the walk over an index continues. */
 interface Position {

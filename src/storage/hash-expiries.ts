@@ -11,11 +11,11 @@
  * `position`. The bound of the hash is replaced only at the end of a sweep, and includes the expiries that were noted
  * during the sweep. All expiries are in milliseconds since the epoch.
  */
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
-import type { Members } from './members';
-import { NO_EXPIRY } from './records';
-import { EXPIRIES_BYTES, EXPIRIES_WORD } from './table-roots';
-import { HASH_LIMIT, type Tables } from './tables';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
+import type { Members } from './structures/members';
+import { NO_EXPIRY } from './memory/records';
+import { EXPIRIES_BYTES, EXPIRIES_WORD } from './structures/table-roots';
+import { HASH_LIMIT, type Tables } from './tables/tables';
 
 export class HashExpiries {
   private readonly hashes: number[] = [];

@@ -13,18 +13,24 @@
  * This class knows no clock: fields stay until they are deleted. Hash decides which of them readers see.
  */
 import { Bytes, copyBytes, widen, writeInteger } from '../base';
-import type { Address } from './arena';
+import type { Address } from './memory/arena';
 import { Collection } from './collection';
 import { HashExpiries } from './hash-expiries';
 import { INT64_SPELLING_BYTES } from './int64';
 import type { Keyspace } from './keyspace';
-import { elementSize, Listpack, LISTPACK_HEADER_BYTES, NO_POSITION } from './listpack';
-import { Members } from './members';
-import type { ReclaimJob } from './reclaimer';
-import { ENCODING_HASHTABLE, ENCODING_HASHTABLE_EX, ENCODING_LISTPACK_EX, NO_EXPIRY, TYPE_HASH } from './records';
-import { TableRoots } from './table-roots';
-import { TableWalk } from './table-walk';
-import { Tables } from './tables';
+import { elementSize, Listpack, LISTPACK_HEADER_BYTES, NO_POSITION } from './structures/listpack';
+import { Members } from './structures/members';
+import type { ReclaimJob } from './memory/reclaimer';
+import {
+  ENCODING_HASHTABLE,
+  ENCODING_HASHTABLE_EX,
+  ENCODING_LISTPACK_EX,
+  NO_EXPIRY,
+  TYPE_HASH,
+} from './memory/records';
+import { TableRoots } from './structures/table-roots';
+import { TableWalk } from './tables/table-walk';
+import { Tables } from './tables/tables';
 
 /** Stands for an expiry if there is no such field. */
 export const NO_FIELD = -1;

@@ -6,13 +6,13 @@
  */
 import { Bytes, widen, type Output, type Random } from '../base';
 import { writeBulk } from '../resp';
-import type { Address } from './arena';
+import type { Address } from './memory/arena';
 import { INTERNAL_DATABASE } from './database';
 import { HashFields, NO_FIELD } from './hash-fields';
 import type { Keyspace } from './keyspace';
-import { LISTPACK_HEADER_BYTES, NO_POSITION } from './listpack';
-import { writeBulks } from './listpack-bulks';
-import { NO_EXPIRY } from './records';
+import { LISTPACK_HEADER_BYTES, NO_POSITION } from './structures/listpack';
+import { writeBulks } from './structures/listpack-bulks';
+import { NO_EXPIRY } from './memory/records';
 
 /** Which fields a cursor finds: those that have not expired, or all that are stored, which snapshots need. */
 export type VisibleFields = 'live' | 'all';

@@ -4,7 +4,7 @@ export type { AofFileOptions } from './aof/inspection';
 export { AofLoader } from './aof/loader';
 export { readAofTail, type AofTail } from './aof/tail';
 export { AofWriter } from './aof/writer';
-export { blockBytes, type Address } from './arena';
+export { blockBytes, type Address } from './memory/arena';
 export { REGISTER_COUNT } from './cardinality';
 export { Collection } from './collection';
 export { Database } from './database';
@@ -36,8 +36,8 @@ export {
 } from './keyspace';
 export { DEFAULT_LIMITS, type PackingLimits } from './limits';
 export { List } from './list';
-export { Lookahead, LOOKAHEAD_MAX } from './lookahead';
-export { compareBytes } from './members';
+export { Lookahead, LOOKAHEAD_MAX } from './tables/lookahead';
+export { compareBytes } from './structures/members';
 export {
   ENCODING_EMBSTR,
   ENCODING_HASHTABLE,
@@ -60,7 +60,7 @@ export {
   TYPE_SORTED_SET,
   TYPE_STREAM,
   TYPE_STRING,
-} from './records';
+} from './memory/records';
 export { MemberSet } from './set';
 export {
   ADD_IF_GREATER,
@@ -147,7 +147,12 @@ export type { LargeValue, SnapshotFormat } from './snapshot/format';
 export { RdbFormat, type RdbFormatOptions } from './snapshot/rdb-format';
 export { LARGE_LIMITS, type LargeLimits } from './snapshot/freezer';
 export { TransferFormat } from './snapshot/transfer-format';
-export { SnapshotStream, type Snapshot, type SnapshotSink, type SnapshotStreamOptions } from './snapshot/stream';
+export {
+  SnapshotStream,
+  type Snapshot,
+  type SnapshotSink,
+  type SnapshotStreamOptions,
+} from './snapshot/snapshot-stream';
 export { SnapshotWalk } from './snapshot/walk';
 export { Stream, type Trim } from './stream';
 export { UNKNOWN } from './stream-groups';

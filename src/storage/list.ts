@@ -12,15 +12,21 @@
  */
 import { Bytes, copyBytes, type Output } from '../base';
 import type { ReceivedCommand } from '../resp';
-import type { Address } from './arena';
-import { Chain, exceedsNode, exceedsPacked } from './chain';
+import type { Address } from './memory/arena';
+import { Chain, exceedsNode, exceedsPacked } from './structures/chain';
 import { Collection } from './collection';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
-import { writeBulks } from './listpack-bulks';
-import { elementSize, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES, NO_POSITION, type Listpack } from './listpack';
-import type { ReclaimJob } from './reclaimer';
-import { ENCODING_LISTPACK, ENCODING_QUICKLIST, TYPE_LIST } from './records';
+import { writeBulks } from './structures/listpack-bulks';
+import {
+  elementSize,
+  LISTPACK_EMPTY_BYTES,
+  LISTPACK_HEADER_BYTES,
+  NO_POSITION,
+  type Listpack,
+} from './structures/listpack';
+import type { ReclaimJob } from './memory/reclaimer';
+import { ENCODING_LISTPACK, ENCODING_QUICKLIST, TYPE_LIST } from './memory/records';
 
 export class List extends Collection {
   private readonly chain: Chain;

@@ -5,13 +5,13 @@
  * estimated from its first elements or nodes, and from the usual cost of an element in its table or tree.
  */
 import { Bytes } from '../base';
-import { blockBytes, type Address } from './arena';
+import { blockBytes, type Address } from './memory/arena';
 import type { Database } from './database';
 import type { Hash } from './hash';
 import type { Keyspace } from './keyspace';
 import type { List } from './list';
-import { EXPIRY_BYTES } from './members';
-import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from './records';
+import { EXPIRY_BYTES } from './structures/members';
+import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from './memory/records';
 import type { MemberSet } from './set';
 import type { SortedSet } from './sorted-set';
 import type { Stream } from './stream';

@@ -30,8 +30,8 @@ import {
   whileTrue,
   type Code,
   type Routine,
-} from './wasm/assembler';
-import { compile, hasKernels, INPUT_AT, OUTPUT_AT, workspace } from './wasm/workspace';
+} from './memory/wasm/assembler';
+import { compile, hasKernels, INPUT_AT, OUTPUT_AT, workspace } from './memory/wasm/workspace';
 
 export const PACKED_BYTES = (REGISTER_COUNT * 6) / 8;
 const VALUES = 64;

@@ -10,11 +10,11 @@
  * number of its members.
  */
 import { Bytes, sameShort, wordsOf } from '../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
-import { SHORT_LENGTH_MAX } from './lengths';
-import type { Members } from './members';
-import { PAGE_HEADER_WORDS } from './pages';
-import { HASH_LIMIT, type Tables } from './tables';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
+import { SHORT_LENGTH_MAX } from './memory/lengths';
+import type { Members } from './structures/members';
+import { PAGE_HEADER_WORDS } from './tables/pages';
+import { HASH_LIMIT, type Tables } from './tables/tables';
 
 /** The most members of a batch. */
 export const BATCH_MAX = 512;

@@ -14,21 +14,21 @@
  */
 import { Bytes, copyBytes, isInt64, widen, type Output, type Random } from '../base';
 import { writeBulk } from '../resp';
-import type { Address } from './arena';
+import type { Address } from './memory/arena';
 import { Collection } from './collection';
-import { Intset, INTSET_HEADER_BYTES } from './intset';
-import { writeIntegerBulks, writeIntsetBulk } from './intset-bulks';
+import { Intset, INTSET_HEADER_BYTES } from './structures/intset';
+import { writeIntegerBulks, writeIntsetBulk } from './structures/intset-bulks';
 import type { Keyspace } from './keyspace';
-import { elementSize, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES, NO_POSITION } from './listpack';
-import { writeBulks } from './listpack-bulks';
-import { findInListpack } from './listpack-kernel';
-import { Members } from './members';
-import type { ReclaimJob } from './reclaimer';
-import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from './records';
+import { elementSize, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES, NO_POSITION } from './structures/listpack';
+import { writeBulks } from './structures/listpack-bulks';
+import { findInListpack } from './structures/listpack-kernel';
+import { Members } from './structures/members';
+import type { ReclaimJob } from './memory/reclaimer';
+import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from './memory/records';
 import { addPage, BATCH_MAX, findInTable, FOUND, keepFound, POSITIONS } from './set-batch';
-import { TableRoots } from './table-roots';
-import { TableWalk } from './table-walk';
-import { HASH_LIMIT, Tables } from './tables';
+import { TableRoots } from './structures/table-roots';
+import { TableWalk } from './tables/table-walk';
+import { HASH_LIMIT, Tables } from './tables/tables';
 
 /** For fewer members, searching a listpack for each is faster than an index of its names. */
 const INDEXED_BATCH_MIN = 8;

@@ -7,16 +7,16 @@
  * leaf of the tree. So a lookup by name does not need the tree, and a search by score does not need the blocks.
  */
 import { Bytes, type Random } from '../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
-import type { KeyHash } from './key-hash';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
+import type { KeyHash } from './tables/key-hash';
 import type { Keyspace } from './keyspace';
-import type { MemberLookahead } from './member-lookahead';
-import { Members } from './members';
-import { OrderedTree } from './ordered-tree';
-import type { ReclaimJob } from './reclaimer';
-import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables';
-import { TreeCursor } from './tree-cursor';
-import { TREE_WORDS } from './tree-path';
+import type { MemberLookahead } from './tables/member-lookahead';
+import { Members } from './structures/members';
+import { OrderedTree } from './structures/ordered-tree';
+import type { ReclaimJob } from './memory/reclaimer';
+import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables/tables';
+import { TreeCursor } from './structures/tree-cursor';
+import { TREE_WORDS } from './structures/tree-path';
 
 const ROOT_WORDS = TABLE_WORDS + TREE_WORDS;
 const ROOT_BYTES = ROOT_WORDS * 4;

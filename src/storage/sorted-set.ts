@@ -11,18 +11,18 @@
  * a set that a command stores as a whole is packed if it is small enough (`packIfSmall`).
  */
 import { Bytes, copyBytes, widen, type Random } from '../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address } from './arena';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address } from './memory/arena';
 import { Collection } from './collection';
 import type { Keyspace } from './keyspace';
 import { INT64_SPELLING_BYTES } from './int64';
-import { elementSize, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES, NO_POSITION } from './listpack';
-import { isString, spellIntegerAt } from './listpack-elements';
-import { compareBytes } from './members';
-import type { ReclaimJob } from './reclaimer';
-import { ENCODING_LISTPACK, ENCODING_SKIPLIST, TYPE_SORTED_SET } from './records';
+import { elementSize, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES, NO_POSITION } from './structures/listpack';
+import { isString, spellIntegerAt } from './structures/listpack-elements';
+import { compareBytes } from './structures/members';
+import type { ReclaimJob } from './memory/reclaimer';
+import { ENCODING_LISTPACK, ENCODING_SKIPLIST, TYPE_SORTED_SET } from './memory/records';
 import { preciseScoreText, readScore, spellScore } from './score-text';
 import { SortedRoots } from './sorted-roots';
-import type { TreeCursor } from './tree-cursor';
+import type { TreeCursor } from './structures/tree-cursor';
 
 /** Conditions of `add`, which can be combined. */
 export const ADD_IF_MISSING = 1;

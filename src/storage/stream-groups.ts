@@ -15,13 +15,13 @@
  * save the old state.
  */
 import { Bytes } from '../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
-import { Members } from './members';
-import { OrderedTree } from './ordered-tree';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
+import { Members } from './structures/members';
+import { OrderedTree } from './structures/ordered-tree';
 import { StreamId } from './stream-id';
 import { PendingEntries, PendingWalk } from './stream-pending';
-import { TreeCursor } from './tree-cursor';
-import { TREE_WORDS } from './tree-path';
+import { TreeCursor } from './structures/tree-cursor';
+import { TREE_WORDS } from './structures/tree-path';
 
 /** Stands for an unknown number of entries read, and for the time of a consumer that has never got an entry. */
 export const UNKNOWN = -1;

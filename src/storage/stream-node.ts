@@ -17,11 +17,11 @@
  * was read. The cursor is valid until the node changes.
  */
 import type { Bytes, Output } from '../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
 import { Int64 } from './int64';
-import { Listpack, LISTPACK_HEADER_BYTES } from './listpack';
-import { writeElementBulk } from './listpack-bulks';
-import { elementBytes, END, integerAt, SHORT_STRING } from './listpack-elements';
+import { Listpack, LISTPACK_HEADER_BYTES } from './structures/listpack';
+import { writeElementBulk } from './structures/listpack-bulks';
+import { elementBytes, END, integerAt, SHORT_STRING } from './structures/listpack-elements';
 import { StreamId } from './stream-id';
 
 /** Flags of entries. */

@@ -11,9 +11,9 @@
  * `at`). Every write may move the node and returns its new address.
  */
 import { Bytes, copyBytes } from '../base';
-import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
+import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
 import { Int64 } from './int64';
-import { Listpack, LISTPACK_HEADER_BYTES } from './listpack';
+import { Listpack, LISTPACK_HEADER_BYTES } from './structures/listpack';
 import {
   backlenBytes,
   integerAt,
@@ -21,9 +21,9 @@ import {
   SHORT_STRING,
   writeBacklen,
   writeIntegerElement,
-} from './listpack-elements';
-import { Members } from './members';
-import { OrderedTree } from './ordered-tree';
+} from './structures/listpack-elements';
+import { Members } from './structures/members';
+import { OrderedTree } from './structures/ordered-tree';
 import { StreamId } from './stream-id';
 import { COUNT_AT, ENTRY_DELETED, ENTRY_HAS_MASTER_NAMES, NODE_LISTPACK_AT, NODE_PREFIX_BYTES } from './stream-node';
 

@@ -13,11 +13,11 @@
  * (`changing`) before an entry is changed.
  */
 import { Bytes } from '../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
-import { Members } from './members';
-import { OrderedTree } from './ordered-tree';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
+import { Members } from './structures/members';
+import { OrderedTree } from './structures/ordered-tree';
 import { StreamId } from './stream-id';
-import { TreeCursor } from './tree-cursor';
+import { TreeCursor } from './structures/tree-cursor';
 
 const PREFIX_BYTES = 24;
 const DELIVERED = 0;

@@ -5,11 +5,11 @@
  * place. A walk is valid until the stream's entries change. Changes of its groups do not matter.
  */
 import type { Bytes } from '../base';
-import type { Arena } from './arena';
+import type { Arena } from './memory/arena';
 import { StreamId } from './stream-id';
 import { StreamNode } from './stream-node';
 import type { StreamNodes } from './stream-nodes';
-import { TreeCursor } from './tree-cursor';
+import { TreeCursor } from './structures/tree-cursor';
 
 export class StreamWalk {
   /** The current node and entry. */

@@ -18,17 +18,17 @@
  * ignores them.
  */
 import { Bytes } from '../base';
-import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from './arena';
+import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from './memory/arena';
 import { Collection } from './collection';
 import type { Keyspace } from './keyspace';
-import type { ReclaimJob } from './reclaimer';
-import { ENCODING_STREAM, TYPE_STREAM } from './records';
+import type { ReclaimJob } from './memory/reclaimer';
+import { ENCODING_STREAM, TYPE_STREAM } from './memory/records';
 import { StreamGroups, UNKNOWN } from './stream-groups';
 import { StreamId } from './stream-id';
 import type { StreamNode } from './stream-node';
 import { STREAM_NODE_BYTES_MAX, StreamNodes, textBytes, type EntryFields } from './stream-nodes';
 import { StreamWalk } from './stream-walk';
-import { TreeCursor } from './tree-cursor';
+import { TreeCursor } from './structures/tree-cursor';
 
 const LENGTH = 0;
 const TAIL = 1;

@@ -6,10 +6,10 @@
  * string that was changed in place. The bytes are stored in the same way for all three.
  */
 import { Bytes, copyBytes, integerLength, isInt64, writeInteger } from '../base';
-import type { Address } from './arena';
+import type { Address } from './memory/arena';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
-import { ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, NO_EXPIRY, TYPE_STRING } from './records';
+import { ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, NO_EXPIRY, TYPE_STRING } from './memory/records';
 
 /** As the expiry of a write: keeps the expiry of the key. */
 export const KEEP_EXPIRY = -1;

@@ -7,9 +7,9 @@
  * first call to the last, and at most once if it is added or removed in between.
  */
 import { SLOT_COUNT } from '../slots';
-import type { Address } from './arena';
+import type { Address } from './memory/arena';
 import type { Database } from './database';
-import { HASH_LIMIT } from './tables';
+import { HASH_LIMIT } from './tables/tables';
 
 /** The first position after all keys. */
 const END = SLOT_COUNT * HASH_LIMIT;

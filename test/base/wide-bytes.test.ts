@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { copyBytes, Random, widen } from '../../src/base';
 import { CommandParser, defaultProtocolLimits, encodeCommand, makeBatch } from '../../src/resp';
 import { slotOf, slotOfBytes } from '../../src/slots';
-import { KeyHash } from '../../src/storage/key-hash';
+import { KeyHash } from '../../src/storage/tables/key-hash';
 
 const RUNS = { numRuns: 2000 };
 const padding = fc.uint8Array({ maxLength: 9 });

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { ConfigState } from '../../src/config';
-import { describeReports } from '../../src/config/descriptions';
+import { describeReports } from '../../src/config/api/descriptions';
 import { FakeHost, type FakeServer } from './fake-host';
 
 const PROXY = 'a'.repeat(40);

@@ -4,7 +4,11 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { clusterSettingsMarkdown, DEFAULT_CLUSTER_SETTINGS, withSetting } from '../../src/config/cluster-settings';
+import {
+  clusterSettingsMarkdown,
+  DEFAULT_CLUSTER_SETTINGS,
+  withSetting,
+} from '../../src/config/state/cluster-settings';
 
 const FILE = new URL('../../docs/CONTROL.md', import.meta.url);
 const TABLE = /^\| setting +\| default .*\n(?:\|.*\n)+/m;

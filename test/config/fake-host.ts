@@ -13,11 +13,11 @@ import type {
   ServerLinkEvents,
 } from '../../src/config/control-host';
 import { controlParts } from '../../src/config/control-parts';
-import type { FailoverDriver } from '../../src/config/failover-driver';
-import type { LeaseManager } from '../../src/config/lease-manager';
-import type { Monitor } from '../../src/config/monitor';
-import type { ConfigCommand } from '../../src/config/records';
-import { ConfigState, type Acceptance, type Refusal } from '../../src/config/state';
+import type { FailoverDriver } from '../../src/config/failover/failover-driver';
+import type { LeaseManager } from '../../src/config/leases/lease-manager';
+import type { Monitor } from '../../src/config/failover/monitor';
+import type { ConfigCommand } from '../../src/config/state/records';
+import { ConfigState, type Acceptance, type Refusal } from '../../src/config/state/state';
 import { VirtualTime } from './virtual-network';
 
 const LATENCY_MS = 1;

@@ -2,7 +2,7 @@
  * How one config server watches the data nodes, and which opinions it sends to the others.
  */
 import { expect, test } from 'vitest';
-import { readInfo } from '../../src/config/info-reader';
+import { readInfo } from '../../src/config/failover/info-reader';
 import { FakeHost } from './fake-host';
 
 const MASTER = '10.0.0.1:7010';

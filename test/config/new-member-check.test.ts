@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import type { ServerDialer } from '../../src/config';
-import { checkNewMember, type NewMember, type Finding } from '../../src/config/new-member-check';
+import { checkNewMember, type NewMember, type Finding } from '../../src/config/failover/new-member-check';
 import { VirtualTime } from './virtual-network';
 
 const RUN = 'a'.repeat(40);

@@ -5,7 +5,7 @@ import { createServer, type AddressInfo, type Server } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { CacheError, realWorld } from '../../src/base';
 import type { LinkReply } from '../../src/config/control-host';
-import { serverDialer } from '../../src/config/server-link';
+import { serverDialer } from '../../src/config/failover/server-link';
 
 const ACCESS = { username: '', password: '', tls: null };
 

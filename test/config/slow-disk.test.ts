@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Random, silentLog, type World } from '../../src/base';
-import { ConfigSession } from '../../src/config/config-session';
+import { ConfigSession } from '../../src/config/api/config-session';
 import { addressText, Turn, type Connection, type ConnectionHandler } from '../../src/net';
 import { defaultProtocolLimits, type Reply } from '../../src/resp';
 import type { ClusterView } from '../../src/slots';

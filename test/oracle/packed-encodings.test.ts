@@ -9,14 +9,14 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Bytes, splitArguments } from '../../src/base';
-import { Intset, INTSET_HEADER_BYTES, isValidIntset } from '../../src/storage/intset';
+import { Intset, INTSET_HEADER_BYTES, isValidIntset } from '../../src/storage/structures/intset';
 import {
   elementSize,
   isValidListpack,
   Listpack,
   LISTPACK_EMPTY_BYTES,
   LISTPACK_HEADER_BYTES,
-} from '../../src/storage/listpack';
+} from '../../src/storage/structures/listpack';
 import { crc64 } from '../../src/storage/rdb/crc64';
 import { compress, decompress } from '../../src/storage/rdb/lzf';
 import { int64, textOfMember } from '../storage/packed';

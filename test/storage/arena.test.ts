@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
-import { Arena, sameBlock, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../src/storage/arena';
+import { Arena, sameBlock, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../src/storage/memory/arena';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -5,10 +5,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
-import { Arena } from '../../src/storage/arena';
-import { Chain, exceedsNode } from '../../src/storage/chain';
-import { LISTPACK_HEADER_BYTES, NO_POSITION } from '../../src/storage/listpack';
-import { Reclaimer } from '../../src/storage/reclaimer';
+import { Arena } from '../../src/storage/memory/arena';
+import { Chain, exceedsNode } from '../../src/storage/structures/chain';
+import { LISTPACK_HEADER_BYTES, NO_POSITION } from '../../src/storage/structures/listpack';
+import { Reclaimer } from '../../src/storage/memory/reclaimer';
 import { Walks } from '../../src/storage/snapshot/walks';
 import { bytes } from './store';
 

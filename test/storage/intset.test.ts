@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { Int64 } from '../../src/storage/int64';
-import { Intset, INTSET_HEADER_BYTES, isValidIntset } from '../../src/storage/intset';
+import { Intset, INTSET_HEADER_BYTES, isValidIntset } from '../../src/storage/structures/intset';
 import { disturbed, int64, textOfMember } from './packed';
 import { bytes } from './store';
 

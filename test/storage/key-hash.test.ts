@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
-import { KeyHash } from '../../src/storage/key-hash';
+import { KeyHash } from '../../src/storage/tables/key-hash';
 
 const rotate = (x: number, by: number): number => (x << by) | (x >>> (32 - by));
 

@@ -4,9 +4,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
-import { Arena, type Address } from '../../src/storage/arena';
-import { KeyIndex } from '../../src/storage/key-index';
-import { NO_EXPIRY, Records } from '../../src/storage/records';
+import { Arena, type Address } from '../../src/storage/memory/arena';
+import { KeyIndex } from '../../src/storage/tables/key-index';
+import { NO_EXPIRY, Records } from '../../src/storage/memory/records';
 import { bytes } from './store';
 
 const SLOT = 5;

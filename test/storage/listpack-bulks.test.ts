@@ -5,8 +5,13 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes, Output, widen } from '../../src/base';
-import { elementSize, Listpack, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES } from '../../src/storage/listpack';
-import { writeBulks } from '../../src/storage/listpack-bulks';
+import {
+  elementSize,
+  Listpack,
+  LISTPACK_EMPTY_BYTES,
+  LISTPACK_HEADER_BYTES,
+} from '../../src/storage/structures/listpack';
+import { writeBulks } from '../../src/storage/structures/listpack-bulks';
 import { bytes } from './store';
 
 /** A listpack with these elements, in the middle of other memory. */

@@ -5,9 +5,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes, Random, widen } from '../../src/base';
-import { KeyHash } from '../../src/storage/key-hash';
-import { Listpack, NO_POSITION } from '../../src/storage/listpack';
-import { findInListpack, passesQuickCheck } from '../../src/storage/listpack-kernel';
+import { KeyHash } from '../../src/storage/tables/key-hash';
+import { Listpack, NO_POSITION } from '../../src/storage/structures/listpack';
+import { findInListpack, passesQuickCheck } from '../../src/storage/structures/listpack-kernel';
 import { countElements, hasDuplicateName } from '../../src/storage/rdb/checks';
 import { ListpackBuilder } from '../../src/storage/rdb/listpack-builder';
 import { bytes } from './store';

@@ -12,7 +12,7 @@ import {
   LISTPACK_EMPTY_BYTES,
   LISTPACK_HEADER_BYTES,
   NO_POSITION,
-} from '../../src/storage/listpack';
+} from '../../src/storage/structures/listpack';
 import { disturbed, textOfMember } from './packed';
 import { bytes } from './store';
 

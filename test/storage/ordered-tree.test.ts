@@ -5,12 +5,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, CacheError, Random } from '../../src/base';
-import { Arena, type Address } from '../../src/storage/arena';
-import { Members } from '../../src/storage/members';
-import { OrderedTree } from '../../src/storage/ordered-tree';
-import { TreeCursor } from '../../src/storage/tree-cursor';
-import { capacityMax } from '../../src/storage/tree-nodes';
-import { TREE_WORDS } from '../../src/storage/tree-path';
+import { Arena, type Address } from '../../src/storage/memory/arena';
+import { Members } from '../../src/storage/structures/members';
+import { OrderedTree } from '../../src/storage/structures/ordered-tree';
+import { TreeCursor } from '../../src/storage/structures/tree-cursor';
+import { capacityMax } from '../../src/storage/structures/tree-nodes';
+import { TREE_WORDS } from '../../src/storage/structures/tree-path';
 import { bytes } from './store';
 
 /** The position of the tree's header in its words. */

@@ -39,7 +39,7 @@ async function play(): Promise<{ replies: string; hasKernels: boolean }> {
   const { realWorld, silentLog } = await import('../../src/base');
   const { DataNode, serverSettings } = await import('../../src/server');
   const { Client } = await import('../../src/net');
-  const { hasKernels } = await import('../../src/storage/wasm/workspace');
+  const { hasKernels } = await import('../../src/storage/memory/wasm/workspace');
   const settings = serverSettings();
   settings.assign({ save: '' });
   const node = new DataNode(realWorld({ log: silentLog }), settings);

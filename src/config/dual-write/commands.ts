@@ -12,8 +12,8 @@ import {
   type DualWriteMode,
 } from '../../slots';
 import { isAddress } from '../../views';
-import type { Declaration } from '../commands';
-import { error, operate, value, type ConfigReply } from '../config-reply';
+import type { Declaration } from '../api/commands';
+import { error, operate, value, type ConfigReply } from '../api/config-reply';
 import { describeDualWrite } from './report';
 
 export type DualWriteRequest = { readonly isForced: boolean } & (

@@ -13,9 +13,9 @@ import { LeaseTable } from '../../failover';
 import { addressText } from '../../net';
 import { holdsCommands, routesOutside, type DualWrite } from '../../slots';
 import { EXTERNAL_REACHABLE, writeProxyAnswer, type MirrorReport } from '../../views';
-import { printable } from '../config-reply';
+import { printable } from '../api/config-reply';
 import type { ControlHost, ControlPart, LeaseAnswer } from '../control-host';
-import type { LeaseManager } from '../lease-manager';
+import type { LeaseManager } from '../leases/lease-manager';
 import type { DualWriteObstacles } from './commands';
 import { NO_MIRROR, readMirrorReport } from './report';
 

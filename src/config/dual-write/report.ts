@@ -5,9 +5,9 @@ import { CacheError } from '../../base';
 import { addressText } from '../../net';
 import type { DualWrite } from '../../slots';
 import { MIRROR_STATES, type MirrorReport } from '../../views';
-import { printable } from '../config-reply';
-import { JsonFields } from '../json-fields';
-import type { DualWriteReply } from '../reply-types';
+import { printable } from '../api/config-reply';
+import { JsonFields } from '../state/json-fields';
+import type { DualWriteReply } from '../api/reply-types';
 
 export const NO_MIRROR = 'no cache-mirror is running';
 

@@ -13,7 +13,7 @@
 import { isFailpointOn } from '../../base';
 import { parseSlots, type SlotMove } from '../../slots';
 import type { ExportReport } from '../../views';
-import { readInfo } from '../info-reader';
+import { readInfo } from '../failover/info-reader';
 import { readExportReport } from './json';
 import { movesOf, type MoveCommand } from './records';
 import type { Surroundings } from './surroundings';

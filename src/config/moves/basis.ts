@@ -3,7 +3,7 @@
  * its basis, so what runs is what was shown. Masters and epochs are not in it, because a failover changes no plan.
  */
 import { createHash } from 'node:crypto';
-import type { StateParts } from '../state-parts';
+import type { StateParts } from '../state/state-parts';
 import { movesOf, weightOf } from './records';
 
 const DIGITS = 12;

@@ -8,9 +8,9 @@
  */
 import { isFailpointOn } from '../../base';
 import { parseSlots, slotsText, type ClusterView, type Group, type Leftovers, type SlotMove } from '../../slots';
-import type { ConfigCommand } from '../records';
-import type { StateParts } from '../state-parts';
-import { refuse, requireGroup } from '../refuse';
+import type { ConfigCommand } from '../state/records';
+import type { StateParts } from '../state/state-parts';
+import { refuse, requireGroup } from '../state/refuse';
 import { basisOf } from './basis';
 import {
   MOVE_REPORTS_MAX,

@@ -2,9 +2,9 @@
  * The commands for moving slots. commands.ts adds them to its table, and requests.ts carries them out.
  */
 import { isAddress } from '../../views';
-import type { Declaration } from '../commands';
-import { error, operate, value, withInteger, type ConfigReply } from '../config-reply';
-import type { ConfigCommand } from '../records';
+import type { Declaration } from '../api/commands';
+import { error, operate, value, withInteger, type ConfigReply } from '../api/config-reply';
+import type { ConfigCommand } from '../state/records';
 import { MEASURES, parsePlan, type Measure } from './planning';
 import { describeMoveReport } from './progress';
 import { movesOf, type PlannedMove } from './records';

@@ -4,8 +4,8 @@
  */
 import { HOLDS_SLOTS } from '../../views';
 import type { ControlHost, ControlPart } from '../control-host';
-import type { LeaseManager } from '../lease-manager';
-import type { Monitor } from '../monitor';
+import type { LeaseManager } from '../leases/lease-manager';
+import type { Monitor } from '../failover/monitor';
 import { Attempt } from './attempt';
 import { runIdOf } from './changes';
 import { Progress } from './progress';

@@ -4,9 +4,9 @@
 import { CacheError } from '../../base';
 import { parseSlots } from '../../slots';
 import { EXPORT_PHASES, type ExportReport, type LeftoversReport } from '../../views';
-import { printable } from '../config-reply';
+import { printable } from '../api/config-reply';
 import type { LinkReply } from '../control-host';
-import { JsonFields } from '../json-fields';
+import { JsonFields } from '../state/json-fields';
 import { MOVE_OUTCOMES, type MoveReport, type MoveState, type QueuedMove } from './records';
 
 /** @throws CacheError BAD_MESSAGE */

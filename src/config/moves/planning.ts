@@ -11,9 +11,9 @@ import {
   type GroupShare,
   type Move,
 } from '../../slots';
-import { refuse, requireGroup } from '../refuse';
-import type { RebalancePlanReply } from '../reply-types';
-import type { ConfigState } from '../state';
+import { refuse, requireGroup } from '../state/refuse';
+import type { RebalancePlanReply } from '../api/reply-types';
+import type { ConfigState } from '../state/state';
 import { basisOf } from './basis';
 import { movesOf, weightOf, type PlannedMove } from './records';
 import type { Surroundings } from './surroundings';

@@ -3,7 +3,7 @@
  * those of the last seconds, so that a pause or a failover does not distort them for long.
  */
 import { parseSlots } from '../../slots';
-import type { MoveListReply, MoveListRow, MoveReportRow, MoveRow } from '../reply-types';
+import type { MoveListReply, MoveListRow, MoveReportRow, MoveRow } from '../api/reply-types';
 import type { MoveDriver } from './driver';
 import { movesOf, type MoveReport, type QueuedMove } from './records';
 

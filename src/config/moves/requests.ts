@@ -6,9 +6,9 @@
  */
 import { CacheError } from '../../base';
 import type { NodeId } from '../../raft';
-import { refusalText } from '../config-reply';
-import type { ConfigCommand } from '../records';
-import type { Verdict } from '../request-forwarder';
+import { refusalText } from '../api/config-reply';
+import type { ConfigCommand } from '../state/records';
+import type { Verdict } from '../api/request-forwarder';
 import { basisOf } from './basis';
 import type { MoveRequest } from './commands';
 import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';

@@ -3,10 +3,10 @@
  */
 import { addressOf } from '../../net';
 import type { ControlHost, LinkReply } from '../control-host';
-import type { NodeInfo } from '../info-reader';
-import type { LeaseManager } from '../lease-manager';
-import { MemberConnection } from '../member-connection';
-import type { Monitor } from '../monitor';
+import type { NodeInfo } from '../failover/info-reader';
+import type { LeaseManager } from '../leases/lease-manager';
+import { MemberConnection } from '../failover/member-connection';
+import type { Monitor } from '../failover/monitor';
 import type { MoveCommand } from './records';
 
 /** For so many times `down-after-ms` after a failover, the replicas of a group may be busy with their new master. */

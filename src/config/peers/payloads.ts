@@ -8,7 +8,7 @@
 import { asBuffer, CacheError } from '../../base';
 import { decodeMessage, encodeMessage } from '../../raft';
 import type { Opinions, ForwardedRequest, PeerMessage } from '../control-host';
-import { JsonFields } from '../json-fields';
+import { JsonFields } from '../state/json-fields';
 import type { FrameKind } from './frames';
 
 const REASONS = ['silent', 'refused'] as const;

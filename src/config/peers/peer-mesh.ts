@@ -17,7 +17,7 @@ import { assert, isFailpointOn, type World } from '../../base';
 import type { Address, Connection, ConnectionHandler, Listener } from '../../net';
 import type { NodeId } from '../../raft';
 import type { PeerMessage, PeerNetwork } from '../control-host';
-import { RefusalLog } from '../refusal-log';
+import { RefusalLog } from './refusal-log';
 import { PeerDialer } from './peer-dialer';
 import { AcceptorHandshake, DialerHandshake, type PeerIdentity, type PeerProof } from './handshake';
 import { PeerLink, type LinkEnding, type LinkOwner } from './peer-link';

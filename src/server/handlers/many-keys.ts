@@ -1,6 +1,6 @@
 /**
  * The loop of commands that name many keys, such as MGET and DEL. It fetches several keys at a time, so that their
- * waits for main memory overlap (see storage/lookahead.ts).
+ * waits for main memory overlap (see tables/lookahead.ts).
  */
 import { LOOKAHEAD_MAX } from '../../storage';
 import type { Call } from '../call';

@@ -1,6 +1,6 @@
 /**
  * ModelAgents: the agents on the hosts of the data nodes. They attest to all config servers that a process has ended
- * (config/attestation.ts): at once, late, or twice.
+ * (failover/attestation.ts): at once, late, or twice.
  *
  * They also inject faults of their own, with wrong attestations. The checks are not told of a wrong attestation about
  * a healthy server, because it must have no effect.

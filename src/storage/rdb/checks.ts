@@ -4,9 +4,9 @@
  * twice.
  */
 import { Bytes, readDouble } from '../../base';
-import type { KeyHash } from '../key-hash';
-import { isValidListpack, Listpack, NO_POSITION } from '../listpack';
-import { compareBytes } from '../members';
+import type { KeyHash } from '../tables/key-hash';
+import { isValidListpack, Listpack, NO_POSITION } from '../structures/listpack';
+import { compareBytes } from '../structures/members';
 
 /** The position table for smaller collections is reused; larger ones get their own. */
 const POSITIONS_KEPT = 4096;

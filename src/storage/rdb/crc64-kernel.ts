@@ -22,8 +22,8 @@ import {
   xor64,
   type Code,
   type Routine,
-} from '../wasm/assembler';
-import { CRC_TABLES_AT } from '../wasm/workspace';
+} from '../memory/wasm/assembler';
+import { CRC_TABLES_AT } from '../memory/wasm/workspace';
 
 const ROWS = 16;
 /** The size of one lookup table: 256 words of 64 bits. */

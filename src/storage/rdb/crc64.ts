@@ -7,7 +7,7 @@
  * sixteen bytes can be looked up independently ("slicing-by-16", Kounavis and Berry 2005). Table k contains the effect
  * of a byte on the CRC when k more bytes follow it.
  */
-import { AREA_BYTES, compile, CRC_TABLES_AT, hasKernels, stage, workspace } from '../wasm/workspace';
+import { AREA_BYTES, compile, CRC_TABLES_AT, hasKernels, stage, workspace } from '../memory/wasm/workspace';
 import { CRC_AT, crcRoutine, ROW_BYTES } from './crc64-kernel';
 
 /** The polynomial with reversed bits, as reflected arithmetic needs it: 0x95ac9329ac4bc9b5. */

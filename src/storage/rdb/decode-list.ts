@@ -4,7 +4,7 @@
  */
 import { Bytes } from '../../base';
 import type { List } from '../list';
-import { LISTPACK_EMPTY_BYTES } from '../listpack';
+import { LISTPACK_EMPTY_BYTES } from '../structures/listpack';
 import { countElements, NO_LISTPACK, NOT_PACKED } from './checks';
 import { NODE_PACKED, NODE_PLAIN, RDB_LIST, RDB_LIST_QUICKLIST_2, RDB_LIST_ZIPLIST } from './format';
 import { listpackOfZiplist } from './legacy';

@@ -10,7 +10,7 @@
  * for none.
  */
 import { Bytes } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import { Int64 } from '../int64';
 import type { Stream } from '../stream';
 import { UNKNOWN } from '../stream-groups';

@@ -15,16 +15,16 @@
  * Packed collections are stored byte for byte if they have no more elements than the limits allow.
  */
 import { Bytes, readDouble } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Collection } from '../collection';
 import { Database, INTERNAL_DATABASE } from '../database';
 import { Hash } from '../hash';
 import { Int64 } from '../int64';
-import { Intset, isValidIntset } from '../intset';
+import { Intset, isValidIntset } from '../structures/intset';
 import type { Keyspace } from '../keyspace';
 import { List } from '../list';
-import { Listpack, NO_POSITION } from '../listpack';
-import { passesQuickCheck } from '../listpack-kernel';
+import { Listpack, NO_POSITION } from '../structures/listpack';
+import { passesQuickCheck } from '../structures/listpack-kernel';
 import {
   ENCODING_INTSET,
   ENCODING_LISTPACK,
@@ -35,7 +35,7 @@ import {
   TYPE_SET,
   TYPE_SORTED_SET,
   TYPE_STRING,
-} from '../records';
+} from '../memory/records';
 import { MemberSet } from '../set';
 import { ADDED, SortedSet } from '../sorted-set';
 import { Stream } from '../stream';

@@ -10,10 +10,10 @@
  *   }
  */
 import { Bytes, Output } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
-import { AREA_BYTES, DUMP_AT, RESTORE_AT, stage, workspace } from '../wasm/workspace';
+import { AREA_BYTES, DUMP_AT, RESTORE_AT, stage, workspace } from '../memory/wasm/workspace';
 import { ValueDecoder } from './decode';
 import { ValueEncoder } from './encode';
 import { RDB_VERSION, RDB_VERSION_VALKEY } from './format';

@@ -13,7 +13,7 @@
  * numbers of entries added and read in version 10. They are not written in older versions.
  */
 import { Bytes } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import { Int64 } from '../int64';
 import type { Stream } from '../stream';
 import type { StreamGroups } from '../stream-groups';

@@ -10,7 +10,7 @@
  * Hashes have the types of version 12 only if one of their fields has an expiry.
  */
 import { Bytes } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import { Hash } from '../hash';
 import { Int64 } from '../int64';
@@ -26,7 +26,7 @@ import {
   TYPE_SORTED_SET,
   TYPE_STRING,
   type Records,
-} from '../records';
+} from '../memory/records';
 import { MemberSet } from '../set';
 import { SortedSet } from '../sorted-set';
 import { Stream } from '../stream';

@@ -11,8 +11,8 @@
 import { Bytes, copyBytes, widen } from '../../base';
 import type { Hash } from '../hash';
 import { Int64, INT64_SPELLING_BYTES } from '../int64';
-import { Listpack, NO_POSITION } from '../listpack';
-import { NO_EXPIRY } from '../records';
+import { Listpack, NO_POSITION } from '../structures/listpack';
+import { NO_EXPIRY } from '../memory/records';
 import { RDB_HASH_METADATA, RDB_VALKEY_HASH_2, RDB_VERSION_VALKEY } from './format';
 import { ListpackBuilder } from './listpack-builder';
 import type { RdbReader } from './reader';

@@ -3,7 +3,7 @@
  * other formats to a packed collection or to a node of one.
  */
 import { Bytes, copyBytes, widen } from '../../base';
-import { elementSize, Listpack, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES } from '../listpack';
+import { elementSize, Listpack, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES } from '../structures/listpack';
 
 export class ListpackBuilder {
   /** Number of elements so far. */

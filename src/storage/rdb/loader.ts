@@ -20,11 +20,11 @@
  * and 7.4.)
  */
 import { Bytes, CacheError, copyBytes, quote, type ReadableFile } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import { Int64 } from '../int64';
 import type { Keyspace } from '../keyspace';
-import { NO_EXPIRY } from '../records';
+import { NO_EXPIRY } from '../memory/records';
 import { ValueDecoder } from './decode';
 import { RdbFeed } from './feed';
 import {

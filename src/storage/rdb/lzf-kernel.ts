@@ -40,8 +40,8 @@ import {
   type Code,
   type Kernel,
   type Routine,
-} from '../wasm/assembler';
-import { AREA_BYTES, compile, hasKernels, LZF_TABLE_AT, OUTPUT_AT, stage, workspace } from '../wasm/workspace';
+} from '../memory/wasm/assembler';
+import { AREA_BYTES, compile, hasKernels, LZF_TABLE_AT, OUTPUT_AT, stage, workspace } from '../memory/wasm/workspace';
 import { compress, decompress, DISTANCE_MAX, MATCH_MAX, RUN_MAX } from './lzf';
 
 const TABLE_SLOTS = 1 << 16;

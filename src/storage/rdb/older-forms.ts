@@ -9,9 +9,9 @@
  */
 import { Bytes, copyBytes, widen } from '../../base';
 import { writeInt32 } from '../int64';
-import { writeLength } from '../lengths';
-import { elementBytes, END, headBytes, integerAt, isString, stringLength } from '../listpack-elements';
-import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STRING } from '../records';
+import { writeLength } from '../memory/lengths';
+import { elementBytes, END, headBytes, integerAt, isString, stringLength } from '../structures/listpack-elements';
+import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STRING } from '../memory/records';
 import { RDB_HASH, RDB_LIST_QUICKLIST, RDB_SET, RDB_SORTED_SET_2, RDB_STREAM_LISTPACKS, RDB_STRING } from './format';
 
 /** Returns the RDB type of version 9 for a value of this type (TYPE_…) that is not a set of integers. */

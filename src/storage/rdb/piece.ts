@@ -4,10 +4,10 @@
  * It only borrows the bytes that were read. So RESTORE copies such a value once, directly into the record of its key.
  */
 import { Bytes, copyBytes, EMPTY_BUFFER } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
-import { ENCODING_LISTPACK_EX, TYPE_STRING } from '../records';
+import { ENCODING_LISTPACK_EX, TYPE_STRING } from '../memory/records';
 import { Strings } from '../strings';
 
 const NO_TYPE = -1;

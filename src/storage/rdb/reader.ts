@@ -11,7 +11,7 @@
  */
 import { Bytes, EMPTY_BUFFER, readInt32, widen, writeInteger } from '../../base';
 import { Int64 } from '../int64';
-import { AREA_BYTES, isWorkspace, RESTORED_STRINGS_AT } from '../wasm/workspace';
+import { AREA_BYTES, isWorkspace, RESTORED_STRINGS_AT } from '../memory/wasm/workspace';
 import {
   COMPRESSED,
   EXPANSION_MAX,

@@ -6,8 +6,8 @@
  */
 import { Bytes } from '../../base';
 import { Int64 } from '../int64';
-import { isValidListpack, Listpack, NO_POSITION } from '../listpack';
-import { isString } from '../listpack-elements';
+import { isValidListpack, Listpack, NO_POSITION } from '../structures/listpack';
+import { isString } from '../structures/listpack-elements';
 import { ENTRY_DELETED, ENTRY_HAS_MASTER_NAMES } from '../stream-node';
 import { StreamId } from '../stream-id';
 

@@ -7,9 +7,9 @@
  * time. This reduces the load time of a file of short strings by a fifth (measured).
  */
 import { type Bytes } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
-import { FETCH_MAX } from '../prefetch';
+import { FETCH_MAX } from '../memory/prefetch';
 import type { Keyspace } from '../keyspace';
 import { Strings } from '../strings';
 

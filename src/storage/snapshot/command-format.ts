@@ -8,15 +8,15 @@
  */
 import { Bytes, type Output } from '../../base';
 import { doubleText, writeBulk } from '../../resp';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import { Hash } from '../hash';
 import { fixedWord } from '../journal';
 import type { Keyspace } from '../keyspace';
 import { List } from '../list';
-import { Listpack } from '../listpack';
-import { writeBulks } from '../listpack-bulks';
-import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STRING } from '../records';
+import { Listpack } from '../structures/listpack';
+import { writeBulks } from '../structures/listpack-bulks';
+import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STRING } from '../memory/records';
 import { MemberSet } from '../set';
 import { SortedSet } from '../sorted-set';
 import { Stream } from '../stream';

@@ -10,7 +10,7 @@
  * RDB file unless `aof-use-rdb-preamble` is no.
  */
 import { Bytes, type Output } from '../../base';
-import type { Address, Arena } from '../arena';
+import type { Address, Arena } from '../memory/arena';
 import { fixedWord } from '../journal';
 import type { Stream } from '../stream';
 import type { StreamGroups } from '../stream-groups';

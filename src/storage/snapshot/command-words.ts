@@ -4,7 +4,7 @@
  */
 import { cutToInt64, type Bytes, type Output } from '../../base';
 import { HEAD_BYTES_MAX, writeBulk, writeHead } from '../../resp';
-import { writeIntegerBulk } from '../intset-bulks';
+import { writeIntegerBulk } from '../structures/intset-bulks';
 
 const STAR = 42;
 

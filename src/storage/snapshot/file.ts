@@ -14,7 +14,7 @@ import type { Keyspace } from '../keyspace';
 import { BlockFile } from './block-file';
 import { CommandFormat } from './command-format';
 import { RdbFormat, type RdbFormatOptions } from './rdb-format';
-import type { Snapshot } from './stream';
+import type { Snapshot } from './snapshot-stream';
 import { SnapshotWalk } from './walk';
 
 const CRC_BYTES = 8;

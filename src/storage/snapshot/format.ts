@@ -9,7 +9,7 @@
  * among the others, and a format must not keep state between calls, except for the selected database.
  */
 import type { Bytes, Output } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import type { Stream } from '../stream';
 import type { StreamId } from '../stream-id';

@@ -5,12 +5,12 @@
  * Writing a value below these limits takes at most about 50 µs. Freezing is worth its cost only above them.
  */
 import { Bytes } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import { Hash } from '../hash';
 import type { Keyspace } from '../keyspace';
 import { List } from '../list';
-import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../records';
+import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../memory/records';
 import { MemberSet } from '../set';
 import { SortedSet } from '../sorted-set';
 import { Stream } from '../stream';

@@ -3,9 +3,9 @@
  * listpack.
  */
 import type { Bytes, Output } from '../../base';
-import type { Address } from '../arena';
-import { ChainNodes } from '../chain-nodes';
-import { Listpack } from '../listpack';
+import type { Address } from '../memory/arena';
+import { ChainNodes } from '../structures/chain-nodes';
+import { Listpack } from '../structures/listpack';
 import { FrozenNodes } from './frozen-nodes';
 
 export class FrozenList extends FrozenNodes {

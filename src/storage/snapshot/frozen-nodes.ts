@@ -12,7 +12,7 @@
  * Therefore the keyspace need not report which nodes are new or where a node has moved.
  */
 import { Bytes, widen, type Output } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Keyspace } from '../keyspace';
 import type { SnapshotFormat } from './format';
 import { Frozen } from './frozen';

@@ -9,7 +9,7 @@
  * (measured, Node 20).
  */
 import { Bytes, Output } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Keyspace } from '../keyspace';
 import type { Stream } from '../stream';
 import { STREAM_ID_BYTES, StreamId } from '../stream-id';

@@ -3,13 +3,13 @@
  * page by page. Growth, splits and merges of the table do not change this order.
  */
 import { Bytes, type Output } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Keyspace } from '../keyspace';
-import { MARK_PART_SHIFT, Marks } from '../marks';
-import { Members } from '../members';
-import { TYPE_HASH } from '../records';
-import { TableRoots } from '../table-roots';
-import { HASH_LIMIT, Tables } from '../tables';
+import { MARK_PART_SHIFT, Marks } from './marks';
+import { Members } from '../structures/members';
+import { TYPE_HASH } from '../memory/records';
+import { TableRoots } from '../structures/table-roots';
+import { HASH_LIMIT, Tables } from '../tables/tables';
 import type { SnapshotFormat } from './format';
 import { Frozen } from './frozen';
 

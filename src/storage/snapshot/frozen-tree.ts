@@ -6,12 +6,12 @@
  * be ahead of the walk again, and it must not be written twice.
  */
 import { Bytes, copyBytes, widen, type Output } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Keyspace } from '../keyspace';
-import { MARK_PART_SHIFT, Marks } from '../marks';
-import { compareBytes } from '../members';
+import { MARK_PART_SHIFT, Marks } from './marks';
+import { compareBytes } from '../structures/members';
 import { SortedRoots } from '../sorted-roots';
-import type { TreeCursor } from '../tree-cursor';
+import type { TreeCursor } from '../structures/tree-cursor';
 import type { SnapshotFormat } from './format';
 import { Frozen } from './frozen';
 

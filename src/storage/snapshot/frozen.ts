@@ -11,7 +11,7 @@
  * and a wrong count aborts the snapshot, because an incorrect file must not be completed.
  */
 import { assert, Bytes, Output, widen } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Keyspace } from '../keyspace';
 import type { LargeValue, SnapshotFormat } from './format';
 

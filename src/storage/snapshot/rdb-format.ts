@@ -9,7 +9,7 @@
  * database may be selected more than once, because keys that change are written early.
  */
 import { Bytes, Output } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import { Int64 } from '../int64';
@@ -37,7 +37,7 @@ import { expiringHashType, writeExpiringField, writeSoonestExpiry } from '../rdb
 import { olderTypeOf } from '../rdb/older-forms';
 import { headerOf, versionWithFieldExpiries } from '../rdb/versions';
 import { RdbWriter } from '../rdb/writer';
-import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../records';
+import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../memory/records';
 import type { Stream } from '../stream';
 import type { StreamId } from '../stream-id';
 import type { LargeValue, SnapshotFormat } from './format';

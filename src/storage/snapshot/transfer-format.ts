@@ -16,12 +16,12 @@
  */
 import { Bytes, type Output } from '../../base';
 import { writeBulk } from '../../resp';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import { fixedWord } from '../journal';
 import type { Keyspace } from '../keyspace';
 import { Dumps } from '../rdb/dumps';
-import { NO_EXPIRY, TYPE_STRING } from '../records';
+import { NO_EXPIRY, TYPE_STRING } from '../memory/records';
 import type { Stream } from '../stream';
 import type { StreamId } from '../stream-id';
 import { CommandFormat } from './command-format';

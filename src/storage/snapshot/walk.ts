@@ -27,13 +27,13 @@
  */
 import { Output, type Bytes } from '../../base';
 import { SLOT_COUNT } from '../../slots';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
-import type { KeyIndex } from '../key-index';
+import type { KeyIndex } from '../tables/key-index';
 import type { Keyspace, KeyspaceObserver } from '../keyspace';
-import { Marks } from '../marks';
-import { loadBlocks } from '../prefetch';
-import { HASH_LIMIT } from '../tables';
+import { Marks } from './marks';
+import { loadBlocks } from '../memory/prefetch';
+import { HASH_LIMIT } from '../tables/tables';
 import type { SnapshotFormat } from './format';
 import { Freezer, LARGE_LIMITS } from './freezer';
 import type { Frozen } from './frozen';

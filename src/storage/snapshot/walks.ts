@@ -7,9 +7,9 @@
  * cost is a check of `isAny`.
  */
 import type { Bytes } from '../../base';
-import type { Address } from '../arena';
+import type { Address } from '../memory/arena';
 import type { Database } from '../database';
-import type { Reclaimer, ReclaimJob } from '../reclaimer';
+import type { Reclaimer, ReclaimJob } from '../memory/reclaimer';
 import type { Frozen } from './frozen';
 
 /** The methods of a walk that this class calls. */

@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
-import { isValidListpack, Listpack, NO_POSITION } from '../../../src/storage/listpack';
+import { isValidListpack, Listpack, NO_POSITION } from '../../../src/storage/structures/listpack';
 import { listpackOfZiplist, listpackOfZipmap } from '../../../src/storage/rdb/legacy';
 import { disturbed, textOfMember } from '../packed';
 import { zipmapOf, ziplistOf } from './old-forms';

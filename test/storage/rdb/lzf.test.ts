@@ -9,7 +9,7 @@ import { Bytes } from '../../../src/base';
 import { compress, decompress } from '../../../src/storage/rdb/lzf';
 import { compressByKernel, decompressByKernel } from '../../../src/storage/rdb/lzf-kernel';
 import { compressQuickly } from '../../../src/storage/rdb/lzf-quick';
-import { AREA_BYTES } from '../../../src/storage/wasm/workspace';
+import { AREA_BYTES } from '../../../src/storage/memory/wasm/workspace';
 import { disturbed } from '../packed';
 
 const GUARD = 0xa5;

@@ -1,0 +1,38 @@
+/**
+ * Settings of the process that all daemons have. Names and meanings are Redis', except for metrics, transport and faults.
+ */
+import { integer, oneOf, text, yesNo } from './kinds';
+
+export function daemonSettings() {
+  return {
+    daemonize: yesNo(false, {
+      immutable: true,
+      does: 'Runs in the background. The started process ends when the port is open.',
+    }),
+    pidfile: text('', {
+      immutable: true,
+      does: 'File for the number of the process, relative to `dir`; removed at the end. Empty for none.',
+    }),
+    'metrics-port': integer(0, {
+      max: 65_535,
+      immutable: true,
+      does: 'HTTP port of the daemon for /metrics, /ready and /live; 0 for none.',
+    }),
+    'metrics-bind': text('127.0.0.1', { immutable: true, does: 'Address of `metrics-port`, which has no password.' }),
+    transport: oneOf('auto', ['auto', 'native', 'node'], {
+      immutable: true,
+      does: 'Sockets of the daemon: the prebuilt addon for Linux, or node:net. `auto` uses the addon where it can be loaded.',
+    }),
+    'fault-file': text('', {
+      immutable: true,
+      does: 'File, relative to `dir`, by which a drill cuts the network or fills the disk of the daemon. Empty for none.',
+    }),
+    loglevel: oneOf('notice', ['debug', 'verbose', 'notice', 'warning', 'nothing'], {
+      does: 'Least level that is logged.',
+    }),
+    logfile: text('', {
+      immutable: true,
+      does: 'File that the log goes to, relative to `dir`; empty for standard output.',
+    }),
+  };
+}

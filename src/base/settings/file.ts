@@ -1,0 +1,169 @@
+/**
+ * Loads configuration from files in the format of redis.conf, standard input and the command line, in this order.
+ *
+ * A line has a directive and its words, split by Redis' rules (quotes, escapes); lines that begin with # are
+ * comments. `include` inserts other files at that position. A directive is a setting of the table, or one
+ * that the program handles itself (`directives`). The first invalid line stops the loading, with Redis'
+ * report of line number and reason, because starting with half of a configuration is worse than not starting.
+ *
+ * A relative path of `include` is looked up in `dir`, if an earlier line has set it, as in Redis, and then in the
+ * working directory.
+ */
+import { isAbsolute, join } from 'node:path';
+import { assignmentLine, type CommandLine } from './command-line';
+import { CacheError } from '../errors';
+import { isGlob } from '../glob';
+import { splitArguments } from '../quoting';
+import { BAD_DIRECTIVE, type Settings, type SettingSource, type SettingsTable } from './settings';
+import { UNKNOWN_CHARACTER } from '../text-encoding';
+
+/** Deepest nesting of `include`; deeper nesting is taken for a cycle. */
+const INCLUDE_DEPTH_MAX = 16;
+
+/** Characters that word processors and web pages put in the place of blanks and quotes. */
+const TYPOGRAPHIC = /[\u00a0\u200b\u202f]|\s[\u2018-\u201e]/;
+
+/** Directives that are not settings, by lower-case name. Each returns null, or the reason why the line is invalid. */
+export type Directives = Readonly<Record<string, (words: readonly string[]) => string | null>>;
+
+export interface SettingsReader {
+  /** Returns the text of a file; the path is relative to the working directory. Throws like `fs.readFileSync`. */
+  readFile(path: string): string;
+  /** Returns all of standard input. */
+  readStdin(): string;
+  /** Returns the paths of the files that match a pattern, sorted. Without it, a pattern of `include` matches none. */
+  list?(pattern: string): readonly string[];
+}
+
+export interface LoadOptions {
+  readonly directives?: Directives;
+  /** The version that error reports show. */
+  readonly version?: string;
+}
+
+/**
+ * Applies a command line, including the file that it names.
+ * @throws CacheError BAD_SETTING; the message is the report to print on standard error
+ */
+export function loadSettings<Table extends SettingsTable>(
+  settings: Settings<Table>,
+  commandLine: CommandLine,
+  reader: SettingsReader,
+  options: LoadOptions = {},
+): void {
+  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? '7.2.5');
+  let text = commandLine.file === null ? '' : loader.open(commandLine.file);
+  if (commandLine.readStdin) text += reader.readStdin();
+  const lines = text.split('\n');
+  loader.load(lines, 1, 'file', 0);
+  const given = commandLine.assignments.map(([name, words]) => assignmentLine(name, words));
+  loader.load(given, lines.length + 1, 'line', 0);
+}
+
+/** Applies a text in the format of redis.conf. @throws CacheError BAD_SETTING */
+export function loadSettingsText<Table extends SettingsTable>(
+  settings: Settings<Table>,
+  text: string,
+  reader: SettingsReader,
+  options: LoadOptions = {},
+): void {
+  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? '7.2.5');
+  loader.load(text.split('\n'), 1, 'file', 0);
+}
+
+class Loader<Table extends SettingsTable> {
+  constructor(
+    private readonly settings: Settings<Table>,
+    private readonly reader: SettingsReader,
+    private readonly directives: Directives,
+    private readonly version: string,
+  ) {}
+
+  /** @param path of an included file; null for the main file and the command line */
+  load(
+    lines: readonly string[],
+    firstNumber: number,
+    source: SettingSource,
+    depth: number,
+    path: string | null = null,
+  ): void {
+    lines.forEach((raw, index) => {
+      const line = raw.replace(/^[ \t\r]+|[ \t\r]+$/g, '');
+      if (line === '' || line.startsWith('#')) return;
+      const reason = this.apply(line, source, depth);
+      if (reason !== null) {
+        throw new CacheError(
+          'BAD_SETTING',
+          `*** FATAL CONFIG FILE ERROR (Redis ${this.version}) ***\n` +
+            `Reading the configuration file${path === null ? '' : ` ${path}`}, at line ${firstNumber + index}\n` +
+            `>>> '${line}'\n${reason}`,
+        );
+      }
+    });
+  }
+
+  open(path: string): string {
+    try {
+      return this.reader.readFile(path);
+    } catch (cause) {
+      throw new CacheError('BAD_SETTING', `Fatal error, can't open config file '${path}': ${systemReason(cause)}`, {
+        cause,
+      });
+    }
+  }
+
+  private apply(line: string, source: SettingSource, depth: number): string | null {
+    if (line.includes(UNKNOWN_CHARACTER)) return 'This line is not valid UTF-8: save the file as UTF-8';
+    if (TYPOGRAPHIC.test(line) && !line.includes('"')) {
+      return 'This line has typographic quotes or no-break spaces: type them again in a plain text editor';
+    }
+    const parts = splitArguments(Buffer.from(line));
+    if (parts === null) return 'Unbalanced quotes in configuration line';
+    if (parts.length === 0) return null;
+    const [directive, ...words] = parts.map((part) => part.toString());
+    const name = directive.toLowerCase();
+    if (this.settings.canonicalName(name) !== null) return this.settings.set(name, words, source);
+    if (name === 'include' && words.length === 1) {
+      if (depth === INCLUDE_DEPTH_MAX) return `include is nested deeper than ${INCLUDE_DEPTH_MAX} files`;
+      this.include(words[0], source, depth + 1);
+      return null;
+    }
+    return Object.hasOwn(this.directives, name) ? this.directives[name](words) : BAD_DIRECTIVE;
+  }
+
+  /** A pattern may match no file, so that a directory for further files may be empty. */
+  private include(given: string, source: SettingSource, depth: number): void {
+    const found = this.pathsOf(given)
+      .map((pattern) => this.reader.list?.(pattern) ?? [])
+      .find((paths) => paths.length > 0);
+    for (const path of found ?? (isGlob(Buffer.from(given)) ? [] : [given])) {
+      this.load(this.open(path).split('\n'), 1, source, depth, path);
+    }
+  }
+
+  private pathsOf(given: string): string[] {
+    const directory = this.settings.canonicalName('dir') === null ? null : this.settings.getText('dir');
+    return directory === null || isAbsolute(given) ? [given] : [join(directory, given), given];
+  }
+}
+
+/** The text of `strerror` for an error of Node. */
+export function systemReason(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const { code } = error as NodeJS.ErrnoException;
+  const known = code === undefined ? undefined : REASONS[code];
+  if (known !== undefined) return known;
+  return error.message;
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  EACCES: 'Permission denied',
+  EDQUOT: 'Disk quota exceeded',
+  EIO: 'Input/output error',
+  EISDIR: 'Is a directory',
+  ENOENT: 'No such file or directory',
+  ENOSPC: 'No space left on device',
+  ENOTDIR: 'Not a directory',
+  EPERM: 'Operation not permitted',
+  EROFS: 'Read-only file system',
+};

@@ -1,0 +1,267 @@
+/**
+ * Operations: requests for which the leader has to do more than propose one command.
+ *
+ * Each request is answered once, after its last step. If the leader changes, the next leader can safely start the
+ * operation again: decisions go through the log under the request id, and the steps between them can be repeated. An
+ * operation is not started if its request id already has an outcome.
+ */
+import type { World } from '../../base';
+import { membersOf, votersOf, type NodeId, type RaftNode } from '../../raft';
+import { refusalText, type Operation } from './config-reply';
+import type { Applied } from '../state/config-machine';
+import type { ControlParts, LeaseAnswer, ServerDialer } from '../control-host';
+import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '../dual-write/commands';
+import { checkNewMember } from '../failover/new-member-check';
+import { carryOutMoveRequest } from '../moves/requests';
+import type { RequestForwarder, Verdict } from './request-forwarder';
+import type { ConfigCommand, ConfigMember } from '../state/records';
+import type { ConfigState } from '../state/state';
+
+/** The config server that runs these operations. */
+export interface OperationsHost {
+  readonly id: NodeId;
+  readonly world: World;
+  readonly state: ConfigState;
+  readonly raft: RaftNode;
+  readonly parts: ControlParts;
+  readonly dial: ServerDialer;
+  /** Like `ControlHost.propose`, with a request id. */
+  proposeNamed(
+    command: ConfigCommand,
+    by: string,
+    requestId: string,
+    done: (applied: Applied | 'not-leader' | 'lost') => void,
+  ): void;
+}
+
+type Answered = (verdict: Verdict) => void;
+type Of<Does extends Operation['does']> = Extract<Operation, { does: Does }>;
+
+/** Time between two checks of an awaited condition, and the longest wait, ms. */
+const POLL_MS = 50;
+const WAIT_MS_MAX = 50_000;
+const MIRROR_START_MS_MAX = 2000;
+const NO_DUAL_WRITE = 'ERR this config server has no part for dual write';
+
+export class Operations {
+  /** Request ids of the changes of master that operators requested, by group. */
+  private readonly switching = new Map<number, string>();
+
+  constructor(
+    private readonly host: OperationsHost,
+    private readonly forwarder: RequestForwarder,
+  ) {}
+
+  /** The request id for the `begin-failover` of a group; '' if no operator requested it. */
+  requestIdOf(group: number): string {
+    return this.switching.get(group) ?? '';
+  }
+
+  run(operation: Operation, by: string, requestId: string, answered: Answered): void {
+    switch (operation.does) {
+      case 'renew':
+        return this.renew(operation, answered);
+      case 'add-member':
+        return this.addMember(operation, by, requestId, answered);
+      case 'change-master':
+        return this.changeMaster(operation, by, requestId, answered);
+      case 'dual-write':
+        // A mirror that was started a moment ago has not renewed its lease yet.
+        return this.waitUntil(
+          () => operation.request.verb !== 'START' || !this.host.parts.dualWrite?.againstStart(),
+          () => this.changeDualWrite(operation.request, by, requestId, answered),
+          MIRROR_START_MS_MAX,
+        );
+      case 'moves':
+        return this.changeMoves(operation, by, requestId, answered);
+      case 'add-config':
+        return this.addConfig(operation.member, by, requestId, answered);
+      case 'remove-config':
+        return this.removeConfig(operation.id, by, requestId, answered);
+      case 'lead':
+        return this.lead(operation.id, answered);
+    }
+  }
+
+  /** Answers a request whose id already has an outcome. */
+  repeat(operation: Operation, outcome: string, requestId: string, answered: Answered): void {
+    const verdict = answerOf(outcome);
+    if (operation.does === 'dual-write') this.awaitDualWrite(operation.request, verdict, answered);
+    else if (operation.does === 'change-master' && verdict.kind === 'value')
+      this.awaitChangeOfMaster(operation, requestId, answered);
+    else answered(verdict);
+  }
+
+  /** Proposes a command, and answers with the new version or the refusal. */
+  propose(command: ConfigCommand, by: string, requestId: string, answered: Answered): void {
+    this.host.proposeNamed(command, by, requestId, (applied) => {
+      answered(typeof applied === 'string' ? { kind: applied } : answerOf(applied.answer));
+    });
+  }
+
+  private renew(operation: Of<'renew'>, answered: Answered): void {
+    const answer = this.leaseFor(operation);
+    answered('error' in answer ? { kind: 'error', text: answer.error } : { kind: 'value', value: answer.values });
+  }
+
+  private leaseFor({ holder, report, runId, version }: Of<'renew'>): LeaseAnswer {
+    const { dualWrite, leases, moves } = this.host.parts;
+    if (holder === 'SERVER') return leases.renewServer(runId, version);
+    if (holder === 'MIRROR') return dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
+    const answer = dualWrite?.renewProxy(runId, version, report ?? null) ?? leases.renewProxy(runId, version);
+    if ('values' in answer) moves?.proxyRenewed(runId, report ?? null);
+    return answer;
+  }
+
+  private addMember(operation: Of<'add-member'>, by: string, requestId: string, answered: Answered): void {
+    const { group, member, engine, isForced, isChecked } = operation;
+    const present = this.host.state.view.group(group);
+    const add = (found: typeof engine, runId: string): void => {
+      const command = { does: 'add-member', group, member, engine: found ?? 'redis', runId } as const;
+      this.propose(command, by, requestId, answered);
+    };
+    // If the state would refuse the command anyway, the server is not asked.
+    const trial = this.host.state.apply(
+      { does: 'add-member', group, member, engine: engine ?? present?.engine ?? 'redis', runId: '' },
+      { atMs: 0, by },
+    );
+    if (!trial.accepted) return answered({ kind: 'error', text: refusalText(trial) });
+    if (!isChecked) return add(engine ?? present?.engine ?? null, '');
+    const master = member.role === 'master' ? null : (present?.master ?? null);
+    checkNewMember(this.host.world, this.host.dial, { ...member, master, isForced }, (finding) => {
+      if (finding.isFit) add(engine ?? finding.engine, finding.runId);
+      else answered({ kind: 'error', text: refusalText(finding) });
+    });
+  }
+
+  private changeMaster(operation: Of<'change-master'>, by: string, requestId: string, answered: Answered): void {
+    const { kind, group, target } = operation;
+    if (this.switching.get(group) === requestId) return this.awaitChangeOfMaster(operation, requestId, answered);
+    if (this.switching.has(group)) {
+      const message = `a change of master in group ${group} is being made`;
+      return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+    }
+    const move = this.host.state.view.moves.find((each) => each.source === group || each.target === group);
+    if (move !== undefined && kind === 'planned' && operation.isForced !== true) {
+      const message = `group ${group} moves slots (move ${move.id}), and a switch would begin that copy anew; FORCE does it anyway`;
+      return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+    }
+    this.switching.set(group, requestId);
+    this.host.parts.driver.request(kind, group, target, by, (outcome) => {
+      this.switching.delete(group);
+      if (outcome.isDone) answered({ kind: 'value', value: { group, master: outcome.newMaster, how: outcome.text } });
+      else answered({ kind: 'error', text: refusalText(outcome) });
+    });
+  }
+
+  /** Answers a repeated request whose change of master is running or has ended: waits for the end. */
+  private awaitChangeOfMaster({ group }: Of<'change-master'>, requestId: string, answered: Answered): void {
+    this.waitUntil(
+      () => !this.switching.has(group) && !this.host.state.failovers.has(group),
+      (isOver) => {
+        // Without an outcome, the change was refused before it began, and may be tried again.
+        if (this.host.state.outcomeOf(requestId) === null) return answered({ kind: 'not-leader' });
+        const report = this.host.state.reports.filter((each) => each.group === group).at(-1);
+        if (!isOver || report === undefined) return answered({ kind: 'lost' });
+        if (report.outcome === 'promoted') {
+          answered({ kind: 'value', value: { group, master: report.newMaster, how: report.reason } });
+        } else answered({ kind: 'error', text: refusalText({ code: 'ABANDONED', message: report.reason }) });
+      },
+    );
+  }
+
+  private changeDualWrite(request: DualWriteRequest, by: string, requestId: string, answered: Answered): void {
+    const { parts, state, world } = this.host;
+    const after =
+      parts.dualWrite === undefined ? NO_DUAL_WRITE : planDualWrite(state.view, request, parts.dualWrite, world.random);
+    if (typeof after === 'string') return answered({ kind: 'error', text: after });
+    const before = state.view.dualWrite?.version ?? 0;
+    const command = { does: 'set-dual-write', before, viewVersion: null, after, text: requestText(request) } as const;
+    this.propose(command, by, requestId, (verdict) => this.awaitDualWrite(request, verdict, answered));
+  }
+
+  /** @param begun the outcome of the first step */
+  private awaitDualWrite(request: DualWriteRequest, begun: Verdict, answered: Answered): void {
+    if (begun.kind !== 'value') return answered(begun);
+    this.waitUntil(
+      () => (this.host.state.view.dualWrite?.phase ?? 'running') === 'running',
+      (isOver) => {
+        const { events, view } = this.host.state;
+        if (!isOver) return answered({ kind: 'lost' });
+        if (isFulfilled(request, view.dualWrite)) return answered({ kind: 'value', value: view.version });
+        const reasons = events.flatMap(({ text }) => /^DUALWRITE ABANDON \((.*)\)$/.exec(text)?.[1] ?? []);
+        answered({
+          kind: 'error',
+          text: refusalText({ code: 'ABANDONED', message: reasons.at(-1) ?? 'it was changed meanwhile' }),
+        });
+      },
+    );
+  }
+
+  private changeMoves({ request }: Of<'moves'>, by: string, requestId: string, answered: Answered): void {
+    const { moves } = this.host.parts;
+    if (moves === undefined) return answered({ kind: 'error', text: 'ERR this config server has no part for moves' });
+    carryOutMoveRequest(moves.around, request, {
+      askPeer: (id, words, done) => this.forwarder.askPeer(id, words, done),
+      propose: (command) => this.propose(command, by, requestId, answered),
+      answered,
+    });
+  }
+
+  private addConfig(member: ConfigMember, by: string, requestId: string, answered: Answered): void {
+    const { id } = member;
+    this.propose({ does: 'add-config', member }, by, requestId, (verdict) => {
+      if (verdict.kind !== 'value') return answered(verdict);
+      const late = `TIMEOUT config server ${id} was added, but does not vote yet: is it running with 'join yes'?`;
+      this.waitUntil(
+        () => votersOf(this.host.raft.membership).includes(id),
+        (isVoter) => answered(isVoter ? verdict : { kind: 'error', text: late }),
+      );
+    });
+  }
+
+  private removeConfig(id: NodeId, by: string, requestId: string, answered: Answered): void {
+    const { raft } = this.host;
+    this.propose({ does: 'remove-config', id }, by, requestId, (verdict) => {
+      if (verdict.kind !== 'value') return answered(verdict);
+      this.waitUntil(
+        () => !membersOf(raft.membership).includes(id),
+        () => answered(verdict),
+      );
+    });
+  }
+
+  private lead(id: NodeId, answered: Answered): void {
+    const { raft } = this.host;
+    if (!votersOf(raft.membership).includes(id)) {
+      return answered({ kind: 'error', text: `REFUSED config server ${id} does not vote` });
+    }
+    if (id === raft.id) return answered({ kind: 'value', value: 'OK' });
+    raft.transferTo(id, (isDone) => {
+      const failed: Verdict = { kind: 'error', text: `REFUSED config server ${id} did not take over` };
+      answered(isDone ? { kind: 'value', value: 'OK' } : failed);
+    });
+  }
+
+  /**
+   * Calls `done(true)` when the condition is true, and `done(false)` if this node no longer leads or the time is
+   * over.
+   */
+  private waitUntil(isTrue: () => boolean, done: (isTrue: boolean) => void, limitMs = WAIT_MS_MAX): void {
+    const { world, raft } = this.host;
+    const untilMs = world.clock.monotonicMs() + limitMs;
+    const poll = (): void => {
+      if (isTrue()) done(true);
+      else if (!raft.isLeader || world.clock.monotonicMs() >= untilMs) done(false);
+      else world.timers.after(POLL_MS, poll);
+    };
+    poll();
+  }
+}
+
+/** The answer to a request, from the text that the state keeps as its outcome. */
+export function answerOf(text: string): Verdict {
+  if (text.startsWith(':')) return { kind: 'value', value: Number(text.slice(1)) };
+  const space = text.indexOf(' ');
+  return { kind: 'error', text: refusalText({ code: text.slice(1, space), message: text.slice(space + 1) }) };
+}

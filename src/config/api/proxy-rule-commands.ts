@@ -1,0 +1,59 @@
+/**
+ * The commands for rules that all proxies apply: slot rules and users. commands.ts adds them to its table.
+ */
+import { User } from '../../acl';
+import { decodeUtf8, encodeUtf8 } from '../../base';
+import type { ClusterView } from '../../slots';
+import type { Declaration } from './commands';
+import { error, printable, propose, value, type ConfigReply } from './config-reply';
+import { userLineOf } from '../state/state-changes';
+
+/** Each view carries all users. */
+const USER_CHARS_MAX = 16 * 1024;
+
+export const PROXY_RULE_COMMANDS: Readonly<Record<string, Declaration>> = {
+  'SLOTS RULES': {
+    usage: '',
+    does: 'The prefixes whose keys stay in one slot without a hash tag.',
+    isRead: true,
+    run: ({ state }) => value(state.view.rules.texts),
+  },
+  'SLOTS SET-RULES': {
+    usage: '[rule ...] [FORCE]',
+    does: 'Replaces the slot rules. Moves no data, so it needs FORCE once slots have owners.',
+    run: ({ args, options }) => propose({ does: 'set-slot-rules', rules: args, force: options.has('FORCE') }),
+  },
+  'USER LIST': {
+    usage: '',
+    does: 'The users of the proxies, as ACL LIST shows them.',
+    isRead: true,
+    run: ({ state }) => value(state.view.users.map(decodeUtf8)),
+  },
+  'USER SET': {
+    usage: 'name [rule ...]',
+    does: 'Creates or changes a user of the proxies, with the rules of ACL SETUSER.',
+    run: ({ args, state }) => setUser(state.view, args.map(encodeUtf8)),
+  },
+  'USER DELETE': {
+    usage: 'name',
+    does: 'Deletes a user, and closes its clients.',
+    run({ args, state }) {
+      const name = encodeUtf8(args[0]);
+      return propose({ does: 'set-user', name, before: userLineOf(state.view, name), after: '' });
+    },
+  },
+};
+
+/** The rules are applied here and not by the state machine, because their meaning depends on the version. */
+function setUser(view: ClusterView, [name, ...rules]: readonly string[]): ConfigReply {
+  if (!User.isValidName(name)) return error('ERR a user needs a name without spaces');
+  const before = userLineOf(view, name);
+  const user = before === '' ? new User(name) : User.parse(before);
+  const refused = user.change(rules);
+  if (refused !== null)
+    return error(`ERR rule '${printable(refused.rule)}': ${refused.reason ?? 'Unmatched parenthesis'}`);
+  const after = String(user);
+  return after.length > USER_CHARS_MAX
+    ? error('ERR the rules of this user are too long')
+    : propose({ does: 'set-user', name, before, after });
+}

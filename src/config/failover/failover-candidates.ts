@@ -1,0 +1,56 @@
+/**
+ * CandidateNotes: what the members had when a new master was chosen, and why each of the others lost. It is only for the
+ * report. The choice itself is made in failover/choose.ts, whose order the verdicts follow.
+ */
+import { positionOf, type FailoverMachine, type MemberStatus } from '../../failover';
+import type { CandidateRecord, CandidateVerdict } from '../state/records';
+
+interface Seen {
+  readonly isHealthy: boolean;
+  readonly priority: number;
+  readonly stream: string;
+  readonly offset: number;
+}
+
+export class CandidateNotes {
+  /** The members whose answers the last choice was made from. */
+  private readonly seen = new Map<string, Seen>();
+  private phaseCount = 0;
+
+  constructor(private readonly machine: FailoverMachine) {}
+
+  /** Must be called after each step of the machine, because later answers may differ from those that it has compared. */
+  afterStep(statusOf: (memberId: string) => MemberStatus): void {
+    const { offsets, phases, plan } = this.machine;
+    const hasChosen = phases.slice(this.phaseCount).some(({ phase }) => phase === 'asking' || phase === 'catching-up');
+    this.phaseCount = phases.length;
+    if (!hasChosen) return;
+    this.seen.clear();
+    for (const member of plan.kind === 'planned' ? [plan.target] : offsets.map((text) => text.split(' ')[0])) {
+      const { isReachable, report } = statusOf(member);
+      if (report === null) continue;
+      const isHealthy = isReachable && !report.isLoading && !report.isSyncing;
+      this.seen.set(member, { isHealthy, priority: report.priority, ...positionOf(report) });
+    }
+  }
+
+  candidates(newMaster: string): CandidateRecord[] {
+    const { others, target } = this.machine.plan;
+    return others.map((member) => {
+      const own = this.seen.get(member);
+      const lost = target === newMaster ? 'not-requested' : whyLost(own, this.seen.get(newMaster));
+      const verdict: CandidateVerdict = member === newMaster ? 'chosen' : lost;
+      return { member, offset: own?.offset ?? -1, priority: own?.priority ?? -1, verdict };
+    });
+  }
+}
+
+function whyLost(own: Seen | undefined, winner: Seen | undefined): CandidateVerdict {
+  if (own === undefined || winner === undefined) return 'silent';
+  if (!own.isHealthy) return 'unhealthy';
+  if (own.priority === 0) return 'priority-zero';
+  if (own.stream !== winner.stream) return 'other-stream';
+  if (own.priority !== winner.priority) return own.priority > winner.priority ? 'priority' : 'passed-over';
+  if (own.offset !== winner.offset) return own.offset < winner.offset ? 'offset' : 'passed-over';
+  return 'tie';
+}

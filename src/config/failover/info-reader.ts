@@ -1,0 +1,72 @@
+/**
+ * Reads from a data node's INFO the fields that a change of master depends on.
+ *
+ * Stock Redis 5 to 7, Valkey and our servers use the same names. A missing field gets the value that promises least.
+ * Only the few needed fields are searched for among some two hundred lines, because INFO comes four times a second from
+ * every data node.
+ */
+import type { MemberReport } from '../../failover';
+
+/** Replication ids and run ids have 40 characters; hosts may have more. */
+const PRINTABLE = /^[ -~]{0,255}$/;
+
+/** The parsed INFO. */
+export interface NodeInfo {
+  readonly report: MemberReport;
+  /** The role that the node has from its lease (`slotcache_duty`); '' for stock servers. */
+  readonly duty: string;
+  /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
+  readonly replicationError: string;
+  /** `maxBytes` is 0 without a limit. */
+  readonly memory: { readonly usedBytes: number; readonly maxBytes: number; readonly evicts: boolean };
+}
+
+/** Parses the text of an INFO reply. Returns null if it has no role, because then it is not an INFO reply. */
+export function readInfo(text: string): NodeInfo | null {
+  const word = (name: string): string => printable(valueOf(text, name));
+  const role = word('role');
+  if (role !== 'master' && role !== 'slave') return null;
+  const number = (name: string, otherwise: number): number => wholeNumber(word(name), otherwise);
+  const isReplica = role === 'slave';
+  const formerEnd = number('second_repl_offset', -1);
+  const report: MemberReport = {
+    runId: word('run_id'),
+    role: isReplica ? 'replica' : 'master',
+    stream: word('master_replid'),
+    offset: number(isReplica ? 'slave_repl_offset' : 'master_repl_offset', -1),
+    formerStream: formerEnd > 0 ? word('master_replid2') : '',
+    // `second_repl_offset` is the offset of the first byte after the former stream.
+    formerOffset: formerEnd > 0 ? formerEnd - 1 : -1,
+    priority: number('slave_priority', 100),
+    masterHost: isReplica ? word('master_host') : '',
+    masterPort: isReplica ? number('master_port', 0) : 0,
+    isLinkUp: word('master_link_status') === 'up',
+    linkDownSeconds: word('master_link_status') === 'up' ? 0 : number('master_link_down_since_seconds', -1),
+    isSyncing: word('master_sync_in_progress') === '1',
+    isLoading: word('loading') === '1' || word('async_loading') === '1',
+    isPending: word('slotcache_pending') === '1',
+    hasKeys: /^db\d+:keys=[1-9]/m.test(text),
+  };
+  const evicts = word('maxmemory_policy') !== 'noeviction';
+  const memory = { usedBytes: number('used_memory', 0), maxBytes: number('maxmemory', 0), evicts };
+  return { report, duty: word('slotcache_duty'), replicationError: word('slotcache_replication_error'), memory };
+}
+
+/** The value of a field; '' if it is missing. */
+function valueOf(text: string, name: string): string {
+  const mark = `\n${name}:`;
+  const at = text.indexOf(mark);
+  if (at < 0 && !text.startsWith(mark.slice(1))) return '';
+  const from = at < 0 ? mark.length - 1 : at + mark.length;
+  const end = text.indexOf('\r\n', from);
+  return text.slice(from, end < 0 ? undefined : end);
+}
+
+/** The values are stored, shown and logged, so only short printable text is accepted. */
+function printable(text: string): string {
+  return PRINTABLE.test(text) ? text : '';
+}
+
+function wholeNumber(text: string, otherwise: number): number {
+  return /^-?\d{1,16}$/.test(text) ? Number(text) : otherwise;
+}

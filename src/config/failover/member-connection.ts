@@ -1,0 +1,199 @@
+/**
+ * MemberConnection: the permanent connection of one config server to one data node.
+ *
+ * It sends PING at a fixed interval, and sometimes INFO instead: four times per second (each costs a stock server 25
+ * µs), when the connection opens, and when a caller asks. A lost connection is dialled again at once, because that is
+ * the fastest way to find out whether the process is gone or only the connection; after that it is dialled at the
+ * interval of the pings. A connection that stays silent is closed and dialled again too, because it may be half-open.
+ *
+ * Every reply is a sign of life, errors too: a server that is loading, busy, or wants a password is not down.
+ */
+import { CacheError } from '../../base';
+import type { MemberReport } from '../../failover';
+import type { Attestation } from './attestation';
+import type { ControlHost, LinkReply, ServerLink } from '../control-host';
+import { readInfo, type NodeInfo } from './info-reader';
+
+const INFO_INTERVAL_MS = 250;
+
+export interface MemberConnectionEvents {
+  /** A reply has arrived. */
+  alive(): void;
+  /** The machine refused the connection. */
+  refused(): void;
+  informed(): void;
+}
+
+export class MemberConnection {
+  /** The newest INFO; null before the first. */
+  info: NodeInfo | null = null;
+  /** When `info` was requested, monotonic ms. */
+  askedMs = -Infinity;
+  /** When the process that sent `info` was first asked for INFO, monotonic ms. */
+  runSinceMs = -Infinity;
+  /** The last report of the previous process at this address; null if this config server has seen only one. */
+  formerReport: MemberReport | null = null;
+  /** When `formerReport` was requested, monotonic ms. */
+  formerAskedMs = -Infinity;
+  /** The last report in which the node was connected to its master and had synchronized; null if there was none. */
+  attached: { readonly report: MemberReport; readonly askedMs: number } | null = null;
+  /** The last attestation that a process at this address has ended; null if there was none. */
+  attestation: Attestation | null = null;
+  /** When the last connection that was refused was dialled, monotonic ms. */
+  refusedDialMs = -Infinity;
+  /** Commands can be sent now. */
+  isOpen = false;
+  /** The last reply was -BUSY: the node runs a long script. */
+  isBusy = false;
+  private link: ServerLink | null = null;
+  private dialledMs = -Infinity;
+  private pingedMs = -Infinity;
+  private infoAskedMs = -Infinity;
+  /** When the wait for the oldest unanswered command began; null if there is none. */
+  private waitingSinceMs: number | null = null;
+  private unanswered = 0;
+  private isAsking = false;
+  /** `check` waits for the end of a request or a dial that began before it. */
+  private isCheckDue = false;
+  private isEnded = false;
+
+  constructor(
+    private readonly host: ControlHost,
+    readonly memberId: string,
+    private readonly address: { readonly host: string; readonly port: number },
+    private readonly events: MemberConnectionEvents,
+  ) {}
+
+  /**
+   * Does what is due: dials, pings, asks for INFO, or closes a silent connection. Must be called often.
+   * @param pingIntervalMs time between pings
+   * @param silenceMsMax how long a silent connection is kept
+   */
+  tick(nowMs: number, pingIntervalMs: number, silenceMsMax: number): void {
+    if (this.link === null) {
+      if (nowMs - this.dialledMs >= pingIntervalMs) this.dial();
+      return;
+    }
+    const silentSinceMs = this.isOpen ? this.waitingSinceMs : this.dialledMs;
+    if (silentSinceMs !== null && nowMs - silentSinceMs >= silenceMsMax) {
+      this.disconnect();
+      this.dial();
+      return;
+    }
+    if (!this.isOpen) return;
+    if (nowMs - this.infoAskedMs >= INFO_INTERVAL_MS) this.ask();
+    // A node that does not answer gets no more pings.
+    if (nowMs - this.pingedMs >= pingIntervalMs && this.unanswered < 2) {
+      this.pingedMs = nowMs;
+      this.command(['PING'], () => {});
+    }
+  }
+
+  /** Asks for INFO now, unless a request for it is unanswered. */
+  ask(): void {
+    if (!this.isOpen || this.isAsking) return;
+    this.isAsking = true;
+    this.isCheckDue = false;
+    const askedMs = this.host.world.clock.monotonicMs();
+    this.infoAskedMs = askedMs;
+    // INFO replaces the next ping.
+    this.pingedMs = askedMs;
+    const { link } = this;
+    this.command(['INFO'], (reply) => {
+      if (link === this.link) this.isAsking = false;
+      if (typeof reply === 'string') this.informed(reply, askedMs);
+      if (this.isCheckDue) this.ask();
+    });
+  }
+
+  /** Asks for INFO or dials. If that is under way already, it is repeated afterwards, because its result may be old. */
+  check(): void {
+    this.isCheckDue = true;
+    if (this.link === null) this.dial();
+    else this.ask();
+  }
+
+  /** Sends a command. `done` gets an error CLOSED if no reply can arrive. */
+  command(words: readonly string[], done: (reply: LinkReply | Error) => void): void {
+    const { link } = this;
+    if (link === null || !this.isOpen) {
+      done(new CacheError('CLOSED', `there is no connection to ${this.memberId}`));
+      return;
+    }
+    this.unanswered++;
+    this.waitingSinceMs ??= this.host.world.clock.monotonicMs();
+    link.command(words, (reply) => {
+      if (link === this.link) this.answered(reply);
+      done(reply);
+    });
+  }
+
+  end(): void {
+    this.isEnded = true;
+    this.disconnect();
+  }
+
+  private answered(reply: LinkReply | Error): void {
+    if (reply instanceof CacheError && reply.code !== 'REPLY') return;
+    this.isBusy = reply instanceof Error && reply.message.startsWith('BUSY ');
+    this.unanswered--;
+    this.waitingSinceMs = this.unanswered === 0 ? null : this.host.world.clock.monotonicMs();
+    this.events.alive();
+  }
+
+  private informed(text: string, askedMs: number): void {
+    const info = readInfo(text);
+    if (info === null || askedMs < this.askedMs) return;
+    if (this.info !== null && this.info.report.runId !== info.report.runId) {
+      this.formerReport = this.info.report;
+      this.formerAskedMs = this.askedMs;
+    }
+    const { report } = info;
+    if (this.info?.report.runId !== report.runId) this.runSinceMs = askedMs;
+    if (report.role === 'replica' && report.isLinkUp && !report.isSyncing) this.attached = { report, askedMs };
+    this.info = info;
+    this.askedMs = askedMs;
+    this.events.informed();
+  }
+
+  private dial(): void {
+    this.isCheckDue = false;
+    this.dialledMs = this.host.world.clock.monotonicMs();
+    // The events come later, never during this call.
+    const link = this.host.dial(this.address, {
+      opened: () => {
+        if (this.link === link) this.opened();
+      },
+      closed: (isRefused) => {
+        if (this.link === link) this.closed(isRefused);
+      },
+    });
+    this.link = link;
+  }
+
+  private opened(): void {
+    this.isOpen = true;
+    this.ask();
+  }
+
+  private closed(isRefused: boolean): void {
+    const wasOpen = this.isOpen;
+    this.disconnect();
+    if (this.isEnded) return;
+    if (isRefused) {
+      this.refusedDialMs = this.dialledMs;
+      this.events.refused();
+    }
+    if (this.link === null && (wasOpen || this.isCheckDue)) this.dial();
+  }
+
+  private disconnect(): void {
+    const { link } = this;
+    this.link = null;
+    this.isOpen = false;
+    this.isAsking = false;
+    this.unanswered = 0;
+    this.waitingSinceMs = null;
+    link?.close();
+  }
+}

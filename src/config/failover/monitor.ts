@@ -1,0 +1,287 @@
+/**
+ * Monitor: watches the health of the data nodes, and counts the opinions of all config servers.
+ *
+ * Every config server has its own connection to every member of every group, because a node that one config server
+ * cannot reach may be healthy. Each sends its opinions to the others when they change, and again at the interval of the
+ * pings while it considers any node down. So a lost message costs a tenth of `down-after-ms`. An opinion counts for
+ * three such intervals. Therefore the majority is reached within some milliseconds of the last necessary opinion, and
+ * the opinion of a config server that is cut off soon stops counting.
+ *
+ * The monitor decides nothing and stores nothing: other parts ask it, and its data ends with the process.
+ */
+import { isFailpointOn } from '../../base';
+import { Detector, type DownReason, type MemberReport, type MemberStatus, type LastSeenPosition } from '../../failover';
+import type { NodeId } from '../../raft';
+import { isDeathConfirmed } from './attestation';
+import { MemberConnection } from './member-connection';
+import { MemberIndex } from '../leases/member-index';
+import type { ControlHost, Figures, LinkReply, MonitorPart, Opinions } from '../control-host';
+import type { NodeInfo } from './info-reader';
+
+/** Pings per `down-after-ms`, and ticks per ping. */
+const PINGS_PER_DOWN_AFTER = 10;
+const TICKS_PER_PING = 2;
+/** How long an opinion counts, in intervals between pings. */
+const FRESH_INTERVALS = 3;
+/** Interval at which opinions are sent while no node is considered down, ms. */
+const CALM_SEND_MS = 1000;
+/** How long a silent connection is kept, as a multiple of `down-after-ms`. */
+const SILENCE_FACTOR = 1.5;
+
+export class Monitor implements MonitorPart {
+  /** Called in order when a member's report or health has changed. */
+  readonly listeners: ((memberId: string) => void)[] = [];
+  private readonly connections = new Map<string, MemberConnection>();
+  private readonly detector: Detector;
+  private readonly memberIndex = new MemberIndex();
+  private readonly mastersByGroup = new Map<number, string>();
+  private sentDown = '';
+  private sentMs = -Infinity;
+  private pingIntervalMs = 0;
+  private cancelTick: (() => void) | null = null;
+
+  constructor(private readonly host: ControlHost) {
+    this.detector = new Detector(host.id, this.rules, this.nowMs);
+  }
+
+  start(): void {
+    this.stateChanged();
+  }
+
+  stop(): void {
+    this.cancelTick?.();
+    this.cancelTick = null;
+    this.pingIntervalMs = 0;
+    for (const connection of this.connections.values()) connection.end();
+    this.connections.clear();
+  }
+
+  stateChanged(): void {
+    this.setPingInterval();
+    const { view } = this.host.state;
+    const ids = new Set<string>();
+    for (const { id: group, members, master } of view.groups) {
+      for (const { id, host, port } of members) {
+        ids.add(id);
+        if (this.connections.has(id)) continue;
+        this.detector.watch(id, this.nowMs);
+        this.connect(id, { host, port });
+      }
+      const before = this.mastersByGroup.get(group);
+      if (master === null) this.mastersByGroup.delete(group);
+      else this.mastersByGroup.set(group, master.id);
+      if (master !== null && before !== undefined && before !== master.id)
+        this.detector.promoted(master.id, this.nowMs);
+    }
+    for (const [id, connection] of this.connections) {
+      if (ids.has(id)) continue;
+      connection.end();
+      this.connections.delete(id);
+      this.detector.forget(id);
+    }
+  }
+
+  opinionsCame(from: NodeId, opinions: Opinions): void {
+    this.detector.heard(from, opinions, this.nowMs);
+    for (const { memberId } of opinions.down) this.notifyListeners(memberId);
+  }
+
+  attested(runId: string): void {
+    const connection = this.connections.get(this.memberIndex.of(this.host.state, runId)?.id ?? '');
+    if (connection === undefined) return;
+    connection.attestation = { runId, atMs: this.nowMs };
+    connection.check();
+  }
+
+  /** Whether the end of this process was attested, and the observations confirm it (attestation.ts). */
+  hasEnded(memberId: string, runId: string): boolean {
+    const connection = this.connections.get(memberId);
+    if (connection?.attestation?.runId !== runId) return false;
+    if (isFailpointOn('attestation-trusted')) return true;
+    return isDeathConfirmed(connection.attestation, {
+      ...this.status(memberId),
+      refusedDialMs: connection.refusedDialMs,
+      votes: this.votes(memberId),
+      voterCount: this.host.voters.length,
+    });
+  }
+
+  /** The newest INFO of a member; null before the first. */
+  info(memberId: string): NodeInfo | null {
+    return this.connections.get(memberId)?.info ?? null;
+  }
+
+  /** The status of a member, as a change of master needs it. */
+  status(memberId: string): MemberStatus {
+    const connection = this.connections.get(memberId);
+    const isDown = this.detector.opinion(memberId, this.nowMs) !== null;
+    if (connection === undefined) return { isReachable: false, isDown: true, report: null, askedMs: -Infinity };
+    const { info, askedMs, isOpen } = connection;
+    return { isReachable: isOpen && !isDown, isDown, report: info?.report ?? null, askedMs };
+  }
+
+  /**
+   * The last known stream and offset of a process while it was a master; null if this config server never saw it as
+   * one.
+   *
+   * Its replicas may know a newer stream than the master reported itself, because a master begins a new stream with its
+   * first replica. A replica's report is used if it was connected to the master's address and its offset is not lower
+   * than the one known so far. A report with another stream must also be newer. These conditions exclude data that a
+   * replica got from a restarted process at the same address.
+   */
+  lastSeenAsMaster(memberId: string, runId: string, replicas: readonly string[]): LastSeenPosition | null {
+    let seen = this.ownReport(memberId, runId);
+    for (const id of replicas) {
+      const attached = this.connections.get(id)?.attached ?? null;
+      if (attached === null || `${attached.report.masterHost}:${attached.report.masterPort}` !== memberId) continue;
+      const { stream, offset } = attached.report;
+      const isNewer = seen === null || attached.askedMs > seen.askedMs;
+      if (seen !== null && (offset < seen.offset || (stream !== seen.stream && !isNewer))) continue;
+      seen = { stream, offset, askedMs: isNewer ? attached.askedMs : seen!.askedMs };
+    }
+    return seen;
+  }
+
+  /** What the process itself last reported as a master. */
+  private ownReport(memberId: string, runId: string): LastSeenPosition | null {
+    const connection = this.connections.get(memberId);
+    if (connection === undefined) return null;
+    const { info, askedMs, formerReport, formerAskedMs } = connection;
+    const isIt = (report: MemberReport | undefined | null): report is MemberReport =>
+      report !== null && report !== undefined && report.role === 'master' && report.runId === runId;
+    if (isIt(info?.report)) return { stream: info.report.stream, offset: info.report.offset, askedMs };
+    if (!isIt(formerReport)) return null;
+    return { stream: formerReport.stream, offset: formerReport.offset, askedMs: formerAskedMs };
+  }
+
+  /** When the current process at that address was first asked for INFO, monotonic ms. */
+  runSinceMs(memberId: string): number {
+    return this.connections.get(memberId)?.runSinceMs ?? -Infinity;
+  }
+
+  /** Whether a majority of the config servers considers the member down. */
+  isObjectivelyDown(memberId: string): boolean {
+    return this.detector.isObjectivelyDown(memberId, this.host.voters, this.nowMs);
+  }
+
+  /** The config servers that consider the member down, with their reasons. */
+  votes(memberId: string): readonly { readonly voter: NodeId; readonly why: DownReason }[] {
+    return this.detector.votes(memberId, this.host.voters, this.nowMs);
+  }
+
+  /** Milliseconds since this config server got the last reply from the member. */
+  silentMs(memberId: string): number {
+    return this.nowMs - (this.detector.answeredMs(memberId) ?? this.nowMs);
+  }
+
+  /** Asks a member for INFO now. The listeners are called when it arrives. */
+  ask(memberId: string): void {
+    this.connections.get(memberId)?.ask();
+  }
+
+  /** Like `ask`, but a request that is unanswered now does not replace this one. */
+  check(memberId: string): void {
+    this.connections.get(memberId)?.check();
+  }
+
+  /** Sends a command. `done` gets an error if the member is unknown or no reply can arrive. */
+  command(memberId: string, words: readonly string[], done: (reply: LinkReply | Error) => void): void {
+    const connection = this.connections.get(memberId);
+    if (connection === undefined) done(new Error(`${memberId} is in no group`));
+    else connection.command(words, done);
+  }
+
+  describe(memberId: string): Figures {
+    const info = this.info(memberId);
+    const report = info?.report;
+    const opinion = this.detector.opinion(memberId, this.nowMs);
+    const isDown = this.isObjectivelyDown(memberId);
+    const ifAlive = this.connections.get(memberId)?.isBusy === true ? 'busy' : 'up';
+    return {
+      health: isDown ? 'down' : opinion === null ? ifAlive : `seems-down (${opinion.why})`,
+      'last-answer-ms': Math.round(this.silentMs(memberId)),
+      votes: this.votes(memberId)
+        .map(({ voter, why }) => `${voter}:${why}`)
+        .join(' '),
+      'reported-role': report?.role ?? '',
+      stream: report?.stream ?? '',
+      offset: report?.offset ?? -1,
+      link: report === undefined || report.role === 'master' ? '' : report.isLinkUp ? 'up' : 'down',
+      priority: report?.priority ?? -1,
+      duty: info?.duty ?? '',
+      'replication-error': info?.replicationError ?? '',
+    };
+  }
+
+  private connect(memberId: string, address: { readonly host: string; readonly port: number }): void {
+    const connection = new MemberConnection(this.host, memberId, address, {
+      alive: () => {
+        this.detector.answered(memberId, this.nowMs);
+        // A reply can only end the opinion that a node is down. The start of such an opinion is noticed by `tick`.
+        if (this.sentDown !== '') this.sendIfChanged();
+      },
+      refused: () => {
+        this.detector.refused(memberId, this.nowMs);
+        this.sendIfChanged();
+      },
+      informed: () => this.notifyListeners(memberId),
+    });
+    this.connections.set(memberId, connection);
+    connection.tick(this.nowMs, this.pingIntervalMs, this.silenceMsMax);
+  }
+
+  private tick(): void {
+    const { nowMs } = this;
+    if (this.detector.tick(nowMs)) {
+      this.host.world.log(
+        'warning',
+        'This process was stalled for a while; its opinions on health do not count until it has new ones.',
+      );
+    }
+    for (const connection of this.connections.values()) connection.tick(nowMs, this.pingIntervalMs, this.silenceMsMax);
+    this.sendIfChanged();
+    const isCalm = this.sentDown === '';
+    if (nowMs - this.sentMs >= (isCalm ? CALM_SEND_MS : this.pingIntervalMs)) this.sendOpinions();
+  }
+
+  private sendIfChanged(): void {
+    const { isWithdrawn, down } = this.detector.opinions(this.nowMs);
+    const text = `${isWithdrawn ? 'withdrawn ' : ''}${down.map(({ memberId, why }) => `${memberId}=${why}`).join(' ')}`;
+    if (text === this.sentDown) return;
+    this.sentDown = text;
+    this.sendOpinions();
+    for (const { memberId } of down) this.notifyListeners(memberId);
+  }
+
+  private notifyListeners(memberId: string): void {
+    for (const listener of this.listeners) listener(memberId);
+  }
+
+  private sendOpinions(): void {
+    this.sentMs = this.nowMs;
+    this.host.tellPeers({ kind: 'opinions', opinions: this.detector.opinions(this.nowMs) });
+  }
+
+  /** Derives the interval of the pings from the setting `down-after-ms`. */
+  private setPingInterval(): void {
+    const pingMs = this.host.state.settings['down-after-ms'] / PINGS_PER_DOWN_AFTER;
+    if (pingMs === this.pingIntervalMs) return;
+    this.pingIntervalMs = pingMs;
+    this.detector.rules = this.rules;
+    this.cancelTick?.();
+    this.cancelTick = this.host.world.timers.every(pingMs / TICKS_PER_PING, () => this.tick());
+  }
+
+  private get rules(): { downAfterMs: number; freshMs: number } {
+    const downAfterMs = this.host.state.settings['down-after-ms'];
+    return { downAfterMs, freshMs: (FRESH_INTERVALS * downAfterMs) / PINGS_PER_DOWN_AFTER };
+  }
+
+  private get silenceMsMax(): number {
+    return SILENCE_FACTOR * this.host.state.settings['down-after-ms'];
+  }
+
+  private get nowMs(): number {
+    return this.host.world.clock.monotonicMs();
+  }
+}

@@ -1,0 +1,310 @@
+/**
+ * StateChanges: what each command changes in the state, and when it is refused.
+ *
+ * The guards here ensure that each change of master happens exactly once. It begins only if the group is serving at the
+ * epoch that the proposer saw, and ends only while the change with that epoch is running. If two nodes both consider
+ * themselves leader, or if one proposal is made twice, one of the two commands is accepted and the other refused,
+ * whatever their order in the log.
+ *
+ * The text of a refusal is stored in the state, as the outcome of its request. If a new version changed these texts,
+ * config servers of both versions would have different states during an update.
+ */
+import { isFailpointOn } from '../../base';
+import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../../failover';
+import { isMoveSetting, withSetting } from './cluster-settings';
+import { checkAgainstMoves, movesChangedBy, withoutStaleAttempts } from '../moves/changes';
+import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
+import { spread, type ClusterView } from '../../slots';
+import {
+  STREAM_CHARS_MAX,
+  type ConfigCommand,
+  type ConfigMember,
+  type FailoverReport,
+  type RunningFailover,
+} from './records';
+import { ALL_GROUPS, REPORTS_MAX, type StateParts } from './state-parts';
+import { refuse, requireGroup } from './refuse';
+
+type Changes = Partial<StateParts>;
+type Command<Does extends ConfigCommand['does']> = Extract<ConfigCommand, { does: Does }>;
+
+const PROXIES_MAX = 10_000;
+const CONFIGS_MAX = 64;
+const CONFIG_ID_MAX = 4294967295;
+
+/**
+ * The parts of the state that the command changes.
+ * @param atMs milliseconds since the Unix epoch at which it was proposed
+ * @throws CacheError BAD_VIEW if the command is refused; the message has the reason
+ */
+export function changedBy(state: StateParts, command: ConfigCommand, atMs: number): Changes {
+  if (isMoveCommand(command)) return movesChangedBy(state, command, atMs);
+  checkAgainstMoves(state, command);
+  const changes = directChangesBy(state, command, atMs);
+  return { ...changes, ...withoutStaleAttempts(state, { ...state, ...changes }) };
+}
+
+function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, MoveCommand>, atMs: number): Changes {
+  const { view } = state;
+  switch (command.does) {
+    case 'create-group':
+      return { view: view.withGroup(command.group) };
+    case 'delete-group':
+      return deleteGroup(state, command.group);
+    case 'add-member':
+      return addMember(state, command);
+    case 'remove-member':
+      return {
+        view: view.withoutMember(command.group, command.memberId),
+        members: without(state.members, command.memberId),
+      };
+    case 'identify-member':
+      return identifyMember(state, command);
+    case 'note-stream':
+      return noteStream(state, command);
+    case 'assign-slots':
+      return { view: view.withSlots(command.from, command.to, command.group) };
+    case 'spread-slots':
+      return { view: view.withRanges(spread(command.groups)) };
+    case 'set-slot-rules':
+      return { view: view.with({ rules: command.rules }) };
+    case 'set-dual-write':
+      return setDualWrite(view, command);
+    case 'set-user':
+      return setUser(view, command);
+    case 'register-worker':
+    case 'register-proxy':
+      return registerProxy(state, command);
+    case 'deregister-proxy':
+      if (!state.proxies.has(command.address)) refuse(`there is no proxy ${command.address}`);
+      return { proxies: without(state.proxies, command.address) };
+    case 'begin-failover':
+      return beginFailover(state, command);
+    case 'end-failover':
+      return endFailover(state, command, atMs);
+    case 'abandon-failover':
+      return abandonFailover(state, command, atMs);
+    case 'pause-failover':
+      if (command.group !== ALL_GROUPS) requireGroup(view, command.group);
+      return { paused: new Set([...state.paused, command.group]) };
+    case 'resume-failover':
+      if (command.group !== ALL_GROUPS) requireGroup(view, command.group);
+      return { paused: new Set([...state.paused].filter((group) => group !== command.group)) };
+    case 'set':
+      return {
+        settings: withSetting(state.settings, command.name, command.value),
+        ...(isMoveSetting(command.name) && { moves: movesOf(state) }),
+      };
+    case 'name-cluster':
+      if (state.clusterId !== '') refuse(`the cluster is named ${state.clusterId}`);
+      return {
+        clusterId: command.clusterId,
+        view: view.ranges().length + view.rules.texts.length > 0 ? view : view.with({ rules: command.rules ?? [] }),
+      };
+    case 'add-config':
+      return { configs: configsWith(state.configs, command.member) };
+    case 'remove-config':
+      return { configs: configsWithout(state.configs, command.id) };
+  }
+}
+
+function deleteGroup(state: StateParts, group: number): Changes {
+  requireServing(state, group);
+  const gone = requireGroup(state.view, group).members.map(({ id }) => id);
+  return {
+    view: state.view.withoutGroup(group),
+    members: without(state.members, ...gone),
+    partings: without(state.partings, group),
+    lineages: without(state.lineages, group),
+    paused: new Set([...state.paused].filter((paused) => paused !== group)),
+  };
+}
+
+function addMember(state: StateParts, { group, member, engine, runId }: Command<'add-member'>): Changes {
+  const { members, engine: present } = requireGroup(state.view, group);
+  requireServing(state, group);
+  const isFirst = members.length === 0;
+  if (!isFirst && engine !== present) {
+    refuse(`group ${group} has members of the engine ${present}, and one of ${engine} does not go with them`);
+  }
+  const base = isFirst && engine !== present ? state.view.withEngine(group, engine) : state.view;
+  const view = base.withMember(group, member);
+  const id = `${member.host}:${member.port}`;
+  const twin = runId === '' ? undefined : [...state.members.values()].find((other) => other.runId === runId);
+  if (twin !== undefined) refuse(`${id} is the server that is a member as ${twin.id}`);
+  return { view, members: new Map([...state.members, [id, { id, runId }]]) };
+}
+
+function identifyMember(state: StateParts, { group, memberId, runId }: Command<'identify-member'>): Changes {
+  const { master, members } = requireGroup(state.view, group);
+  if (!members.some(({ id }) => id === memberId)) refuse(`${memberId} is not a member of group ${group}`);
+  if (master?.id === memberId) requireServing(state, group);
+  return { members: new Map([...state.members, [memberId, { id: memberId, runId }]]) };
+}
+
+function noteStream({ view, lineages }: StateParts, { group, epoch, era }: Command<'note-stream'>): Changes {
+  const { epoch: present, state } = requireGroup(view, group);
+  if (state !== 'serving' || epoch !== present) refuse(`group ${group} is ${state} at epoch ${present}, not ${epoch}`);
+  if (era.stream.length > STREAM_CHARS_MAX) refuse(`the name of a stream has at most ${STREAM_CHARS_MAX} characters`);
+  return { lineages: historiesWith(lineages, group, era) };
+}
+
+function historiesWith(
+  lineages: StateParts['lineages'],
+  group: number,
+  ...eras: readonly HistoryEntry[]
+): StateParts['lineages'] {
+  return new Map([...lineages, [group, eras.reduce<ReplicationHistory>(withHistoryEntry, lineages.get(group) ?? [])]]);
+}
+
+/** '' if there is no such user. */
+export function userLineOf({ users }: ClusterView, name: string): string {
+  return users.find((line) => line.split(' ')[1] === name) ?? '';
+}
+
+function setUser(view: ClusterView, { name, before, after }: Command<'set-user'>): Changes {
+  if (userLineOf(view, name) !== before) refuse('the user was changed meanwhile');
+  if (before === '' && after === '') refuse('there is no such user');
+  return {
+    view: view.with({ users: [...view.users.filter((line) => line !== before), after].filter(Boolean).sort() }),
+  };
+}
+
+function setDualWrite(view: ClusterView, { before, viewVersion, after }: Command<'set-dual-write'>): Changes {
+  if ((view.dualWrite?.version ?? 0) !== before || (viewVersion ?? view.version) !== view.version)
+    refuse('the dual write was changed meanwhile');
+  return { view: view.with({ dualWrite: after && { ...after, version: view.version + 1 } }) };
+}
+
+function registerProxy(
+  { proxies }: StateParts,
+  { does, proxy }: Command<'register-proxy' | 'register-worker'>,
+): Changes {
+  requireAddress(does === 'register-worker' ? proxy.address.replace(/\/\d{1,4}$/, '') : proxy.address);
+  if (!/^[A-Za-z0-9]{1,64}$/.test(proxy.runId)) refuse('a run of a proxy is named with at most 64 letters and digits');
+  requireZone(proxy.zone);
+  const others = [...proxies].filter(([address, { runId }]) => address !== proxy.address && runId !== proxy.runId);
+  if (others.length >= PROXIES_MAX) refuse(`there are ${PROXIES_MAX} proxies, which is the most`);
+  return { proxies: new Map([...others, [proxy.address, proxy]]) };
+}
+
+function beginFailover({ view, failovers }: StateParts, command: Command<'begin-failover'>): Changes {
+  const { does: _, ...begun } = command;
+  const { group, kind, target, epoch } = begun;
+  const { master, members, epoch: present, state } = requireGroup(view, group);
+  if (master === null) refuse(`group ${group} has no members`);
+  if (state !== 'serving') refuse(`group ${group} is ${state} already`);
+  if (epoch !== present && !isFailpointOn('stale-epoch-accepted')) {
+    refuse(`group ${group} is at epoch ${present}, not ${epoch}`);
+  }
+  if (target === master.id) refuse(`${target} is the master of group ${group} already`);
+  if (target !== '' && !members.some(({ id }) => id === target)) refuse(`${target} is not a member of group ${group}`);
+  const next = view.withState(group, kind === 'planned' ? 'switching' : 'failing-over');
+  const running: RunningFailover = { ...begun, epoch: requireGroup(next, group).epoch, formerMaster: master.id };
+  return { view: next, failovers: new Map([...failovers, [group, running]]) };
+}
+
+function endFailover(state: StateParts, command: Command<'end-failover'>, atMs: number): Changes {
+  const { group, epoch, newMaster, runId, stream, parting, report } = command;
+  const running = requireRunning(state, group, epoch);
+  const since = parting?.offset ?? 0;
+  const ended: FailoverReport = {
+    ...running,
+    bytesLostAtLeast: 0,
+    ...report,
+    newMaster,
+    outcome: 'promoted',
+    endedAtMs: atMs,
+  };
+  return {
+    view: state.view.withMaster(group, newMaster),
+    members: new Map([...state.members, [newMaster, { id: newMaster, runId }]]),
+    failovers: without(state.failovers, group),
+    partings: parting === null ? without(state.partings, group) : new Map([...state.partings, [group, parting]]),
+    lineages: historiesWith(state.lineages, group, { stream: parting?.stream ?? '', since }, { stream, since }),
+    reports: [...state.reports.slice(-REPORTS_MAX + 1), ended],
+  };
+}
+
+function abandonFailover(state: StateParts, command: Command<'abandon-failover'>, atMs: number): Changes {
+  const { group, epoch, reason, runId } = command;
+  const running = requireRunning(state, group, epoch);
+  const { formerMaster } = running;
+  const ended: FailoverReport = {
+    ...running,
+    reason: `${running.reason}; given up: ${reason}`,
+    newMaster: '',
+    phases: [],
+    offsets: [],
+    bytesLostAtLeast: 0,
+    bytesLostAtMost: 0,
+    outcome: 'abandoned',
+    endedAtMs: atMs,
+  };
+  return {
+    view: state.view.withState(group, 'serving'),
+    members: new Map([...state.members, [formerMaster, { id: formerMaster, runId }]]),
+    failovers: without(state.failovers, group),
+    reports: [...state.reports.slice(-REPORTS_MAX + 1), ended],
+  };
+}
+
+function configsWith(configs: readonly ConfigMember[], member: ConfigMember): ConfigMember[] {
+  const { id, address, peerAddress, zone, incarnation } = member;
+  if (!Number.isInteger(id) || id < 1 || id > CONFIG_ID_MAX)
+    refuse(`config servers are numbered 1 to ${CONFIG_ID_MAX}`);
+  if (address !== '') requireAddress(address);
+  if (peerAddress !== '') requireAddress(peerAddress);
+  requireZone(zone);
+  const others = configs.filter((other) => other.id !== id);
+  if (others.length >= CONFIGS_MAX) refuse(`there are ${CONFIGS_MAX} config servers, which is the most`);
+  const twin = others.find((other) => peerAddress !== '' && other.peerAddress === peerAddress);
+  if (twin !== undefined) refuse(`config server ${twin.id} is at ${peerAddress}`);
+  const known = configs.find((other) => other.id === id)?.incarnation ?? '';
+  if (known !== '' && incarnation !== '' && known !== incarnation) {
+    refuse(`config server ${id} has another disk than the one it is known by; give it another number`);
+  }
+  const updated = { id, peerAddress, address, zone, incarnation: incarnation === '' ? known : incarnation };
+  return [...others, updated].sort((a, b) => a.id - b.id);
+}
+
+function configsWithout(configs: readonly ConfigMember[], id: number): ConfigMember[] {
+  const left = configs.filter((member) => member.id !== id);
+  if (left.length === configs.length) refuse(`there is no config server ${id}`);
+  if (left.length === 0) refuse(`config server ${id} is the only one`);
+  return left;
+}
+
+/** Refuses the command while a change of master is running in the group. */
+function requireServing({ view }: StateParts, group: number): void {
+  const { state } = requireGroup(view, group);
+  if (state !== 'serving') refuse(`group ${group} is ${state}; that must be over first`);
+}
+
+function requireRunning({ failovers }: StateParts, group: number, epoch: number): RunningFailover {
+  const running = failovers.get(group);
+  if (running === undefined) refuse(`no change of master is under way in group ${group}`);
+  if (running.epoch !== epoch && !isFailpointOn('stale-epoch-accepted')) {
+    refuse(`the change of master in group ${group} is that of epoch ${running.epoch}, not ${epoch}`);
+  }
+  return running;
+}
+
+function requireAddress(address: string): void {
+  const parts = /^([A-Za-z0-9._:%-]{1,253}|\[[0-9A-Fa-f:.%]{2,64}\]):([0-9]{1,5})$/.exec(address);
+  if (parts === null || Number(parts[2]) < 1 || Number(parts[2]) > 65535) {
+    refuse(`${JSON.stringify(address.slice(0, 300))} is no address: host:port`);
+  }
+}
+
+function requireZone(zone: string): void {
+  if (!/^[A-Za-z0-9._-]{0,64}$/.test(zone)) {
+    refuse("a zone is named with at most 64 letters, digits, '.', '_' and '-'");
+  }
+}
+
+function without<Key, Value>(map: ReadonlyMap<Key, Value>, ...keys: readonly Key[]): Map<Key, Value> {
+  const rest = new Map(map);
+  for (const key of keys) rest.delete(key);
+  return rest;
+}

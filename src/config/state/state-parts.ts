@@ -1,0 +1,90 @@
+/**
+ * StateParts: everything that the control plane has decided, as plain data. `ConfigState` adds the operations.
+ *
+ * Nothing in it is ever modified, including maps and sets, so a state can be shared, kept, and compared with a later
+ * one. Maps keep the order of insertion, so everything derived from them is the same on all config servers. The names
+ * of the fields are also those in snapshots of the Raft log, and therefore do not change.
+ */
+import type { ReplicationHistory } from '../../failover';
+import { ClusterView } from '../../slots';
+import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
+import type { MoveState } from '../moves/records';
+import {
+  type ConfigMember,
+  type FailoverReport,
+  type MemberRecord,
+  type ForkPoint,
+  type ProxyRecord,
+  type RunningFailover,
+} from './records';
+
+/** When a command was proposed, and by whom. The caller passes it, because the state has no clock. */
+export interface Stamp {
+  /** Milliseconds since the Unix epoch. */
+  readonly atMs: number;
+  /** The client, as an address or a name. */
+  readonly by: string;
+}
+
+/** An accepted change, for the event log. */
+export interface ConfigEvent extends Stamp {
+  /** The version of the view that the change created. */
+  readonly version: number;
+  /** The command in the syntax in which an operator would type it. */
+  readonly text: string;
+}
+
+export interface StateParts {
+  readonly view: ClusterView;
+  readonly events: readonly ConfigEvent[];
+  /** Forty hexadecimal digits; '' before the cluster was named. */
+  readonly clusterId: string;
+  readonly settings: ClusterSettings;
+  /** By address. */
+  readonly proxies: ReadonlyMap<string, ProxyRecord>;
+  /** By id (`host:port`). Each member of the view has a record. */
+  readonly members: ReadonlyMap<string, MemberRecord>;
+  /** Running changes of master, by group. Each group that is not serving has one. */
+  readonly failovers: ReadonlyMap<number, RunningFailover>;
+  /**
+   * The fork offset of each group's last change of master: where the new master's replication stream left the former
+   * master's.
+   */
+  readonly partings: ReadonlyMap<number, ForkPoint>;
+  /** The replication history of each group: the streams of its masters, as far as they were recorded. */
+  readonly lineages: ReadonlyMap<number, ReplicationHistory>;
+  /** The last changes of master, oldest first. */
+  readonly reports: readonly FailoverReport[];
+  /** Groups with automatic failover paused; {@link ALL_GROUPS} for all groups. */
+  readonly paused: ReadonlySet<number>;
+  /** Sorted by number. */
+  readonly configs: readonly ConfigMember[];
+  /** Outcomes by request id, oldest first, as the text of the reply: `:17`, `-REFUSED …`. */
+  readonly requests: ReadonlyMap<string, string>;
+  /** Missing until the first command for moves, which older config servers do not know. */
+  readonly moves?: MoveState | undefined;
+}
+
+/** Limits for remembered events, reports, and requests. */
+export const EVENTS_MAX = 5000;
+export const REPORTS_MAX = 100;
+export const REQUESTS_MAX = 1000;
+/** Stands for all groups in place of a group number. */
+export const ALL_GROUPS = -1;
+
+/** The state of a new cluster. */
+export const NOTHING: StateParts = {
+  view: ClusterView.empty,
+  events: [],
+  clusterId: '',
+  settings: DEFAULT_CLUSTER_SETTINGS,
+  proxies: new Map(),
+  members: new Map(),
+  failovers: new Map(),
+  partings: new Map(),
+  lineages: new Map(),
+  reports: [],
+  paused: new Set(),
+  configs: [],
+  requests: new Map(),
+};

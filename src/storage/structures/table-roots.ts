@@ -1,0 +1,55 @@
+/**
+ * TableRoots: the roots of large hashes and sets. A root contains the words of one table, whose entries point at
+ * members (see members.ts), and one more word: the address of the index of a hash's expiries (see hash-expiries.ts).
+ */
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../memory/arena';
+import type { Members } from './members';
+import type { ReclaimJob } from '../memory/reclaimer';
+import { HASH_LIMIT, TABLE_WORDS, type Tables } from '../tables/tables';
+
+/** The word of a root with the address of the expiries; 0 if no field expires. */
+export const EXPIRIES_WORD = TABLE_WORDS;
+/** Size of the block with the expiries. */
+export const EXPIRIES_BYTES = 24;
+
+const ROOT_WORDS = TABLE_WORDS + 1;
+const ROOT_BYTES = ROOT_WORDS * 4;
+
+export class TableRoots {
+  constructor(
+    private readonly arena: Arena,
+    private readonly tables: Tables,
+    private readonly members: Members,
+  ) {}
+
+  /** Creates a root without members. */
+  create(): Address {
+    const root = this.arena.allocate(ROOT_BYTES);
+    const at = this.at(root);
+    this.words(root).fill(0, at, at + ROOT_WORDS);
+    return root;
+  }
+
+  /** The memory of a root: its table is at `words(root)[at(root)]`. */
+  words(root: Address): Uint32Array {
+    return this.arena.u32s[root >>> SEGMENT_SHIFT];
+  }
+
+  at(root: Address): number {
+    return (root & SEGMENT_MASK) << 1;
+  }
+
+  /** Creates a job that frees a root and all its members. */
+  reclaimJob(root: Address): ReclaimJob {
+    const free = (member: Address): void => this.members.free(member);
+    let position = 0;
+    return (isTimeUp) => {
+      position = this.tables.dismantle(this.words(root), this.at(root), position, free, isTimeUp);
+      if (position < HASH_LIMIT) return false;
+      const expiries = this.words(root)[this.at(root) + EXPIRIES_WORD];
+      if (expiries !== 0) this.arena.free(expiries, EXPIRIES_BYTES);
+      this.arena.free(root, ROOT_BYTES);
+      return true;
+    };
+  }
+}

@@ -1,0 +1,172 @@
+/**
+ * Lookahead: loads the data for the next commands of a pipeline, or the next keys of a command, into the processor's cache.
+ *
+ * If the keys do not fit into the cache, a lookup waits two or three times for main memory, and each wait takes
+ * longer than the whole computation. With one command after the other, these waits add up. So for a batch of
+ * keys, this class first computes the hashes, then reads all index entries together (prefetch.ts), then all
+ * records, and compares their keys. The commands that follow find their data in the cache, and reuse hashes and entries.
+ * At 64 commands per read, this saves a quarter of a data node's CPU time (measured, Node 20, 100,000 keys).
+ *
+ * The class only reads. Slots and hashes are those of bytes that do not move during the batch. Entries are used only
+ * while the index has not gained, lost or moved one. The data is valid from `fetch` to `clear`, for keys in the same
+ * buffer. A `fetch` in another keyspace also ends the batch, because they share the arrays.
+ */
+import { Bytes, EMPTY_BUFFER, sameBytes } from '../../base';
+import type { Address } from '../memory/arena';
+import type { Database } from '../database';
+import type { KeyIndex } from './key-index';
+import type { Keyspace } from '../keyspace';
+import { ENTRY_BLOCKS, ENTRY_PAGES, ENTRY_WORDS, FETCH_MAX, fetchEntries, NAME_HASHES } from '../memory/prefetch';
+
+/** Maximum number of keys in a batch. */
+export const LOOKAHEAD_MAX = FETCH_MAX;
+
+/** The part of a command that is needed here. All commands of a batch are in one buffer. */
+interface KeyedCommand {
+  readonly buffer: Uint8Array;
+  readonly argc: number;
+  readonly starts: Int32Array;
+  readonly ends: Int32Array;
+}
+
+/** By command: the position of its key in the buffer (−1 if it has none), and the key's slot. */
+const KEY_STARTS = new Int32Array(LOOKAHEAD_MAX);
+const KEY_ENDS = new Int32Array(LOOKAHEAD_MAX);
+const KEY_SLOTS = new Int32Array(LOOKAHEAD_MAX);
+/** By command: 1 if it has the key of the command before it. */
+const REPEATS_KEY = new Uint8Array(LOOKAHEAD_MAX);
+
+/** The lookahead whose batch is in the arrays. */
+let current: Lookahead | null = null;
+
+export class Lookahead {
+  readonly slots = KEY_SLOTS;
+  readonly hashes = NAME_HASHES.subarray(0, LOOKAHEAD_MAX);
+  /** The index of the next key of the batch. */
+  at = 0;
+  count = 0;
+  /** The number of batches so far, and the commands of the last one, which are all in `buffer`. */
+  batches = 0;
+  commands: readonly KeyedCommand[] = [];
+  buffer: Uint8Array = EMPTY_BUFFER;
+  /** The index in which the entries were searched. */
+  private index: KeyIndex | null = null;
+  private readonly key = new Bytes();
+
+  constructor(private readonly keyspace: Keyspace) {}
+
+  /** Loads the data for the first arguments of the first `count` commands. Most of them are keys of `database`. */
+  fetch({ keys }: Database, commands: readonly KeyedCommand[], count: number): void {
+    for (let i = 0; i < count; i++) {
+      const { argc, starts, ends } = commands[i];
+      KEY_STARTS[i] = argc < 2 ? -1 : starts[1];
+      KEY_ENDS[i] = argc < 2 ? -1 : ends[1];
+    }
+    this.commands = commands;
+    this.fetchKeys(keys, commands[0].buffer, count);
+  }
+
+  /**
+   * The same for the keys of one command: argument `first` and every `step`th after it, at most LOOKAHEAD_MAX. They
+   * replace the current batch. No member of a collection may be looked up before `clear`.
+   */
+  fetchArguments({ keys }: Database, { argc, buffer, starts, ends }: KeyedCommand, first: number, step: number): void {
+    let count = 0;
+    for (let i = first; i < argc && count < LOOKAHEAD_MAX; i += step) {
+      KEY_STARTS[count] = starts[i];
+      KEY_ENDS[count++] = ends[i];
+    }
+    this.fetchKeys(keys, buffer, count);
+  }
+
+  private fetchKeys(keys: KeyIndex, buffer: Uint8Array, count: number): void {
+    const { keyspace } = this;
+    current?.clear();
+    // oxlint-disable-next-line typescript/no-this-alias
+    current = this;
+    this.buffer = buffer;
+    this.index = keys;
+    this.batches++;
+    this.count = count;
+    this.at = 0;
+    for (let i = 0, lastStart = -1, lastEnd = -1; i < count; i++) {
+      const start = KEY_STARTS[i];
+      const end = KEY_ENDS[i];
+      ENTRY_PAGES[i] = REPEATS_KEY[i] = 0;
+      // A pipeline often has many commands for one collection.
+      if (start >= 0 && isSameKey(buffer, start, end, lastStart, lastEnd)) {
+        REPEATS_KEY[i] = 1;
+        KEY_SLOTS[i] = KEY_SLOTS[i - 1];
+        NAME_HASHES[i] = NAME_HASHES[i - 1];
+      } else if (start >= 0) {
+        KEY_SLOTS[i] = keyspace.slots.of(buffer, start, end);
+        NAME_HASHES[i] = keyspace.hash.of(buffer, start, end);
+      }
+      lastStart = start;
+      lastEnd = end;
+    }
+    // In the loop above, hashing would keep the loads of directories too far apart to overlap.
+    for (let i = 0; i < count; i++)
+      if (KEY_STARTS[i] >= 0 && REPEATS_KEY[i] === 0) keys.locate(i, KEY_SLOTS[i], NAME_HASHES[i]);
+    fetchEntries(keyspace.arena, 0, count);
+    this.compareKeys();
+    keys.hasStableEntries = true;
+  }
+
+  /** Afterwards a row has a page only if its entry is that of the command's key. */
+  private compareKeys(): void {
+    const { buffer, count, key } = this;
+    const { records } = this.keyspace;
+    for (let i = 0; i < count; i++) {
+      if (REPEATS_KEY[i] === 1) {
+        ENTRY_PAGES[i] = ENTRY_PAGES[i - 1];
+        ENTRY_WORDS[i] = ENTRY_WORDS[i - 1];
+      } else if (
+        ENTRY_BLOCKS[i] === 0 ||
+        !records.hasKey(ENTRY_BLOCKS[i], key.set(buffer, KEY_STARTS[i], KEY_ENDS[i]))
+      ) {
+        ENTRY_PAGES[i] = 0;
+      }
+    }
+  }
+
+  clear(): void {
+    this.at = 0;
+    this.count = 0;
+    this.index = null;
+    if (current === this) current = null;
+  }
+
+  /** Whether `key` is the next key of the batch. If so, `slots[at]` and `hashes[at]` are its slot and hash. */
+  isNext(key: Bytes): boolean {
+    const { at } = this;
+    return at < this.count && key.start === KEY_STARTS[at] && key.end === KEY_ENDS[at] && key.buffer === this.buffer;
+  }
+
+  get nextSlot(): number {
+    return KEY_SLOTS[this.at];
+  }
+
+  get nextHash(): number {
+    return NAME_HASHES[this.at];
+  }
+
+  /** Selects the entry of the next key in `keys` and returns its record. 0 if the key must be searched. */
+  selectNext(keys: KeyIndex): Address {
+    const { at } = this;
+    const page = ENTRY_PAGES[at];
+    if (page === 0 || keys !== this.index || !keys.hasStableEntries) return 0;
+    return keys.select(KEY_SLOTS[at], page, ENTRY_WORDS[at]);
+  }
+}
+
+/** Keys mostly differ in their last bytes, so these are compared first. `otherStart` is −1 if there is no other key. */
+function isSameKey(buffer: Uint8Array, start: number, end: number, otherStart: number, otherEnd: number): boolean {
+  if (
+    otherStart < 0 ||
+    end - start !== otherEnd - otherStart ||
+    ((buffer[end - 1] ^ buffer[otherEnd - 1]) | (buffer[end - 2] ^ buffer[otherEnd - 2])) !== 0
+  )
+    return false;
+  return sameBytes(buffer, start, buffer, otherStart, end - start);
+}
