@@ -19,6 +19,7 @@ export {
   turnRateFields,
   type NodeFacts,
 } from './info-fields';
+export { infoCounts, infoEntries, infoField, parseInfo } from './parse-info';
 export { Rate, RATE_SAMPLE_EVERY_MS } from './rate';
 export { LatencyWindow, type MetricsSource, type Sample } from './samples';
 export { TrafficStatistics } from './traffic';
