@@ -96,3 +96,8 @@ export {
 export { settingsFromDisk } from './settings/reader';
 export { readSettingsBytes, rewriteSettingsFile, rewriteSettingsText, writeSettingsBytes } from './settings/rewrite';
 export { disposable } from './disposable';
+export { backOffMs, jitterMs } from './back-off';
+export { appendTo, groupBy, sum } from './lists';
+export { replaceFile, replaceFileLater, type Saved } from './replace-file';
+export { DAY_MS, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS } from './units';
+export { nextTurn, pause, sleep, within } from './wait';

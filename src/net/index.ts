@@ -29,3 +29,4 @@ export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';
 export { networkOf, systemNetwork, type Network } from './network';
+export { fetchText, httpRequest, keepAliveAgent, type HttpAnswer } from './http';
