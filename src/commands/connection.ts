@@ -192,6 +192,7 @@ export const connection = family(
       does: 'Returns the message.',
       since: '1.0.0',
       cost: 'O(1)',
+      proxy: 'joins transactions',
     },
     HELLO: {
       usage: '[protover [AUTH username password] [SETNAME clientname]]',
@@ -210,6 +211,7 @@ export const connection = family(
       since: '1.0.0',
       cost: 'O(1)',
       tips: 'request_policy:all_shards response_policy:all_succeeded',
+      proxy: 'joins transactions',
     },
     QUIT: {
       usage: '',
@@ -236,6 +238,7 @@ export const connection = family(
       does: 'Selects the database of the connection.',
       since: '1.0.0',
       cost: 'O(1)',
+      proxy: 'joins transactions',
     },
   },
   {

@@ -43,6 +43,16 @@ export type Fanout = 'by key' | 'all groups';
  */
 export type Merge = 'in order' | 'sum' | 'all ok' | 'concatenate';
 
+/** How the proxy treats a command, where its keys, flags and categories do not say enough. */
+export type ProxyRule =
+  | 'any group' // It has no key, and all servers answer it alike.
+  | 'owner' // It goes to the master that has its keys, although its category would have it refused.
+  | 'master only' // It reads a cursor or the use of a key, so it is neither sent to a replica nor repeated.
+  | 'key patterns' // It builds keys from BY and GET patterns, which must stay in the slot of its key.
+  | 'blocks by option' // It blocks only with the option BLOCK.
+  | 'joins transactions' // It has no key, but may follow MULTI, because it has the same effect at any server.
+  | { readonly refused: string }; // The client gets an error with this reason.
+
 export type ArgumentType = 'string' | 'integer' | 'double' | 'key' | 'pattern' | 'unix-time';
 
 export interface Declaration {
@@ -87,6 +97,7 @@ export interface Declaration {
   readonly effect?: Effect;
   readonly fanout?: Fanout;
   readonly merge?: Merge;
+  readonly proxy?: ProxyRule;
   /** Tips of COMMAND INFO that do not follow from fanout and merge. */
   readonly tips?: string;
   /** Overrides the family's ACL category. Categories that follow from the flags are added in any case. */

@@ -108,6 +108,7 @@ export const generic = family(
       since: '2.2.3',
       cost: 'O(1)',
       tips: 'nondeterministic_output',
+      proxy: 'master only',
     },
     'OBJECT FREQ': {
       usage: 'key',
@@ -118,6 +119,7 @@ export const generic = family(
       since: '4.0.0',
       cost: 'O(1)',
       tips: 'nondeterministic_output',
+      proxy: 'master only',
     },
     'OBJECT HELP': {
       usage: '',
@@ -136,6 +138,7 @@ export const generic = family(
       since: '2.2.3',
       cost: 'O(1)',
       tips: 'nondeterministic_output',
+      proxy: 'master only',
     },
     'OBJECT REFCOUNT': {
       usage: 'key',
@@ -146,6 +149,7 @@ export const generic = family(
       since: '2.2.3',
       cost: 'O(1)',
       tips: 'nondeterministic_output',
+      proxy: 'master only',
     },
     PERSIST: {
       usage: 'key',
@@ -235,6 +239,7 @@ export const generic = family(
       cost: 'O(1) per call, O(N) for a complete iteration, N = keys of the database',
       history: { '6.0.0': '`TYPE`.' },
       tips: 'nondeterministic_output request_policy:special response_policy:special',
+      proxy: 'master only',
     },
     ...sortCommands,
     TOUCH: {
@@ -247,6 +252,7 @@ export const generic = family(
       cost: 'O(N), N = keys named',
       fanout: 'by key',
       merge: 'sum',
+      proxy: 'master only',
     },
     TTL: {
       usage: 'key',

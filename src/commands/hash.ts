@@ -227,6 +227,7 @@ export const hash = family('hash', {
     cost: 'O(1) per call, O(N) for a complete iteration, N = fields of the hash',
     history: { '7.4.0': '`NOVALUES`.' },
     tips: 'nondeterministic_output',
+    proxy: 'master only',
   },
   HSET: {
     usage: 'key (field value)...',

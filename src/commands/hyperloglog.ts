@@ -35,6 +35,7 @@ export const hyperloglog = family('hyperloglog', {
     does: 'Returns internals of a HyperLogLog (GETREG, DECODE, ENCODING) or converts it to dense (TODENSE, GETREG).',
     since: '2.8.9',
     cost: 'O(1), up to 16,384 registers',
+    proxy: 'owner',
   },
   PFMERGE: {
     usage: 'destkey [sourcekey]...',
@@ -52,5 +53,6 @@ export const hyperloglog = family('hyperloglog', {
     does: 'Tests the HyperLogLog implementation of this server.',
     since: '2.8.9',
     cost: 'O(1), about 80 ms',
+    proxy: 'any group',
   },
 });

@@ -21,6 +21,7 @@ export const pubsub = family(
       does: 'Sends a message, and returns the number of deliveries on this server.',
       since: '2.0.0',
       cost: 'O(N) in the receivers and all patterns',
+      proxy: 'joins transactions',
     },
     'PUBSUB CHANNELS': {
       usage: '[pattern]',

@@ -15,6 +15,7 @@ export const REPLICATION_COMMANDS = {
     since: '6.2.0',
     cost: 'O(1)',
     types: { port: 'integer' },
+    proxy: { refused: "use 'cachectl groups switch'" },
   },
   PSYNC: {
     usage: 'replicationid offset',
@@ -43,6 +44,7 @@ export const REPLICATION_COMMANDS = {
     since: '5.0.0',
     cost: 'O(1)',
     types: { port: 'integer' },
+    proxy: { refused: "use 'cachectl groups add'" },
   },
   ROLE: {
     usage: '',
@@ -62,6 +64,7 @@ export const REPLICATION_COMMANDS = {
     cost: 'O(1)',
     types: { port: 'integer' },
     deprecated: { since: '5.0.0', instead: '`REPLICAOF`' },
+    proxy: { refused: "use 'cachectl groups add'" },
   },
   SYNC: {
     usage: '',

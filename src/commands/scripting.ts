@@ -71,6 +71,7 @@ export const scripting = family(
       does: 'Returns all libraries as a payload for FUNCTION RESTORE.',
       since: '7.0.0',
       cost: 'O(N) in the length of the code',
+      proxy: 'any group',
     },
     'FUNCTION FLUSH': {
       usage: '[ASYNC | SYNC]',
@@ -106,6 +107,7 @@ export const scripting = family(
       since: '7.0.0',
       cost: 'O(N) in the functions',
       tips: 'nondeterministic_output_order',
+      proxy: 'any group',
     },
     'FUNCTION LOAD': {
       usage: '[REPLACE] function-code',
@@ -133,6 +135,7 @@ export const scripting = family(
       since: '7.0.0',
       cost: 'O(1)',
       tips: 'nondeterministic_output request_policy:all_shards response_policy:special',
+      proxy: 'any group',
     },
     'SCRIPT DEBUG': {
       usage: '<YES | SYNC | NO>',
@@ -141,6 +144,7 @@ export const scripting = family(
       does: 'Accepts only NO, because there is no debugger.',
       since: '3.2.0',
       cost: 'O(1)',
+      proxy: { refused: 'it needs a connection of its own; connect to a server' },
     },
     'SCRIPT EXISTS': {
       usage: 'sha1...',
@@ -186,6 +190,7 @@ export const scripting = family(
       since: '2.6.0',
       cost: 'O(N) in the length of the script',
       tips: ALL_NODES,
+      proxy: 'joins transactions',
     },
   },
   {

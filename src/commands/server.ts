@@ -184,6 +184,7 @@ export const server = family(
       does: 'Returns a digest of each value.',
       since: '5.0.0',
       cost: 'O(N), N = bytes of the values',
+      proxy: 'owner',
     },
     'DEBUG ERROR': {
       usage: 'message',
@@ -225,6 +226,7 @@ export const server = family(
       does: 'Describes how the value of a key is stored.',
       since: '1.0.0',
       cost: 'O(N), N = bytes of the value',
+      proxy: 'owner',
     },
     'DEBUG PROTOCOL': {
       usage: 'type',
@@ -274,6 +276,7 @@ export const server = family(
       since: '2.6.0',
       cost: 'O(N) in the seconds',
       types: { seconds: 'double' },
+      proxy: 'joins transactions',
     },
     'DEBUG STRINGMATCH-LEN': {
       usage: 'pattern text',
@@ -282,6 +285,7 @@ export const server = family(
       does: 'Returns 1 if the text matches the pattern by the rules of KEYS, else 0.',
       since: '7.0.0',
       cost: 'O(N*M), N and M = lengths of pattern and text',
+      proxy: 'any group',
     },
     FLUSHALL: {
       usage: '[ASYNC | SYNC]',
@@ -335,6 +339,7 @@ export const server = family(
       does: 'Returns a drawing and the version of the server.',
       since: '5.0.0',
       cost: 'O(1)',
+      proxy: 'any group',
     },
     'MEMORY HELP': {
       usage: '',
@@ -360,6 +365,7 @@ export const server = family(
       does: 'Saves the data to the RDB file; all clients wait until it is done.',
       since: '1.0.0',
       cost: 'O(N), N = keys',
+      proxy: { refused: 'it would stop all servers at once; use BGSAVE' },
     },
     SHUTDOWN: {
       usage: '[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',
@@ -369,6 +375,7 @@ export const server = family(
       since: '1.0.0',
       cost: 'O(N), N = keys to save; else O(1)',
       history: { '7.0.0': '`NOW`, `FORCE` and `ABORT`.' },
+      proxy: { refused: 'use PROXY DRAIN, or stop its process' },
     },
     SWAPDB: {
       usage: 'index1 index2',
@@ -378,6 +385,7 @@ export const server = family(
       since: '4.0.0',
       cost: 'O(N), N = clients that watch or wait for keys of either',
       categories: 'keyspace dangerous',
+      proxy: { refused: 'the servers would not swap at the same time; let the clients SELECT the other database' },
     },
     ...TRACING_COMMANDS,
     TIME: {
@@ -388,6 +396,7 @@ export const server = family(
       since: '2.6.0',
       cost: 'O(1)',
       tips: 'nondeterministic_output',
+      proxy: 'joins transactions',
     },
     ...REPLICATION_COMMANDS,
     ...SLOTCACHE_COMMANDS,

@@ -155,6 +155,7 @@ export const set = family('set', {
     since: '2.8.0',
     cost: 'O(1) per call, O(N) for a complete iteration, N = members of the set',
     tips: 'nondeterministic_output',
+    proxy: 'master only',
   },
   SUNION: {
     usage: 'key...',

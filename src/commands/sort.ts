@@ -31,6 +31,7 @@ export const sortCommands = {
     cost: SORT_COST,
     effect: 'rewritten',
     categories: CATEGORIES,
+    proxy: 'key patterns',
   },
   SORT_RO: {
     usage: `key ${OPTIONS}`,
@@ -42,6 +43,7 @@ export const sortCommands = {
     since: '7.0.0',
     cost: SORT_COST,
     categories: CATEGORIES,
+    proxy: 'key patterns',
   },
 } as const satisfies Record<string, Declaration>;
 

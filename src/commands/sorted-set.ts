@@ -347,6 +347,7 @@ export const sortedSet = family('sorted-set', {
     since: '2.8.0',
     cost: 'O(1) per call, O(N) for a complete iteration, N = members of the sorted set',
     tips: 'nondeterministic_output',
+    proxy: 'master only',
   },
   ZSCORE: {
     usage: 'key member',

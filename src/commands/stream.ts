@@ -236,6 +236,7 @@ export const stream = family(
       does: 'Returns the entries of one or more streams after the given ids; with BLOCK, waits until there is one.',
       since: '5.0.0',
       cost: 'O(N), N = keys and entries returned',
+      proxy: 'blocks by option',
     },
     XREADGROUP: {
       usage: 'GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key... id...',
@@ -246,6 +247,7 @@ export const stream = family(
       since: '5.0.0',
       cost: 'O(N), N = keys and entries returned',
       effect: 'rewritten',
+      proxy: 'blocks by option',
     },
     XREVRANGE: {
       usage: 'key end start [COUNT count]',

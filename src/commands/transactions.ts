@@ -38,6 +38,7 @@ export const transactions = family('transactions', {
     does: 'Unwatches all keys.',
     since: '2.2.0',
     cost: 'O(N), N = watched keys',
+    proxy: 'joins transactions',
   },
   WATCH: {
     usage: 'key...',

@@ -29,7 +29,7 @@ const toOwner: LocalCommand = (call) => {
   if (slot !== null) call.session.forward(call.masterOf(slot), call.args);
 };
 
-/** Without regard to other workers. */
+/** Handlers that answer for this process only. */
 export const OWN_HANDLERS: LocalCommands = {
   ...administrationCommands,
   ...connectionCommands,
@@ -54,11 +54,8 @@ const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
     'routed',
     {
       ...forAll(({ family, movableKeys }) => family === 'scripting' && movableKeys, runScript),
-      ...forAll(
-        ({ name }) => /^(?:FUNCTION (?:DUMP|LIST|STATS)|DEBUG STRINGMATCH-LEN|LOLWUT|PFSELFTEST)$/.test(name),
-        toAnyGroup,
-      ),
-      ...forAll(({ name }) => /^(?:DEBUG (?:OBJECT|DIGEST-VALUE)|PFDEBUG)$/.test(name), toOwner),
+      ...forAll(({ declaration }) => declaration.proxy === 'any group', toAnyGroup),
+      ...forAll(({ declaration }) => declaration.proxy === 'owner', toOwner),
       ...publisherCommands,
       EXEC: exec,
     },

@@ -31,8 +31,6 @@ import type { LocalCall, LocalCommands } from './local-call';
 import { Split } from './split';
 
 const RUN_AT_ONCE = /^(?:DISCARD|EXEC|MULTI|QUIT|RESET|WATCH)$/;
-/** Commands without keys that have the same effect at any server, and none on the connection. */
-const AT_ANY_SERVER = /^(?:PING|ECHO|TIME|UNWATCH|SELECT|PUBLISH|SCRIPT LOAD|DEBUG SLEEP)$/;
 /** What a queued command counts in addition to its bytes. */
 const COMMAND_OVERHEAD_BYTES = 1024;
 const MULTI = encodeCommand(['MULTI']);
@@ -116,7 +114,7 @@ export class Transaction {
   private refusalOf(spec: CommandSpec, args: CommandArguments): string | null {
     const { route } = this.node;
     if ((spec.flags & FLAG_NO_MULTI) !== 0) return NOT_IN_TRANSACTION;
-    if (AT_ANY_SERVER.test(spec.name)) return null;
+    if (spec.declaration.proxy === 'joins transactions') return null;
     if ((spec.firstKey === 0 && !spec.movableKeys) || spec.name.endsWith('SUBSCRIBE'))
       return notSupported(`${spec.name} within MULTI`, 'send it outside of the transaction');
     const decision = route.planKeys(spec, args);

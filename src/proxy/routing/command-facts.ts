@@ -12,10 +12,9 @@ import {
 } from '../../commands';
 import { NAME_BYTES_MAX } from '../../sessions';
 
-/** A cursor means nothing on another server, and TOUCH and OBJECT are about the master's copy. */
 const PLAIN_READS = commands.all.map(
-  ({ family, flags, name }) =>
-    (flags & FLAG_READONLY) !== 0 && family !== 'scripting' && !/SCAN$|^TOUCH|^OBJECT/.test(name),
+  ({ declaration, family, flags }) =>
+    (flags & FLAG_READONLY) !== 0 && family !== 'scripting' && declaration.proxy !== 'master only',
 );
 const positions = new KeyPositions();
 

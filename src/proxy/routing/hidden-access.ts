@@ -21,6 +21,6 @@ export function hiddenAccessOf(
   if (spec.family === 'scripting' && spec.movableKeys)
     return values['trust-scripts'] || user.mayRunAnyScript ? null : SCRIPTS_DENIED;
   // No pattern stays in a slot that does not exist.
-  const hasPatterns = spec.name.startsWith('SORT') && !patternsStayIn(command, -1);
+  const hasPatterns = spec.declaration.proxy === 'key patterns' && !patternsStayIn(command, -1);
   return hasPatterns && !user.mayReadAllKeysWith(spec, command) ? PATTERNS_DENIED : null;
 }

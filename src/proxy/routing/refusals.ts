@@ -3,7 +3,7 @@
  *
  * Clients share the connections to servers, so the proxy passes on only commands that are harmless there. Commands
  * that change the state of a connection, that block, or that concern one server and not the cluster are refused here,
- * by name or by category. All others without a key are refused because they cannot be routed.
+ * by declaration or category. All others without a key are refused because they cannot be routed.
  */
 import {
   CATEGORY_ADMIN,
@@ -14,16 +14,6 @@ import {
   CATEGORY_TRANSACTION,
   type CommandSpec,
 } from '../../commands';
-
-const REASONS: Readonly<Record<string, string>> = {
-  FAILOVER: "use 'cachectl groups switch'",
-  REPLICAOF: "use 'cachectl groups add'",
-  SLAVEOF: "use 'cachectl groups add'",
-  SAVE: 'it would stop all servers at once; use BGSAVE',
-  'SCRIPT DEBUG': 'it needs a connection of its own; connect to a server',
-  SHUTDOWN: 'use PROXY DRAIN, or stop its process',
-  SWAPDB: 'the servers would not swap at the same time; let the clients SELECT the other database',
-};
 
 /** Reasons for commands that may have keys and are refused nevertheless, by ACL category. */
 const REASONS_BY_CATEGORY: readonly (readonly [category: number, reason: string])[] = [
@@ -37,8 +27,8 @@ const REASONS_BY_CATEGORY: readonly (readonly [category: number, reason: string]
 
 /** Returns why a command is refused although it may have keys; null if it is not. */
 export function refusalOf(spec: CommandSpec): string | null {
-  const reason = REASONS[spec.name];
-  if (reason !== undefined) return reason;
+  const { proxy } = spec.declaration;
+  if (typeof proxy === 'object') return proxy.refused;
   for (const [category, why] of REASONS_BY_CATEGORY) if ((spec.categories & category) !== 0) return why;
   return null;
 }

@@ -48,7 +48,7 @@ const ROLE_SORT = 6;
 const ROLE_STREAM_READ = 7;
 
 export class Route {
-  /** Those of the view. */
+  /** The slot rules of the current view. */
   rules = new SlotRules();
 
   // Valid from one call of `plan` to the next:
@@ -135,10 +135,11 @@ export class Route {
 }
 
 function roleOf(spec: CommandSpec): number {
+  const { proxy } = spec.declaration;
   if (spec.fanout === 'all groups') return ROLE_ALL_GROUPS;
-  if (spec.name === 'XREAD' || spec.name === 'XREADGROUP') return ROLE_STREAM_READ;
+  if (proxy === 'blocks by option') return ROLE_STREAM_READ;
   if (refusalOf(spec) !== null) return ROLE_REFUSED;
-  if (spec.name === 'SORT' || spec.name === 'SORT_RO') return ROLE_SORT;
+  if (proxy === 'key patterns') return ROLE_SORT;
   if (spec.fanout === 'by key') return ROLE_KEYS_APART;
   if (spec.movableKeys) return ROLE_KEYS_TOGETHER;
   if (spec.firstKey === 0) return ROLE_REFUSED;

@@ -18,7 +18,7 @@ import type { ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
 import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, SLOT_MOVING, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { epochOf, errorOf, greetingOf, Link, type LinkOwner } from './link';
+import { epochOf, errorOf, greetingOf, Link, silenceOf, type LinkOwner } from './link';
 import { Pipeline } from './pipeline';
 import type { LossErrors } from './retries';
 import { NOT_RUN } from './take-back';
@@ -32,7 +32,6 @@ const RETRY_MAX_MS = 1000;
 /** How long commands in flight may take after the view has replaced their server or is going to. */
 const DRAIN_MS = 1000;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
-const HEARTBEAT_MS = 1000;
 /** Masks of groups must be small integers. Groups may share a bit. */
 const GROUP_BITS = 30;
 
@@ -200,15 +199,15 @@ export class Backend extends Pipeline implements LinkOwner {
   /** To be called regularly. */
   checkTimeout(nowMs: number): void {
     const { values } = this.node.settings;
-    const silentMs = nowMs - this.lastHeardMs;
     if (this.state !== 'open') return;
-    if (this.owed === 0) {
-      // Without it, invalidations could stop unnoticed.
-      if (this.isTracking && this.takesCommands && silentMs > HEARTBEAT_MS) this.request(['PING']);
-    } else if (silentMs > (values['server-timeout'] || Infinity)) {
+    const silence = silenceOf(this.node, nowMs - this.lastHeardMs, this.owed);
+    if (silence === 'idle') {
+      // Without a heartbeat, invalidations could stop unnoticed.
+      if (this.isTracking && this.takesCommands) this.request(['PING']);
+    } else if (silence === 'dead') {
       // The cause may be a slow read, which must not be repeated at the same server.
       this.giveUp(`no answer for ${values['server-timeout']} ms`, this.member.role === 'replica');
-    } else if (silentMs > (values['breaker-timeout'] || Infinity)) {
+    } else if (silence === 'stalled') {
       this.isStalled = true;
       this.updateReadiness();
     }

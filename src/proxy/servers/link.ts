@@ -13,6 +13,7 @@ import { credentialsOf } from '../../views';
 import type { ProxyNode } from '../proxy-node';
 
 const ERROR_BYTES_MAX = 1024;
+const HEARTBEAT_MS = 1000;
 
 /** Opens a connection: `connect` of net, or a replacement in simulations and tests. */
 export type Dial = (address: Address, handler: ConnectionHandler, opened: (connection: Connection) => void) => void;
@@ -89,6 +90,16 @@ export class Link implements ConnectionHandler {
     this.owner = null;
     owner?.giveUp(error === null ? 'it closed the connection' : error.message);
   }
+}
+
+/**
+ * What the silence of a server means; null while it is normal. A `dead` server is given up, a `stalled` one gets no more
+ * commands from the shared connection, and an `idle` one is due for a heartbeat.
+ */
+export function silenceOf({ settings }: ProxyNode, silentMs: number, owed: number): 'dead' | 'stalled' | 'idle' | null {
+  if (owed === 0) return silentMs > HEARTBEAT_MS ? 'idle' : null;
+  if (silentMs > (settings.values['server-timeout'] || Infinity)) return 'dead';
+  return silentMs > (settings.values['breaker-timeout'] || Infinity) ? 'stalled' : null;
 }
 
 /** The first commands on each connection to a server. */

@@ -10,10 +10,8 @@ import { NEED_MORE, REPLY, ReplyParser, replyTypes, writeCommand, type CommandAr
 import type { Member } from '../../slots';
 import { outcomeUnknown, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { Link, type Greeting, type LinkOwner } from './link';
+import { Link, silenceOf, type Greeting, type LinkOwner } from './link';
 import { errorLine, errorTextOf, isError } from './replies';
-
-const HEARTBEAT_MS = 1000;
 
 export type Answered = (reply: Buffer) => void;
 
@@ -98,11 +96,10 @@ export class SideLink implements LinkOwner, Flushable {
 
   /** To be called regularly. */
   checkTimeout(nowMs: number): void {
-    const timeoutMs = this.node.settings.values['server-timeout'] || Infinity;
     if (this.isBlocked) return;
-    if (this.silentMs > timeoutMs) this.giveUp(`no answer for ${timeoutMs} ms`);
-    else if (this.options.hasHeartbeat === true && this.waiting.isEmpty() && nowMs - this.lastHeardMs > HEARTBEAT_MS)
-      this.request(['PING']);
+    const silence = silenceOf(this.node, nowMs - this.lastHeardMs, this.waiting.length);
+    if (silence === 'dead') this.giveUp(`no answer for ${this.node.settings.values['server-timeout']} ms`);
+    else if (silence === 'idle' && this.options.hasHeartbeat === true) this.request(['PING']);
   }
 
   /** Makes the server close the connection. A reply that it has already written still arrives. */
