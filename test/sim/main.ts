@@ -9,7 +9,7 @@
  */
 import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/sim';
 import { failUsage, readArguments } from '../program-arguments';
-import { MOVE_PROBES, simulateMoves, type MoveVerdict } from './moves/simulation';
+import { MOVE_PROBES, simulateMoves, type MoveVerdict } from './real-nodes/simulation';
 
 /** The stage `moves` runs real nodes, and is a hundred times slower. So it runs only on request. */
 type Stage = ModelStage | 'moves';
