@@ -9,6 +9,7 @@ import { addressText, Turn, type Connection, type ConnectionHandler } from '../.
 import { defaultProtocolLimits, type Reply } from '../../src/resp';
 import type { ClusterView } from '../../src/slots';
 import { Lease, readProxyAnswer, readServerAnswer, ViewLink, type Connect, type ViewFollower } from '../../src/views';
+import { rounds } from '../rounds';
 import { PlaneCluster } from './plane-cluster';
 
 const SYNC_MS = 500;
@@ -155,8 +156,7 @@ function longestGaps(seed: number): number[] {
 
 describe('while each sync of the leader takes half a second', () => {
   test('the leases of a proxy and a data node do not lapse', () => {
-    const gaps = Array.from({ length: 20 }, (_, seed) => longestGaps(seed));
-    console.log(JSON.stringify(gaps));
-    expect(Math.max(...gaps.flat())).toBe(0);
+    const gaps = Array.from({ length: rounds(3, 20) }, (_, seed) => longestGaps(seed));
+    expect(Math.max(...gaps.flat()), JSON.stringify(gaps)).toBe(0);
   });
 });

@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../src/base/failpoints';
 import { ALL_GROUPS, ConfigState, type ConfigCommand } from '../../src/config';
+import { rounds } from '../rounds';
 
 afterEach(() => setFailpoint(null));
 
@@ -232,6 +233,6 @@ test('random commands: each change has one version and one event, and the parts 
       }
       expect(ConfigState.parse(JSON.stringify(state))).toEqual(state);
     }),
-    { numRuns: 100 },
+    { numRuns: rounds(25, 100) },
   );
 });

@@ -10,6 +10,7 @@ import { connectTo, freePort } from '../bin/daemon';
 import { startStage } from '../mirror/stage';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
 import { oracleVersion } from '../oracle/oracle-stage';
+import { rounds } from '../rounds';
 import { infoOf, RedisPeer, type Peer } from '../server/replicas';
 import { LOWER, UPPER } from './fake-cluster';
 import { startPeers, startProxy } from './over-tcp';
@@ -22,7 +23,7 @@ const programs = [
   ...others.map((name) => `${PEERS}/${name}/bin/${name.split('-')[0]}-server`),
 ];
 
-for (const program of programs) {
+for (const program of rounds(programs.slice(0, 1), programs)) {
   async function start(settings = {}) {
     const stock = async () => {
       const peer = await RedisPeer.start([], undefined, undefined, program);
@@ -144,9 +145,13 @@ test('MONITOR, the slow log and the hot keys show the commands of clients', asyn
   await monitor.until('"SET" "large"');
   await say('DEBUG SLEEP 0.03');
   expect(String(await say('PROXY SLOWLOG 1'))).toMatch(/DEBUG,SLEEP.*client-queue-us.*server-us,\d{5,},write-us/);
-  await Promise.all(Array.from({ length: 3000 }, (_, i) => say(['GET large', 'INCR counter'][i % 6] ?? 'GET often')));
-  const top = await Promise.all(['REQUESTS', 'BYTES', 'WRITES'].map((by) => say(`PROXY HOTKEYS ${by} 1`)));
-  expect(top.map((list) => String(list).split(',')[1])).toEqual(['often', 'large', 'counter']);
+  const hottest = async (): Promise<string[]> => {
+    await Promise.all(Array.from({ length: 3000 }, (_, i) => say(['GET large', 'INCR counter'][i % 6] ?? 'GET often')));
+    const top = await Promise.all(['REQUESTS', 'BYTES', 'WRITES'].map((by) => say(`PROXY HOTKEYS ${by} 1`)));
+    return top.map((list) => String(list).split(',')[1]);
+  };
+  // Keys are counted for each period, which may end in the middle of the burst.
+  await expect.poll(hottest, { timeout: 20_000 }).toEqual(['often', 'large', 'counter']);
 });
 
 test('a client beyond pinned-max is refused, and a subscriber that does not read is closed', async () => {

@@ -5,6 +5,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Client } from '../../src/net';
+import { rounds } from '../rounds';
 import { Model, outcome, settle, TestCluster } from './cluster';
 
 type Command = readonly string[];
@@ -80,7 +81,7 @@ test('several clients of three slow servers get the same replies as alone on one
       await cluster.stop();
       await model.stop();
     }),
-    { numRuns: 40 },
+    { numRuns: rounds(4, 40) },
   );
 });
 
@@ -98,7 +99,7 @@ test('replies that are merged from all servers are in order too', async () => {
       await cluster.stop();
       await model.stop();
     }),
-    { numRuns: 30 },
+    { numRuns: rounds(3, 30) },
   );
 });
 
@@ -126,15 +127,15 @@ test('the replies of a client that disconnects reach no other client', async () 
       }
       await cluster.stop();
     }),
-    { numRuns: 20 },
+    { numRuns: rounds(2, 20) },
   );
 });
 
-test('nothing is outstanding after a hundred thousand commands', async () => {
+test('nothing is outstanding after many thousand commands', async () => {
   const cluster = new TestCluster();
   const client = cluster.raw();
   const wanted: string[] = [];
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < rounds(10, 100); round++) {
     let text = '';
     for (let i = 0; i < 1000; i++) text += i % 10 === 9 ? `MGET a b c\r\n` : `SET k${i} ${round}\r\n`;
     client.send(text);

@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { LOWER, FakeCluster, UPPER, withFailpoint } from './fake-cluster';
 
 /** Unlike a read, it is not sent again. */
@@ -155,6 +156,6 @@ test('a pipeline that is cut anywhere and parked anywhere keeps its order', () =
         sentPiece === GET_UPPER ? '+c\r\n' : sentPiece.startsWith('PING') ? '+PONG\r\n' : '+a\r\n';
       expect(client.text).toBe(pieces.map(answerOf).join(''));
     }),
-    { numRuns: 100 },
+    { numRuns: rounds(25, 100) },
   );
 });

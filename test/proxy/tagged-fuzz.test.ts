@@ -8,9 +8,10 @@ import { expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import type { Client } from '../../src/net';
 import { connectTo } from '../bin/daemon';
+import { rounds } from '../rounds';
 import { startPeers, startProxy, viewOver } from './over-tcp';
 
-const REQUESTS = Number(process.env['REQUESTS'] ?? 300_000);
+const REQUESTS = Number(process.env['REQUESTS'] ?? rounds(5000, 300_000));
 const KEYS = 8;
 const KEY_RANGE = 1e9;
 const random = new Random(Number(process.env['SEED'] ?? 1));
@@ -60,7 +61,7 @@ async function request(client: Client, counters: Counter[]): Promise<() => void>
   return () => (result === null ? assert.equal(kind, 999) : a.check(Array.isArray(result) ? result[0] : result, 1));
 }
 
-test('no reply is crossed, lost or doubled', { timeout: REQUESTS }, async () => {
+test('no reply is crossed, lost or doubled', { timeout: Math.max(REQUESTS, 60_000) }, async () => {
   const peers = await startPeers(3);
   const groups = peers.map((peer) => [peer]);
   const { node, port } = await startProxy(peers, { 'in-flight-max': '500' });
@@ -73,7 +74,7 @@ test('no reply is crossed, lost or doubled', { timeout: REQUESTS }, async () => 
     );
     await client.command('HELLO', 2 + random.below(2));
     const pipeline = () => Promise.all(Array.from({ length: 1 + random.below(400) }, () => request(client, counters)));
-    for (let rounds = random.below(20); rounds > 0; rounds--) {
+    for (let left = random.below(20); left > 0; left--) {
       const checks = await pipeline();
       for (const check of checks) check();
       counts.checked += checks.length;
@@ -95,11 +96,10 @@ test('no reply is crossed, lost or doubled', { timeout: REQUESTS }, async () => 
   }
   await Promise.all(
     [disturb, ...Array<typeof runClient>(20).fill(runClient)].map(async (step) => {
-      while (counts.checked < REQUESTS) await step();
+      while (counts.checked < REQUESTS || node.statistics.retries.lost === 0) await step();
     }),
   );
-  console.log(counts, node.statistics.retries);
-  expect(node.statistics.retries.lost).toBeGreaterThan(0);
+  expect(node.statistics.retries.lost, JSON.stringify(counts)).toBeGreaterThan(0);
   await expect
     .poll(() =>
       [...node.backends.all].reduce((sum, { log, owed }) => sum + owed + log.bytes, node.parkedSessions.bytesKept),
@@ -111,7 +111,11 @@ test.each(['bounded', 'strict'])('no reader of a %s cache goes backwards', async
   const peers = await startPeers(1);
   const settings = { 'local-cache': mode, 'hot-key-rate': '50' };
   const proxies = [await startProxy(peers, settings), await startProxy(peers, settings)];
-  const endMs = performance.now() + 5000;
+  const endMs = performance.now() + rounds(500, 5000);
+  // On a busy machine the caches need longer to be used enough.
+  const isOver = (): boolean =>
+    performance.now() >
+    endMs + (proxies.every(({ node }) => node.localCache.counts.hits > 100) ? 0 : rounds(10_000, 0));
   // Invalidations are late, and sometimes lost with their connection.
   const delays = setInterval(() => {
     for (const link of proxies[random.below(2)].node.sideLinks.all) {
@@ -127,7 +131,7 @@ test.each(['bounded', 'strict'])('no reader of a %s cache goes backwards', async
   await Promise.all(
     Array.from({ length: 8 }, async (_, i) => {
       const client = await connectTo(proxies[i % 2].port);
-      for (let own = 0; performance.now() < endMs;) {
+      for (let own = 0; !isOver();) {
         const oldMs = performance.now() - (mode === 'strict' ? 0 : 100);
         const values = await Promise.all(
           Array.from({ length: 1 + random.below(6) }, () =>

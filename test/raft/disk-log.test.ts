@@ -5,6 +5,7 @@ import { CacheError, Random } from '../../src/base';
 import { setFailpoint } from '../../src/base/failpoints';
 import type { SavedLog } from '../../src/raft/ports';
 import { DiskCrash, SimulatedDisk } from '../../src/sim';
+import { rounds } from '../rounds';
 import { DIRECTORY, loadFrom, openLog, perform, play, workloadOf, type Workload } from './disk-log-workload';
 
 afterEach(() => setFailpoint(null));
@@ -58,14 +59,14 @@ function crashEverywhere(seeds: number, ends: readonly ('process' | 'power')[]):
 
 describe('a machine that stops', () => {
   test('at any operation leaves what was acknowledged, or that and the whole next operation', () => {
-    crashEverywhere(3, ['process', 'power', 'power', 'power']);
+    crashEverywhere(rounds(1, 3), ['process', 'power', 'power', 'power']);
   });
 
   test('again during a start leaves the same, and later starts find what an earlier one has loaded', () => {
     const random = new Random(5);
     const workload = workloadOf(random, OPERATIONS);
     const total = diskOperationsOf(workload);
-    for (let i = 0; i < 250; i++) {
+    for (let i = 0; i < rounds(50, 250); i++) {
       // Every second time during the first start.
       const { disk, acknowledged } = stoppedAt(1 + random.below(i % 2 === 0 ? total : 12), workload);
       let left = disk.crash(random, random.below(2) === 0 ? 'process' : 'power');

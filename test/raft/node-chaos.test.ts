@@ -6,6 +6,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../src/base/failpoints';
 import { Random } from '../../src/base';
 import type { Entry } from '../../src/raft/types';
+import { rounds } from '../rounds';
 import { NodeCluster, type Member } from './node-cluster';
 
 afterEach(() => setFailpoint(null));
@@ -97,7 +98,7 @@ function runAll(seeds: number): void {
 
 describe('chaos', () => {
   test('breaks no promise', () => {
-    runAll(25);
+    runAll(rounds(5, 25));
   });
 
   test.each(['read-before-applied', 'ack-before-fsync'])('finds the failpoint %s', (bug) => {

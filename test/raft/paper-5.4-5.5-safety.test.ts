@@ -1,6 +1,7 @@
 /** Raft paper §5.4 (safety), §5.5 (crashes), §5.6 (timing and availability): single cases, and random faults. */
 import { describe, expect, test } from 'vitest';
 import { type Message } from '../../src/raft';
+import { rounds } from '../rounds';
 import { Chaos } from './chaos';
 import { ELECTION_TIMEOUT_MS, HEARTBEAT_MS, Network, networkWith } from './network';
 
@@ -96,7 +97,7 @@ test('§5.6: after a restart of all nodes there is a leader again, with every co
 
 describe('random faults break no invariant, and the cluster recovers', () => {
   const runs = Array.from({ length: 6 }, (_, i) => ({ from: 1 + 10 * i, readsByLease: i === 5 }));
-  test.each(runs)('ten seeds from $from', ({ from, readsByLease }) => {
+  test.each(rounds([runs[0], runs[5]], runs))('ten seeds from $from', ({ from, readsByLease }) => {
     const seen = { leaders: 0, commits: 0, reads: 0, snapshots: 0, membershipChanges: 0, crashes: 0, truncations: 0 };
     for (let seed = from; seed < from + 10; seed++) {
       const chaos = new Chaos(seed, { readsByLease });

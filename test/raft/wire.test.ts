@@ -12,6 +12,7 @@ import {
   encodeSnapshot,
   ENTRY_OVERHEAD_BYTES,
 } from '../../src/raft/wire';
+import { rounds } from '../rounds';
 
 const integer = fc.maxSafeNat();
 const node = fc.integer({ min: 1, max: 2 ** 32 - 1 });
@@ -103,7 +104,7 @@ describe('messages', () => {
           expect(outcomeOf(bytes.subarray(0, length))).toBe('refused');
         expect(outcomeOf(Buffer.concat([bytes, Buffer.of(0)]))).toBe('refused');
       }),
-      { numRuns: 60 },
+      { numRuns: rounds(10, 60) },
     );
   });
 

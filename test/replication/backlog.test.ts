@@ -4,6 +4,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Backlog } from '../../src/replication';
+import { rounds } from '../rounds';
 
 /** A sink that stores copies. */
 class Collected {
@@ -51,7 +52,7 @@ describe('a backlog', () => {
           expect(sink.bytes.equals(bytesAt(from, end - from))).toBe(true);
         }
       }),
-      { numRuns: 50 },
+      { numRuns: rounds(10, 50) },
     );
   });
 

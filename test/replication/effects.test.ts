@@ -16,10 +16,11 @@ import { randomSentence, type Sentence } from '../fuzz/sentences';
 import { TIGHT_LIMITS, DATABASE_COMMANDS } from '../fuzz/keyspace-stress';
 import { KEYS, KEYS_OF, MEMBERS, one } from '../fuzz/words';
 import { SEED } from '../oracle/oracle-stage';
+import { rounds } from '../rounds';
 import { contentsOf, type DirectClient } from '../server/journaled';
 import { SimulatedPair } from './simulated-pair';
 
-const RUNS = 200;
+const RUNS = rounds(25, 200);
 const SENTENCES_MAX = 120;
 const CLIENTS = 3;
 const RANDOM_COMMANDS: ReadonlySet<string> = new Set(['SPOP']);

@@ -8,10 +8,11 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { build, ROOT } from '../bin/daemon';
 import { ourTarget } from '../drill/server-process';
 import { oracleVersion, SEED } from '../oracle/oracle-stage';
+import { rounds } from '../rounds';
 import { FORMATIONS, playMatrix, type PhaseName } from './matrix';
 
 const ours = ourTarget(join(ROOT, 'dist/bin/cache-server.js'));
-const NAMES = ['redis→ours', 'ours→redis→ours', 'ours→ours+redis'];
+const NAMES = rounds(['ours→redis→ours'], ['redis→ours', 'ours→redis→ours', 'ours→ours+redis']);
 const WRITE_MS = 100;
 /** Servers start slowly on a busy machine. */
 const PATIENCE_MS = 180_000;
@@ -30,7 +31,8 @@ describe('after each phase all servers have the same data, with as many syncs as
     const needsRedis = formation.areOurs.includes(false);
     const played = needsRedis && oracleVersion === null ? test.skip : test.concurrent;
     const play = async (): Promise<void> => {
-      const problems = await playMatrix(formation, ours, { seed: SEED, writeMs: WRITE_MS, phases: PHASES });
+      const phases = rounds(PHASES.slice(0, 1), PHASES);
+      const problems = await playMatrix(formation, ours, { seed: SEED, writeMs: WRITE_MS, phases });
       expect(problems).toEqual([]);
     };
     played(formation.name, play, PATIENCE_MS);

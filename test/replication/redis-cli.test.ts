@@ -11,6 +11,7 @@ import { datasetCommands, signatureOf, writeAll } from '../drill/dataset';
 import { Folder } from '../drill/folder';
 import { Member } from '../drill/member';
 import { ourTarget } from '../drill/server-process';
+import { rounds } from '../rounds';
 import { RealRedis } from '../server/persistence/real-redis';
 
 const run = promisify(execFile);
@@ -31,10 +32,11 @@ describe.skipIf(!hasProgram('redis-cli') || !hasProgram('redis-server'))('redis-
     folder.dispose();
   });
 
-  test.each([
+  const syncs = [
     ['without a file on the master', 'yes'],
     ['from a file', 'no'],
-  ])('--rdb, %s', async (_, isDiskless) => {
+  ];
+  test.each(rounds(syncs.slice(0, 1), syncs))('--rdb, %s', async (_, isDiskless) => {
     await master.client.command('CONFIG', 'SET', 'repl-diskless-sync', isDiskless);
     const file = folder.at('dump.rdb');
     await run('redis-cli', ['-p', String(master.port), '--rdb', file]);

@@ -7,6 +7,7 @@ import { Bytes, CacheError } from '../../src/base';
 import { SlotFeed, SlotSweep } from '../../src/replication';
 import { SLOT_COUNT, slotOf } from '../../src/slots';
 import { ExpiryCycle } from '../../src/storage';
+import { rounds } from '../rounds';
 import { contentsOf, entriesOf, JournaledNode } from '../server/journaled';
 import { SlotReceiver } from './slot-receiver';
 
@@ -35,22 +36,23 @@ class Keeper {
 
 describe('a copy', () => {
   test('runs in slices, while its keys change', () => {
+    const keys = rounds(1000, 3000);
     const owner = new JournaledNode();
     const { node } = owner;
     const client = owner.client();
-    for (const i of numbers(3000)) client.say('SET', `{t}${i}`, 'old');
-    for (const i of numbers(3000)) client.say('SET', `{o}${i}`, 'old');
+    for (const i of numbers(keys)) client.say('SET', `{t}${i}`, 'old');
+    for (const i of numbers(keys)) client.say('SET', `{o}${i}`, 'old');
     const receiver = new SlotReceiver([SLOT], {});
     const feed = new SlotFeed(node, [SLOT], receiver);
-    expect([feed.phase, feed.offset, feed.keysTotal]).toEqual(['copying', -1, 3000]);
+    expect([feed.phase, feed.offset, feed.keysTotal]).toEqual(['copying', -1, keys]);
     let slices = 1;
     for (; !feed.run(ALWAYS); slices++) {
-      client.say('SET', `{t}${(slices * 7919) % 3000}`, 'new');
+      client.say('SET', `{t}${(slices * 7919) % keys}`, 'new');
       client.say('SET', `{t}more:${slices}`, 'new');
       node.journal.commit();
     }
     expect(slices).toBeGreaterThan(10);
-    expect([feed.phase, feed.offset, feed.keysDone]).toEqual(['following', node.journal.offset, 3000]);
+    expect([feed.phase, feed.offset, feed.keysDone]).toEqual(['following', node.journal.offset, keys]);
     const inside = Object.entries(contentsOf(owner, client)).filter(([name]) => !name.startsWith('0 {o}'));
     expect(contentsOf(receiver.subject, receiver.subject.client())).toEqual(Object.fromEntries(inside));
     expect(receiver.copies).toBe(1);

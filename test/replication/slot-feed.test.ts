@@ -15,10 +15,11 @@ import { manyElements } from '../fuzz/many-elements';
 import { randomSentence, type Sentence } from '../fuzz/sentences';
 import { TIGHT_LIMITS } from '../fuzz/keyspace-stress';
 import { KEYS, one } from '../fuzz/words';
+import { rounds } from '../rounds';
 import { contentsOf, entriesOf, JournaledNode, type DirectClient } from '../server/journaled';
 import { SlotReceiver } from './slot-receiver';
 
-const RUNS = 100;
+const RUNS = rounds(5, 100);
 const SENTENCES = 150;
 /** Limits above which values are copied in parts. */
 const LARGE = { elements: 4, nodes: 1, streamNodes: Infinity };

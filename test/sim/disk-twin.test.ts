@@ -10,6 +10,7 @@ import { expect, test } from 'vitest';
 import { CacheError, Random, realFiles, type Files, type WritableFile } from '../../src/base';
 import { SimulatedDisk } from '../../src/sim';
 import { textOf } from '../base/files-conformance';
+import { rounds } from '../rounds';
 
 const PATHS = ['a', 'b', 'inner', 'inner/a', 'inner/b', 'none/a'];
 const OPERATIONS = [
@@ -55,7 +56,7 @@ test('the same operations have the same results', () => {
         rmSync(directory, { recursive: true });
       }
     }),
-    { numRuns: 300 },
+    { numRuns: rounds(50, 300) },
   );
 });
 

@@ -3,20 +3,27 @@
  * with the seed that is recorded for it, or else within its budget of seeds.
  */
 import { expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { EVENTS, findMutant, isFound, MUTANTS } from './mutants';
 import { simulate } from '../../src/sim';
+
+const QUICK = ['vote-twice', 'ack-before-fsync', 'minority-is-enough', 'promote-before-lease-expiry'];
+const mutants = rounds(
+  MUTANTS.filter(({ name }) => QUICK.includes(name)),
+  MUTANTS,
+);
 
 test('there are at least 25 mutants with unique names', () => {
   expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
   expect(MUTANTS.length).toBeGreaterThanOrEqual(25);
 });
 
-test.each(MUTANTS)('$name breaks $expects ($stage, seed $seed)', { timeout: 120_000 }, (mutant) => {
+test.each(mutants)('$name breaks $expects ($stage, seed $seed)', { timeout: 120_000 }, (mutant) => {
   if (!isFound(mutant, mutant.seed)) expect(findMutant(mutant)).not.toBeNull();
 });
 
 test('without the mutants, the same Raft seeds break no promise', () => {
-  const seeds = new Set(MUTANTS.filter(({ stage }) => stage === 'raft').map(({ seed }) => seed));
+  const seeds = new Set(mutants.filter(({ stage }) => stage === 'raft').map(({ seed }) => seed));
   const broken = [...seeds].filter((seed) => simulate('raft', seed, EVENTS.raft).fault !== null);
   expect(broken).toEqual([]);
 });

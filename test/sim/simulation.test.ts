@@ -9,15 +9,16 @@
  */
 import { describe, expect, test } from 'vitest';
 import { PROBES, simulate, type Stage } from '../../src/sim';
+import { IS_FULL_RUN, rounds } from '../rounds';
 import { CANARY, simulateMutant } from './mutants';
 
 const PLAN: Readonly<Record<Stage, { readonly seeds: number; readonly events: number }>> = {
-  raft: { seeds: 700, events: 5000 },
-  cluster: { seeds: 300, events: 8000 },
+  raft: { seeds: rounds(6, 700), events: 5000 },
+  cluster: { seeds: rounds(3, 300), events: 8000 },
 };
 /** One of this many seeds runs twice. */
-const SEEDS_PER_REPETITION = 50;
-const CANARIES = 5;
+const SEEDS_PER_REPETITION = rounds(3, 50);
+const CANARIES = rounds(1, 5);
 
 describe.each(Object.entries(PLAN))('%s', (name, { seeds, events }) => {
   const stage = name as Stage;
@@ -29,7 +30,7 @@ describe.each(Object.entries(PLAN))('%s', (name, { seeds, events }) => {
     }
   });
 
-  test(`${seeds} seeds break no promise, and all required rare events occur`, { timeout: 120_000 }, () => {
+  test(`${seeds} seeds break no promise, and a full run has all rare events`, { timeout: 600_000 }, () => {
     const faults: string[] = [];
     const seen = new Set<string>();
     for (let seed = 1; seed <= seeds; seed++) {
@@ -40,6 +41,7 @@ describe.each(Object.entries(PLAN))('%s', (name, { seeds, events }) => {
       if (seed % SEEDS_PER_REPETITION === 0) expect(simulate(stage, seed, events).hash).toBe(hash);
     }
     expect(faults).toEqual([]);
+    if (!IS_FULL_RUN) return;
     const missing = PROBES[stage].filter((what) => !seen.has(what));
     expect(missing, 'INVALID RUN: these events never occurred').toEqual([]);
   });

@@ -3,6 +3,7 @@
  */
 import { afterEach, expect, test } from 'vitest';
 import { setFailpoint } from '../../../src/base/failpoints';
+import { rounds } from '../../rounds';
 import type { Aim } from './nemesis';
 import { simulateMoves } from './simulation';
 
@@ -36,17 +37,17 @@ const MUTANTS: readonly { name: string; breaks: RegExp; aim?: Aim; seeds?: numbe
 
 afterEach(() => setFailpoint(null));
 
-test.each(SEEDS)('seed %i breaks no promise', async (seed) => {
+test.each(rounds([1], SEEDS))('seed %i breaks no promise', async (seed) => {
   const { fault, probes } = await simulateMoves(seed);
   expect(fault).toBeNull();
   expect(probes.get('writes')).toBeGreaterThan(100);
 });
 
-test('a seed always does the same', async () => {
-  expect(await simulateMoves(3)).toEqual(await simulateMoves(3));
+test.each(rounds([], [3]))('seed %i always does the same', async (seed) => {
+  expect(await simulateMoves(seed)).toEqual(await simulateMoves(seed));
 });
 
-test.each(MUTANTS)('$name breaks $breaks', async ({ aim, breaks, name, seeds = SEEDS }) => {
+test.each(rounds([], MUTANTS))('$name breaks $breaks', async ({ aim, breaks, name, seeds = SEEDS }) => {
   for (const seed of seeds) {
     setFailpoint(name);
     const { fault } = await simulateMoves(seed, null, aim);
