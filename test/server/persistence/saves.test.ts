@@ -92,7 +92,10 @@ describe('the RDB file', () => {
     await expect(node.say('SET k v')).rejects.toThrow(/^MISCONF Redis is configured to save RDB snapshots/);
     await expect(node.say('PING')).rejects.toThrow(/^MISCONF/);
     expect(await node.say('GET k')).toBeNull();
-    expect(readdirSync(dir).filter((name) => name.startsWith('temp'))).toEqual([]);
+    // The node reports the failure at once, while another thread still removes the file.
+    await expect
+      .poll(() => readdirSync(dir).filter((name) => name.startsWith('temp')), { timeout: 20_000 })
+      .toEqual([]);
     await node.say('CONFIG SET stop-writes-on-bgsave-error no');
     expect(await node.say('SET k v')).toBe('OK');
     await node.say('CONFIG SET stop-writes-on-bgsave-error yes');
