@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
 import { Arena, sameBlock, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../src/storage/memory/arena';
+import { rounds } from '../rounds';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -94,7 +95,7 @@ test('blocks never overlap and usedBytes is exact, whatever is allocated and fre
       while (marked.blocks.length > 0) marked.free(random.below(marked.blocks.length));
       marked.check();
     }),
-    { numRuns: 40 },
+    { numRuns: rounds(4, 40) },
   );
 });
 
@@ -269,7 +270,7 @@ describe('trim', () => {
         for (let i = 0; i < 200; i++) marked.allocate(1 + random.below(90 * KIB));
         marked.check();
       }),
-      { numRuns: 20 },
+      { numRuns: rounds(2, 20) },
     );
   });
 

@@ -10,6 +10,7 @@ import { Chain, exceedsNode } from '../../src/storage/structures/chain';
 import { LISTPACK_HEADER_BYTES, NO_POSITION } from '../../src/storage/structures/listpack';
 import { Reclaimer } from '../../src/storage/memory/reclaimer';
 import { Walks } from '../../src/storage/snapshot/walks';
+import { rounds } from '../rounds';
 import { bytes } from './store';
 
 class List {
@@ -152,7 +153,7 @@ describe('a chain behaves like an array', () => {
         }
         list.free();
       }),
-      { numRuns: 30 },
+      { numRuns: rounds(3, 30) },
     );
   });
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import { NO_EXPIRY } from '../../src/storage';
+import { rounds } from '../rounds';
 import { BORN_MS, bytes, checkDatabase, Store } from './store';
 
 interface Entry {
@@ -100,7 +101,7 @@ test.each([
       modelled.check(keys);
       expect(modelled.store.usedBytes).toBe(0);
     }),
-    { numRuns: 5 },
+    { numRuns: rounds(1, 5) },
   );
 });
 

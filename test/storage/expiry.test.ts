@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import { ExpiryCycle, NO_EXPIRY } from '../../src/storage';
+import { rounds } from '../rounds';
 import { BORN_MS, bytes, checkDatabase, Store } from './store';
 
 const never = (): boolean => false;
@@ -286,6 +287,6 @@ test('whatever happens between interrupted runs, bounds stay valid and complete 
       timed.store.advance(1e8);
       timed.checkAfterFullRuns();
     }),
-    { numRuns: 15 },
+    { numRuns: rounds(2, 15) },
   );
 });

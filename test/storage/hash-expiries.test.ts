@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { ENCODING_NAMES, ExpiryCycle, Hash, NO_EXPIRY, NO_FIELD } from '../../src/storage';
+import { rounds } from '../rounds';
 import { BORN_MS, bytes, checkDatabase, Store } from './store';
 
 const KEY = 'a hash';
@@ -115,7 +116,7 @@ test.each([2, 16, 512])('is a map whose fields expire, packed up to %i fields', 
       store.delete(KEY);
       expect([store.usedBytes, store.database().expiringHashes]).toEqual([0, 0]);
     }),
-    { numRuns: 150 },
+    { numRuns: rounds(15, 150) },
   );
 });
 

@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { ENCODING_NAMES, Hash } from '../../src/storage';
+import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 
 const KEY = 'a hash';
@@ -76,7 +77,7 @@ describe('is a map from fields to values', () => {
         subject.check();
         expect(subject.store.usedBytes).toBe(0);
       }),
-      { numRuns: 100 },
+      { numRuns: rounds(10, 100) },
     );
   });
 

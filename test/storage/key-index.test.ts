@@ -7,6 +7,7 @@ import { Random } from '../../src/base';
 import { Arena, type Address } from '../../src/storage/memory/arena';
 import { KeyIndex } from '../../src/storage/tables/key-index';
 import { NO_EXPIRY, Records } from '../../src/storage/memory/records';
+import { rounds } from '../rounds';
 import { bytes } from './store';
 
 const SLOT = 5;
@@ -85,7 +86,7 @@ describe.each([
         table.check();
         expect(table.arena.usedBytes).toBe(0);
       }),
-      { numRuns: 40 },
+      { numRuns: rounds(8, 40) },
     );
   });
 

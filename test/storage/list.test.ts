@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { ENCODING_NAMES, List } from '../../src/storage';
+import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 
 const KEY = 'a list';
@@ -136,7 +137,7 @@ test.each([-1, -2, 1, 5])('a list behaves like an array, in nodes of %i', (limit
       subject.removeRange(0, subject.model.length);
       expect(subject.store.database().size).toBe(0);
     }),
-    { numRuns: 30 },
+    { numRuns: rounds(3, 30) },
   );
 });
 

@@ -10,6 +10,7 @@ import { Listpack, NO_POSITION } from '../../src/storage/structures/listpack';
 import { findInListpack, passesQuickCheck } from '../../src/storage/structures/listpack-kernel';
 import { countElements, hasDuplicateName } from '../../src/storage/rdb/checks';
 import { ListpackBuilder } from '../../src/storage/rdb/listpack-builder';
+import { rounds } from '../rounds';
 import { bytes } from './store';
 
 const hashes = new KeyHash(new Random(1));
@@ -45,7 +46,7 @@ test('agrees with the complete checks, and accepts no damage that they refuse', 
       for (const [at, byte] of changes) listpack[at % listpack.length] = byte;
       if (passes(listpack, step)) expect(isValid(listpack, step)).toBe(true);
     }),
-    { numRuns: 5000 },
+    { numRuns: rounds(1000, 5000) },
   );
 });
 
@@ -132,7 +133,7 @@ test('finds the elements that two listpacks share', () => {
     fc.property(names, names, (own, other) => {
       expect(shared(listpackOf(own), listpackOf(other))).toEqual(own.map((name) => Number(other.includes(name))));
     }),
-    { numRuns: 2000 },
+    { numRuns: rounds(400, 2000) },
   );
 });
 
@@ -140,5 +141,6 @@ test('tells names apart that have the same 16 bits of the hash', () => {
   const names = (from: number) => Array.from({ length: 512 }, (_, i) => `member:${from + i}`.padEnd(8 + (i % 20), '_'));
   const other = listpackOf(names(0));
   // About one in 200,000 searches meets such a name.
-  for (let round = 1; round <= 2000; round++) expect(shared(listpackOf(names(512 * round)), other)).not.toContain(1);
+  for (let round = 1; round <= rounds(100, 2000); round++)
+    expect(shared(listpackOf(names(512 * round)), other)).not.toContain(1);
 });

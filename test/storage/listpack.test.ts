@@ -13,6 +13,7 @@ import {
   LISTPACK_HEADER_BYTES,
   NO_POSITION,
 } from '../../src/storage/structures/listpack';
+import { rounds } from '../rounds';
 import { disturbed, textOfMember } from './packed';
 import { bytes } from './store';
 
@@ -67,7 +68,7 @@ describe('a listpack', () => {
           expect(listpack.find(bytes(text), listpack.first(), 1)).toBe(found < 0 ? NO_POSITION : places[found]);
         }
       }),
-      { numRuns: 500 },
+      { numRuns: rounds(100, 500) },
     );
   });
 
@@ -174,7 +175,7 @@ describe('the check', () => {
         }
         if (all.length > 0) walked.find(bytes(all[0]), walked.first(), 2);
       }),
-      { numRuns: 3000 },
+      { numRuns: rounds(600, 3000) },
     );
   });
 

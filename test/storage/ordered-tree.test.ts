@@ -11,6 +11,7 @@ import { OrderedTree } from '../../src/storage/structures/ordered-tree';
 import { TreeCursor } from '../../src/storage/structures/tree-cursor';
 import { capacityMax } from '../../src/storage/structures/tree-nodes';
 import { TREE_WORDS } from '../../src/storage/structures/tree-path';
+import { rounds } from '../rounds';
 import { bytes } from './store';
 
 /** The position of the tree's header in its words. */
@@ -296,7 +297,7 @@ describe.each([
           expect(tree.arena.usedBytes).toBe(0);
         },
       ),
-      { numRuns: 25 },
+      { numRuns: rounds(2, 25) },
     );
   });
 });
@@ -317,7 +318,7 @@ const ORDERS: [string, (n: number) => number][] = [
   ['scattered', (n) => (n * 7919) % SIZE],
 ];
 
-describe.each(ORDERS)('grown in %s order', (_, scoreOf) => {
+describe.each(rounds(ORDERS.slice(2), ORDERS))('grown in %s order', (_, scoreOf) => {
   const fresh = (): Tree => {
     const tree = new Tree();
     const elements: Element[] = [];
@@ -363,7 +364,7 @@ describe.each(ORDERS)('grown in %s order', (_, scoreOf) => {
     const random = new Random(7);
     while (tree.model.length > 0) {
       tree.removeAtRank(rankOf(tree.model.length, random));
-      if (tree.model.length % 250 === 0) tree.check();
+      if (tree.model.length % rounds(1500, 250) === 0) tree.check();
     }
     expect(tree.arena.usedBytes).toBe(0);
   });
@@ -442,7 +443,7 @@ test('running out of memory at any moment leaves a valid tree, and removals stil
         expect(tree.arena.usedBytes).toBe(0);
       },
     ),
-    { numRuns: 30 },
+    { numRuns: rounds(3, 30) },
   );
 });
 
@@ -453,14 +454,14 @@ const ENDS: [string, (size: number) => number][] = [
   ['the end', (size) => size - 1],
 ];
 
-describe.each(ENDS)('without memory, from %s', (_, rankOf) => {
+describe.each(rounds([ENDS[1]], ENDS))('without memory, from %s', (_, rankOf) => {
   const empty = (tree: Tree): void => {
     tree.isCompact = false;
     tree.check();
     tree.arena.allocationsLeft = 0;
     while (tree.model.length > 0) {
       tree.removeAtRank(rankOf(tree.model.length));
-      if (tree.model.length % 50 === 0) tree.check();
+      if (tree.model.length % rounds(1000, 50) === 0) tree.check();
     }
     expect(tree.arena.usedBytes).toBe(0);
   };

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { Bytes, Output } from '../../src/base';
 import { MemberSet } from '../../src/storage';
 import { BATCH_MAX } from '../../src/storage/set-batch';
+import { rounds } from '../rounds';
 import { bytes, Store } from './store';
 
 const SIZES = [0, 7, 8, BATCH_MAX, BATCH_MAX + 1, 1100];
@@ -64,7 +65,7 @@ test('keep the members that the model keeps, in the order of a walk', { timeout:
   const [firsts, seconds] = [allSets(1), allSets(2)];
   firsts.forEach((first, i) => {
     seconds.forEach((second, j) => {
-      if ((i + j) % 5 > 1) return;
+      if ((i + j) % 5 > 1 || i % rounds(4, 1) !== j % rounds(4, 1)) return;
       check([first, second], (i + j) % 3 !== 0);
       if ((i + j) % 7 === 0) check([first, second, seconds[(i * j) % seconds.length]], j % 2 === 0);
     });

@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Output } from '../../src/base';
 import { Draft, ENCODING_INTSET, ENCODING_NAMES, MemberSet } from '../../src/storage';
+import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 
 const INTSET_ENTRIES = 8;
@@ -251,7 +252,7 @@ describe('sets', () => {
         sets.store.keyspace.reclaim(() => false);
         expect(sets.store.usedBytes).toBe(0);
       }),
-      { numRuns: 100 },
+      { numRuns: rounds(10, 100) },
     );
   });
 

@@ -18,6 +18,7 @@ import {
   type Database,
   type Keyspace,
 } from '../../src/storage';
+import { rounds } from '../rounds';
 import { JournaledNode } from '../server/journaled';
 import { load, save } from './rdb/rdb-files';
 import { Values } from './rdb/values';
@@ -182,7 +183,7 @@ test('whatever clients do, they see their old data until the loaded data replace
         expectNothingLost(store);
       },
     ),
-    { numRuns: 50 },
+    { numRuns: rounds(5, 50) },
   );
 });
 

@@ -21,6 +21,7 @@ import {
   UNCHANGED,
   UPDATED,
 } from '../../src/storage';
+import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 
 const ENTRIES = 8;
@@ -240,7 +241,7 @@ describe('a sorted set', () => {
         sets.store.keyspace.reclaim(() => false);
         expect(sets.store.usedBytes).toBe(0);
       }),
-      { numRuns: 60 },
+      { numRuns: rounds(6, 60) },
     );
   });
 

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { Stream, StreamId, type EntryFields, type StreamWalk, type Trim } from '../../src/storage';
 import { Int64 } from '../../src/storage/int64';
+import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 
 const KEY = 'a stream';
@@ -182,7 +183,7 @@ describe('is a list of entries by id', () => {
         subject.check(near(from), near(to) + 1n);
         subject.end();
       }),
-      { numRuns: 60 },
+      { numRuns: rounds(6, 60) },
     );
   });
 
@@ -346,7 +347,7 @@ describe('groups know the pending entries of each consumer', () => {
         subject.checkGroup();
         subject.end();
       }),
-      { numRuns: 100 },
+      { numRuns: rounds(10, 100) },
     );
   });
 

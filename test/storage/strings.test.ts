@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { ENCODING_NAMES, KEEP_EXPIRY, NO_EXPIRY } from '../../src/storage';
+import { rounds } from '../rounds';
 import { BORN_MS, bytes, checkDatabase, Store } from './store';
 
 const KIB = 1024;
@@ -232,7 +233,7 @@ describe('ranges', () => {
         }
         expect(store.get('other')).toBe('stays');
       }),
-      { numRuns: 60 },
+      { numRuns: rounds(12, 60) },
     );
   });
 

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
 import { forEachKey, scan } from '../../src/storage';
+import { rounds } from '../rounds';
 import { BORN_MS, checkDatabase, Store } from './store';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -63,7 +64,7 @@ describe.each([
           expect([...times].filter(([, number]) => number > 1)).toEqual([]);
         },
       ),
-      { numRuns: 25 },
+      { numRuns: rounds(2, 25) },
     );
   });
 });

@@ -7,6 +7,7 @@ import { Random, silentLog } from '../../../src/base';
 import { DiskCrash, SimulatedDisk } from '../../../src/sim';
 import { AofDirectory } from '../../../src/storage/aof/directory';
 import { AofWriter } from '../../../src/storage/aof/writer';
+import { IS_FULL_RUN, rounds } from '../../rounds';
 import { beginRewrite, finishRewrite, load, resp } from './files';
 
 const OPERATIONS = [
@@ -203,7 +204,7 @@ describe.each([false, true])('if directory entries can survive in any order: %s'
   test('a crash in any scenario leaves the old set or the new one', () => {
     let ends = 0;
     for (const beginning of BEGINNINGS) {
-      for (const story of storiesOf(2)) {
+      for (const story of storiesOf(rounds(1, 2))) {
         const before = [...beginning, ...story];
         const last = before.pop()!;
         for (let stop = 1, isOver = false; !isOver; stop++, ends++) {
@@ -213,11 +214,11 @@ describe.each([false, true])('if directory entries can survive in any order: %s'
         }
       }
     }
-    expect(ends).toBeGreaterThan(700);
+    if (IS_FULL_RUN) expect(ends).toBeGreaterThan(700);
   });
 
   test('long random scenarios with fast and slow threads', () => {
-    for (let seed = 1; seed <= 300; seed++) {
+    for (let seed = 1; seed <= rounds(20, 300); seed++) {
       const random = new Random(seed);
       const [life, disk] = livedThrough(seed, isHarsh, ['write']);
       stopsIn(disk, 1 + random.below(100), () => {

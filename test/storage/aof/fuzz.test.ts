@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { rounds } from '../../rounds';
 import { fileOf, load, resp, type Outcome } from './files';
 
 const word = fc.string({ unit: 'binary-ascii', minLength: 1, maxLength: 12 }).map((text) => text.replaceAll(' ', '_'));
@@ -40,7 +41,7 @@ test('a file that was truncated and partly overwritten yields complete batches f
         });
       }
     }),
-    { numRuns: 500 },
+    { numRuns: rounds(100, 500) },
   );
 });
 
@@ -57,7 +58,7 @@ test('pieces of files in any order are loaded or refused', () => {
       const { commands, refusal } = load(spliced);
       if (refusal !== null) expect(commands).toEqual([]);
     }),
-    { numRuns: 500 },
+    { numRuns: rounds(100, 500) },
   );
 });
 
@@ -79,7 +80,7 @@ test('a batch that is repeated or moved is not executed', () => {
         content.slice(0, index).flatMap(({ commands }) => commands),
       );
     }),
-    { numRuns: 200 },
+    { numRuns: rounds(40, 200) },
   );
 });
 
@@ -102,7 +103,7 @@ test('lengths beyond the end of the file allocate no memory', () => {
       if (outcome.refusal === null)
         expect(outcome).toMatchObject({ commands: ['SET a 1'], cutAt: resp('SET a 1').length });
     }),
-    { numRuns: 200 },
+    { numRuns: rounds(40, 200) },
   );
 });
 

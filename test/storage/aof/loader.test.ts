@@ -3,6 +3,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/base';
+import { rounds } from '../../rounds';
 import { fileOf, load, resp, type Batch, type Outcome } from './files';
 
 const BATCHES: Batch[] = [
@@ -104,8 +105,8 @@ describe('a file of batches', () => {
     const commands = batches.flatMap((batch) => batch.commands);
     expect(load(bytes)).toMatchObject(clean(commands));
     const random = new Random(7);
-    for (let i = 0; i < 300; i++) expectHarmless(bytes, random.below(8 * bytes.length), commands);
-    for (let size = bytes.length - 200; size < bytes.length; size++) {
+    for (let i = 0; i < rounds(30, 300); i++) expectHarmless(bytes, random.below(8 * bytes.length), commands);
+    for (let size = bytes.length - rounds(20, 200); size < bytes.length; size++) {
       const outcome = load(bytes.subarray(0, size));
       expect(outcome.refusal).toBeNull();
       expect(outcome.commands).toEqual(commands.slice(0, outcome.commands.length));

@@ -8,6 +8,7 @@ import { Output } from '../../../src/base';
 import { Digests, Dumps, ENCODING_LISTPACK, ENCODING_NAMES, NO_EXPIRY } from '../../../src/storage';
 import { crc64 } from '../../../src/storage/rdb/crc64';
 import { ListpackBuilder } from '../../../src/storage/rdb/listpack-builder';
+import { rounds } from '../../rounds';
 import { disturbed } from '../packed';
 import { bytes, checkDatabase } from '../store';
 import { rdbString, streamOf } from './old-forms';
@@ -287,7 +288,7 @@ describe('a damaged payload', () => {
         keyspace.reclaim(() => false);
         expect(store.usedBytes).toBe(before);
       }),
-      { numRuns: 400 },
+      { numRuns: rounds(40, 400) },
     );
   });
 
@@ -312,7 +313,7 @@ describe('a damaged payload', () => {
         keyspace.reclaim(() => false);
         expect(store.usedBytes).toBe(before);
       }),
-      { numRuns: 5000 },
+      { numRuns: rounds(500, 5000) },
     );
   });
 });

@@ -9,6 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { Bytes, CacheError } from '../../../src/base';
 import { Digests, forEachKey, Keyspace, RdbFeed, RdbLoader } from '../../../src/storage';
 import { testData } from '../../data';
+import { rounds } from '../../rounds';
 import { disturbed } from '../packed';
 import { bytes, Store } from '../store';
 import { rdbString, streamOf, ziplistOf, zipmapOf } from './old-forms';
@@ -132,7 +133,7 @@ describe.each(Object.keys(files))('%s', (name) => {
     const fedDigests = new Digests(fed);
     const bytewise = range(file.length).map(() => 1);
     // Only small files are checked after each byte.
-    const step = file.length < 500 ? 1 : 131;
+    const step = file.length < 500 ? 1 : rounds(1309, 131);
     const got = outcome(fed, () =>
       loadFed(fed, file, bytewise, {}, (loader, feed, fedBytes) => {
         expect(loader.position + feed.bufferedBytes).toBe(fedBytes);
@@ -150,7 +151,7 @@ describe.each(Object.keys(files))('%s', (name) => {
         expect(outcome(fed, () => loadFed(fed, file, pieces))).toBe(whole);
         forget(fed);
       }),
-      { numRuns: 10 },
+      { numRuns: rounds(1, 10) },
     );
   });
 });
@@ -174,7 +175,7 @@ describe.each(['version 10', 'other forms'])('%s, damaged,', (name) => {
         expect(outcome(fed, () => loadFed(fed, file.subarray(0, length), lengthsOf))).toBe('BAD_RDB');
         forget(fed);
       }),
-      { numRuns: 150 },
+      { numRuns: rounds(15, 150) },
     );
   });
 
@@ -183,7 +184,7 @@ describe.each(['version 10', 'other forms'])('%s, damaged,', (name) => {
       fc.property(fc.array(disturbed, { minLength: 1, maxLength: 3 }), pieces, (disturbs, lengthsOf) => {
         expectTheSame(mended(disturbs.reduce<Buffer>((each, disturb) => disturb(each), Buffer.from(file))), lengthsOf);
       }),
-      { numRuns: 200 },
+      { numRuns: rounds(20, 200) },
     );
   });
 
@@ -194,7 +195,7 @@ describe.each(['version 10', 'other forms'])('%s, damaged,', (name) => {
         const spliced = [file.subarray(0, to), Buffer.from([type]), other.subarray(from)];
         expectTheSame(mended(Buffer.concat(spliced)), lengthsOf);
       }),
-      { numRuns: 200 },
+      { numRuns: rounds(20, 200) },
     );
   });
 });

@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CacheError } from '../../../src/base';
 import { Digests, forEachKey, type Keyspace } from '../../../src/storage';
+import { rounds } from '../../rounds';
 import { disturbed } from '../packed';
 import { bytes, Store } from '../store';
 import { rdbString, streamOf, ziplistOf, zipmapOf } from './old-forms';
@@ -89,8 +90,8 @@ test('undamaged files are loaded', () => {
 
 describe.each(files.map((file, i) => ({ i, file })))('file $i', ({ file }) => {
   test('is refused if it is truncated at any position', () => {
-    // Every byte of a small file, and every eleventh byte of a larger one.
-    const step = file.length < 2000 ? 1 : 11;
+    // The full run tries every byte of a small file, and every eleventh byte of a larger one.
+    const step = (file.length < 2000 ? 1 : 11) * rounds(13, 1);
     for (let length = 0; length < file.length; length += step) {
       expect(tryLoad(keyspace, file.subarray(0, length))).not.toBe(null);
       if (length % 77 === 0) useAndForget();
@@ -105,7 +106,7 @@ describe.each(files.map((file, i) => ({ i, file })))('file $i', ({ file }) => {
         tryLoad(keyspace, damaged);
         useAndForget();
       }),
-      { numRuns: 300 },
+      { numRuns: rounds(30, 300) },
     );
   });
 
@@ -127,7 +128,7 @@ describe.each(files.map((file, i) => ({ i, file })))('file $i', ({ file }) => {
           }
         },
       ),
-      { numRuns: 100 },
+      { numRuns: rounds(10, 100) },
     );
   });
 });
@@ -141,7 +142,7 @@ test('combined parts of files do no harm', () => {
       tryLoad(keyspace, mended(Buffer.concat([head, Buffer.from([type]), tail])));
       useAndForget();
     }),
-    { numRuns: 250 },
+    { numRuns: rounds(25, 250) },
   );
 });
 

@@ -6,6 +6,7 @@
 import { describe, expect, test } from 'vitest';
 import { Bytes, CacheError } from '../../../src/base';
 import { Digests, Hash, NO_EXPIRY, RdbLoader, Strings, type Keyspace } from '../../../src/storage';
+import { rounds } from '../../rounds';
 import { bytes, checkDatabase, Store } from '../store';
 import { rdbString } from './old-forms';
 import { emptyKeyspace, expiryAt, fileOf, load, rdbFile, save } from './rdb-files';
@@ -84,7 +85,7 @@ describe('strings of all lengths', () => {
     const digest = new Digests(store.keyspace).ofAll();
     for (const compresses of [true, false]) {
       const file = save(store.keyspace, 10, compresses);
-      for (const shift of range(9).map((i) => i * 131_071)) {
+      for (const shift of range(rounds(2, 9)).map((i) => i * 131_071)) {
         // The data before the strings shifts them across the borders of the chunks.
         const moved = rdbFile(10, stringKey('shift', 's'.repeat(shift)), file.subarray(9, -9));
         const loaded = emptyKeyspace();

@@ -10,6 +10,7 @@ import { compress, decompress } from '../../../src/storage/rdb/lzf';
 import { compressByKernel, decompressByKernel } from '../../../src/storage/rdb/lzf-kernel';
 import { compressQuickly } from '../../../src/storage/rdb/lzf-quick';
 import { AREA_BYTES } from '../../../src/storage/memory/wasm/workspace';
+import { rounds } from '../../rounds';
 import { disturbed } from '../packed';
 
 const GUARD = 0xa5;
@@ -67,7 +68,7 @@ describe('LZF', () => {
         if (source.length === 0) expect(small).toBe(null);
         else expect(decompressed(small as Buffer, source.length)).toEqual(source);
       }),
-      { numRuns: 300 },
+      { numRuns: rounds(30, 300) },
     );
   });
 
@@ -81,7 +82,7 @@ describe('LZF', () => {
         for (const wrong of [-1, 1]) expect(decompressed(small, source.length + wrong)).toBe(null);
         expect(decompressed(small, source.length)).toEqual(source);
       }),
-      { numRuns: 500 },
+      { numRuns: rounds(50, 500) },
     );
   });
 
@@ -103,7 +104,7 @@ describe('LZF', () => {
         const small = compressed(source, limit, isExact);
         if (small !== null) expect(decompressed(small, source.length)).toEqual(source);
       }),
-      { numRuns: 300 },
+      { numRuns: rounds(30, 300) },
     );
   });
 
@@ -156,7 +157,7 @@ describe('LZF', () => {
         const small = compressed(source, source.length + 64);
         if (small !== null) decompressed(disturb(small), Math.max(source.length + more, 0));
       }),
-      { numRuns: 1000 },
+      { numRuns: rounds(100, 1000) },
     );
   });
 });

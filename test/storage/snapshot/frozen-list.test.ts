@@ -3,6 +3,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { rounds } from '../../rounds';
 import { load, valuesOf, Walked } from './walked';
 
 const key = fc.constantFrom('a', 'b', 'c', 'd');
@@ -54,7 +55,7 @@ describe('a walk writes lists as they were when it began', () => {
         if (!isAbandoned) expect(valuesOf(load(walked.finish()))).toEqual(values);
         walked.expectNothingLeft();
       }),
-      { numRuns: 120 },
+      { numRuns: rounds(12, 120) },
     );
   });
 

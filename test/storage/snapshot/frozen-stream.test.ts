@@ -10,6 +10,7 @@ import { describe, expect, test } from 'vitest';
 import type { Address } from '../../../src/storage';
 import { Stream } from '../../../src/storage/stream';
 import { StreamId } from '../../../src/storage/stream-id';
+import { rounds } from '../../rounds';
 import { bytes } from '../store';
 import { load, valuesOf, Walked } from './walked';
 
@@ -120,7 +121,7 @@ describe('a walk writes streams as they were when it began', () => {
           walked.expectNothingLeft();
         },
       ),
-      { numRuns: 100 },
+      { numRuns: rounds(10, 100) },
     );
   });
 

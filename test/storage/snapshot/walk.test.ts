@@ -8,10 +8,11 @@ import { SLOT_COUNT, slotOf } from '../../../src/slots';
 import { LARGE_LIMITS } from '../../../src/storage/snapshot/freezer';
 import { SnapshotWalk } from '../../../src/storage/snapshot/walk';
 import { SnapshotTrial } from '../../fuzz/snapshots';
+import { rounds } from '../../rounds';
 import { Recorder } from './recorder';
 
 const TRIALS = 4;
-const ROUNDS = 500;
+const ROUNDS = rounds(15, 500);
 
 test.each(Array.from({ length: TRIALS }, (_, i) => 1 + i * ROUNDS))(
   'is the state of one moment, under random commands, from seed %i on',
