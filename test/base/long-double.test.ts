@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { addLongDoubles, Bytes, formatLongDouble, isFiniteLongDouble, parseLongDouble } from '../../src/base';
 import { OracleStage } from '../oracle/oracle-stage';
+import { rounds } from '../rounds';
 import { command, type StageSession } from '../transcripts/session';
 
 const NO_FLOAT = '(error) ERR value is not a valid float';
@@ -130,7 +131,7 @@ describe('against the long doubles of redis-server', () => {
         );
         expect(sample.map(([a, b]) => `${a} + ${b} = ${sum(a, b)}`)).toEqual(replies);
       }),
-      { numRuns: 60 },
+      { numRuns: rounds(12, 60) },
     );
   });
 });

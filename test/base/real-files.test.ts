@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { build } from 'tsup';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { realFiles, RealFiles } from '../../src/base';
+import { rounds } from '../rounds';
 import { expectFailure, fill, testFiles, textOf } from './files-conformance';
 
 let directory: string;
@@ -103,7 +104,7 @@ describe('the lock', () => {
   }
 
   test('only one of several processes that start at once gets it; after its death the next one can', async () => {
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < rounds(1, 3); round++) {
       const atMs = Date.now() + 500;
       const starters = await Promise.all(Array.from({ length: 6 }, () => starter(atMs)));
       const owner = starters.find(({ said }) => said === 'has it');

@@ -4,9 +4,10 @@
  */
 import { Redis, ReplyError, type RedisOptions } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { EVERY_BYTE, largeValue, targets, type RunningTarget, type Target } from './targets';
 
-const PARALLEL_CLIENTS = 200;
+const PARALLEL_CLIENTS = rounds(20, 200);
 
 /** The format of replies is ioredis' default in all tests. */
 type Options = Omit<RedisOptions, 'replyMapping'>;
@@ -79,9 +80,9 @@ describe.each(cases)('ioredis in RESP$protocol with $target.name', ({ target, pr
     expect(await client.strlen('grüße')).toBe(Buffer.byteLength('你好 👋'));
   });
 
-  test('a value of 20 MB in both directions', async () => {
+  test('a value of megabytes in both directions', async () => {
     const client = open();
-    const value = largeValue();
+    const value = largeValue(rounds(2, 20));
     await client.set('large', value);
     expect(value.equals((await client.getBuffer('large'))!)).toBe(true);
     expect(await client.del('large')).toBe(1);

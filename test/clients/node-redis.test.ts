@@ -4,9 +4,10 @@
  */
 import { createClient, ErrorReply, RESP_TYPES, WatchError } from 'redis';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { EVERY_BYTE, largeValue, targets, type RunningTarget } from './targets';
 
-const PARALLEL_CLIENTS = 200;
+const PARALLEL_CLIENTS = rounds(20, 200);
 
 type Options = NonNullable<Parameters<typeof createClient>[0]>;
 
@@ -118,9 +119,9 @@ describe.each(cases)('node-redis in RESP$protocol with $target.name', ({ target,
     expect(await client.strLen('grüße')).toBe(Buffer.byteLength('你好 👋'));
   });
 
-  test('a value of 20 MB in both directions', async () => {
+  test('a value of megabytes in both directions', async () => {
     const client = await open();
-    const value = largeValue();
+    const value = largeValue(rounds(2, 20));
     await client.set('large', value);
     const back = await client.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer }).get('large');
     expect(value.equals(back!)).toBe(true);

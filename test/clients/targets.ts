@@ -68,9 +68,9 @@ export const EVERY_BYTE = Buffer.concat([
   Buffer.from([0xc3, 0x28]),
 ]);
 
-/** 20 MB without repetition, so that a lost or duplicated chunk is detected. */
-export function largeValue(): Buffer {
-  const value = Buffer.allocUnsafe(20_000_000);
+/** Bytes without repetition, so that a lost or duplicated chunk is detected. */
+export function largeValue(megabytes: number): Buffer {
+  const value = Buffer.allocUnsafe(megabytes * 1_000_000);
   for (let i = 0; i + 4 <= value.length; i += 4) value.writeUInt32LE((i * 2654435761) >>> 0, i);
   return value;
 }

@@ -2,13 +2,15 @@
  * A short run of the fuzzer with fixed seeds, on strings, bitmaps, HyperLogLogs and the commands for all keys. The other
  * families have generators of their own in test/oracle. `npm run fuzz` runs longer, with all families and other seeds.
  *
- * The number of rounds is three times what was needed to find typical mistakes that were planted in the handlers.
+ * The quick run has the rounds that were needed to find typical mistakes that were planted in the handlers. The full run
+ * has three times as many.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { oracleVersion, SEED } from '../oracle/oracle-stage';
+import { rounds } from '../rounds';
 import { DifferentialFuzzer } from './differential-fuzzer';
 
-const ROUNDS = 50;
+const ROUNDS = rounds(17, 50);
 const SENTENCES_PER_ROUND = 400;
 
 describe.skipIf(oracleVersion === null)('a data node and redis-server', () => {

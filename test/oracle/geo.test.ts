@@ -8,12 +8,13 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
 import { stages } from '../transcripts/stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { openComparedSessions } from './compared-sessions';
 
-const RUNS = 40;
+const RUNS = rounds(4, 40);
 const PLACES_MAX = 3000;
 
 type Words = readonly string[];

@@ -7,12 +7,13 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
 import { stages } from '../transcripts/stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { openComparedSessions } from './compared-sessions';
 
-const RUNS = 60;
+const RUNS = rounds(6, 60);
 
 type Words = (string | Buffer)[];
 

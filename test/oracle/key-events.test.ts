@@ -7,6 +7,7 @@ import { Random, realTimers } from '../../src/base';
 import { commands } from '../../src/commands';
 import { hasNewerOption, isSpoken } from '../fuzz/comparison';
 import { randomSentence, type Sentence } from '../fuzz/sentences';
+import { IS_FULL_RUN, rounds } from '../rounds';
 import { OracleStage, oracleVersion, SEED } from './oracle-stage';
 
 const WRITES = commands.all.filter((spec) => isSpoken(spec) && spec.isWrite);
@@ -46,7 +47,7 @@ test.skipIf(oracleVersion === null)('keyspace notifications', async () => {
   const random = new Random(SEED);
   const differences = new Map<string, string>();
   const names = new Set<string>();
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < rounds(8, 100); round++) {
     const sentences = Array.from({ length: 400 }, () =>
       randomSentence(random, WRITES[random.below(WRITES.length)]),
     ).filter((words) => !hasNewerOption(words) && !BY_A_MILLISECOND.test(words.join(' ')));
@@ -56,5 +57,5 @@ test.skipIf(oracleVersion === null)('keyspace notifications', async () => {
     if (i >= 0) differences.set(sentences[i][0], `${sentences[i].join(' ').slice(0, 60)}:${ours[i]}, not${theirs[i]}`);
   }
   expect([...differences.values()]).toEqual([]);
-  expect(names.size).toBeGreaterThan(45);
+  if (IS_FULL_RUN) expect(names.size).toBeGreaterThan(45);
 });

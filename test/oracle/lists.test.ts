@@ -7,11 +7,12 @@
  */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
 import { directStages } from '../transcripts/stages';
 import { OracleStage, SEED } from './oracle-stage';
 
-const RUNS = 50;
+const RUNS = rounds(5, 50);
 const COMMANDS_PER_RUN_MAX = 50;
 const KEYS = ['{t}a', '{t}b', '{t}c'];
 

@@ -19,12 +19,13 @@ import {
 } from '../../src/storage/structures/listpack';
 import { crc64 } from '../../src/storage/rdb/crc64';
 import { compress, decompress } from '../../src/storage/rdb/lzf';
+import { rounds } from '../rounds';
 import { int64, textOfMember } from '../storage/packed';
 import { bytes } from '../storage/store';
 import { command, type StageSession } from '../transcripts/session';
 import { OracleStage, SEED } from './oracle-stage';
 
-const RUNS = 150;
+const RUNS = rounds(15, 150);
 
 const RDB_STRING = 0;
 const RDB_SET_INTSET = 11;

@@ -5,13 +5,14 @@
  */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { sortReply } from '../transcripts/reply';
 import { command, type Stage, type StageSession } from '../transcripts/session';
 import { stages } from '../transcripts/stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { randomSetCommand, SET_KEYS, UNORDERED } from './random-sets';
 
-const RUNS = 200;
+const RUNS = rounds(20, 200);
 const COMMANDS_PER_RUN_MAX = 60;
 
 type Words = (string | Buffer)[];

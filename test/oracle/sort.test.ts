@@ -5,12 +5,13 @@
  */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
 import { stages } from '../transcripts/stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { randomSortCommand, SORT_INSPECTION, SORT_SETUP } from './random-sort';
 
-const RUNS = 150;
+const RUNS = rounds(15, 150);
 const COMMANDS_PER_RUN_MAX = 60;
 
 type Words = (string | Buffer)[];

@@ -3,6 +3,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { sortReply } from '../transcripts/reply';
 import { command, type Stage, type StageSession } from '../transcripts/session';
 import { directStages } from '../transcripts/stages';
@@ -10,7 +11,7 @@ import { OracleStage, SEED } from './oracle-stage';
 import { randomSortedSetCommand, SORTED_SET_INSPECTION, SORTED_SET_SETUP } from './random-sorted-sets';
 import { openComparedSessions } from './compared-sessions';
 
-const RUNS = 200;
+const RUNS = rounds(20, 200);
 const COMMANDS_PER_RUN_MAX = 60;
 
 type Words = (string | Buffer)[];

@@ -4,13 +4,14 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
 import { directStages } from '../transcripts/stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { randomStreamCommand, STREAM_INSPECTION, streamSetup } from './random-streams';
 import { openComparedSessions } from './compared-sessions';
 
-const RUNS = 300;
+const RUNS = rounds(30, 300);
 const COMMANDS_PER_RUN_MAX = 60;
 
 const testedStages = directStages.filter(({ name }) => !/oracle/i.test(name));

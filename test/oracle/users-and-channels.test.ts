@@ -8,6 +8,7 @@ import { hasNewerOption, isSpoken } from '../fuzz/comparison';
 import { randomSentence } from '../fuzz/sentences';
 import { one } from '../fuzz/words';
 import { TextClient } from '../net/text-client';
+import { rounds } from '../rounds';
 import { OwnPeer, RedisPeer, stopAll, stopLater } from '../server/replicas';
 import { oracleVersion, SEED } from './oracle-stage';
 
@@ -54,7 +55,7 @@ describe.skipIf(oracleVersion === null)('a data node and redis-server', () => {
           ),
         ),
       );
-    for (let round = 0; round < 400; round++) {
+    for (let round = 0; round < rounds(40, 400); round++) {
       const rules = Array.from({ length: 4 }, () => one(random, RULES));
       const [isSet, isSetThere] = await both(['ACL', 'SETUSER', 'u', 'reset', '+@all', ...rules]);
       expect(isSet, rules.join(' ')).toBe(isSetThere);
@@ -73,7 +74,7 @@ describe.skipIf(oracleVersion === null)('a data node and redis-server', () => {
     const peers = await start();
     const [readers, writers] = [0, 1].map(() => peers.map(({ port }) => new TextClient(port)));
     for (const reader of readers) await reader.ask(`HELLO ${protocol}`, 'modules');
-    for (let round = 0; round < 1000; round++) {
+    for (let round = 0; round < rounds(100, 1000); round++) {
       const [clients, lines] = round % 2 === 0 ? [readers, LINES] : [writers, WRITES];
       const pipeline = Array.from({ length: 5 }, () =>
         one(random, lines).replaceAll('#', () => one(random, NAMES)),

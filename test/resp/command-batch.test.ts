@@ -13,6 +13,7 @@ import {
   makeBatch,
   NEED_MORE,
 } from '../../src/resp';
+import { rounds } from '../rounds';
 
 const word = fc.oneof(
   fc.string({ maxLength: 12 }),
@@ -68,7 +69,7 @@ test('batches and single reads return the same commands, wherever the stream is 
         expect(read(cut(message, places), batchSize)).toEqual(expected);
       },
     ),
-    { numRuns: 1000 },
+    { numRuns: rounds(200, 1000) },
   );
 });
 
@@ -84,7 +85,7 @@ test('any bytes produce the same commands with and without batches', () => {
       const chunks = cut(Buffer.concat(parts), places);
       expect(read(chunks, 16)).toEqual(read(chunks, 0));
     }),
-    { numRuns: 1000 },
+    { numRuns: rounds(200, 1000) },
   );
 });
 

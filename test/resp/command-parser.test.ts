@@ -8,6 +8,7 @@ import {
   NEED_MORE,
   PROTOCOL_ERROR,
 } from '../../src/resp';
+import { rounds } from '../rounds';
 import { argumentsOf, everyPlace, limitsWith, parseCommands } from './support';
 
 const bytes = fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array));
@@ -85,7 +86,7 @@ describe('CommandParser', () => {
         expect(parser.bufferedBytes).toBeLessThanOrEqual(stream.length);
         expect(parser.memoryBytes).toBeLessThan(20_000);
       }),
-      { numRuns: 400 },
+      { numRuns: rounds(80, 400) },
     );
   });
 
@@ -174,7 +175,9 @@ describe('CommandParser', () => {
     for (let i = 0; i < pieces; i++) expect(feed(piece)).toBe(NEED_MORE);
     expect(feed(Buffer.from('\r\n*1\r\n$4\r\nPING\r\n'))).toBe(COMMAND);
     expect(parser.ends[2] - parser.starts[2]).toBe(pieces * piece.length);
-    expect(parser.buffer.subarray(parser.starts[2], parser.ends[2]).every((byte) => byte === piece[0])).toBe(true);
+    expect(
+      Buffer.alloc(pieces * piece.length, 'v').equals(parser.buffer.subarray(parser.starts[2], parser.ends[2])),
+    ).toBe(true);
     // Because the capacity doubles, all memory ever allocated, which limits the cost of moving, is a small
     // multiple of the input.
     expect(allocated).toBeLessThan(4 * pieces * piece.length);

@@ -20,6 +20,7 @@ import {
   ReplyWriter,
   type Reply,
 } from '../../src/resp';
+import { rounds } from '../rounds';
 import { cut, everyPlace } from './support';
 
 /** A reply: how a handler writes it, and the value that a client must decode in each protocol. */
@@ -206,7 +207,7 @@ describe('ReplyParser against a hostile server', () => {
           }
         }
       }),
-      { numRuns: 400 },
+      { numRuns: rounds(80, 400) },
     );
   });
 
@@ -220,7 +221,7 @@ describe('ReplyParser against a hostile server', () => {
           expect((error as CacheError).code).toBe('PROTOCOL');
         }
       }),
-      { numRuns: 400 },
+      { numRuns: rounds(80, 400) },
     );
   });
 

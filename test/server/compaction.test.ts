@@ -10,11 +10,12 @@ import { isSpoken } from '../fuzz/comparison';
 import { manyElements } from '../fuzz/many-elements';
 import { randomSentence } from '../fuzz/sentences';
 import { one } from '../fuzz/words';
+import { rounds } from '../rounds';
 import { contentsOf, JournaledNode, replayed } from './journaled';
 
 const MIB = 1024 * 1024;
 const WRITES = commands.all.filter((spec) => isSpoken(spec, 'ours') && spec.isWrite);
-const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 2) }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? rounds(1, 2)) }, (_, i) => i + 1);
 const FILLERS = 800;
 
 beforeEach(() => {
@@ -43,10 +44,10 @@ class Fragmented extends JournaledNode {
   /** Plays ten seconds of periodic work in the smallest steps. Returns the number of rounds. */
   compact(betweenSteps: () => void = () => undefined): number {
     const { compactor } = this.keyspace;
-    let rounds = 0;
+    let begun = 0;
     for (let second = 0; second < 10; second++) {
       compactor.check();
-      if (compactor.isRunning) rounds++;
+      if (compactor.isRunning) begun++;
       while (compactor.isRunning) {
         let checks = 0;
         compactor.run(() => checks++ > 0);
@@ -54,7 +55,7 @@ class Fragmented extends JournaledNode {
         betweenSteps();
       }
     }
-    return rounds;
+    return begun;
   }
 
   expectIntact(): void {

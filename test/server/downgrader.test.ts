@@ -15,6 +15,7 @@ import { randomSentence } from '../fuzz/sentences';
 import { one } from '../fuzz/words';
 import { EFFECTS } from '../oracle/effects';
 import { SEED } from '../oracle/oracle-stage';
+import { rounds } from '../rounds';
 import { contentsOf, JournaledNode, replayed } from './journaled';
 
 const SPECS = commands.all.filter((spec) => isSpoken(spec) && spec.isWrite);
@@ -63,7 +64,7 @@ test.each(Object.keys(EFFECTS).filter((topic) => !topic.startsWith('keys whose')
 });
 
 test('random commands', () => {
-  for (let seed = SEED; seed < SEED + 40; seed++) {
+  for (let seed = SEED; seed < SEED + rounds(4, 40); seed++) {
     const random = new Random(seed);
     const leader = olderNode(seed);
     const client = leader.client();

@@ -12,9 +12,10 @@ import { commands } from '../../src/commands';
 import { ExpiryCycle } from '../../src/storage';
 import { randomSentence, type Sentence } from '../fuzz/sentences';
 import { KEYS, one, randomKey } from '../fuzz/words';
+import { rounds } from '../rounds';
 import { contentsOf, entriesOf, replayed, JournaledNode, type DirectClient } from './journaled';
 
-const RUNS = 100;
+const RUNS = rounds(10, 100);
 const SENTENCES = 150;
 const YEAR_MS = 365 * 86_400_000;
 

@@ -6,6 +6,7 @@
  */
 import { afterEach, beforeEach, describe, expect, it, test } from 'vitest';
 import { Random, realTimers } from '../../src/base';
+import { rounds } from '../rounds';
 import { TestNode, textOf, type Say } from './nodes';
 import { RawReplica } from './raw-replica';
 import { until } from './replicas';
@@ -152,8 +153,8 @@ test('a second PSYNC changes nothing', async () => {
   expect(master.node.statistics.fullSyncs).toBe(1);
 });
 
-describe('hundreds that never read', () => {
-  const COUNT = 300;
+describe('many that never read', () => {
+  const COUNT = rounds(30, 300);
   let silent: RawReplica[];
 
   async function gather(): Promise<void> {

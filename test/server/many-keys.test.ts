@@ -5,6 +5,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../src/resp';
+import { rounds } from '../rounds';
 import { JournaledNode } from './journaled';
 
 /** The keys have three slots, so that commands split and merge the pages that they have fetched. */
@@ -64,6 +65,6 @@ test('commands with many keys agree with a Map', () => {
         model.expire();
       }
     }),
-    { numRuns: 60 },
+    { numRuns: rounds(12, 60) },
   );
 });

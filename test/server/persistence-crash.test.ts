@@ -11,8 +11,9 @@ import { crashAtEveryOperation, workloads } from '../fuzz/disk-crash-points';
 import type { DiskLife } from '../fuzz/disk-life';
 import type { Kill, Source } from '../fuzz/durability-model';
 import { RestartSequence } from '../fuzz/restart-sequence';
+import { rounds } from '../rounds';
 
-const ROUNDS = 250;
+const ROUNDS = rounds(10, 250);
 const ROUNDS_OF_LIES = 100;
 const TIMEOUT_MS = 120_000;
 
@@ -37,7 +38,7 @@ test('a disk that wrongly reports a sync is detected', async () => {
   expect(found).toBeGreaterThan(0);
 });
 
-test.each([0, 1])(
+test.each(rounds([0], [0, 1]))(
   'workloads of %i commands: a crash at every disk operation',
   async (operations) => {
     for (const workload of workloads(operations)) {
@@ -161,7 +162,7 @@ describe('sequences that once failed', () => {
   test.each(['always', 'everysec'])(
     'a start after a crash during a failed sync does not trust the file (%s)',
     async (appendfsync) => {
-      for (let seed = 1; seed <= 20; seed++) {
+      for (let seed = 1; seed <= rounds(2, 20); seed++) {
         const random = new Random(seed);
         const lives = new RestartSequence(random, new SimulatedDisk(random, { directories: ['/data'] }), 'aof');
         const values = { appendfsync, save: '' };
@@ -198,7 +199,7 @@ async function runAndRestart(
   kill: Kill,
   live: (life: DiskLife) => void,
 ): Promise<void> {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= rounds(2, 20); seed++) {
     const random = new Random(seed);
     const lives = new RestartSequence(random, new SimulatedDisk(random, { directories: ['/data'] }), source);
     const values = { appendfsync: policy, save: '' };

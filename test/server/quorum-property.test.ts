@@ -5,6 +5,7 @@
  */
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { rounds } from '../rounds';
 import { ReplicatedNode, settle, type Reply } from './fake-replicas';
 
 const CLIENTS = 3;
@@ -135,6 +136,6 @@ test('replies to writes wait for replicas, and other replies do not wait', { tim
       for (const each of steps) await play.take(each);
       await play.end();
     }),
-    { numRuns: 200 },
+    { numRuns: rounds(20, 200) },
   );
 });

@@ -10,6 +10,7 @@ import { Random } from '../../src/base';
 import { memoryPair, type Connection, type ConnectionHandler } from '../../src/net';
 import type { Connect } from '../../src/replication';
 import { Digests } from '../../src/storage';
+import { rounds } from '../rounds';
 import { TestNode } from './nodes';
 
 type Fault = 'close' | 'flip' | 'drop' | 'insert' | 'silence';
@@ -117,7 +118,7 @@ async function run(seed: number, load: string): Promise<void> {
 
 describe.each(['disabled', 'on-empty-db', 'swapdb'])('any fault on the connection (repl-diskless-load %s)', (load) => {
   it('ends in a clean resynchronization', async () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= rounds(3, 20); seed++) {
       try {
         await run(seed, load);
       } catch (error) {

@@ -6,6 +6,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
 import { oracleVersion } from '../oracle/oracle-stage';
+import { rounds } from '../rounds';
 import {
   digestOf,
   follow,
@@ -81,7 +82,7 @@ const MODES: readonly (readonly [load: string, sync: string])[] = [
 ];
 
 describe.skipIf(oracleVersion === null)('a replica of a redis-server', () => {
-  for (const [load, sync] of MODES) {
+  for (const [load, sync] of rounds([MODES[1], MODES[3]], MODES)) {
     it(`gets everything (repl-diskless-load ${load}, repl-diskless-sync ${sync})`, async () => {
       const master = stopLater(await RedisPeer.start(['--repl-diskless-sync', sync]));
       const replica = stopLater(await OwnPeer.start({ 'repl-diskless-load': load }));

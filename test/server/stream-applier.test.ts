@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '../../src/resp';
 import { StreamApplier } from '../../src/server/replication/stream-applier';
 import { Digests } from '../../src/storage';
+import { rounds } from '../rounds';
 import { DirectClient, replayed, JournaledNode } from './journaled';
 
 class Follower {
@@ -77,7 +78,7 @@ describe('applying a stream', () => {
         const again = replayed(follower.journaled.taken(), 0);
         expect(new Digests(again.node.keyspace).ofAll()).toBe(follower.digest());
       }),
-      { numRuns: 100 },
+      { numRuns: rounds(10, 100) },
     );
   });
 
@@ -128,7 +129,7 @@ describe('applying a stream', () => {
           for (const part of parts) if (!applying.received(part, 0, part.length)) return;
         },
       ),
-      { numRuns: 100 },
+      { numRuns: rounds(10, 100) },
     );
   });
 

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CacheError } from '../../src/base';
 import { ClusterView, GROUP_NONE, GROUPS_MAX, type SlotId } from '../../src/slots';
+import { rounds } from '../rounds';
 import { attempt, changes, checkInvariants, member, views } from './views';
 
 const slot = (number: number): SlotId => number as SlotId;
@@ -155,7 +156,7 @@ describe('parse', () => {
       fc.property(fc.oneof(fc.string(), fc.json(), fc.jsonValue(), fc.anything()), (source) => {
         refusal(() => ClusterView.parse(source));
       }),
-      { numRuns: 500 },
+      { numRuns: rounds(100, 500) },
     );
   });
 
@@ -169,7 +170,7 @@ describe('parse', () => {
         const spoiled = withPlaceReplaced(view, place, spoil);
         refusal(() => checkInvariants(ClusterView.parse(spoiled)));
       }),
-      { numRuns: 500 },
+      { numRuns: rounds(100, 500) },
     );
   });
 

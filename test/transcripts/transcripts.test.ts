@@ -1,13 +1,17 @@
 /**
- * Plays every transcript on every stage. With UPDATE=1, it writes the replies of every transcript anew from the
- * oracle instead.
+ * Plays every transcript on every stage, or on four stages in the quick run. With UPDATE=1, it writes the replies of
+ * every transcript anew from the oracle instead.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { adoptReplies, compareCase, isPlayedOn, playCase } from './play';
 import { oracles, stages } from './stages';
 import { parseTranscript, printTranscript, type Case } from './transcript';
 import type { Stage } from './session';
+
+/** In the quick run these stages play all transcripts, and the others divide the transcripts among themselves. */
+const MAIN_STAGES = ['in-process', 'server RESP3', 'proxy sharded RESP2'];
 
 const files = readdirSync(import.meta.dirname).filter((name) => name.endsWith('.txt'));
 const transcripts = files.map((file) => {
@@ -31,22 +35,33 @@ if (process.env.UPDATE) {
     });
   });
 } else {
+  test('each transcript prints exactly as it was read', () => {
+    const changed = transcripts.filter(({ text, blocks }) => printTranscript(blocks) !== text);
+    expect(changed.map(({ file }) => file)).toEqual([]);
+  });
+
   describe.each(stages)('$name', (stage) => {
-    for (const { file, text, blocks } of transcripts) {
+    for (const { file, blocks } of rounds(shareOf(stage), transcripts)) {
+      const cases = blocks
+        .filter((block) => typeof block !== 'string')
+        .filter(({ conditions }) => isPlayedOn(stage, conditions));
+      if (cases.length === 0) continue;
       describe(file, () => {
-        const cases = blocks.filter((block) => typeof block !== 'string');
-        for (const block of cases.filter(({ conditions }) => isPlayedOn(stage, conditions))) {
+        for (const block of cases) {
           test.skipIf(stage.skipped !== null)(block.title, async () => {
             const { expected, actual } = compareCase(stage, block, await playCase(stage, block));
             expect(actual).toBe(expected);
           });
         }
-        test('prints exactly as it was read', () => {
-          expect(printTranscript(blocks)).toBe(text);
-        });
       });
     }
   });
+}
+
+/** The transcripts that a stage plays in the quick run. */
+function shareOf(stage: Stage): typeof transcripts {
+  const others = stages.filter(({ name }) => !MAIN_STAGES.includes(name));
+  return transcripts.filter((_, i) => !others.includes(stage) || others[i % others.length] === stage);
 }
 
 async function ask(oracle: Stage, block: Case): Promise<(string | null)[]> {
