@@ -1,58 +1,118 @@
-import { fileURLToPath } from 'node:url';
-import { defineConfig } from 'vitest/config';
+/**
+ * Which test files run when, and beside what.
+ *
+ * - The quick run (`npm test`) has all files except those that are slow by nature. Its random tests play few rounds.
+ * - The slow run (`--mode slow`) has the rest, and repeats with all rounds each file that imports test/rounds.ts.
+ *   If it is given names, it runs those files, whatever their kind.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { defineConfig, type Plugin } from 'vitest/config';
+import { parseCLI } from 'vitest/node';
 
-const source = fileURLToPath(new URL('./src', import.meta.url));
-const setupFiles = ['test/property-seed.ts', 'test/transport-choice.ts'];
+const ROOT = import.meta.dirname;
 
-/** `npm run test:slow` runs these, one at a time. `npm test` runs all others, and must take less than ten minutes. */
-const SLOW = [
-  'test/{installed,oracle,peers,platform}/**/*.test.ts',
-  'test/**/*-{drill,fuzz}.test.ts',
-  'test/bin/{access,background,cache-config,cache-server,metrics,npm-start,open-files,users}.test.ts',
-  'test/clients/{cluster,script}-packages.test.ts',
-  'test/proxy/features.test.ts',
-  'test/replication/{matrix,redis-cli,slot-feed}.test.ts',
-  'test/server/{compaction,downgrader,effects,persistence-crash,replication-replica,stream-applier}.test.ts',
-  'test/sim/{mutants,simulation}.test.ts',
-  'test/storage/{aof/crash,rdb/loader,rdb/lzf,walk}.test.ts',
-  'test/storage/{chain,database,eviction,hash,hash-expiries,list,set,ordered-tree,rdb/feed,snapshot/walk}.test.ts',
+/** These need minutes, a compiler or the network, however few rounds they play. */
+const SLOW_BY_NATURE = [
+  /-drill\.test\.ts$/,
+  /^test\/(installed|peers|platform)\//,
+  /^test\/(bin\/npm-start|net\/sanitizer-fuzz)\./,
+];
+
+/** These have processes with deadlines, so in the slow run nothing runs beside them. Simulated time has no deadlines. */
+const WITH_DEADLINES = [
+  /^test\/(?!sim\/).*-drill\.test\.ts$/,
+  /^test\/(bin|clients|installed|mirror|net|peers|platform|replication|testing)\//,
+  /^test\/(proxy\/features|server\/replication-replica)\./,
 ];
 
 /**
  * These replace modules or globals, close shared servers, or measure their process, so each gets a process of its own.
- * The other files share processes, because loading the source again for each one would take a quarter of the time.
+ * The other files share processes, because loading the source again for each one would take longer than their tests.
  */
 const ISOLATED = [
-  'test/base/buffers.test.ts',
-  'test/embedded/faked-timers.test.ts',
-  'test/server/blocking.test.ts',
-  'test/storage/{arena,register-kernel,without-webassembly}.test.ts',
-  'test/testing/examples.test.ts',
-  'test/transcripts/transcripts.test.ts',
+  /^test\/(base\/buffers|embedded\/faked-timers|server\/blocking|testing\/examples|transcripts\/transcripts)\./,
+  /\/(arena|register-kernel|without-webassembly)\.test\.ts$/,
 ];
 
-export default defineConfig(({ mode }) => ({
-  resolve: {
-    // Examples import the package by its name, as its users do; here that is the source.
-    alias: [
-      { find: /^slotcache$/, replacement: `${source}/public/index.ts` },
-      { find: /^slotcache\/(.*)$/, replacement: `${source}/public/$1.ts` },
-    ],
+const matches = (file: string, patterns: readonly RegExp[]) => patterns.some((pattern) => pattern.test(file));
+const hasRounds = (file: string) => /from '(\.\.\/)+rounds'/.test(readFileSync(join(ROOT, file), 'utf8'));
+
+function filesIn(folder: string, ending: string): string[] {
+  return readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith(ending))
+    .map((path) => `${folder}/${path.replaceAll('\\', '/')}`);
+}
+
+function testFiles(isSlow: boolean): string[] {
+  const all = filesIn('test', '.test.ts');
+  if (!isSlow) return all.filter((file) => !matches(file, SLOW_BY_NATURE));
+  const hasNames = parseCLI(['vitest', ...process.argv.slice(2)]).filter.length > 0;
+  return all.filter((file) => hasNames || matches(file, SLOW_BY_NATURE) || hasRounds(file));
+}
+
+function projectOf(file: string, isSlow: boolean): string {
+  if (isSlow && matches(file, WITH_DEADLINES)) return 'alone';
+  return matches(file, ISOLATED) ? 'isolated' : 'shared';
+}
+
+/**
+ * In vitest each use of an imported name calls a getter, and one more for each index.ts on the way. This code turns the
+ * getters of a loaded module into values, which saves a fifth of the CPU of the storage models (measured). A name that
+ * a cycle of imports has not defined yet keeps its getter.
+ */
+const PLAIN_EXPORTS = `
+;for (const [name, value] of Object.entries(__vite_ssr_exports__)) {
+  if (value !== undefined) Object.defineProperty(__vite_ssr_exports__, name, { value, writable: true });
+}
+// V8 gives an object fast properties when it is used as a prototype.
+for (const _ in Object.create(__vite_ssr_exports__)) break;`;
+
+const fastModules: Plugin = {
+  name: 'fast-modules',
+  enforce: 'post',
+  transform(code, id) {
+    if (!id.startsWith(`${ROOT}/src/`) || !id.endsWith('.ts')) return null;
+    if (/^export let /m.test(code))
+      this.error('The tests would not see changes of an `export let`. Export a function.');
+    return { code: code + PLAIN_EXPORTS, map: null };
   },
-  test:
-    mode === 'slow' || mode === 'crashes'
-      ? { include: SLOW, setupFiles, testTimeout: 600_000, hookTimeout: 600_000, maxWorkers: 1 }
-      : {
-          setupFiles,
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
-          maxWorkers: 2,
-          projects: [
-            {
-              extends: true,
-              test: { name: 'shared', include: ['test/**/*.test.ts'], exclude: [...SLOW, ...ISOLATED], isolate: false },
-            },
-            { extends: true, test: { name: 'isolated', include: ISOLATED } },
-          ],
-        },
-}));
+  configureVitest(context) {
+    // The cache of transformed modules holds resolved imports, which are wrong once name.ts has become name/index.ts.
+    const indexes = ['src', 'test'].flatMap((folder) => filesIn(folder, 'index.ts')).join();
+    context.experimental_defineCacheKeyGenerator(() => indexes);
+  },
+};
+
+export default defineConfig(({ mode }) => {
+  const isSlow = mode === 'slow' || mode === 'crashes';
+  if (isSlow) process.env.SLOTCACHE_ROUNDS ??= 'full';
+  const timeoutMs = isSlow || process.env.SLOTCACHE_ROUNDS === 'full' ? 600_000 : 60_000;
+  const files = testFiles(isSlow);
+  return {
+    plugins: [fastModules],
+    resolve: {
+      // Examples import the package by its name, as its users do; here that is the source.
+      alias: [
+        { find: /^slotcache$/, replacement: `${ROOT}/src/public/index.ts` },
+        { find: /^slotcache\/(.*)$/, replacement: `${ROOT}/src/public/$1.ts` },
+      ],
+    },
+    test: {
+      setupFiles: ['test/property-seed.ts', 'test/transport-choice.ts'],
+      testTimeout: timeoutMs,
+      hookTimeout: timeoutMs,
+      maxWorkers: 2,
+      experimental: { fsModuleCache: true },
+      projects: [
+        { name: 'shared', isolate: false },
+        { name: 'isolated' },
+        { name: 'alone', maxWorkers: 1, sequence: { groupOrder: 1 } },
+      ].map((project) => ({
+        extends: true,
+        mode,
+        test: { ...project, include: files.filter((file) => projectOf(file, isSlow) === project.name) },
+      })),
+    },
+  };
+});

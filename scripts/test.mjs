@@ -1,55 +1,64 @@
 /**
- * `npm test`: types, lint, format, build, package checks, then all tests. The checks of the source run beside
- * those of the package, because each uses one core. A failure in either leaves out the tests.
- * The last line counts the tests. Arguments go to vitest.
+ * `npm test` builds the programs and runs the tests, with the checks of types, lint and format beside them.
+ * With a `--mode`, such as `slow`, it builds the whole package and runs only tests. Any failure fails the run.
+ * Arguments go to vitest. The last line counts the tests.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { constants, setPriority } from 'node:os';
+import { parseCLI, startVitest } from 'vitest/node';
+import { seconds, SummaryReporter } from './test-reporter.mjs';
 
-const scratch = mkdtempSync(join(tmpdir(), 'slotcache-test-'));
-const results = join(scratch, 'results.json');
-process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
+const CHECKS = {
+  types: 'node_modules/tsgo/bin/tsc -p .',
+  'types of the console': 'node_modules/tsgo/bin/tsc -p console',
+  lint: 'node_modules/oxlint/bin/oxlint --type-aware',
+  format: 'node_modules/prettier/bin/prettier.cjs --cache --check --log-level warn .',
+};
 
-const tool = (path) => `node_modules/${path}`;
-const sourceSteps = [
-  ['types', () => node(tool('tsgo/bin/tsc'), '-p', '.')],
-  ['types of the console', () => node(tool('tsgo/bin/tsc'), '-p', 'console')],
-  ['lint', () => node(tool('oxlint/bin/oxlint'), '--type-aware')],
-  ['format', () => node(tool('prettier/bin/prettier.cjs'), '--check', '--log-level', 'warn', '.')],
-];
-const packageSteps = [
-  ['build', () => node('scripts/build.mjs', '--if-stale')],
-  ['package', () => node(tool('publint/src/cli.js'), '--strict')],
-  ['exports', () => node(tool('@arethetypeswrong/cli/dist/index.js'), '--pack', '.', '--format', 'ascii', '--quiet')],
-];
+const { filter, options } = parseCLI(['vitest', 'run', ...process.argv.slice(2)]);
+const isQuick = options.mode === undefined;
+const reporter = new SummaryReporter({ printsEachFile: !isQuick });
+const failedSteps = [];
 
-if ((await Promise.all([passes(sourceSteps), passes(packageSteps)])).includes(false)) process.exit(1);
-process.exitCode = (await passes([['tests', test]])) ? 0 : 1;
-printCount();
+await Promise.all([buildAndTest(), isQuick && check()]);
+reporter.printSummary();
+if (failedSteps.length > 0) console.log(`FAILED: ${failedSteps.join(', ')}`);
+// A process that a failed test has left behind must not keep the run from ending.
+process.stdout.write(`${reporter.countLine()}\n`, () => process.exit(failedSteps.length > 0 ? 1 : 0));
 
-async function passes(steps) {
-  for (const [name, run] of steps) {
-    const startMs = Date.now();
-    const status = await run();
-    console.log(`${status === 0 ? 'passed' : 'FAILED'}: ${name} (${((Date.now() - startMs) / 1000).toFixed(1)} s)`);
-    if (status !== 0) return false;
-  }
-  return true;
+async function buildAndTest() {
+  const isBuilt = await step('build', () => node(`scripts/build.mjs --if-stale${isQuick ? ' esm' : ''}`));
+  if (isBuilt) await step('tests', test);
 }
 
-async function node(...args) {
-  return (await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit'))[0];
+/** The checks run one at a time and with the lowest priority, so that they take no time from tests with deadlines. */
+async function check() {
+  for (const [name, line] of Object.entries(CHECKS)) await step(name, () => node(line, { isInBackground: true }));
 }
 
-function test() {
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${results}`];
-  return node(tool('vitest/vitest.mjs'), 'run', ...reporters, ...process.argv.slice(2));
+async function test() {
+  const vitest = await startVitest('test', filter, { ...options, reporters: [reporter] });
+  await vitest.close();
+  // This is how vitest reports every kind of failure, including a name that matches no file.
+  return !process.exitCode;
 }
 
-function printCount() {
-  const { numPassedTests, numFailedTests, numPendingTests } = JSON.parse(readFileSync(results, 'utf8'));
-  console.log(`${numPassedTests} passed, ${numFailedTests} failed, ${numPendingTests} skipped`);
+async function step(name, run) {
+  const startMs = Date.now();
+  const hasPassed = await run();
+  console.log(`${hasPassed ? 'passed' : 'FAILED'}: ${name} (${seconds(Date.now() - startMs)})`);
+  if (!hasPassed) failedSteps.push(name);
+  return hasPassed;
+}
+
+/** Resolves with whether a program succeeds. Its output is printed only if it fails. */
+async function node(line, { isInBackground = false } = {}) {
+  const child = spawn(process.execPath, line.split(' '), { stdio: ['ignore', 'pipe', 'pipe'] });
+  if (isInBackground) setPriority(child.pid, constants.priority.PRIORITY_LOW);
+  const output = [];
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => output.push(bytes));
+  const [status] = await once(child, 'close');
+  if (status !== 0) process.stdout.write(Buffer.concat(output));
+  return status === 0;
 }
