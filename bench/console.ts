@@ -11,9 +11,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { gzipSync } from 'node:zlib';
 import type * as Playwright from 'playwright-core';
-import { callAdmin } from '../src/ctl/platform/admin-caller';
-import type { AlertView, HealthOverview } from '../src/admin';
+import type { HealthOverview } from '../src/admin';
 import { cpuSecondsOf, numberAfter, systemFile } from '../src/agent/metrics/system';
+import { adminClient } from '../src/ctl/platform/admin-caller';
 import { Fleet } from './fleet';
 import { recordModel } from './fleet-model';
 import { BenchError, run, scratchDirectory, ServerProcess } from './processes';
@@ -67,13 +67,12 @@ export async function benchConsole(options: Options): Promise<Report> {
   const program = daemon('cache-admin', '--port');
   const admin = await ServerProcess.start(program);
   const url = `http://127.0.0.1:${admin.port}`;
-  const get = <Answer>(path: string): Promise<Answer> =>
-    callAdmin({ url: new URL(url), token: model.token, ca: undefined, timeoutMs: READY_MS_MAX }, `GET ${path}`);
+  const call = adminClient({ url: new URL(url), token: model.token, ca: undefined, timeoutMs: READY_MS_MAX });
   let browser: Playwright.Browser | undefined;
   try {
     fleet.start(url);
     browser = await chromium.launch({ executablePath: executablePath.trim(), args: BROWSER_ARGS });
-    await untilMeasured(() => get('/health'));
+    await untilMeasured(() => call('GET /health'));
 
     const paintsMs: number[] = [];
     let page = await browser.newPage();
@@ -91,8 +90,8 @@ export async function benchConsole(options: Options): Promise<Report> {
     await page.goto('about:blank');
     const closed = await watch(browser, admin, closedSeconds);
 
-    await untilMeasured(() => get('/health'));
-    const firing = (await get<AlertView[]>('/alerts')).filter(({ state }) => state === 'firing');
+    await untilMeasured(() => call('GET /health'));
+    const firing = (await call('GET /alerts')).filter(({ state }) => state === 'firing');
     const scrapeBytes = [...fleet.scrapeBytes.values()].reduce((a, b) => a + b);
     return {
       name: 'console',

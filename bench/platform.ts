@@ -8,10 +8,11 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runProgram } from '../src/ctl/program';
 import { SimulatedPlatform } from '../src/local/simulated-platform';
-import type { ClusterDescription, HostDescription } from '../src/admin';
+import type { ClusterDescription } from '../src/admin';
 import { cpuSecondsOf, residentBytesOf } from '../src/agent/metrics/system';
 import { realTimers } from '../src/base';
 import { Client } from '../src/net';
+import { adminOf } from '../test/platform/testbed';
 import { BenchError } from './processes';
 import { CACHE_SERVER } from './programs';
 import { circumstances, median, row, type Options, type Report } from './table';
@@ -34,7 +35,7 @@ export async function benchPlatform(options: Options): Promise<Report> {
   const rows: string[][] = [];
   try {
     await platform.start();
-    const hosts = await platform.request<HostDescription[]>('GET /hosts');
+    const hosts = await adminOf(platform)('GET /hosts');
     const creationSeconds: number[] = [];
     for (const engine of ['builtin', ...(hosts[0].hasHaproxy ? ['haproxy'] : [])]) {
       for (let round = 0; round < (engine === 'builtin' ? creations : 1); round++) {
@@ -96,10 +97,10 @@ async function kills(
   rounds: number,
   isVictim: (node: ClusterDescription['nodes'][number]) => boolean,
 ): Promise<number[]> {
-  const [url] = await platform.request<string[]>('GET /clusters/c/urls');
+  const [url] = await adminOf(platform)('GET /clusters/{cluster}/urls', { cluster: 'c' });
   const gaps: number[] = [];
   for (let round = 0; round < rounds; round++) {
-    const victims = (await platform.request<ClusterDescription>('GET /clusters/c')).nodes.filter(isVictim);
+    const victims = (await adminOf(platform)('GET /clusters/{cluster}', { cluster: 'c' })).nodes.filter(isVictim);
     const { id, pid } = victims[round % victims.length];
     if (pid === 0) throw new BenchError(`${id} does not run`);
     const kill = { atMs: Infinity };
@@ -147,7 +148,7 @@ async function idleAgent(platform: SimulatedPlatform, seconds: number): Promise<
   for (const [i, name] of ['x', 'y'].entries()) await platform.addHost(name, 'a', 101 + i, 'idle');
   const size = '--groups 10 --replicas 0 --configs 1 --proxies 1 --balancers 0 --maxmemory 64mb';
   await cachectl(platform, `clusters create idle --business idle ${size} --yes`);
-  const hosts = await platform.request<HostDescription[]>('GET /hosts');
+  const hosts = await adminOf(platform)('GET /hosts');
   const { name, nodes } = hosts.reduce((a, b) => (b.nodes.length > a.nodes.length ? b : a));
   const pid = platform.children.get(name)!.pid!;
   await sleep(10_000);

@@ -1,12 +1,13 @@
 /**
  * The actions for accounts, tokens and the audit log.
  */
-import { path } from '../core/paths';
-import { argument, given, option, wordsOf, type Action } from './action';
+import type { Role } from '../../src/admin';
+import { api } from '../../src/api';
+import { action, argument, given, option, wordsOf } from './action';
 
 const ACCOUNT = argument('account', 'Account');
 
-export const setAccount: Action = {
+export const setAccount = action({
   verb: 'accounts set',
   title: 'Set account',
   text: 'Creates or changes it. A new account also needs a password or a token.',
@@ -21,32 +22,30 @@ export const setAccount: Action = {
       hint: 'Separated by blanks.',
     }),
   ],
-  request: ({ account, businesses, role }) => [
-    path`PUT /accounts/${account}`,
-    { role, businesses: wordsOf(businesses) },
-  ],
-};
+  request: ({ account, businesses, role }) =>
+    api('PUT /accounts/{name}', { name: account, role: role as Role, businesses: wordsOf(businesses) }),
+});
 
-export const setPassword: Action = {
+export const setPassword = action({
   verb: 'accounts password',
   title: 'Set password',
   text: 'All logins of the account end.',
   role: 'viewer',
   fields: [ACCOUNT, argument('password', 'New password', { place: 'secret', hint: 'At least 10 characters.' })],
-  request: ({ account, password }) => [path`PUT /accounts/${account}/password`, { password }],
-};
+  request: ({ account, password }) => api('PUT /accounts/{name}/password', { name: account, password }),
+});
 
-export const deleteAccount: Action = {
+export const deleteAccount = action({
   verb: 'accounts delete',
   title: 'Delete account',
   text: 'Its tokens end too.',
   role: 'admin',
   fields: [ACCOUNT],
   confirm: 'account',
-  request: ({ account }) => [path`DELETE /accounts/${account}`],
-};
+  request: ({ account }) => api('DELETE /accounts/{name}', { name: account }),
+});
 
-export const createToken: Action = {
+export const createToken = action({
   verb: 'tokens create',
   title: 'Create token',
   text: 'For cachectl or Prometheus. It is shown only now.',
@@ -56,35 +55,35 @@ export const createToken: Action = {
     option('account', 'Account', { placeholder: 'yours' }),
     option('days', 'Days until it expires', { kind: 'number', placeholder: '90' }),
   ],
-  request: (values) => ['POST /tokens', given(values)],
-  result: ({ token }: { token: string }) => token,
-};
+  request: ({ label, ...rest }) => api('POST /tokens', { label, ...given(rest) }),
+  result: ({ token }) => token,
+});
 
-export const revokeToken: Action = {
+export const revokeToken = action({
   verb: 'tokens revoke',
   title: 'Revoke token',
   text: 'Requests with it are refused from now on.',
   role: 'viewer',
   fields: [argument('token', 'Token')],
-  request: ({ token }) => [path`DELETE /tokens/${token}`],
-};
+  request: ({ token }) => api('DELETE /tokens/{id}', { id: token }),
+});
 
-export const verifyAudit: Action = {
+export const verifyAudit = action({
   verb: 'audit verify',
   title: 'Verify audit log',
   text: 'Checks that no entry was changed or removed. Keep the head elsewhere, for the next check.',
   role: 'auditor',
   fields: [argument('head', 'Head of an earlier check', { isRequired: false })],
-  request: ({ head }) => [path`GET /audit/verify?head=${head}`],
-  result: ({ faults, head }: { faults: string[]; head: string }) =>
+  request: ({ head }) => api('GET /audit/verify', { head }),
+  result: ({ faults, head }) =>
     faults.length === 0 ? `The log is intact. Its head:\n${head}` : ['THE LOG WAS CHANGED', ...faults].join('\n'),
-};
+});
 
-export const acceptAuditGap: Action = {
+export const acceptAuditGap = action({
   verb: 'audit accept',
   title: 'Accept gap in audit log',
   text: 'Records that entries are missing, as after a restore of the admin.',
   role: 'admin',
   fields: [argument('reason', 'Reason')],
-  request: ({ reason }) => ['POST /audit/accept', { reason }],
-};
+  request: ({ reason }) => api('POST /audit/accept', { reason }),
+});

@@ -3,7 +3,7 @@
  * cachectl are made from it. A test runs each command, and compares the requests.
  */
 import type { Role } from '../../src/admin';
-import { path } from '../core/paths';
+import { api, CONTROL_WORDS, type ApiRequest, type ControlVerb } from '../../src/api';
 
 /** By the names of the fields. '' is a field that is left out; a checked box is `yes`. */
 export type Values = Readonly<Record<string, string>>;
@@ -23,10 +23,8 @@ export interface Field {
   readonly placeholder?: string;
 }
 
-export type Request = readonly [route: string, body?: object];
-
-export interface Action {
-  /** Of cachectl. */
+export interface Action<Answer = unknown> {
+  /** The verb of cachectl that does the same. */
   readonly verb: string;
   /** Verb and object: the title of the dialog, and the text of its button. */
   readonly title: string;
@@ -35,15 +33,15 @@ export interface Action {
   /** By default `operator`. */
   readonly role?: Role;
   readonly fields: readonly Field[];
-  readonly request: (values: Values) => Request;
+  readonly request: (values: Values) => ApiRequest<Answer>;
   /** The request changes nothing, and returns this for a second look. */
   readonly review?: 'plan' | 'drill' | 'rebalance';
   /** The field whose value must be typed again, because the action cannot be undone or disturbs clients. */
   readonly confirm?: string;
   /** What to show of the answer. Without it the dialog closes. */
-  readonly result?: (answer: never) => string;
+  result?(this: void, answer: Answer): string;
   /** The address to open afterwards. */
-  readonly next?: (answer: never, values: Values) => string;
+  next?(this: void, answer: Answer, values: Values): string;
 }
 
 type Details = Partial<Omit<Field, 'name' | 'label'>>;
@@ -58,21 +56,25 @@ export function option(name: string, label: string, details: Details = {}): Fiel
 
 export const CLUSTER = argument('cluster', 'Cluster', { choices: 'clusters' });
 
-/** An action whose words go to the config servers of a cluster. Empty words are left out. */
-export function control(action: Omit<Action, 'request'>, wordsOf: (values: Values) => readonly string[]): Action {
-  return {
-    ...action,
-    fields: [{ ...CLUSTER, place: 'cluster' }, ...action.fields],
-    request: (values) =>
-      controlRequest(
-        values['cluster'],
-        wordsOf(values).filter((word) => word !== ''),
-      ),
-  };
+/** Gives `result` and `next` the type of the answer to the request. */
+export function action<Answer>(declaration: Action<Answer>): Action<Answer> {
+  return declaration;
 }
 
-export function controlRequest(cluster: string, words: readonly string[]): Request {
-  return [path`POST /clusters/${cluster}/control`, { words }];
+/** An action that goes to the config servers of a cluster. Its fields are the arguments and options of its verb. */
+export function control(declaration: Omit<Action<{ reply: unknown }>, 'request'> & { verb: ControlVerb }): Action {
+  const { fields, verb } = declaration;
+  const request = (values: Values) => {
+    const args: string[] = [];
+    const options: Record<string, string | boolean> = {};
+    for (const { kind, name, place } of fields.filter((field) => values[field.name] !== '')) {
+      if (place === 'option') options[name] = kind === 'check' || values[name];
+      else args.push(...(kind === 'words' ? wordsOf(values[name]) : [values[name]]));
+    }
+    const words = CONTROL_WORDS[verb](args, options);
+    return api('POST /clusters/{cluster}/control', { cluster: values['cluster'], words });
+  };
+  return { ...declaration, fields: [{ ...CLUSTER, place: 'cluster' }, ...fields], request };
 }
 
 export function wordsOf(text: string): string[] {

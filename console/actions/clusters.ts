@@ -1,8 +1,10 @@
 /**
  * The actions for clusters, their backups and their tasks.
  */
+import type { InputOf } from '../../src/admin';
+import { api } from '../../src/api';
 import { path } from '../core/paths';
-import { argument, CLUSTER, given, linesOf, option, type Action, type Values } from './action';
+import { action, argument, CLUSTER, given, linesOf, option, type Action, type Values } from './action';
 
 const count = (name: string, label: string, placeholder: string, hint = '') =>
   option(name, label, { kind: 'number', placeholder, hint });
@@ -37,7 +39,7 @@ export const SPEC = {
 
 const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.balancer];
 
-function specOf({ cluster, force, setting, ...rest }: Values): object {
+function specOf({ cluster, force, setting, ...rest }: Values): InputOf<'POST /plans/set'> {
   const settings = linesOf(setting)
     .map((line) => line.split(/\s*=\s*(.*)/s, 2))
     .map(([name, value = '']) => [name, value]);
@@ -45,20 +47,20 @@ function specOf({ cluster, force, setting, ...rest }: Values): object {
     name: cluster,
     ...given(rest),
     ...(force && { force: true }),
-    ...(setting && { settings: Object.fromEntries(settings) as object }),
+    ...(setting && { settings: Object.fromEntries(settings) as Record<string, string> }),
   };
 }
 
-export const createCluster: Action = {
+export const createCluster = action({
   verb: 'clusters create',
   title: 'Create cluster',
   text: 'Places and starts its nodes.',
   fields: Object.values(SPEC),
   review: 'plan',
-  request: (values) => ['POST /plans/create', specOf(values)],
-};
+  request: (values) => api('POST /plans/create', specOf(values)),
+});
 
-export const changeCluster: Action = {
+export const changeCluster = action({
   verb: 'clusters set',
   title: 'Change cluster',
   text: 'Scales, configures or upgrades it while it serves. An empty field keeps its value.',
@@ -68,10 +70,10 @@ export const changeCluster: Action = {
     option('force', 'Lower the memory even below what the data need', { kind: 'check' }),
   ],
   review: 'plan',
-  request: (values) => ['POST /plans/set', specOf(values)],
-};
+  request: (values) => api('POST /plans/set', specOf(values)),
+});
 
-export const moveNodes: Action = {
+export const moveNodes = action({
   verb: 'clusters move',
   title: 'Move nodes',
   text: 'Starts new nodes on other hosts, and then removes the old ones.',
@@ -81,80 +83,80 @@ export const moveNodes: Action = {
     option('to', 'To host', { choices: 'hosts', placeholder: 'the best' }),
   ],
   review: 'plan',
-  request: ({ cluster, ...rest }) => ['POST /plans/move', { name: cluster, ...given(rest) }],
-};
+  request: ({ cluster, to, what }) => api('POST /plans/move', { name: cluster, what, to: to || undefined }),
+});
 
-export const restartNodes: Action = {
+export const restartNodes = action({
   verb: 'clusters restart',
   title: 'Restart nodes',
   text: 'Restarts in turn. A master first hands over its role, and a proxy drains.',
   fields: [CLUSTER, argument('node', 'Node', { isRequired: false, placeholder: 'all but the load balancers' })],
   review: 'plan',
-  request: ({ cluster, ...rest }) => ['POST /plans/restart', { name: cluster, ...given(rest) }],
-};
+  request: ({ cluster, ...rest }) => api('POST /plans/restart', { name: cluster, ...given(rest) }),
+});
 
-export const deleteCluster: Action = {
+export const deleteCluster = action({
   verb: 'clusters delete',
   title: 'Delete cluster',
   text: 'Makes a last backup, and removes all nodes with their data.',
   fields: [CLUSTER, option('no-backup', 'Without the backup', { kind: 'check' })],
   review: 'plan',
   confirm: 'cluster',
-  request: (values) => ['POST /plans/delete', { name: values['cluster'], backup: !values['no-backup'] }],
-};
+  request: (values) => api('POST /plans/delete', { name: values['cluster'], backup: !values['no-backup'] }),
+});
 
-export const showUrl: Action = {
+export const showUrl = action({
   verb: 'clusters url',
   title: 'Show URL with password',
   text: 'The audit log records that you have seen the password.',
   fields: [CLUSTER],
-  request: ({ cluster }) => [path`GET /clusters/${cluster}/urls`],
-  result: (urls: string[]) => urls.join('\n'),
-};
+  request: ({ cluster }) => api('GET /clusters/{cluster}/urls', { cluster }),
+  result: (urls) => urls.join('\n'),
+});
 
-export const createBackup: Action = {
+export const createBackup = action({
   verb: 'backups create',
   title: 'Back up cluster',
   text: 'Saves an RDB file of each group, from a replica if it has one.',
   fields: [CLUSTER],
   review: 'plan',
-  request: ({ cluster }) => ['POST /plans/backup', { name: cluster }],
-};
+  request: ({ cluster }) => api('POST /plans/backup', { name: cluster }),
+});
 
-export const restoreBackup: Action = {
+export const restoreBackup = action({
   verb: 'backups restore',
   title: 'Restore backup',
   text: 'Creates a new cluster with its data. An empty field has the value of the old cluster.',
   fields: [argument('backup', 'Backup'), ...Object.values(SPEC).map((field) => ({ ...field, placeholder: '' }))],
   review: 'plan',
-  request: (values) => ['POST /plans/create', specOf(values)],
-};
+  request: (values) => api('POST /plans/create', specOf(values)),
+});
 
-export const deleteBackup: Action = {
+export const deleteBackup = action({
   verb: 'backups delete',
   title: 'Delete backup',
   text: 'Deletes its files. This cannot be undone.',
   fields: [argument('backup', 'Backup')],
   confirm: 'backup',
-  request: ({ backup }) => [path`DELETE /backups/${backup}`],
-};
+  request: ({ backup }) => api('DELETE /backups/{id}', { id: backup }),
+});
 
 export const runPlan = {
   verb: 'tasks run',
   title: 'Run plan',
   text: 'Runs a plan that was made in the last 15 minutes, exactly so or not at all.',
   fields: [argument('plan', 'Plan')],
-  request: ({ plan }) => ['POST /tasks', { plan }],
+  request: ({ plan }) => api('POST /tasks', { plan }),
   next: ({ id }: { id: string }) => path`#/tasks/${id}`,
 } satisfies Action;
 
-function steering(verb: string, title: string, text: string): Action {
+function steering(verb: 'cancel' | 'retry' | 'abandon', title: string, text: string): Action {
   return {
     verb: `tasks ${verb}`,
     title,
     text,
     fields: [argument('task', 'Task')],
-    request: ({ task }) => [path`POST /tasks/${task}/${verb}`],
+    request: ({ task }) => api(`POST /tasks/{id}/${verb}`, { id: task }),
   };
 }
 

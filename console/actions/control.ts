@@ -2,7 +2,7 @@
  * The actions that go to the config servers of a cluster.
  */
 import { path } from '../core/paths';
-import { argument, control, option, wordsOf, type Values } from './action';
+import { argument, control, option, type Values } from './action';
 
 const GROUP = argument('group', 'Group', { kind: 'number' });
 const ANY_GROUP = { ...GROUP, isRequired: false, placeholder: 'all' };
@@ -11,263 +11,196 @@ const TARGET = option('to', 'New master', { placeholder: 'the best replica', hin
 const forcing = (label: string) => option('force', label, { kind: 'check' });
 const toSlots = (_: unknown, { cluster }: Values): string => path`#/clusters/${cluster}/slots`;
 
-export const switchMaster = control(
-  {
-    verb: 'groups switch',
-    title: 'Switch master',
-    text: 'A replica becomes master. Writes wait for a moment, and none is lost.',
-    fields: [GROUP, TARGET, forcing('Even if the group moves slots')],
-  },
-  ({ force, group, to }) => ['GROUP', 'SWITCH', group, to && 'TO', to, force && 'FORCE'],
-);
+export const switchMaster = control({
+  verb: 'groups switch',
+  title: 'Switch master',
+  text: 'A replica becomes master. Writes wait for a moment, and none is lost.',
+  fields: [GROUP, TARGET, forcing('Even if the group moves slots')],
+});
 
-export const forceFailover = control(
-  {
-    verb: 'groups failover',
-    title: 'Fail over',
-    text: 'Replaces a master that is down. Writes that no replica has received are lost.',
-    fields: [GROUP, TARGET, forcing('Even if data may be lost')],
-    confirm: 'cluster',
-  },
-  ({ force, group, to }) => ['GROUP', 'FAILOVER', group, to && 'TO', to, force && 'FORCE'],
-);
+export const forceFailover = control({
+  verb: 'groups failover',
+  title: 'Fail over',
+  text: 'Replaces a master that is down. Writes that no replica has received are lost.',
+  fields: [GROUP, TARGET, forcing('Even if data may be lost')],
+  confirm: 'cluster',
+});
 
-export const pauseFailover = control(
-  {
-    verb: 'failover pause',
-    title: 'Pause automatic failover',
-    text: 'A master that fails is then not replaced.',
-    fields: [ANY_GROUP],
-  },
-  ({ group }) => ['FAILOVER', 'PAUSE', group],
-);
+export const pauseFailover = control({
+  verb: 'failover pause',
+  title: 'Pause automatic failover',
+  text: 'A master that fails is then not replaced.',
+  fields: [ANY_GROUP],
+});
 
-export const resumeFailover = control(
-  {
-    verb: 'failover resume',
-    title: 'Resume automatic failover',
-    text: 'A master that fails is replaced again.',
-    fields: [ANY_GROUP],
-  },
-  ({ group }) => ['FAILOVER', 'RESUME', group],
-);
+export const resumeFailover = control({
+  verb: 'failover resume',
+  title: 'Resume automatic failover',
+  text: 'A master that fails is replaced again.',
+  fields: [ANY_GROUP],
+});
 
-export const rebalance = control(
-  {
-    verb: 'rebalance',
-    title: 'Rebalance',
-    text: 'Moves slots with their keys until each group has its share.',
-    fields: [
-      option('by', 'Share of', { choices: ['slots', 'bytes', 'load'], placeholder: 'slots' }),
-      option('groups', 'Among groups', { placeholder: 'all', hint: 'Such as 1,2,3.' }),
-    ],
-    review: 'rebalance',
-    next: toSlots,
-  },
-  ({ by, groups }) => ['REBALANCE', 'PLAN', by && 'BY', by, groups && 'GROUPS', groups],
-);
+export const rebalance = control({
+  verb: 'rebalance',
+  title: 'Rebalance',
+  text: 'Moves slots with their keys until each group has its share.',
+  fields: [
+    option('by', 'Share of', { choices: ['slots', 'bytes', 'load'], placeholder: 'slots' }),
+    option('groups', 'Among groups', { placeholder: 'all', hint: 'Such as 1,2,3.' }),
+  ],
+  review: 'rebalance',
+  next: toSlots,
+});
 
-export const moveSlots = control(
-  {
-    verb: 'slots move',
-    title: 'Move slots',
-    text: 'Moves them with their keys, while the cluster serves.',
-    fields: [SLOTS, { ...GROUP, label: 'To group' }],
-  },
-  ({ group, slots }) => ['SLOTS', 'MOVE', slots, group],
-);
+export const moveSlots = control({
+  verb: 'slots move',
+  title: 'Move slots',
+  text: 'Moves them with their keys, while the cluster serves.',
+  fields: [SLOTS, { ...GROUP, label: 'To group' }],
+});
 
-export const drainGroup = control(
-  {
-    verb: 'groups drain',
-    title: 'Drain group',
-    text: 'Moves all its slots to the other groups.',
-    fields: [GROUP],
-    next: toSlots,
-  },
-  ({ group }) => ['GROUP', 'DRAIN', group],
-);
+export const drainGroup = control({
+  verb: 'groups drain',
+  title: 'Drain group',
+  text: 'Moves all its slots to the other groups.',
+  fields: [GROUP],
+  next: toSlots,
+});
 
-export const weighGroup = control(
-  {
-    verb: 'groups weight',
-    title: 'Set weight of group',
-    text: 'The next rebalance gives each group a share by its weight.',
-    fields: [GROUP, argument('weight', 'Weight', { kind: 'number', hint: 'From 0 to 1000; at first 100.' })],
-  },
-  ({ group, weight }) => ['GROUP', 'WEIGHT', group, weight],
-);
+export const weighGroup = control({
+  verb: 'groups weight',
+  title: 'Set weight of group',
+  text: 'The next rebalance gives each group a share by its weight.',
+  fields: [GROUP, argument('weight', 'Weight', { kind: 'number', hint: 'From 0 to 1000; at first 100.' })],
+});
 
-export const pauseMoves = control(
-  {
-    verb: 'moves pause',
-    title: 'Pause moves',
-    text: 'No further slots begin to move.',
-    fields: [option('now', 'Also put the running moves back into the queue', { kind: 'check' })],
-  },
-  ({ now }) => ['MOVE', 'PAUSE', now && 'NOW'],
-);
+export const pauseMoves = control({
+  verb: 'moves pause',
+  title: 'Pause moves',
+  text: 'No further slots begin to move.',
+  fields: [option('now', 'Also put the running moves back into the queue', { kind: 'check' })],
+});
 
-export const resumeMoves = control(
-  { verb: 'moves resume', title: 'Resume moves', text: 'The queued slots move.', fields: [] },
-  () => ['MOVE', 'RESUME'],
-);
+export const resumeMoves = control({
+  verb: 'moves resume',
+  title: 'Resume moves',
+  text: 'The queued slots move.',
+  fields: [],
+});
 
-export const cancelMoves = control(
-  {
-    verb: 'moves cancel',
-    title: 'Cancel moves',
-    text: 'Each slot stays with the group that owns it now.',
-    fields: [argument('move', 'Move', { hint: 'Its number, or all.' })],
-  },
-  ({ move }) => ['MOVE', 'CANCEL', move],
-);
+export const cancelMoves = control({
+  verb: 'moves cancel',
+  title: 'Cancel moves',
+  text: 'Each slot stays with the group that owns it now.',
+  fields: [argument('move', 'Move', { hint: 'Its number, or all.' })],
+});
 
 const DATA_STAY = 'No key moves, so keys in these slots can no longer be found.';
 const EVEN_SO = forcing('Even if keys can no longer be found');
 
-export const assignSlots = control(
-  {
-    verb: 'slots assign',
-    title: 'Assign slots without their keys',
-    text: DATA_STAY,
-    fields: [{ ...SLOTS, hint: 'Such as 17, or 0-511.' }, GROUP, EVEN_SO],
-    confirm: 'cluster',
-  },
-  ({ force, group, slots }) => ['SLOTS', 'ASSIGN', slots, group, force && 'FORCE'],
-);
+export const assignSlots = control({
+  verb: 'slots assign',
+  title: 'Assign slots without their keys',
+  text: DATA_STAY,
+  fields: [{ ...SLOTS, hint: 'Such as 17, or 0-511.' }, GROUP, EVEN_SO],
+  confirm: 'cluster',
+});
 
-export const spreadSlots = control(
-  {
-    verb: 'slots spread',
-    title: 'Spread slots without their keys',
-    text: DATA_STAY,
-    fields: [argument('groups', 'Groups', { kind: 'words', hint: 'Such as 1 2 3.' }), EVEN_SO],
-    confirm: 'cluster',
-  },
-  ({ force, groups }) => ['SLOTS', 'SPREAD', ...wordsOf(groups), force && 'FORCE'],
-);
+export const spreadSlots = control({
+  verb: 'slots spread',
+  title: 'Spread slots without their keys',
+  text: DATA_STAY,
+  fields: [argument('groups', 'Groups', { kind: 'words', hint: 'Such as 1 2 3.' }), EVEN_SO],
+  confirm: 'cluster',
+});
 
-export const setSlotRules = control(
-  {
-    verb: 'slots set-rules',
-    title: 'Replace slot rules',
-    text: 'Keys that begin with a rule share a slot. No key moves.',
-    fields: [argument('rules', 'Rules', { kind: 'words', isRequired: false, hint: 'Such as bull:*:' }), EVEN_SO],
-    confirm: 'cluster',
-  },
-  ({ force, rules }) => ['SLOTS', 'SET-RULES', ...wordsOf(rules), force && 'FORCE'],
-);
+export const setSlotRules = control({
+  verb: 'slots set-rules',
+  title: 'Replace slot rules',
+  text: 'Keys that begin with a rule share a slot. No key moves.',
+  fields: [argument('rules', 'Rules', { kind: 'words', isRequired: false, hint: 'Such as bull:*:' }), EVEN_SO],
+  confirm: 'cluster',
+});
 
-export const setSetting = control(
-  {
-    verb: 'settings set',
-    title: 'Change setting',
-    text: 'It takes effect at once.',
-    fields: [argument('name', 'Setting'), argument('value', 'Value')],
-  },
-  ({ name, value }) => ['SET', name, value],
-);
+export const setSetting = control({
+  verb: 'settings set',
+  title: 'Change setting',
+  text: 'It takes effect at once.',
+  fields: [argument('name', 'Setting'), argument('value', 'Value')],
+});
 
-export const transferLeadership = control(
-  {
-    verb: 'configs leader',
-    title: 'Make leader',
-    text: 'This config server becomes the leader.',
-    fields: [argument('id', 'Config server', { kind: 'number' })],
-  },
-  ({ id }) => ['CONFIG', 'LEADER', id],
-);
+export const transferLeadership = control({
+  verb: 'configs leader',
+  title: 'Make leader',
+  text: 'This config server becomes the leader.',
+  fields: [argument('id', 'Config server', { kind: 'number' })],
+});
 
-export const removeProxy = control(
-  {
-    verb: 'proxies remove',
-    title: 'Forget proxy',
-    text: 'For a proxy that will not return.',
-    fields: [argument('address', 'Address')],
-  },
-  ({ address }) => ['PROXY', 'DEREGISTER', address],
-);
+export const removeProxy = control({
+  verb: 'proxies remove',
+  title: 'Forget proxy',
+  text: 'For a proxy that will not return.',
+  fields: [argument('address', 'Address')],
+});
 
-export const setUser = control(
-  {
-    verb: 'users set',
-    title: 'Set user',
-    text: 'Creates or changes a user of the proxies.',
-    fields: [
-      argument('name', 'User'),
-      argument('rules', 'Rules', { kind: 'words', hint: 'As in ACL SETUSER, such as: on >password ~app:* +@all' }),
-    ],
-  },
-  ({ name, rules }) => ['USER', 'SET', name, ...wordsOf(rules)],
-);
+export const setUser = control({
+  verb: 'users set',
+  title: 'Set user',
+  text: 'Creates or changes a user of the proxies.',
+  fields: [
+    argument('name', 'User'),
+    argument('rules', 'Rules', { kind: 'words', hint: 'As in ACL SETUSER, such as: on >password ~app:* +@all' }),
+  ],
+});
 
-export const deleteUser = control(
-  {
-    verb: 'users delete',
-    title: 'Delete user',
-    text: 'Its clients are closed.',
-    fields: [argument('name', 'User')],
-    confirm: 'name',
-  },
-  ({ name }) => ['USER', 'DELETE', name],
-);
+export const deleteUser = control({
+  verb: 'users delete',
+  title: 'Delete user',
+  text: 'Its clients are closed.',
+  fields: [argument('name', 'User')],
+  confirm: 'name',
+});
 
-export const startDualWrite = control(
-  {
-    verb: 'dualwrite start',
-    title: 'Start dual write',
-    text: 'Copies all data from or to another Redis, and keeps the copy current. A cache-mirror must run.',
-    fields: [
-      option('from', 'Move in from', { hint: 'host:port' }),
-      option('to', 'Or move out to', { hint: 'host:port' }),
-      forcing('Even if the target has keys, which will be replaced'),
-    ],
-    confirm: 'cluster',
-  },
-  ({ force, from, to }) => ['DUALWRITE', 'START', from && 'FROM', from, to && 'TO', to, force && 'FORCE'],
-);
+export const startDualWrite = control({
+  verb: 'dualwrite start',
+  title: 'Start dual write',
+  text: 'Copies all data from or to another Redis, and keeps the copy current. A cache-mirror must run.',
+  fields: [
+    option('from', 'Move in from', { hint: 'host:port' }),
+    option('to', 'Or move out to', { hint: 'host:port' }),
+    forcing('Even if the target has keys, which will be replaced'),
+  ],
+  confirm: 'cluster',
+});
 
-export const verifyDualWrite = control(
-  {
-    verb: 'dualwrite verify',
-    title: 'Verify dual write',
-    text: 'Compares all keys of both sides, and repairs those that differ.',
-    fields: [],
-  },
-  () => ['DUALWRITE', 'VERIFY'],
-);
+export const verifyDualWrite = control({
+  verb: 'dualwrite verify',
+  title: 'Verify dual write',
+  text: 'Compares all keys of both sides, and repairs those that differ.',
+  fields: [],
+});
 
 const UNVERIFIED = forcing('Even if the copy may be incomplete');
 
-export const switchDualWrite = control(
-  {
-    verb: 'dualwrite set-mode',
-    title: 'Switch dual write',
-    text: 'Chooses the side that answers clients.',
-    fields: [argument('mode', 'Mode', { choices: ['source-first', 'target-first'] }), UNVERIFIED],
-  },
-  ({ force, mode }) => ['DUALWRITE', 'SET-MODE', mode, force && 'FORCE'],
-);
+export const switchDualWrite = control({
+  verb: 'dualwrite set-mode',
+  title: 'Switch dual write',
+  text: 'Chooses the side that answers clients.',
+  fields: [argument('mode', 'Mode', { choices: ['source-first', 'target-first'] }), UNVERIFIED],
+});
 
-export const stopDualWrite = control(
-  {
-    verb: 'dualwrite stop',
-    title: 'Stop dual write',
-    text: 'The proxies then use this cluster alone.',
-    fields: [UNVERIFIED],
-    confirm: 'cluster',
-  },
-  ({ force }) => ['DUALWRITE', 'STOP', force && 'FORCE'],
-);
+export const stopDualWrite = control({
+  verb: 'dualwrite stop',
+  title: 'Stop dual write',
+  text: 'The proxies then use this cluster alone.',
+  fields: [UNVERIFIED],
+  confirm: 'cluster',
+});
 
-export const sendWords = control(
-  {
-    verb: 'raw',
-    title: 'Send command to config servers',
-    text: 'Sends the words unchanged, and shows the reply.',
-    fields: [argument('words', 'Command', { kind: 'words', hint: 'Such as VIEW GET, or MOVE REPORTS.' })],
-    result: ({ reply }: { reply: unknown }) => (typeof reply === 'string' ? reply : JSON.stringify(reply, null, 2)),
-  },
-  ({ words }) => wordsOf(words),
-);
+export const sendWords = control({
+  verb: 'raw',
+  title: 'Send command to config servers',
+  text: 'Sends the words unchanged, and shows the reply.',
+  fields: [argument('words', 'Command', { kind: 'words', hint: 'Such as VIEW GET, or MOVE REPORTS.' })],
+  result: ({ reply }) => (typeof reply === 'string' ? reply : JSON.stringify(reply, null, 2)),
+});

@@ -1,8 +1,9 @@
 /**
  * The actions for alerts, drills, analyses and reports.
  */
+import { api, type DrillKind } from '../../src/api';
 import { path } from '../core/paths';
-import { argument, CLUSTER, given, option, wordsOf, type Action } from './action';
+import { action, argument, CLUSTER, given, option, wordsOf } from './action';
 
 const UNIT_MS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
 
@@ -18,15 +19,15 @@ export const DRILL_KINDS: Readonly<Record<string, string>> = {
   'balancer-kill': 'A load balancer is killed',
 };
 
-export const acknowledgeAlert: Action = {
+export const acknowledgeAlert = action({
   verb: 'alerts ack',
   title: 'Acknowledge alert',
   text: 'Others see that you handle it, and the webhook gets no reminders.',
   fields: [argument('alert', 'Alert'), argument('note', 'Note', { isRequired: false })],
-  request: ({ alert, note }) => [path`POST /alerts/${alert}/ack`, { note }],
-};
+  request: ({ alert, note }) => api('POST /alerts/{id}/ack', { id: alert, note }),
+});
 
-export const addSilence: Action = {
+export const addSilence = action({
   verb: 'silences add',
   title: 'Silence alerts',
   text: 'Alerts that have all these labels are not sent.',
@@ -37,22 +38,23 @@ export const addSilence: Action = {
   ],
   request({ for: chosen, matchers, reason }) {
     const duration = chosen || '1h';
-    return [
-      'POST /silences',
-      { matchers: wordsOf(matchers), durationMs: parseInt(duration) * UNIT_MS[duration.at(-1)!], reason },
-    ];
+    return api('POST /silences', {
+      matchers: wordsOf(matchers),
+      durationMs: parseInt(duration) * UNIT_MS[duration.at(-1)!],
+      reason,
+    });
   },
-};
+});
 
-export const endSilence: Action = {
+export const endSilence = action({
   verb: 'silences delete',
   title: 'End silence',
   text: 'Its alerts are sent again.',
   fields: [argument('silence', 'Silence')],
-  request: ({ silence }) => [path`DELETE /silences/${silence}`],
-};
+  request: ({ silence }) => api('DELETE /silences/{id}', { id: silence }),
+});
 
-export const runDrill: Action = {
+export const runDrill = action({
   verb: 'drills run',
   title: 'Run drill',
   text: 'Causes a real failure, and measures how long clients notice it.',
@@ -65,19 +67,19 @@ export const runDrill: Action = {
   ],
   review: 'drill',
   confirm: 'cluster',
-  request: ({ cluster, ...rest }) => [path`POST /clusters/${cluster}/drills`, { ...given(rest), dryRun: true }],
-  next: ({ id }: { id: string }) => path`#/drills/${id}`,
-};
+  request: ({ cluster, kind, ...rest }) =>
+    api('POST /clusters/{cluster}/drills', { cluster, kind: kind as DrillKind, ...given(rest), dryRun: true }),
+});
 
-export const abortDrill: Action = {
+export const abortDrill = action({
   verb: 'drills abort',
   title: 'Abort drill',
   text: 'Ends its fault now.',
   fields: [argument('drill', 'Drill')],
-  request: ({ drill }) => [path`POST /drills/${drill}/abort`],
-};
+  request: ({ drill }) => api('POST /drills/{id}/abort', { id: drill }),
+});
 
-export const runAnalysis: Action = {
+export const runAnalysis = action({
   verb: 'analyses run',
   title: 'Analyse keys',
   text: 'Reads a snapshot of each group from a replica.',
@@ -88,31 +90,29 @@ export const runAnalysis: Action = {
     option('depth', 'Levels of prefixes', { kind: 'number', placeholder: '4' }),
     option('allow-master', 'Read from the master if a group has no replica in sync', { kind: 'check' }),
   ],
-  request: ({ cluster, 'allow-master': allowMaster, ...rest }) => [
-    path`POST /clusters/${cluster}/analyses`,
-    { ...given(rest), ...(allowMaster && { allowMaster: true }) },
-  ],
-  next: ({ id }: { id: string }) => path`#/analyses/${id}`,
-};
+  request: ({ cluster, 'allow-master': allowMaster, ...rest }) =>
+    api('POST /clusters/{cluster}/analyses', { cluster, ...given(rest), ...(allowMaster && { allowMaster: true }) }),
+  next: ({ id }) => path`#/analyses/${id}`,
+});
 
-export const cancelAnalysis: Action = {
+export const cancelAnalysis = action({
   verb: 'analyses cancel',
   title: 'Cancel analysis',
   text: 'Nothing of it is kept.',
   fields: [argument('analysis', 'Analysis')],
-  request: ({ analysis }) => [path`POST /analyses/${analysis}/cancel`],
-};
+  request: ({ analysis }) => api('POST /analyses/{id}/cancel', { id: analysis }),
+});
 
-export const deleteAnalysis: Action = {
+export const deleteAnalysis = action({
   verb: 'analyses delete',
   title: 'Delete analysis',
   text: 'Later analyses can then not be compared with it.',
   fields: [argument('analysis', 'Analysis')],
-  request: ({ analysis }) => [path`DELETE /analyses/${analysis}`],
+  request: ({ analysis }) => api('DELETE /analyses/{id}', { id: analysis }),
   next: () => '#/analyses',
-};
+});
 
-export const createReport: Action = {
+export const createReport = action({
   verb: 'reports create',
   title: 'Create report',
   text: 'Sums up capacity, load, waste, cost and risks.',
@@ -122,15 +122,15 @@ export const createReport: Action = {
     { ...CLUSTER, isRequired: false, placeholder: 'all' },
     option('host', 'Host', { choices: 'hosts', placeholder: 'all' }),
   ],
-  request: (values) => ['POST /reports', given(values)],
-  next: ({ id }: { id: string }) => path`#/reports/${id}`,
-};
+  request: (values) => api('POST /reports', given(values)),
+  next: ({ id }) => path`#/reports/${id}`,
+});
 
-export const deleteReport: Action = {
+export const deleteReport = action({
   verb: 'reports delete',
   title: 'Delete report',
   text: 'This cannot be undone.',
   fields: [argument('report', 'Report')],
-  request: ({ report }) => [path`DELETE /reports/${report}`],
+  request: ({ report }) => api('DELETE /reports/{id}', { id: report }),
   next: () => '#/reports',
-};
+});

@@ -5,6 +5,7 @@
  * port of the same host receives the token.
  */
 import { signal } from '@preact/signals';
+import type { ApiRequest } from '../../src/api';
 import { stored } from './preferences';
 import { adjustClock } from './time';
 
@@ -27,9 +28,9 @@ export class Refusal extends Error {
   }
 }
 
-/** @param route such as `GET /hosts`. Rejects with a Refusal. */
-export async function request<Answer>(route: string, body?: object): Promise<Answer> {
-  return valueOf(await requestText(route, body));
+/** Rejects with a Refusal. */
+export async function request<Answer>(wanted: ApiRequest<Answer>): Promise<Answer> {
+  return valueOf(await requestText(wanted));
 }
 
 export interface AnswerText {
@@ -41,9 +42,9 @@ export function valueOf<Answer>({ isJson, text }: AnswerText): Answer {
   return (isJson ? JSON.parse(text) : text) as Answer;
 }
 
-export async function requestText(route: string, body?: object): Promise<AnswerText> {
-  const response = await send(route, body);
-  const text = await response.text().catch(() => unreachable(route));
+export async function requestText(wanted: ApiRequest): Promise<AnswerText> {
+  const response = await send(wanted);
+  const text = await response.text().catch(() => unreachable(wanted));
   const type = response.headers.get('content-type') ?? '';
   // Such as the login page of a reverse proxy.
   if (type.startsWith('text/html'))
@@ -51,22 +52,22 @@ export async function requestText(route: string, body?: object): Promise<AnswerT
   return { text, isJson: type.startsWith('application/json') };
 }
 
-export async function send(route: string, body?: object, signal?: AbortSignal): Promise<Response> {
-  const [method, path] = route.split(' ');
+export async function send(wanted: ApiRequest, signal?: AbortSignal): Promise<Response> {
+  const { body, method, path } = wanted;
   const sent = token.peek();
   const response = await fetch(`api/v1${path}`, {
     method,
     headers: { ...(sent && { authorization: `Bearer ${sent}` }), ...(body && { 'content-type': 'application/json' }) },
     body: body === undefined ? null : JSON.stringify(body),
     signal: signal ?? AbortSignal.timeout(method === 'GET' ? READ_MS_MAX : CHANGE_MS_MAX),
-  }).catch(() => unreachable(route));
+  }).catch(() => unreachable(wanted));
   if (response.ok) {
     adjustClock(response.headers.get('date'));
     return response;
   }
   if (response.headers.get('content-type') !== 'application/problem+json')
-    unreachable(route, `a proxy in front of cache-admin answers with status ${response.status}`);
-  const problem = (await response.json().catch(() => unreachable(route))) as Refusal & { detail: string };
+    unreachable(wanted, `a proxy in front of cache-admin answers with status ${response.status}`);
+  const problem = (await response.json().catch(() => unreachable(wanted))) as Refusal & { detail: string };
   if (response.status === 401 && sent !== '' && sent === token.peek()) {
     logoutReason.value = 'The token has expired, was revoked, or is unknown.';
     token.value = '';
@@ -74,8 +75,8 @@ export async function send(route: string, body?: object, signal?: AbortSignal): 
   throw new Refusal(problem.code, problem.detail, problem.hints);
 }
 
-function unreachable(route: string, reason = 'cache-admin does not answer'): never {
-  const hints = route.startsWith('GET') ? [] : ['The request may have taken effect. Check before you repeat it.'];
+function unreachable({ method }: ApiRequest, reason = 'cache-admin does not answer'): never {
+  const hints = method === 'GET' ? [] : ['The request may have taken effect. Check before you repeat it.'];
   throw new Refusal('unreachable', reason, hints);
 }
 

@@ -4,6 +4,7 @@
  */
 import { effect, signal } from '@preact/signals';
 import type { Topic } from '../../src/admin';
+import { api } from '../../src/api';
 import { send, token } from './api';
 import { refreshResources } from './resources';
 
@@ -39,7 +40,7 @@ export function followChanges(): void {
 async function follow(signal: AbortSignal): Promise<void> {
   for (let isFirst = true; !signal.aborted; isFirst = false) {
     try {
-      const response = await send('GET /events', undefined, signal);
+      const response = await send(api('GET /events'), signal);
       if (!isFirst) refreshResources();
       await readEvents(response.body!.pipeThrough(new TextDecoderStream()).getReader());
     } catch {

@@ -1,23 +1,16 @@
 /**
  * The resources that several screens use.
  */
-import type {
-  AlertView,
-  ClusterSummary,
-  HealthOverview,
-  HostDescription,
-  Identity,
-  Role,
-  TaskDescription,
-} from '../../src/admin';
+import type { Role, TaskDescription } from '../../src/admin';
+import { api } from '../../src/api';
 import { SELDOM_MS, useResource } from './resources';
 
-export const useIdentity = () => useResource<Identity>('/me');
-export const useClusters = () => useResource<ClusterSummary[]>('/clusters', SELDOM_MS);
-export const useHosts = () => useResource<HostDescription[]>('/hosts', SELDOM_MS);
-export const useHealth = () => useResource<HealthOverview>('/health', SELDOM_MS);
-export const useAlerts = () => useResource<AlertView[]>('/alerts', SELDOM_MS);
-export const useTasks = () => useResource<TaskDescription[]>('/tasks?count=200&steps=open', SELDOM_MS);
+export const useIdentity = () => useResource(api('GET /me'));
+export const useClusters = () => useResource(api('GET /clusters'), SELDOM_MS);
+export const useHosts = () => useResource(api('GET /hosts'), SELDOM_MS);
+export const useHealth = () => useResource(api('GET /health'), SELDOM_MS);
+export const useAlerts = () => useResource(api('GET /alerts'), SELDOM_MS);
+export const useTasks = () => useResource(api('GET /tasks', { count: 200, steps: 'open' }), SELDOM_MS);
 
 export function useRole(role: Role): boolean {
   return useIdentity().data?.roles.includes(role) ?? false;

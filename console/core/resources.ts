@@ -6,6 +6,7 @@
  */
 import { signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
+import type { ApiRequest } from '../../src/api';
 import { Refusal, requestText, token, valueOf } from './api';
 import { nowMs } from './time';
 
@@ -64,7 +65,7 @@ class Entry {
     this.isLoading = true;
     const before = this.state.peek();
     try {
-      const answer = await requestText(`GET ${this.path}`);
+      const answer = await requestText({ method: 'GET', path: this.path });
       if (answer.text !== this.text || before.data === undefined || before.refusal !== null)
         this.state.value = { data: valueOf(answer), refusal: null, staleSinceMs: 0 };
       [this.text, this.confirmedAtMs] = [answer.text, nowMs()];
@@ -95,8 +96,9 @@ const entries = new Map<string, Entry>();
 // The next account must not see what the last one has loaded.
 token.subscribe(() => entries.clear());
 
-/** @param path null loads nothing */
-export function useResource<Data>(path: string | null, intervalMs = USUAL_MS): Resource<Data> {
+/** The request must be a GET. Null loads nothing. */
+export function useResource<Data>(request: ApiRequest<Data> | null, intervalMs = USUAL_MS): Resource<Data> {
+  const path = request?.path ?? null;
   const entry = useMemo(() => {
     if (path !== null && !entries.has(path)) entries.set(path, new Entry(path));
     return path === null ? undefined : entries.get(path);

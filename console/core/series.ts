@@ -1,19 +1,14 @@
 /**
  * Reading the stored series of the admin.
  */
-import type { Lines, Metric } from '../../src/admin';
-import { SELDOM_MS, useResource, type Resource } from './resources';
+import type { InputOf, Lines, Metric } from '../../src/admin';
+import { api } from '../../src/api';
+import { SELDOM_MS, useResource } from './resources';
 
 export const HOUR_MS = 3_600_000;
 
-/** @param owner '' for all clusters, else such as `/clusters/orders` */
-export function useSeries(
-  owner: string,
-  metrics: readonly Metric[],
-  query: Readonly<Record<string, string | number>>,
-): Resource<Lines> {
-  const pairs = Object.entries(query).map(([name, value]) => `&${name}=${value}`);
-  return useResource<Lines>(`${owner}/series?metrics=${metrics.join()}${pairs.join('')}`, SELDOM_MS);
+export function useFleetSeries(metrics: readonly Metric[], query: Omit<InputOf<'GET /series'>, 'metrics'>) {
+  return useResource(api('GET /series', { metrics: metrics.join(), ...query }), SELDOM_MS);
 }
 
 /** Without `subject`, of the first line that has the metric. */

@@ -2,7 +2,8 @@
  * The dialog of an action: its fields and its command, then perhaps a review, then perhaps a result.
  */
 import { useEffect, useState } from 'preact/hooks';
-import { completed, type Request, type Values } from '../actions/action';
+import type { ApiRequest } from '../../src/api';
+import { completed, type Values } from '../actions/action';
 import { commandLine } from '../actions/command';
 import { request } from '../core/api';
 import { useRole } from '../core/fleet';
@@ -31,11 +32,11 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
 
   const plan = async (): Promise<void> => {
     const sent = action.request(values);
-    setReview(REVIEWS[action.review!](await request<never>(...sent), sent, values));
+    setReview(REVIEWS[action.review!]((await request(sent)) as never, sent, values));
     await readingPause();
   };
-  const change = async (sent: Request): Promise<void> => {
-    const answer = await request<never>(...sent);
+  const change = async (sent: ApiRequest): Promise<void> => {
+    const answer = await request(sent);
     refreshResources();
     if (action.result !== undefined) return setResult(action.result(answer));
     const next = (review?.next ?? action.next)?.(answer, values);

@@ -2,7 +2,7 @@
  * The inputs for the fields of an action.
  */
 import { useId } from 'preact/hooks';
-import type { ClusterSummary, HostDescription } from '../../src/admin';
+import { api } from '../../src/api';
 import type { Field, Values } from '../actions/action';
 import { useResource } from '../core/resources';
 import { byName } from '../core/words';
@@ -79,9 +79,7 @@ function Input({ field, onValue, value }: { field: Field; value: string; onValue
 }
 
 function useChoices({ choices }: Field): readonly string[] | undefined {
-  const { data = [] } = useResource<(ClusterSummary | HostDescription)[]>(
-    typeof choices === 'string' ? `/${choices}` : null,
-  );
+  const { data = [] } = useResource(typeof choices === 'string' ? api(`GET /${choices}`) : null);
   return typeof choices === 'string'
     ? data.map((each) => ('spec' in each ? each.spec : each).name).sort(byName)
     : choices;

@@ -2,11 +2,13 @@
  * Reviews: what an action would do, and the request that does exactly that.
  */
 import type { ComponentChildren } from 'preact';
-import type { BlastRadius, PreviewedPlan, RebalancePlanReply } from '../../src/admin';
+import type { BlastRadius, DrillRecord, PreviewedPlan, RebalancePlanReply } from '../../src/admin';
+import { api, drillStart, rebalanceStart, type ApiRequest } from '../../src/api';
 import { bytesText, countText, durationText } from '../../src/documents';
-import { controlRequest, type Action, type Request, type Values } from '../actions/action';
+import type { Action, Values } from '../actions/action';
 import { runPlan } from '../actions/clusters';
 import { DRILL_KINDS } from '../actions/insight';
+import { path } from '../core/paths';
 import { slotCount } from '../core/slots';
 import { counted, distinct, sentence, sum } from '../core/words';
 import { Facts } from '../parts/layout';
@@ -17,13 +19,13 @@ import { PlanView } from './plan-view';
 export interface Review {
   readonly view: ComponentChildren;
   /** Null if there is nothing to do. */
-  readonly request: Request | null;
+  readonly request: ApiRequest | null;
   readonly button: string;
   readonly isWide?: boolean;
   readonly next?: Action['next'];
 }
 
-type ReviewOf = (answer: never, sent: Request, values: Values) => Review;
+type ReviewOf = (answer: never, sent: ApiRequest, values: Values) => Review;
 
 export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> = {
   plan: (plan: PreviewedPlan) => ({
@@ -33,14 +35,18 @@ export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> 
     isWide: plan.steps.length > 0,
     next: runPlan.next,
   }),
-  drill: (radius: BlastRadius, [route, body]) => ({
+  drill: (radius: BlastRadius, dryRun) => ({
     view: <RadiusView of={radius} />,
-    request: [route, { ...body, dryRun: false, nodes: radius.nodes }],
+    request: drillStart(dryRun, radius.nodes),
+    next: ({ id }: DrillRecord) => path`#/drills/${id}`,
     button: `Hit ${counted(radius.nodes.length, 'node')}`,
   }),
   rebalance: ({ reply: plan }: { reply: RebalancePlanReply }, _, { cluster }) => ({
     view: plan.moves.length === 0 ? <p>Each group has its share already.</p> : <RebalanceView of={plan} />,
-    request: plan.moves.length === 0 ? null : controlRequest(cluster, ['REBALANCE', 'START', plan.basis, plan.plan]),
+    request:
+      plan.moves.length === 0
+        ? null
+        : api('POST /clusters/{cluster}/control', { cluster, words: rebalanceStart([plan.basis, plan.plan], {}) }),
     button: `Move ${counted(
       sum(plan.moves, ({ slots }) => slotCount(slots)),
       'slot',

@@ -3,9 +3,11 @@
  */
 import { useEffect } from 'preact/hooks';
 import type { Lines, Metric } from '../../src/admin';
+import { api } from '../../src/api';
 import type { Unit } from '../../src/documents';
+import { SELDOM_MS, useResource } from '../core/resources';
 import { choiceParam, param, setParam } from '../core/router';
-import { HOUR_MS, useSeries } from '../core/series';
+import { HOUR_MS } from '../core/series';
 import { nowMs, shortTime } from '../core/time';
 import { byName, distinct, shortNode } from '../core/words';
 import { Chart, cursorMs, type Curve, type Mark } from './chart';
@@ -25,8 +27,7 @@ export interface ChartSpec {
 }
 
 interface Props {
-  /** Such as `/clusters/orders`. */
-  owner: string;
+  owner: { cluster: string } | { host: string };
   charts: readonly ChartSpec[];
   /** A line for each of these, instead of one for the owner. */
   by?: 'group' | 'proxy' | 'server' | undefined;
@@ -62,11 +63,17 @@ export function RangeChoices() {
 export function Charts({ by, charts, isSmall = false, marks = [], only, owner }: Props) {
   const isSplit = by !== undefined && only === undefined;
   const metrics = distinct(charts.flatMap((chart) => metricsOf(chart).slice(0, isSplit ? 1 : undefined)));
-  const series = useSeries(owner, metrics, {
+  const query = {
+    metrics: metrics.join(),
     rangeMs: RANGES_MS[choiceParam('range', RANGES)],
     points: 240,
-    ...(by && { by }),
-  });
+  };
+  const series = useResource(
+    'host' in owner
+      ? api('GET /hosts/{host}/series', { ...owner, ...query })
+      : api('GET /clusters/{cluster}/series', { ...owner, ...query, by }),
+    SELDOM_MS,
+  );
   useEffect(() => () => void (cursorMs.value = null), []);
   return (
     <Loaded of={series}>

@@ -2,6 +2,7 @@
  * Shows a document of the API (a report, an analysis), and saves it as a file.
  */
 import { useState } from 'preact/hooks';
+import { inFormat, type ApiRequest } from '../../src/api';
 import { cellText, type Document, type Section } from '../../src/documents';
 import { saveFile, send, type Refusal } from '../core/api';
 import { ONCE_MS, useResource } from '../core/resources';
@@ -11,11 +12,9 @@ import { Block, KeyFigures, Time } from './layout';
 import { Loaded, Refused } from './states';
 import { Table } from './table';
 
-export function DocumentAt({ path }: { path: string }) {
+export function DocumentAt({ of }: { of: ApiRequest }) {
   return (
-    <Loaded of={useResource<Document>(`${path}?format=document`, ONCE_MS)}>
-      {(document) => <DocumentView of={document} />}
-    </Loaded>
+    <Loaded of={useResource(inFormat(of, 'document'), ONCE_MS)}>{(document) => <DocumentView of={document} />}</Loaded>
   );
 }
 
@@ -66,11 +65,11 @@ function SectionView({ of: { columns, empty, note, rows, title } }: { of: Sectio
   );
 }
 
-export function SaveButton({ children, file, path }: { file: string; path: string; children: string }) {
+export function SaveButton({ children, file, of }: { file: string; of: ApiRequest; children: string }) {
   const [refusal, setRefusal] = useState<Refusal | null>(null);
   const save = async (): Promise<void> => {
     setRefusal(null);
-    saveFile(file, await (await send(`GET ${path}`)).blob());
+    saveFile(file, await (await send(of)).blob());
   };
   return (
     <>
@@ -83,11 +82,11 @@ export function SaveButton({ children, file, path }: { file: string; path: strin
 }
 
 /** @param name of the file, without its ending */
-export function Exports({ name, path }: { name: string; path: string }) {
+export function Exports({ name, of }: { name: string; of: ApiRequest }) {
   return (
     <>
-      {['html', 'csv', 'json'].map((format) => (
-        <SaveButton file={`${name}.${format}`} path={`${path}?format=${format}`}>
+      {(['html', 'csv', 'json'] as const).map((format) => (
+        <SaveButton file={`${name}.${format}`} of={inFormat(of, format)}>
           {`Save ${format.toUpperCase()}`}
         </SaveButton>
       ))}

@@ -2,6 +2,7 @@
  * Accounts and tokens.
  */
 import type { AccountDescription } from '../../src/admin';
+import { api } from '../../src/api';
 import { createToken, deleteAccount, revokeToken, setAccount, setPassword } from '../actions/access';
 import { useIdentity, useRole } from '../core/fleet';
 import { useResource } from '../core/resources';
@@ -9,8 +10,6 @@ import { ActionButton } from '../dialogs/action-button';
 import { Block, Heading } from '../parts/layout';
 import { Loaded } from '../parts/states';
 import { Table } from '../parts/table';
-
-type Token = Readonly<Record<'id' | 'account' | 'label', string> & Record<'createdAtMs' | 'expiresAtMs', number>>;
 
 export function Access() {
   return (
@@ -22,7 +21,7 @@ export function Access() {
       </Heading>
       {useRole('auditor') && <Accounts />}
       <Block title="Tokens" tools={<ActionButton action={createToken} />}>
-        <Loaded of={useResource<Token[]>('/tokens')}>
+        <Loaded of={useResource(api('GET /tokens'))}>
           {(rows) => (
             <Table
               name="tokens"
@@ -70,7 +69,7 @@ function Accounts() {
   );
   return (
     <Block title="Accounts" tools={<ActionButton action={setAccount}>Add account</ActionButton>}>
-      <Loaded of={useResource<AccountDescription[]>('/accounts')}>
+      <Loaded of={useResource(api('GET /accounts'))}>
         {(rows) => (
           <Table
             name="accounts"

@@ -1,7 +1,8 @@
 /**
  * Alerts that fire or have ended, and silences.
  */
-import type { AlertView, Silence } from '../../src/admin';
+import type { AlertView } from '../../src/admin';
+import { api } from '../../src/api';
 import { acknowledgeAlert, addSilence, endSilence } from '../actions/insight';
 import { useAlerts } from '../core/fleet';
 import { SELDOM_MS, useResource } from '../core/resources';
@@ -29,16 +30,16 @@ const PLACE: Column<AlertView> = {
 };
 
 export function Alerts() {
-  const history = useResource<AlertView[]>('/alerts/history', SELDOM_MS);
-  const silences = useResource<Silence[]>('/silences', SELDOM_MS);
+  const history = useResource(api('GET /alerts/history'), SELDOM_MS);
+  const silences = useResource(api('GET /silences'), SELDOM_MS);
   return (
     <>
       <Heading title="Alerts">
         <div class="buttons optional">
-          <SaveButton file="slotcache-rules.yml" path="/alert-rules">
+          <SaveButton file="slotcache-rules.yml" of={api('GET /alert-rules')}>
             Save rules for Prometheus
           </SaveButton>
-          <SaveButton file="slotcache-dashboard.json" path="/dashboard">
+          <SaveButton file="slotcache-dashboard.json" of={api('GET /dashboard')}>
             Save dashboard for Grafana
           </SaveButton>
         </div>

@@ -1,7 +1,7 @@
 /**
  * The list of analyses.
  */
-import type { AnalysisRecord } from '../../src/admin';
+import { api } from '../../src/api';
 import { runAnalysis } from '../actions/insight';
 import { path } from '../core/paths';
 import { SELDOM_MS, useResource } from '../core/resources';
@@ -11,7 +11,7 @@ import { Loaded } from '../parts/states';
 import { State } from '../parts/status';
 import { Table } from '../parts/table';
 
-export const useAnalyses = () => useResource<AnalysisRecord[]>('/analyses', SELDOM_MS);
+export const useAnalyses = () => useResource(api('GET /analyses'), SELDOM_MS);
 
 export function Analyses() {
   return (

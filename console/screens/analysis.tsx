@@ -2,7 +2,8 @@
  * One analysis: its progress, its result, or its comparison with an older one.
  */
 import { useState } from 'preact/hooks';
-import type { Analysis, AnalysisDescription, AnalysisRecord, Bucket, LargeKey, PrefixNode } from '../../src/admin';
+import type { Analysis, AnalysisRecord, Bucket, LargeKey, PrefixNode } from '../../src/admin';
+import { api } from '../../src/api';
 import { bytesText, cellText, countText, percentText } from '../../src/documents';
 import { cancelAnalysis, deleteAnalysis } from '../actions/insight';
 import { path } from '../core/paths';
@@ -21,13 +22,16 @@ import { useAnalyses } from './analyses';
 export function AnalysisScreen({ id }: { id: string }) {
   const all = useAnalyses().data ?? [];
   const isDone = all.some((each) => each.id === id && each.state === 'done');
-  const analysis = useResource<AnalysisDescription>(path`/analyses/${id}`, isDone ? ONCE_MS : OFTEN_MS);
+  const analysis = useResource(api('GET /analyses/{id}', { id }), isDone ? ONCE_MS : OFTEN_MS);
   const { data } = analysis;
   const older = all.filter(
     ({ cluster, createdAtMs, state }) =>
       state === 'done' && cluster === data?.cluster && createdAtMs < data.createdAtMs,
   );
-  const shown = param('older') === '' ? path`/analyses/${id}` : path`/analyses/${id}/compare/${param('older')}`;
+  const shown =
+    param('older') === ''
+      ? api('GET /analyses/{id}', { id })
+      : api('GET /analyses/{id}/compare/{older}', { id, older: param('older') });
   const note = data && (
     <span role="status">
       <State of={data.state} />{' '}
@@ -40,7 +44,7 @@ export function AnalysisScreen({ id }: { id: string }) {
     <>
       <Heading parent="Analyses" title={data ? `Keys of ${data.cluster}` : id} note={note}>
         {data?.result && <Comparing older={older} />}
-        {data?.result && <Exports name={`analysis-${id}`} path={shown} />}
+        {data?.result && <Exports name={`analysis-${id}`} of={shown} />}
         {data && (
           <ActionButton action={data.endedAtMs === 0 ? cancelAnalysis : deleteAnalysis} fixed={{ analysis: id }} />
         )}
@@ -50,7 +54,7 @@ export function AnalysisScreen({ id }: { id: string }) {
           each.result === null ? (
             <Unfinished {...each} />
           ) : param('older') ? (
-            <DocumentAt path={shown} />
+            <DocumentAt of={shown} />
           ) : (
             <Result cluster={each.cluster} result={each.result} />
           )

@@ -1,7 +1,7 @@
 /**
  * The audit log.
  */
-import type { AuditEntry } from '../../src/admin';
+import { api } from '../../src/api';
 import { acceptAuditGap, verifyAudit } from '../actions/access';
 import { SELDOM_MS, useResource } from '../core/resources';
 import { ActionButton } from '../dialogs/action-button';
@@ -21,7 +21,7 @@ export function Audit() {
         <ActionButton action={verifyAudit} />
         <ActionButton action={acceptAuditGap}>Accept gap</ActionButton>
       </Heading>
-      <Loaded of={useResource<AuditEntry[]>(`/audit?count=${ENTRIES}`, SELDOM_MS)}>
+      <Loaded of={useResource(api('GET /audit', { count: ENTRIES }), SELDOM_MS)}>
         {(rows) => (
           <Table
             name="audit"

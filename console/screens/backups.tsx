@@ -1,7 +1,7 @@
 /**
  * The list of backups.
  */
-import type { Backup } from '../../src/admin';
+import { api } from '../../src/api';
 import { createBackup, deleteBackup, restoreBackup } from '../actions/clusters';
 import { SELDOM_MS, useResource } from '../core/resources';
 import { sum } from '../core/words';
@@ -16,7 +16,7 @@ export function Backups() {
       <Heading title="Backups">
         <ActionButton action={createBackup} kind="primary" />
       </Heading>
-      <Loaded of={useResource<Backup[]>('/backups', SELDOM_MS)}>
+      <Loaded of={useResource(api('GET /backups'), SELDOM_MS)}>
         {(backups) => (
           <Table
             name="backups"

@@ -5,7 +5,7 @@ import type { ClusterHealth, ClusterSummary } from '../../src/admin';
 import { bytesText, cellText } from '../../src/documents';
 import { useClusters, useHealth } from '../core/fleet';
 import { path } from '../core/paths';
-import { HOUR_MS, useSeries, valuesOf } from '../core/series';
+import { HOUR_MS, useFleetSeries, valuesOf } from '../core/series';
 import { byName } from '../core/words';
 import { ClusterLink, Heading } from '../parts/layout';
 import { MEMORY_ALERT, Meter, memoryShare, Sparkline } from '../parts/meters';
@@ -78,7 +78,7 @@ export function ClusterTable({
 }
 
 function FullTable({ rows }: { rows: readonly Row[] }) {
-  const { data: lines } = useSeries('', ['requests'], { by: 'cluster', rangeMs: HOUR_MS, points: 30 });
+  const { data: lines } = useFleetSeries(['requests'], { by: 'cluster', rangeMs: HOUR_MS, points: 30 });
   const columns: Column<Row>[] = [
     NAME,
     SCORE,

@@ -40,10 +40,10 @@ export function Create() {
   const sending = useSending();
   const values = completed(createCluster, entered);
   const proceed = async (): Promise<void> => {
-    if (plan !== null) return go(runPlan.next(await request(...runPlan.request({ plan: plan.id }))));
+    if (plan !== null) return go(runPlan.next(await request(runPlan.request({ plan: plan.id }))));
     setIndex(Math.min(LAST, index + 1));
     if (index < LAST - 1) return;
-    setPlan(await request<PreviewedPlan>(...createCluster.request(values)));
+    setPlan(await request(createCluster.request(values)));
     await readingPause();
   };
   const back = (): void => {

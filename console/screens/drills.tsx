@@ -1,7 +1,8 @@
 /**
  * The score board of drills, their list, and the report of one.
  */
-import type { DrillRecord, DrillReport, DrillSummary } from '../../src/admin';
+import type { DrillReport, DrillSummary } from '../../src/admin';
+import { api } from '../../src/api';
 import { cellText, countText, durationText } from '../../src/documents';
 import { abortDrill, DRILL_KINDS, runDrill } from '../actions/insight';
 import { useClusters } from '../core/fleet';
@@ -16,8 +17,8 @@ import { State, Status, toneOf } from '../parts/status';
 import { Table, type Column } from '../parts/table';
 
 export function Drills() {
-  const { data: scores = [] } = useResource<DrillSummary[]>('/drill-scores', SELDOM_MS);
-  const drills = useResource<DrillSummary[]>('/drills', SELDOM_MS);
+  const { data: scores = [] } = useResource(api('GET /drill-scores'), SELDOM_MS);
+  const drills = useResource(api('GET /drills'), SELDOM_MS);
   const columnOf = (kind: string): Column<string> => {
     const scoreOf = (cluster: string) => scores.find((each) => each.cluster === cluster && each.kind === kind);
     return {
@@ -97,7 +98,7 @@ function ScoreCell({ cluster, kind, last }: { cluster: string; kind: string; las
 }
 
 export function Drill({ id }: { id: string }) {
-  const drill = useResource<DrillRecord>(path`/drills/${id}`);
+  const drill = useResource(api('GET /drills/{id}', { id }));
   const { data } = drill;
   return (
     <>
@@ -115,7 +116,7 @@ export function Drill({ id }: { id: string }) {
         {data?.verdict === 'running' ? (
           <ActionButton action={abortDrill} fixed={{ drill: id }} />
         ) : (
-          data && <Exports name={`drill-${id}`} path={path`/drills/${id}`} />
+          data && <Exports name={`drill-${id}`} of={api('GET /drills/{id}', { id })} />
         )}
       </Heading>
       <Loaded of={drill}>

@@ -3,7 +3,7 @@
  */
 import type { Score } from '../../src/admin';
 import { useHealth } from '../core/fleet';
-import { HOUR_MS, useSeries, valuesOf } from '../core/series';
+import { HOUR_MS, useFleetSeries, valuesOf } from '../core/series';
 import { Block, ClusterLink, Heading, HostLink, Prose } from '../parts/layout';
 import { Sparkline } from '../parts/meters';
 import { Loaded } from '../parts/states';
@@ -22,7 +22,7 @@ const CAUSE: readonly Column<Score>[] = [
 ];
 
 export function Health() {
-  const { data: lines } = useSeries('', ['score'], { by: 'cluster', rangeMs: 24 * HOUR_MS, points: 48 });
+  const { data: lines } = useFleetSeries(['score'], { by: 'cluster', rangeMs: 24 * HOUR_MS, points: 48 });
   return (
     <>
       <Heading

@@ -2,6 +2,7 @@
  * The list of hosts, and one host with its nodes.
  */
 import type { HostDescription } from '../../src/admin';
+import { api } from '../../src/api';
 import { bytesText, percentText } from '../../src/documents';
 import { moveNodes } from '../actions/clusters';
 import { addHost, cordonHost, labelHost, removeHost, uncordonHost } from '../actions/hosts';
@@ -92,7 +93,7 @@ export function Hosts() {
 }
 
 export function Host({ id }: { id: string }) {
-  const host = useResource<HostDescription>(path`/hosts/${id}`);
+  const host = useResource(api('GET /hosts/{host}', { host: id }));
   const fixed = { host: id };
   return (
     <>
@@ -198,7 +199,7 @@ function HostDetails({ host }: { host: HostDescription }) {
       </div>
       <Block title="Load" tools={<RangeChoices />}>
         <Charts
-          owner={path`/hosts/${name}`}
+          owner={{ host: name }}
           charts={[
             { title: 'CPU', note: 'of all cores', unit: 'share', metrics: { cpuShare: 'busy' }, top: 1 },
             {

@@ -8,7 +8,7 @@ import { bytesText, cellText } from '../../src/documents';
 import { addHost } from '../actions/hosts';
 import { concernsOf, type Concern } from '../core/attention';
 import { useAlerts, useClusters, useHealth, useHosts, useTasks } from '../core/fleet';
-import { HOUR_MS, useSeries, valuesOf } from '../core/series';
+import { HOUR_MS, useFleetSeries, valuesOf } from '../core/series';
 import { nowMs } from '../core/time';
 import { capitalized, counted, distinct, sum } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
@@ -125,7 +125,7 @@ function Attention({ concerns }: { concerns: readonly Concern[] }) {
 }
 
 function Totals({ health, hosts }: { health: readonly ClusterHealth[]; hosts: readonly HostDescription[] }) {
-  const { data: lines } = useSeries('', ['requests', 'tp999Ms', 'usedBytes'], { rangeMs: HOUR_MS, points: 60 });
+  const { data: lines } = useFleetSeries(['requests', 'tp999Ms', 'usedBytes'], { rangeMs: HOUR_MS, points: 60 });
   const total = (metric: Metric): number => sum(health, ({ now }) => now[metric]);
   const slowest = health
     .filter(({ now }) => now.tp999Ms !== undefined)

@@ -1,7 +1,7 @@
 /**
  * The list of resource reports, and one report.
  */
-import type { ReportRecord } from '../../src/admin';
+import { api } from '../../src/api';
 import { createReport, deleteReport } from '../actions/insight';
 import { path } from '../core/paths';
 import { SELDOM_MS, useResource } from '../core/resources';
@@ -12,7 +12,7 @@ import { Heading } from '../parts/layout';
 import { Loaded } from '../parts/states';
 import { Table } from '../parts/table';
 
-const useReports = () => useResource<ReportRecord[]>('/reports', SELDOM_MS);
+const useReports = () => useResource(api('GET /reports'), SELDOM_MS);
 
 export function Reports() {
   return (
@@ -55,15 +55,18 @@ export function Report({ id }: { id: string }) {
     ({ createdAtMs, scope }) =>
       report && createdAtMs < report.createdAtMs && JSON.stringify(scope) === JSON.stringify(report.scope),
   );
-  const shown = param('older') === '' ? path`/reports/${id}` : path`/reports/${id}/compare/${param('older')}`;
+  const shown =
+    param('older') === ''
+      ? api('GET /reports/{id}', { id })
+      : api('GET /reports/{id}/compare/{older}', { id, older: param('older') });
   return (
     <>
       <Heading parent="Reports" title={report?.title ?? id}>
         <Comparing older={older} />
-        <Exports name={`report-${id}`} path={shown} />
+        <Exports name={`report-${id}`} of={shown} />
         <ActionButton action={deleteReport} fixed={{ report: id }} />
       </Heading>
-      <DocumentAt path={shown} />
+      <DocumentAt of={shown} />
     </>
   );
 }

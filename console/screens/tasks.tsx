@@ -2,6 +2,7 @@
  * The list of tasks, and one task with its steps.
  */
 import type { TaskDescription } from '../../src/admin';
+import { api } from '../../src/api';
 import { durationText } from '../../src/documents';
 import { abandonTask, cancelTask, retryTask } from '../actions/clusters';
 import { isOpenTask, useTasks } from '../core/fleet';
@@ -67,7 +68,7 @@ function Progress({ task }: { task: TaskDescription }) {
 }
 
 export function Task({ id }: { id: string }) {
-  const task = useResource<TaskDescription>(path`/tasks/${id}`, OFTEN_MS);
+  const task = useResource(api('GET /tasks/{id}', { id }), OFTEN_MS);
   const { data } = task;
   const hasFinalStepBegun = data?.steps.some(
     ({ reversibility, state }) => reversibility === 'final' && state !== 'pending',

@@ -2,7 +2,7 @@
  * The frame around all screens: the top bar, the navigation, and what concerns the whole page.
  */
 import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
-import type { DrillSummary } from '../../src/admin';
+import { api } from '../../src/api';
 import { token } from '../core/api';
 import { isOpenTask, useAlerts, useIdentity, useTasks } from '../core/fleet';
 import { path } from '../core/paths';
@@ -177,7 +177,7 @@ function Clock() {
 }
 
 function RunningDrills() {
-  const { data = [] } = useResource<DrillSummary[]>('/drills', SELDOM_MS);
+  const { data = [] } = useResource(api('GET /drills'), SELDOM_MS);
   return (
     <>
       {data

@@ -2,6 +2,7 @@
  * Logging in and out, and the first account of a new admin.
  */
 import { useState } from 'preact/hooks';
+import { api } from '../../src/api';
 import { logoutReason, request, token } from '../core/api';
 import { stored } from '../core/preferences';
 import { SELDOM_MS, useResource } from '../core/resources';
@@ -13,16 +14,16 @@ import { Notice, Refused } from '../parts/states';
 const tokenId = stored<string>('token-id', '');
 
 export function Login() {
-  const setup = useResource<{ isNeeded: boolean }>('/setup', SELDOM_MS);
+  const setup = useResource(api('GET /setup'), SELDOM_MS);
   const [hasToken, setHasToken] = useState(false);
   const sending = useSending();
   const isFirst = setup.data?.isNeeded === true;
   const logIn = async (form: HTMLFormElement): Promise<void> => {
     const { name = '', password, secret = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>;
-    const body = { name: name.trim().toLowerCase(), password, ...(isFirst && { token: secret.trim() }) };
+    const body = { name: name.trim().toLowerCase(), password };
     const answer = hasToken
       ? { token: secret.trim(), id: '' }
-      : await request<{ token: string; id: string }>(isFirst ? 'POST /setup' : 'POST /login', body);
+      : await request(isFirst ? api('POST /setup', { ...body, token: secret.trim() }) : api('POST /login', body));
     [logoutReason.value, tokenId.value, token.value] = ['', answer.id, answer.token];
   };
   const title = isFirst ? 'Create the first account' : 'Log in';
@@ -85,7 +86,7 @@ export function Login() {
 export function logOut(): void {
   const id = tokenId.value;
   if (id !== '')
-    request(`DELETE /tokens/${id}`).catch(
+    request(api('DELETE /tokens/{id}', { id })).catch(
       () => (logoutReason.value = 'The login could not be revoked. It ends within 12 hours.'),
     );
   [tokenId.value, token.value] = ['', ''];

@@ -10,29 +10,29 @@ import type { AddressInfo } from 'node:net';
 import EventEmitter from 'eventemitter3';
 import type { World } from '../base';
 import type { Address } from '../net';
-import { accountOperations, loginOperations, tokenOperations } from './access/account-operations';
+import { accountHandlers, loginHandlers, tokenHandlers } from './access/account-operations';
 import { Accounts } from './access/accounts';
 import { Audit } from './access/audit';
-import { auditOperations } from './access/audit-operations';
+import { auditHandlers } from './access/audit-operations';
 import { Monitor } from './alerts/monitor';
 import { Analyses } from './analyses/analyses';
-import { analysisOperations } from './analyses/operations';
+import { analysisHandlers } from './analyses/operations';
 import { serveHttp } from './api/http-server';
 import { Router } from './api/router';
-import { backupOperations } from './backups/operations';
-import { clusterOperations } from './clusters/operations';
+import { backupHandlers } from './backups/operations';
+import { clusterHandlers } from './clusters/operations';
 import { Events } from './console/events';
 import { ConsoleFiles } from './console/files';
 import { Drills } from './drills/drills';
 import { Health } from './health/health';
 import { History } from './history/history';
-import { historyOperations } from './history/operations';
+import { historyHandlers } from './history/operations';
 import { AgentService } from './hosts/agent-service';
 import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
-import { hostOperations } from './hosts/operations';
+import { hostHandlers } from './hosts/operations';
 import { adminSamples } from './metrics';
-import { planOperations } from './plans/operations';
+import { planHandlers } from './plans/operations';
 import { Planner } from './plans/planner';
 import type { Platform } from './platform';
 import { notFound } from './problem';
@@ -40,8 +40,8 @@ import { Reports } from './reports/reports';
 import type { AdminSettings } from './settings';
 import { Store } from './store';
 import { TaskEngine } from './tasks/engine';
-import { taskOperations } from './tasks/operations';
-import { trafficOperations } from './traffic/operations';
+import { taskHandlers } from './tasks/operations';
+import { trafficHandlers } from './traffic/operations';
 
 const API_PATH = '/api/v1';
 /** An agent sends the metrics of all its nodes at once. */
@@ -121,37 +121,26 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     });
     const analyses = new Analyses(platform);
     analyses.start();
-    const router = new Router(platform, accounts, audit, [
-      ...loginOperations(platform, accounts),
-      ...accountOperations(platform),
-      ...tokenOperations(platform, accounts),
-      ...auditOperations(platform, audit),
-      ...hostOperations(platform),
-      ...clusterOperations(platform, taskOf, drillOf),
-      ...trafficOperations(platform, taskOf),
-      ...planOperations(platform, planner),
-      ...taskOperations(platform, planner, engine, drillOf),
-      ...backupOperations(platform),
-      ...analysisOperations(platform, analyses),
-      ...drills.operations(),
-      ...monitor.operations(),
-      ...historyOperations(platform, history),
-      ...health.operations(),
-      ...reports.operations(),
-      ...events.operations(),
-    ]);
-    const agentService = new AgentService(platform, audit);
-    const files = new ConsoleFiles();
-    this.server = await serveHttp(platform, {
-      async answer(request) {
-        const { path } = request;
-        if (path.startsWith(`${API_PATH}/`)) return router.answer({ ...request, path: path.slice(API_PATH.length) });
-        if (path.startsWith('/agent/')) return agentService.answer(request);
-        if (files.has(path) && ['GET', 'HEAD'].includes(request.method)) return files.answer(path);
-        return path === '/live' ? 'live\n' : notFound('path', path.slice(0, 300));
-      },
-      bodyBytesMaxOf: (token) => (agentService.hostOf(token) === undefined ? null : AGENT_BODY_BYTES_MAX),
+    const router = new Router(platform, accounts, audit, {
+      ...loginHandlers(platform, accounts),
+      ...accountHandlers(platform),
+      ...tokenHandlers(platform, accounts),
+      ...auditHandlers(platform, audit),
+      ...hostHandlers(platform),
+      ...clusterHandlers(platform, taskOf, drillOf),
+      ...trafficHandlers(platform, taskOf),
+      ...planHandlers(platform, planner),
+      ...taskHandlers(platform, planner, engine, drillOf),
+      ...backupHandlers(platform),
+      ...analysisHandlers(platform, analyses),
+      ...drills.handlers(),
+      ...monitor.handlers(),
+      ...historyHandlers(platform, history),
+      ...health.handlers(),
+      ...reports.handlers(),
+      ...events.handlers(),
     });
+    this.server = await serve(platform, router, new AgentService(platform, audit));
     deployer.start(isBusy);
     engine.start();
     drills.start();
@@ -159,4 +148,18 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     monitor.start();
     reports.start();
   }
+}
+
+function serve(platform: Platform, router: Router, agentService: AgentService): Promise<Server> {
+  const files = new ConsoleFiles();
+  return serveHttp(platform, {
+    async answer(request) {
+      const { path } = request;
+      if (path.startsWith(`${API_PATH}/`)) return router.answer({ ...request, path: path.slice(API_PATH.length) });
+      if (path.startsWith('/agent/')) return agentService.answer(request);
+      if (files.has(path) && ['GET', 'HEAD'].includes(request.method)) return files.answer(path);
+      return path === '/live' ? 'live\n' : notFound('path', path.slice(0, 300));
+    },
+    bodyBytesMaxOf: (token) => (agentService.hostOf(token) === undefined ? null : AGENT_BODY_BYTES_MAX),
+  });
 }

@@ -11,6 +11,7 @@ export type { PreviewedPlan } from './plans/preview';
 export type { AccountDescription, Identity } from './access/account-operations';
 export type { AuditEntry } from './access/audit';
 export type { Role } from './api/operation';
+export type { AnswerOf, Format, InputOf, ParamOf, RouteName } from './api/routes';
 export type { Topic } from './console/events';
 export type { TaskDescription } from './tasks/operations';
 export type { AlertView } from './alerts/alert-book';

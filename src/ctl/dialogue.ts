@@ -8,7 +8,7 @@ export interface Dialogue {
   /** Sends words of the API. Rejects with a Failure. */
   ask(words: readonly string[], retry: Retry): Promise<Plain>;
   /** Prints a result: `text`, or `value` if JSON is wanted. */
-  show(value: Plain, text: string): void;
+  show(value: unknown, text: string): void;
   /** Prints a line to standard error. */
   say(line: string): void;
   /** Asks the user; null if there is no terminal. */

@@ -6,7 +6,7 @@ import { pause } from './caller';
 import { progressOf, type Dialogue } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { countText } from './move-texts';
-import { flag, type Verb, type VerbOptions } from './verb';
+import type { Verb, VerbOptions } from './verb';
 import { verify } from './verification';
 
 const POLL_MS = 250;
@@ -31,7 +31,6 @@ export const IMPORT_VERB: Verb = {
     ['--force', 'even if this cluster has keys, which will be replaced'],
   ],
   kind: 'long',
-  words: ([address], { force }) => ['DUALWRITE', 'START', 'FROM', address, ...flag('FORCE', force)],
   steps: importAll,
 };
 

@@ -2,12 +2,13 @@
  * The verbs that move slots. Each queues its moves, and then shows their progress until they have ended. Interrupting
  * cachectl does not stop them.
  */
+import { rebalanceStart } from '../api';
 import type { MoveListReply, RebalancePlanReply } from '../config';
 import { pause } from './caller';
 import { progressOf, type Dialogue } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { movesText, planText, progressLine } from './move-texts';
-import { flag, named, type Verb, type VerbOptions } from './verb';
+import type { Verb, VerbOptions } from './verb';
 
 const POLL_MS = 100;
 const MOVING = [
@@ -24,12 +25,10 @@ export const MOVE_VERBS: readonly Verb[] = [
     description: 'move slots (17, or 0-15,40) with their keys to a group',
     options: MOVING,
     kind: 'long',
-    words: (args, options) => ['SLOTS', 'MOVE', ...args, ...routeOf(options)],
     steps: queueMoves,
   },
   {
     name: 'rebalance',
-    syntax: '',
     description: 'move slots until each group has its share; shows the plan and asks',
     options: [
       ['--by <measure>', 'slots (default), bytes or load'],
@@ -39,7 +38,6 @@ export const MOVE_VERBS: readonly Verb[] = [
       ...MOVING,
     ],
     kind: 'long',
-    words: (_, { by, groups }) => ['REBALANCE', 'PLAN', ...named('BY', by), ...named('GROUPS', groups)],
     steps: rebalance,
   },
   {
@@ -48,7 +46,6 @@ export const MOVE_VERBS: readonly Verb[] = [
     description: 'move all slots of a group to the others, so that it can be deleted',
     options: MOVING,
     kind: 'long',
-    words: ([group], options) => ['GROUP', 'DRAIN', group, ...routeOf(options)],
     steps: queueMoves,
   },
   {
@@ -56,14 +53,11 @@ export const MOVE_VERBS: readonly Verb[] = [
     syntax: '<group> <weight>',
     description: 'set the share of a group for rebalance: 0 to 1000 (default: 100)',
     kind: 'change',
-    words: (args) => ['GROUP', 'WEIGHT', ...args],
   },
   {
     name: 'moves list',
-    syntax: '',
     description: 'progress of the moves, and why they wait',
     kind: 'read',
-    words: () => ['MOVE', 'LIST'],
     async steps(dialogue) {
       const list = await listMoves(dialogue);
       dialogue.show(list, movesText(list));
@@ -71,10 +65,8 @@ export const MOVE_VERBS: readonly Verb[] = [
   },
   {
     name: 'moves wait',
-    syntax: '',
     description: 'show the progress until all moves have ended',
     kind: 'read',
-    words: () => ['MOVE', 'LIST'],
     steps: awaitMoves,
   },
   {
@@ -82,35 +74,25 @@ export const MOVE_VERBS: readonly Verb[] = [
     syntax: '[count]',
     description: 'the last moves that have ended',
     kind: 'read',
-    words: (args) => ['MOVE', 'REPORTS', ...args],
   },
   {
     name: 'moves pause',
-    syntax: '',
     description: 'begin no more moves',
     options: [['--now', 'also put the running ones back into the queue']],
     kind: 'change',
-    words: (_, { now }) => ['MOVE', 'PAUSE', ...flag('NOW', now)],
   },
   {
     name: 'moves resume',
-    syntax: '',
     description: 'go on after a pause',
     kind: 'change',
-    words: () => ['MOVE', 'RESUME'],
   },
   {
     name: 'moves cancel',
     syntax: '<move>',
     description: 'end a move, or all; its slots stay where they are',
     kind: 'change',
-    words: (args) => ['MOVE', 'CANCEL', ...args],
   },
 ];
-
-function routeOf({ clear, via }: VerbOptions): string[] {
-  return [...named('VIA', via), ...flag('CLEAR', clear)];
-}
 
 async function listMoves(dialogue: Dialogue): Promise<MoveListReply> {
   return (await dialogue.ask(['MOVE', 'LIST'], 'always')) as MoveListReply;
@@ -129,7 +111,7 @@ async function rebalance(dialogue: Dialogue, words: readonly string[], options: 
   const isConfirmed = options.yes === true || (await dialogue.confirm('Move them?'));
   if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes moves them');
   if (!isConfirmed) throw new Failure(EXIT.refused, 'nothing was moved');
-  await queueMoves(dialogue, ['REBALANCE', 'START', plan.basis, plan.plan, ...routeOf(options)], options);
+  await queueMoves(dialogue, rebalanceStart([plan.basis, plan.plan], options), options);
 }
 
 async function awaitMoves(dialogue: Dialogue): Promise<void> {

@@ -7,6 +7,7 @@
  * config server or admin could answer.
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { CONTROL_WORDS } from '../api';
 import { CacheError, decodeText, Settings, VERSION } from '../base';
 import { clientTls, listenerSettings, type Address, type TlsContext } from '../net';
 import { joinAddresses, joinOptionAddresses } from './addresses';
@@ -15,11 +16,12 @@ import { completionScript, SHELLS, type Shell } from './completion';
 import type { Dialogue } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { followEvents, showProgress } from './follow';
-import { callAdmin, type AdminOptions } from './platform/admin-caller';
+import { adminClient, sendToAdmin, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';
-import { route, type AdminDialogue, type PlatformVerb } from './platform/verb';
+import type { AdminDialogue, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
 import { plainOf, textOf, type Plain } from './present';
+import type { Terminal } from './terminal';
 import type { Verb, VerbOptions } from './verb';
 import { VERBS } from './verbs';
 
@@ -60,16 +62,6 @@ const PARENTS: Readonly<Record<string, string>> = {
   ...PLATFORM_PARENTS,
 };
 
-/** Where text goes: `out` takes the replies, `err` everything else. */
-export interface Terminal {
-  readonly out: (text: string) => void;
-  readonly err: (text: string) => void;
-  /** Asks for a line; missing if the input is not a terminal. */
-  readonly question?: (text: string) => Promise<string>;
-  /** Reads a line without showing it. */
-  readonly password?: (prompt: string) => Promise<string>;
-}
-
 /** Runs one call. Resolves with the exit code; rejects only because of a bug. */
 export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
   const program = makeProgram(terminal);
@@ -84,7 +76,7 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
   }
 }
 
-function makeProgram(terminal: Terminal): Command {
+export function makeProgram(terminal: Terminal): Command {
   const program = new Command('cachectl')
     .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
     .version(`cachectl v=${VERSION}`, '-v, --version')
@@ -154,16 +146,17 @@ function addCommand(
   verb: Verb | PlatformVerb,
   run: (args: readonly string[], options: VerbOptions, common: CommonOptions) => Promise<void>,
 ): void {
+  const { syntax = '' } = verb;
   const [first, second] = verb.name.split(' ');
   const parent = second === undefined ? program : parentOf(program, first);
-  const command = parent.command(`${second ?? first} ${verb.syntax}`.trimEnd()).description(verb.description);
+  const command = parent.command(`${second ?? first} ${syntax}`.trimEnd()).description(verb.description);
   for (const [flags, description] of verb.options ?? []) command.option(flags, description);
   // The port of an address may be a word of its own.
-  command.allowExcessArguments(verb.syntax.includes('address>'));
+  command.allowExcessArguments(syntax.includes('address>'));
   command.action(() =>
     run(joinAddresses(command), command.opts<VerbOptions>(), command.optsWithGlobals<CommonOptions>()),
   );
-  if (!['list', 'get', 'show'].includes(second) || verb.syntax.includes('<')) return;
+  if (!['list', 'get', 'show'].includes(second) || syntax.includes('<')) return;
   // An object without an operation is listed. Commander would drop `help` from a command that has an action.
   parent.helpCommand(true);
   parent.allowExcessArguments().action(async () => {
@@ -191,7 +184,7 @@ async function perform(
     const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
     await followEvents(calling, count, (event) => show(terminal, event, common));
   }
-  const words = verb.words(args, options);
+  const words = CONTROL_WORDS[verb.name](args, options);
   if (verb.steps !== undefined)
     return verb.steps({ ...conversationOf(terminal, common), ask, timeoutMs: calling.timeoutMs }, words, options);
   const sayProgress = (text: string): void => terminal.err(`${text}\n`);
@@ -209,7 +202,7 @@ async function perform(
 
 function conversationOf(terminal: Terminal, common: CommonOptions): Pick<Dialogue, 'show' | 'say' | 'confirm'> {
   return {
-    show: (value, text) => show(terminal, common.json === true ? value : text, common),
+    show: (value, text) => terminal.out(`${common.json === true ? JSON.stringify(value) : textOf(text)}\n`),
     say: (line) => terminal.err(`${line}\n`),
     confirm: async (question) =>
       terminal.question ? /^y(?:es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim()) : null,
@@ -222,21 +215,22 @@ function adminDialogueOf(terminal: Terminal, common: CommonOptions): AdminDialog
     ...conversationOf(terminal, common),
     isJson: common.json === true,
     print: terminal.out,
-    request: (route, body) => callAdmin(options, route, body),
+    send: (request) => sendToAdmin(options, request),
+    call: adminClient(options),
     password: async (prompt) => trimFileMarks((await terminal.password?.(prompt)) ?? ''),
   };
 }
 
 function askerOf(common: CommonOptions, calling: CallerOptions): Dialogue['ask'] {
-  if (!common.cluster) return (words, retry) => askConfigs(calling, words, retry);
-  const options = adminOptions(common, calling.timeoutMs / 1000);
-  const path = route`/clusters/${common.cluster}/control`;
+  const { cluster } = common;
+  if (!cluster) return (words, retry) => askConfigs(calling, words, retry);
+  const call = adminClient(adminOptions(common, calling.timeoutMs / 1000));
   return async (words, retry) => {
     const isPublic = retry === 'always' && !['USER', 'VIEW'].includes(words[0]);
     const answer = isPublic
-      ? callAdmin<{ reply: Plain }>(options, `GET ${path}${route`?words=${JSON.stringify(words)}`}`)
-      : callAdmin<{ reply: Plain }>(options, `POST ${path}`, { words });
-    return (await answer).reply;
+      ? call('GET /clusters/{cluster}/control', { cluster, words: JSON.stringify(words) })
+      : call('POST /clusters/{cluster}/control', { cluster, words: [...words] });
+    return (await answer).reply as Plain;
   };
 }
 

@@ -1,16 +1,17 @@
 /**
  * Verb: the declaration of one command of cachectl. verbs.ts has the table.
  */
+import type { ControlVerb } from '../api';
 import type { Dialogue } from './dialogue';
 
 /** The options of a verb by their long names. Options that were not given are absent. */
 export type VerbOptions = Readonly<Record<string, string | boolean | undefined>>;
 
 export interface Verb {
-  /** One word or two. */
-  readonly name: string;
+  /** The name has one word or two, and chooses the words that are sent. */
+  readonly name: ControlVerb;
   /** Arguments in the form of commander: `<needed> [optional] <several...>`. */
-  readonly syntax: string;
+  readonly syntax?: string;
   readonly description: string;
   /** Flags in the form of commander, each with its description. */
   readonly options?: readonly (readonly [flags: string, description: string])[];
@@ -19,16 +20,13 @@ export interface Verb {
    * complete, with progress shown.
    */
   readonly kind: 'read' | 'change' | 'long';
-  /** The words of the API. */
-  readonly words: (args: readonly string[], options: VerbOptions) => string[];
   /** For a verb that does more than send its words and show the reply. */
   readonly steps?: (dialogue: Dialogue, words: readonly string[], options: VerbOptions) => Promise<void>;
 }
 
-export function named(name: string, value: string | boolean | undefined): string[] {
-  return typeof value === 'string' ? [name, value] : [];
-}
-
-export function flag(name: string, isGiven: string | boolean | undefined): string[] {
-  return isGiven === true ? [name] : [];
+/** The options that were given with a value. */
+export function valuesOf(options: VerbOptions): Partial<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(options).filter((pair): pair is [string, string] => typeof pair[1] === 'string'),
+  );
 }

@@ -5,6 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { CONTROL_WORDS } from '../../src/api';
 import { runProgram } from '../../src/ctl/program';
 import { VERBS } from '../../src/ctl/verbs';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -129,7 +130,7 @@ describe('the command sent', () => {
     expect(server.asked).toEqual([['ONCE', expect.stringMatching(/^[0-9a-f-]{36}$/), ...words.split(' ')]]);
   });
 
-  test.each(VERBS)('by $name is one that config servers know', ({ syntax: takes, words }) => {
+  test.each(VERBS)('by $name is one that config servers know', ({ syntax: takes = '', name: verb }) => {
     const address = 'host:7001';
     const samples: Readonly<Record<string, string>> = {
       address,
@@ -140,7 +141,7 @@ describe('the command sent', () => {
     const args = Array.from(takes.matchAll(/[<[]([a-z-]+)/g), ([, name]) => samples[name] ?? '1');
     const options = { zone: 'a', role: 'replica', engine: 'redis', force: true, check: false, to: address };
     for (const given of [{}, options]) {
-      const reply = perform(ConfigState.empty, words(args, given));
+      const reply = perform(ConfigState.empty, CONTROL_WORDS[verb](args, given));
       if (reply.kind === 'error') expect(reply.text).not.toMatch(/unknown command|syntax error/);
     }
   });

@@ -76,7 +76,8 @@ async function compare(action: Action, filled: readonly Field[]): Promise<void> 
     err: (each) => (printed += each),
     password: async () => PASSWORD,
   });
-  expect(received, `${line}\n${printed}`).toEqual([normalized(...action.request(values))]);
+  const { body, method, path } = action.request(values);
+  expect(received, `${line}\n${printed}`).toEqual([normalized(`${method} ${path}`, body)]);
 }
 
 function exampleOf({ choices, kind, name, place }: Field): string {
@@ -91,8 +92,9 @@ function exampleOf({ choices, kind, name, place }: Field): string {
 
 /** A read of the config servers may be sent with GET or with POST, and a number also as text. */
 function normalized(route: string, body: object = {}): unknown {
-  const [, path, words] = /^GET (.*\/control)\?words=(.*)/.exec(route) ?? [];
-  if (words !== undefined) return normalized(`POST ${path}`, { words: JSON.parse(decodeURIComponent(words)) });
+  const [, path, words] = /^GET (.*\/control)\?(words=.*)/.exec(route) ?? [];
+  if (words !== undefined)
+    return normalized(`POST ${path}`, { words: JSON.parse(new URLSearchParams(words).get('words')!) });
   return [
     route.replaceAll("'", '%27'),
     JSON.stringify(Object.entries(body).sort(([a], [b]) => a.localeCompare(b))).replaceAll('"3"', '3'),

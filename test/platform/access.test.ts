@@ -117,7 +117,7 @@ test('bad requests get an answer', async () => {
 });
 
 test.each(['cut off', 'rewritten with a new chain'])('an audit log that was %s is noticed', async (how) => {
-  const { head } = await testbed.request<{ head: string }>('GET /audit/verify');
+  const { head } = await testbed.call('GET /audit/verify');
   await eventually('an agent has the head', () =>
     readFileSync(join(testbed.directory, 'a1', 'agent.json'), 'utf8').includes(head),
   );

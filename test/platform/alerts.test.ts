@@ -5,7 +5,6 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { AlertView } from '../../src/admin/alerts/alert-book';
 import { PANELS } from '../../src/admin/alerts/dashboard';
 import { parsePromql, type Labels } from '../../src/admin/alerts/promql';
 import { RULES } from '../../src/admin/alerts/rules';
@@ -100,9 +99,7 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
   const instant = async (query: string) =>
     (await get<{ data: { result: { metric: Labels }[] } }>(`${prometheus}/api/v1/query`, { query })).data.result;
   const alerts = async () =>
-    (await testbed.request<AlertView[]>('GET /alerts')).filter(
-      ({ labels }) => !OF_THE_MACHINE.test(labels['alertname']),
-    );
+    (await testbed.call('GET /alerts')).filter(({ labels }) => !OF_THE_MACHINE.test(labels['alertname']));
   const received = (url: string, filter: string, inhibited = 'true') =>
     get<{ labels: Labels; annotations: Labels }[]>(`${url}/api/v2/alerts`, { filter, inhibited });
 

@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { AnalysisDescription, AnalysisRecord, ClusterDescription, Comparison, SlotSizes } from '../../src/admin';
+import type { AnalysisDescription, AnalysisRecord, ClusterDescription, Comparison } from '../../src/admin';
 import { slotOf } from '../../src/slots';
 import { countsOf } from '../analysis/analyse';
 import { build, connectTo } from '../bin/daemon';
@@ -33,13 +33,15 @@ afterAll(() => testbed?.stop());
 const json = async <Answer>(line: string): Promise<Answer> =>
   JSON.parse(await testbed.cachectl(`--json ${line}`)) as Answer;
 const refusal = async (line: string): Promise<string> => (await testbed.attempt(line)).err;
-const recordOf = (id: string): Promise<AnalysisDescription> => testbed.request(`GET /analyses/${id}`);
+const recordOf = (id: string): Promise<AnalysisDescription> => testbed.call('GET /analyses/{id}', { id });
 const folder = (): string => join(testbed.directory, 'admin', 'analyses');
 const nodesIn = async (role: string): Promise<Node[]> =>
   (await testbed.cluster('shop')).nodes.filter((node) => node.kind === 'server' && node.role === role);
 
 async function write(keys: readonly string[]): Promise<void> {
-  const { hostname, password, port } = new URL((await testbed.request<string[]>('GET /clusters/shop/urls'))[0]);
+  const { hostname, password, port } = new URL(
+    (await testbed.call('GET /clusters/{cluster}/urls', { cluster: 'shop' }))[0],
+  );
   // On a busy machine the proxy can lose its lease for a moment.
   await vi.waitFor(
     async () => {
@@ -93,7 +95,7 @@ test('counts every key once, and sends the masters nothing', async () => {
     (await Promise.all(masters.map((node) => ask(node, 'INFO commandstats stats'))))
       .flatMap((text) => text.match(/^(cmdstat_.*?calls=|sync_\w+:)\d+/gm)!)
       .filter((line) => !isRoutine.test(line));
-  expect(await testbed.request('GET /clusters/shop/slot-sizes')).toBeNull();
+  expect(await testbed.call('GET /clusters/{cluster}/slot-sizes', { cluster: 'shop' })).toBeNull();
   const before = await counters();
   first = await json('analyses run shop');
   expect(await counters()).toEqual(before);
@@ -104,7 +106,10 @@ test('counts every key once, and sends the masters nothing', async () => {
   expect(countsOf(first.result!.prefixes)).toMatchObject({ 'user:*:name': 2000 });
   const slotKeys = range(1024).fill(0);
   for (const key of KEYS) slotKeys[slotOf(key.replace('wait', ''))]++;
-  expect(await testbed.request('GET /clusters/shop/slot-sizes')).toMatchObject({ analysis: first.id, keys: slotKeys });
+  expect(await testbed.call('GET /clusters/{cluster}/slot-sizes', { cluster: 'shop' })).toMatchObject({
+    analysis: first.id,
+    keys: slotKeys,
+  });
   expect(await testbed.cachectl(`analyses show ${first.id}`)).toMatch(/user:\*:name +2,000/);
   expect(await testbed.cachectl(`analyses show ${first.id} --format html`)).toContain('Analysis of shop');
 });
@@ -120,7 +125,7 @@ test('compares analyses of the same keys, and takes slot sizes only from complet
     totals: { keys: range(2000).filter((i) => slotOf(KEYS[i]) >= 512).length },
   });
   expect(await refusal(`analyses compare ${part.id} ${first.id}`)).toContain('is of shop, group 2');
-  expect((await testbed.request<SlotSizes>('GET /clusters/shop/slot-sizes')).analysis).toBe(second.id);
+  expect((await testbed.call('GET /clusters/{cluster}/slot-sizes', { cluster: 'shop' }))?.analysis).toBe(second.id);
   expect(await refusal('analyses run shop --groups 7')).toContain("there is no group '7'");
   expect(await refusal('analyses run shop --delimiters x')).toContain('delimiters: must be');
 });
@@ -163,7 +168,7 @@ test('can be cancelled, and fails if the admin is killed', async () => {
 
 test('keeps 20 of a cluster, and failures go first', async () => {
   for (let i = 0; i < 18; i++) {
-    const { id } = await testbed.request<AnalysisRecord>('POST /clusters/shop/analyses', { groups: [1] });
+    const { id } = await testbed.call('POST /clusters/{cluster}/analyses', { cluster: 'shop', groups: [1] });
     await eventually('it ends', async () => (await recordOf(id)).endedAtMs > 0);
   }
   const records = await json<AnalysisRecord[]>('analyses list');

@@ -7,7 +7,6 @@ import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect } from 'vitest';
-import type { ClusterSummary, HostDescription } from '../../src/admin';
 import { eventually, type Testbed } from './testbed';
 
 /** It uses ioredis with its defaults: after a lost connection, that sends the unanswered commands again. */
@@ -50,7 +49,7 @@ export async function expectKeys(url: string, count: number): Promise<void> {
 
 /** Processes, directories and the config servers' lists have the nodes of the records, and no others. */
 export async function expectNothingLeftOver(testbed: Testbed): Promise<void> {
-  const names = (await testbed.request<ClusterSummary[]>('GET /clusters')).map(({ spec }) => spec.name);
+  const names = (await testbed.call('GET /clusters')).map(({ spec }) => spec.name);
   const clusters = await Promise.all(names.map((name) => testbed.cluster(name)));
   const expected = clusters.flatMap(({ nodes }) => nodes.map(({ host, id }) => join(host, 'nodes', id))).sort();
   const hosts = [...testbed.children.keys()].filter((name) => name !== 'admin');
@@ -97,6 +96,6 @@ export async function installRelease(testbed: Testbed, name: string, target = re
     symlinkSync(target, join(folder, 'slotcache'));
   }
   await eventually(`release ${name}`, async () =>
-    (await testbed.request<HostDescription[]>('GET /hosts')).every(({ releases }) => releases.includes(name)),
+    (await testbed.call('GET /hosts')).every(({ releases }) => releases.includes(name)),
   );
 }

@@ -5,7 +5,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import type { Failover, TaskDescription } from '../../src/admin';
 import { slotOf } from '../../src/slots';
 import { CHROMIUM, Visitor } from './browser';
 import { eventually, Testbed } from './testbed';
@@ -55,7 +54,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.press('Create the first account');
     await visitor.sees('There is no host yet');
     await visitor.inspect('empty');
-    ({ token: testbed.token } = await testbed.request<{ token: string }>('POST /login', {
+    ({ token: testbed.token } = await testbed.call('POST /login', {
       name: 'alice',
       password: PASSWORD,
     }));
@@ -81,7 +80,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.page.getByRole('button', { name: 'Continue to plan' }).dblclick({ delay: 100 });
     await visitor.sees('cachectl clusters create orders --drills yes --maxmemory 128mb');
     await visitor.inspect('create-plan');
-    expect(await testbed.request('GET /tasks')).toEqual([]);
+    expect(await testbed.call('GET /tasks')).toEqual([]);
     await visitor.press(/^Create 10 nodes on/);
     await visitor.sees('Succeeded');
     await visitor.inspect('task');
@@ -130,7 +129,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     const master = (await testbed.cluster('orders')).nodes.find(({ group, role }) => group === 1 && role === 'master')!;
     process.kill(master.pid, 'SIGKILL');
     await visitor.sees(/^Group 1: server-\d → server-\d$/);
-    const [{ phases }] = await testbed.request<Failover[]>('GET /clusters/orders/failovers');
+    const [{ phases }] = await testbed.call('GET /clusters/{cluster}/failovers', { cluster: 'orders' });
     expect(await visitor.page.locator('.lane').allInnerTexts()).toEqual(
       phases.map(({ endMs, startMs }) => `${(endMs - startMs).toLocaleString('en')} ms`),
     );
@@ -184,10 +183,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.sees('cachectl --cluster orders moves resume');
     await visitor.press('Resume moves');
     await visitor.page.getByRole('row', { name: /^3 341 / }).waitFor();
-    await eventually(
-      'the end of the task',
-      async () => (await testbed.request<TaskDescription[]>('GET /tasks'))[0].state === 'succeeded',
-    );
+    await eventually('the end of the task', async () => (await testbed.call('GET /tasks'))[0].state === 'succeeded');
     await visitor.page.getByText('Moving slots').waitFor({ state: 'detached' });
   });
 
@@ -217,7 +213,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.press('Show plan');
     await visitor.press('Hit 1 node');
     await visitor.inspect('drill-question');
-    expect(await testbed.request('GET /drills')).toEqual([]);
+    expect(await testbed.call('GET /drills')).toEqual([]);
     await visitor.fill({ Type: 'orders' });
     await visitor.press('Hit 1 node');
     await visitor.sees('until service was back');
@@ -320,7 +316,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
   });
 
   test('logging out revokes the token; a viewer is told which role is missing', async () => {
-    const tokenCount = async (): Promise<number> => (await testbed.request<unknown[]>('GET /tokens')).length;
+    const tokenCount = async (): Promise<number> => (await testbed.call('GET /tokens')).length;
     await testbed.cachectl('accounts set bob viewer');
     await testbed.attempt('accounts password bob', { password: PASSWORD });
     const before = await tokenCount();

@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Plan, TaskDescription } from '../../src/admin';
+import type { Plan } from '../../src/admin';
 import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
 import { Testbed } from './testbed';
 
@@ -55,11 +55,11 @@ describe.each(VICTIMS)('with kill -9 of the %s', (victim) => {
   async function run(line: string, cancelAt = ''): Promise<Plan> {
     const plan = JSON.parse(await testbed.cachectl(`${line} --dry-run --json`)) as Plan;
     const crashesBefore = crashes;
-    let task = await testbed.request<TaskDescription>('POST /tasks', { plan: plan.id });
+    let task = await testbed.call('POST /tasks', { plan: plan.id });
     for (
       let seen = '';
       /^(running|rolling-back)$/.test(task.state);
-      task = await testbed.request(`GET /tasks/${plan.id}`)
+      task = await testbed.call('GET /tasks/{id}', { id: plan.id })
     ) {
       const step = task.steps.findIndex(({ state }) => state === 'running' || state === 'undoing');
       if (task.state === 'running' && plan.steps[step]?.does === cancelAt && task.progress.includes('%'))

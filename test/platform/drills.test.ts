@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import type { DrillRecord } from '../../src/admin/drills/records';
+import { api, drillStart } from '../../src/api';
 import { build, connectTo } from '../bin/daemon';
 import { eventually, Testbed } from './testbed';
 
@@ -25,7 +26,7 @@ async function drill(words: string): Promise<DrillRecord & { exitCode: number }>
 }
 
 function control(...words: string[]): Promise<unknown> {
-  return testbed.request('POST /clusters/shop/control', { words });
+  return testbed.call('POST /clusters/{cluster}/control', { cluster: 'shop', words });
 }
 
 const isFrozen = (pid: number): boolean => /^State:\s+T/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
@@ -38,11 +39,11 @@ async function expectAllRunning(): Promise<void> {
 /** Begins a drill that freezes a master, which is not replaced. So the fault lasts for all its seconds. */
 async function freezeMaster(seconds: number): Promise<{ id: string; pid: number }> {
   await control('FAILOVER', 'PAUSE');
-  const route = 'POST /clusters/shop/drills';
-  const { nodes, warnings } = await testbed.request<DrillRecord>(route, { kind: 'server-hang', dryRun: true });
+  const dryRun = { cluster: 'shop', kind: 'server-hang', dryRun: true } as const;
+  const { nodes, warnings } = await testbed.call('POST /clusters/{cluster}/drills', dryRun);
   expect(warnings.join()).toContain('automatic failover is paused');
   const { pid } = (await testbed.cluster('shop')).nodes.find(({ id }) => id === nodes[0])!;
-  const { id } = await testbed.request<DrillRecord>(route, { kind: 'server-hang', nodes, seconds });
+  const { id } = await testbed.send(drillStart(api('POST /clusters/{cluster}/drills', { ...dryRun, seconds }), nodes));
   await eventually('the master is frozen', () => isFrozen(pid));
   return { id, pid };
 }
@@ -73,10 +74,10 @@ test.each([
 
 test('the scores and metrics have each kind, and no key is left', async () => {
   expect(JSON.parse(await testbed.cachectl('--json drills scores'))).toHaveLength(9);
-  const metrics = await testbed.request<string>('GET /metrics');
+  const metrics = await testbed.call('GET /metrics');
   for (const name of ['active', 'started_timestamp_seconds', 'recovery_seconds'])
     expect(metrics.match(new RegExp(`^slotcache_admin_drill_${name}\\{.*cluster="shop"`, 'gm'))).toHaveLength(9);
-  const [url] = await testbed.request<string[]>('GET /clusters/shop/urls');
+  const [url] = await testbed.call('GET /clusters/{cluster}/urls', { cluster: 'shop' });
   const { hostname: host, password, port } = new URL(url);
   const client = await connectTo({ host, port: Number(port) });
   expect(await client.pipeline([['AUTH', password], ['DBSIZE']])).toEqual(['OK', 0]);
@@ -95,9 +96,9 @@ test('bad requests are refused with the reason', async () => {
 });
 
 test('an account of another business sees no drill', async () => {
-  await testbed.request('PUT /accounts/other', { role: 'operator', businesses: ['other'] });
-  const { token } = await testbed.request<{ token: string }>('POST /tokens', { account: 'other', label: 'test' });
-  const [{ id }] = await testbed.request<DrillRecord[]>('GET /drills');
+  await testbed.call('PUT /accounts/{name}', { name: 'other', role: 'operator', businesses: ['other'] });
+  const { token } = await testbed.call('POST /tokens', { account: 'other', label: 'test' });
+  const [{ id }] = await testbed.call('GET /drills');
   for (const verb of ['list', 'scores'])
     expect(JSON.parse((await testbed.attempt(`--json drills ${verb}`, { token })).out)).toEqual([]);
   for (const words of [`show ${id}`, `abort ${id}`, 'run shop proxy-kill --yes'])
@@ -136,7 +137,7 @@ test('an admin that starts again ends the fault before the deadline', async () =
 });
 
 async function expectInterrupted(id: string): Promise<void> {
-  const verdictOf = async (): Promise<string> => (await testbed.request<DrillRecord>(`GET /drills/${id}`)).verdict;
+  const verdictOf = async (): Promise<string> => (await testbed.call('GET /drills/{id}', { id })).verdict;
   await expect.poll(verdictOf, { timeout: 90_000 }).toBe('interrupted');
   await eventually(
     'a drill may run',

@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { ClusterHealthDetail, HealthOverview, Lines } from '../../src/admin';
+import type { ClusterHealthDetail, InputOf } from '../../src/admin';
 import { build } from '../bin/daemon';
 import { eventually, Testbed } from './testbed';
 
@@ -14,8 +14,9 @@ const VALUE_BYTES = 1000;
 
 let testbed: Testbed;
 
-const health = (): Promise<ClusterHealthDetail> => testbed.request('GET /clusters/shop/health');
-const series = (query: string): Promise<Lines> => testbed.request(`GET /clusters/shop/series?${query}`);
+const health = (): Promise<ClusterHealthDetail> => testbed.call('GET /clusters/{cluster}/health', { cluster: 'shop' });
+const series = (query: InputOf<'GET /clusters/{cluster}/series'>) =>
+  testbed.call('GET /clusters/{cluster}/series', { cluster: 'shop', ...query });
 
 function until(what: string, holds: (detail: ClusterHealthDetail) => boolean): Promise<ClusterHealthDetail> {
   return eventually(what, async () => {
@@ -38,12 +39,12 @@ test('a new idle cluster is healthy, and was never critical', async () => {
     expect.stringContaining('no load balancer'),
     expect.stringContaining('backups create'),
   ]);
-  const [{ values }] = (await series('metrics=score&rangeMs=240000')).lines;
+  const [{ values }] = (await series({ metrics: 'score', rangeMs: 240000 })).lines;
   expect(values.filter((score) => score !== null && score < 60)).toEqual([]);
-  const { hosts } = await testbed.request<HealthOverview>('GET /health');
+  const { hosts } = await testbed.call('GET /health');
   expect(hosts.map(({ score }) => typeof score)).toEqual(Array.from({ length: 6 }, () => 'number'));
   expect(await testbed.cachectl('clusters health')).toMatch(/shop +\d+ +healthy/);
-  expect(await testbed.request('GET /metrics')).toContain('slotcache_admin_health_score{cluster="shop"}');
+  expect(await testbed.call('GET /metrics')).toContain('slotcache_admin_health_score{cluster="shop"}');
 });
 
 test('a known load gives its requests, keys and memory', async () => {
@@ -61,7 +62,7 @@ test('a known load gives its requests, keys and memory', async () => {
   expect(groups[0].now.keys! + groups[1].now.keys!).toBe(KEYS);
   expect(now.usedBytes! / (KEYS * VALUE_BYTES)).toSatisfy((ratio: number) => ratio > 1 && ratio < 2);
 
-  const { lines, stepMs } = await series(`metrics=requests,tp50Ms,tp100Ms&rangeMs=${Date.now() - fromMs}`);
+  const { lines, stepMs } = await series({ metrics: 'requests,tp50Ms,tp100Ms', rangeMs: Date.now() - fromMs });
   const [requests, medians, longest] = lines.map(({ values }) => values.map((value) => value ?? 0));
   const total = (requests.reduce((sum, rate) => sum + rate) * stepMs) / 1000;
   // Rounds and steps do not begin at the same moments.
@@ -91,7 +92,7 @@ test('a frozen replica lowers the score until it goes on', async () => {
 });
 
 test('the history survives a restart of the admin', async () => {
-  const query = `metrics=keys,score&rangeMs=120000&toMs=${Date.now() - 5000}`;
+  const query = { metrics: 'keys,score', rangeMs: 120000, toMs: Date.now() - 5000 } as const;
   const before = await series(query);
   expect(before.lines[0].values).toContain(KEYS);
   const admin = testbed.children.get('admin')!;

@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { HostDescription, Plan, TaskDescription } from '../../src/admin';
+import type { Plan } from '../../src/admin';
 import { killNodes } from '../../src/agent';
 import { realFiles } from '../../src/base';
 import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
@@ -85,8 +85,8 @@ test.each(['configure', 'start', 'join', 'await', 'bind'])(
     const before = (await testbed.cluster('shop')).spec;
     const plan = await planOf('clusters set shop --groups 2 --proxies 3 --maxmemory 80mb');
     const step = plan.steps.findIndex((each) => each.does === does);
-    let task = await testbed.request<TaskDescription>('POST /tasks', { plan: plan.id });
-    while (task.steps[step].state === 'pending') task = await testbed.request(`GET /tasks/${plan.id}`);
+    let task = await testbed.call('POST /tasks', { plan: plan.id });
+    while (task.steps[step].state === 'pending') task = await testbed.call('GET /tasks/{id}', { id: plan.id });
     expect(await testbed.cachectl(`tasks cancel ${plan.id}`)).toContain('rolled-back');
     const { nodes, spec } = await testbed.cluster('shop');
     expect(spec).toEqual(before);
@@ -138,7 +138,7 @@ test('a lost host is drained, and its nodes are removed when it returns', async 
   const { host } = (await testbed.cluster('shop')).nodes.find(({ role }) => role === 'replica')!;
   await testbed.kill(host);
   killNodes(realFiles, join(testbed.directory, host));
-  await eventually('lost', async () => (await testbed.request<HostDescription>(`GET /hosts/${host}`)).state === 'lost');
+  await eventually('lost', async () => (await testbed.call('GET /hosts/{host}', { host })).state === 'lost');
   expect(await refusalOf('clusters restart shop --yes')).toContain('is down, so no other node may restart');
   expect(await refusalOf(`hosts remove ${host}`)).toContain(`try: cachectl hosts drain ${host}`);
   await testbed.cachectl(`hosts drain ${host} --yes`);

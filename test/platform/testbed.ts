@@ -6,6 +6,7 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { clientOf, type AdminClient, type ApiRequest } from '../../src/api';
 import { runProgram } from '../../src/ctl/program';
 import { SimulatedPlatform, type SimulationOptions } from '../../src/local/simulated-platform';
 import type { ClusterDescription } from '../../src/admin';
@@ -16,7 +17,14 @@ export interface Outcome {
   readonly err: string;
 }
 
+export function adminOf(platform: SimulatedPlatform): AdminClient {
+  return clientOf(({ body, method, path }) => platform.request(`${method} ${path}`, body));
+}
+
 export class Testbed extends SimulatedPlatform {
+  /** The typed client. `request` is for input that must not compile. */
+  readonly call = adminOf(this);
+
   constructor(options: Partial<SimulationOptions> = {}) {
     super({
       programs: resolve('dist/bin'),
@@ -58,8 +66,12 @@ export class Testbed extends SimulatedPlatform {
     return out;
   }
 
+  send<Answer>({ body, method, path }: ApiRequest<Answer>): Promise<Answer> {
+    return this.request(`${method} ${path}`, body);
+  }
+
   cluster(name: string): Promise<ClusterDescription> {
-    return this.request(`GET /clusters/${name}`);
+    return this.call('GET /clusters/{cluster}', { cluster: name });
   }
 
   /** Kills the admin or an agent. `launch` starts it again. */

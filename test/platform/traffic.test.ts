@@ -33,11 +33,12 @@ afterAll(() => {
   return testbed?.stop();
 });
 
-const get = <Answer>(path: string): Promise<Answer> => testbed.request(`GET /clusters/shop/${path}`);
+const SHOP = { cluster: 'shop' };
 const sum = (numbers: readonly number[] | null): number => (numbers ?? []).reduce((total, each) => total + each, 0);
 
 async function control<Reply>(...words: string[]): Promise<Reply> {
-  return (await get<{ reply: Reply }>(`control?words=${encodeURIComponent(JSON.stringify(words))}`)).reply;
+  return (await testbed.call('GET /clusters/{cluster}/control', { ...SHOP, words: JSON.stringify(words) }))
+    .reply as Reply;
 }
 
 async function masterOf(group: number) {
@@ -46,7 +47,7 @@ async function masterOf(group: number) {
 
 function migrationWhen(what: string, isSo: (migration: Admin.Migration) => boolean): Promise<Admin.Migration> {
   return eventually(what, async () => {
-    const migration = await get<Admin.Migration | null>('migration');
+    const migration = await testbed.call('GET /clusters/{cluster}/migration', SHOP);
     return migration !== null && isSo(migration) && migration;
   });
 }
@@ -62,24 +63,29 @@ test('hot keys and busy slots are those of all workers', async () => {
   })();
   try {
     const { keys, missing } = await eventually('three keys are hot', async () => {
-      const answer = await get<Admin.HotKeys>('hot-keys');
+      const answer = await testbed.call('GET /clusters/{cluster}/hot-keys', SHOP);
       const [first] = answer.keys;
       return answer.keys.length >= 3 && first.key === 'hot' && first.isCached && answer;
     });
     const binarySlot = slotOfBytes(BINARY, 0, BINARY.length);
     expect(missing).toEqual([]);
-    expect(keys[0]).toMatchObject({ ...(await get<Admin.SlotOfKey>('slot-of?key=hot')), writes: 0 });
+    expect(keys[0]).toMatchObject({
+      ...(await testbed.call('GET /clusters/{cluster}/slot-of', { ...SHOP, key: 'hot' })),
+      writes: 0,
+    });
     expect(keys.find(({ key }) => key === MARKUP)).toMatchObject({ slot: slotOf(MARKUP) });
     expect(keys.find(({ writes }) => writes > 0)).toMatchObject({ key: '\\xff\\x00\\x1ba', slot: binarySlot });
     expect(await testbed.cachectl('clusters hot-keys shop')).toContain('\\xff\\x00\\x1ba');
 
     expect((await testbed.cachectl('clusters slots shop')).split('\n')[1]).toMatch(new RegExp(`^${slotOf('hot')} `));
-    const map = await get<Admin.SlotMap>('slots');
+    const map = await testbed.call('GET /clusters/{cluster}/slots', SHOP);
     const busy = map.owners.map((_, slot) => slot).filter((slot) => map.requests![slot] > 0);
     expect(new Set(busy)).toEqual(new Set([slotOf('hot'), slotOf(MARKUP), binarySlot]));
     expect([sum(map.keys), new Set(map.owners)]).toEqual([KEY_COUNT + 1, new Set([1, 2])]);
     expect(map.rules).toContain('bull:*:');
-    expect(await get('slot-of?key=bull:mail:wait')).toMatchObject({ slot: slotOf('bull:mail:') });
+    expect(await testbed.call('GET /clusters/{cluster}/slot-of', { ...SHOP, key: 'bull:mail:wait' })).toMatchObject({
+      slot: slotOf('bull:mail:'),
+    });
   } finally {
     stopping.abort();
     await load;
@@ -88,7 +94,7 @@ test('hot keys and busy slots are those of all workers', async () => {
 
 test('a slow command is shown with its key, and without its values', async () => {
   await clients[0].eval("for i = 1, 100000 do redis.call('EXISTS', KEYS[1]) end", 1, 'slow:key', 'private');
-  const { commands } = await get<Admin.SlowCommands>('slow-commands');
+  const { commands } = await testbed.call('GET /clusters/{cluster}/slow-commands', SHOP);
   const found = commands.filter(({ key }) => key === 'slow:key');
   expect(found.map(({ command, node, phases }) => `${node.split('-')[1]} ${command} ${phases?.length}`).sort()).toEqual(
     ['proxy EVAL 4', 'server EVAL undefined'],
@@ -101,19 +107,25 @@ test('INFO of a node has no password', async () => {
   const text = await testbed.cachectl('clusters info shop shop-proxy-1');
   expect(text).toMatch(/^Slotcache +slotcache_role +proxy$/m);
   expect(text).not.toContain(clients[0].options.password);
-  expect(await get(`nodes/${(await masterOf(1)).id}/info`)).toContainEqual({
+  expect(
+    await testbed.call('GET /clusters/{cluster}/nodes/{node}/info', { ...SHOP, node: (await masterOf(1)).id }),
+  ).toContainEqual({
     section: 'Replication',
     name: 'role',
     value: 'master',
   });
-  await expect(get('nodes/shop-config-1/info')).rejects.toThrow('only data nodes and proxies');
-  await expect(get('nodes/nobody/info')).rejects.toThrow('no node');
+  await expect(
+    testbed.call('GET /clusters/{cluster}/nodes/{node}/info', { ...SHOP, node: 'shop-config-1' }),
+  ).rejects.toThrow('only data nodes and proxies');
+  await expect(testbed.call('GET /clusters/{cluster}/nodes/{node}/info', { ...SHOP, node: 'nobody' })).rejects.toThrow(
+    'no node',
+  );
 });
 
 test('a viewer sees no keys, and an account of another business sees nothing', async () => {
-  const statusesOf = async (name: string, role: string, businesses: string[]): Promise<number[]> => {
-    await testbed.request(`PUT /accounts/${name}`, { role, businesses });
-    const { token } = await testbed.request<{ token: string }>('POST /tokens', { label: 'test', account: name });
+  const statusesOf = async (name: string, role: Admin.Role, businesses: string[]): Promise<number[]> => {
+    await testbed.call('PUT /accounts/{name}', { name, role, businesses });
+    const { token } = await testbed.call('POST /tokens', { label: 'test', account: name });
     const paths = [
       'hot-keys',
       'slow-commands',
@@ -137,18 +149,18 @@ test('nodes that hang are missing, and the others are shown', async () => {
   for (const { pid } of frozen) process.kill(pid, 'SIGSTOP');
   try {
     const { commands, missing } = await eventually('it is missing', async () => {
-      const answer = await get<Admin.SlowCommands>('slow-commands');
+      const answer = await testbed.call('GET /clusters/{cluster}/slow-commands', SHOP);
       return answer.missing.length > 0 && answer;
     });
     expect([missing, commands.length > 0]).toEqual([[frozen[0].id], true]);
-    expect(sum((await get<Admin.SlotMap>('slots')).keys)).toBe(KEY_COUNT + 1);
+    expect(sum((await testbed.call('GET /clusters/{cluster}/slots', SHOP)).keys)).toBe(KEY_COUNT + 1);
   } finally {
     for (const { pid } of frozen) process.kill(pid, 'SIGCONT');
   }
 });
 
 test('the rebalance of a task is one migration, which can be paused and resumed', async () => {
-  expect(await get('migration')).toBeNull();
+  expect(await testbed.call('GET /clusters/{cluster}/migration', SHOP)).toBeNull();
   await testbed.cachectl('--cluster shop moves pause');
   await testbed.cachectl('clusters set shop --groups 3 --yes --no-wait');
   const paused = await migrationWhen('all is queued', ({ moves }) => sum(moves.map(({ slots }) => slots.length)) > 300);
@@ -157,8 +169,8 @@ test('the rebalance of a task is one migration, which can be paused and resumed'
   expect(new Set(paused.moves.map(({ from, to }) => `${from}>${to}`))).toEqual(new Set(['1>3', '2>3']));
   await testbed.cachectl('--cluster shop moves resume');
   await testbed.cachectl(`tasks wait ${(await testbed.cluster('shop')).task}`);
-  await eventually('it is over', async () => (await get('migration')) === null);
-  const { keys, owners } = await get<Admin.SlotMap>('slots');
+  await eventually('it is over', async () => (await testbed.call('GET /clusters/{cluster}/migration', SHOP)) === null);
+  const { keys, owners } = await testbed.call('GET /clusters/{cluster}/slots', SHOP);
   expect([owners.filter((group) => group === 3).length, sum(keys)]).toEqual([341, KEY_COUNT + 1]);
 });
 
@@ -186,7 +198,7 @@ test('a planned switch and the death of a master have their phases', async () =>
   await testbed.cachectl('--cluster shop groups switch 1');
   process.kill(killed.pid, 'SIGKILL');
   const [automatic, planned] = await eventually('both are reported', async () => {
-    const failovers = await get<Admin.Failover[]>('failovers');
+    const failovers = await testbed.call('GET /clusters/{cluster}/failovers', SHOP);
     return failovers.length === 2 && failovers;
   });
   const successor = (await masterOf(3)).id;

@@ -2,7 +2,8 @@
  * One cluster: its heading and its tabs.
  */
 import type { FunctionComponent } from 'preact';
-import type { ClusterDescription, ClusterHealthDetail, TaskDescription } from '../../../src/admin';
+import type { TaskDescription } from '../../../src/admin';
+import { api } from '../../../src/api';
 import { createBackup } from '../../actions/clusters';
 import { useTasks } from '../../core/fleet';
 import { path } from '../../core/paths';
@@ -37,8 +38,8 @@ const TABS: readonly (readonly [part: string, title: string, FunctionComponent<T
 const NODES_MS = 3000;
 
 export function Cluster({ id: name }: { id: string }) {
-  const cluster = useResource<ClusterDescription>(path`/clusters/${name}`, NODES_MS);
-  const { data: health } = useResource<ClusterHealthDetail>(path`/clusters/${name}/health`, SELDOM_MS);
+  const cluster = useResource(api('GET /clusters/{cluster}', { cluster: name }), NODES_MS);
+  const { data: health } = useResource(api('GET /clusters/{cluster}/health', { cluster: name }), SELDOM_MS);
   const task = useTasks().data?.find(({ id }) => id === cluster.data?.task);
   const [, , part = '', item = ''] = screenParts.value;
   const [current, , Tab] = TABS.find(([each]) => each === part) ?? TABS[0];

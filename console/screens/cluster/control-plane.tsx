@@ -2,9 +2,9 @@
  * The control plane of a cluster: its config servers, what they have decided, and their settings.
  */
 import type { ComponentChildren } from 'preact';
-import type { ConfigListRow, EventRow, ProxyListRow, StatusReply } from '../../../src/admin';
+import type { StatusReply } from '../../../src/admin';
+import { controlRead, type ControlReplies } from '../../../src/api';
 import { removeProxy, sendWords, setSetting, transferLeadership } from '../../actions/control';
-import { controlPath } from '../../core/paths';
 import { useResource } from '../../core/resources';
 import { counted } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
@@ -16,24 +16,20 @@ import { DualWrite } from './dual-write';
 import { NodeLink, type TabProps } from './tab';
 import { Users } from './users';
 
-function Reply<Data>({
+function Reply<Command extends keyof ControlReplies>({
   children,
   cluster,
   words,
 }: {
   cluster: string;
-  words: string;
-  children: (reply: Data) => ComponentChildren;
+  words: Command;
+  children: (reply: ControlReplies[Command]) => ComponentChildren;
 }) {
-  return (
-    <Loaded of={useResource<{ reply: Data }>(controlPath(cluster, ...words.split(' ')))}>
-      {({ reply }) => children(reply)}
-    </Loaded>
-  );
+  return <Loaded of={useResource(controlRead(cluster, words))}>{({ reply }) => children(reply)}</Loaded>;
 }
 
 export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
-  const { refusal } = useResource(controlPath(cluster, 'STATUS'));
+  const { refusal } = useResource(controlRead(cluster, 'STATUS'));
   const stateOf = (id: number): string =>
     nodes.find(({ kind, number }) => kind === 'config' && number === id)?.state ?? 'unknown';
   const toleranceOf = ({ voters }: StatusReply): number =>
@@ -56,7 +52,7 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
     );
   return (
     <>
-      <Reply<StatusReply> cluster={cluster} words="STATUS">
+      <Reply cluster={cluster} words="STATUS">
         {(status) => (
           <KeyFigures
             of={[
@@ -81,7 +77,7 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
               </ActionButton>
             }
           >
-            <Reply<ConfigListRow[]> cluster={cluster} words="CONFIG LIST">
+            <Reply cluster={cluster} words="CONFIG LIST">
               {(rows) => (
                 <Table
                   name="config servers"
@@ -109,7 +105,7 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
             </Reply>
           </Block>
           <Block title="Proxies" note="a proxy forwards commands only while it has a lease">
-            <Reply<ProxyListRow[]> cluster={cluster} words="PROXY LIST">
+            <Reply cluster={cluster} words="PROXY LIST">
               {(rows) => (
                 <Table
                   name="proxies"
@@ -141,7 +137,7 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
         </div>
         <div class="blocks">
           <Block title="Settings">
-            <Reply<Record<string, number>> cluster={cluster} words="SETTINGS">
+            <Reply cluster={cluster} words="SETTINGS">
               {(settings) => (
                 <Table
                   name="settings"
@@ -171,7 +167,7 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
         </div>
       </div>
       <Block title="Events">
-        <Reply<EventRow[]> cluster={cluster} words="EVENTS 100">
+        <Reply cluster={cluster} words="EVENTS 100">
           {(rows) => (
             <Table
               name="events"

@@ -2,16 +2,16 @@
  * The state of a move in from another Redis, or out to one.
  */
 import type { DualWriteReply } from '../../../src/admin';
+import { controlRead } from '../../../src/api';
 import { cellText, countText } from '../../../src/documents';
 import { startDualWrite, stopDualWrite, switchDualWrite, verifyDualWrite } from '../../actions/control';
-import { controlPath } from '../../core/paths';
 import { useResource } from '../../core/resources';
 import { ActionButton } from '../../dialogs/action-button';
 import { Block, Facts } from '../../parts/layout';
 import { Empty, Loaded } from '../../parts/states';
 
 export function DualWrite({ cluster }: { cluster: string }) {
-  const shown = useResource<{ reply: DualWriteReply }>(controlPath(cluster, 'DUALWRITE', 'SHOW'));
+  const shown = useResource(controlRead(cluster, 'DUALWRITE SHOW'));
   const actions =
     shown.data?.reply.mode === 'off' ? [startDualWrite] : [verifyDualWrite, switchDualWrite, stopDualWrite];
   return (

@@ -1,11 +1,12 @@
 /**
  * The changes of master in a cluster: one of them in detail, and the list of all.
  */
-import type { Failover, FailoverListRow, StatusReply } from '../../../src/admin';
+import type { Failover } from '../../../src/admin';
+import { controlRead } from '../../../src/api';
 import { bytesText, countText, durationText, htmlOf } from '../../../src/documents';
 import { forceFailover, pauseFailover, resumeFailover, switchMaster } from '../../actions/control';
 import { saveFile } from '../../core/api';
-import { controlPath, path } from '../../core/paths';
+import { path } from '../../core/paths';
 import { OFTEN_MS, useResource } from '../../core/resources';
 import { capitalized, sentence, shortNode } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
@@ -19,8 +20,8 @@ import { useFailovers, type TabProps } from './tab';
 
 export function Failovers({ item, name }: TabProps) {
   const failovers = useFailovers(name);
-  const { data: running } = useResource<{ reply: FailoverListRow[] }>(controlPath(name, 'FAILOVER', 'LIST'), OFTEN_MS);
-  const { data: status } = useResource<{ reply: StatusReply }>(controlPath(name, 'STATUS'));
+  const { data: running } = useResource(controlRead(name, 'FAILOVER LIST'), OFTEN_MS);
+  const { data: status } = useResource(controlRead(name, 'STATUS'));
   const isPaused = status?.reply['automatic-failover'] === 'off';
   const chosen = failovers.data?.find(({ id }) => item === '' || id === item);
   const tools = [switchMaster, forceFailover, pauseFailover, resumeFailover].map((action) => (

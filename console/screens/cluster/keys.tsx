@@ -1,7 +1,8 @@
 /**
  * The hot keys of a cluster, its slow commands, and its analyses.
  */
-import type { HotKeys, SlowCommand, SlowCommands } from '../../../src/admin';
+import type { SlowCommand } from '../../../src/admin';
+import { api } from '../../../src/api';
 import { runAnalysis } from '../../actions/insight';
 import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';
@@ -19,7 +20,7 @@ export function Keys({ name }: TabProps) {
   return (
     <>
       <Block title="Hot keys" note="estimated from samples; better after 30 s on this tab">
-        <Loaded of={useResource<HotKeys>(path`/clusters/${name}/hot-keys`, HOT_KEYS_MS)}>
+        <Loaded of={useResource(api('GET /clusters/{cluster}/hot-keys', { cluster: name }), HOT_KEYS_MS)}>
           {({ keys, missing }) => (
             <>
               <Missing nodes={missing} />
@@ -51,7 +52,7 @@ export function Keys({ name }: TabProps) {
         </Loaded>
       </Block>
       <Block title="Slow commands" note="from the slow logs of proxies and data nodes, slowest first">
-        <Loaded of={useResource<SlowCommands>(path`/clusters/${name}/slow-commands`)}>
+        <Loaded of={useResource(api('GET /clusters/{cluster}/slow-commands', { cluster: name }))}>
           {({ commands, missing }) => (
             <>
               <Missing nodes={missing} />

@@ -2,9 +2,9 @@
  * The progress of moving slots: how far, how fast, how long, and why it waits.
  */
 import type { Migration } from '../../../src/admin';
+import { api } from '../../../src/api';
 import { bytesText, countText, percentText } from '../../../src/documents';
 import { cancelMoves, pauseMoves, resumeMoves, setSetting } from '../../actions/control';
-import { path } from '../../core/paths';
 import { OFTEN_MS, useResource } from '../../core/resources';
 import { slotsText } from '../../core/slots';
 import { ageText } from '../../core/time';
@@ -23,7 +23,7 @@ interface Props {
 }
 
 export const useMigration = (cluster: string) =>
-  useResource<Migration | null>(path`/clusters/${cluster}/migration`, OFTEN_MS);
+  useResource(api('GET /clusters/{cluster}/migration', { cluster }), OFTEN_MS);
 
 /** Nothing unless slots move. */
 export function MigrationView(props: Props) {

@@ -2,11 +2,10 @@
  * One node: its state, and its charts, INFO or log.
  */
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { InfoField } from '../../../src/admin';
+import { api } from '../../../src/api';
 import { printable } from '../../../src/documents';
 import { moveNodes, restartNodes } from '../../actions/clusters';
 import { forceFailover, switchMaster } from '../../actions/control';
-import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';
 import { choiceParam } from '../../core/router';
 import { ActionButton } from '../../dialogs/action-button';
@@ -79,16 +78,16 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
         {view === 'charts' && <RangeChoices />}
       </div>
       {view === 'charts' && isMeasured && (
-        <Charts owner={path`/clusters/${name}`} by={kind} only={id} charts={chartsOf(kind)} marks={marks} />
+        <Charts owner={{ cluster: name }} by={kind} only={id} charts={chartsOf(kind)} marks={marks} />
       )}
-      {view === 'log' && <Log path={path`/clusters/${name}/nodes/${id}/log?lines=300`} />}
-      {view === 'info' && <Info path={path`/clusters/${name}/nodes/${id}/info`} />}
+      {view === 'log' && <Log cluster={name} node={id} />}
+      {view === 'info' && <Info cluster={name} node={id} />}
     </>
   );
 }
 
-function Log({ path }: { path: string }) {
-  const log = useResource<string>(path);
+function Log({ cluster, node }: { cluster: string; node: string }) {
+  const log = useResource(api('GET /clusters/{cluster}/nodes/{node}/log', { cluster, node, lines: 300 }));
   const box = useRef<HTMLPreElement>(null);
   useLayoutEffect(() => box.current?.scrollTo(0, box.current.scrollHeight), [log.data === undefined]);
   return (
@@ -102,9 +101,9 @@ function Log({ path }: { path: string }) {
   );
 }
 
-function Info({ path }: { path: string }) {
+function Info({ cluster, node }: { cluster: string; node: string }) {
   return (
-    <Loaded of={useResource<InfoField[]>(path)}>
+    <Loaded of={useResource(api('GET /clusters/{cluster}/nodes/{node}/info', { cluster, node }))}>
       {(rows) => (
         <Table
           name="info"

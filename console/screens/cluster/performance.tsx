@@ -1,7 +1,6 @@
 /**
  * The charts of a cluster, of its groups, its proxies or its data nodes.
  */
-import { path } from '../../core/paths';
 import { choiceParam } from '../../core/router';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
 import { Choices } from '../../parts/layout';
@@ -71,7 +70,7 @@ export function Performance({ name }: TabProps) {
         <Choices label="A line for" name="by" of={LEVELS} />
       </div>
       <Charts
-        owner={path`/clusters/${name}`}
+        owner={{ cluster: name }}
         by={level === 'cluster' ? undefined : level}
         charts={charts}
         marks={useMarks(name)}

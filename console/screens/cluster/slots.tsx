@@ -1,12 +1,12 @@
 /**
  * The slots of a cluster: their map, the selected ones, the share of each group, and the moves.
  */
-import type { MigrationMove, SlotMap, SlotOfKey, SlotSizes } from '../../../src/admin';
+import type { MigrationMove } from '../../../src/admin';
+import { api } from '../../../src/api';
 import { cellText, type Unit } from '../../../src/documents';
 import { drainGroup, moveSlots, rebalance, setSlotRules, weighGroup } from '../../actions/control';
 import { runAnalysis } from '../../actions/insight';
 import { request } from '../../core/api';
-import { path } from '../../core/paths';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { choiceParam, param, setParam } from '../../core/router';
 import { SLOT_COUNT, slotsText } from '../../core/slots';
@@ -33,8 +33,8 @@ const TOP_SLOTS = 5;
 const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 
 export function Slots({ cluster, name }: TabProps) {
-  const map = useResource<SlotMap>(path`/clusters/${name}/slots`, MAP_MS);
-  const { data: sizes } = useResource<SlotSizes | null>(path`/clusters/${name}/slot-sizes`, SELDOM_MS);
+  const map = useResource(api('GET /clusters/{cluster}/slots', { cluster: name }), MAP_MS);
+  const { data: sizes } = useResource(api('GET /clusters/{cluster}/slot-sizes', { cluster: name }), SELDOM_MS);
   const { data: migration } = useMigration(name);
   const view = choiceParam('show', Object.keys(VIEWS) as (keyof typeof VIEWS)[]);
   const open = (migration?.moves ?? []).filter(
@@ -143,8 +143,8 @@ function selectionOf(text: string): Selection | null {
 function KeyFinder({ cluster }: { cluster: string }) {
   const sending = useSending();
   const find = async (form: HTMLFormElement): Promise<void> => {
-    const { slot } = await request<SlotOfKey>(
-      path`GET /clusters/${cluster}/slot-of?key=${new FormData(form).get('key') as string}`,
+    const { slot } = await request(
+      api('GET /clusters/{cluster}/slot-of', { cluster, key: new FormData(form).get('key') as string }),
     );
     setParam('slots', String(slot));
   };

@@ -2,11 +2,13 @@
  * The summary of a cluster: its score and where the points went, its groups, its load, and how to connect.
  */
 import type { Score } from '../../../src/admin';
+import { api } from '../../../src/api';
 import { bytesText, percentText } from '../../../src/documents';
 import { showUrl } from '../../actions/clusters';
 import { useAlerts } from '../../core/fleet';
 import { path } from '../../core/paths';
-import { HOUR_MS, useSeries, valuesOf } from '../../core/series';
+import { SELDOM_MS, useResource } from '../../core/resources';
+import { HOUR_MS, valuesOf } from '../../core/series';
 import { distinct, sentence } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
@@ -26,7 +28,10 @@ const CHARTS: readonly ChartSpec[] = [
 
 export function Summary(props: TabProps) {
   const { cluster, health, name } = props;
-  const { data: scores } = useSeries(path`/clusters/${name}`, ['score'], { rangeMs: 24 * HOUR_MS, points: 96 });
+  const { data: scores } = useResource(
+    api('GET /clusters/{cluster}/series', { cluster: name, metrics: 'score', rangeMs: 24 * HOUR_MS, points: 96 }),
+    SELDOM_MS,
+  );
   const failed = health?.exam.filter(({ isPassed }) => !isPassed) ?? [];
   return (
     <>
@@ -56,7 +61,7 @@ export function Summary(props: TabProps) {
         </div>
       </div>
       <Block title="Load" tools={<RangeChoices />}>
-        <Charts owner={path`/clusters/${name}`} charts={CHARTS} marks={useMarks(name)} isSmall />
+        <Charts owner={{ cluster: name }} charts={CHARTS} marks={useMarks(name)} isSmall />
       </Block>
       <div class="columns">
         <Block title="Alerts">

@@ -1,7 +1,8 @@
 /**
  * What the tabs of a cluster share.
  */
-import type { ClusterDescription, ClusterHealthDetail, Failover } from '../../../src/admin';
+import type { ClusterDescription, ClusterHealthDetail } from '../../../src/admin';
+import { api } from '../../../src/api';
 import { useTasks } from '../../core/fleet';
 import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';
@@ -18,7 +19,7 @@ export interface TabProps {
   readonly item: string;
 }
 
-export const useFailovers = (cluster: string) => useResource<Failover[]>(path`/clusters/${cluster}/failovers`);
+export const useFailovers = (cluster: string) => useResource(api('GET /clusters/{cluster}/failovers', { cluster }));
 
 /** Failovers and tasks, oldest first. */
 export function useMarks(name: string): Mark[] {

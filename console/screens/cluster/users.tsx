@@ -1,8 +1,8 @@
 /**
  * The users of a cluster's proxies.
  */
+import { api } from '../../../src/api';
 import { deleteUser, setUser } from '../../actions/control';
-import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';
 import { ActionButton } from '../../dialogs/action-button';
 import { Block } from '../../parts/layout';
@@ -12,7 +12,7 @@ import { Table } from '../../parts/table';
 export function Users({ cluster }: { cluster: string }) {
   return (
     <Block title="Users of the proxies" tools={<ActionButton action={setUser} fixed={{ cluster }} />}>
-      <Loaded of={useResource<{ name: string; rules: string }[]>(path`/clusters/${cluster}/users`)}>
+      <Loaded of={useResource(api('GET /clusters/{cluster}/users', { cluster }))}>
         {(rows) => (
           <Table
             name="users"

@@ -2,8 +2,9 @@
  * The operations for logging in, and for accounts and tokens.
  */
 import * as v from 'valibot';
-import { fields, NAME, wholeNumber } from '../api/inputs';
-import { operation, ROLES, type AnyOperation, type Call, type Role } from '../api/operation';
+import { NAME } from '../api/inputs';
+import { ROLES, type Requester, type Role } from '../api/operation';
+import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import type { Change, Store } from '../store';
@@ -12,8 +13,6 @@ import { hashPassword, matchesPassword } from './secrets';
 
 const HOUR_MS = 3_600_000;
 const LOGIN_MS = 12 * HOUR_MS;
-const ANY_PASSWORD = v.pipe(v.string(), v.maxLength(1024));
-const PASSWORD = v.pipe(ANY_PASSWORD, v.minLength(10, 'must have at least 10 characters'));
 
 export interface AccountDescription extends Omit<Account, 'passwordHash'> {
   readonly hasPassword: boolean;
@@ -24,135 +23,86 @@ export interface Identity extends AccountDescription {
   readonly roles: readonly Role[];
 }
 
-export function loginOperations({ store }: Platform, accounts: Accounts): AnyOperation[] {
-  return [
-    operation({ route: 'GET /setup', role: 'anyone', run: () => ({ isNeeded: accounts.needsSetup }) }),
-    operation({
-      route: 'GET /me',
-      role: 'viewer',
-      run({ by }): Identity {
-        const account = store.get(ACCOUNTS, by) ?? notFound('account', by);
-        return { ...describeAccount(account), roles: ROLES.filter((role) => hasRole(account, role)) };
-      },
-    }),
-    operation({
-      route: 'POST /setup',
-      role: 'anyone',
-      input: fields({ token: v.string(), name: NAME, password: PASSWORD }),
-      async run({ input: { name, password, token } }) {
-        accounts.setUp(token, { name, role: 'admin', businesses: [], passwordHash: await hashPassword(password) });
-        return accounts.issue(name, 'login', LOGIN_MS);
-      },
-    }),
-    operation({
-      route: 'POST /login',
-      role: 'anyone',
-      input: fields({ name: NAME, password: ANY_PASSWORD }),
-      async run({ input: { name, password } }) {
-        const account = store.get(ACCOUNTS, name);
-        // The account may be changed while the password is hashed.
-        if (!(await matchesPassword(password, account?.passwordHash ?? '')) || store.get(ACCOUNTS, name) !== account)
-          throw new Problem('unauthenticated', 'wrong name or password');
-        return accounts.issue(name, 'login', LOGIN_MS);
-      },
-    }),
-  ];
+export function loginHandlers({ store }: Platform, accounts: Accounts) {
+  return {
+    'GET /setup': () => ({ isNeeded: accounts.needsSetup }),
+    'GET /me'({ by }): Identity {
+      const account = store.get(ACCOUNTS, by) ?? notFound('account', by);
+      return { ...describeAccount(account), roles: ROLES.filter((role) => hasRole(account, role)) };
+    },
+    async 'POST /setup'({ input: { name, password, token } }) {
+      accounts.setUp(token, { name, role: 'admin', businesses: [], passwordHash: await hashPassword(password) });
+      return accounts.issue(name, 'login', LOGIN_MS);
+    },
+    async 'POST /login'({ input: { name, password } }) {
+      const account = store.get(ACCOUNTS, name);
+      // The account may be changed while the password is hashed.
+      if (!(await matchesPassword(password, account?.passwordHash ?? '')) || store.get(ACCOUNTS, name) !== account)
+        throw new Problem('unauthenticated', 'wrong name or password');
+      return accounts.issue(name, 'login', LOGIN_MS);
+    },
+  } satisfies Partial<Handlers>;
 }
 
-export function accountOperations({ store }: Platform): AnyOperation[] {
+export function accountHandlers({ store }: Platform) {
   const accountOf = (name: string): Account => store.get(ACCOUNTS, name) ?? notFound('account', name);
-  return [
-    operation({ route: 'GET /accounts', role: 'auditor', run: () => store.all(ACCOUNTS).map(describeAccount) }),
-    operation({
-      route: 'PUT /accounts/{name}',
-      role: 'admin',
-      input: fields({ role: v.picklist(ROLES), businesses: v.optional(v.array(NAME), []) }),
-      run({ input, params: { name } }) {
-        if (!v.is(NAME, name)) throw new Problem('invalid', 'a name has only small letters, digits and hyphens');
-        if (input.businesses.length > 0 && (input.role === 'admin' || input.role === 'auditor'))
-          throw new Problem('invalid', `the role ${input.role} is for all businesses`);
-        if (input.role !== 'admin') keepAnAdmin(store, name);
-        const account = { name, passwordHash: '', ...store.get(ACCOUNTS, name), ...input };
-        store.commit(ACCOUNTS.put(name, account));
-        return describeAccount(account);
-      },
-    }),
-    operation({
-      route: 'PUT /accounts/{name}/password',
-      role: 'viewer',
-      input: fields({ password: PASSWORD }),
-      async run(call) {
-        const { name } = call.params;
-        requireOwner(store, call, name);
-        const passwordHash = await hashPassword(call.input.password);
-        const account = { ...accountOf(name), passwordHash };
-        const logouts = revoke(store, (token) => token.account === name && token.label === 'login');
-        store.commit(ACCOUNTS.put(name, account), ...logouts);
-        return describeAccount(account);
-      },
-    }),
-    operation({
-      route: 'DELETE /accounts/{name}',
-      role: 'admin',
-      run({ params: { name } }) {
-        const account = accountOf(name);
-        keepAnAdmin(store, name);
-        store.commit(ACCOUNTS.delete(name), ...revoke(store, (token) => token.account === name));
-        return describeAccount(account);
-      },
-    }),
-  ];
+  return {
+    'GET /accounts': () => store.all(ACCOUNTS).map(describeAccount),
+    'PUT /accounts/{name}'({ input, params: { name } }) {
+      if (!v.is(NAME, name)) throw new Problem('invalid', 'a name has only small letters, digits and hyphens');
+      if (input.businesses.length > 0 && (input.role === 'admin' || input.role === 'auditor'))
+        throw new Problem('invalid', `the role ${input.role} is for all businesses`);
+      if (input.role !== 'admin') keepAnAdmin(store, name);
+      const account = { name, passwordHash: '', ...store.get(ACCOUNTS, name), ...input };
+      store.commit(ACCOUNTS.put(name, account));
+      return describeAccount(account);
+    },
+    async 'PUT /accounts/{name}/password'(call) {
+      const { name } = call.params;
+      requireOwner(store, call, name);
+      const passwordHash = await hashPassword(call.input.password);
+      const account = { ...accountOf(name), passwordHash };
+      const logouts = revoke(store, (token) => token.account === name && token.label === 'login');
+      store.commit(ACCOUNTS.put(name, account), ...logouts);
+      return describeAccount(account);
+    },
+    'DELETE /accounts/{name}'({ params: { name } }) {
+      const account = accountOf(name);
+      keepAnAdmin(store, name);
+      store.commit(ACCOUNTS.delete(name), ...revoke(store, (token) => token.account === name));
+      return describeAccount(account);
+    },
+  } satisfies Partial<Handlers>;
 }
 
-export function tokenOperations({ store }: Platform, accounts: Accounts): AnyOperation[] {
-  const tokensOf = (call: Call<unknown>): Token[] =>
+export function tokenHandlers({ store }: Platform, accounts: Accounts) {
+  const tokensOf = (call: Requester): Token[] =>
     store.all(TOKENS).filter(({ account }) => account === call.by || isAdmin(store, call));
-  return [
-    operation({
-      route: 'GET /tokens',
-      role: 'viewer',
-      run: (call) =>
-        tokensOf(call).map(({ account, createdAtMs, expiresAtMs, id, label }) => ({
-          id,
-          account,
-          label,
-          createdAtMs,
-          expiresAtMs,
-        })),
-    }),
-    operation({
-      route: 'POST /tokens',
-      role: 'viewer',
-      input: fields({ label: NAME, account: v.optional(NAME), days: v.optional(wholeNumber(1, 3650), 90) }),
-      run(call) {
-        const { account = call.by, days, label } = call.input;
-        requireOwner(store, call, account);
-        if (store.get(ACCOUNTS, account) === undefined) notFound('account', account);
-        return accounts.issue(account, label, days * 24 * HOUR_MS);
-      },
-    }),
-    operation({
-      route: 'DELETE /tokens/{id}',
-      role: 'viewer',
-      run(call) {
-        const { hash, id } =
-          tokensOf(call).find(({ id }) => id === call.params.id) ?? notFound('token', call.params.id);
-        store.commit(TOKENS.delete(hash));
-        return { id };
-      },
-    }),
-  ];
+  return {
+    'GET /tokens': (call) => tokensOf(call).map(({ hash: _hash, ...token }) => token),
+    'POST /tokens'(call) {
+      const { account = call.by, days, label } = call.input;
+      requireOwner(store, call, account);
+      if (store.get(ACCOUNTS, account) === undefined) notFound('account', account);
+      return accounts.issue(account, label, days * 24 * HOUR_MS);
+    },
+    'DELETE /tokens/{id}'(call) {
+      const { hash, id } = tokensOf(call).find(({ id }) => id === call.params.id) ?? notFound('token', call.params.id);
+      store.commit(TOKENS.delete(hash));
+      return { id };
+    },
+  } satisfies Partial<Handlers>;
 }
 
 function describeAccount({ businesses, name, passwordHash, role }: Account): AccountDescription {
   return { name, role, businesses, hasPassword: passwordHash !== '' };
 }
 
-function isAdmin(store: Store, { by }: Call<unknown>): boolean {
+function isAdmin(store: Store, { by }: Requester): boolean {
   return store.get(ACCOUNTS, by)?.role === 'admin';
 }
 
-function requireOwner(store: Store, call: Call<unknown>, name: string): void {
+function requireOwner(store: Store, call: Requester, name: string): void {
   if (name !== call.by && !isAdmin(store, call)) throw new Problem('forbidden', 'another account needs the role admin');
 }
 

@@ -30,6 +30,8 @@ export interface Token {
   readonly expiresAtMs: number;
 }
 
+export type NewToken = { token: string; id: string; expiresAtMs: number };
+
 export const ACCOUNTS = new Table<Account>('accounts');
 /** By hash. */
 export const TOKENS = new Table<Token>('tokens');
@@ -84,7 +86,7 @@ export class Accounts {
   }
 
   /** The token itself is not stored, so it can be shown only now. */
-  issue(account: string, label: string, lifeMs: number): { token: string; id: string; expiresAtMs: number } {
+  issue(account: string, label: string, lifeMs: number): NewToken {
     const { store, world } = this.platform;
     const token = newSecret();
     const hash = hashOf(token);

@@ -2,14 +2,13 @@
  * Monitor: scrapes all hosts in rounds, evaluates the rules, and delivers the alerts. Listeners get each round too.
  */
 import type { Sample } from '../../metrics';
-import type { AnyOperation } from '../api/operation';
 import { CLUSTERS } from '../clusters/records';
 import type { Platform } from '../platform';
 import { nextTurn, pause } from '../waiting';
 import { AlertBook, type AlertView } from './alert-book';
 import { Delivery } from './delivery';
 import { Evaluator } from './evaluator';
-import { alertOperations, exportOperations, silenceOperations } from './operations';
+import { alertHandlers, exportHandlers, silenceHandlers } from './operations';
 import { SEVERITIES } from './rules';
 import type { Reading } from './series';
 import { scrape } from './targets';
@@ -79,12 +78,12 @@ export class Monitor {
     yield ['slotcache_admin_evaluation_omissions', failures.size, { reason: 'a rule fails' }];
   }
 
-  operations(): AnyOperation[] {
-    return [
-      ...alertOperations(this.platform, this.book),
-      ...silenceOperations(this.platform),
-      ...exportOperations(this.platform, () => this.ownReadings()),
-    ];
+  handlers() {
+    return {
+      ...alertHandlers(this.platform, this.book),
+      ...silenceHandlers(this.platform),
+      ...exportHandlers(this.platform, () => this.ownReadings()),
+    };
   }
 
   private async run(): Promise<void> {

@@ -23,9 +23,6 @@ export function wholeNumber(least: number, most: number): v.GenericSchema<number
   );
 }
 
-/** How many of the last items a list shows. */
-export const COUNT = v.optional(wholeNumber(1, 1_000_000), 20);
-
 /** An object with these fields and no others. */
 export function fields<const Entries extends v.ObjectEntries>(entries: Entries) {
   const known = Object.keys(entries).join(', ');

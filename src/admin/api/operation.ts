@@ -1,46 +1,59 @@
-/**
- * Operation: the declaration of one request of the API. The router checks role and input by it, and writes the audit
- * entry for every method but GET. Each part of the admin has a function that returns its operations.
- */
-import type { GenericSchema } from 'valibot';
+import type { GenericSchema, ObjectEntries } from 'valibot';
 import type { ClusterRecord } from '../clusters/records';
+import type { RawAnswer } from './answers';
+import { fields } from './inputs';
 
 /** `auditor` is a viewer that may also read the audit log. Each of viewer, operator and admin includes the one before. */
 export const ROLES = ['viewer', 'auditor', 'operator', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
 
-export interface Call<Input> {
+/** Who has sent a request, and what that account may see. */
+export interface Requester {
   /** The name of the account. */
   readonly by: string;
   /** The address from which the request came. */
   readonly from: string;
-  /** The parts of the path that the route has in braces. */
-  readonly params: Readonly<Record<string, string>>;
-  readonly input: Input;
   /** Whether the account may see what belongs to this business. */
   sees(business: string): boolean;
   /** @throws Problem not-found, also for a cluster that the account may not see */
   cluster(name: string): ClusterRecord;
 }
 
-export interface Operation<Input = never> {
-  /** Method and path below /api/v1, such as `POST /clusters/{cluster}/restart`. */
-  readonly route: `${'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'} /${string}`;
-  /** `anyone`: without a token, and with a limit on failures. */
-  readonly role: Role | 'anyone';
-  /** Of the JSON body; for GET, of the query, whose values are strings. */
-  readonly input?: GenericSchema<unknown, Input>;
-  /** A GET that shows a secret, and therefore gets an audit entry. */
-  readonly isAudited?: boolean;
-  /** What the audit shows of the input. By default all fields but `password`, `token` and `key`. */
-  audited?(this: void, input: Input): unknown;
-  /** Returns the answer: a string is sent as plain text, anything but a RawAnswer as JSON. @throws Problem */
-  run(call: Call<Input>): unknown;
+/** One row of the table of routes. */
+export class Route<Answer, Schema extends GenericSchema = GenericSchema<object>> {
+  /** This field only carries the type. */
+  declare readonly answer: Answer;
+
+  constructor(
+    /** A route for `anyone` needs no token, and has a limit on failed attempts. */
+    readonly role: Role | 'anyone',
+    readonly description: string,
+    /** The schema of the JSON body; for GET that of the query, whose values are strings. */
+    readonly input: Schema | null = null,
+  ) {}
+
+  /** The input has these fields and no others. */
+  takes<const Entries extends ObjectEntries>(entries: Entries) {
+    return this.checks(fields(entries));
+  }
+
+  checks<Input extends GenericSchema>(input: Input): Route<Answer, Input> {
+    return new Route(this.role, this.description, input);
+  }
 }
 
-export type AnyOperation = Operation<unknown>;
+export const anyone = <Answer>(description: string) => new Route<Answer>('anyone', description);
+export const viewer = <Answer>(description: string) => new Route<Answer>('viewer', description);
+export const auditor = <Answer>(description: string) => new Route<Answer>('auditor', description);
+export const operator = <Answer>(description: string) => new Route<Answer>('operator', description);
+export const admin = <Answer>(description: string) => new Route<Answer>('admin', description);
 
-/** Gives `run` the type of `input`. */
-export function operation<Input>(declaration: Operation<Input>): AnyOperation {
-  return declaration;
-}
+/** A string is sent as plain text, and any other answer as JSON. @throws Problem */
+type Run<Call, Answer> = (call: Call) => Answer | RawAnswer | Promise<Answer>;
+
+/**
+ * The audit log gets every request but a GET, with all fields of its input but `password`, `token` and `key`. A handler
+ * with `audited` chooses what the log shows of the input, and is logged even for a GET.
+ */
+export type Handler<Call extends { input: unknown }, Answer> =
+  Run<Call, Answer> | { readonly run: Run<Call, Answer>; readonly audited: (input: Call['input']) => unknown };

@@ -1,15 +1,16 @@
 /**
- * Router: finds the operation of a request, and runs it after the checks of token, role and input. It knows no sockets.
+ * Router: finds the handler of a request, and runs it after the checks of token, role and input. It knows no sockets.
  */
-import { Attempts } from '../access/attempts';
 import { hasRole, type Account, type Accounts } from '../access/accounts';
+import { Attempts } from '../access/attempts';
 import type { Audit } from '../access/audit';
 import { CLUSTERS } from '../clusters/records';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { checked } from './inputs';
-import type { AnyOperation, Call } from './operation';
+import type { Handler, Requester } from './operation';
+import { ROUTES, type Handlers, type RouteName } from './routes';
 
 export interface Request {
   readonly method: string;
@@ -30,7 +31,7 @@ export class Router {
     private readonly platform: Platform,
     private readonly accounts: Accounts,
     private readonly audit: Audit,
-    private readonly operations: readonly AnyOperation[],
+    private readonly handlers: Handlers,
   ) {
     this.attempts = new Attempts(platform.world.clock);
   }
@@ -38,25 +39,27 @@ export class Router {
   /** Resolves with the answer. Rejects with a Problem if the request is refused. */
   async answer({ from, input: given, method, path, token }: Request): Promise<unknown> {
     const { agents, store } = this.platform;
-    const [operation, params] = this.find(method, path);
-    const { role } = operation;
+    const [route, params] = this.find(method, path);
+    const { input: schema, role } = ROUTES[route];
+    const handler = this.handlers[route] as Handler<Requester & { params: object; input: unknown }, unknown>;
+    const { audited, run } = 'run' in handler ? handler : { audited: null, run: handler };
     const succeeded = role === 'anyone' ? this.attempts.begin(from) : null;
     const account = role === 'anyone' ? null : this.accounts.authenticate(token);
     const by = account?.name ?? '';
     let input: unknown = null;
     const record = (outcome: string): void => {
-      if (method === 'GET' && operation.isAudited !== true) return;
-      const shown = input === null ? null : (operation.audited ?? withoutSecrets)(input);
+      if (method === 'GET' && audited === null) return;
+      const shown = input === null ? null : (audited ?? withoutSecrets)(input);
       this.audit.record({ by, from, request: `${method} ${path.slice(0, 300)}`, input: shown, outcome });
     };
     try {
       if (role !== 'anyone' && !hasRole(account!, role))
         throw new Problem('forbidden', `this needs the role ${role}; ${by} is ${account!.role}`);
-      if (operation.input !== undefined) input = checked(operation.input, given);
+      if (schema !== null) input = checked<unknown>(schema, given);
       // Just after a start, every host would seem to be down.
       await agents.untilHeard(store.all(HOSTS).flatMap(({ address, name }) => (address === '' ? [] : [name])));
       record('requested');
-      const answer = await operation.run({ by, from, params, input, ...this.scopeOf(account) });
+      const answer = await run({ by, from, params, input, ...this.scopeOf(account) });
       succeeded?.();
       return answer;
     } catch (error) {
@@ -65,7 +68,7 @@ export class Router {
     }
   }
 
-  private scopeOf(account: Account | null): Pick<Call<unknown>, 'sees' | 'cluster'> {
+  private scopeOf(account: Account | null): Pick<Requester, 'sees' | 'cluster'> {
     const sees = (business: string): boolean =>
       account !== null && (account.businesses.length === 0 || account.businesses.includes(business));
     return {
@@ -77,16 +80,16 @@ export class Router {
     };
   }
 
-  private find(method: string, path: string): [AnyOperation, Record<string, string>] {
+  private find(method: string, path: string): [RouteName, Record<string, string>] {
     const parts = [`${method} `, ...path.split('/').slice(1)];
-    for (const operation of this.operations) {
-      const pattern = operation.route.split('/');
+    for (const route of Object.keys(ROUTES) as RouteName[]) {
+      const pattern = route.split('/');
       if (pattern.length !== parts.length || pattern.some((each, i) => !each.startsWith('{') && each !== parts[i]))
         continue;
       const params = pattern.flatMap((each, i) =>
         each.startsWith('{') ? [[each.slice(1, -1), decode(parts[i])]] : [],
       );
-      return [operation, Object.fromEntries(params) as Record<string, string>];
+      return [route, Object.fromEntries(params) as Record<string, string>];
     }
     return notFound('operation', `${method} ${path.slice(0, 300)}`);
   }

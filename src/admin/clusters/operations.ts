@@ -2,10 +2,8 @@
  * The operations that show clusters, and those that pass commands on to their config servers.
  */
 import { randomUUID } from 'node:crypto';
-import * as v from 'valibot';
 import { treatmentOf } from '../../config';
-import { fields, wholeNumber } from '../api/inputs';
-import { operation, type AnyOperation } from '../api/operation';
+import type { Handlers } from '../api/routes';
 import { auditPlacement } from '../plans/siting';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
@@ -13,7 +11,6 @@ import { Control } from './control';
 import type { ConfigRow, MemberRow } from './readiness';
 import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records';
 
-const WORDS = v.pipe(v.array(v.pipe(v.string(), v.maxLength(65_536))), v.minLength(1), v.maxLength(2000));
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
 const WITHHELD =
   /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE)|LEASE|PROXY REGISTER|NODE ENDED|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
@@ -21,71 +18,45 @@ const WITHHELD =
 const DURING_TASKS = /^(MOVE|SET|FAILOVER|GROUP FAILOVER|USER)\b/;
 
 /** `taskOf` and `drillOf` return the id of what blocks a cluster. */
-export function clusterOperations(
+export function clusterHandlers(
   platform: Platform,
   taskOf: (cluster: string) => string | null,
   drillOf: (cluster: string) => string | null,
-): AnyOperation[] {
+) {
   const { agents, store, world } = platform;
-  return [
-    operation({
-      route: 'GET /clusters',
-      role: 'viewer',
-      run: (call) =>
-        store
-          .all(CLUSTERS)
-          .filter(({ spec }) => call.sees(spec.business))
-          .map((cluster) => summarize(platform, cluster, taskOf(cluster.spec.name))),
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}',
-      role: 'viewer',
-      run: (call) => describeCluster(platform, call.cluster(call.params.cluster), taskOf(call.params.cluster)),
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/urls',
-      role: 'operator',
-      isAudited: true,
+  return {
+    'GET /clusters': (call) =>
+      store
+        .all(CLUSTERS)
+        .filter(({ spec }) => call.sees(spec.business))
+        .map((cluster) => summarize(platform, cluster, taskOf(cluster.spec.name))),
+    'GET /clusters/{cluster}': (call) =>
+      describeCluster(platform, call.cluster(call.params.cluster), taskOf(call.params.cluster)),
+    'GET /clusters/{cluster}/urls': {
+      audited: () => null,
       run(call) {
         const cluster = call.cluster(call.params.cluster);
         return entrancesOf(cluster).map((node) => `redis://default:${cluster.password}@${endpointOf(node)}`);
       },
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/nodes/{node}/log',
-      role: 'operator',
-      input: fields({ lines: v.optional(wholeNumber(1, 1000), 50) }),
-      run({ input: { lines }, params, ...call }) {
-        const node = call.cluster(params.cluster).nodes.find(({ id }) => id === params.node);
-        return agents.send((node ?? notFound('node', params.node)).host, { does: 'log', node: params.node, lines });
-      },
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/users',
-      role: 'operator',
-      async run(call) {
-        const lines = await new Control(world.timers, call.cluster(call.params.cluster)).read<string[]>('USER', 'LIST');
-        // A word with # is the hash of a password.
-        return lines
-          .map((line) => line.split(' '))
-          .map(([, name, ...rules]) => ({ name, rules: rules.filter((rule) => !rule.startsWith('#')).join(' ') }));
-      },
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/control',
-      role: 'viewer',
-      input: fields({ words: v.pipe(v.string(), v.parseJson(), WORDS) }),
-      async run({ input: { words }, params, ...call }) {
-        // Both show the hashes of passwords.
-        if (!treatmentOf(words).isRead || /^(USER|VIEW)\b/.test(passable(words)))
-          throw new Problem('forbidden', 'this command needs POST and the role operator');
-        return { reply: await new Control(world.timers, call.cluster(params.cluster)).read(...words) };
-      },
-    }),
-    operation({
-      route: 'POST /clusters/{cluster}/control',
-      role: 'operator',
-      input: fields({ words: WORDS }),
+    },
+    'GET /clusters/{cluster}/nodes/{node}/log'({ input: { lines }, params, ...call }) {
+      const node = call.cluster(params.cluster).nodes.find(({ id }) => id === params.node);
+      return agents.send((node ?? notFound('node', params.node)).host, { does: 'log', node: params.node, lines });
+    },
+    async 'GET /clusters/{cluster}/users'(call) {
+      const lines = await new Control(world.timers, call.cluster(call.params.cluster)).read<string[]>('USER', 'LIST');
+      // A word with # is the hash of a password.
+      return lines
+        .map((line) => line.split(' '))
+        .map(([, name, ...rules]) => ({ name, rules: rules.filter((rule) => !rule.startsWith('#')).join(' ') }));
+    },
+    async 'GET /clusters/{cluster}/control'({ input: { words }, params, ...call }) {
+      // Both show the hashes of passwords.
+      if (!treatmentOf(words).isRead || /^(USER|VIEW)\b/.test(passable(words)))
+        throw new Problem('forbidden', 'this command needs POST and the role operator');
+      return { reply: await new Control(world.timers, call.cluster(params.cluster)).read(...words) };
+    },
+    'POST /clusters/{cluster}/control': {
       audited: ({ words }) => ({ words: words[0].toUpperCase() === 'USER' ? words.slice(0, 3) : words }),
       async run({ input: { words }, params, ...call }) {
         const cluster = call.cluster(params.cluster);
@@ -98,8 +69,8 @@ export function clusterOperations(
         store.commit(CLUSTERS.put(params.cluster, { ...cluster, generation: cluster.generation + 1 }));
         return { reply: await control.change(randomUUID(), ...words) };
       },
-    }),
-  ];
+    },
+  } satisfies Partial<Handlers>;
 }
 
 /** Returns the name of the command. @throws Problem refused */

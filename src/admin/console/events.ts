@@ -6,7 +6,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import { RawAnswer } from '../api/answers';
-import { operation, type AnyOperation } from '../api/operation';
+import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 
@@ -44,13 +44,13 @@ export class Events {
     this.changed.add(topic);
   }
 
-  operations(): AnyOperation[] {
-    const run = (): RawAnswer => {
+  handlers() {
+    const open = (): RawAnswer => {
       if (this.streams.size >= STREAMS_MAX)
         throw new Problem('unavailable', `there are ${STREAMS_MAX} streams already`);
       return new RawAnswer((response) => this.add(response));
     };
-    return [operation({ route: 'GET /events', role: 'viewer', run })];
+    return { 'GET /events': open } satisfies Partial<Handlers>;
   }
 
   private add(response: ServerResponse): void {

@@ -2,17 +2,15 @@
  * Drills: the part of cache-admin that rehearses failures. It starts drills, one at a time on each cluster, keeps their
  * records, and shows them in the API and as metrics.
  */
-import * as v from 'valibot';
 import type { Sample } from '../../metrics';
-import { GROUP_ID_MAX } from '../../slots';
-import { exported, FORMAT } from '../api/answers';
-import { fields, NAME, wholeNumber } from '../api/inputs';
-import { operation, type AnyOperation, type Call } from '../api/operation';
+import { exported } from '../api/answers';
+import type { Requester } from '../api/operation';
+import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { drillDocument } from './document';
-import { idsOf, KIND_NAMES, KINDS, planDrill } from './kinds';
+import { idsOf, KINDS, planDrill } from './kinds';
 import { DRILLS, type BlastRadius, type DrillRecord, type DrillSummary } from './records';
 import { DrillRun, endFaults, type Outcome } from './run';
 import { readSituation } from './situation';
@@ -20,15 +18,6 @@ import { readSituation } from './situation';
 const RECORDS_MAX = 2000;
 /** For each cluster and kind, so that a frequent drill does not displace the scores of others. */
 const RECORDS_OF_A_KIND_MAX = 20;
-
-const REQUEST = fields({
-  kind: v.picklist(KIND_NAMES, `must be one of ${KIND_NAMES.join(', ')}`),
-  group: v.optional(wholeNumber(0, GROUP_ID_MAX)),
-  zone: v.optional(NAME),
-  seconds: v.optional(wholeNumber(1, 600), 30),
-  dryRun: v.optional(v.boolean(), false),
-  nodes: v.optional(v.array(v.string())),
-});
 
 export class Drills {
   private readonly runs = new Map<string, DrillRun>();
@@ -63,40 +52,26 @@ export class Drills {
       yield ['slotcache_admin_drill_recovery_seconds', each.report!.recoveryMs / 1000, labelsOf(each)];
   }
 
-  operations(): AnyOperation[] {
-    const rowsOf = (call: Call<unknown>, records: readonly DrillRecord[]): DrillSummary[] =>
+  handlers() {
+    const rowsOf = (call: Requester, records: readonly DrillRecord[]): DrillSummary[] =>
       records.filter(({ business }) => call.sees(business)).map(rowOf);
-    return [
-      operation({
-        route: 'POST /clusters/{cluster}/drills',
-        role: 'operator',
-        input: REQUEST,
-        run: (call) => this.begin(call),
-      }),
-      operation({ route: 'GET /drills', role: 'viewer', run: (call) => rowsOf(call, this.records.reverse()) }),
-      operation({
-        route: 'GET /drills/{id}',
-        role: 'viewer',
-        input: v.object({ format: FORMAT }),
-        run: (call) => {
-          const record = this.find(call);
-          return exported(call.input.format, `drill-${record.id}`, record, drillDocument);
-        },
-      }),
-      operation({ route: 'POST /drills/{id}/abort', role: 'operator', run: (call) => this.abort(this.find(call)) }),
-      operation({
-        route: 'GET /drill-scores',
-        role: 'viewer',
-        run: (call) =>
-          rowsOf(
-            call,
-            this.latest(({ verdict }) => verdict !== 'running'),
-          ),
-      }),
-    ];
+    return {
+      'POST /clusters/{cluster}/drills': (call) => this.begin(call),
+      'GET /drills': (call) => rowsOf(call, this.records.reverse()),
+      'GET /drills/{id}': (call) => {
+        const record = this.find(call);
+        return exported(call.input.format, `drill-${record.id}`, record, drillDocument);
+      },
+      'POST /drills/{id}/abort': (call) => this.abort(this.find(call)),
+      'GET /drill-scores': (call) =>
+        rowsOf(
+          call,
+          this.latest(({ verdict }) => verdict !== 'running'),
+        ),
+    } satisfies Partial<Handlers>;
   }
 
-  private async begin(call: Call<v.InferOutput<typeof REQUEST>>): Promise<BlastRadius | DrillRecord> {
+  private async begin(call: Call<'POST /clusters/{cluster}/drills'>): Promise<BlastRadius | DrillRecord> {
     const { platform } = this;
     const { kind, seconds, dryRun, nodes } = call.input;
     const cluster = this.requireFree(call.cluster(call.params.cluster));
@@ -171,7 +146,7 @@ export class Drills {
     return record;
   }
 
-  private find(call: Call<unknown>): DrillRecord {
+  private find(call: Call<'POST /drills/{id}/abort'>): DrillRecord {
     const record = this.platform.store.get(DRILLS, call.params.id);
     return record !== undefined && call.sees(record.business) ? record : notFound('drill', call.params.id);
   }

@@ -4,7 +4,7 @@
  */
 import type { Sample } from '../../metrics';
 import type { Round, RoundListener } from '../alerts/monitor';
-import { operation, type AnyOperation } from '../api/operation';
+import type { Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import { ratioOf, rounded } from '../history/arithmetic';
 import type { History } from '../history/history';
@@ -108,19 +108,11 @@ export class Health implements HealthReader, RoundListener {
       if (latest.score !== null) yield ['slotcache_admin_host_health_score', latest.score, { host }];
   }
 
-  operations(): AnyOperation[] {
-    return [
-      operation({
-        route: 'GET /health',
-        role: 'viewer',
-        run: (call) => this.overview((business) => call.sees(business)),
-      }),
-      operation({
-        route: 'GET /clusters/{cluster}/health',
-        role: 'viewer',
-        run: (call) => this.detailOf(call.cluster(call.params.cluster)),
-      }),
-    ];
+  handlers() {
+    return {
+      'GET /health': (call) => this.overview((business) => call.sees(business)),
+      'GET /clusters/{cluster}/health': (call) => this.detailOf(call.cluster(call.params.cluster)),
+    } satisfies Partial<Handlers>;
   }
 
   private overview(sees: (business: string) => boolean): HealthOverview {

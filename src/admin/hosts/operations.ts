@@ -1,10 +1,9 @@
 /**
  * The operations for hosts.
  */
-import * as v from 'valibot';
 import { hashOf, newSecret } from '../access/secrets';
-import { fields, NAME } from '../api/inputs';
-import { operation, type AnyOperation, type Call } from '../api/operation';
+import type { Requester } from '../api/operation';
+import type { Call, Handlers } from '../api/routes';
 import { DEFAULT_BUSINESS } from '../clusters/spec';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
@@ -15,59 +14,41 @@ import { HOSTS } from './records';
 
 const JOIN_WITHIN_MS = 24 * 3_600_000;
 
-export function hostOperations(platform: Platform): AnyOperation[] {
+export function hostHandlers(platform: Platform) {
   const { agents, store, world } = platform;
-  const hostsOf = (call: Call<unknown>): Host[] => inventoryOf(platform).filter(({ business }) => call.sees(business));
-  const hostOf = (call: Call<unknown>): Host =>
+  const hostsOf = (call: Requester): Host[] => inventoryOf(platform).filter(({ business }) => call.sees(business));
+  const hostOf = (call: Call<'GET /hosts/{host}'>): Host =>
     hostsOf(call).find(({ name }) => name === call.params.host) ?? notFound('host', call.params.host);
-  return [
-    operation({
-      route: 'GET /hosts',
-      role: 'viewer',
-      run: (call) => hostsOf(call).map((host) => describeHost(agents, host)),
-    }),
-    operation({ route: 'GET /hosts/{host}', role: 'viewer', run: (call) => describeHost(agents, hostOf(call)) }),
-    operation({
-      route: 'POST /hosts',
-      role: 'admin',
-      input: fields({ name: NAME, zone: NAME, business: v.optional(NAME) }),
-      run(call) {
-        const { name, zone } = call.input;
-        const known = hostsOf(call).find((host) => host.name === name);
-        const { business = known?.business ?? DEFAULT_BUSINESS } = call.input;
-        if (known !== undefined && (known.zone !== zone || known.business !== business)) requireEmpty(known);
-        const token = newSecret();
-        const invitation = { tokenHash: hashOf(token), tokenExpiresAtMs: world.clock.wallMs() + JOIN_WITHIN_MS };
-        const record = known?.record ?? { name, address: '', port: 0, isCordoned: false, keyHash: '' };
-        store.commit(HOSTS.put(name, { ...record, zone, business, ...invitation }));
-        return { name, token, expiresAtMs: invitation.tokenExpiresAtMs };
-      },
-    }),
-    operation({
-      route: 'PATCH /hosts/{host}',
-      role: 'admin',
-      input: fields({ business: v.optional(NAME), isCordoned: v.optional(v.boolean()) }),
-      run(call) {
-        const host = hostOf(call);
-        const { business = host.business, isCordoned = host.record.isCordoned } = call.input;
-        if (business !== host.business) requireEmpty(host);
-        store.commit(HOSTS.put(host.name, { ...host.record, business, isCordoned }));
-        return describeHost(agents, hostOf(call));
-      },
-    }),
-    operation({
-      route: 'DELETE /hosts/{host}',
-      role: 'admin',
-      run(call) {
-        const host = hostOf(call);
-        requireEmpty(host);
-        const deferred = store.all(DEFERRED).filter(({ node }) => node.host === host.name);
-        store.commit(HOSTS.delete(host.name), ...deferred.map(({ node }) => DEFERRED.delete(keyOf(node))));
-        agents.forget(host.name);
-        return describeHost(agents, host);
-      },
-    }),
-  ];
+  return {
+    'GET /hosts': (call) => hostsOf(call).map((host) => describeHost(agents, host)),
+    'GET /hosts/{host}': (call) => describeHost(agents, hostOf(call)),
+    'POST /hosts'(call) {
+      const { name, zone } = call.input;
+      const known = hostsOf(call).find((host) => host.name === name);
+      const { business = known?.business ?? DEFAULT_BUSINESS } = call.input;
+      if (known !== undefined && (known.zone !== zone || known.business !== business)) requireEmpty(known);
+      const token = newSecret();
+      const invitation = { tokenHash: hashOf(token), tokenExpiresAtMs: world.clock.wallMs() + JOIN_WITHIN_MS };
+      const record = known?.record ?? { name, address: '', port: 0, isCordoned: false, keyHash: '' };
+      store.commit(HOSTS.put(name, { ...record, zone, business, ...invitation }));
+      return { name, token, expiresAtMs: invitation.tokenExpiresAtMs };
+    },
+    'PATCH /hosts/{host}'(call) {
+      const host = hostOf(call);
+      const { business = host.business, isCordoned = host.record.isCordoned } = call.input;
+      if (business !== host.business) requireEmpty(host);
+      store.commit(HOSTS.put(host.name, { ...host.record, business, isCordoned }));
+      return describeHost(agents, hostOf(call));
+    },
+    'DELETE /hosts/{host}'(call) {
+      const host = hostOf(call);
+      requireEmpty(host);
+      const deferred = store.all(DEFERRED).filter(({ node }) => node.host === host.name);
+      store.commit(HOSTS.delete(host.name), ...deferred.map(({ node }) => DEFERRED.delete(keyOf(node))));
+      agents.forget(host.name);
+      return describeHost(agents, host);
+    },
+  } satisfies Partial<Handlers>;
 }
 
 function requireEmpty({ name, nodes }: Host): void {
@@ -76,6 +57,7 @@ function requireEmpty({ name, nodes }: Host): void {
   throw new Problem('refused', message, { hints: [`cachectl hosts drain ${name}`] });
 }
 
+export type Invitation = { name: string; token: string; expiresAtMs: number };
 export type HostDescription = ReturnType<typeof describeHost>;
 
 function describeHost(agents: Agents, host: Host) {

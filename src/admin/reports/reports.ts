@@ -1,10 +1,9 @@
 /**
  * Reports: the part of cache-admin that makes resource reports, on request and by the schedule, and shows them.
  */
-import * as v from 'valibot';
-import { exported, FORMAT } from '../api/answers';
-import { fields, NAME, wholeNumber } from '../api/inputs';
-import { operation, type AnyOperation, type Call } from '../api/operation';
+import { exported } from '../api/answers';
+import type { Requester } from '../api/operation';
+import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS } from '../clusters/records';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
@@ -18,13 +17,6 @@ import { reportOf } from './report';
 import { Schedule } from './schedule';
 import { DAY_MS } from './statistics';
 
-const REQUEST = fields({
-  days: v.optional(wholeNumber(1, 90), 1),
-  business: v.optional(NAME),
-  cluster: v.optional(NAME),
-  host: v.optional(NAME),
-});
-const EXPORT = fields({ format: FORMAT });
 const EVERYTHING = { scope: { business: '', cluster: '', host: '' }, businesses: [''] };
 const AT_ONCE_MAX = 3;
 
@@ -44,47 +36,33 @@ export class Reports {
     if (this.platform.settings['report-schedule']) void new Schedule(this.platform, this.archive, make).run();
   }
 
-  operations(): AnyOperation[] {
+  handlers() {
     const { store } = this.platform;
-    const seenBy = (call: Call<unknown>): ReportRecord[] =>
+    const seenBy = (call: Requester): ReportRecord[] =>
       store.all(REPORTS).filter(({ businesses }) => businesses.every((business) => call.sees(business)));
-    const find = (call: Call<unknown>, id = call.params.id): ReportRecord =>
+    const find = (call: Call<'DELETE /reports/{id}'>, id = call.params.id): ReportRecord =>
       seenBy(call).find((record) => record.id === id) ?? notFound('report', id);
-    return [
-      operation({ route: 'POST /reports', role: 'operator', input: REQUEST, run: (call) => this.create(call) }),
-      operation({ route: 'GET /reports', role: 'viewer', run: (call) => seenBy(call).reverse() }),
-      operation({
-        route: 'GET /reports/{id}',
-        role: 'viewer',
-        input: EXPORT,
-        run: (call) => {
-          const { id } = find(call);
-          return exported(call.input.format, `report-${id}`, this.archive.read(id), reportDocument);
-        },
-      }),
-      operation({
-        route: 'GET /reports/{id}/compare/{older}',
-        role: 'viewer',
-        input: EXPORT,
-        run: (call) => {
-          const [newer, older] = [find(call), find(call, call.params.older)].map(({ id }) => this.archive.read(id));
-          const name = `report-${newer.id}-${older.id}`;
-          return exported(call.input.format, name, comparisonOf(newer, older), comparisonDocument);
-        },
-      }),
-      operation({
-        route: 'DELETE /reports/{id}',
-        role: 'operator',
-        run: (call) => {
-          const record = find(call);
-          this.archive.delete(record.id);
-          return record;
-        },
-      }),
-    ];
+    return {
+      'POST /reports': (call) => this.create(call),
+      'GET /reports': (call) => seenBy(call).reverse(),
+      'GET /reports/{id}': (call) => {
+        const { id } = find(call);
+        return exported(call.input.format, `report-${id}`, this.archive.read(id), reportDocument);
+      },
+      'GET /reports/{id}/compare/{older}': (call) => {
+        const [newer, older] = [find(call), find(call, call.params.older)].map(({ id }) => this.archive.read(id));
+        const name = `report-${newer.id}-${older.id}`;
+        return exported(call.input.format, name, comparisonOf(newer, older), comparisonDocument);
+      },
+      'DELETE /reports/{id}': (call) => {
+        const record = find(call);
+        this.archive.delete(record.id);
+        return record;
+      },
+    } satisfies Partial<Handlers>;
   }
 
-  private async create(call: Call<v.InferOutput<typeof REQUEST>>): Promise<ReportRecord> {
+  private async create(call: Call<'POST /reports'>): Promise<ReportRecord> {
     const { business = '', cluster = '', days, host = '' } = call.input;
     const scope = { business, cluster, host };
     const businesses = this.businessesOf(call, scope);
@@ -97,7 +75,7 @@ export class Reports {
   }
 
   /** @throws Problem not-found, also for what the account may not see */
-  private businessesOf(call: Call<unknown>, { business, cluster, host }: ReportScope): string[] {
+  private businessesOf(call: Requester, { business, cluster, host }: ReportScope): string[] {
     const { store } = this.platform;
     const hosts = store.all(HOSTS).filter((each) => call.sees(each.business));
     const specs = store.all(CLUSTERS).flatMap(({ spec }) => (call.sees(spec.business) ? spec : []));

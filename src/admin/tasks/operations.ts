@@ -1,9 +1,8 @@
 /**
  * The operations that run plans, and show and steer tasks.
  */
-import * as v from 'valibot';
-import { COUNT, fields, NAME } from '../api/inputs';
-import { operation, type AnyOperation, type Call } from '../api/operation';
+import type { Requester } from '../api/operation';
+import type { Call, Handlers } from '../api/routes';
 import type { Plan } from '../plans/plan';
 import type { Planner } from '../plans/planner';
 import type { Platform } from '../platform';
@@ -12,32 +11,24 @@ import { PLANS, TASKS, type TaskEngine } from './engine';
 import type { Task } from './machine';
 
 /** @param drillOf the id of the drill that runs on a cluster */
-export function taskOperations(
+export function taskHandlers(
   { store }: Platform,
   planner: Planner,
   engine: TaskEngine,
   drillOf: (cluster: string) => string | null,
-): AnyOperation[] {
+) {
   const describe = (id: string): TaskDescription =>
     describeTask(store.get(TASKS, id)!, store.get(PLANS, id)!, engine.progressOf(id));
-  const sees = (call: Call<unknown>, plan: Plan | undefined): plan is Plan =>
+  const sees = (call: Requester, plan: Plan | undefined): plan is Plan =>
     plan !== undefined && call.sees(plan.spec.business);
-  const idOf = (call: Call<unknown>): string =>
+  const idOf = (call: Call<'GET /tasks/{id}'>): string =>
     sees(call, store.get(PLANS, call.params.id)) ? call.params.id : notFound('task', call.params.id);
-  const steering = (verb: string, request: 'cancelled' | 'retried' | 'abandoned'): AnyOperation =>
-    operation({
-      route: `POST /tasks/{id}/${verb}`,
-      role: 'operator',
-      run(call) {
-        engine.request(idOf(call), request, call.by);
-        return describe(call.params.id);
-      },
-    });
-  return [
-    operation({
-      route: 'POST /tasks',
-      role: 'operator',
-      input: fields({ plan: NAME }),
+  const steer = (call: Call<'GET /tasks/{id}'>, request: 'cancelled' | 'retried' | 'abandoned'): TaskDescription => {
+    engine.request(idOf(call), request, call.by);
+    return describe(call.params.id);
+  };
+  return {
+    'POST /tasks': {
       audited({ plan: id }) {
         const plan = planner.find(id);
         return { plan: id, kind: plan?.kind, cluster: plan?.spec.name, changes: plan?.changes, leaving: plan?.leaving };
@@ -57,25 +48,20 @@ export function taskOperations(
         engine.accept(plan, call.by);
         return describe(id);
       },
-    }),
-    operation({
-      route: 'GET /tasks',
-      role: 'viewer',
-      input: fields({ count: COUNT, steps: v.optional(v.picklist(['all', 'open'], 'must be all or open'), 'all') }),
-      run: (call) =>
-        store
-          .all(PLANS)
-          .filter((plan) => sees(call, plan))
-          .slice(-call.input.count)
-          .reverse()
-          .map(({ id }) => describe(id))
-          .map((task) => (call.input.steps === 'all' || task.endedAtMs === 0 ? task : { ...task, steps: [] })),
-    }),
-    operation({ route: 'GET /tasks/{id}', role: 'viewer', run: (call) => describe(idOf(call)) }),
-    steering('cancel', 'cancelled'),
-    steering('retry', 'retried'),
-    steering('abandon', 'abandoned'),
-  ];
+    },
+    'GET /tasks': (call) =>
+      store
+        .all(PLANS)
+        .filter((plan) => sees(call, plan))
+        .slice(-call.input.count)
+        .reverse()
+        .map(({ id }) => describe(id))
+        .map((task) => (call.input.steps === 'all' || task.endedAtMs === 0 ? task : { ...task, steps: [] })),
+    'GET /tasks/{id}': (call) => describe(idOf(call)),
+    'POST /tasks/{id}/cancel': (call) => steer(call, 'cancelled'),
+    'POST /tasks/{id}/retry': (call) => steer(call, 'retried'),
+    'POST /tasks/{id}/abandon': (call) => steer(call, 'abandoned'),
+  } satisfies Partial<Handlers>;
 }
 
 export type TaskDescription = ReturnType<typeof describeTask>;

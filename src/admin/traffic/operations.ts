@@ -1,10 +1,8 @@
 /**
  * The operations that show what a cluster does right now. Those that show keys or INFO need the role operator.
  */
-import * as v from 'valibot';
 import type { FailoverReportRow } from '../../config';
-import { fields } from '../api/inputs';
-import { operation, type AnyOperation, type Call } from '../api/operation';
+import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
@@ -19,7 +17,6 @@ import { SharedAnswers } from './shared-answers';
 import { SlotWatch } from './slots';
 import { readSlowCommands } from './slow-commands';
 
-const KEY_CHARACTERS_MAX = 4096;
 /** All that a config server keeps. */
 const FAILOVERS_MAX = 100;
 /** A proxy itself waits up to a second for its data nodes. */
@@ -33,17 +30,17 @@ class Watches {
 }
 
 /** @param taskOf returns the id of the open task of a cluster */
-export function trafficOperations(
+export function trafficHandlers(
   { store, world: { clock, timers } }: Platform,
   taskOf: (cluster: string) => string | null,
-): AnyOperation[] {
+) {
   const answers = new SharedAnswers(clock);
   const watched = new Map<string, Watches>();
   /** A new cluster may have the name of a deleted one. */
   const identityOf = ({ createdAtMs, spec }: ClusterRecord): string => `${spec.name} ${createdAtMs}`;
 
   function shared<Answer>(
-    call: Call<unknown>,
+    call: Call<'GET /clusters/{cluster}'>,
     question: string,
     make: (nodes: Nodes, watches: Watches) => Promise<Answer>,
   ): Promise<Answer> {
@@ -57,65 +54,35 @@ export function trafficOperations(
     return answers.get(`${identity} ${question}`, () => make(new Nodes(timers, cluster), watched.get(identity)!));
   }
 
-  return [
-    operation({
-      route: 'GET /clusters/{cluster}/hot-keys',
-      role: 'operator',
-      run: (call) => shared(call, 'hot-keys', (nodes, { hotKeys }) => hotKeys.read(nodes, clock.monotonicMs())),
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/slow-commands',
-      role: 'operator',
-      run: (call) => shared(call, 'slow-commands', readSlowCommands),
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/slots',
-      role: 'viewer',
-      run: (call) => shared(call, 'slots', (nodes, { slots }) => slots.read(nodes, clock)),
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/slot-of',
-      role: 'viewer',
-      input: fields({
-        key: v.pipe(v.string(), v.maxLength(KEY_CHARACTERS_MAX, `must have at most ${KEY_CHARACTERS_MAX} characters`)),
+  return {
+    'GET /clusters/{cluster}/hot-keys': (call) =>
+      shared(call, 'hot-keys', (nodes, { hotKeys }) => hotKeys.read(nodes, clock.monotonicMs())),
+    'GET /clusters/{cluster}/slow-commands': (call) => shared(call, 'slow-commands', readSlowCommands),
+    'GET /clusters/{cluster}/slots': (call) => shared(call, 'slots', (nodes, { slots }) => slots.read(nodes, clock)),
+    async 'GET /clusters/{cluster}/slot-of'(call): Promise<SlotOfKey> {
+      const view = await shared(call, 'view', (nodes) => nodes.view());
+      const key = Buffer.from(call.input.key);
+      const slot = view.rules.slotOf(key, 0, key.length);
+      return { slot, group: view.ownerOf(slot)?.id ?? 0 };
+    },
+    'GET /clusters/{cluster}/migration': (call) =>
+      shared(call, 'migration', async (nodes, { progress }) => {
+        const facts = await readMoveFacts(nodes, movingTaskOf(store, taskOf(call.params.cluster)));
+        return facts && progress.describe(facts, clock.monotonicMs());
       }),
-      async run(call): Promise<SlotOfKey> {
-        const view = await shared(call, 'view', (nodes) => nodes.view());
-        const key = Buffer.from(call.input.key);
-        const slot = view.rules.slotOf(key, 0, key.length);
-        return { slot, group: view.ownerOf(slot)?.id ?? 0 };
-      },
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/migration',
-      role: 'viewer',
-      run: (call) =>
-        shared(call, 'migration', async (nodes, { progress }) => {
-          const facts = await readMoveFacts(nodes, movingTaskOf(store, taskOf(call.params.cluster)));
-          return facts && progress.describe(facts, clock.monotonicMs());
-        }),
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/failovers',
-      role: 'viewer',
-      run: (call) =>
-        shared(call, 'failovers', async (nodes) => {
-          const reports = await nodes.read<FailoverReportRow[]>('FAILOVER', 'REPORTS', FAILOVERS_MAX);
-          return reports.map((report) => failoverOf(report, nodes));
-        }),
-    }),
-    operation({
-      route: 'GET /clusters/{cluster}/nodes/{node}/info',
-      role: 'operator',
-      run(call) {
-        const { nodes: all, password, secret } = call.cluster(call.params.cluster);
-        const node = all.find(({ id }) => id === call.params.node) ?? notFound('node', call.params.node);
-        if (node.kind !== 'server' && node.kind !== 'proxy')
-          throw new Problem('refused', 'only data nodes and proxies have INFO');
-        return shared(call, `info ${node.id}`, async (nodes) =>
-          infoFieldsOf(String(await nodes.ask(node, ['INFO', 'everything'], INFO_MS_MAX)), [password, secret]),
-        );
-      },
-    }),
-  ];
+    'GET /clusters/{cluster}/failovers': (call) =>
+      shared(call, 'failovers', async (nodes) => {
+        const reports = await nodes.read<FailoverReportRow[]>('FAILOVER', 'REPORTS', FAILOVERS_MAX);
+        return reports.map((report) => failoverOf(report, nodes));
+      }),
+    'GET /clusters/{cluster}/nodes/{node}/info'(call) {
+      const { nodes: all, password, secret } = call.cluster(call.params.cluster);
+      const node = all.find(({ id }) => id === call.params.node) ?? notFound('node', call.params.node);
+      if (node.kind !== 'server' && node.kind !== 'proxy')
+        throw new Problem('refused', 'only data nodes and proxies have INFO');
+      return shared(call, `info ${node.id}`, async (nodes) =>
+        infoFieldsOf(String(await nodes.ask(node, ['INFO', 'everything'], INFO_MS_MAX)), [password, secret]),
+      );
+    },
+  } satisfies Partial<Handlers>;
 }

@@ -2,13 +2,14 @@
  * The verbs for logging in, accounts, tokens and the audit log. No password is ever an argument, where other users of the
  * machine could see it.
  */
+import type { Role } from '../../admin';
+import { api, type ApiRequest } from '../../api';
 import { decodeText } from '../../base';
 import { EXIT, Failure } from '../failure';
-import { textOf, type Plain } from '../present';
+import { textOf } from '../present';
+import { valuesOf } from '../verb';
 import { readUserFile } from './spec-file';
-import { listing, route, type AdminDialogue, type PlatformVerb } from './verb';
-
-type Row = Readonly<Record<string, Plain>>;
+import { listing, type AdminDialogue, type PlatformVerb } from './verb';
 
 export const ACCESS_VERBS: readonly PlatformVerb[] = [
   {
@@ -17,7 +18,10 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     description: 'create the first account of a cache-admin, and print a token for it',
     async run(dialogue, [name, file]) {
       const token = decodeText(readUserFile(file)).trim();
-      await showToken(dialogue, 'POST /setup', { name, token, password: await dialogue.password('New password: ') });
+      await showToken(
+        dialogue,
+        api('POST /setup', { name, token, password: await dialogue.password('New password: ') }),
+      );
     },
   },
   {
@@ -25,41 +29,42 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     syntax: '<account>',
     description: 'ask for the password, and print a token for CACHECTL_TOKEN that lasts 12 hours',
     run: async (dialogue, [name]) =>
-      showToken(dialogue, 'POST /login', { name, password: await dialogue.password('Password: ') }),
+      showToken(dialogue, api('POST /login', { name, password: await dialogue.password('Password: ') })),
   },
   {
     name: 'accounts list',
-    syntax: '',
     description: 'all accounts',
     run: (dialogue) =>
-      listing(dialogue, 'GET /accounts', ({ hasPassword, ...account }: Row) => ({ ...account, password: hasPassword })),
+      listing(dialogue, api('GET /accounts'), ({ hasPassword, ...account }) => ({ ...account, password: hasPassword })),
   },
   {
     name: 'accounts set',
     syntax: '<account> <role> [businesses...]',
     description: 'create or change an account: viewer, auditor, operator or admin; by default for all businesses',
     run: (dialogue, [name, role, ...businesses]) =>
-      change(dialogue, route`PUT /accounts/${name}`, { role, businesses }),
+      change(dialogue, api('PUT /accounts/{name}', { name, role: role as Role, businesses })),
   },
   {
     name: 'accounts password',
     syntax: '<account>',
     description: 'ask for a new password, and end the logins of the account',
     run: async (dialogue, [name]) =>
-      change(dialogue, route`PUT /accounts/${name}/password`, { password: await dialogue.password('New password: ') }),
+      change(
+        dialogue,
+        api('PUT /accounts/{name}/password', { name, password: await dialogue.password('New password: ') }),
+      ),
   },
   {
     name: 'accounts delete',
     syntax: '<account>',
     description: 'delete an account with its tokens',
-    run: (dialogue, [name]) => change(dialogue, route`DELETE /accounts/${name}`),
+    run: (dialogue, [name]) => change(dialogue, api('DELETE /accounts/{name}', { name })),
   },
   {
     name: 'tokens list',
-    syntax: '',
     description: 'your tokens; for an admin, all',
     run: (dialogue) =>
-      listing(dialogue, 'GET /tokens', ({ account, expiresAtMs, id, label }: Row) => ({
+      listing(dialogue, api('GET /tokens'), ({ account, expiresAtMs, id, label }) => ({
         id,
         account,
         label,
@@ -74,24 +79,24 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
       ['--account <account>', 'of this account (default: yours)'],
       ['--days <days>', 'until it expires (90)'],
     ],
-    run: (dialogue, [label], { account, days }) => showToken(dialogue, 'POST /tokens', { label, account, days }),
+    run: (dialogue, [label], options) => showToken(dialogue, api('POST /tokens', { label, ...valuesOf(options) })),
   },
   {
     name: 'tokens revoke',
     syntax: '<id>',
     description: 'end a token',
-    run: (dialogue, [id]) => change(dialogue, route`DELETE /tokens/${id}`),
+    run: (dialogue, [id]) => change(dialogue, api('DELETE /tokens/{id}', { id })),
   },
   {
     name: 'audit list',
     syntax: '[count]',
     description: 'the last requests, newest first',
     options: [['--by <account>', 'only those of this account']],
-    run: (dialogue, [count = '20'], { by }) =>
+    run: (dialogue, [count = '20'], options) =>
       listing(
         dialogue,
-        route`GET /audit?count=${count}` + (by === undefined ? '' : route`&by=${String(by)}`),
-        ({ atMs, by, from, input, number, outcome, request }: Row) => ({
+        api('GET /audit', { count, by: valuesOf(options).by }),
+        ({ atMs, by, from, input, number, outcome, request }) => ({
           number,
           at: new Date(Number(atMs)).toISOString(),
           by,
@@ -108,7 +113,7 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     syntax: '[head]',
     description: 'check that the audit log is unchanged, and contains a head that an earlier check has printed',
     async run(dialogue, [head = '']) {
-      const answer = await dialogue.request<Row & { faults: string[] }>(route`GET /audit/verify?head=${head}`);
+      const answer = await dialogue.call('GET /audit/verify', { head });
       if (answer.faults.length > 0)
         throw new Failure(EXIT.refused, ['the audit log was changed', ...answer.faults].join('\n  '));
       const { acceptedBreaks, witnesses } = answer;
@@ -122,15 +127,15 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     name: 'audit accept',
     syntax: '<reason>',
     description: 'record that entries are missing, as after a restore of the admin',
-    run: (dialogue, [reason]) => change(dialogue, 'POST /audit/accept', { reason }),
+    run: (dialogue, [reason]) => change(dialogue, api('POST /audit/accept', { reason })),
   },
 ];
 
-async function change(dialogue: AdminDialogue, request: string, body?: object): Promise<void> {
-  dialogue.show(await dialogue.request(request, body), 'done');
+async function change(dialogue: AdminDialogue, request: ApiRequest): Promise<void> {
+  dialogue.show(await dialogue.send(request), 'done');
 }
 
-async function showToken(dialogue: AdminDialogue, request: string, body: object): Promise<void> {
-  const answer = await dialogue.request<{ token: string }>(request, body);
+async function showToken(dialogue: AdminDialogue, request: ApiRequest<{ token: string }>): Promise<void> {
+  const answer = await dialogue.send(request);
   dialogue.show(answer, answer.token);
 }

@@ -4,6 +4,7 @@
  */
 import { request as plainRequest, type IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
+import { clientOf, type AdminClient, type ApiRequest } from '../../api';
 import { pause } from '../caller';
 import { EXIT, Failure } from '../failure';
 
@@ -21,7 +22,15 @@ const ANSWER_MS_MIN = 70_000;
 /** Making a plan changes nothing, and a plan runs once. */
 const REPEATABLE = /^(GET |POST \/plans\/|POST \/tasks$)/;
 
-/** Resolves with the answer, which is a string if it is not JSON. Rejects with a Failure. */
+export function adminClient(options: AdminOptions): AdminClient {
+  return clientOf((request) => sendToAdmin(options, request));
+}
+
+export function sendToAdmin<Answer>(options: AdminOptions, request: ApiRequest<Answer>): Promise<Answer> {
+  return callAdmin(options, `${request.method} ${request.path}`, request.body);
+}
+
+/** Sends a request that the compiler has not checked. An answer that is not JSON is a string. Rejects with a Failure. */
 export async function callAdmin<Answer>(options: AdminOptions, route: string, body?: object): Promise<Answer> {
   const { origin } = options.url;
   const untilMs = performance.now() + options.timeoutMs;

@@ -1,44 +1,28 @@
 /**
  * The verbs for alerts and silences.
  */
+import type { AlertView } from '../../admin';
 import { EXIT, Failure } from '../failure';
 import { textOf, type Plain } from '../present';
-import { route, type PlatformVerb } from './verb';
-
-type Labels = Readonly<Record<string, string>>;
-
-type Alert = {
-  readonly id: string;
-  readonly state: string;
-  readonly labels: Labels;
-  readonly summary: string;
-  readonly firedAtMs: number;
-  readonly resolvedAtMs: number;
-  readonly mutedBy: string;
-  readonly acknowledged: { readonly by: string } | null;
-};
-
-type Silence = { readonly id: string; readonly matchers: Labels; readonly endsAtMs: number };
+import type { PlatformVerb } from './verb';
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 export const ALERT_VERBS: readonly PlatformVerb[] = [
   {
     name: 'alerts list',
-    syntax: '',
     description: 'the alerts that fire or are pending',
     async run(dialogue) {
-      const alerts = await dialogue.request<Alert[]>('GET /alerts');
+      const alerts = await dialogue.call('GET /alerts');
       const rows = alerts.map((alert) => rowOf(alert, { state: alert.state, mutedBy: alert.mutedBy }));
       dialogue.show(alerts, textOf(rows));
     },
   },
   {
     name: 'alerts history',
-    syntax: '',
     description: 'the alerts that have ended, from the last one on',
     async run(dialogue) {
-      const alerts = await dialogue.request<Alert[]>('GET /alerts/history');
+      const alerts = await dialogue.call('GET /alerts/history');
       dialogue.show(alerts, textOf(alerts.map((alert) => rowOf(alert, { resolvedAtMs: alert.resolvedAtMs }))));
     },
   },
@@ -47,33 +31,30 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
     syntax: '<id> [note]',
     description: 'acknowledge a firing alert; the webhook gets no more reminders of it',
     async run(dialogue, [id, note = '']) {
-      dialogue.show(await dialogue.request(route`POST /alerts/${id}/ack`, { note }), `Alert ${id} is acknowledged.`);
+      dialogue.show(await dialogue.call('POST /alerts/{id}/ack', { id, note }), `Alert ${id} is acknowledged.`);
     },
   },
   {
     name: 'alerts rules',
-    syntax: '',
     description: 'print the rules as a rule file for Prometheus',
     async run(dialogue) {
-      const text = await dialogue.request<string>('GET /alert-rules');
+      const text = await dialogue.call('GET /alert-rules');
       dialogue.show(text, text.trimEnd());
     },
   },
   {
     name: 'alerts dashboard',
-    syntax: '',
     description: 'print a dashboard for Grafana',
     async run(dialogue) {
-      const dashboard = await dialogue.request('GET /dashboard');
+      const dashboard = await dialogue.call('GET /dashboard');
       dialogue.show(dashboard, JSON.stringify(dashboard, null, 2));
     },
   },
   {
     name: 'silences list',
-    syntax: '',
     description: 'the silences that have not ended',
     async run(dialogue) {
-      const silences = await dialogue.request<Silence[]>('GET /silences');
+      const silences = await dialogue.call('GET /silences');
       const rows = silences.map((silence) => ({
         ...silence,
         matchers: Object.entries(silence.matchers).map((pair) => pair.join('=')),
@@ -91,8 +72,8 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
     ],
     async run(dialogue, matchers, { for: duration = '1h', reason }) {
       const durationMs = durationMsOf('--for', String(duration));
-      if (reason === undefined) throw new Failure(EXIT.usage, 'a silence needs a --reason');
-      const silence = await dialogue.request<Silence>('POST /silences', { matchers, durationMs, reason });
+      if (typeof reason !== 'string') throw new Failure(EXIT.usage, 'a silence needs a --reason');
+      const silence = await dialogue.call('POST /silences', { matchers: [...matchers], durationMs, reason });
       dialogue.show(silence, `Silence ${silence.id} ends at ${new Date(silence.endsAtMs).toISOString()}.`);
     },
   },
@@ -101,7 +82,7 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
     syntax: '<id>',
     description: 'end a silence',
     async run(dialogue, [id]) {
-      dialogue.show(await dialogue.request(route`DELETE /silences/${id}`), `Silence ${id} has ended.`);
+      dialogue.show(await dialogue.call('DELETE /silences/{id}', { id }), `Silence ${id} has ended.`);
     },
   },
 ];
@@ -112,7 +93,7 @@ export function durationMsOf(option: string, text: string): number {
   return Number(match[1]) * UNIT_MS[match[2]];
 }
 
-function rowOf({ id, labels, firedAtMs, acknowledged, summary }: Alert, more: Record<string, Plain>): Plain {
+function rowOf({ id, labels, firedAtMs, acknowledged, summary }: AlertView, more: Record<string, Plain>): Plain {
   return {
     id,
     alert: labels['alertname'],

@@ -5,15 +5,16 @@ import { open } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { AnalysisRecord } from '../../admin';
 import type { Analysis, Analyzer } from '../../analysis';
+import { api } from '../../api';
 import { CacheError, systemReason } from '../../base';
 import { bytesText, countText } from '../../documents';
 import { JOB_QUEUE_RULES, SlotRules } from '../../slots';
 import { pause } from '../caller';
 import { progressOf } from '../dialogue';
 import { EXIT, Failure } from '../failure';
-import type { VerbOptions } from '../verb';
+import { valuesOf, type VerbOptions } from '../verb';
 import { FORMAT_OPTION, formatOf, printData, printRoute } from './export';
-import { listing, route, showAs, type AdminDialogue, type PlatformVerb } from './verb';
+import { listing, type AdminDialogue, type PlatformVerb } from './verb';
 
 const POLL_MS = 250;
 const CHUNK_BYTES = 2 ** 20;
@@ -29,9 +30,8 @@ const OPTIONS = [
 export const ANALYSIS_VERBS: readonly PlatformVerb[] = [
   {
     name: 'analyses list',
-    syntax: '',
     description: 'the analyses of clusters, newest first',
-    run: (dialogue) => listing(dialogue, 'GET /analyses', rowOf),
+    run: (dialogue) => listing(dialogue, api('GET /analyses'), rowOf),
   },
   {
     name: 'analyses run',
@@ -61,28 +61,29 @@ export const ANALYSIS_VERBS: readonly PlatformVerb[] = [
     syntax: '<id>',
     description: 'the result of an analysis',
     options: [FORMAT_OPTION],
-    run: (dialogue, [id], options) => printRoute(dialogue, route`GET /analyses/${id}`, options),
+    run: (dialogue, [id], options) => printRoute(dialogue, api('GET /analyses/{id}', { id }), options),
   },
   {
     name: 'analyses compare',
     syntax: '<id> <older>',
     description: 'which prefixes have grown or shrunk since an older analysis',
     options: [FORMAT_OPTION],
-    run: (dialogue, [id, older], options) => printRoute(dialogue, route`GET /analyses/${id}/compare/${older}`, options),
+    run: (dialogue, [id, older], options) =>
+      printRoute(dialogue, api('GET /analyses/{id}/compare/{older}', { id, older }), options),
   },
   {
     name: 'analyses cancel',
     syntax: '<id>',
     description: 'stop an analysis that is queued or running',
     run: async (dialogue, [id]) =>
-      showAs(dialogue, await dialogue.request(route`POST /analyses/${id}/cancel`), `analysis ${id}: cancelled`),
+      dialogue.show(await dialogue.call('POST /analyses/{id}/cancel', { id }), `analysis ${id}: cancelled`),
   },
   {
     name: 'analyses delete',
     syntax: '<id>',
     description: 'remove an analysis with its result',
     run: async (dialogue, [id]) =>
-      showAs(dialogue, await dialogue.request(route`DELETE /analyses/${id}`), `analysis ${id}: deleted`),
+      dialogue.show(await dialogue.call('DELETE /analyses/{id}', { id }), `analysis ${id}: deleted`),
   },
 ];
 
@@ -93,7 +94,7 @@ function rowOf({ cluster, createdAtMs, createdBy, error, id, isPartial, state, t
 }
 
 function optionsOf(options: VerbOptions) {
-  const { delimiters, depth, prefix, top } = options as Record<string, string | undefined>;
+  const { delimiters, depth, prefix, top } = valuesOf(options);
   // The check refuses 0, and names the range.
   const count = (text?: string): number | undefined =>
     text === undefined ? text : /^\d{1,9}$/.test(text) ? Number(text) : 0;
@@ -107,10 +108,10 @@ async function analyseCluster(
 ): Promise<void> {
   formatOf(dialogue, options);
   const groups = typeof options.groups === 'string' ? options.groups.split(',').map((id) => id.trim()) : undefined;
-  const body = { ...optionsOf(options), groups, allowMaster: options.allowMaster };
-  let record = await dialogue.request<AnalysisRecord>(route`POST /clusters/${cluster}/analyses`, body);
+  const body = { ...optionsOf(options), groups, allowMaster: options.allowMaster === true || undefined };
+  let record = await dialogue.call('POST /clusters/{cluster}/analyses', { cluster, ...body });
   const { id } = record;
-  if (options.wait === false) return showAs(dialogue, record, `analysis ${id}: ${record.state}`);
+  if (options.wait === false) return dialogue.show(record, `analysis ${id}: ${record.state}`);
   dialogue.say(`Analysis ${id} goes on without this command; 'analyses cancel ${id}' ends it.`);
   const sayProgress = progressOf(dialogue);
   while (record.endedAtMs === 0) {
@@ -118,10 +119,10 @@ async function analyseCluster(
     const done = `${groupsDone} of ${record.groups.length} groups done, ${bytesText(bytesRead)} read`;
     sayProgress(record.state === 'queued' ? 'waits for another analysis' : done);
     await pause(POLL_MS);
-    record = await dialogue.request(route`GET /analyses/${id}`);
+    record = await dialogue.call('GET /analyses/{id}', { id });
   }
   if (record.state !== 'done') throw new Failure(EXIT.refused, `analysis ${id}: ${record.error || record.state}`);
-  await printRoute(dialogue, route`GET /analyses/${id}`, options);
+  await printRoute(dialogue, api('GET /analyses/{id}', { id }), options);
 }
 
 async function analyseFiles(dialogue: AdminDialogue, paths: readonly string[], options: VerbOptions): Promise<void> {

@@ -1,15 +1,16 @@
 /**
  * The verbs for clusters and their backups. Each change shows its plan and asks.
  */
-import type { ClusterDescription, ClusterSpec, ClusterSummary } from '../../admin';
+import type { ClusterSummary, InputOf } from '../../admin';
+import { api } from '../../api';
 import { formatMemory } from '../../base';
 import { human } from '../../metrics';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
-import type { VerbOptions } from '../verb';
+import { valuesOf, type VerbOptions } from '../verb';
 import { readSpecFile } from './spec-file';
 import { planAndRun, PLANNING } from './tasks';
-import { listing, route, showAs, type PlatformVerb } from './verb';
+import { listing, type PlatformVerb } from './verb';
 
 const CHANGEABLE = [
   ['--groups <count>', 'groups of data nodes (2 at first)'],
@@ -28,33 +29,26 @@ const FIXED = [
   ['--balancer <engine>', 'builtin or haproxy (builtin)'],
 ] as const;
 
-interface Backup {
-  readonly id: string;
-  readonly spec: ClusterSpec;
-  readonly createdAtMs: number;
-  readonly files: readonly { readonly bytes: number }[];
-}
-
 export const CLUSTER_VERBS: readonly PlatformVerb[] = [
   {
     name: 'apply',
     syntax: '<file>',
     description: 'create a cluster from a YAML file, or change it to match the file',
     options: PLANNING,
-    run: async (dialogue, [file], options) => planAndRun(dialogue, 'apply', await readSpecFile(file), options),
+    run: async (dialogue, [file], options) =>
+      planAndRun(dialogue, api('POST /plans/apply', await readSpecFile(file)), options),
   },
   {
     name: 'clusters list',
-    syntax: '',
     description: 'all clusters',
-    run: (dialogue) => listing(dialogue, 'GET /clusters', rowOf),
+    run: (dialogue) => listing(dialogue, api('GET /clusters'), rowOf),
   },
   {
     name: 'clusters show',
     syntax: '<cluster>',
     description: 'its nodes, their roles and health, and what puts it at risk',
     async run(dialogue, [name]) {
-      const cluster = await dialogue.request<ClusterDescription>(route`GET /clusters/${name}`);
+      const cluster = await dialogue.call('GET /clusters/{cluster}', { cluster: name });
       const nodes = cluster.nodes.map((node) => ({
         id: node.id,
         role: node.kind === 'server' ? `group ${node.group} ${node.role}` : node.role,
@@ -68,8 +62,7 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
         restarts: node.restarts,
       }));
       const warnings = [...cluster.problems, ...cluster.risks].map((each) => `\nWarning: ${each}`).join('');
-      showAs(
-        dialogue,
+      dialogue.show(
         cluster,
         `${textOf({ ...rowOf(cluster), ...cluster.spec.settings, nodes })}${warnings && `\n${warnings}`}`,
       );
@@ -80,7 +73,7 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'the URL for clients, with the password; one for each load balancer',
     async run(dialogue, [name]) {
-      const urls = await dialogue.request<string[]>(route`GET /clusters/${name}/urls`);
+      const urls = await dialogue.call('GET /clusters/{cluster}/urls', { cluster: name });
       dialogue.show(urls, urls.join('\n'));
     },
   },
@@ -89,7 +82,7 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster> <node> [lines]',
     description: 'the end of the log of a node',
     async run(dialogue, [name, node, lines = '50']) {
-      const log = await dialogue.request<string>(route`GET /clusters/${name}/nodes/${node}/log?lines=${lines}`);
+      const log = await dialogue.call('GET /clusters/{cluster}/nodes/{node}/log', { cluster: name, node, lines });
       dialogue.show(log, log.trimEnd());
     },
   },
@@ -98,42 +91,43 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'place and start a cluster',
     options: [...CHANGEABLE, ...FIXED, ...PLANNING],
-    run: (dialogue, [name], options) => planAndRun(dialogue, 'create', specOf(name, options), options),
+    run: (dialogue, [name], options) => planAndRun(dialogue, api('POST /plans/create', specOf(name, options)), options),
   },
   {
     name: 'clusters set',
     syntax: '<cluster>',
     description: 'scale, configure or upgrade a cluster',
     options: [...CHANGEABLE, ['--force', 'lower maxmemory even below what the data need'], ...PLANNING],
-    run: (dialogue, [name], options) => planAndRun(dialogue, 'set', specOf(name, options), options),
+    run: (dialogue, [name], options) => planAndRun(dialogue, api('POST /plans/set', specOf(name, options)), options),
   },
   {
     name: 'clusters move',
     syntax: '<cluster> <node-or-host>',
     description: 'replace a node, or all on a host, by new ones elsewhere',
     options: [['--to <host>', 'the new host (default: the best)'], ...PLANNING],
-    run: (dialogue, [name, what], options) => planAndRun(dialogue, 'move', { name, what, to: options.to }, options),
+    run: (dialogue, [name, what], options) =>
+      planAndRun(dialogue, api('POST /plans/move', { name, what, to: valuesOf(options).to }), options),
   },
   {
     name: 'clusters restart',
     syntax: '<cluster> [node]',
     description: 'restart a node, or all but the load balancers in turn',
     options: PLANNING,
-    run: (dialogue, [name, node], options) => planAndRun(dialogue, 'restart', { name, node }, options),
+    run: (dialogue, [name, node], options) => planAndRun(dialogue, api('POST /plans/restart', { name, node }), options),
   },
   {
     name: 'clusters delete',
     syntax: '<cluster>',
     description: 'back a cluster up, and remove it with its data',
     options: [['--no-backup', 'without the backup'], ...PLANNING],
-    run: (dialogue, [name], options) => planAndRun(dialogue, 'delete', { name, backup: options.backup }, options),
+    run: (dialogue, [name], options) =>
+      planAndRun(dialogue, api('POST /plans/delete', { name, backup: options.backup !== false }), options),
   },
   {
     name: 'backups list',
-    syntax: '',
     description: 'all backups',
     run: (dialogue) =>
-      listing(dialogue, 'GET /backups', ({ createdAtMs, files, id, spec }: Backup) => ({
+      listing(dialogue, api('GET /backups'), ({ createdAtMs, files, id, spec }) => ({
         id,
         cluster: spec.name,
         made: new Date(createdAtMs).toISOString(),
@@ -146,7 +140,8 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'save an RDB file of each group; the backup has the id of the task',
     options: PLANNING,
-    run: (dialogue, [name], options) => planAndRun(dialogue, 'backup', { name }, { ...options, yes: true }),
+    run: (dialogue, [name], options) =>
+      planAndRun(dialogue, api('POST /plans/backup', { name }), { ...options, yes: true }),
   },
   {
     name: 'backups restore',
@@ -154,24 +149,27 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     description: 'create a new cluster with the data of a backup, and by default with its spec',
     options: [...CHANGEABLE, ...FIXED, ...PLANNING],
     run: (dialogue, [backup, name], options) =>
-      planAndRun(dialogue, 'create', { ...specOf(name, options), backup }, options),
+      planAndRun(dialogue, api('POST /plans/create', { ...specOf(name, options), backup }), options),
   },
   {
     name: 'backups delete',
     syntax: '<backup>',
     description: 'delete a backup with its files',
-    run: async (dialogue, [id]) => dialogue.show(await dialogue.request(route`DELETE /backups/${id}`), 'done'),
+    run: async (dialogue, [id]) => dialogue.show(await dialogue.call('DELETE /backups/{id}', { id }), 'done'),
   },
 ];
 
-function specOf(name: string, { dryRun: _d, setting, wait: _w, yes: _y, ...fields }: VerbOptions): object {
+function specOf(
+  name: string,
+  { dryRun: _d, setting, wait: _w, yes: _y, ...fields }: VerbOptions,
+): InputOf<'POST /plans/apply'> {
   if (setting === undefined) return { name, ...fields };
   const pairs = [setting].flat().map((text) => {
     const pair = /^([^=]+)=(.*)$/s.exec(String(text));
     if (pair === null) throw new Failure(EXIT.usage, `--setting takes name=value, not '${text}'`);
     return pair.slice(1);
   });
-  return { name, ...fields, settings: Object.fromEntries(pairs) as object };
+  return { name, ...fields, settings: Object.fromEntries(pairs) as Record<string, string> };
 }
 
 function rowOf({ entrances, nodeCount, runningCount, spec, task }: ClusterSummary) {

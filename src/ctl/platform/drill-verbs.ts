@@ -1,24 +1,22 @@
 /**
  * The verbs of cachectl for fault drills.
  */
+import type { BlastRadius, DrillRecord } from '../../admin';
+import { api, drillStart, type ApiRequest, type DrillKind } from '../../api';
 import { pause } from '../caller';
 import { EXIT, Failure } from '../failure';
 import { textOf, type Plain } from '../present';
-import type { VerbOptions } from '../verb';
+import { valuesOf, type VerbOptions } from '../verb';
 import { FORMAT_OPTION, printRoute } from './export';
-import { route, type AdminDialogue, type PlatformVerb } from './verb';
-
-type Radius = { kind: string; targetMs: number; nodes: string[]; hosts: string[]; warnings: string[] };
-type Drill = { id: string; verdict: string; reason: string };
+import type { AdminDialogue, PlatformVerb } from './verb';
 
 const POLL_MS = 250;
 
 export const DRILL_VERBS: PlatformVerb[] = [
   {
     name: 'drills list',
-    syntax: '',
     description: 'lists the drills, the newest first',
-    run: (d) => show(d, 'GET /drills'),
+    run: (dialogue) => show(dialogue, api('GET /drills')),
   },
   {
     name: 'drills run',
@@ -40,26 +38,25 @@ export const DRILL_VERBS: PlatformVerb[] = [
     description: 'shows the report of a drill',
     options: [[FORMAT_OPTION[0], 'prints it as a document, instead of all its fields']],
     run: (dialogue, [id], options) =>
-      (options.format === undefined ? show : printRoute)(dialogue, route`GET /drills/${id}`, options),
+      (options.format === undefined ? show : printRoute)(dialogue, api('GET /drills/{id}', { id }), options),
   },
   {
     name: 'drills abort',
     syntax: '<id>',
     description: 'ends the fault of a drill, and waits until the cluster is whole',
     run: async (dialogue, [id]) =>
-      void (await follow(dialogue, await dialogue.request(route`POST /drills/${id}/abort`))),
+      void (await follow(dialogue, await dialogue.call('POST /drills/{id}/abort', { id }))),
   },
   {
     name: 'drills scores',
-    syntax: '',
     description: 'shows the last result for each cluster and kind of drill',
-    run: (dialogue) => show(dialogue, 'GET /drill-scores'),
+    run: (dialogue) => show(dialogue, api('GET /drill-scores')),
   },
 ];
 
-async function show(dialogue: AdminDialogue, path: string): Promise<void> {
-  const answer = await dialogue.request<Plain>(path);
-  dialogue.show(answer, textOf(answer));
+async function show(dialogue: AdminDialogue, request: ApiRequest): Promise<void> {
+  const answer = await dialogue.send(request);
+  dialogue.show(answer, textOf(answer as Plain));
 }
 
 async function runDrill(
@@ -67,15 +64,16 @@ async function runDrill(
   [cluster, kind]: readonly string[],
   options: VerbOptions,
 ): Promise<void> {
-  const path = route`POST /clusters/${cluster}/drills`;
-  const body = { kind, zone: options.zone, group: options.group, seconds: options.seconds };
-  const radius = await dialogue.request<Radius>(path, { ...body, dryRun: true });
+  const { group, seconds, zone } = valuesOf(options);
+  const input = { kind: kind as DrillKind, zone, group, seconds, dryRun: true };
+  const dryRun = api('POST /clusters/{cluster}/drills', { cluster, ...input });
+  const radius = await dialogue.send(dryRun);
   if (options.dryRun === true) return dialogue.show(radius, radiusText(radius));
   dialogue.say(radiusText(radius));
   const isConfirmed = options.yes === true || (await dialogue.confirm('Run the drill?'));
   if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes runs the drill');
   if (!isConfirmed) throw new Failure(EXIT.refused, 'the drill was not run');
-  const started = await dialogue.request<Drill>(path, { ...body, nodes: radius.nodes });
+  const started = await dialogue.send(drillStart(dryRun, radius.nodes));
   dialogue.say(
     `Drill ${started.id} is running. It goes on without this command; 'drills abort ${started.id}' ends it.`,
   );
@@ -84,16 +82,16 @@ async function runDrill(
 }
 
 /** Waits for the end of the drill, and shows its report. */
-async function follow(dialogue: AdminDialogue, drill: Drill): Promise<Drill> {
+async function follow(dialogue: AdminDialogue, drill: DrillRecord): Promise<DrillRecord> {
   while (drill.verdict === 'running') {
     await pause(POLL_MS);
-    drill = await dialogue.request<Drill>(route`GET /drills/${drill.id}`);
+    drill = await dialogue.call('GET /drills/{id}', { id: drill.id });
   }
-  dialogue.show(drill, textOf(drill));
+  dialogue.show(drill, textOf(drill as object as Plain));
   return drill;
 }
 
-function radiusText({ kind, targetMs, nodes, hosts, warnings }: Radius): string {
+function radiusText({ kind, targetMs, nodes, hosts, warnings }: BlastRadius): string {
   const table = textOf({ drill: kind, nodes, hosts, target: `service within ${targetMs / 1000} s` });
   return [table, ...warnings.map((warning) => `Warning: ${warning}`)].join('\n');
 }

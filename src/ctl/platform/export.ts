@@ -1,6 +1,7 @@
 /**
  * Prints a report in the form that `--format` names. HTML and CSV are printed unchanged, to be redirected to a file.
  */
+import { inFormat, type ApiRequest } from '../../api';
 import { cellText, csvOf, htmlOf, printable, type Document, type Section } from '../../documents';
 import { EXIT, Failure } from '../failure';
 import { aligned } from '../present';
@@ -20,13 +21,12 @@ export function formatOf({ isJson }: AdminDialogue, { format }: VerbOptions): Fo
   return chosen;
 }
 
-/** @param request a route that takes `?format=`, such as `GET /reports/3fa9c1d2e4b5` */
-export async function printRoute(dialogue: AdminDialogue, request: string, options: VerbOptions): Promise<void> {
+/** The route of the request must take `format`. */
+export async function printRoute(dialogue: AdminDialogue, request: ApiRequest, options: VerbOptions): Promise<void> {
   const format = formatOf(dialogue, options);
-  const as = (name: string): string => `${request}${request.includes('?') ? '&' : '?'}format=${name}`;
-  if (format === 'text') dialogue.print(documentText(await dialogue.request<Document>(as('document'))));
-  else if (format === 'json') dialogue.print(jsonText(await dialogue.request(as(format))));
-  else dialogue.print(await dialogue.request<string>(as(format)));
+  if (format === 'text') dialogue.print(documentText(await dialogue.send(inFormat(request, 'document'))));
+  else if (format === 'json') dialogue.print(jsonText(await dialogue.send(inFormat(request, format))));
+  else dialogue.print(await dialogue.send(inFormat(request, format)));
 }
 
 /** Prints what `printRoute` would print if the admin had these data. */

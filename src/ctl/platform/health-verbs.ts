@@ -1,11 +1,11 @@
 /**
  * The verbs for the health and the history of clusters.
  */
-import type { ClusterHealthDetail, HealthOverview, Lines, Metric, Score } from '../../admin';
+import type { ClusterHealthDetail, InputOf, Lines, Metric, Score } from '../../admin';
 import { cellText, type Unit } from '../../documents';
 import { textOf, type Plain } from '../present';
 import { durationMsOf } from './alert-verbs';
-import { route, showAs, type PlatformVerb } from './verb';
+import type { PlatformVerb } from './verb';
 
 export const HEALTH_VERBS: readonly PlatformVerb[] = [
   {
@@ -14,17 +14,17 @@ export const HEALTH_VERBS: readonly PlatformVerb[] = [
     description: 'the scores of all clusters, lowest first; or the points that one has lost, with advice',
     async run(dialogue, [cluster]: readonly (string | undefined)[]) {
       if (cluster !== undefined) {
-        const detail = await dialogue.request<ClusterHealthDetail>(route`GET /clusters/${cluster}/health`);
-        return showAs(dialogue, detail, detailText(detail));
+        const detail = await dialogue.call('GET /clusters/{cluster}/health', { cluster });
+        return dialogue.show(detail, detailText(detail));
       }
-      const overview = await dialogue.request<HealthOverview>('GET /health');
+      const overview = await dialogue.call('GET /health');
       const rows = overview.clusters.map((each) => ({
         cluster: each.name,
         ...summaryOf(each),
         risky: each.riskySinceMs !== 0,
         'largest loss': largestLossOf(each),
       }));
-      showAs(dialogue, overview, textOf(rows));
+      dialogue.show(overview, textOf(rows));
     },
   },
   {
@@ -37,10 +37,11 @@ export const HEALTH_VERBS: readonly PlatformVerb[] = [
       ['--by <subject>', 'cluster, group, proxy or server (default: cluster)'],
     ],
     async run(dialogue, [cluster, ...metrics], { by = 'cluster', last = '1h', points = '20' }) {
-      const rangeMs = String(durationMsOf('--last', String(last)));
-      const query = new URLSearchParams({ metrics: metrics.join(), rangeMs, points: String(points), by: String(by) });
-      const answer = await dialogue.request<Lines>(route`GET /clusters/${cluster}/series?` + query.toString());
-      showAs(dialogue, answer, linesText(answer, by !== 'cluster'));
+      const rangeMs = durationMsOf('--last', String(last));
+      const subject = by as InputOf<'GET /clusters/{cluster}/series'>['by'];
+      const query = { metrics: metrics.join(), rangeMs, points: String(points), by: subject };
+      const answer = await dialogue.call('GET /clusters/{cluster}/series', { cluster, ...query });
+      dialogue.show(answer, linesText(answer, by !== 'cluster'));
     },
   },
 ];

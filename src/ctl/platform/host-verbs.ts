@@ -1,27 +1,28 @@
 /**
  * The verbs for hosts.
  */
-import type { HostDescription } from '../../admin';
+import type { HostDescription, InputOf } from '../../admin';
+import { api } from '../../api';
 import { human } from '../../metrics';
 import { textOf } from '../present';
+import { valuesOf } from '../verb';
 import { planAndRun, PLANNING } from './tasks';
-import { listing, route, showAs, type AdminDialogue, type PlatformVerb } from './verb';
+import { listing, type AdminDialogue, type PlatformVerb } from './verb';
 
 export const HOST_VERBS: readonly PlatformVerb[] = [
   {
     name: 'hosts list',
-    syntax: '',
     description: 'all hosts',
-    run: (dialogue) => listing(dialogue, 'GET /hosts', rowOf),
+    run: (dialogue) => listing(dialogue, api('GET /hosts'), rowOf),
   },
   {
     name: 'hosts show',
     syntax: '<host>',
     description: 'a host with its nodes and ports',
     async run(dialogue, [name]) {
-      const host = await dialogue.request<HostDescription>(route`GET /hosts/${name}`);
+      const host = await dialogue.call('GET /hosts/{host}', { host: name });
       const { nodes, releases, strangers } = host;
-      showAs(dialogue, host, textOf({ ...rowOf(host), releases, 'nodes of no cluster': strangers, nodes }));
+      dialogue.show(host, textOf({ ...rowOf(host), releases, 'nodes of no cluster': strangers, nodes }));
     },
   },
   {
@@ -29,8 +30,8 @@ export const HOST_VERBS: readonly PlatformVerb[] = [
     syntax: '<host> <zone>',
     description: 'print the join-token for its cache-agent, valid once and for a day',
     options: [['--business <label>', 'only clusters of this business may use it (shared)']],
-    async run(dialogue, [name, zone], { business }) {
-      const answer = await dialogue.request<{ token: string }>('POST /hosts', { name, zone, business });
+    async run(dialogue, [name, zone], options) {
+      const answer = await dialogue.call('POST /hosts', { name, zone, business: valuesOf(options).business });
       dialogue.show(answer, answer.token);
     },
   },
@@ -59,23 +60,23 @@ export const HOST_VERBS: readonly PlatformVerb[] = [
     options: PLANNING,
     async run(dialogue, [what], options) {
       const host = await (options.dryRun === true
-        ? dialogue.request<HostDescription>(route`GET /hosts/${what}`)
-        : dialogue.request<HostDescription>(route`PATCH /hosts/${what}`, { isCordoned: true }));
+        ? dialogue.call('GET /hosts/{host}', { host: what })
+        : dialogue.call('PATCH /hosts/{host}', { host: what, isCordoned: true }));
       if (host.nodes.length === 0) dialogue.show(null, `${what} has no nodes`);
       for (const name of new Set(host.nodes.map(({ cluster }) => cluster)))
-        await planAndRun(dialogue, 'move', { name, what }, options);
+        await planAndRun(dialogue, api('POST /plans/move', { name, what }), options);
     },
   },
   {
     name: 'hosts remove',
     syntax: '<host>',
     description: 'forget an empty host, and refuse its agent',
-    run: async (dialogue, [name]) => dialogue.show(await dialogue.request(route`DELETE /hosts/${name}`), 'done'),
+    run: async (dialogue, [name]) => dialogue.show(await dialogue.call('DELETE /hosts/{host}', { host: name }), 'done'),
   },
 ];
 
-async function patch(dialogue: AdminDialogue, name: string, change: object): Promise<void> {
-  dialogue.show(await dialogue.request(route`PATCH /hosts/${name}`, change), 'done');
+async function patch(dialogue: AdminDialogue, name: string, change: InputOf<'PATCH /hosts/{host}'>): Promise<void> {
+  dialogue.show(await dialogue.call('PATCH /hosts/{host}', { host: name, ...change }), 'done');
 }
 
 function rowOf(host: HostDescription) {

@@ -2,9 +2,11 @@
  * The verbs for resource reports.
  */
 import type { ReportRecord } from '../../admin';
+import { api } from '../../api';
 import { bytesText } from '../../documents';
+import { valuesOf } from '../verb';
 import { FORMAT_OPTION, formatOf, printRoute } from './export';
-import { listing, route, showAs, type PlatformVerb } from './verb';
+import { listing, type PlatformVerb } from './verb';
 
 export const REPORT_VERBS: readonly PlatformVerb[] = [
   {
@@ -19,38 +21,38 @@ export const REPORT_VERBS: readonly PlatformVerb[] = [
     ],
     async run(dialogue, [cluster], options) {
       formatOf(dialogue, options);
-      const { business, days, host } = options;
-      const { id } = await dialogue.request<ReportRecord>('POST /reports', { days, business, cluster, host });
+      const { business, days, host } = valuesOf(options);
+      const { id } = await dialogue.call('POST /reports', { days, business, cluster, host });
       dialogue.say(`Report ${id} is stored.`);
-      await printRoute(dialogue, route`GET /reports/${id}`, options);
+      await printRoute(dialogue, api('GET /reports/{id}', { id }), options);
     },
   },
   {
     name: 'reports list',
-    syntax: '',
     description: 'the stored reports, newest first',
-    run: (dialogue) => listing(dialogue, 'GET /reports', rowOf),
+    run: (dialogue) => listing(dialogue, api('GET /reports'), rowOf),
   },
   {
     name: 'reports show',
     syntax: '<report>',
     description: 'a stored report',
     options: [FORMAT_OPTION],
-    run: (dialogue, [id], options) => printRoute(dialogue, route`GET /reports/${id}`, options),
+    run: (dialogue, [id], options) => printRoute(dialogue, api('GET /reports/{id}', { id }), options),
   },
   {
     name: 'reports compare',
     syntax: '<newer> <older>',
     description: 'what has changed between two reports',
     options: [FORMAT_OPTION],
-    run: (dialogue, [id, older], options) => printRoute(dialogue, route`GET /reports/${id}/compare/${older}`, options),
+    run: (dialogue, [id, older], options) =>
+      printRoute(dialogue, api('GET /reports/{id}/compare/{older}', { id, older }), options),
   },
   {
     name: 'reports delete',
     syntax: '<report>',
     description: 'delete a stored report',
     async run(dialogue, [id]) {
-      showAs(dialogue, await dialogue.request<ReportRecord>(route`DELETE /reports/${id}`), `Report ${id} is deleted.`);
+      dialogue.show(await dialogue.call('DELETE /reports/{id}', { id }), `Report ${id} is deleted.`);
     },
   },
 ];

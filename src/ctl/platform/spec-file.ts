@@ -2,6 +2,7 @@
  * Reads the YAML file of a cluster. The admin checks its fields.
  */
 import { readFileSync } from 'node:fs';
+import type { InputOf } from '../../admin';
 import { decodeText, systemReason } from '../../base';
 import { EXIT, Failure } from '../failure';
 
@@ -15,7 +16,7 @@ export function readUserFile(path: string): Uint8Array {
 }
 
 /** Every value stays text, so that a name such as `007` or a release such as `1.10` is not taken for a number. */
-export async function readSpecFile(path: string): Promise<object> {
+export async function readSpecFile(path: string): Promise<InputOf<'POST /plans/apply'>> {
   const { parse } = await import('yaml');
   const text = decodeText(readUserFile(path))
     // Text that was copied from a page may have no-break spaces, and DOS ends a file with Ctrl-Z.
@@ -36,5 +37,6 @@ export async function readSpecFile(path: string): Promise<object> {
   const fields = Object.entries(spec).map(([name, value]: [string, unknown]) => [name.toLowerCase(), value] as const);
   const twice = fields.find(([name], i) => fields.findIndex(([other]) => other === name) < i);
   if (twice !== undefined) throw new Failure(EXIT.usage, `${path} has '${twice[0]}' twice`);
-  return Object.fromEntries(fields.map(([name, value]) => [name, name === 'settings' && !value ? {} : value]));
+  const given = fields.map(([name, value]) => [name, name === 'settings' && !value ? {} : value]);
+  return Object.fromEntries(given) as InputOf<'POST /plans/apply'>;
 }

@@ -2,30 +2,31 @@
  * The verbs for tasks.
  */
 import type { TaskDescription } from '../../admin';
+import { api } from '../../api';
 import { textOf } from '../present';
 import { follow, WAITING } from './tasks';
-import { listing, route, showAs, type PlatformVerb } from './verb';
+import { listing, type PlatformVerb } from './verb';
 
 export const TASK_VERBS: readonly PlatformVerb[] = [
   {
     name: 'tasks list',
     syntax: '[count]',
     description: 'the last tasks, newest first',
-    run: (dialogue, [count = '20']) => listing(dialogue, route`GET /tasks?count=${count}`, rowOf),
+    run: (dialogue, [count = '20']) => listing(dialogue, api('GET /tasks', { count }), rowOf),
   },
   {
     name: 'tasks show',
     syntax: '<task>',
     description: 'a task with its steps',
     async run(dialogue, [id]) {
-      const task = await dialogue.request<TaskDescription>(route`GET /tasks/${id}`);
+      const task = await dialogue.call('GET /tasks/{id}', { id });
       const steps = task.steps.map(({ beganAtMs, endedAtMs, reversibility, state, text }) => ({
         step: reversibility === 'final' ? `${text} (cannot be undone)` : text,
         state,
         seconds: endedAtMs === 0 ? null : ((endedAtMs - beganAtMs) / 1000).toFixed(1),
       }));
       const errors = task.errors.map((error) => [error]);
-      showAs(dialogue, task, textOf({ ...rowOf(task), changes: task.changes, steps, errors }));
+      dialogue.show(task, textOf({ ...rowOf(task), changes: task.changes, steps, errors }));
     },
   },
   {
@@ -33,28 +34,31 @@ export const TASK_VERBS: readonly PlatformVerb[] = [
     syntax: '<plan>',
     description: 'run a plan that --dry-run has shown, exactly so or not at all',
     options: WAITING,
-    run: async (dialogue, [plan], options) =>
-      follow(dialogue, await dialogue.request('POST /tasks', { plan }), options),
+    run: async (dialogue, [plan], options) => follow(dialogue, await dialogue.call('POST /tasks', { plan }), options),
   },
   {
     name: 'tasks wait',
     syntax: '<task>',
     description: 'show the progress until the end',
-    run: async (dialogue, [id]) => follow(dialogue, await dialogue.request(route`GET /tasks/${id}`), {}),
+    run: async (dialogue, [id]) => follow(dialogue, await dialogue.call('GET /tasks/{id}', { id }), {}),
   },
   steering('cancel', 'stop a task and undo what it has done', ['rolled-back']),
   steering('retry', 'continue a failed task, or its rollback', ['succeeded', 'rolled-back']),
   steering('abandon', 'give up a failed task, and leave everything as it is', ['abandoned']),
 ];
 
-function steering(verb: string, description: string, expected: readonly string[]): PlatformVerb {
+function steering(
+  verb: 'cancel' | 'retry' | 'abandon',
+  description: string,
+  expected: readonly string[],
+): PlatformVerb {
   return {
     name: `tasks ${verb}`,
     syntax: '<task>',
     description,
     options: WAITING,
     run: async (dialogue, [id], options) =>
-      follow(dialogue, await dialogue.request(route`POST /tasks/${id}/${verb}`), options, expected),
+      follow(dialogue, await dialogue.call(`POST /tasks/{id}/${verb}`, { id }), options, expected),
   };
 }
 

@@ -2,13 +2,14 @@
  * Showing a plan, running it after consent, and following its task. Interrupting cachectl does not stop a task.
  */
 import type { Plan, TaskDescription } from '../../admin';
+import type { ApiRequest } from '../../api';
 import { formatMemory } from '../../base';
 import { pause } from '../caller';
 import { progressOf } from '../dialogue';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import type { VerbOptions } from '../verb';
-import { route, showAs, type AdminDialogue } from './verb';
+import type { AdminDialogue } from './verb';
 
 const POLL_MS = 150;
 
@@ -17,19 +18,18 @@ export const PLANNING = [['--dry-run', 'only show the plan'], ['--yes', 'do not 
 
 export async function planAndRun(
   dialogue: AdminDialogue,
-  kind: string,
-  body: object,
+  request: ApiRequest<Plan>,
   options: VerbOptions,
 ): Promise<void> {
-  const plan = await dialogue.request<Plan>(`POST /plans/${kind}`, body);
-  if (plan.steps.length === 0) return showAs(dialogue, plan, `${plan.spec.name} is so already`);
+  const plan = await dialogue.send(request);
+  if (plan.steps.length === 0) return dialogue.show(plan, `${plan.spec.name} is so already`);
   if (options.dryRun === true)
-    return showAs(dialogue, plan, `${planText(plan)}\n\nTo run it: cachectl tasks run ${plan.id}`);
+    return dialogue.show(plan, `${planText(plan)}\n\nTo run it: cachectl tasks run ${plan.id}`);
   dialogue.say(`${planText(plan)}\n`);
   const isConfirmed = options.yes === true || (await dialogue.confirm('Run it?'));
   if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes runs it');
   if (!isConfirmed) throw new Failure(EXIT.refused, 'nothing was changed');
-  await follow(dialogue, await dialogue.request('POST /tasks', { plan: plan.id }), options);
+  await follow(dialogue, await dialogue.call('POST /tasks', { plan: plan.id }), options);
 }
 
 /** Fails unless the task ends in the expected state. */
@@ -40,10 +40,10 @@ export async function follow(
   expected: readonly string[] = ['succeeded'],
 ): Promise<void> {
   let task = first;
-  if (wait === false) return showAs(dialogue, task, `task ${task.id}: ${task.state}`);
+  if (wait === false) return dialogue.show(task, `task ${task.id}: ${task.state}`);
   const sayProgress = progressOf(dialogue);
   const said: string[] = task.steps.map(({ state }) => (state === 'running' || state === 'undoing' ? '' : state));
-  for (; ; task = await dialogue.request(route`GET /tasks/${task.id}`)) {
+  for (; ; task = await dialogue.call('GET /tasks/{id}', { id: task.id })) {
     const lines = task.steps.flatMap(({ state, text }, i) => {
       const now = { pending: '', running: 'done', done: 'done', undoing: 'undone', undone: 'undone' }[state];
       if (now === '' || said[i] === now) return [];
@@ -57,7 +57,7 @@ export async function follow(
   }
   if (expected.includes(task.state)) {
     const seconds = ((task.endedAtMs - task.createdAtMs) / 1000).toFixed(1);
-    return showAs(dialogue, task, `task ${task.id}: ${task.state} after ${seconds} s`);
+    return dialogue.show(task, `task ${task.id}: ${task.state} after ${seconds} s`);
   }
   const hint = task.state === 'failed' ? [`try: cachectl tasks retry, cancel or abandon ${task.id}`] : [];
   throw new Failure(EXIT.refused, [`task ${task.id}: ${task.state}`, ...task.errors, ...hint].join('\n  '));

@@ -1,11 +1,12 @@
 /**
  * The verbs that show what a cluster does right now.
  */
-import type { HotKeys, InfoField, SlotMap, SlowCommands } from '../../admin';
+import type { HotKeys, InfoField, SlotMap } from '../../admin';
+import { api } from '../../api';
 import { human } from '../../metrics';
 import { pause } from '../caller';
 import { textOf, type Plain } from '../present';
-import { listing, route, showAs, type PlatformVerb } from './verb';
+import { listing, type PlatformVerb } from './verb';
 
 const ROWS_SHOWN = 20;
 /** The admin gives the same answer for about a second. */
@@ -18,7 +19,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'the keys with the most requests, estimated from a sample',
     async run(dialogue, [name]) {
-      const ask = (): Promise<HotKeys> => dialogue.request(route`GET /clusters/${name}/hot-keys`);
+      const ask = (): Promise<HotKeys> => dialogue.call('GET /clusters/{cluster}/hot-keys', { cluster: name });
       let answer = await ask();
       // Under a light load the admin needs several samples, and takes one for each request.
       for (let round = 1; answer.keys.length === 0 && round < HOT_KEY_ROUNDS; round++)
@@ -34,7 +35,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
         db: each.database,
         key: each.key,
       }));
-      showAs(dialogue, answer, tableOf(rows, answer.missing));
+      dialogue.show(answer, tableOf(rows, answer.missing));
     },
   },
   {
@@ -42,7 +43,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'the slow logs of its proxies and data nodes, newest first',
     async run(dialogue, [name]) {
-      const answer = await dialogue.request<SlowCommands>(route`GET /clusters/${name}/slow-commands`);
+      const answer = await dialogue.call('GET /clusters/{cluster}/slow-commands', { cluster: name });
       const rows = answer.commands.map(({ atMs, client, command, durationMs, key, node }) => ({
         at: new Date(atMs).toISOString().replace('.000', ''),
         ms: durationMs.toFixed(1),
@@ -51,7 +52,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
         command,
         key,
       }));
-      showAs(dialogue, answer, tableOf(rows, answer.missing));
+      dialogue.show(answer, tableOf(rows, answer.missing));
     },
   },
   {
@@ -59,7 +60,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'the slots with the most requests, and their keys',
     async run(dialogue, [name]) {
-      const ask = (): Promise<SlotMap> => dialogue.request(route`GET /clusters/${name}/slots`);
+      const ask = (): Promise<SlotMap> => dialogue.call('GET /clusters/{cluster}/slots', { cluster: name });
       const first = await ask();
       const answer = first.requests === null ? await pause(SECOND_SAMPLE_MS).then(ask) : first;
       const { keys, missing, owners, requests } = answer;
@@ -74,7 +75,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
         }))
         .filter((row) => row['requests/s'] || row.keys)
         .sort((a, b) => Number(b['requests/s']) - Number(a['requests/s']) || Number(b.keys) - Number(a.keys));
-      showAs(dialogue, answer, tableOf(rows, missing));
+      dialogue.show(answer, tableOf(rows, missing));
     },
   },
   {
@@ -82,7 +83,11 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster> <node>',
     description: 'INFO of a data node or a proxy',
     run: (dialogue, [name, node]) =>
-      listing(dialogue, route`GET /clusters/${name}/nodes/${node}/info`, (field: InfoField) => ({ ...field })),
+      listing(
+        dialogue,
+        api('GET /clusters/{cluster}/nodes/{node}/info', { cluster: name, node }),
+        (field: InfoField) => ({ ...field }),
+      ),
   },
 ];
 

@@ -8,18 +8,17 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import * as v from 'valibot';
 import { expect, onTestFinished, test } from 'vitest';
-import { adminSettings } from '../../../src/admin';
-import { HISTORY_MAX, type AlertView } from '../../../src/admin/alerts/alert-book';
+import { adminSettings, type RouteName } from '../../../src/admin';
+import { HISTORY_MAX } from '../../../src/admin/alerts/alert-book';
 import { Monitor } from '../../../src/admin/alerts/monitor';
 import { ALERTS } from '../../../src/admin/alerts/records';
-import type { Call } from '../../../src/admin/api/operation';
 import { CLUSTERS, type ClusterRecord } from '../../../src/admin/clusters/records';
 import type { Agents } from '../../../src/admin/hosts/agents';
 import { HOSTS, type HostRecord } from '../../../src/admin/hosts/records';
 import { Store } from '../../../src/admin/store';
 import { realFiles, realTimers, realWorld } from '../../../src/base';
+import { handle } from '../handlers';
 
 const INTERVAL_MS = 10_000;
 const [UP, DOWN] = ['slotcache_node_up 1\n', 'slotcache_node_up 0\n'];
@@ -107,11 +106,9 @@ class Bed {
   }
 
   /** @param only the business of the account */
-  call<Answer = AlertView[]>(route: string, { id = '', input = {}, only = '' } = {}): Answer {
-    const found = this.monitor.operations().find((each) => each.route === route)!;
+  call<Name extends RouteName>(route: Name, { id = '', input = {}, only = '' } = {}) {
     const sees = (business: string): boolean => only === '' || only === business;
-    const call = { by: 'ann', params: { id }, input: found.input && v.parse(found.input, input), sees };
-    return found.run(call as unknown as Call<unknown>) as Answer;
+    return handle(this.monitor.handlers(), route, input, { by: 'ann', params: { id }, sees });
   }
 
   states(): string[] {
@@ -193,7 +190,7 @@ test('a task inhibits what a deployment causes, and only until it ends', async (
 test('a silence holds back matching alerts until its end', async () => {
   const bed = await Bed.open();
   const add = (durationMs: number, ...matchers: string[]) =>
-    bed.call<{ id: string }>('POST /silences', { input: { matchers, durationMs, reason: 'work' } }).id;
+    bed.call('POST /silences', { input: { matchers, durationMs, reason: 'work' } }).id;
   const other = add(1e6, 'cluster=shop', 'constructor=x');
   const id = add(45_000, 'cluster=shop', 'severity=critical');
   bed.probe = DOWN;
@@ -250,7 +247,7 @@ test('an account sees and changes only what belongs to its business', async () =
   const bed = await bedWithDeadNode();
   const [{ id }] = bed.call('GET /alerts', { only: 'sales' });
   const silence = (only: string, ...matchers: string[]) =>
-    bed.call<{ id: string }>('POST /silences', { only, input: { matchers, durationMs: 1e6, reason: 'x' } }).id;
+    bed.call('POST /silences', { only, input: { matchers, durationMs: 1e6, reason: 'x' } }).id;
   const only = 'games';
   silence(only, 'business=games', 'cluster=shop');
   expect(bed.states()).toEqual(['ServerDown firing']);
@@ -262,7 +259,7 @@ test('an account sees and changes only what belongs to its business', async () =
   expect(bed.call('GET /alerts', { only })).toEqual([]);
   bed.probe = UP;
   await bed.rounds(1);
-  for (const route of ['GET /alerts/history', 'GET /sd/prometheus', 'GET /metrics']) {
+  for (const route of ['GET /alerts/history', 'GET /sd/prometheus', 'GET /metrics'] as const) {
     expect(bed.call(route, { only })).toHaveLength(0);
     expect(bed.call(route)).not.toHaveLength(0);
   }

@@ -7,21 +7,20 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeKind } from '../../../src/agent';
-import { adminSettings, type ClusterHealthDetail, type Lines, type Metric } from '../../../src/admin';
+import { adminSettings, type ClusterHealthDetail, type Metric, type RouteName } from '../../../src/admin';
 import type { AlertView } from '../../../src/admin/alerts/alert-book';
 import type { Labels } from '../../../src/admin/alerts/promql';
 import type { Reading } from '../../../src/admin/alerts/series';
-import { checked } from '../../../src/admin/api/inputs';
-import type { Call } from '../../../src/admin/api/operation';
 import { CLUSTERS, endpointOf, type ClusterRecord, type NodeRecord } from '../../../src/admin/clusters/records';
 import { Health } from '../../../src/admin/health/health';
 import { History } from '../../../src/admin/history/history';
-import { historyOperations } from '../../../src/admin/history/operations';
+import { historyHandlers } from '../../../src/admin/history/operations';
 import { Agents } from '../../../src/admin/hosts/agents';
 import { HOSTS, type HostRecord } from '../../../src/admin/hosts/records';
 import type { Platform } from '../../../src/admin/platform';
 import { Store } from '../../../src/admin/store';
 import { realFiles, realWorld } from '../../../src/base';
+import { handle } from '../handlers';
 
 export type Row = [name: string, value: number, labels?: Labels | undefined];
 
@@ -123,21 +122,19 @@ export class Fleet {
     return this.health.ofCluster(cluster)!;
   }
 
-  /** Runs an operation for an account that sees one business, or all. */
-  get<Answer = Lines>(route: string, query: Labels = {}, business = ''): Answer {
-    const operations = [...historyOperations(this.platform, this.history), ...this.health.operations()];
-    const operation = operations.find((each) => each.route === `GET ${route}`)!;
-    return operation.run({
-      input: operation.input && checked(operation.input, query),
+  /** Runs a handler for an account that sees one business, or all. */
+  get<Name extends RouteName>(route: Name, query: Labels = {}, business = '') {
+    const handlers = { ...historyHandlers(this.platform, this.history), ...this.health.handlers() };
+    return handle(handlers, route, query, {
       params: { cluster: 'shop', host: 'h0' },
       sees: (each: string) => business === '' || each === business,
       cluster: (name: string) => this.store.get(CLUSTERS, name),
-    } as unknown as Call<unknown>) as Answer;
+    });
   }
 
   /** Of the cluster `shop`, for each round of the last ten minutes. */
   line(metric: Metric): (number | null)[] {
-    return [...this.get('/clusters/{cluster}/series', { metrics: metric, rangeMs: '600000' }).lines[0].values];
+    return [...this.get('GET /clusters/{cluster}/series', { metrics: metric, rangeMs: '600000' }).lines[0].values];
   }
 
   readings(): Reading[] {

@@ -150,12 +150,12 @@ test.each([
   [{ metrics: 'keys', rangeMs: '1e99' }, 'rangeMs: must be a whole number'],
   [{ metrics: 'keys', by: 'group' }, 'by: must be one of all, cluster'],
 ])('the query %j is refused', (query, message) => {
-  expect(() => fleet.get('/series', query)).toThrow(message);
+  expect(() => fleet.get('GET /series', query)).toThrow(message);
 });
 
 test('an answer with many lines has fewer points', () => {
   for (let i = 0; i < 19; i++) fleet.create(`more${i}`);
-  const { lines } = fleet.get('/series', {
+  const { lines } = fleet.get('GET /series', {
     metrics: 'keys,score',
     by: 'cluster',
     points: '5000',

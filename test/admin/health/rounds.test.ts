@@ -2,7 +2,6 @@
  * Figures and scores from rounds of readings.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { HealthOverview } from '../../../src/admin';
 import { BACKUPS, type Backup } from '../../../src/admin/backups/records';
 import { CLUSTERS, type ClusterRecord } from '../../../src/admin/clusters/records';
 import { percentilesOf } from '../../../src/admin/history/percentiles';
@@ -49,7 +48,7 @@ describe('figures', () => {
       [800, 1000],
     ]);
     expect(nodes.slice(0, 2).map((node) => node.now.lagBytes)).toEqual([undefined, 70]);
-    expect(fleet.get<HealthOverview>('/health').hosts[0].now).toEqual({
+    expect(fleet.get('GET /health').hosts[0].now).toEqual({
       cpuShare: 0.25,
       usedBytes: 1e9,
       limitBytes: 4e9,
@@ -256,14 +255,14 @@ test('the sum over clusters has the worst score, and an account sees only its bu
   await fleet.rounds(2);
   const last = (business: string): unknown[] =>
     fleet
-      .get('/series', { metrics: 'keys,score,tp100Ms', rangeMs: '60000' }, business)
+      .get('GET /series', { metrics: 'keys,score,tp100Ms', rangeMs: '60000' }, business)
       .lines.map(({ values }) => values.at(-1));
   expect([last(''), last('shared'), last('other')]).toEqual([
     [4000, 38, 8],
     [2000, 100, 8],
     [undefined, undefined, undefined],
   ]);
-  expect(fleet.get<HealthOverview>('/health').clusters.map(({ name }) => name)).toEqual(['bank', 'shop']);
-  expect(fleet.get<HealthOverview>('/health', {}, 'money')).toMatchObject({ clusters: [{ name: 'bank' }], hosts: [] });
-  expect(() => fleet.get('/hosts/{host}/series', { metrics: 'score' }, 'money')).toThrow('there is no host');
+  expect(fleet.get('GET /health').clusters.map(({ name }) => name)).toEqual(['bank', 'shop']);
+  expect(fleet.get('GET /health', {}, 'money')).toMatchObject({ clusters: [{ name: 'bank' }], hosts: [] });
+  expect(() => fleet.get('GET /hosts/{host}/series', { metrics: 'score' }, 'money')).toThrow('there is no host');
 });

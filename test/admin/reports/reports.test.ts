@@ -6,8 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { adminSettings, type Report, type ReportRecord } from '../../../src/admin';
-import { checked } from '../../../src/admin/api/inputs';
+import { adminSettings, type Report, type ReportRecord, type RouteName } from '../../../src/admin';
 import { CLUSTERS } from '../../../src/admin/clusters/records';
 import { Agents } from '../../../src/admin/hosts/agents';
 import { HOSTS, type HostRecord } from '../../../src/admin/hosts/records';
@@ -18,6 +17,7 @@ import { Reports } from '../../../src/admin/reports/reports';
 import { Store } from '../../../src/admin/store';
 import { Random, realTimers, realWorld } from '../../../src/base';
 import { SimulatedDisk } from '../../../src/disk';
+import { handle } from '../handlers';
 import { clusterOf, DAY_MS, historyOf, HOUR_MS, START_MS } from './fixture';
 
 class Bed {
@@ -75,17 +75,15 @@ class Bed {
   }
 
   /** @param only the businesses of the account */
-  async call<Answer = ReportRecord>(
-    route: string,
+  async call<Name extends RouteName>(
+    route: Name,
     { params = {}, input = {}, only = [] as string[], by = 'alice' } = {},
   ) {
-    const operation = this.reports.operations().find((each) => each.route === route)!;
     const sees = (business: string): boolean => only.length === 0 || only.includes(business);
     const cluster = (name: string) =>
       this.store.all(CLUSTERS).find(({ spec }) => spec.name === name && sees(spec.business)) ??
       notFound('cluster', name);
-    const call = { by, from: '', params, sees, cluster, input: operation.input && checked(operation.input, input) };
-    return (await operation.run(call)) as Answer;
+    return handle(this.reports.handlers(), route, input, { by, from: '', params, sees, cluster });
   }
 }
 

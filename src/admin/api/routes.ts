@@ -1,0 +1,297 @@
+/**
+ * The routes of cache-admin. Each row has the method and path, the role that is needed, the type of the answer, a
+ * sentence for the reference page, and the input.
+ *
+ * http-server.ts turns a request into a value, and router.ts finds its row, checks token, role and input, and calls the
+ * handler. Each part of the admin returns the handlers of its own routes. AdminNode joins them to `Handlers`, so a
+ * missing handler or a wrong answer does not compile. Clients (src/api) take only types from this file.
+ */
+import * as v from 'valibot';
+import { DEPTH_MAX, TOP_MAX, type Comparison } from '../../analysis';
+import { GROUP_ID_MAX, GROUPS_MAX } from '../../slots';
+import type { AccountDescription, Identity } from '../access/account-operations';
+import type { NewToken, Token } from '../access/accounts';
+import type { AuditEntry } from '../access/audit';
+import type { AuditCheck } from '../access/audit-operations';
+import type { AlertView } from '../alerts/alert-book';
+import type { Silence } from '../alerts/records';
+import type { discoveryOf } from '../alerts/targets';
+import type { AnalysisDescription, AnalysisRecord, SlotSizes } from '../analyses/records';
+import type { Backup } from '../backups/records';
+import type { ClusterDescription, ClusterSummary } from '../clusters/operations';
+import { SPEC, SPEC_FIELDS } from '../clusters/spec';
+import { KIND_NAMES } from '../drills/kinds';
+import type { BlastRadius, DrillRecord, DrillSummary } from '../drills/records';
+import type { ClusterHealthDetail, HealthOverview } from '../health/records';
+import { METRICS, type Lines } from '../history/metrics';
+import type { HostDescription, Invitation } from '../hosts/operations';
+import type { PreviewedPlan } from '../plans/preview';
+import type { ReportComparison } from '../reports/comparison';
+import type { Report, ReportRecord } from '../reports/records';
+import type { TaskDescription } from '../tasks/operations';
+import type { Failover, HotKeys, InfoField, Migration, SlotMap, SlotOfKey, SlowCommands } from '../traffic/answers';
+import { NAME, wholeNumber } from './inputs';
+import { admin, anyone, auditor, operator, ROLES, viewer, type Handler, type Requester } from './operation';
+
+const ANY_PASSWORD = v.pipe(v.string(), v.maxLength(1024));
+const PASSWORD = v.pipe(ANY_PASSWORD, v.minLength(10, 'must have at least 10 characters'));
+const WORDS = v.pipe(v.array(v.pipe(v.string(), v.maxLength(65_536))), v.minLength(1), v.maxLength(2000));
+const NODE = v.pipe(v.string(), v.maxLength(100));
+/** How many of the last items a list shows. */
+const COUNT = v.optional(wholeNumber(1, 1_000_000), 20);
+const GROUPS_MESSAGE = 'must be a list of one or more groups';
+const KEY_CHARACTERS_MAX = 4096;
+
+const FORMATS = ['json', 'document', 'html', 'csv'] as const;
+const EXPORT = { format: v.optional(v.picklist(FORMATS, 'must be json, document, html or csv'), 'json') };
+
+const SILENCE_MS_MAX = 30 * 86_400_000;
+const MATCHERS_MAX = 16;
+const LINE = v.pipe(v.string(), v.maxLength(200), v.regex(/^\P{Cc}*$/u, 'must be one line of text'));
+const FILLED_LINE = v.pipe(LINE, v.nonEmpty('must not be empty'));
+/** valibot would drop the label `constructor` from a record, and so widen the silence. Therefore matchers are a list. */
+const MATCHER = v.pipe(LINE, v.regex(/^[a-z]\w*=./i, 'must be label=value'));
+const NEW_SILENCE = v.strictObject({
+  matchers: v.pipe(v.array(MATCHER), v.nonEmpty('needs a matcher'), v.maxLength(MATCHERS_MAX)),
+  durationMs: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(SILENCE_MS_MAX, 'must be at most 30 days')),
+  reason: FILLED_LINE,
+});
+
+const RANGE_MS_MAX = 90 * 86_400_000;
+/** The end of the year 9999. */
+const TIME_MS_MAX = 253_402_300_799_999;
+const POINTS_MAX = 5000;
+const SERIES = {
+  metrics: v.pipe(
+    v.string('must be text'),
+    v.transform((text) => [...new Set(text.split(','))]),
+    v.array(v.picklist(METRICS, `must be one of ${METRICS.join(', ')}`)),
+  ),
+  rangeMs: v.optional(wholeNumber(1000, RANGE_MS_MAX), 3_600_000),
+  toMs: v.optional(wholeNumber(0, TIME_MS_MAX)),
+  points: v.optional(wholeNumber(1, POINTS_MAX), 240),
+  merge: v.optional(v.picklist(['mean', 'peak'], 'must be mean or peak')),
+};
+
+/** The first one is the default. */
+function oneOf<const Name extends string>(...names: [Name, ...Name[]]) {
+  return v.optional(v.picklist(names, `must be one of ${names.join(', ')}`), names[0]);
+}
+
+export const ROUTES = {
+  // Logging in
+  'GET /setup': anyone<{ isNeeded: boolean }>('Says whether the first account has yet to be created.'),
+  'POST /setup': anyone<NewToken>('Creates the first account, given the `token` in the file `setup-token`.').takes({
+    token: v.string(),
+    name: NAME,
+    password: PASSWORD,
+  }),
+  'POST /login': anyone<NewToken>('Returns a token that lasts 12 hours.').takes({ name: NAME, password: ANY_PASSWORD }),
+  'GET /me': viewer<Identity>('Returns the account of the token, with all roles that it includes.'),
+
+  // Accounts and tokens
+  'GET /accounts': auditor<AccountDescription[]>('Lists the accounts.'),
+  'PUT /accounts/{name}': admin<AccountDescription>('Creates or changes an account; no `businesses` means all.').takes({
+    role: v.picklist(ROLES),
+    businesses: v.optional(v.array(NAME), []),
+  }),
+  'PUT /accounts/{name}/password': viewer<AccountDescription>(
+    'Sets your password (an admin: that of any account), and ends the logins of the account.',
+  ).takes({ password: PASSWORD }),
+  'DELETE /accounts/{name}': admin<AccountDescription>('Deletes an account with its tokens.'),
+  'GET /tokens': viewer<Omit<Token, 'hash'>[]>('Lists your tokens; for an admin, those of all accounts.'),
+  'POST /tokens': viewer<NewToken>('Returns a new token; only an admin may name another `account`.').takes({
+    label: NAME,
+    account: v.optional(NAME),
+    days: v.optional(wholeNumber(1, 3650), 90),
+  }),
+  'DELETE /tokens/{id}': viewer<{ id: string }>('Revokes one of your tokens; an admin may revoke any.'),
+
+  // The audit log
+  'GET /audit': auditor<AuditEntry[]>('Lists the last entries, newest first; `by` chooses an account.').takes({
+    count: COUNT,
+    by: v.optional(v.string()),
+  }),
+  'GET /audit/verify': auditor<AuditCheck>('Checks that the log is unchanged, and contains an earlier `head`.').takes({
+    head: v.optional(v.string()),
+  }),
+  'POST /audit/accept': admin<{ accepted: string[] }>('Records that entries are missing, as after a restore.').takes({
+    reason: v.pipe(v.string(), v.nonEmpty(), v.maxLength(500)),
+  }),
+
+  // Hosts
+  'GET /hosts': viewer<HostDescription[]>('Lists the hosts.'),
+  'GET /hosts/{host}': viewer<HostDescription>('Returns a host with its memory, load and nodes.'),
+  'POST /hosts': admin<Invitation>('Adds a host, and returns a token with which its agent can join once.').takes({
+    name: NAME,
+    zone: NAME,
+    business: v.optional(NAME),
+  }),
+  'PATCH /hosts/{host}': admin<HostDescription>('Changes the business of a host, or bars new nodes from it.').takes({
+    business: v.optional(NAME),
+    isCordoned: v.optional(v.boolean()),
+  }),
+  'DELETE /hosts/{host}': admin<HostDescription>('Forgets an empty host, and refuses its agent.'),
+
+  // Clusters
+  'GET /clusters': viewer<ClusterSummary[]>('Lists the clusters.'),
+  'GET /clusters/{cluster}': viewer<ClusterDescription>('Returns a cluster with its nodes, problems and risks.'),
+  'GET /clusters/{cluster}/urls': operator<string[]>('Lists the URLs for clients, with the password; is audited.'),
+  'GET /clusters/{cluster}/nodes/{node}/log': operator<string>('Returns the end of a log as plain text.').takes({
+    lines: v.optional(wholeNumber(1, 1000), 50),
+  }),
+  'GET /clusters/{cluster}/nodes/{node}/info': operator<InfoField[]>('Returns INFO of a data node or a proxy.'),
+  'GET /clusters/{cluster}/users': operator<{ name: string; rules: string }[]>('Lists the users of the proxies.'),
+  'GET /clusters/{cluster}/control': viewer<{ reply: unknown }>(
+    'Sends a command that only reads to the config servers, such as `["GROUP","LIST"]`.',
+  ).takes({ words: v.pipe(v.string(), v.parseJson(), WORDS) }),
+  'POST /clusters/{cluster}/control': operator<{ reply: unknown }>(
+    'Sends a command to the config servers, unless it adds or removes groups or nodes.',
+  ).takes({ words: WORDS }),
+
+  // Traffic
+  'GET /clusters/{cluster}/hot-keys': operator<HotKeys>('Estimates which keys get the most requests.'),
+  'GET /clusters/{cluster}/slow-commands': operator<SlowCommands>('Merges the slow logs of the nodes.'),
+  'GET /clusters/{cluster}/slots': viewer<SlotMap>('Returns the owner, the requests and the key count of each slot.'),
+  'GET /clusters/{cluster}/slot-of': viewer<SlotOfKey>('Returns the slot and the group of a key.').takes({
+    key: v.pipe(v.string(), v.maxLength(KEY_CHARACTERS_MAX, `must have at most ${KEY_CHARACTERS_MAX} characters`)),
+  }),
+  'GET /clusters/{cluster}/migration': viewer<Migration | null>('Returns the progress of slot moves, or null.'),
+  'GET /clusters/{cluster}/failovers': viewer<Failover[]>('Lists the last changes of master with their phases.'),
+
+  // Plans
+  'POST /plans/create': operator<PreviewedPlan>('Plans a new cluster, empty or with the data of a `backup`.').takes({
+    ...SPEC_FIELDS,
+    backup: v.optional(NAME),
+  }),
+  'POST /plans/apply': operator<PreviewedPlan>('Plans a new cluster, or a change if it exists.').checks(SPEC),
+  'POST /plans/set': operator<PreviewedPlan>('Plans a change; `force` allows less memory than the data need.').takes({
+    ...SPEC_FIELDS,
+    force: v.optional(v.boolean(), false),
+  }),
+  'POST /plans/move': operator<PreviewedPlan>('Plans to move `what` (a node, or all on a host) `to` a host.').takes({
+    name: NAME,
+    what: NODE,
+    to: v.optional(NAME),
+  }),
+  'POST /plans/restart': operator<PreviewedPlan>('Plans to restart a node, or all but the load balancers.').takes({
+    name: NAME,
+    node: v.optional(NODE),
+  }),
+  'POST /plans/backup': operator<PreviewedPlan>('Plans a backup of a cluster.').takes({ name: NAME }),
+  'POST /plans/delete': operator<PreviewedPlan>('Plans to delete a cluster, after a last `backup`.').takes({
+    name: NAME,
+    backup: v.optional(v.boolean(), true),
+  }),
+
+  // Tasks
+  'POST /tasks': operator<TaskDescription>('Runs a plan once, however often it is sent.').takes({ plan: NAME }),
+  'GET /tasks': viewer<TaskDescription[]>('Lists the last tasks; `steps=open` omits the steps of ended ones.').takes({
+    count: COUNT,
+    steps: v.optional(v.picklist(['all', 'open'], 'must be all or open'), 'all'),
+  }),
+  'GET /tasks/{id}': viewer<TaskDescription>('Returns a task with its state and its steps.'),
+  'POST /tasks/{id}/cancel': operator<TaskDescription>('Stops a task, and undoes what it has done.'),
+  'POST /tasks/{id}/retry': operator<TaskDescription>('Continues a failed task, or its rollback.'),
+  'POST /tasks/{id}/abandon': operator<TaskDescription>('Gives up a failed task, and leaves everything as it is.'),
+
+  // Backups
+  'GET /backups': viewer<Backup[]>('Lists the backups.'),
+  'DELETE /backups/{id}': operator<Backup>('Deletes a backup with its files.'),
+
+  // Health and history
+  'GET /health': viewer<HealthOverview>('Returns the scores of all clusters and hosts, lowest first.'),
+  'GET /clusters/{cluster}/health': viewer<ClusterHealthDetail>('Explains the score of a cluster, with advice.'),
+  'GET /series': viewer<Lines>('Returns figures of all clusters for the `rangeMs` before `toMs` or now.').takes({
+    ...SERIES,
+    by: oneOf('all', 'cluster'),
+  }),
+  'GET /clusters/{cluster}/series': viewer<Lines>('Returns figures of one cluster over time.').takes({
+    ...SERIES,
+    by: oneOf('cluster', 'group', 'proxy', 'server'),
+  }),
+  'GET /hosts/{host}/series': viewer<Lines>('Returns figures of one host over time.').takes(SERIES),
+
+  // Alerts
+  'GET /alerts': viewer<AlertView[]>('Lists the alerts that fire or are pending.'),
+  'GET /alerts/history': viewer<AlertView[]>('Lists the alerts that have ended, newest first.'),
+  'POST /alerts/{id}/ack': operator<AlertView['acknowledged']>('Acknowledges a firing alert.').checks(
+    v.strictObject({ note: v.optional(LINE, '') }),
+  ),
+  'GET /silences': viewer<Silence[]>('Lists the silences that have not ended.'),
+  'POST /silences': operator<Silence>('Mutes the alerts that have all these labels, each as `label=value`.').checks(
+    NEW_SILENCE,
+  ),
+  'DELETE /silences/{id}': operator<Silence>('Ends a silence.'),
+
+  // Monitoring
+  'GET /metrics': viewer<string>('Returns the metrics of the admin in the text format of Prometheus.'),
+  'GET /sd/prometheus': viewer<ReturnType<typeof discoveryOf>>('Lists targets for `http_sd_configs` of Prometheus.'),
+  'GET /alert-rules': viewer<string>('Returns the alert rules as a rule file for Prometheus.'),
+  'GET /dashboard': viewer<object>('Returns a dashboard for Grafana.'),
+  'GET /events': viewer<never>('Streams server-sent events for five minutes; each names a topic that has changed.'),
+
+  // Drills
+  'POST /clusters/{cluster}/drills': operator<BlastRadius | DrillRecord>(
+    'With `dryRun`, says which `nodes` a drill would hit; given those, starts the drill.',
+  ).takes({
+    kind: v.picklist(KIND_NAMES, `must be one of ${KIND_NAMES.join(', ')}`),
+    group: v.optional(wholeNumber(0, GROUP_ID_MAX)),
+    zone: v.optional(NAME),
+    seconds: v.optional(wholeNumber(1, 600), 30),
+    dryRun: v.optional(v.boolean(), false),
+    nodes: v.optional(v.array(v.string())),
+  }),
+  'GET /drills': viewer<DrillSummary[]>('Lists the drills, newest first.'),
+  'GET /drills/{id}': viewer<DrillRecord>('Returns a drill with its report.').checks(v.object(EXPORT)),
+  'POST /drills/{id}/abort': operator<DrillRecord>('Ends the fault of a running drill.'),
+  'GET /drill-scores': viewer<DrillSummary[]>('Lists the last result for each cluster and kind of drill.'),
+
+  // Analyses
+  'POST /clusters/{cluster}/analyses': operator<AnalysisRecord>('Queues an analysis of the keys of a cluster.').takes({
+    depth: v.optional(wholeNumber(1, DEPTH_MAX)),
+    delimiters: v.optional(v.string('must be text')),
+    top: v.optional(wholeNumber(1, TOP_MAX)),
+    prefix: v.optional(v.string('must be text')),
+    groups: v.optional(
+      v.pipe(
+        v.array(wholeNumber(0, GROUP_ID_MAX), GROUPS_MESSAGE),
+        v.nonEmpty(GROUPS_MESSAGE),
+        v.maxLength(GROUPS_MAX, GROUPS_MESSAGE),
+      ),
+    ),
+    allowMaster: v.optional(v.boolean('must be true or false'), false),
+  }),
+  'GET /analyses': viewer<AnalysisRecord[]>('Lists the analyses without their results, newest first.'),
+  'GET /analyses/{id}': operator<AnalysisDescription>('Returns an analysis with its result.').takes(EXPORT),
+  'GET /analyses/{id}/compare/{older}': operator<Comparison>('Compares two analyses.').takes(EXPORT),
+  'POST /analyses/{id}/cancel': operator<AnalysisRecord>('Stops an analysis that is queued or running.'),
+  'DELETE /analyses/{id}': operator<AnalysisRecord>('Deletes an analysis with its result.'),
+  'GET /clusters/{cluster}/slot-sizes': viewer<SlotSizes | null>('Returns the sizes of slots, if they were analysed.'),
+
+  // Reports
+  'POST /reports': operator<ReportRecord>('Makes and stores a resource report on the last `days`.').takes({
+    days: v.optional(wholeNumber(1, 90), 1),
+    business: v.optional(NAME),
+    cluster: v.optional(NAME),
+    host: v.optional(NAME),
+  }),
+  'GET /reports': viewer<ReportRecord[]>('Lists the stored reports, newest first.'),
+  'GET /reports/{id}': viewer<Report>('Returns a report.').takes(EXPORT),
+  'GET /reports/{id}/compare/{older}': viewer<ReportComparison>('Compares two reports.').takes(EXPORT),
+  'DELETE /reports/{id}': operator<ReportRecord>('Deletes a report.'),
+};
+
+/** The method, and the path below /api/v1 with its parameters in braces. */
+export type RouteName = keyof typeof ROUTES;
+export type ParamOf<Name> = Name extends `${string}{${infer Param}}${infer Rest}` ? Param | ParamOf<Rest> : never;
+export type InputOf<Name extends RouteName> = v.InferInput<NonNullable<(typeof ROUTES)[Name]['input']>>;
+export type AnswerOf<Name extends RouteName> = (typeof ROUTES)[Name]['answer'];
+export type Format = (typeof FORMATS)[number];
+
+export interface Call<Name extends RouteName> extends Requester {
+  readonly params: Readonly<Record<ParamOf<Name>, string>>;
+  readonly input: v.InferOutput<NonNullable<(typeof ROUTES)[Name]['input']>>;
+}
+
+export type Handlers = { readonly [Name in RouteName]: Handler<Call<Name>, AnswerOf<Name>> };

@@ -1,0 +1,10 @@
+import type { AnswerOf, RouteName } from '../../src/admin';
+import { checked } from '../../src/admin/api/inputs';
+import { ROUTES, type Handlers } from '../../src/admin/api/routes';
+
+/** Calls a handler without the router. The input is checked; of the rest of the call, a test gives what it needs. */
+export function handle<Name extends RouteName>(handlers: Partial<Handlers>, route: Name, given: object, call: object) {
+  const { input } = ROUTES[route];
+  const run = handlers[route] as (call: object) => AnswerOf<Name>;
+  return run({ ...call, input: input && checked<unknown>(input, given) });
+}
