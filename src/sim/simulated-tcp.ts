@@ -46,6 +46,8 @@ export class SimulatedSocket {
   private lastAtMs = 0;
   /** Messages that were sent before the connection was established. */
   private unsent: unknown[] = [];
+  /** Each attempt that succeeds delivers the oldest of these, so that none overtakes a message that is being resent. */
+  private readonly inTransit: (() => void)[] = [];
 
   constructor(
     private readonly network: SimulatedNetwork,
@@ -89,6 +91,7 @@ export class SimulatedSocket {
     const { time } = this.network;
     const [from, to] = [this.host.machine.index, this.remote.machine.index];
     this.lastAtMs = Math.max(this.lastAtMs, time.nowMs + this.network.delayMs(from, to));
+    this.inTransit.push(arrive);
     const attempt = (): void => {
       if (this.network.isCut(from, to) || !this.remote.isPowered) {
         this.network.messagesCut++;
@@ -97,7 +100,7 @@ export class SimulatedSocket {
         if (!this.isClosed) time.after(RESEND_MS, attempt);
         return;
       }
-      arrive();
+      this.inTransit.shift()!();
     };
     time.at(this.lastAtMs, attempt);
   }
