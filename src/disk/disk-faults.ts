@@ -27,6 +27,8 @@ const WORDS = {
 } as const;
 
 export type DiskOperation = keyof typeof WORDS;
+/** @deprecated Use `DiskOperation`. */
+export type Deed = DiskOperation;
 
 /** Operations that change nothing. They are not crash points: a crash there equals a crash before the next change. */
 const READ_ONLY: ReadonlySet<DiskOperation> = new Set<DiskOperation>(['open', 'read', 'size', 'list', 'lock']);

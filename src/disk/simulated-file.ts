@@ -75,7 +75,7 @@ export class SimulatedFile {
     if (at < this.durableSize) this.durable[at] ^= mask;
   }
 
-  /** An independent copy. */
+  /** Returns an independent copy. */
   clone(): SimulatedFile {
     const copy = new SimulatedFile();
     copy.written = this.written.slice();

@@ -42,7 +42,7 @@ class Tree {
     if (operation.kind === 'rename' || operation.kind === 'link') this.files.set(operation.path, operation.file);
   }
 
-  /** A copy. `copyOf` maps each file to its copy. */
+  /** Returns a copy. `copyOf` maps each file to its copy. */
   clone(copyOf: (file: SimulatedFile) => SimulatedFile): Tree {
     return new Tree(new Map([...this.files].map(([path, file]) => [path, copyOf(file)])), new Set(this.directories));
   }

@@ -1,6 +1,4 @@
-export { SimulatedDisk, type DiskOptions } from '../disk';
-export type { Deed } from '../sim/deprecated';
-export { DiskCrash, type DiskOperation } from '../disk';
+export { DiskCrash, SimulatedDisk, type Deed, type DiskOperation, type DiskOptions } from '../disk';
 export { isLinearizable, type RegisterOperation } from '../sim/linearizability';
 export { SimulatedMachine } from '../sim/simulated-machine';
 export { FAIR_WEATHER, SimulatedNetwork, type NetworkWeather } from '../sim/simulated-network';

@@ -48,7 +48,7 @@ export class MemberDisk {
 
   constructor(
     private readonly owner: DiskOwner,
-    private readonly plan: DiskPlan,
+    readonly plan: DiskPlan,
     private readonly checks: RaftChecks,
     private readonly random: Random,
   ) {

@@ -9,7 +9,6 @@ import { CLUSTER_FAULTS } from './cluster/cluster-swarm';
 import { ATTESTATION_FAULTS } from './cluster/model-agents';
 import { RaftSimulation } from './raft/raft-simulation';
 import { RAFT_FAULTS } from './raft/raft-swarm';
-import type { SimulatedTime } from './simulated-time';
 import { Violation } from './violation';
 
 /** What is simulated: only a Raft cluster, or a whole cluster of config servers, data nodes and proxies. */
@@ -70,28 +69,26 @@ export interface Verdict {
   readonly probes: ReadonlyMap<string, number>;
 }
 
-/** A running cluster. */
-interface Simulated {
-  readonly time: SimulatedTime;
-  readonly probes: ReadonlyMap<string, number>;
-  run(events: number): void;
-}
-
 /**
  * Runs a seed.
  * @param events approximate number of events. Faults are injected during the first four fifths
  */
 export function simulate(stage: Stage, seed: number, events: number): Verdict {
-  const simulation: Simulated = stage === 'raft' ? new RaftSimulation(seed) : new ClusterSimulation(seed);
+  const simulation = stage === 'raft' ? new RaftSimulation(seed) : new ClusterSimulation(seed);
   let fault: Verdict['fault'] = null;
   try {
     simulation.run(events);
   } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    const rule = error instanceof Violation ? error.rule : 'assertion';
-    const message = error instanceof Violation ? error.message : (error.stack ?? error.message);
-    fault = { kind: rule === 'liveness' ? 'liveness' : 'correctness', rule, message };
+    fault = faultOf(error);
   }
   const { time, probes } = simulation;
   return { stage, seed, fault, events: time.events, virtualMs: time.nowMs, hash: time.hash, probes };
+}
+
+/** Describes the error that has ended a run. */
+export function faultOf(error: unknown): Verdict['fault'] {
+  if (!(error instanceof Error)) throw error;
+  const rule = error instanceof Violation ? error.rule : 'assertion';
+  const message = error instanceof Violation ? error.message : (error.stack ?? error.message);
+  return { kind: rule === 'liveness' ? 'liveness' : 'correctness', rule, message };
 }

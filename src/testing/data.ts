@@ -45,7 +45,7 @@ export function expiring(value: DataValue, ttlMs: number): DataValue {
   return new DescribedValue((key) => [...commandsFor(key, value), ['PEXPIRE', key, ttlMs]]);
 }
 
-/** The second word of each is its key. @throws CacheError BAD_SETTING */
+/** Returns the commands that store the data. The second word of each is its key. @throws CacheError BAD_SETTING */
 export function commandsOf(data: Data): Scalar[][] {
   return Object.entries(data).flatMap(([key, value]) => [['DEL', key], ...commandsFor(key, value)]);
 }

@@ -23,7 +23,3 @@ export function keepRunning(): () => void {
   }
   return () => cancel();
 }
-
-export function pause(delayMs: number): Promise<void> {
-  return new Promise((resolve) => realTimers.after(delayMs, resolve, true));
-}

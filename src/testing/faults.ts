@@ -16,7 +16,7 @@ import {
 import type { Interceptor } from '../server';
 
 export interface Fault {
-  /** `GET`, `CONFIG`, `CONFIG SET`. By default all commands on data, so that clients can still connect. */
+  /** A name such as `GET`, `CONFIG` or `CONFIG SET`. By default only commands on data fail, so that clients can connect. */
   readonly command?: string;
   /** A pattern as for KEYS, which one of the command's keys must match. */
   readonly key?: string;
@@ -24,7 +24,7 @@ export interface Fault {
   readonly reply?: string;
   /** Closes the connection instead of replying. */
   readonly disconnect?: boolean;
-  /** How often; by default without end. */
+  /** How many commands fail. By default there is no limit. */
   readonly times?: number;
 }
 

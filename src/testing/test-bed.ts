@@ -1,12 +1,12 @@
 /**
  * TestBed: what a test can do with a single server and with a cluster alike.
  */
-import { CacheError, disposable, realClock, type Log } from '../base';
+import { CacheError, disposable, realClock, realTimers, sleep, type Log } from '../base';
 import { addressText } from '../net';
 import { LocalClient, type DataNode } from '../server';
 import { ExpiryCycle } from '../storage';
 import { commandsOf, type Data } from './data';
-import { keepRunning, pause } from './faked-globals';
+import { keepRunning } from './faked-globals';
 import { Faults, type Fault } from './faults';
 import { HOST } from './runtime/endpoint';
 import { TestNetwork } from './runtime/test-network';
@@ -132,7 +132,7 @@ export abstract class TestBed {
     for (const node of this.masters) {
       // A script that exceeds `busy-reply-threshold` makes the work throw.
       const untilMs = realClock.monotonicMs() + node.settings.values['busy-reply-threshold'];
-      while (node.suspension.isActive && realClock.monotonicMs() < untilMs) await pause(1);
+      while (node.suspension.isActive && realClock.monotonicMs() < untilMs) await sleep(realTimers, 1);
       work(new LocalClient(node), node);
     }
   }

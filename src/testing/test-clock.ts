@@ -11,9 +11,9 @@ import { fakedWallMs } from './faked-globals';
 const POLL_MS = 2;
 
 export class TestClock {
-  /** Added to the wall clock. */
+  /** The time that is added to the wall clock. */
   offsetMs = 0;
-  /** Unlike the offset, it is never reset. */
+  /** The sum of all advances. Unlike the offset, it is never reset. */
   private advancedMs = 0;
   private readonly checks = new Set<() => void>();
 

@@ -15,12 +15,12 @@ import { acceptIn } from './runtime/test-network';
 import { TestProcess } from './runtime/test-process';
 import { TestBed, type CommonOptions } from './test-bed';
 
-/** Besides these, all settings of cache-server by their names. `port: 0` opens no port. */
+/** The options include all settings of cache-server, by their names. `port: 0` opens no port. */
 export type ServerOptions = CommonOptions & SettingsInput<ServerSettings['table']>;
 
 /** All keys and functions at one moment. Any server can restore it, any number of times. */
 export interface Snapshot {
-  /** In the format of an RDB file. */
+  /** The data have the format of an RDB file. */
   readonly bytes: Buffer;
   /** By how much the time had been advanced. */
   readonly advancedMs: number;

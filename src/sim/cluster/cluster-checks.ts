@@ -17,9 +17,8 @@
  * Also, a master that comes back with less data must not remove the data of its replicas (engine slotcache).
  */
 import type { ConfigState } from '../../config';
-import { Probes } from '../probes';
 import type { SimulatedTime } from '../simulated-time';
-import { demand } from '../violation';
+import { demand, Probes } from '../violation';
 import type { ConfigMember } from './config-member';
 import type { ClusterSwarm } from './cluster-swarm';
 import type { ModelProxy } from './model-proxy';

@@ -5,20 +5,15 @@
  * is promoted, or a config server is elected. The nemesis reports every fault to the checks, which then do not blame
  * a server for effects of that fault.
  */
-import type { Random } from '../../base';
-import type { SimulatedMachine } from '../simulated-machine';
-import { FAIR_WEATHER, type SimulatedNetwork } from '../simulated-network';
-import type { SimulatedTime } from '../simulated-time';
+import { HOUR_MS, type Random } from '../../base';
+import { HEALED_SYNC_MS, Nemesis, PAUSE_MS_MAX, type Direction, type Side } from '../nemesis';
+import type { SimulatedNetwork } from '../simulated-network';
 import type { ClusterChecks } from './cluster-checks';
 import type { ClusterFault, ClusterSwarm } from './cluster-swarm';
 import type { ConfigMember } from './config-member';
 import type { ModelProxy } from './model-proxy';
 import type { ModelServer } from './model-server';
 
-const HOUR_MS = 3_600_000;
-const PAUSE_MS_MAX = 30_000;
-/** Mean duration of a disk operation after the end of all faults. */
-const HEALED_SYNC_MS = 0.5;
 /** Minimum time between two servers of a group that lose all their data. */
 const DATA_LOSS_INTERVAL_MS = 15_000;
 
@@ -44,18 +39,18 @@ export interface ClusterActors {
   leaveConfig(config: ConfigMember): void;
 }
 
-export class ClusterNemesis {
-  readonly faultCounts = new Map<ClusterFault, number>();
+export class ClusterNemesis extends Nemesis {
   /** The process of a server has ended, and its machine still runs. */
   onProcessEnded: (server: ModelServer, runId: string) => void = () => undefined;
-  private isOver = false;
   private requests = 0;
   private readonly emptied = new Map<number, number>();
 
   constructor(
     private readonly actors: ClusterActors,
-    private readonly random: Random,
-  ) {}
+    random: Random,
+  ) {
+    super(actors.network, random);
+  }
 
   start(): void {
     this.time.after(this.drawMs(this.actors.swarm.faultEveryMs), () => {
@@ -68,7 +63,7 @@ export class ClusterNemesis {
     });
   }
 
-  /** A critical moment for a machine, for example its promotion. Injects a fault there with some probability. */
+  /** A machine is at a critical moment, such as its promotion. Injects a fault there with some probability. */
   criticalMoment(target: ModelServer | ConfigMember): void {
     const { aimRate, faults } = this.actors.swarm;
     if (this.isOver || this.random.fraction() >= aimRate) return;
@@ -88,111 +83,74 @@ export class ClusterNemesis {
     });
   }
 
-  /** Ends all faults. No new ones follow. */
-  end(): void {
-    const { network, configs, servers, proxies } = this.actors;
-    this.isOver = true;
-    network.healAll();
-    network.weather = FAIR_WEATHER;
+  override end(): void {
+    const { configs, servers, proxies } = this.actors;
+    super.end();
     for (const config of configs) {
       config.disk.syncMeanMs = HEALED_SYNC_MS;
       if (config.plane === null && config.isWanted) config.boot();
     }
     for (const server of servers) if (server.runId === '') server.boot();
     for (const proxy of proxies) if (proxy.runId === '') proxy.boot();
-    for (const { machine } of [...configs, ...servers, ...proxies]) machine.resume();
-  }
-
-  private get time(): SimulatedTime {
-    return this.actors.network.time;
+    for (const { machine } of this.all) machine.resume();
   }
 
   inject(fault: ClusterFault, target: ModelServer | ConfigMember | null): void {
     const { actors, random } = this;
-    this.faultCounts.set(fault, (this.faultCounts.get(fault) ?? 0) + 1);
+    this.injected.saw(fault);
     const server = target !== null && 'data' in target ? target : this.anyServer();
     const config = target !== null && 'plane' in target ? target : this.anyConfig();
     const proxy = this.oneOf(actors.proxies);
     const pauseMs = Math.min(PAUSE_MS_MAX, this.drawMs(random.below(4) === 0 ? 6000 : 800));
-    switch (fault) {
-      case 'kill-server':
-        return this.kill(server, server.data.tokens.length, false);
-      case 'power-server':
-        return this.kill(server, Math.max(1, server.data.tokens.length - random.below(this.oneOf([5, 5, 60]))), true);
-      case 'empty-server':
-        return this.empty(server);
-      case 'pause-server':
+    const faults: Record<ClusterFault, () => void> = {
+      'kill-server': () => this.kill(server, server.data.tokens.length, false),
+      'power-server': () =>
+        this.kill(server, Math.max(1, server.data.tokens.length - random.below(this.oneOf([5, 5, 60]))), true),
+      'empty-server': () => this.empty(server),
+      'pause-server': () => {
         this.noteFault(server, pauseMs);
         this.watchLease(server, pauseMs);
-        return server.machine.pause(pauseMs);
-      case 'freeze-server':
+        server.machine.pause(pauseMs);
+      },
+      'freeze-server': () => {
         this.noteFault(server, pauseMs);
         this.watchLease(server, pauseMs);
         server.machine.freezeNextTurnMs = pauseMs;
-        return;
-      case 'cut-server':
-        return this.isolate(server, this.machines(), 'both');
-      case 'cut-server-from-configs':
-        return this.isolate(
-          server,
-          actors.configs.map(({ machine }) => machine),
-          'both',
-        );
-      case 'clog-server':
-        return this.clog(server, pauseMs);
-      case 'lag-and-kill':
-        return this.lagAndKill(server);
-      case 'kill-config':
-        return actors.killConfig(config, 'process');
-      case 'power-config':
-        return actors.killConfig(config, 'power');
-      case 'bad-disk-config':
-        return config.disk.failNextSync();
-      case 'slow-disk-config':
-        return this.slowDisk(config);
-      case 'join-config':
-        return actors.joinConfig();
-      case 'leave-config':
-        return actors.leaveConfig(config);
-      case 'pause-config':
-        return config.machine.pause(pauseMs);
-      case 'stall-configs':
-        return this.stallConfigs();
-      case 'stale-voices':
-        return this.staleVoices(server);
-      case 'cut-config':
-        return this.isolate(config, this.machines(), 'both');
-      case 'one-way-config':
-        return this.isolate(config, this.machines(), random.below(2) === 0 ? 'in' : 'out');
-      case 'pause-proxy':
-        return proxy.machine.pause(pauseMs);
-      case 'freeze-proxy':
-        proxy.machine.freezeNextTurnMs = pauseMs;
-        return;
-      case 'kill-proxy':
+      },
+      'cut-server': () => this.isolate(server, this.all, 'both'),
+      'cut-server-from-configs': () => this.isolate(server, actors.configs, 'both'),
+      'clog-server': () => this.clog(server, pauseMs),
+      'lag-and-kill': () => this.lagAndKill(server),
+      'kill-config': () => actors.killConfig(config, 'process'),
+      'power-config': () => actors.killConfig(config, 'power'),
+      'bad-disk-config': () => config.disk.failNextSync(),
+      'slow-disk-config': () => this.slowDisk(config.disk, 60),
+      'join-config': () => actors.joinConfig(),
+      'leave-config': () => actors.leaveConfig(config),
+      'pause-config': () => config.machine.pause(pauseMs),
+      'stall-configs': () => this.stallConfigs(),
+      'stale-voices': () => this.staleVoices(server),
+      'cut-config': () => this.isolate(config, this.all, 'both'),
+      'one-way-config': () => this.isolate(config, this.all, random.below(2) === 0 ? 'in' : 'out'),
+      'pause-proxy': () => proxy.machine.pause(pauseMs),
+      'freeze-proxy': () => (proxy.machine.freezeNextTurnMs = pauseMs),
+      'kill-proxy': () => {
         if (proxy.runId === '') return;
         proxy.die();
         this.time.after(this.drawMs(300), () => {
           if (proxy.runId === '') proxy.boot();
         });
-        return;
-      case 'cut-proxy':
-        return this.isolate(
-          proxy,
-          actors.configs.map(({ machine }) => machine),
-          'both',
-        );
-      case 'cut-side':
-        return this.cutSide(server, config, proxy);
-      case 'wall-jump':
-        return (random.below(2) === 0 ? config.machine : this.oneOf(this.machines())).jumpWall(
-          (random.fraction() * 2 - 1) * HOUR_MS,
-        );
-      case 'switch':
-        return actors.ask(['GROUP', 'SWITCH', String(server.plan.group)]);
-      case 'forced':
-        return actors.ask(['GROUP', 'FAILOVER', String(server.plan.group)]);
-    }
+      },
+      'cut-proxy': () => this.isolate(proxy, actors.configs, 'both'),
+      'cut-side': () => this.cutSide(server, config, proxy),
+      'wall-jump': () => {
+        const { machine } = random.below(2) === 0 ? config : this.oneOf(this.all);
+        machine.jumpWall((random.fraction() * 2 - 1) * HOUR_MS);
+      },
+      switch: () => actors.ask(['GROUP', 'SWITCH', String(server.plan.group)]),
+      forced: () => actors.ask(['GROUP', 'FAILOVER', String(server.plan.group)]),
+    };
+    faults[fault]();
   }
 
   private requestOnce(): void {
@@ -242,16 +200,9 @@ export class ClusterNemesis {
   }
 
   /** Cuts the links between a server and one config server. */
-  private hide({ machine }: ModelServer, config: ConfigMember, durationMs: number): void {
+  private hide(server: ModelServer, config: ConfigMember, durationMs: number): void {
     this.noteFault(config, durationMs);
-    this.cut([machine], [config.machine], 'both', durationMs);
-  }
-
-  private slowDisk({ disk }: ConfigMember): void {
-    disk.syncMeanMs = this.drawMs(60);
-    this.time.after(this.drawMs(2000), () => {
-      disk.syncMeanMs = this.isOver ? HEALED_SYNC_MS : this.actors.swarm.syncMeanMs;
-    });
+    this.cut([server], [config], 'both', durationMs);
   }
 
   private kill(server: ModelServer, tokensKept: number, isPowerLost: boolean): void {
@@ -292,57 +243,32 @@ export class ClusterNemesis {
 
   /** Separates a server, a config server and a proxy from all other machines. */
   private cutSide(server: ModelServer, config: ConfigMember, proxy: ModelProxy): void {
-    const side = [server.machine, config.machine, proxy.machine];
-    const others = this.machines().filter((machine) => !side.includes(machine));
+    const side: Side = [server, config, proxy];
+    const others = this.all.filter((each) => !side.includes(each));
     const durationMs = 200 + this.drawMs(2500);
     this.noteFault(server, durationMs);
     this.noteFault(config, durationMs);
     this.cut(side, others, 'both', durationMs);
   }
 
-  private isolate(
-    target: ModelServer | ConfigMember | ModelProxy,
-    from: readonly SimulatedMachine[],
-    way: 'both' | 'in' | 'out',
-  ): void {
+  private isolate(target: Side[number], from: Side, way: Direction): void {
     const durationMs = 100 + this.drawMs(this.random.below(3) === 0 ? 4000 : 700);
     this.noteFault(target, durationMs);
-    this.cut([target.machine], from, way, durationMs);
-  }
-
-  private cut(
-    side: readonly SimulatedMachine[],
-    others: readonly SimulatedMachine[],
-    way: 'both' | 'in' | 'out',
-    durationMs: number,
-  ): void {
-    const { network } = this.actors;
-    const links: [number, number][] = [];
-    for (const one of side) {
-      for (const other of others) {
-        if (way !== 'in') links.push([one.index, other.index]);
-        if (way !== 'out') links.push([other.index, one.index]);
-      }
-    }
-    for (const [from, to] of links) network.cut(from, to);
-    this.time.after(durationMs, () => {
-      for (const [from, to] of links) network.mend(from, to);
-    });
+    this.cut([target], from, way, durationMs);
   }
 
   private clog(server: ModelServer, durationMs: number): void {
-    const { configs, servers, proxies, network } = this.actors;
-    const other = this.oneOf([...configs, ...servers, ...proxies]);
+    const other = this.oneOf(this.all);
     this.noteFault(server, durationMs);
     this.noteFault(other, durationMs);
-    network.clog(server.machine.index, other.machine.index, durationMs);
+    this.network.clog(server.machine.index, other.machine.index, durationMs);
   }
 
   private noteFault(target: object, durationMs: number): void {
     this.actors.checks.noteFault(target, this.time.nowMs + durationMs);
   }
 
-  /** A random server. Masters are more likely than replicas. */
+  /** Chooses a random server. Masters are more likely than replicas. */
   anyServer(): ModelServer {
     const server = this.oneOf(this.actors.servers);
     const master = this.actors.checks.state?.view.group(server.plan.group)?.master;
@@ -357,17 +283,7 @@ export class ClusterNemesis {
     return leader !== undefined && this.random.below(2) === 0 ? leader : this.oneOf(configs);
   }
 
-  private machines(): SimulatedMachine[] {
-    const { configs, servers, proxies } = this.actors;
-    return [...configs, ...servers, ...proxies].map(({ machine }) => machine);
-  }
-
-  private oneOf<T>(choices: readonly T[]): T {
-    return choices[this.random.below(choices.length)];
-  }
-
-  /** Draws from an exponential distribution. */
-  private drawMs(meanMs: number): number {
-    return -meanMs * Math.log(1 - this.random.fraction());
+  private get all(): Side {
+    return [...this.actors.configs, ...this.actors.servers, ...this.actors.proxies];
   }
 }

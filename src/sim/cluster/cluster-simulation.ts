@@ -6,7 +6,7 @@
  * every group must accept writes from every proxy, the voters must be the config servers of the cluster state, and
  * all nodes must have the same view.
  */
-import { CacheError, Random } from '../../base';
+import { CacheError, Random, sum } from '../../base';
 import {
   ConfigState,
   DEFAULT_CLUSTER_SETTINGS,
@@ -112,12 +112,12 @@ export class ClusterSimulation implements ConfigEnvironment, ClusterActors {
   /** How often rare events occurred, by name. */
   get probes(): ReadonlyMap<string, number> {
     return new Map<string, number>([
-      ...this.nemesis.faultCounts,
+      ...this.nemesis.injected.counts,
       ...this.checks.probes.counts,
       ...this.raftChecks.probes.counts,
       ['messages cut', this.network.messagesCut],
       ['writes', this.tokens],
-      ['torn tail opened', this.configs.reduce((sum, { disk }) => sum + disk.tornTails, 0)],
+      ['torn tail opened', sum(this.configs, ({ disk }) => disk.tornTails)],
     ]);
   }
 

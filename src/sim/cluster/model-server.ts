@@ -16,7 +16,6 @@ import type { SimulatedSocket, SocketEvents, SocketHost, SimulatedTcp } from '..
 import type { SimulatedMachine } from '../simulated-machine';
 import type { ClusterChecks } from './cluster-checks';
 import { ModelData } from './model-data';
-import { ModelFirewall } from './model-firewall';
 import { ModelLink, type LinkFollower } from './model-link';
 import { ModelReplication } from './model-replication';
 
@@ -345,5 +344,42 @@ export class ModelServer implements SocketHost, LinkFollower {
       },
       this.environment,
     );
+  }
+}
+
+/**
+ * A data node as the config servers reach it. While the firewall rejects them, they find that the address refuses
+ * connections, although the process runs, renews its lease and serves the proxies.
+ */
+class ModelFirewall implements SocketHost {
+  readonly machine: SimulatedMachine;
+  private sockets: SimulatedSocket[] = [];
+  private rejectsUntilMs = -Infinity;
+
+  constructor(private readonly server: ModelServer) {
+    this.machine = server.machine;
+  }
+
+  get isPowered(): boolean {
+    return this.server.isPowered;
+  }
+
+  get isRejecting(): boolean {
+    return this.machine.time.nowMs < this.rejectsUntilMs;
+  }
+
+  get accept(): SocketHost['accept'] {
+    const { accept } = this.server;
+    if (accept === null || this.isRejecting) return null;
+    return (socket) => {
+      this.sockets = [...this.sockets.filter(({ isClosed }) => !isClosed), socket];
+      return accept(socket);
+    };
+  }
+
+  /** Resets the open connections, and refuses new ones for this time. */
+  reject(durationMs: number): void {
+    this.rejectsUntilMs = this.machine.time.nowMs + durationMs;
+    for (const socket of this.sockets.splice(0)) socket.close();
   }
 }

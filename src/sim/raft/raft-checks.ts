@@ -32,9 +32,7 @@ import {
   type SavedLog,
   type Snapshot,
 } from '../../raft';
-import { Probes } from '../probes';
-import { demand } from '../violation';
-import { quorumsIntersect } from './quorum-intersection';
+import { demand, Probes } from '../violation';
 
 /** The properties of a node that the checks use. */
 export interface CheckedNode {
@@ -408,4 +406,28 @@ function sumOf(data: Uint8Array): number {
   let sum = data.length;
   for (const byte of data) sum = Math.imul(sum ^ byte, 0x01000193);
   return sum;
+}
+
+/**
+ * Checks whether any two quorums of two memberships have a node in common. A change of membership must preserve this
+ * (§6); otherwise the two memberships could decide independently.
+ *
+ * A joint membership needs a majority on each side. It is therefore sufficient that one side of the first membership
+ * and one side of the second always intersect. Majorities of two sets intersect if their sizes add up to more than
+ * the number of all nodes.
+ */
+export function quorumsIntersect(one: Membership, other: Membership): boolean {
+  return sidesOf(one).some((side) => sidesOf(other).some((otherSide) => majoritiesIntersect(side, otherSide)));
+}
+
+function sidesOf({ voters, votersOutgoing }: Membership): (readonly NodeId[])[] {
+  return votersOutgoing.length === 0 ? [voters] : [voters, votersOutgoing];
+}
+
+function majoritiesIntersect(one: readonly NodeId[], other: readonly NodeId[]): boolean {
+  return majorityOf(one) + majorityOf(other) > new Set([...one, ...other]).size;
+}
+
+function majorityOf({ length }: readonly NodeId[]): number {
+  return (length >> 1) + 1;
 }

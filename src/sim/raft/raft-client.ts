@@ -35,7 +35,7 @@ export interface RaftClientEnvironment {
 }
 
 export class RaftClient {
-  /** By key. */
+  /** The operations of this client, by key. */
   readonly histories = new Map<number, RegisterOperation[]>();
   /** Number of requests that were answered. */
   answered = 0;

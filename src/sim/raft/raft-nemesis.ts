@@ -2,36 +2,32 @@
  * RaftNemesis: injects faults into a simulated Raft cluster, like those that machines, networks and operators cause.
  *
  * Faults come at random times. If the swarm has an `aimRate`, they also come at critical moments: when a node has
- * just become leader or waits for its disk. Faults at critical moments find 3 to 70 times as many bugs as others
- * (reliability study, §3a, lesson 3). Every fault ends by itself after a while. `end` ends all of them.
+ * just become leader or waits for its disk. Faults at critical moments find 3 to 70 times as many bugs as others.
+ * Every fault ends by itself after a while. `end` ends all of them.
  */
-import type { Random } from '../../base';
+import { HOUR_MS, type Random } from '../../base';
 import { membersOf, votersOf, type MembershipStep } from '../../raft';
-import { FAIR_WEATHER, type SimulatedNetwork } from '../simulated-network';
+import { HEALED_SYNC_MS, Nemesis, PAUSE_MS_MAX, type Direction, type Side } from '../nemesis';
+import type { SimulatedNetwork } from '../simulated-network';
 import type { RaftMember } from './raft-member';
 import type { RaftFault, RaftSwarm } from './raft-swarm';
 
-const PAUSE_MS_MAX = 30_000;
-const HOUR_MS = 3_600_000;
 const AIMED: readonly RaftFault[] = ['crash', 'power-loss', 'pause', 'freeze', 'isolate', 'one-way', 'transfer'];
 
-export class RaftNemesis {
-  /** How often each fault was injected. */
-  readonly faultCounts = new Map<RaftFault, number>();
-  private isOver = false;
-
+export class RaftNemesis extends Nemesis {
   constructor(
     private readonly swarm: RaftSwarm,
-    private readonly network: SimulatedNetwork,
+    network: SimulatedNetwork,
     private readonly members: readonly RaftMember[],
-    private readonly random: Random,
-  ) {}
+    random: Random,
+  ) {
+    super(network, random);
+  }
 
   start(): void {
-    this.network.time.after(this.drawMs(this.swarm.faultEveryMs), () => {
+    this.time.after(this.drawMs(this.swarm.faultEveryMs), () => {
       if (this.isOver) return;
-      const { faults } = this.swarm;
-      this.inject(faults[this.random.below(faults.length)], this.anyMember());
+      this.inject(this.oneOf(this.swarm.faults), this.anyMember());
       this.start();
     });
   }
@@ -43,20 +39,17 @@ export class RaftNemesis {
     if (this.isOver || rate === 0 || this.random.fraction() >= rate) return;
     const possible = faults.filter((fault) => AIMED.includes(fault));
     if (possible.length === 0) return;
-    const fault = possible[this.random.below(possible.length)];
+    const fault = this.oneOf(possible);
     const { life } = member.machine;
-    this.network.time.after(this.drawMs(kind === 'leads' ? 10 : member.disk.syncMeanMs / 2), () => {
+    this.time.after(this.drawMs(kind === 'leads' ? 10 : member.disk.syncMeanMs / 2), () => {
       if (!this.isOver && life === member.machine.life) this.inject(fault, member);
     });
   }
 
-  /** Ends all faults. No new ones follow. */
-  end(): void {
-    this.isOver = true;
-    this.network.healAll();
-    this.network.weather = FAIR_WEATHER;
+  override end(): void {
+    super.end();
     for (const member of this.members) {
-      member.disk.syncMeanMs = 0.5;
+      member.disk.syncMeanMs = HEALED_SYNC_MS;
       if (!member.isUp) member.boot();
       else member.machine.resume();
     }
@@ -64,49 +57,33 @@ export class RaftNemesis {
 
   /** Restarts a process that has ended by itself. */
   restartLater(member: RaftMember): void {
-    this.network.time.after(10 + this.drawMs(400), () => {
+    this.time.after(10 + this.drawMs(400), () => {
       if (!member.isUp) member.boot();
     });
   }
 
   private inject(fault: RaftFault, member: RaftMember): void {
     const { random, network } = this;
-    this.faultCounts.set(fault, (this.faultCounts.get(fault) ?? 0) + 1);
-    switch (fault) {
-      case 'crash':
-        return this.crash(member, 'process');
-      case 'power-loss':
-        return this.crash(member, 'power');
-      case 'pause':
-        return member.machine.pause(Math.min(PAUSE_MS_MAX, this.drawMs(random.below(4) === 0 ? 3000 : 250)));
-      case 'freeze':
-        member.machine.freezeNextTurnMs = this.drawMs(400);
-        return;
-      case 'isolate':
-        return this.cutBetween([member], this.othersThan(member), 'both');
-      case 'one-way':
-        return this.cutBetween([member], this.othersThan(member), random.below(2) === 0 ? 'out' : 'in');
-      case 'split':
-        return this.split();
-      case 'ring':
-        return this.ring();
-      case 'flap':
-        return this.flap(member, this.anyMember(), 8);
-      case 'clog':
-        return network.clog(member.machine.index, this.anyMember().machine.index, this.drawMs(500));
-      case 'slow-disk':
-        return this.slowDisk(member);
-      case 'bad-disk':
-        return member.disk.failNextSync();
-      case 'wall-jump':
-        return member.machine.jumpWall((random.fraction() * 2 - 1) * HOUR_MS);
-      case 'transfer':
-        return this.transfer();
-      case 'membership':
-        return this.changeMembership();
-      case 'replacement':
-        return this.replaceVoters();
-    }
+    this.injected.saw(fault);
+    const faults: Record<RaftFault, () => void> = {
+      crash: () => this.crash(member, 'process'),
+      'power-loss': () => this.crash(member, 'power'),
+      pause: () => member.machine.pause(Math.min(PAUSE_MS_MAX, this.drawMs(random.below(4) === 0 ? 3000 : 250))),
+      freeze: () => (member.machine.freezeNextTurnMs = this.drawMs(400)),
+      isolate: () => this.cutBetween([member], this.othersThan(member), 'both'),
+      'one-way': () => this.cutBetween([member], this.othersThan(member), random.below(2) === 0 ? 'out' : 'in'),
+      split: () => this.split(),
+      ring: () => this.ring(),
+      flap: () => this.flap(member, this.anyMember(), 8),
+      clog: () => network.clog(member.machine.index, this.anyMember().machine.index, this.drawMs(500)),
+      'slow-disk': () => this.slowDisk(member.disk, 150),
+      'bad-disk': () => member.disk.failNextSync(),
+      'wall-jump': () => member.machine.jumpWall((random.fraction() * 2 - 1) * HOUR_MS),
+      transfer: () => this.transfer(),
+      membership: () => this.changeMembership(),
+      replacement: () => this.replaceVoters(),
+    };
+    faults[fault]();
   }
 
   private crash(member: RaftMember, kill: 'process' | 'power'): void {
@@ -122,31 +99,14 @@ export class RaftNemesis {
     this.restartLater(member);
   }
 
-  private cutBetween(some: readonly RaftMember[], others: readonly RaftMember[], way: 'both' | 'in' | 'out'): void {
-    const links: [number, number][] = [];
-    for (const one of some) {
-      for (const other of others) {
-        if (way !== 'in') links.push([one.machine.index, other.machine.index]);
-        if (way !== 'out') links.push([other.machine.index, one.machine.index]);
-      }
-    }
-    this.cutFor(links, this.drawMs(this.random.below(3) === 0 ? 2000 : 400));
-  }
-
-  private cutFor(links: readonly (readonly [number, number])[], durationMs: number): void {
-    for (const [from, to] of links) this.network.cut(from, to);
-    this.network.time.after(durationMs, () => {
-      for (const [from, to] of links) this.network.mend(from, to);
-    });
+  private cutBetween(side: Side, others: Side, way: Direction): void {
+    this.cut(side, others, way, this.drawMs(this.random.below(3) === 0 ? 2000 : 400));
   }
 
   private split(): void {
     const left = this.members.filter(() => this.random.below(2) === 0);
-    this.cutBetween(
-      left,
-      this.members.filter((member) => !left.includes(member)),
-      'both',
-    );
+    const right = this.members.filter((member) => !left.includes(member));
+    this.cutBetween(left, right, 'both');
   }
 
   /** Every node reaches a majority, but each one a different majority. */
@@ -160,21 +120,13 @@ export class RaftNemesis {
         if (distance > Math.max(1, reach)) links.push([one.machine.index, other.machine.index]);
       });
     });
-    this.cutFor(links, this.drawMs(1500));
+    this.cutLinks(links, this.drawMs(1500));
   }
 
   private flap(one: RaftMember, other: RaftMember, times: number): void {
     if (times === 0 || this.isOver || one === other) return;
-    this.cutFor([[one.machine.index, other.machine.index]], 20 + this.drawMs(60));
-    this.network.time.after(100 + this.drawMs(100), () => this.flap(one, other, times - 1));
-  }
-
-  private slowDisk(member: RaftMember): void {
-    member.disk.syncMeanMs = this.drawMs(150);
-    this.network.time.after(
-      this.drawMs(2000),
-      () => (member.disk.syncMeanMs = this.isOver ? 0.5 : this.swarm.syncMeanMs),
-    );
+    this.cutLinks([[one.machine.index, other.machine.index]], 20 + this.drawMs(60));
+    this.time.after(100 + this.drawMs(100), () => this.flap(one, other, times - 1));
   }
 
   private leader(): RaftMember | undefined {
@@ -213,7 +165,7 @@ export class RaftNemesis {
     ];
     leader.machine.run(() => leader.node!.changeMembership(steps, () => {}));
     if (this.random.below(2) === 0) return;
-    this.network.time.after(this.drawMs(30), () => {
+    this.time.after(this.drawMs(30), () => {
       const side = this.random.below(2) === 0 ? coming : [...coming, leader];
       const others = this.members.filter((member) => !side.includes(member));
       if (!this.isOver) this.cutBetween(side, others, 'both');
@@ -236,15 +188,10 @@ export class RaftNemesis {
   }
 
   private anyMember(): RaftMember {
-    return this.members[this.random.below(this.members.length)];
+    return this.oneOf(this.members);
   }
 
   private othersThan(member: RaftMember): RaftMember[] {
     return this.members.filter((other) => other !== member);
-  }
-
-  /** Draws from an exponential distribution. */
-  private drawMs(meanMs: number): number {
-    return -meanMs * Math.log(1 - this.random.fraction());
   }
 }

@@ -5,7 +5,7 @@
  * every event. Then all faults end. Within a bounded virtual time the cluster must have a leader, answer every
  * client, and agree on its state. At the end the histories of the clients must be linearizable.
  */
-import { Random } from '../../base';
+import { Random, sum } from '../../base';
 import { membersOf, reachedByQuorum, type NodeId } from '../../raft';
 import { isLinearizable } from '../linearizability';
 import { SimulatedMachine } from '../simulated-machine';
@@ -64,11 +64,6 @@ export class RaftSimulation implements RaftEnvironment {
     );
   }
 
-  /** A hash of all events, to compare runs. */
-  get hash(): string {
-    return this.time.hash;
-  }
-
   /** Runs about `events` events. @throws Violation */
   run(events: number): void {
     for (const member of this.members) member.boot();
@@ -83,8 +78,7 @@ export class RaftSimulation implements RaftEnvironment {
 
   /** How often rare events occurred, by name. */
   get probes(): ReadonlyMap<string, number> {
-    const probes = new Map<string, number>([...this.nemesis.faultCounts, ...this.checks.probes.counts]);
-    const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
+    const probes = new Map<string, number>([...this.nemesis.injected.counts, ...this.checks.probes.counts]);
     probes.set('messages cut', this.network.messagesCut);
     probes.set('answered', sum(this.clients.map(({ answered }) => answered)));
     probes.set('torn tail opened', sum(this.members.map(({ disk }) => disk.tornTails)));

@@ -18,7 +18,7 @@ export interface RegisterRequest {
   /** For a cas: the value that the register must have. 0 means empty. */
   readonly expected: number;
   readonly client: number;
-  /** 1, 2, 3 …, counted by each client. */
+  /** Each client numbers its changes, beginning with 1. */
   readonly number: number;
 }
 

@@ -14,7 +14,7 @@ import type { TestClock } from '../test-clock';
 
 export type AnyNode = ConfigNode | DataNode | ProxyNode;
 
-export interface NodeSurroundings {
+export interface NodeContext {
   readonly network: TestNetwork;
   readonly clock: TestClock;
   readonly log: Log;
@@ -30,7 +30,7 @@ export class ClusterNode<Node extends AnyNode = AnyNode> {
   constructor(
     readonly name: string,
     readonly port: number,
-    private readonly surroundings: NodeSurroundings,
+    private readonly context: NodeContext,
     private readonly make: (world: World) => Node,
   ) {
     this.runner = this.processOn(new SimulatedDisk(new Random(1)));
@@ -45,7 +45,7 @@ export class ClusterNode<Node extends AnyNode = AnyNode> {
   }
 
   reaches(other: ClusterNode): boolean {
-    return this.isRunning && other.isRunning && !this.surroundings.network.isCut(this.runner, other.runner);
+    return this.isRunning && other.isRunning && !this.context.network.isCut(this.runner, other.runner);
   }
 
   start(): Promise<void> {
@@ -55,7 +55,7 @@ export class ClusterNode<Node extends AnyNode = AnyNode> {
   }
 
   private processOn(disk: SimulatedDisk): TestProcess {
-    const { clock, log, network } = this.surroundings;
+    const { clock, log, network } = this.context;
     return new TestProcess(this.name, network, clock, disk, (level, message) => log(level, `${this.name}: ${message}`));
   }
 }

@@ -1,28 +1,27 @@
 /**
  * Formation: the nodes of a test cluster, how they are started, and their present roles.
  */
-import { CacheError, realClock, realTimers, type SettingsInput, type World } from '../../base';
+import { CacheError, realClock, realTimers, sleep, type SettingsInput, type World } from '../../base';
 import { ConfigNode, configSettings, type ClusterSettings, type ControlAnswer } from '../../config';
 import { addressText } from '../../net';
 import { ProxyNode, proxySettings, type ProxySettings } from '../../proxy';
 import { DataNode, serverSettings, type ServerSettings } from '../../server';
 import type { ClusterView, Role } from '../../slots';
-import { pause } from '../faked-globals';
 import type { Faults } from '../faults';
 import { HOST } from '../runtime/endpoint';
 import type { CommonOptions } from '../test-bed';
-import { ClusterNode, type AnyNode, type NodeSurroundings } from './cluster-node';
+import { ClusterNode, type AnyNode, type NodeContext } from './cluster-node';
 
 export interface ClusterOptions extends CommonOptions {
-  /** 2 by default. */
+  /** The number of groups is 2 by default. */
   readonly groups?: number;
-  /** Of each group; 1 by default. */
+  /** The number of replicas in each group is 1 by default. */
   readonly replicas?: number;
-  /** 1 by default. */
+  /** The number of proxies is 1 by default. */
   readonly proxies?: number;
-  /** 3 by default. */
+  /** The number of config servers is 3 by default. */
   readonly configs?: number;
-  /** Those of `cachectl settings`, such as `down-after-ms`. */
+  /** The settings of the whole cluster (`cachectl settings`), such as `down-after-ms`. */
   readonly settings?: Partial<ClusterSettings>;
   readonly serverSettings?: SettingsInput<ServerSettings['table']>;
   readonly proxySettings?: SettingsInput<ProxySettings['table']>;
@@ -41,7 +40,7 @@ export class Formation {
   readonly proxies: ClusterNode<ProxyNode>[] = [];
 
   constructor(
-    private readonly surroundings: NodeSurroundings,
+    private readonly context: NodeContext,
     private readonly faults: Faults,
   ) {}
 
@@ -53,7 +52,7 @@ export class Formation {
     return this.configs.find((config) => config.node.plane.isLeader && this.hasQuorum(config));
   }
 
-  /** The newest one that any config server has. */
+  /** The newest view that any config server has. */
   get view(): ClusterView {
     return this.configs.map(({ node }) => node.plane.state.view).reduce((a, b) => (b.version > a.version ? b : a));
   }
@@ -115,9 +114,9 @@ export class Formation {
   }
 
   private async startConfigs(count: number): Promise<void> {
-    // Each has its number as its port for peers.
+    // Each config server has its number as its port for peers.
     const peers = numbersUpTo(count).map((id) => `${id}@${HOST}:${id}`);
-    for (const id of numbersUpTo(count)) this.surroundings.network.addInternalPort(id);
+    for (const id of numbersUpTo(count)) this.context.network.addInternalPort(id);
     for (const id of numbersUpTo(count)) {
       await this.add(this.configs, `config ${id}`, (world, common) => {
         const settings = configSettings();
@@ -155,8 +154,8 @@ export class Formation {
     name: string,
     make: (world: World, common: { port: number; bind: string[] }) => Node,
   ): Promise<ClusterNode<Node>> {
-    const port = await this.surroundings.network.reservePort();
-    const added = new ClusterNode(name, port, this.surroundings, (world) => make(world, { port, bind: [HOST] }));
+    const port = await this.context.network.reservePort();
+    const added = new ClusterNode(name, port, this.context, (world) => make(world, { port, bind: [HOST] }));
     list.push(added);
     await added.start();
     return added;
@@ -166,7 +165,7 @@ export class Formation {
 /** Waits until there is no obstacle. @throws CacheError TIMEOUT (rejects) with the last one */
 export async function waitFor(obstacle: () => string, timeoutMs = WAIT_MS_MAX): Promise<void> {
   const untilMs = realClock.monotonicMs() + timeoutMs;
-  for (let reason; (reason = obstacle()) !== ''; await pause(POLL_MS)) {
+  for (let reason; (reason = obstacle()) !== ''; await sleep(realTimers, POLL_MS)) {
     if (realClock.monotonicMs() > untilMs)
       throw new CacheError('TIMEOUT', `the cluster has not settled within ${timeoutMs} ms: ${reason}`);
   }

@@ -11,12 +11,12 @@ import type { Group } from '../../slots';
 import type { Formation } from './formation';
 
 export class Settling {
-  /** What the replicas must reach. It is fixed at the first look, because clients may go on writing. */
+  /** The offsets that the replicas must reach. They are fixed at the first look, because clients may go on writing. */
   private readonly offsets = new Map<DataNode, number>();
 
   constructor(private readonly formation: Formation) {}
 
-  /** '' if it has settled. */
+  /** Says why the cluster has not settled, or returns '' if it has. */
   obstacle(): string {
     const { formation } = this;
     const { leader, proxies, view } = formation;

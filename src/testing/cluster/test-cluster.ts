@@ -1,20 +1,29 @@
 /**
  * TestCluster: a whole cluster for a test. `host`, `port` and `url` are those of its first proxy.
  */
-import { CacheError, silentLog } from '../../base';
+import { CacheError, realTimers, silentLog, sleep } from '../../base';
 import type { DataNode } from '../../server';
-import { pause } from '../faked-globals';
 import type { TestProcess } from '../runtime/test-process';
 import { TestBed } from '../test-bed';
 import type { ClusterNode } from './cluster-node';
 import { Formation, waitFor, type ClusterOptions } from './formation';
-import { nodesNamed, type NodeName } from './node-names';
 import { Settling } from './settling';
 
 const INFO_AGE_MS_MAX = 400;
 const OPTIONS = 'configs data followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
   ' ',
 );
+
+/** A number is the master of that group. A plural stands for all such nodes, a singular for the first. */
+export type NodeName =
+  | number
+  | ClusterNode
+  | `${number} ${'master' | 'replica' | 'replicas'}`
+  | `config ${'leader' | 'follower' | number}`
+  | `${'proxy' | 'server'} ${number}`
+  | 'proxy'
+  | 'proxies'
+  | 'configs';
 
 export class TestCluster extends TestBed {
   private readonly formation: Formation;
@@ -42,7 +51,7 @@ export class TestCluster extends TestBed {
   }
 
   /**
-   * The node that has this name or role now.
+   * Returns the node that has this name or role now.
    * @example
    * const direct = new Redis(cluster.node('1 replica').url);
    */
@@ -51,7 +60,7 @@ export class TestCluster extends TestBed {
   }
 
   /**
-   * The number of the group that has a key.
+   * Returns the number of the group that has a key.
    * @example
    * await cluster.kill(cluster.groupOf('user:1'));
    */
@@ -132,7 +141,7 @@ export class TestCluster extends TestBed {
    */
   async control(...words: readonly (string | number)[]): Promise<unknown> {
     // The leader judges a switch by its last INFO of the replicas, which `settled` does not wait for.
-    await pause(INFO_AGE_MS_MAX);
+    await sleep(realTimers, INFO_AGE_MS_MAX);
     return this.formation.request(...words);
   }
 
@@ -174,4 +183,30 @@ export class TestCluster extends TestBed {
   private named(names: readonly NodeName[]): ClusterNode[] {
     return names.flatMap((name) => nodesNamed(this.formation, name));
   }
+}
+
+/** Finds nodes by their names or by their present roles. @throws CacheError BAD_SETTING if there is none */
+function nodesNamed(formation: Formation, name: NodeName): ClusterNode[] {
+  if (typeof name === 'object') return [name];
+  const { all, configs, leader, proxies, view } = formation;
+  const named = new Map<unknown, ClusterNode[]>([
+    ['config leader', configs.filter((config) => config === leader)],
+    ['config follower', configs.filter((config) => config !== leader && config.isRunning).slice(0, 1)],
+    ['configs', configs],
+    ['proxy', proxies.slice(0, 1)],
+    ['proxies', proxies],
+  ]);
+  for (const { id } of view.groups) {
+    const [masters, replicas] = [formation.membersOf(id, 'master'), formation.membersOf(id, 'replica')];
+    named
+      .set(id, masters)
+      .set(`${id} master`, masters)
+      .set(`${id} replica`, replicas.slice(0, 1))
+      .set(`${id} replicas`, replicas);
+  }
+  for (const node of all) named.set(node.name, [node]);
+  const found = named.get(name) ?? [];
+  if (found.length > 0) return found;
+  const known = [...named].filter(([, nodes]) => nodes.length > 0).map(([each]) => each);
+  throw new CacheError('BAD_SETTING', `there is no node '${name}' now, only: ${known.join(', ')}`);
 }

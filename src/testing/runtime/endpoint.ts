@@ -14,7 +14,7 @@ export class Endpoint implements Connection, ConnectionHandler {
   private readonly events = new Denque<{ readonly atMs: number; readonly run: () => void }>();
   private cancelDelay: (() => void) | null = null;
   private isPaused = false;
-  /** This side has closed it, and learns of that even in a partition. */
+  /** Whether this side has closed the connection. It learns of that even in a partition. */
   private isClosing = false;
 
   /** @param peer null for a client */
@@ -27,7 +27,7 @@ export class Endpoint implements Connection, ConnectionHandler {
     owner.network.clientEvents += Number(this.isForClients);
   }
 
-  /** Nodes take their host from these. */
+  /** Nodes take their host from the addresses of a connection, so those in memory need a real one. */
   get remoteAddress(): string {
     return this.peer === null ? this.inner.remoteAddress : `${HOST}:0`;
   }

@@ -2,7 +2,7 @@
  * TestNetwork: connects the processes of one test. Clients use real ports. Nodes connect to each other in memory, so
  * that both ends of a connection are known and a partition can hold its bytes.
  */
-import { realTimers } from '../../base';
+import { nextTurn, realTimers, sleep } from '../../base';
 import {
   connect,
   listen,
@@ -15,7 +15,6 @@ import {
   type ListenOptions,
   type Network,
 } from '../../net';
-import { pause } from '../faked-globals';
 import { Endpoint, HOST } from './endpoint';
 import type { TestProcess } from './test-process';
 
@@ -29,7 +28,7 @@ export class TestNetwork {
   /** Counts connections and reads that carry commands of clients. */
   clientEvents = 0;
   private readonly cuts = new Set<string>();
-  /** Null for a port of ours on which no process listens at present. */
+  /** The listener of each of our ports. It is null while no process listens there. */
   private readonly ports = new Map<number, { readonly owner: TestProcess; readonly accept: Accept } | null>();
   /** Real listeners for `listen` to take over; null for a port that exists only here. */
   private readonly reserved = new Map<number, Listener | null>();
@@ -43,7 +42,7 @@ export class TestNetwork {
     return port;
   }
 
-  /** A port for nodes only. */
+  /** Adds a port that only the nodes can reach. */
   addInternalPort(port: number): void {
     this.reserved.set(port, null);
     this.ports.set(port, null);
@@ -65,8 +64,8 @@ export class TestNetwork {
   async quiet(): Promise<void> {
     for (let round = 0, before = -1; before !== this.clientEvents && round < QUIET_ROUNDS_MAX; round++) {
       before = this.clientEvents;
-      await pause(1);
-      for (let i = 0; i < QUIET_TURNS; i++) await new Promise<void>((resolve) => realTimers.endOfTurn(resolve));
+      await sleep(realTimers, 1);
+      for (let i = 0; i < QUIET_TURNS; i++) await nextTurn(realTimers);
     }
   }
 

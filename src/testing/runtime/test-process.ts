@@ -11,12 +11,12 @@ import type { TestNetwork } from './test-network';
 
 export class TestProcess {
   state: 'running' | 'frozen' | 'dead' = 'running';
-  /** For bytes from clients and proxies. */
+  /** How long bytes from clients and proxies are held. */
   delayMs = 0;
   readonly world: World & { readonly network: Network };
   readonly endpoints = new Set<Endpoint>();
   readonly listeners = new Set<Listener>();
-  /** A Set, so that an interval is due only once. */
+  /** The tasks that became due during a freeze. They are a Set, so that an interval is due only once. */
   private readonly postponed = new Set<() => void>();
   private readonly cancels = new Set<() => void>();
 
