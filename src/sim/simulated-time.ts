@@ -50,11 +50,12 @@ export class SimulatedTime {
     return this.at(this.nowMs + delayMs, task);
   }
 
-  /** Runs the next event. Returns false if there is none. */
-  step(): boolean {
-    for (let next = this.take(); next !== null; next = this.take()) {
+  /** Runs the next event. Returns false if there is none, or if it is due after `untilMs`. */
+  step(untilMs = Infinity): boolean {
+    while (this.heap.length > 0 && this.heap[0].atMs <= untilMs) {
+      const next = this.take();
       if (next.task === null) continue;
-      this.nowMs = next.atMs;
+      this.nowMs = Math.max(this.nowMs, next.atMs);
       this.events++;
       this.note(next.order);
       this.note(Math.floor(next.atMs * 1000));
@@ -70,9 +71,8 @@ export class SimulatedTime {
     this.digest ^= this.digest >>> 15;
   }
 
-  private take(): Planned | null {
+  private take(): Planned {
     const { heap } = this;
-    if (heap.length === 0) return null;
     const [first] = heap;
     const moved = heap.pop()!;
     if (heap.length === 0) return first;

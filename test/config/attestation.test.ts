@@ -33,7 +33,7 @@ function kill(host: FakeHost, server: FakeServer): void {
 
 /** Lets time pass with a proxy that reports every view. Returns the phase of the failover, or else the master. */
 function run(host: FakeHost, ms = SHORT_MS): string {
-  const stop = host.time.every(5, () => reportView(host));
+  const stop = host.time.timers.every(5, () => reportView(host));
   host.time.run(ms);
   stop();
   return host.driver.phase(1) || host.state.view.group(1)!.master!.id;
@@ -141,7 +141,7 @@ describe('the lease is waited for', () => {
 test('a wrong attestation about a healthy master changes nothing', () => {
   const { host, master } = cluster();
   host.proposed.length = 0;
-  host.time.every(20, () => host.monitor.attested(master.runId));
+  host.time.timers.every(20, () => host.monitor.attested(master.runId));
   expect(run(host, 3000)).toBe(master.id);
   expect(host.proposed).toEqual([]);
   expect(host.monitor.votes(master.id)).toEqual([]);

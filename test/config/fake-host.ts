@@ -18,7 +18,7 @@ import type { LeaseManager } from '../../src/config/leases/lease-manager';
 import type { Monitor } from '../../src/config/failover/monitor';
 import type { ConfigCommand } from '../../src/config/state/records';
 import { ConfigState, type Acceptance, type Refusal } from '../../src/config/state/state';
-import { VirtualTime } from './virtual-network';
+import { VirtualTime } from '../sim/virtual-time';
 
 const LATENCY_MS = 1;
 
@@ -110,7 +110,7 @@ export class FakeHost implements ControlHost {
 
   constructor() {
     const { time } = this;
-    this.world = { clock: time.clock, timers: time, random: new Random(1), files: {} as Files, log: silentLog };
+    this.world = { clock: time.clock, timers: time.timers, random: new Random(1), files: {} as Files, log: silentLog };
     this.parts = controlParts(this);
   }
 
@@ -185,7 +185,7 @@ export class FakeHost implements ControlHost {
       }
     };
     say();
-    return this.time.every(100, say);
+    return this.time.timers.every(100, say);
   }
 
   readonly dial: ServerDialer = ({ host, port }, events: ServerLinkEvents) => {

@@ -59,7 +59,7 @@ test('a frozen process is considered down after down-after-ms, and up when it co
 
 test('after a stall of its own it considers no node down, and withdraws its opinion', () => {
   const host = watching();
-  host.time.stall(3000);
+  host.time.freeze(3000);
   host.time.run(100);
   expect(lastTold(host)).toEqual({ isWithdrawn: true, down: [] });
   expect(host.monitor.votes(MASTER)).toEqual([]);

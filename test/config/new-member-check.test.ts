@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest';
 import type { ServerDialer } from '../../src/config';
 import { checkNewMember, type NewMember, type Finding } from '../../src/config/failover/new-member-check';
-import { VirtualTime } from './virtual-network';
+import { VirtualTime } from '../sim/virtual-time';
 
 const RUN = 'a'.repeat(40);
 const FIT = `# Server\r\nrun_id:${RUN}\r\nloading:0\r\ncluster_enabled:0\r\nrole:master\r\n`;
@@ -20,7 +20,7 @@ function finding(info: string | Error | null, entrant: Partial<NewMember> = {}):
   };
   let found: Finding | null = null;
   checkNewMember(
-    { timers: time },
+    { timers: time.timers },
     dial,
     { ...HERE, master: null, isForced: false, ...entrant },
     (each) => (found = each),
@@ -63,6 +63,6 @@ test('a server that cannot be reached', () => {
     return { command: () => undefined, close: () => undefined };
   };
   let found: Finding | null = null;
-  checkNewMember({ timers: time }, dial, { ...HERE, master: null, isForced: false }, (each) => (found = each));
+  checkNewMember({ timers: time.timers }, dial, { ...HERE, master: null, isForced: false }, (each) => (found = each));
   expect(found).toMatchObject({ isFit: false, message: 'h:1 cannot be reached: ECONNREFUSED' });
 });

@@ -2,15 +2,22 @@
  * Cluster: several PeerMesh instances on a VirtualNetwork, for tests.
  */
 import { expect } from 'vitest';
+import { Random, type Log } from '../../src/base';
 import type { PeerMessage } from '../../src/config/control-host';
 import { PeerMesh, type PeerMeshOptions } from '../../src/config/peers/peer-mesh';
-import { VirtualNetwork } from './virtual-network';
+import type { PeerSockets } from '../../src/config/peers/sockets';
+import { VirtualNetwork, type Host } from '../sim/virtual-network';
+import { VirtualTime } from '../sim/virtual-time';
 
 export const PORT = 7;
+const LATENCY_MS_MAX = 2;
 
 /** One mesh per machine, `n1`, `n2` …, with everything that they report. */
 export class Cluster {
+  readonly time = new VirtualTime();
   readonly network: VirtualNetwork;
+  readonly hosts = new Map<number, Host>();
+  readonly lines: string[] = [];
   readonly meshes = new Map<number, PeerMesh>();
   /** `to from text` */
   readonly heard: string[] = [];
@@ -18,17 +25,28 @@ export class Cluster {
   readonly gone: string[] = [];
   /** `at node incarnation` */
   readonly incarnations: string[] = [];
+  private readonly random: Random;
 
   constructor(seed: number) {
-    this.network = new VirtualNetwork(seed);
+    this.random = new Random(seed);
+    this.network = new VirtualNetwork(this.time, this.random, LATENCY_MS_MAX);
   }
 
   start(id: number, options: Partial<PeerMeshOptions> = {}): PeerMesh {
     const identity = { id, incarnation: `disk-${id}`, clusterName: 'north', secret: 'of the house', ...options };
-    const mesh = new PeerMesh(this.network.world, identity, this.network.socketsOf(`n${id}`));
+    const host = this.network.newHost(id, `n${id}`);
+    const { clock, timers } = host.machine;
+    const log: Log = (_level, line) => this.lines.push(line);
+    const sockets: PeerSockets = {
+      requireCertificates: false,
+      connect: host.connect,
+      listen: (address, accept) => host.listen(address, {}, accept),
+    };
+    const mesh = new PeerMesh({ clock, timers, random: this.random, log }, identity, sockets);
     mesh.onMessage = (from, message) => this.heard.push(`${id} ${from} ${textOf(message)}`);
     mesh.onGone = (node) => this.gone.push(`${id} ${node}`);
     mesh.onIncarnation = (node, incarnation) => this.incarnations.push(`${id} ${node} ${incarnation}`);
+    this.hosts.set(id, host);
     this.meshes.set(id, mesh);
     void mesh.listen({ host: `n${id}`, port: PORT });
     return mesh;
@@ -38,7 +56,7 @@ export class Cluster {
   startAll(count: number, withinMs = 0): void {
     const ids = Array.from({ length: count }, (_, i) => i + 1);
     for (const id of ids) {
-      this.network.time.after(this.network.random.fraction() * withinMs, () => this.start(id).follow(peers(ids)));
+      this.time.after(this.random.fraction() * withinMs, () => this.start(id).follow(peers(ids)));
     }
     this.run(withinMs);
   }
@@ -46,12 +64,12 @@ export class Cluster {
   /** Ends the process of a node. It can be started again. */
   kill(id: number): void {
     void this.meshes.get(id)!.close();
-    this.network.end(`n${id}`, true);
+    this.hosts.get(id)!.kill('process');
     this.meshes.delete(id);
   }
 
   run(forMs: number): void {
-    this.network.time.run(forMs);
+    this.time.run(forMs);
   }
 
   mesh(id: number): PeerMesh {
@@ -63,7 +81,7 @@ export class Cluster {
   }
 
   linesWith(text: string): string[] {
-    return this.network.lines.filter((line) => line.includes(text));
+    return this.lines.filter((line) => line.includes(text));
   }
 
   /** Checks that each two nodes have exactly one connection, and that messages arrive in both directions. */

@@ -24,12 +24,8 @@ describe('clients that are not peers', () => {
           this.answered.push(Buffer.from(buffer.subarray(start, end))),
         closed: () => (this.isClosed = true),
       };
-      cluster.network.connect(
-        'far',
-        { host: 'n1', port: PORT },
-        handler,
-        (connection) => (this.connection = connection),
-      );
+      const host = cluster.network.newHost(0, 'far');
+      host.connect({ host: 'n1', port: PORT }, handler, (connection) => (this.connection = connection));
       cluster.run(10);
     }
 
@@ -53,7 +49,7 @@ describe('clients that are not peers', () => {
     const cluster = new Cluster(1);
     cluster.start(1).follow(peers([2]));
     cluster.run(100);
-    cluster.network.lines.length = 0;
+    cluster.lines.length = 0;
     return cluster;
   }
 

@@ -18,9 +18,9 @@ describe('connections', () => {
       cluster.expectWhole();
       expect(cluster.linesWith('Lost')).toEqual([]);
       expect(cluster.linesWith('Refused')).toEqual([]);
-      cluster.network.lines.length = 0;
+      cluster.lines.length = 0;
       cluster.run(1000);
-      expect(cluster.network.lines).toEqual([]);
+      expect(cluster.lines).toEqual([]);
     }
   });
 
@@ -28,7 +28,7 @@ describe('connections', () => {
     const cluster = new Cluster(1);
     cluster.startAll(3);
     cluster.run(1000);
-    cluster.network.lines.length = 0;
+    cluster.lines.length = 0;
     cluster.run(60_000);
     cluster.expectWhole();
     expect(cluster.linesWith('Lost')).toEqual([]);
@@ -36,7 +36,7 @@ describe('connections', () => {
 
   test('work if data arrives byte by byte', () => {
     const cluster = new Cluster(1);
-    cluster.network.isGrinding = true;
+    cluster.network.pieceBytes = () => 1;
     cluster.startAll(2);
     cluster.run(100);
     cluster.expectWhole();
@@ -63,11 +63,11 @@ describe('connections', () => {
       const cluster = new Cluster(seed);
       cluster.startAll(3);
       cluster.run(1000);
-      cluster.network.cut('n1', 'n2');
+      cluster.network.separate(1, 2);
       cluster.run(1500);
       expect([cluster.mesh(1).connected, cluster.mesh(2).connected]).toEqual([[3], [3]]);
       expect(cluster.gone).toEqual([]);
-      cluster.network.heal();
+      cluster.network.healAll();
       cluster.run(2500);
       cluster.expectWhole();
     }
@@ -77,10 +77,10 @@ describe('connections', () => {
     const cluster = new Cluster(1);
     cluster.startAll(2);
     cluster.run(1000);
-    cluster.network.cuts.add('n1>n2');
+    cluster.network.cut(1, 2);
     cluster.run(1500);
     expect([cluster.mesh(1).connected, cluster.mesh(2).connected]).toEqual([[], []]);
-    cluster.network.heal();
+    cluster.network.healAll();
     cluster.run(2500);
     cluster.expectWhole();
   });
@@ -91,13 +91,11 @@ describe('connections', () => {
     cluster.run(1000);
     for (const id of [1, 2]) {
       // Its power fails: its machine sends nothing more, and the other side notices nothing.
-      cluster.network.end(`n${id}`, false);
+      cluster.hosts.get(id)!.kill('power');
       cluster.meshes.delete(id);
       cluster.start(id).follow(peers([1, 2]));
       cluster.run(50);
       expect(cluster.linesWith('silent')).toEqual([]);
-      for (const connection of cluster.network.open) if (connection.handler === null) connection.abandon(true);
-      cluster.run(5);
       cluster.expectWhole();
     }
   });
@@ -106,8 +104,8 @@ describe('connections', () => {
     const cluster = new Cluster(1);
     cluster.startAll(2);
     cluster.run(1000);
-    cluster.network.lines.length = 0;
-    cluster.network.time.stall(5000);
+    cluster.lines.length = 0;
+    cluster.time.freeze(5000);
     cluster.run(1000);
     expect(cluster.linesWith('Lost')).toEqual([]);
     cluster.expectWhole();
@@ -145,7 +143,7 @@ describe('messages', () => {
     const cluster = new Cluster(1);
     cluster.startAll(2);
     cluster.run(1000);
-    for (const connection of cluster.network.open) if (connection.from === 'n2') connection.pauseReading();
+    for (const connection of cluster.hosts.get(2)!.connections) connection.pauseReading();
     const mebibyte = 'x'.repeat(1024 * 1024);
     for (let i = 0; i < 20; i++) cluster.say(1, 2, mebibyte);
     const down = [1, 2, 3].map((forMs) => [{ memberId: 'a:1', forMs, why: 'silent' as const }]);
@@ -155,7 +153,7 @@ describe('messages', () => {
     cluster.mesh(2).onMessage = (_, message) =>
       opinions.push(message.kind === 'opinions' ? message.opinions.down : 'answer');
     cluster.run(100);
-    for (const connection of cluster.network.open) if (connection.from === 'n2') connection.resumeReading();
+    for (const connection of cluster.hosts.get(2)!.connections) connection.resumeReading();
     cluster.run(300);
     expect(opinions).toEqual([...Array.from({ length: 7 }, () => 'answer'), down[2]]);
     cluster.mesh(2).onMessage = () => undefined;

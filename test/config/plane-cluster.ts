@@ -15,7 +15,7 @@ import {
   type ServerDialer,
 } from '../../src/config';
 import { MemoryLog } from '../../src/raft';
-import { VirtualTime } from './virtual-network';
+import { VirtualTime } from '../sim/virtual-time';
 
 const DELAY_MS = 1;
 
@@ -47,7 +47,7 @@ export class PlaneCluster {
     const { clock } = this.time;
     const world: World = {
       clock: { monotonicMs: clock.monotonicMs, wallMs: () => 1_700_000_000_000 + clock.wallMs() },
-      timers: this.time,
+      timers: this.time.timers,
       random: new Random(this.random.uint32()),
       files: null as never,
       log: silentLog,

@@ -33,7 +33,7 @@ class Follower implements ViewFollower {
     const { clock } = cluster.time;
     const world: World = {
       clock,
-      timers: cluster.time,
+      timers: cluster.time.timers,
       random: new Random(seed),
       files: null as never,
       log: silentLog,
@@ -80,7 +80,7 @@ function connectTo(cluster: PlaneCluster): Connect {
       const sessions = new Set<ConfigSession>();
       plane.onChange = (events) => sessions.forEach((session) => session.offer(events));
       const settings = { values: { requirepass: '' } };
-      const node = { plane, sessions, settings, limits: defaultProtocolLimits(), turn: new Turn(time) };
+      const node = { plane, sessions, settings, limits: defaultProtocolLimits(), turn: new Turn(time.timers) };
       return [`10.0.0.${id}:6390`, node];
     }),
   );

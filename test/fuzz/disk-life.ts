@@ -188,7 +188,7 @@ export class DiskLife {
   }
 
   pass(durationMs: number): void {
-    this.attempt(() => this.context.time.advance(durationMs));
+    this.attempt(() => this.context.time.run(durationMs));
     this.attempt(() => this.noteIfChanged());
   }
 

@@ -3,64 +3,39 @@
  * the proxy can delay replies, cut them anywhere, stop, or fail.
  */
 import { Random, realTimers, realWorld, type World } from '../../src/base';
-import { Client, type Address, type Connection, type ConnectionHandler } from '../../src/net';
+import { Client, type Address, type ConnectionHandler } from '../../src/net';
 import { ProxyNode, proxySettings, type Dial } from '../../src/proxy';
 import type { Reply } from '../../src/resp';
 import { DataNode, serverSettings } from '../../src/server';
+import type { Planned } from '../../src/sim';
 import { ClusterView, slotOf, spread } from '../../src/slots';
+import { VirtualNetwork, type VirtualConnection } from '../sim/virtual-network';
+import { VirtualTime } from '../sim/virtual-time';
 
 /** Ports of the servers. They are only names: no process listens there. */
 const PORTS = [7001, 7002, 7003] as const;
+const CLOSED_PORT = { host: 'test', port: 1 };
+/** With a seed, bytes need up to so many turns. */
+const LATENCY_TURNS_MAX = 8;
 
-/** The direction from a server to the proxy. Chunks wait here until the test releases them. */
-class Link implements ConnectionHandler {
-  private waiting: Buffer[] = [];
-  private isClosed = false;
+/** The nodes run on real time. The time of their network advances by a millisecond in each turn, while it has events. */
+class NetworkTime extends VirtualTime {
+  private lastEventMs = 0;
+  private isRunning = false;
 
-  constructor(
-    private readonly server: TestServer,
-    readonly connection: Connection,
-    private readonly proxy: ConnectionHandler,
-  ) {}
-
-  received(buffer: Uint8Array, start: number, end: number): void {
-    this.waiting.push(Buffer.from(buffer.subarray(start, end)));
-    this.deliverLater();
+  override at(atMs: number, task: () => void): Planned {
+    this.lastEventMs = Math.max(this.lastEventMs, atMs);
+    if (!this.isRunning) this.runInNextTurn();
+    return super.at(atMs, task);
   }
 
-  closed(error: Error | null): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
-    this.proxy.closed(error);
-  }
-
-  /** The connection breaks, and data on the way are lost. */
-  break(): void {
-    this.waiting = [];
-    this.connection.destroy();
-    this.closed(new Error('connection reset'));
-  }
-
-  deliverLater(): void {
-    if (!this.server.isHeld) setImmediate(() => this.deliver());
-  }
-
-  private deliver(): void {
-    const { random } = this.server;
-    if (this.isClosed || this.server.isHeld || this.waiting.length === 0) return;
-    if (random !== null && random.below(3) > 0) {
-      this.deliverLater();
-      return;
-    }
-    const chunk = this.waiting[0];
-    const count = random === null ? chunk.length : 1 + random.below(chunk.length);
-    if (count === chunk.length) this.waiting.shift();
-    else this.waiting[0] = chunk.subarray(count);
-    // The buffer is only valid during the call: it is overwritten to find code that did not copy it.
-    const lent = Buffer.from(chunk.subarray(0, count));
-    this.proxy.received(lent, 0, lent.length);
-    lent.fill(0x58);
-    if (this.waiting.length > 0) this.deliverLater();
+  private runInNextTurn(): void {
+    this.isRunning = true;
+    setImmediate(() => {
+      this.run(1);
+      this.isRunning = false;
+      if (this.nowMs < this.lastEventMs) this.runInNextTurn();
+    });
   }
 }
 
@@ -72,24 +47,31 @@ export class TestServer {
   isHeld = false;
   /** Number of connections that were made so far. */
   connections = 0;
-  readonly links = new Set<Link>();
+  /** The proxy's ends of the connections. */
+  private readonly links: VirtualConnection[] = [];
 
-  /** @param random delays and cuts replies; null: they arrive at once and in one piece */
-  constructor(readonly random: Random | null) {
+  constructor(network: VirtualNetwork, port: number) {
     const settings = serverSettings();
     settings.assign({ port: 0 });
     this.node = new DataNode(realWorld(), settings);
+    void network.newHost(port).listen({ host: 'test', port }, {}, (connection) => {
+      const { peer } = connection as VirtualConnection;
+      peer.isHeld = () => this.isHeld;
+      this.links.push(peer);
+      this.connections++;
+      this.node['periodicWork'].start();
+      return this.node.serverSockets.accept(connection);
+    });
   }
 
   release(): void {
     this.isHeld = false;
-    for (const link of this.links) link.deliverLater();
+    for (const link of this.links) setImmediate(() => link.deliver());
   }
 
-  /** Breaks all connections. */
+  /** Breaks all connections. Replies on their way are lost. */
   breakLinks(): void {
-    for (const link of this.links) link.break();
-    this.links.clear();
+    for (const link of this.links.splice(0)) link.reset();
   }
 }
 
@@ -108,28 +90,18 @@ export class TestCluster {
   ) {
     const { seed } = options;
     this.world = realWorld({ random: new Random(seed ?? 1) });
-    this.servers = PORTS.map((port) => new TestServer(seed === undefined ? null : new Random(seed + port)));
+    const random = new Random(seed ?? 1);
+    const network = new VirtualNetwork(new NetworkTime(), random, seed === undefined ? 0 : LATENCY_TURNS_MAX);
+    if (seed !== undefined) network.pieceBytes = (remaining) => 1 + random.below(remaining);
+    this.servers = PORTS.map((port) => new TestServer(network, port));
+    const { connect } = network.newHost(0);
+    const dial: Dial = (address, handler, opened) =>
+      connect(this.serverAt(address).isUp ? address : CLOSED_PORT, handler, opened);
     const settings = proxySettings();
     settings.assign({ port: 0, ...options.settings });
-    this.proxy = new ProxyNode(this.world, settings, this.dial);
+    this.proxy = new ProxyNode(this.world, settings, dial);
     if (options.view !== false) this.proxy.acceptView(viewOf([1, 2, 3]));
   }
-
-  private readonly dial: Dial = (address: Address, handler, opened) => {
-    const server = this.serverAt(address);
-    setImmediate(() => {
-      if (!server.isUp) {
-        handler.closed(new Error('connection refused'));
-        return;
-      }
-      const end = server.node.connectInMemory();
-      const link = new Link(server, end.connection, handler);
-      end.attach(link);
-      server.links.add(link);
-      server.connections++;
-      opened(end.connection);
-    });
-  };
 
   private serverAt(address: Address): TestServer {
     return this.servers[PORTS.findIndex((port) => 'port' in address && address.port === port)];

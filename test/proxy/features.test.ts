@@ -150,7 +150,7 @@ test('MONITOR, the slow log and the hot keys show the commands of clients', asyn
     const top = await Promise.all(['REQUESTS', 'BYTES', 'WRITES'].map((by) => say(`PROXY HOTKEYS ${by} 1`)));
     return top.map((list) => String(list).split(',')[1]);
   };
-  // Keys are counted for each period, which may end in the middle of the burst.
+  // Hot keys are forgotten after half a second, which a busy machine may need for the replies.
   await expect.poll(hottest, { timeout: 20_000 }).toEqual(['often', 'large', 'counter']);
 });
 

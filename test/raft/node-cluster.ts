@@ -7,8 +7,8 @@ import type { Outcome } from '../../src/raft/pending-requests';
 import type { StateMachine } from '../../src/raft/ports';
 import type { Entry, Message, NodeId } from '../../src/raft/types';
 import { SimulatedDisk } from '../../src/sim';
+import { VirtualTime } from '../sim/virtual-time';
 import { MemoryNetwork } from './memory-network';
-import { VirtualTime } from './virtual-time';
 
 /** Stores every word; returns how many there are. */
 export class WordList implements StateMachine {

@@ -5,70 +5,19 @@
  *
  * A run of thousands of commands therefore takes milliseconds, and a failing run can be repeated from its seed.
  */
-import { Random, realWorld, type Timers } from '../../src/base';
+import { Random, realWorld } from '../../src/base';
 import type { Connection } from '../../src/net';
 import { DataNode } from '../../src/server/data-node';
 import { serverSettings } from '../../src/server/settings';
 import { DirectClient } from '../server/journaled';
+import { VirtualTime } from '../sim/virtual-time';
 
-interface TimerTask {
-  atMs: number;
-  /** The interval of a repeated task, or 0 if it runs once. */
-  readonly everyMs: number;
-  readonly task: () => void;
-}
-
-/** More iterations than any terminating work needs. */
-const TURNS_MAX = 10_000;
 const RETRY_MS = 1100;
-
-class SimulatedTime implements Timers {
-  nowMs = 1_700_000_000_000;
-  private readonly turn: (() => void)[] = [];
-  private readonly laters = new Set<TimerTask>();
-
-  every(everyMs: number, task: () => void): () => void {
-    return this.put({ atMs: this.nowMs + everyMs, everyMs, task });
-  }
-
-  after(delayMs: number, task: () => void): () => void {
-    return this.put({ atMs: this.nowMs + delayMs, everyMs: 0, task });
-  }
-
-  endOfTurn(task: () => void): void {
-    this.turn.push(task);
-  }
-
-  settle(): void {
-    for (let turns = 0; this.turn.length > 0; turns++) {
-      if (turns === TURNS_MAX) throw new Error('deferred work does not end');
-      for (const task of this.turn.splice(0)) task();
-    }
-  }
-
-  /** Advances the clock. Each task that is due runs once. */
-  advance(durationMs: number): void {
-    this.nowMs += durationMs;
-    const due = [...this.laters].filter(({ atMs }) => atMs <= this.nowMs);
-    for (const later of due) {
-      if (!this.laters.has(later)) continue;
-      if (later.everyMs === 0) this.laters.delete(later);
-      later.atMs = this.nowMs + later.everyMs;
-      later.task();
-      this.settle();
-    }
-  }
-
-  private put(later: TimerTask): () => void {
-    this.laters.add(later);
-    return () => void this.laters.delete(later);
-  }
-}
 
 export class SimulatedPair {
   readonly master: DataNode;
   readonly replica: DataNode;
-  private readonly time = new SimulatedTime();
+  private readonly time = new VirtualTime(1_700_000_000_000);
   private link: Connection | null = null;
   private clients = 0;
 
@@ -84,7 +33,7 @@ export class SimulatedPair {
         ...values,
       });
       const clock = { wallMs: () => this.time.nowMs, monotonicMs: () => this.time.nowMs - 1_600_000_000_000 };
-      return new DataNode(realWorld({ timers: this.time, clock, random: new Random(ownSeed) }), settings);
+      return new DataNode(realWorld({ timers: this.time.timers, clock, random: new Random(ownSeed) }), settings);
     };
     this.master = make(seed);
     this.replica = make(seed + 1);
@@ -105,11 +54,12 @@ export class SimulatedPair {
   }
 
   settle(): void {
-    this.time.settle();
+    this.time.run(0);
   }
 
+  /** The clock jumps, and each timer that is due runs once. */
   advance(durationMs: number): void {
-    this.time.advance(durationMs);
+    this.time.freeze(durationMs);
     this.settle();
   }
 

@@ -9,11 +9,11 @@
  */
 import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/sim';
 import { failUsage, readArguments } from '../program-arguments';
-import { MOVE_PROBES, simulateMoves, type MoveVerdict } from './real-nodes/simulation';
+import { REAL_PROBES, simulateRealNodes, type RealVerdict } from './real-nodes/simulation';
 
-/** The stage `moves` runs real nodes, and is a hundred times slower. So it runs only on request. */
+/** The stage `moves` runs moves and failovers on real nodes. It is a hundred times slower, so it runs only on request. */
 type Stage = ModelStage | 'moves';
-const PROBES = { ...MODEL_PROBES, moves: MOVE_PROBES };
+const PROBES = { ...MODEL_PROBES, moves: REAL_PROBES };
 
 const EXIT = { liveness: 128, correctness: 129, repetition: 130, rarity: 131 } as const;
 const REPORT_EVERY_MS = 10_000;
@@ -67,11 +67,13 @@ for (let seed = firstSeed; totals.seeds < seedsMax && Date.now() < deadlineMs; s
 report();
 if (!isOne) reportProbes();
 
-async function run(stage: Stage, seed: number): Promise<MoveVerdict> {
-  return stage === 'moves' ? simulateMoves(seed, values.log ? console.log : null) : simulate(stage, seed, events);
+async function run(stage: Stage, seed: number): Promise<RealVerdict> {
+  return stage === 'moves'
+    ? simulateRealNodes(seed, values.log ? { print: console.log } : {})
+    : simulate(stage, seed, events);
 }
 
-async function look(stage: Stage, verdict: MoveVerdict): Promise<void> {
+async function look(stage: Stage, verdict: RealVerdict): Promise<void> {
   const { seed, fault } = verdict;
   totals.events += verdict.events;
   totals.virtualMs += verdict.virtualMs;

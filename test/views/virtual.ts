@@ -5,63 +5,21 @@ import { Random, realWorld, type LogLevel, type Timers, type World } from '../..
 import { addressText, type Address, type Connection, type ConnectionHandler } from '../../src/net';
 import { COMMAND, CommandParser, defaultProtocolLimits } from '../../src/resp';
 import type { Connect } from '../../src/views';
+import { VirtualTime as PlainTime } from '../sim/virtual-time';
 
-interface Timer {
-  atMs: number;
-  readonly order: number;
-  readonly everyMs: number;
-  readonly task: () => void;
-}
-
-export class VirtualTime {
-  nowMs = 1000;
+/** Virtual time with a World whose log is kept. */
+export class VirtualTime extends PlainTime {
+  override nowMs = 1000;
   readonly log: [LogLevel, string][] = [];
-  private readonly queue: Timer[] = [];
-  private orders = 0;
-  /** The time at which the current `pass` ends. */
-  private endMs = this.nowMs;
-
-  readonly timers: Timers = {
-    every: (everyMs, task) => this.add(everyMs, task, everyMs),
-    after: (delayMs, task) => this.add(delayMs, task, 0),
-    endOfTurn: (task) => void this.add(0, task, 0),
-  };
-
   readonly world: World = realWorld({
-    clock: { wallMs: () => this.nowMs, monotonicMs: () => this.nowMs },
+    clock: this.clock,
     timers: this.timers,
     random: new Random(7),
     log: (level, message) => void this.log.push([level, message]),
   });
 
-  private add(delayMs: number, task: () => void, everyMs: number): () => void {
-    const timer: Timer = { atMs: this.nowMs + delayMs, order: this.orders++, everyMs, task };
-    this.queue.push(timer);
-    return () => {
-      const at = this.queue.indexOf(timer);
-      if (at >= 0) this.queue.splice(at, 1);
-    };
-  }
-
-  /** Lets virtual time pass, and runs the timers that are due. */
-  pass(ms: number): void {
-    this.endMs = this.nowMs + ms;
-    for (;;) {
-      this.queue.sort((a, b) => a.atMs - b.atMs || a.order - b.order);
-      const timer = this.queue[0];
-      if (timer === undefined || timer.atMs > this.endMs) break;
-      this.nowMs = Math.max(this.nowMs, timer.atMs);
-      if (timer.everyMs > 0) timer.atMs += timer.everyMs;
-      else this.queue.shift();
-      timer.task();
-    }
-    this.nowMs = this.endMs;
-  }
-
-  /** Simulates a process that is stopped: the clock advances, but no timer runs. */
-  freeze(ms: number): void {
-    this.nowMs += ms;
-    this.endMs += ms;
+  pass(durationMs: number): void {
+    this.run(durationMs);
   }
 }
 

@@ -7,14 +7,14 @@
 import { Bytes, CacheError } from '../../../src/base';
 import type { Connection } from '../../../src/net';
 import { decodeReply, encodeCommand, REPLY, ReplyParser, type Reply } from '../../../src/resp';
+import type { DataNode } from '../../../src/server';
 import { Violation } from '../../../src/sim';
 import { slotOf } from '../../../src/slots';
-import { EARLY_GROUP, GROUPS, type Cluster } from './cluster';
-import { HOST } from './network';
+import { EARLY_GROUP, groupOf, GROUPS, HOST, type Cluster } from './cluster';
 
 type Words = readonly (string | number)[];
 /** Yields commands, or a time to wait, and gets the replies. An error reply ends it. */
-type Script = Generator<Words | number, void, Reply>;
+export type Script = Generator<Words | number, void, Reply>;
 
 /** All keys have one of these hash tags, so that any move of their slots concerns all clients. */
 export const TAGS = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -69,7 +69,6 @@ export class Clients {
         () => cluster.masterOf(cluster.view.ownerOf(slotOf(tag))!.id).port,
         true,
         (port) => this.writeDirectly(tag, port),
-        true,
       );
     }
     for (const { port } of cluster.proxies)
@@ -112,9 +111,8 @@ export class Clients {
   /** The value at the owner's master. */
   valueOf(name: string): string | null {
     const [database, key] = name.split(' ');
-    const { keyspace } = this.cluster.masterOf(this.cluster.view.ownerOf(slotOf(key))!.id).node;
-    const record = keyspace.database(Number(database)).peek(Bytes.of(key));
-    return record === 0 ? null : keyspace.records.value(record, new Bytes()).toLatin1();
+    const { node } = this.cluster.masterOf(this.cluster.view.ownerOf(slotOf(key))!.id);
+    return valueAt(node, Number(database), key);
   }
 
   private anyProxy(): number {
@@ -153,7 +151,7 @@ export class Clients {
   /** Stays with one server until that refuses. */
   private *writeDirectly(tag: string, port: number): Script {
     const { cluster, known } = this;
-    const group = Math.floor(port / 10) % 10;
+    const group = groupOf(port);
     for (;;) {
       const key = `{${tag}}direct${this.next++}`;
       const isQueued = cluster.random.below(2) === 0;
@@ -219,15 +217,16 @@ export class Clients {
   }
 
   /** Runs a script over a connection of its own, and with `repeats` again after its end. */
-  private connect(
+  connect(
     choose: () => number,
     repeats: boolean,
     begin: (this: Clients, port: number) => Script,
-    isDirect = false,
+    host = this.cluster.outside,
   ): void {
-    const { network, outside, swarm } = this.cluster;
-    const { timers } = outside.machine;
+    const { proxies, swarm } = this.cluster;
+    const { timers } = host.machine;
     const port = choose();
+    const isDirect = !proxies.some((proxy) => proxy.port === port);
     const script = begin.call(this, port);
     const parser = new ReplyParser();
     let connection: Connection | null = null;
@@ -239,7 +238,7 @@ export class Clients {
       cancel();
       connection?.destroy();
       this.running--;
-      if (repeats) timers.after(20, () => this.isStopping || this.connect(choose, repeats, begin, isDirect));
+      if (repeats) timers.after(20, () => this.isStopping || this.connect(choose, repeats, begin, host));
     };
     const fail = (reason: string): void => {
       if (!isOver && swarm.isCalm && !isDirect) throw new Violation('M8', `a client of a proxy has got: ${reason}`);
@@ -261,11 +260,14 @@ export class Clients {
       while (!isOver && parser.next() === REPLY) advance(decodeReply(parser.buffer, parser.start, parser.end));
     };
     this.running++;
-    network
-      .of(outside)
-      .connect({ host: HOST, port }, { received, closed: () => fail('a closed connection') }, (opened) => {
-        connection = opened;
-        advance(null);
-      });
+    host.connect({ host: HOST, port }, { received, closed: () => fail('a closed connection') }, (opened) => {
+      connection = opened;
+      advance(null);
+    });
   }
+}
+
+export function valueAt({ keyspace }: DataNode, database: number, key: string): string | null {
+  const record = keyspace.database(database).peek(Bytes.of(key));
+  return record === 0 ? null : keyspace.records.value(record, new Bytes()).toLatin1();
 }

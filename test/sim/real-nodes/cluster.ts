@@ -6,9 +6,9 @@ import { ConfigNode, configSettings, type ConfigState, type ControlAnswer } from
 import { SimulatedDisk } from '../../../src/disk';
 import { ProxyNode, proxySettings } from '../../../src/proxy';
 import { DataNode, serverSettings } from '../../../src/server';
-import { SimulatedMachine, SimulatedTime, Violation } from '../../../src/sim';
+import { Probes, SimulatedTime, Violation, type SimulatedMachine } from '../../../src/sim';
 import type { ClusterView } from '../../../src/slots';
-import { HOST, VirtualNetwork, type Host } from './network';
+import { VirtualNetwork, type Host } from '../virtual-network';
 
 /** What a seed decides before the start. */
 export interface Swarm {
@@ -20,12 +20,17 @@ export interface Swarm {
   readonly hasOldProxy: boolean;
 }
 
+export const HOST = '127.0.0.1';
 export const GROUPS = [1, 2, 3];
 /** The wall clocks of this group are ahead, so that it would expire arriving keys too early. */
 export const EARLY_GROUP = 3;
 const AHEAD_MS = 5000;
 const CONFIGS = [1, 2, 3];
 const CONFIG_PORT = 6390;
+
+export function groupOf(serverPort: number): number {
+  return Math.floor(serverPort / 10) % 10;
+}
 
 export class Process<Node extends ConfigNode | DataNode | ProxyNode> {
   node!: Node;
@@ -47,10 +52,10 @@ export class Process<Node extends ConfigNode | DataNode | ProxyNode> {
   start(): void {
     const { cluster, disk, name } = this;
     const { network, random, time } = cluster;
-    const machine = new SimulatedMachine(time, this.port, random, 1);
+    this.host = network.newHost(this.port);
+    const { machine } = this;
     const { clock, timers } = machine;
     machine.jumpWall(this.aheadMs + 1_700_000_000_000 + Math.floor(time.nowMs) - clock.wallMs());
-    this.host = { name, machine };
     disk.onPending = () => void timers.after(0.1 + random.fraction(), () => disk.runPending(1));
     const log: World['log'] = (_level, message) => cluster.trace(`${name}: ${message}`);
     const world = {
@@ -59,7 +64,7 @@ export class Process<Node extends ConfigNode | DataNode | ProxyNode> {
       random: new Random(random.uint32()),
       files: disk,
       log,
-      network: network.of(this.host),
+      network: this.host,
     };
     this.node = this.make(world);
     cluster.starting++;
@@ -68,14 +73,22 @@ export class Process<Node extends ConfigNode | DataNode | ProxyNode> {
   }
 
   kill(): void {
-    this.machine.die();
-    this.cluster.network.reset(this.name);
+    this.host.kill('process');
     this.disk = this.disk.crash(this.cluster.random, 'process');
+  }
+
+  loseDisk(): void {
+    this.disk = new SimulatedDisk(new Random(1));
+  }
+
+  cutFrom(others: readonly { readonly port: number }[]): void {
+    for (const { port } of others) this.cluster.network.separate(this.port, port);
   }
 }
 
 export class Cluster {
   readonly time = new SimulatedTime();
+  readonly probes = new Probes();
   readonly network: VirtualNetwork;
   readonly configs: Process<ConfigNode>[];
   readonly servers: Process<DataNode>[];
@@ -99,7 +112,7 @@ export class Cluster {
     const peers = CONFIGS.map((id) => `${id}@${HOST}:${id}`);
     this.isProxyOld = swarm.hasOldProxy;
     this.network = new VirtualNetwork(this.time, random, swarm.latencyMs);
-    this.outside = { name: 'clients', machine: new SimulatedMachine(this.time, 0, random, 1) };
+    this.outside = this.network.newHost(0);
     this.configs = CONFIGS.map((id) => {
       const settings = configSettings();
       settings.assign({ id, peers, bind: [HOST], port: CONFIG_PORT + id });
@@ -130,6 +143,10 @@ export class Cluster {
         number === 2 ? this.aged(new ProxyNode(world, settings)) : new ProxyNode(world, settings),
       );
     });
+  }
+
+  get all(): Process<ConfigNode | DataNode | ProxyNode>[] {
+    return [...this.configs, ...this.servers, ...this.proxies];
   }
 
   get view(): ClusterView {
@@ -172,7 +189,7 @@ export class Cluster {
     };
     await change('SET', 'failover-interval-ms', 0);
     for (const group of GROUPS) await change('GROUP', 'CREATE', group);
-    for (const { port } of this.servers) await change('GROUP', 'ADD', Math.floor(port / 10) % 10, HOST, port);
+    for (const { port } of this.servers) await change('GROUP', 'ADD', groupOf(port), HOST, port);
     await change('SLOTS', 'SPREAD', 1, 2);
     for (const proxy of this.proxies) proxy.start();
     await this.runUntil(
@@ -193,7 +210,7 @@ export class Cluster {
         replica.node.replication.replicaRole.isConnected && master.node.replication.feeds.countAcknowledged(0) > 0;
       return this.view.group(group)!.state === 'serving' && master.node.gate === null && isKnown && isInSync;
     };
-    const areUp = [...this.configs, ...this.servers, ...this.proxies].every(({ machine }) => machine.isWell);
+    const areUp = this.all.every(({ machine }) => machine.isWell);
     return (
       areUp &&
       this.starting === 0 &&
@@ -207,6 +224,17 @@ export class Cluster {
   request(words: readonly (string | number)[], done: (answer: ControlAnswer) => void = () => undefined): void {
     const { leader } = this;
     leader?.machine.run(() => leader.node.plane.request(words.map(String), 'operator', done));
+  }
+
+  /** Ends all cuts, starts the killed processes, and waits until all is well. */
+  async recover(fault: string): Promise<void> {
+    this.network.healAll();
+    for (const each of this.all) if (!each.machine.isUp) each.start();
+    await this.runUntil(
+      () => this.isWell,
+      20_000,
+      () => `the cluster does not recover from ${fault}`,
+    );
   }
 
   async runFor(durationMs: number): Promise<void> {

@@ -40,7 +40,6 @@ export function isHarmless(fault: Fault): boolean {
 export class Nemesis {
   /** Since when nothing is disturbed; Infinity during a fault. */
   calmSinceMs = 0;
-  readonly probes = new Map<string, number>();
   /** Used in half of the rounds, because some bugs need several tries of one fault. */
   private readonly favourite: Aim;
 
@@ -58,7 +57,7 @@ export class Nemesis {
   /** Moves some slots with keys to any group, disturbs that, and waits until the cluster has recovered. */
   async round(): Promise<void> {
     const { cluster } = this;
-    const { network, random, time } = cluster;
+    const { random, time } = cluster;
     const slots = SLOTS.filter(() => random.below(2) === 0);
     cluster.request(['SLOTS', 'MOVE', slotsText(slots.length > 0 ? slots : SLOTS), this.any(GROUPS)]);
     const isFavourite = this.aim !== undefined || random.below(2) === 0;
@@ -73,18 +72,11 @@ export class Nemesis {
     if (move === undefined) return;
     const fault = isFavourite ? this.favourite.fault : this.anyFault();
     const victim = this.aim?.victim ?? this.any(VICTIMS);
-    for (const name of [fault, `at ${moment}`]) this.probes.set(name, (this.probes.get(name) ?? 0) + 1);
+    for (const name of [fault, `at ${moment}`]) cluster.probes.saw(name);
     cluster.trace(`FAULT ${fault}, ${victim}, at ${moment}`);
     this.calmSinceMs = Infinity;
     await this.inflict(fault, victim, move);
-    network.heal();
-    for (const each of [...cluster.configs, ...cluster.servers, ...cluster.proxies])
-      if (!each.machine.isUp) each.start();
-    await cluster.runUntil(
-      () => cluster.isWell,
-      20_000,
-      () => `the cluster does not recover from ${fault}`,
-    );
+    await cluster.recover(fault);
     cluster.request(['MOVE', 'RESUME']);
     this.calmSinceMs = time.nowMs;
     await cluster.runFor(random.below(400));
@@ -112,7 +104,7 @@ export class Nemesis {
 
   private async inflict(fault: Fault, victim: (typeof VICTIMS)[number], move: SlotMove): Promise<void> {
     const { cluster } = this;
-    const { configs, network, proxies, random, servers, swarm } = cluster;
+    const { configs, network, proxies, random, swarm } = cluster;
     const [source, target] = [cluster.masterOf(move.source), cluster.masterOf(move.target)];
     const leader = cluster.leader ?? configs[0];
     const [replica] = cluster.membersOf(move.target, 'replica');
@@ -133,11 +125,12 @@ export class Nemesis {
         cluster.request(['MOVE', 'PAUSE', 'NOW']);
         return cluster.runFor(100);
       case 'reset link':
-        network.cut(source.name, target.name);
+        source.cutFrom([target]);
         await cluster.runFor(100);
-        return network.reset(source.name, target.name);
+        for (const each of source.host.connections) if (each.peer.host === target.host) each.destroy();
+        return;
       case 'cut link':
-        network.cut(source.name, target.name);
+        source.cutFrom([target]);
         break;
       case 'flush':
         return this.clients.flushAt(random.below(3) === 0 ? move.source : move.target);
@@ -146,7 +139,7 @@ export class Nemesis {
       case 'old plan':
         return this.startOldPlan();
       case 'slow':
-        network.delays.set(chosen.name, swarm.isCalm ? 40 : this.any([40, 120, 400]));
+        network.extraDelaysMs.set(chosen.port, swarm.isCalm ? 40 : this.any([40, 120, 400]));
         break;
       case 'kill':
         chosen.kill();
@@ -159,17 +152,16 @@ export class Nemesis {
         chosen.machine.pause(durationMs);
         break;
       case 'isolate':
-        for (const { name } of [...configs, ...servers, ...proxies])
-          if (name !== chosen.name) network.cut(chosen.name, name);
+        chosen.cutFrom(cluster.all);
         break;
       case 'no views':
-        for (const { name } of configs) if (name !== chosen.name) network.cut(chosen.name, name);
+        chosen.cutFrom(configs);
         break;
       case 'switch':
         cluster.request(['GROUP', 'SWITCH', random.below(2) === 0 ? move.source : move.target, 'FORCE']);
         break;
       case 'lose replica and master':
-        network.cut(replica.name, target.name);
+        replica.cutFrom([target]);
         await cluster.runFor(700);
         target.kill();
         return cluster.runFor(2500);

@@ -1,11 +1,12 @@
 /**
- * Moves keep their promises in the simulator, and it finds each deliberate bug by a promise that the bug breaks.
+ * Moves and failovers keep their promises, and the simulator finds each deliberate bug by a promise that it breaks.
  */
 import { afterEach, expect, test } from 'vitest';
 import { setFailpoint } from '../../../src/base/failpoints';
 import { rounds } from '../../rounds';
+import { MASTER_FAULTS, type MasterFault } from './failovers';
 import type { Aim } from './nemesis';
-import { simulateMoves } from './simulation';
+import { simulateRealNodes, type Plan } from './simulation';
 
 /** Any change of the nodes changes what a seed does. So a bug is searched for in several seeds. */
 const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
@@ -35,26 +36,48 @@ const MUTANTS: readonly { name: string; breaks: RegExp; aim?: Aim; seeds?: numbe
   { name: 'plan-without-basis', breaks: /M7/, aim: { fault: 'old plan', moment: 'copy' } },
 ];
 
+const FAILOVER_MUTANTS: readonly { name: string; breaks: RegExp; fault: MasterFault; hasQuorum: boolean }[] = [
+  { name: 'promote-before-lease-expiry', breaks: /F1/, fault: 'force out master', hasQuorum: false },
+  { name: 'reply-flush-without-lease-check', breaks: /F2/, fault: 'pause master in a write', hasQuorum: false },
+  { name: 'minority-is-enough', breaks: /F3/, fault: 'hide master from leader', hasQuorum: true },
+  { name: 'restarted-master-goes-on', breaks: /F4/, fault: 'empty master', hasQuorum: false },
+  { name: 'restarted-master-goes-on', breaks: /F5/, fault: 'empty master', hasQuorum: true },
+];
+
+const PLAN = rounds<Plan>({ moves: 1, failovers: ['kill master'] }, {});
+
 afterEach(() => setFailpoint(null));
 
 test.each(rounds([1], SEEDS))('seed %i breaks no promise', async (seed) => {
-  const { fault, probes } = await simulateMoves(seed);
+  const { fault, probes } = await simulateRealNodes(seed, PLAN);
   expect(fault).toBeNull();
   expect(probes.get('writes')).toBeGreaterThan(100);
 });
 
 test.each(rounds([], [3]))('seed %i always does the same', async (seed) => {
-  expect(await simulateMoves(seed)).toEqual(await simulateMoves(seed));
+  expect(await simulateRealNodes(seed)).toEqual(await simulateRealNodes(seed));
 });
 
-test.each(rounds([], MUTANTS))('$name breaks $breaks', async ({ aim, breaks, name, seeds = SEEDS }) => {
+test.each(rounds([], [true, false]))('no fault of a master breaks a promise (write-quorum: %s)', async (hasQuorum) => {
+  expect((await simulateRealNodes(1, { moves: 0, failovers: MASTER_FAULTS, hasQuorum })).fault).toBeNull();
+});
+
+test.each(rounds([], MUTANTS))('$name breaks $breaks', ({ aim, breaks, name, seeds }) =>
+  expectFound(name, breaks, { aim, failovers: [] }, seeds),
+);
+
+test.each(rounds(FAILOVER_MUTANTS.slice(0, 1), FAILOVER_MUTANTS))('$name breaks $breaks', (mutant) =>
+  expectFound(mutant.name, mutant.breaks, { moves: 0, failovers: [mutant.fault], hasQuorum: mutant.hasQuorum }),
+);
+
+async function expectFound(name: string, breaks: RegExp, plan: Plan, seeds = SEEDS): Promise<void> {
   for (const seed of seeds) {
     setFailpoint(name);
-    const { fault } = await simulateMoves(seed, null, aim);
+    const { fault } = await simulateRealNodes(seed, plan);
     if (fault === null || !breaks.test(fault.rule)) continue;
     setFailpoint(null);
-    expect((await simulateMoves(seed, null, aim)).fault, 'without the bug').toBeNull();
+    expect((await simulateRealNodes(seed, plan)).fault, `seed ${seed} without the bug`).toBeNull();
     return;
   }
   expect.unreachable('no seed has found it');
-});
+}

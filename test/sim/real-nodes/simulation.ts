@@ -1,55 +1,65 @@
 /**
- * Simulates moves of slots with real nodes, for one seed. The promises M1 to M8 are those of docs/MOVING.md.
+ * Simulates a cluster of real nodes, for one seed. First slots move while faults occur, and the promises M1 to M8 of
+ * docs/MOVING.md are checked. Then masters fail (failovers.ts).
  */
 import { Random } from '../../../src/base';
-import { Violation, type Verdict } from '../../../src/sim';
+import { faultOf, Violation, type Verdict } from '../../../src/sim';
 import { GROUP_NONE, SLOT_COUNT, type SlotId } from '../../../src/slots';
 import { Clients } from './clients';
 import { Cluster, GROUPS } from './cluster';
+import { Failovers, MASTER_FAULTS, type MasterFault } from './failovers';
 import { FAULT_PROBES, isHarmless, Nemesis, type Aim } from './nemesis';
 
-const ROUNDS = 8;
+const MOVES = 8;
+const FAILOVERS = 3;
 /** `move-hold-ms` and a margin, and the same with an election. */
 const HOLD_MS_MAX = 200 + 100;
 const DISTURBED_HOLD_MS_MAX = 5000;
 const END_MS_MAX = 40_000;
 
-export type MoveVerdict = Omit<Verdict, 'stage'>;
-export const MOVE_PROBES = [...FAULT_PROBES, 'moves done', 'writes'];
+export type RealVerdict = Omit<Verdict, 'stage'>;
+export const REAL_PROBES = [...FAULT_PROBES, ...MASTER_FAULTS, 'moves done', 'failovers done', 'writes'];
 
-/** @param print gets the log of all nodes */
-export async function simulateMoves(
-  seed: number,
-  print: ((line: string) => void) | null = null,
-  aim?: Aim,
-): Promise<MoveVerdict> {
+/** What a test decides instead of the seed. */
+export interface Plan {
+  /** The number of disturbed moves, and the fault that disturbs all of them. */
+  readonly moves?: number;
+  readonly aim?: Aim | undefined;
+  readonly failovers?: readonly MasterFault[];
+  readonly hasQuorum?: boolean;
+  /** Gets the log of all nodes. */
+  readonly print?: (line: string) => void;
+}
+
+export async function simulateRealNodes(seed: number, plan: Plan = {}): Promise<RealVerdict> {
+  const { aim, moves = MOVES, print = null } = plan;
   const random = new Random(seed);
-  const isCalm = seed % 3 === 0 && (aim === undefined || isHarmless(aim.fault));
+  const isCalm = seed % 3 === 0 && (aim === undefined || isHarmless(aim.fault)) && !plan.failovers?.length;
   const swarm = {
     isCalm,
     hasOldProxy: seed % 12 === 0,
-    hasQuorum: random.below(3) > 0,
+    hasQuorum: plan.hasQuorum ?? random.below(3) > 0,
     latencyMs: [0.5, 3, 10][random.below(3)],
   };
   const cluster = new Cluster(random, swarm, print);
   const clients = new Clients(cluster);
-  const nemesis = new Nemesis(cluster, clients, aim);
+  const anyFault = (): MasterFault => MASTER_FAULTS[random.below(MASTER_FAULTS.length)];
   let fault: Verdict['fault'] = null;
   try {
-    await run(cluster, clients, nemesis);
+    await cluster.start();
+    const failovers = new Failovers(cluster);
+    if (moves > 0) await runMoves(cluster, clients, new Nemesis(cluster, clients, aim), moves);
+    await failovers.run(plan.failovers ?? Array.from({ length: isCalm ? 0 : FAILOVERS }, anyFault));
   } catch (error) {
-    const rule = error instanceof Violation ? error.rule : 'assertion';
-    const message = error instanceof Violation ? error.message : String((error as Error).stack);
-    fault = { kind: rule === 'liveness' ? 'liveness' : 'correctness', rule, message };
+    fault = faultOf(error);
   }
-  const { events, hash, nowMs } = cluster.time;
-  const done = cluster.state.moves?.reports.filter(({ outcome }) => outcome === 'done').length ?? 0;
-  const probes = new Map([...nemesis.probes, ['moves done', done], ['writes', clients.acknowledged]]);
-  return { seed, fault, events, virtualMs: nowMs, hash, probes };
+  const { probes, state, time } = cluster;
+  probes.saw('moves done', state.moves?.reports.filter(({ outcome }) => outcome === 'done').length ?? 0);
+  probes.saw('writes', clients.acknowledged);
+  return { seed, fault, events: time.events, virtualMs: time.nowMs, hash: time.hash, probes: probes.counts };
 }
 
-async function run(cluster: Cluster, clients: Clients, nemesis: Nemesis): Promise<void> {
-  await cluster.start();
+async function runMoves(cluster: Cluster, clients: Clients, nemesis: Nemesis, moves: number): Promise<void> {
   clients.seed();
   await cluster.runUntil(
     () => clients.running === 0,
@@ -59,7 +69,7 @@ async function run(cluster: Cluster, clients: Clients, nemesis: Nemesis): Promis
   await cluster.runFor(100);
   watchHolds(cluster, nemesis);
   clients.start();
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < moves; round++) {
     if (round === 2) cluster.isProxyOld = false;
     await nemesis.round();
   }

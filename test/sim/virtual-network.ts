@@ -1,0 +1,242 @@
+/**
+ * VirtualNetwork: SimulatedTcp behind the `Network` and `Connection` of src/net, so that real nodes can use it.
+ *
+ * Order, cuts, refusals and half-open connections are those of SimulatedTcp. This file adds what its models do not need:
+ * addresses, bytes that arrive in pieces, and flow control.
+ */
+import { KIB, type Random } from '../../src/base';
+import { addressText, type Connection, type ConnectionHandler, type Network } from '../../src/net';
+import { SimulatedMachine } from '../../src/sim/simulated-machine';
+import { SimulatedNetwork } from '../../src/sim/simulated-network';
+import { SimulatedTcp, type SimulatedSocket, type SocketEvents, type SocketHost } from '../../src/sim/simulated-tcp';
+import type { SimulatedTime } from '../../src/sim/simulated-time';
+
+/** Bytes that the receiver has not read count as unsent only if they are more than the kernels would take. */
+const WINDOW_BYTES = 64 * KIB;
+const DELAY_MS_MIN = 0.05;
+
+export class VirtualNetwork extends SimulatedNetwork {
+  readonly tcp = new SimulatedTcp(this);
+  readonly listeners = new Map<string, SocketHost>();
+  /** Both ends of all connections, as long as their processes have them open. */
+  readonly open = new Set<VirtualConnection>();
+  /** A time that is added to the latency, by the index of the receiving machine. */
+  readonly extraDelaysMs = new Map<number, number>();
+  isLocal = true;
+  /** Chooses how many of the remaining bytes of a write arrive together. */
+  pieceBytes = (remaining: number): number => remaining;
+  onWrite: (connection: VirtualConnection, bytes: Uint8Array) => void = () => undefined;
+
+  constructor(
+    time: SimulatedTime,
+    private readonly chance: Random,
+    private readonly latencyMsMax: number,
+  ) {
+    super(time, chance);
+  }
+
+  /** Starts a process. Cuts and delays belong to the index, so they also apply after a restart. */
+  newHost(index: number, name = '127.0.0.1'): Host {
+    return new Host(this, new SimulatedMachine(this.time, index, this.chance, 1), name);
+  }
+
+  /** Cuts both directions. */
+  separate(one: number, other: number): void {
+    this.cut(one, other);
+    this.cut(other, one);
+  }
+
+  /** Unlike the delays of the weather, these have a limit, so that tests can wait for an arrival. */
+  override delayMs(_from: number, to: number): number {
+    return DELAY_MS_MIN + this.chance.fraction() ** 3 * this.latencyMsMax + (this.extraDelaysMs.get(to) ?? 0);
+  }
+
+  override healAll(): void {
+    super.healAll();
+    this.extraDelaysMs.clear();
+  }
+}
+
+/** One run of a process, and the network as it sees it. */
+export class Host implements Network {
+  isPowered = true;
+
+  constructor(
+    readonly network: VirtualNetwork,
+    readonly machine: SimulatedMachine,
+    readonly name: string,
+  ) {}
+
+  get connections(): VirtualConnection[] {
+    return [...this.network.open].filter(({ host }) => host === this);
+  }
+
+  readonly listen: Network['listen'] = async (address, _options, accept) => {
+    const port = new Port(this, (socket) => {
+      const connection = new VirtualConnection(this);
+      connection.establish(socket);
+      connection.handler = accept(connection);
+      return connection;
+    });
+    this.network.listeners.set(addressText(address), port);
+    return { kind: 'tcp', address, close: async () => void (port.accept = null) };
+  };
+
+  readonly connect: Network['connect'] = (address, handler, opened) => {
+    // The listener is looked up later, so that processes that start at the same moment find each other.
+    this.machine.timers.after(0, () => {
+      const { listeners, tcp } = this.network;
+      const connection = new VirtualConnection(this);
+      const socket = tcp.dial(this, listeners.get(addressText(address)) ?? new Port(this, null), connection);
+      connection.handler = handler;
+      connection.opened = () => {
+        connection.establish(socket);
+        opened(connection);
+        connection.deliver();
+      };
+    });
+  };
+
+  /** After a power loss, the peers are not told that their connections have ended. */
+  kill(kind: 'process' | 'power'): void {
+    this.isPowered = kind === 'process';
+    this.machine.die();
+    this.network.tcp.died(this.machine);
+    for (const connection of this.connections) this.network.open.delete(connection);
+  }
+}
+
+class Port implements SocketHost {
+  readonly machine: SimulatedMachine;
+
+  constructor(
+    private readonly host: Host,
+    public accept: SocketHost['accept'],
+  ) {
+    this.machine = host.machine;
+  }
+
+  get isPowered(): boolean {
+    return this.host.isPowered;
+  }
+}
+
+export class VirtualConnection implements Connection, SocketEvents {
+  handler!: ConnectionHandler;
+  peer!: VirtualConnection;
+  opened?: () => void;
+  /** Whether a test keeps arrived bytes back. It calls `deliver` to let them through. */
+  isHeld = (): boolean => false;
+  private socket!: SimulatedSocket;
+  /** What has arrived and was not read yet. Null is the end of the stream. */
+  private readonly inbox: (Buffer | null)[] = [];
+  private unreadBytes = 0;
+  private isPaused = false;
+  private isFinished = false;
+
+  constructor(readonly host: Host) {}
+
+  get localAddress(): string {
+    return `${this.host.name}:1`;
+  }
+
+  get remoteAddress(): string {
+    return this.peer.localAddress;
+  }
+
+  get isLocal(): boolean {
+    return this.host.network.isLocal;
+  }
+
+  get unsentBytes(): number {
+    return this.unreadBytes > WINDOW_BYTES ? this.unreadBytes : 0;
+  }
+
+  private get isOpen(): boolean {
+    return this.host.network.open.has(this);
+  }
+
+  write(bytes: Uint8Array): boolean {
+    if (this.isFinished || !this.isOpen) return true;
+    const { network } = this.host;
+    network.onWrite(this, bytes);
+    this.unreadBytes += bytes.length;
+    for (let start = 0; start < bytes.length;) {
+      const end = start + network.pieceBytes(bytes.length - start);
+      this.socket.send(Buffer.from(bytes.subarray(start, end)));
+      start = end;
+    }
+    return true;
+  }
+
+  pauseReading(): void {
+    this.isPaused = true;
+  }
+
+  resumeReading(): void {
+    this.isPaused = false;
+    this.host.machine.timers.after(0, () => this.deliver());
+  }
+
+  finish(): void {
+    if (!this.isFinished) this.socket.send(null);
+    this.isFinished = true;
+  }
+
+  end(): void {
+    this.destroy();
+  }
+
+  destroy(): void {
+    if (!this.isOpen) return;
+    this.close();
+    this.host.machine.timers.after(0, () => this.handler.closed(null));
+  }
+
+  /** Breaks the connection. The handler learns of it at once, and the bytes on their way to it are lost. */
+  reset(): void {
+    if (!this.isOpen) return;
+    this.close();
+    this.handler.closed(new Error('connection reset'));
+  }
+
+  establish(socket: SimulatedSocket): void {
+    this.socket = socket;
+    this.peer = socket.peer!.events as VirtualConnection;
+    this.host.network.open.add(this);
+  }
+
+  arrived(payload: unknown): void {
+    this.inbox.push(payload as Buffer | null);
+    this.deliver();
+  }
+
+  closed(isRefused: boolean): void {
+    if (this.isOpen) return this.arrived(null);
+    const [message, code] = isRefused ? ['connection refused', 'ECONNREFUSED'] : ['connection reset', 'ECONNRESET'];
+    this.handler.closed(Object.assign(new Error(message), { code }));
+  }
+
+  deliver(): void {
+    while (this.inbox.length > 0 && this.isOpen && !this.isPaused && !this.isHeld()) {
+      const bytes = this.inbox.shift()!;
+      if (bytes === null) return this.destroy();
+      this.handler.received(bytes, 0, bytes.length);
+      // The buffer is only valid during the call. It is overwritten to find code that did not copy it.
+      bytes.fill('X');
+      this.peer.wasRead(bytes.length);
+    }
+  }
+
+  private wasRead(bytes: number): void {
+    const wasFull = this.unsentBytes > 0;
+    this.unreadBytes -= bytes;
+    if (wasFull && this.unsentBytes === 0)
+      this.host.machine.timers.after(0, () => this.isOpen && this.handler.drained?.());
+  }
+
+  private close(): void {
+    this.host.network.open.delete(this);
+    this.socket.close();
+  }
+}
