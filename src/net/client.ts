@@ -5,29 +5,13 @@
  * in one turn leave in one write. An error reply rejects its promise with `CacheError` REPLY. When the connection is
  * lost, all pending promises reject with CLOSED: the client cannot know whether those commands were executed.
  */
-import Denque from 'denque';
-import { CacheError, Output, type Timers } from '../base';
-import {
-  decodeReply,
-  NEED_MORE,
-  PushReply,
-  REPLY,
-  ReplyError,
-  ReplyParser,
-  writeCommand,
-  type CommandArgument,
-  type DecodeOptions,
-  type Reply,
-} from '../resp';
+import { CacheError, type Timers } from '../base';
+import type { CommandArgument, DecodeOptions, PushReply, Reply } from '../resp';
 import { addressText, type Address, type Connection, type ConnectionHandler } from './connection';
 import { systemNetwork, type Network } from './network';
+import { closedError, DecodedRequests } from './requests';
 import type { TlsContext } from './tls-context';
 import { Turn } from './turn';
-
-interface Waiting {
-  resolve(reply: Reply): void;
-  reject(error: CacheError): void;
-}
 
 export interface ClientEvents {
   /** A RESP3 push message, which is not the reply to a command. */
@@ -38,19 +22,16 @@ export interface ClientEvents {
 
 export class Client implements ConnectionHandler {
   inTurn = false;
-  private readonly out = new Output();
-  private readonly parser = new ReplyParser();
-  private readonly waiting = new Denque<Waiting>();
+  private readonly requests: DecodedRequests;
   private readonly turn: Turn;
-  private isClosed = false;
   private settleEnd: (() => void)[] = [];
-  private connection!: Connection;
 
   private constructor(
     timers: Timers,
     private readonly events: ClientEvents,
-    private readonly options: DecodeOptions,
+    options: DecodeOptions,
   ) {
+    this.requests = new DecodedRequests((message) => events.push?.(message), options);
     this.turn = new Turn(timers);
   }
 
@@ -65,21 +46,16 @@ export class Client implements ConnectionHandler {
   ): Promise<Client> {
     return new Promise((resolve, reject) => {
       const client = new Client(timers, events, options);
-      let opened = false;
       const handler: ConnectionHandler = {
         received: (buffer, start, end) => client.received(buffer, start, end),
         closed: (cause) => {
-          if (opened) {
-            client.closed(cause);
-            return;
-          }
+          if (client.requests.connection !== null) return client.closed(cause);
           const reason = cause === null ? 'closed' : cause.message;
           reject(new CacheError('CONNECT_FAILED', `cannot connect to ${addressText(address)}: ${reason}`, { cause }));
         },
       };
       const established = (connection: Connection): void => {
-        opened = true;
-        client.connection = connection;
+        client.requests.connection = connection;
         resolve(client);
       };
       network.connect(address, handler, established, tls);
@@ -89,7 +65,7 @@ export class Client implements ConnectionHandler {
   /** A client over a connection that is already open, e.g. one end of a `memoryPair`. */
   static over(connection: Connection, timers: Timers, events: ClientEvents = {}, options: DecodeOptions = {}): Client {
     const client = new Client(timers, events, options);
-    client.connection = connection;
+    client.requests.connection = connection;
     return client;
   }
 
@@ -98,30 +74,23 @@ export class Client implements ConnectionHandler {
    * the connection is lost.
    */
   command(...args: CommandArgument[]): Promise<Reply> {
-    if (this.isClosed) return Promise.reject(closedError(null));
+    if (this.requests.isClosed) return Promise.reject(closedError(null));
     return new Promise((resolve, reject) => {
-      this.waiting.push({ resolve, reject });
-      writeCommand(this.out, args);
+      this.requests.append(args, (answer) => (answer instanceof CacheError ? reject(answer) : resolve(answer)));
       this.turn.join(this);
     });
   }
 
   /** Sends commands and resolves with all replies, with a CacheError for each error reply. Rejects only with CLOSED. */
   pipeline(commands: readonly (readonly CommandArgument[])[]): Promise<(Reply | CacheError)[]> {
-    if (this.isClosed) return Promise.reject(closedError(null));
+    if (this.requests.isClosed) return Promise.reject(closedError(null));
     return new Promise((resolve, reject) => {
       const replies: (Reply | CacheError)[] = [];
-      const take = (reply: Reply | CacheError): void => {
-        if (replies.push(reply) === commands.length) resolve(replies);
+      const take = (answer: Reply | CacheError): void => {
+        if (answer instanceof CacheError && answer.code !== 'REPLY') reject(answer);
+        else if (replies.push(answer) === commands.length) resolve(replies);
       };
-      const waiting: Waiting = {
-        resolve: take,
-        reject: (error) => (error.code === 'REPLY' ? take(error) : reject(error)),
-      };
-      for (const args of commands) {
-        this.waiting.push(waiting);
-        writeCommand(this.out, args);
-      }
+      for (const args of commands) this.requests.append(args, take);
       if (commands.length === 0) resolve(replies);
       else this.flush();
     });
@@ -129,58 +98,31 @@ export class Client implements ConnectionHandler {
 
   /** Sends a command that gets no reply. */
   tell(...args: CommandArgument[]): void {
-    if (this.isClosed) return;
-    writeCommand(this.out, args);
+    if (this.requests.isClosed) return;
+    this.requests.append(args);
     this.turn.join(this);
   }
 
   /** Closes the connection and rejects pending commands. Resolves when the connection is closed. */
   close(): Promise<void> {
-    if (this.isClosed) return Promise.resolve();
+    if (this.requests.isClosed) return Promise.resolve();
     return new Promise((resolve) => {
       this.settleEnd.push(resolve);
-      this.connection.destroy();
+      this.requests.connection!.destroy();
     });
   }
 
   flush(): void {
-    if (!this.isClosed) this.out.flush(this.connection);
+    this.requests.flush();
   }
 
   received(buffer: Uint8Array, start: number, end: number): void {
-    const { parser } = this;
-    parser.feed(buffer, start, end);
-    for (;;) {
-      const answer = parser.next();
-      if (answer === NEED_MORE) return;
-      if (answer !== REPLY) {
-        this.connection.destroy();
-        return;
-      }
-      const reply = decodeReply(parser.buffer, parser.start, parser.end, this.options);
-      if (reply instanceof PushReply) {
-        this.events.push?.(reply);
-        continue;
-      }
-      const waiting = this.waiting.shift();
-      if (waiting === undefined) continue;
-      if (reply instanceof ReplyError) waiting.reject(new CacheError('REPLY', reply.message));
-      else waiting.resolve(reply);
-    }
+    this.requests.received(buffer, start, end);
   }
 
   closed(error: Error | null): void {
-    this.isClosed = true;
-    this.parser.stop();
-    this.out.clear();
-    for (let waiting = this.waiting.shift(); waiting !== undefined; waiting = this.waiting.shift()) {
-      waiting.reject(closedError(error));
-    }
+    this.requests.close(closedError(error));
     this.events.closed?.(this.settleEnd.length > 0 ? null : error);
     for (const settle of this.settleEnd) settle();
   }
-}
-
-function closedError(cause: Error | null): CacheError {
-  return new CacheError('CLOSED', `the connection is closed${cause === null ? '' : `: ${cause.message}`}`, { cause });
 }

@@ -30,3 +30,4 @@ export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';
 export { networkOf, systemNetwork, type Network } from './network';
 export { fetchText, httpRequest, keepAliveAgent, type HttpAnswer } from './http';
+export { closedError, DecodedRequests, Requests, type ReplyHandler } from './requests';

@@ -53,13 +53,13 @@ export class ExternalServer {
 
   stop(): void {
     this.cancelProbing?.();
-    this.probe?.forget();
+    this.probe?.close();
     this.probe = null;
   }
 
   private beginProbe(group: Group): void {
     const end = (report: string): void => {
-      this.probe?.forget();
+      this.probe?.close();
       this.probe = null;
       this.report = report;
     };

@@ -21,10 +21,10 @@
  * stop the data path. What the follower may still do then depends on its lease.
  */
 import type { World } from '../base';
-import { addressText, type Address } from '../net';
+import { addressText, type Address, type ReplyHandler } from '../net';
 import type { PushReply, Reply } from '../resp';
 import { ClusterView } from '../slots';
-import { ConfigConnection, type ReplyHandler, type Connect, type Words } from './config-connection';
+import { ConfigConnection, type Connect, type Words } from './config-connection';
 
 /**
  * The interval of `tick`, ms; the ticks between renewals; and the ticks without an answer after which a server is
@@ -146,7 +146,7 @@ export class ViewLink {
     };
     if (farewell === null || !this.isConnected) return end();
     cancelWait = this.world.timers.after(FAREWELL_MS_MAX, end, true);
-    connection!.ask(farewell, end);
+    connection!.send(farewell, end);
   }
 
   /**
@@ -157,13 +157,13 @@ export class ViewLink {
     if (version <= this.inForce) return;
     this.inForce = version;
     if (!this.isConnected) return;
-    this.connection!.tell(['VIEW', 'ACK', version]);
+    this.connection!.send(['VIEW', 'ACK', version]);
     if (isPressing) this.renew();
   }
 
   /** Sends a request, unless no config server is connected. */
   ask(words: Words, answered: ReplyHandler): void {
-    if (this.isConnected) this.connection!.ask(words, answered);
+    if (this.isConnected) this.connection!.send(words, answered);
   }
 
   /** Sends the introduction with the next renewal. */
@@ -202,12 +202,12 @@ export class ViewLink {
     };
     this.isConnected = true;
     this.silentTicks = 0;
-    connection.ask(['HELLO', 3, ...(password === '' ? [] : ['AUTH', 'default', password])], mustSucceed);
-    connection.ask(['VIEW', 'SUBSCRIBE', follower.knownVersion()], (answer) => {
+    connection.send(['HELLO', 3, ...(password === '' ? [] : ['AUTH', 'default', password])], mustSucceed);
+    connection.send(['VIEW', 'SUBSCRIBE', follower.knownVersion()], (answer) => {
       mustSucceed(answer);
       if (!(answer instanceof Error)) this.world.log('notice', `Following config server ${this.connectedTo}`);
     });
-    if (this.inForce >= 0) connection.tell(['VIEW', 'ACK', this.inForce]);
+    if (this.inForce >= 0) connection.send(['VIEW', 'ACK', this.inForce]);
     this.renew();
   }
 
@@ -215,7 +215,7 @@ export class ViewLink {
     const words = this.follower.introduction(connection.localAddress);
     this.isRegistered = true;
     if (words === null) return;
-    connection.ask(words, (answer) => {
+    connection.send(words, (answer) => {
       if (!(answer instanceof Error)) return this.renew();
       this.isRegistered = false;
       this.refused(connection, answer.message);
@@ -270,7 +270,7 @@ export class ViewLink {
     const sentMs = clock.monotonicMs();
     const report = follower.report?.() ?? null;
     const words = ['LEASE', 'RENEW', follower.kind, follower.runId, this.inForce];
-    connection.ask(report === null ? words : [...words, 'REPORT', report], (answer) => {
+    connection.send(report === null ? words : [...words, 'REPORT', report], (answer) => {
       if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
       this.closeSilentBefore(connection);

@@ -182,7 +182,7 @@ export class Backend extends Pipeline implements LinkOwner {
   /** Drops the connection. The commands in flight are retried, or get one of the errors. */
   private drop(errors: LossErrors, mayRetry = true): void {
     const { retries } = this.node;
-    this.link?.forget();
+    this.link?.close();
     this.link = null;
     this.isStalled = this.isReady = this.takesCommands = false;
     retries.add(this, this.reset(), errors, mayRetry && !this.isRetiring);

@@ -1,13 +1,13 @@
 /**
  * Link: one attempt to connect to a server, the greeting, and then the open connection.
  *
- * An attempt cannot be cancelled. So an owner that gives one up, or loses the connection, forgets its link, and
+ * An attempt cannot be cancelled. So an owner that gives one up, or loses the connection, closes its link, and
  * later events of that link are ignored. The owner learns of the connection when all commands of the greeting are
  * answered without an error. No client's command is sent before that.
  */
 import { asBuffer } from '../../base';
-import type { Address, Connection, ConnectionHandler } from '../../net';
-import { encodeCommand, NEED_MORE, REPLY, ReplyParser, replyTypes, type CommandArgument } from '../../resp';
+import { Requests, type Address, type Connection, type ConnectionHandler } from '../../net';
+import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
 import { credentialsOf } from '../../views';
 import type { ProxyNode } from '../proxy-node';
@@ -24,71 +24,50 @@ export type Greeting = readonly (readonly CommandArgument[])[];
 export interface LinkOwner {
   opened(): void;
   received(buffer: Uint8Array, start: number, end: number): void;
+  /** The owner must close the link. */
   giveUp(reason: string): void;
 }
 
-/** A link whose `owner` is null was forgotten. */
-export class Link implements ConnectionHandler {
-  connection: Connection | null = null;
-  private readonly parser = new ReplyParser();
-  private owed: number;
-
+export class Link extends Requests<Greeting[number]> implements ConnectionHandler {
   constructor(
-    public owner: LinkOwner | null,
+    private readonly owner: LinkOwner,
     private readonly greeting: Greeting,
   ) {
-    this.owed = greeting.length;
+    super();
   }
 
   open(dial: Dial, { host, port }: Member): void {
-    dial({ host, port }, this, (connection) => this.opened(connection));
+    dial({ host, port }, this, (connection) => {
+      if (!this.attach(connection)) return;
+      if (this.greeting.length === 0) return this.owner.opened();
+      for (const command of this.greeting) this.append(command, command);
+      this.flush();
+    });
   }
 
-  private opened(connection: Connection): void {
-    if (this.owner === null) {
-      connection.destroy();
-      return;
+  override received(buffer: Uint8Array, start: number, end: number): void {
+    if (this.owed > 0) super.received(buffer, start, end);
+    else if (!this.isClosed) this.owner.received(buffer, start, end);
+  }
+
+  protected override take(reply: ReplyParser): void {
+    if (reply.kind === replyTypes.PUSH || this.owed === 0) return;
+    if (reply.kind === replyTypes.ERROR) {
+      const text = errorOf(reply);
+      return this.owner.giveUp(
+        text.includes('DB index') ? "it has fewer databases than the setting 'databases' says" : text,
+      );
     }
-    this.connection = connection;
-    for (const command of this.greeting) connection.write(encodeCommand(command));
+    this.removeOldest();
     if (this.owed === 0) this.owner.opened();
   }
 
-  received(buffer: Uint8Array, start: number, end: number): void {
-    if (this.owner === null) return;
-    if (this.owed === 0) this.owner.received(buffer, start, end);
-    else this.readGreeting(this.owner, buffer, start, end);
-  }
-
-  private readGreeting(owner: LinkOwner, buffer: Uint8Array, start: number, end: number): void {
-    const { parser } = this;
-    parser.feed(buffer, start, end);
-    let answer = parser.next();
-    for (; answer === REPLY; answer = parser.next()) {
-      if (parser.kind === replyTypes.PUSH) continue;
-      if (parser.kind === replyTypes.ERROR) {
-        const text = errorOf(parser);
-        owner.giveUp(text.includes('DB index') ? "it has fewer databases than the setting 'databases' says" : text);
-        return;
-      }
-      if (--this.owed === 0) {
-        owner.opened();
-        return;
-      }
-    }
-    if (answer !== NEED_MORE) owner.giveUp(`it broke the protocol: ${parser.errorText}`);
-  }
-
-  /** Closes the connection and ignores everything that still comes. */
-  forget(): void {
-    this.owner = null;
-    this.connection?.destroy();
+  protected override protocolBroken(reason: string): void {
+    if (this.owed > 0) this.owner.giveUp(`it broke the protocol: ${reason}`);
   }
 
   closed(error: Error | null): void {
-    const { owner } = this;
-    this.owner = null;
-    owner?.giveUp(error === null ? 'it closed the connection' : error.message);
+    if (!this.isClosed) this.owner.giveUp(error?.message ?? 'it closed the connection');
   }
 }
 

@@ -3,10 +3,8 @@
  * questions. Each request has a callback, which is called exactly once. If the connection is lost, it gets an error
  * reply, and `isClosed` is true by then. A link never reconnects.
  */
-import Denque from 'denque';
-import { Output } from '../../base';
-import type { Flushable } from '../../net';
-import { NEED_MORE, REPLY, ReplyParser, replyTypes, writeCommand, type CommandArgument } from '../../resp';
+import { Requests, type Flushable } from '../../net';
+import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
 import type { Member } from '../../slots';
 import { outcomeUnknown, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
@@ -24,16 +22,10 @@ export interface SideLinkOptions {
   readonly closed?: () => void;
 }
 
-export class SideLink implements LinkOwner, Flushable {
+export class SideLink extends Requests<Answered> implements LinkOwner, Flushable {
   inTurn = false;
-  /** The greeting was answered. It stays true after the end. */
-  hasOpened = false;
-  isClosed = false;
   /** The server may be silent for any time. */
   isBlocked = false;
-  private readonly out = new Output();
-  private readonly parser = new ReplyParser();
-  private readonly waiting = new Denque<Answered>();
   private readonly link: Link;
   private lastHeardMs: number;
   private database = 0;
@@ -43,6 +35,7 @@ export class SideLink implements LinkOwner, Flushable {
     readonly member: Member,
     private readonly options: SideLinkOptions,
   ) {
+    super();
     this.link = new Link(this, options.greeting);
     this.lastHeardMs = node.world.clock.monotonicMs();
     node.sideLinks.all.add(this);
@@ -52,17 +45,15 @@ export class SideLink implements LinkOwner, Flushable {
 
   /** For how long the server has owed a reply without sending anything. */
   get silentMs(): number {
-    return this.waiting.isEmpty() ? 0 : this.node.world.clock.monotonicMs() - this.lastHeardMs;
+    return this.owed === 0 ? 0 : this.node.world.clock.monotonicMs() - this.lastHeardMs;
   }
 
   /** @param command its words or its bytes */
   request(command: readonly CommandArgument[] | Uint8Array, done: Answered = ignore): void {
     const nowMs = this.node.beginTurn();
     if (this.isClosed) return done(errorLine(unreachable(this.member.id)));
-    if (this.waiting.isEmpty()) this.lastHeardMs = nowMs;
-    this.waiting.push(done);
-    if (command instanceof Uint8Array) this.out.constant(command);
-    else writeCommand(this.out, command);
+    if (this.owed === 0) this.lastHeardMs = nowMs;
+    this.append(command, done);
     this.node.turn.join(this);
   }
 
@@ -72,32 +63,31 @@ export class SideLink implements LinkOwner, Flushable {
     if (isNeeded) this.request(['SELECT', database], (reply) => isError(reply) && this.giveUp(errorTextOf(reply)));
   }
 
-  flush(): void {
-    if (this.hasOpened && !this.isClosed) this.out.flush(this.link.connection!);
-  }
-
   opened(): void {
-    this.hasOpened = true;
+    this.connection = this.link.connection;
     // Not at once: the local cache takes `inTurn` to mean that the last request has not left.
     this.node.beginTurn();
     this.node.turn.join(this);
   }
 
-  received(buffer: Uint8Array, start: number, end: number): void {
-    const { parser } = this;
+  override received(buffer: Uint8Array, start: number, end: number): void {
     this.lastHeardMs = this.node.beginTurn();
-    parser.feed(buffer, start, end);
-    for (let answer; !this.isClosed && (answer = parser.next()) !== NEED_MORE;) {
-      if (answer !== REPLY) return this.giveUp(`it broke the protocol: ${parser.errorText}`);
-      if (parser.kind === replyTypes.PUSH && this.options.pushed?.(parser) !== true) continue;
-      this.waiting.shift()?.(Buffer.from(parser.buffer.subarray(parser.start, parser.end)));
-    }
+    super.received(buffer, start, end);
+  }
+
+  protected override take(reply: ReplyParser): void {
+    if (reply.kind === replyTypes.PUSH && this.options.pushed?.(reply) !== true) return;
+    this.removeOldest()?.(Buffer.from(reply.buffer.subarray(reply.start, reply.end)));
+  }
+
+  protected override protocolBroken(reason: string): void {
+    this.giveUp(`it broke the protocol: ${reason}`);
   }
 
   /** To be called regularly. */
   checkTimeout(nowMs: number): void {
     if (this.isBlocked) return;
-    const silence = silenceOf(this.node, nowMs - this.lastHeardMs, this.waiting.length);
+    const silence = silenceOf(this.node, nowMs - this.lastHeardMs, this.owed);
     if (silence === 'dead') this.giveUp(`no answer for ${this.node.settings.values['server-timeout']} ms`);
     else if (silence === 'idle' && this.options.hasHeartbeat === true) this.request(['PING']);
   }
@@ -113,17 +103,15 @@ export class SideLink implements LinkOwner, Flushable {
     this.close();
   }
 
-  close(): void {
+  override close(): void {
     if (this.isClosed) return;
-    this.isClosed = true;
-    this.link.forget();
-    this.out.clear();
-    this.parser.stop();
+    this.link.close();
+    super.close();
     this.node.sideLinks.all.delete(this);
     this.node.beginTurn();
     this.options.closed?.();
-    const error = errorLine((this.hasOpened ? outcomeUnknown : unreachable)(this.member.id));
-    for (let done = this.waiting.shift(); done !== undefined; done = this.waiting.shift()) done(error);
+    const error = errorLine((this.connection === null ? unreachable : outcomeUnknown)(this.member.id));
+    while (this.owed > 0) this.removeOldest()!(error);
   }
 }
 

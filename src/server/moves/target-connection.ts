@@ -5,20 +5,9 @@
  * A stock server replies to each, and their number is unknown; so a request follows an ECHO of a random word, which shows
  * where its reply is. Any error reply ends the connection: no command is ever passed over.
  */
-import Denque from 'denque';
 import { ascii, sameBytes, type ByteSink } from '../../base';
-import { addressText, type Connection, type ConnectionHandler } from '../../net';
-import {
-  decodeReply,
-  encodeCommand,
-  NEED_MORE,
-  REPLY,
-  ReplyError,
-  ReplyParser,
-  replyTypes,
-  type CommandArgument,
-  type Reply,
-} from '../../resp';
+import { addressText, Requests, type Connection, type ConnectionHandler } from '../../net';
+import { decodeReply, ReplyError, replyTypes, type CommandArgument, type Reply, type ReplyParser } from '../../resp';
 import type { Group } from '../../slots';
 import type { DataNode } from '../data-node';
 
@@ -30,12 +19,13 @@ const SILENCE_MS_MAX = 10_000;
 /** @param isFinal another attempt would end the same way */
 export type Failed = (reason: string, isFinal: boolean) => void;
 
-export class TargetConnection implements ConnectionHandler, ByteSink {
+interface Request {
+  isAfterEcho: boolean;
+  readonly done: (reply: Reply) => void;
+}
+
+export class TargetConnection extends Requests<Request> implements ConnectionHandler, ByteSink {
   readonly isStock: boolean;
-  isClosed = false;
-  private connection: Connection | null = null;
-  private readonly parser = new ReplyParser();
-  private readonly requests = new Denque<{ isAfterEcho: boolean; readonly done: (reply: Reply) => void }>();
   private readonly word: string;
   private readonly echoed: Uint8Array;
   private owesReplies = false;
@@ -46,6 +36,7 @@ export class TargetConnection implements ConnectionHandler, ByteSink {
     readonly group: Group,
     private readonly failed: Failed,
   ) {
+    super();
     this.isStock = group.engine === 'redis';
     this.word = node.world.random.identifier();
     this.echoed = ascii(`$${this.word.length}\r\n${this.word}\r\n`);
@@ -56,8 +47,7 @@ export class TargetConnection implements ConnectionHandler, ByteSink {
     const { masterauth, masteruser } = this.node.settings.values;
     const { host, port } = this.group.master!;
     const logIn = (connection: Connection): void => {
-      if (this.isClosed) return connection.destroy();
-      this.connection = connection;
+      if (!this.attach(connection)) return;
       if (masterauth === '') opened();
       else this.request(masteruser === '' ? ['AUTH', masterauth] : ['AUTH', masteruser, masterauth], opened);
     };
@@ -71,10 +61,10 @@ export class TargetConnection implements ConnectionHandler, ByteSink {
   /** Bulk strings of the reply are Buffers. `done` is not called if the connection ends first. */
   request(words: readonly CommandArgument[], done: (reply: Reply) => void): void {
     if (this.isClosed) return;
-    if (this.requests.isEmpty()) this.heardMs = this.node.world.clock.monotonicMs();
-    this.requests.push({ isAfterEcho: this.owesReplies, done });
-    const message = encodeCommand(words);
-    this.connection!.write(this.owesReplies ? Buffer.concat([encodeCommand(['ECHO', this.word]), message]) : message);
+    if (this.owed === 0) this.heardMs = this.node.world.clock.monotonicMs();
+    if (this.owesReplies) this.append(['ECHO', this.word]);
+    this.append(words, { isAfterEcho: this.owesReplies, done });
+    this.flush();
     this.owesReplies = false;
   }
 
@@ -86,7 +76,7 @@ export class TargetConnection implements ConnectionHandler, ByteSink {
 
   /** Must be called regularly. */
   checkSilence(nowMs: number): void {
-    const isWaiting = this.connection === null || !this.requests.isEmpty();
+    const isWaiting = this.connection === null || this.owed > 0;
     if (isWaiting && nowMs - this.heardMs > SILENCE_MS_MAX) this.fail(`no answer for ${SILENCE_MS_MAX} ms`);
   }
 
@@ -96,30 +86,21 @@ export class TargetConnection implements ConnectionHandler, ByteSink {
     this.failed(`group ${this.group.id} (${addressText(this.group.master!)}): ${reason}`, isFinal);
   }
 
-  close(): void {
-    this.isClosed = true;
-    this.connection?.destroy();
+  override received(buffer: Uint8Array, start: number, end: number): void {
+    this.heardMs = this.node.world.clock.monotonicMs();
+    super.received(buffer, start, end);
   }
 
-  received(buffer: Uint8Array, start: number, end: number): void {
-    const { parser } = this;
-    this.heardMs = this.node.world.clock.monotonicMs();
-    parser.feed(buffer, start, end);
-    while (!this.isClosed) {
-      const answer = parser.next();
-      if (answer === NEED_MORE) return;
-      if (answer === REPLY) this.take(parser);
-      else this.fail(`it broke the protocol: ${parser.errorText}`);
-    }
+  protected override protocolBroken(reason: string): void {
+    this.fail(`it broke the protocol: ${reason}`);
   }
 
   closed(error: Error | null): void {
     this.fail(error?.message ?? 'it closed the connection');
   }
 
-  private take({ buffer, end, kind, start }: ReplyParser): void {
-    const { echoed, requests } = this;
-    const request = requests.peekFront();
+  protected override take({ buffer, end, kind, start }: ReplyParser): void {
+    const { echoed, oldest: request } = this;
     const isForRequest = request?.isAfterEcho === false;
     if (isForRequest || kind === replyTypes.ERROR || kind === replyTypes.ARRAY) {
       const reply = decodeReply(buffer, start, end, { binary: true });
@@ -127,7 +108,7 @@ export class TargetConnection implements ConnectionHandler, ByteSink {
       const error = [reply].flat().find((each) => each instanceof ReplyError);
       if (error !== undefined)
         this.fail(error.message.replace(/^(?:AGAIN|IMPORTFAILED) /, ''), !PASSING.test(error.message));
-      else if (isForRequest) requests.shift()!.done(reply);
+      else if (isForRequest) this.removeOldest()!.done(reply);
     } else if (
       request !== undefined &&
       end - start === echoed.length &&

@@ -1,0 +1,119 @@
+/**
+ * Requests over one RESP connection: the commands that have not left, the queue of requests without a reply, and the loop
+ * that finds the replies. Replies come in the order of the requests. None is passed on after `close`.
+ *
+ * It works with callbacks, because its users also run in the simulator on virtual time, where promises would be a second
+ * scheduler. `Client` adds promises.
+ */
+import Denque from 'denque';
+import { CacheError, Output } from '../base';
+import {
+  decodeReply,
+  NEED_MORE,
+  PushReply,
+  REPLY,
+  ReplyError,
+  ReplyParser,
+  writeCommand,
+  type CommandArgument,
+  type DecodeOptions,
+  type Reply,
+} from '../resp';
+import type { Connection } from './connection';
+
+export abstract class Requests<Request> {
+  /** It is null until the connection is open. */
+  connection: Connection | null = null;
+  isClosed = false;
+  private readonly waiting = new Denque<Request>();
+  private readonly out = new Output();
+  private readonly parser = new ReplyParser();
+
+  /** Handles one reply or push. Its bytes are valid until this returns. */
+  protected abstract take(reply: ReplyParser): void;
+  /** The peer has sent something that is not RESP. No reply follows. */
+  protected abstract protocolBroken(reason: string): void;
+
+  /** The number of requests without a reply. */
+  get owed(): number {
+    return this.waiting.length;
+  }
+
+  protected get oldest(): Request | undefined {
+    return this.waiting.peekFront();
+  }
+
+  protected removeOldest(): Request | undefined {
+    return this.waiting.shift();
+  }
+
+  /** An attempt to connect cannot be cancelled. So a connection that opens after `close` is closed, and this returns false. */
+  protected attach(connection: Connection): boolean {
+    if (this.isClosed) connection.destroy();
+    else this.connection = connection;
+    return !this.isClosed;
+  }
+
+  /** Adds a command, as words or as bytes, which leaves with the next `flush`. Without a request, nothing waits for it. */
+  append(command: readonly CommandArgument[] | Uint8Array, request?: Request): void {
+    if (request !== undefined) this.waiting.push(request);
+    if (command instanceof Uint8Array) this.out.constant(command);
+    else writeCommand(this.out, command);
+  }
+
+  flush(): void {
+    if (this.connection !== null && !this.isClosed) this.out.flush(this.connection);
+  }
+
+  received(buffer: Uint8Array, start: number, end: number): void {
+    const { parser } = this;
+    if (!this.isClosed) parser.feed(buffer, start, end);
+    while (!this.isClosed) {
+      const answer = parser.next();
+      if (answer === NEED_MORE) return;
+      if (answer !== REPLY) return this.protocolBroken(parser.errorText);
+      this.take(parser);
+    }
+  }
+
+  /** Closes the connection at once. The requests that still wait are left to the subclass. */
+  close(): void {
+    this.isClosed = true;
+    this.connection?.destroy();
+    this.out.clear();
+    this.parser.stop();
+  }
+}
+
+/** Gets the reply, or a CacheError: REPLY for an error reply, and another code if no reply can come any more. */
+export type ReplyHandler = (answer: Reply | CacheError) => void;
+
+/** Requests whose replies are decoded. Each handler is called exactly once. */
+export class DecodedRequests extends Requests<ReplyHandler> {
+  constructor(
+    private readonly pushed: (message: PushReply) => void,
+    private readonly options: DecodeOptions = {},
+  ) {
+    super();
+  }
+
+  protected override take({ buffer, start, end }: ReplyParser): void {
+    const reply = decodeReply(buffer, start, end, this.options);
+    if (reply instanceof PushReply) this.pushed(reply);
+    else this.removeOldest()?.(reply instanceof ReplyError ? new CacheError('REPLY', reply.message) : reply);
+  }
+
+  protected override protocolBroken(_reason: string): void {
+    this.connection?.destroy();
+  }
+
+  override close(error = closedError(null)): void {
+    if (this.isClosed) return;
+    super.close();
+    while (this.owed > 0) this.removeOldest()!(error);
+  }
+}
+
+export function closedError(cause: Error | null): CacheError {
+  return new CacheError('CLOSED', `the connection is closed${cause === null ? '' : `: ${cause.message}`}`, { cause });
+}
