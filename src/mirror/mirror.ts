@@ -9,6 +9,7 @@
  * or copies may have been lost on either side, a new full copy begins. Both sides are followed all the time, so that a
  * switch needs no new connection.
  */
+import { pause } from '../base';
 import { ClusterView, isExternalPrimary, spread, type DualWrite } from '../slots';
 import type { MirrorReport } from '../views';
 import { Comparison } from './comparison';
@@ -120,7 +121,7 @@ export class Mirror {
   }
 
   pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.node.world.timers.after(delayMs, resolve));
+    return pause(this.node.world.timers, delayMs);
   }
 
   private get servers(): MirroredServer[] {

@@ -2,9 +2,10 @@
  * Reads and writes whole values, by DUMP and RESTORE. Each key has its own result or error.
  */
 import { CacheError, type Clock } from '../base';
+import { infoField } from '../metrics';
 import type { KeyName } from './key-name';
 import { PAYLOAD_FORMS, type Payloads } from './payloads';
-import { infoFieldsOf, type Outcome } from './servers/server-client';
+import type { Outcome } from './servers/server-client';
 import type { Side } from './servers/side';
 
 export interface DumpedValue {
@@ -52,7 +53,7 @@ function valueOf(outcomes: readonly Outcome[], nowMs: number): DumpedValue | Err
   return {
     payload: ttlMs === -2 ? null : payload,
     expiresAtMs: ttlMs < 0 ? Infinity : Math.floor(Math.min(EXPIRY_MS_MAX, nowMs + ttlMs)),
-    offset: (info !== undefined && Number(infoFieldsOf(info).get('master_repl_offset'))) || null,
+    offset: (info !== undefined && Number(infoField(String(info), 'master_repl_offset'))) || null,
   };
 }
 
@@ -72,16 +73,8 @@ export async function writeValues(
       (key, i, { clockOffsetMs }) => {
         const { expiresAtMs, payload } = sent[i].value;
         if (payload === null) return [['UNLINK', key]];
-        return [
-          [
-            'RESTORE',
-            key,
-            expiresAtMs === Infinity ? 0 : expiresAtMs + clockOffsetMs,
-            payloads.convert(payload),
-            'REPLACE',
-            'ABSTTL',
-          ],
-        ];
+        const expiry = expiresAtMs === Infinity ? 0 : expiresAtMs + clockOffsetMs;
+        return [['RESTORE', key, expiry, payloads.convert(payload), 'REPLACE', 'ABSTTL']];
       },
     );
     for (const [i, [outcome]] of outcomes.entries()) errors[sent[i].at] = outcome instanceof Error ? outcome : null;

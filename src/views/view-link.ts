@@ -20,7 +20,7 @@
  * Without a connection the follower continues with its last view, because a failure of the control plane must not
  * stop the data path. What the follower may still do then depends on its lease.
  */
-import type { World } from '../base';
+import { backOffMs, jitterMs, type World } from '../base';
 import { addressText, type Address, type ReplyHandler } from '../net';
 import type { PushReply, Reply } from '../resp';
 import { ClusterView } from '../slots';
@@ -246,8 +246,7 @@ export class ViewLink {
 
   private pauseMs(): number {
     const rounds = Math.floor(this.failures / this.servers.length);
-    const bound = Math.min(PAUSE_MAX_MS, PAUSE_ROTATING_MS * 2 ** Math.min(rounds, 10));
-    return PAUSE_MIN_MS + this.world.random.fraction() * (bound - PAUSE_MIN_MS);
+    return jitterMs(this.world.random, PAUSE_MIN_MS, backOffMs(PAUSE_ROTATING_MS, PAUSE_MAX_MS, rounds));
   }
 
   // ── renewals and views ───────────────────────────────────────────────────────────────────────────────────────

@@ -6,6 +6,7 @@
  * every data node.
  */
 import type { MemberReport } from '../../failover';
+import { infoField } from '../../metrics';
 
 /** Replication ids and run ids have 40 characters; hosts may have more. */
 const PRINTABLE = /^[ -~]{0,255}$/;
@@ -23,7 +24,7 @@ export interface NodeInfo {
 
 /** Parses the text of an INFO reply. Returns null if it has no role, because then it is not an INFO reply. */
 export function readInfo(text: string): NodeInfo | null {
-  const word = (name: string): string => printable(valueOf(text, name));
+  const word = (name: string): string => printable(infoField(text, name) ?? '');
   const role = word('role');
   if (role !== 'master' && role !== 'slave') return null;
   const number = (name: string, otherwise: number): number => wholeNumber(word(name), otherwise);
@@ -50,16 +51,6 @@ export function readInfo(text: string): NodeInfo | null {
   const evicts = word('maxmemory_policy') !== 'noeviction';
   const memory = { usedBytes: number('used_memory', 0), maxBytes: number('maxmemory', 0), evicts };
   return { report, duty: word('slotcache_duty'), replicationError: word('slotcache_replication_error'), memory };
-}
-
-/** The value of a field; '' if it is missing. */
-function valueOf(text: string, name: string): string {
-  const mark = `\n${name}:`;
-  const at = text.indexOf(mark);
-  if (at < 0 && !text.startsWith(mark.slice(1))) return '';
-  const from = at < 0 ? mark.length - 1 : at + mark.length;
-  const end = text.indexOf('\r\n', from);
-  return text.slice(from, end < 0 ? undefined : end);
 }
 
 /** The values are stored, shown and logged, so only short printable text is accepted. */

@@ -6,8 +6,9 @@
  * not know its data yet. A server that already replicates from the group's master has nothing to lose.
  */
 import type { World } from '../../base';
+import { parseInfo } from '../../metrics';
 import type { Engine } from '../../slots';
-import type { LinkReply, ServerDialer, ServerLink } from '../control-host';
+import type { ServerDialer, ServerLink } from '../control-host';
 
 export type Finding =
   | { readonly isFit: true; readonly engine: Engine; readonly runId: string }
@@ -50,7 +51,7 @@ export function checkNewMember(
       opened: () =>
         link?.command(['INFO'], (reply) => {
           if (reply instanceof Error) refuse(`does not answer INFO: ${reply.message}`);
-          else end(judge(fieldsOf(reply), candidate));
+          else end(judge(parseInfo(typeof reply === 'string' ? reply : ''), candidate));
         }),
       closed: (_, reason) => refuse(`cannot be reached: ${reason}`),
     },
@@ -78,9 +79,4 @@ function judge(info: ReadonlyMap<string, string>, candidate: NewMember): Finding
     return unfit('UNSAFE', 'has data, which would be replaced by those of the master; FORCE does it anyway');
   }
   return { isFit: true, engine: info.get('slotcache_managed') === '1' ? 'slotcache' : 'redis', runId };
-}
-
-function fieldsOf(reply: LinkReply): Map<string, string> {
-  const lines = typeof reply === 'string' ? reply.matchAll(/^([a-z0-9_]+):(.*?)\r?$/gm) : [];
-  return new Map(Array.from(lines, ([, name, value]) => [name, value]));
 }

@@ -10,7 +10,7 @@
  * If that takes too long, the hold is released and tried again later. Nothing here is needed by a later leader: it
  * begins at the step that the view shows.
  */
-import { isFailpointOn } from '../../base';
+import { backOffMs, isFailpointOn } from '../../base';
 import { parseSlots, type SlotMove } from '../../slots';
 import type { ExportReport } from '../../views';
 import { readInfo } from '../failover/info-reader';
@@ -126,7 +126,7 @@ export class Attempt {
     const limitMs = around.host.state.settings['move-hold-ms'] * (isSettled ? 1 : PROXIES_SHARE);
     if (this.heldMs >= limitMs) {
       const late = isSettled ? `group ${move.target} has not confirmed the end` : around.againstProxies(hold);
-      this.nextHoldMs = around.nowMs + Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.releases++);
+      this.nextHoldMs = around.nowMs + backOffMs(RETRY_MS_MIN, RETRY_MS_MAX, this.releases++);
       return this.propose({ does: 'release-slots', hold, reason: `${late} within ${limitMs} ms` });
     }
     this.advanceAfter(limitMs - this.heldMs);

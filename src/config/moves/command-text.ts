@@ -1,6 +1,7 @@
 /**
  * The commands for moves as text, for the event log.
  */
+import { sum } from '../../base';
 import { parseSlots, type ClusterView, type SlotMove } from '../../slots';
 import type { MoveCommand } from './records';
 
@@ -11,7 +12,7 @@ export function moveCommandText(command: MoveCommand, before: ClusterView): stri
   switch (command.does) {
     case 'queue-moves': {
       const { drained, moves } = command;
-      const count = moves.reduce((sum, { slots }) => sum + parseSlots(slots).length, 0);
+      const count = sum(moves, ({ slots }) => parseSlots(slots).length);
       const targets = [...new Set(moves.map(({ target }) => target))].join(',');
       return `${drained === null ? 'MOVE QUEUE' : `GROUP DRAIN ${drained}`} (${count} slots in ${moves.length} moves to ${targets || 'none'})`;
     }

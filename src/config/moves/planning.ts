@@ -1,6 +1,7 @@
 /**
  * Turns the requests that move slots into plans, and those into commands for the log.
  */
+import { MIB, sum } from '../../base';
 import {
   batchesOf,
   parseSlots,
@@ -11,8 +12,8 @@ import {
   type GroupShare,
   type Move,
 } from '../../slots';
-import { refuse, requireGroup } from '../state/refuse';
 import type { RebalancePlanReply } from '../api/reply-types';
+import { refuse, requireGroup } from '../state/refuse';
 import type { ConfigState } from '../state/state';
 import { basisOf } from './basis';
 import { movesOf, weightOf, type PlannedMove } from './records';
@@ -110,17 +111,17 @@ export function describePlan(
       plan.flatMap((move) => (move[side] === id ? parseSlots(move.slots) : []));
     const gone = new Set(slotsWith('source'));
     const after = [...before.filter((slot) => !gone.has(slot)), ...slotsWith('target')];
-    const sum = (name: keyof SlotMeasures, slots: readonly number[]): number =>
-      Math.round(slots.reduce((total, slot) => total + measures[name][slot], 0));
+    const total = (name: keyof SlotMeasures, slots: readonly number[]): number =>
+      Math.round(sum(slots, (slot) => measures[name][slot]));
     return {
       id,
       weight: weightOf(movesOf(state), id),
       slots: before.length,
       'slots-after': after.length,
-      bytes: sum('bytes', before),
-      'bytes-after': sum('bytes', after),
-      load: sum('load', before),
-      'load-after': sum('load', after),
+      bytes: total('bytes', before),
+      'bytes-after': total('bytes', after),
+      load: total('load', before),
+      'load-after': total('load', after),
     };
   });
   return {
@@ -159,13 +160,13 @@ function sharesOf(state: ConfigState, ids: readonly number[] | null, without = -
 }
 
 function inBatches({ settings }: ConfigState, moves: readonly Move[], { bytes }: SlotMeasures): PlannedMove[] {
-  const batches = batchesOf(moves, bytes, settings['move-batch-slots'], settings['move-batch-mb'] * 2 ** 20);
+  const batches = batchesOf(moves, bytes, settings['move-batch-slots'], settings['move-batch-mb'] * MIB);
   return batches.map((batch) => ({ ...batch, slots: slotsText(batch.slots), bytes: Math.round(batch.bytes) }));
 }
 
 function withMean(values: readonly number[]): number[] {
   const isKnown = (value: number): boolean => value >= 0 && value < 2 ** 48;
   const known = values.filter(isKnown);
-  const mean = known.reduce((sum, value) => sum + value, 0) / Math.max(1, known.length);
+  const mean = sum(known) / Math.max(1, known.length);
   return values.map((value) => (isKnown(value) ? value : mean));
 }

@@ -5,6 +5,7 @@
  * servers takes part in only one, and receives only when it has no leftovers at all: the process that writes to it
  * disconnects all others that do (server/moves/stock-server.ts).
  */
+import { MIB } from '../../base';
 import { parseSlots } from '../../slots';
 import { runIdOf } from './changes';
 import { movesOf, type QueuedMove } from './records';
@@ -50,7 +51,7 @@ function againstSize({ host, monitor }: Surroundings, { bytes, target }: QueuedM
   const memory = monitor.info(host.state.view.group(target)!.master!.id)?.memory;
   if (memory === undefined || memory.maxBytes === 0 || memory.evicts) return '';
   const room = Math.max(0, FULL_SHARE * memory.maxBytes - memory.usedBytes);
-  const megabytes = (count: number): string => `${(count / 2 ** 20).toFixed(1)} MB`;
+  const megabytes = (count: number): string => `${(count / MIB).toFixed(1)} MB`;
   return room > 0 && bytes <= room
     ? ''
     : `group ${target} has room for ${megabytes(room)} and the batch has ${megabytes(bytes)}`;

@@ -4,13 +4,11 @@
  * The pauses are random, so that two nodes that dial each other at the same moment do not repeat that. An attempt
  * cannot be cancelled. If the dialer gives one up, it forgets it, and the connection is closed if it opens later.
  */
-import type { World } from '../../base';
+import { backOffMs, jitterMs, type World } from '../../base';
 import type { PeerLink } from './peer-link';
 
 const RETRY_MS_MIN = 50;
 const RETRY_MS_MAX = 500;
-/** The pauses stop growing after this many failures. */
-const DOUBLINGS_MAX = 4;
 
 export class PeerDialer {
   /** The current attempt; null if there is none. */
@@ -40,8 +38,7 @@ export class PeerDialer {
   failed(): void {
     this.attempt = null;
     this.failures++;
-    const bound = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(this.failures, DOUBLINGS_MAX));
-    const delayMs = RETRY_MS_MIN + this.world.random.fraction() * (bound - RETRY_MS_MIN);
+    const delayMs = jitterMs(this.world.random, RETRY_MS_MIN, backOffMs(RETRY_MS_MIN, RETRY_MS_MAX, this.failures));
     this.cancelRetry?.();
     this.cancelRetry = this.world.timers.after(delayMs, () => this.begin());
   }

@@ -5,6 +5,7 @@
  * ones of its name at the server, also those of a former mirror. Nothing is sent without the lease.
  */
 import { CacheError } from '../../base';
+import { parseInfo } from '../../metrics';
 import { Client, clientTls, type ClientEvents, type TlsContext } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
 import type { Member } from '../../slots';
@@ -66,7 +67,7 @@ export class ServerClient {
   }
 
   async info(...sections: string[]): Promise<InfoFields> {
-    const fields = infoFieldsOf(await this.ask('INFO', ...sections));
+    const fields = parseInfo(String(await this.ask('INFO', ...sections)));
     if (fields.has('slotcache_missing_groups') || fields.get('loading') === '1')
       throw this.failure('some of its keys are not available');
     return fields;
@@ -130,10 +131,6 @@ export class ServerClient {
     const serverMs = Array.isArray(time) ? Number(time[0]) * 1000 + Number(time[1]) / 1000 : NaN;
     this.clockOffsetMs = Math.round(serverMs - this.node.world.clock.wallMs()) || 0;
   }
-}
-
-export function infoFieldsOf(reply: Outcome | undefined): InfoFields {
-  return new Map(Array.from(String(reply).matchAll(/^(\w+):(.*)$/gm), ([, name, value]) => [name, value]));
 }
 
 export function databasesIn(info: InfoFields): number[] {

@@ -1,7 +1,7 @@
 /**
  * Side: the masters of this cluster, or the external server. It sends commands for keys to their owners.
  */
-import { CacheError } from '../../base';
+import { CacheError, groupBy } from '../../base';
 import { SLOT_COUNT, SlotRules, type ClusterView } from '../../slots';
 import { databaseOf, keyOf, type KeyName } from '../key-name';
 import type { Mirror } from '../mirror';
@@ -54,8 +54,8 @@ export class Side {
   ): Promise<Outcome[][]> {
     const keys = names.map(keyOf);
     const results: Outcome[][] = names.map(() => []);
-    const runAt = async ([server, owned]: [MirroredServer | undefined, number[]]): Promise<void> => {
-      if (server === undefined) throw new CacheError('BAD_VIEW', 'some slots have no group');
+    const runAt = async ([server, owned]: [MirroredServer | null, number[]]): Promise<void> => {
+      if (server === null) throw new CacheError('BAD_VIEW', 'some slots have no group');
       for (const [database, indexes] of groupBy(owned, (i) => databaseOf(names[i]))) {
         const commands: CommandWords[] = [];
         const ends = indexes.map((i) => {
@@ -66,21 +66,8 @@ export class Side {
         for (const [n, i] of indexes.entries()) results[i] = outcomes.slice(n === 0 ? 0 : ends[n - 1], ends[n]);
       }
     };
-    await allEnded(
-      Array.from(
-        groupBy(names.keys(), (i) => this.ownerOf(keys[i])),
-        runAt,
-      ),
-    );
+    const byOwner = groupBy(names.keys(), (i) => this.ownerOf(keys[i]) ?? null);
+    await allEnded(Array.from(byOwner, runAt));
     return results;
   }
-}
-
-function groupBy<Key>(items: Iterable<number>, keyFor: (item: number) => Key): Map<Key, number[]> {
-  const groups = new Map<Key, number[]>();
-  for (const item of items) {
-    const key = keyFor(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
 }

@@ -2,7 +2,7 @@
  * Commands that show or change the proxy itself: its settings, users, slow log, hot keys and requests by slot.
  */
 import { aclHandlers } from '../../acl';
-import { rewriteSettingsFile } from '../../base';
+import { rewriteSettingsFile, sum } from '../../base';
 import { commonServerHandlers, introspectionHandlers, replyError } from '../../commands';
 import { LISTENER_SETTINGS } from '../../net';
 import type { ReplyWriter } from '../../resp';
@@ -55,7 +55,7 @@ export const administrationCommands: LocalCommands = {
     node.workers.askAll('hotTotals', undefined, (totals) =>
       node.workers.askAll('hotKeys', { measure, count }, (lists) => {
         const cached = new Set(totals.flatMap((each) => each.cached));
-        const allRequests = totals.reduce((sum, { requests }) => sum + requests, 0);
+        const allRequests = sum(totals, ({ requests }) => requests);
         const top = topOf(lists.flat(), measure, count).map(({ key, database, requests, bytes, writes, samples }) => ({
           key,
           database,
@@ -74,7 +74,7 @@ export const administrationCommands: LocalCommands = {
   'PROXY SLOTSTATS': afterBarrier(({ node, session }) => {
     session.beginTask();
     node.workers.askAll('slotRequests', undefined, (lists) => {
-      const requests = lists[0].map((_, slot) => lists.reduce((sum, list) => sum + list[slot], 0));
+      const requests = lists[0].map((_, slot) => sum(lists, (list) => list[slot]));
       session.endTask((reply) => replyValue(reply, { processes: lists.length, requests }));
     });
   }),
@@ -105,28 +105,14 @@ function showSlowLog(write: (reply: ReplyWriter, entries: (SlowEntry & SlowReque
     if (Number.isNaN(count)) return;
     session.beginTask();
     node.workers.askAll('slowLog', count, (lists) => {
-      session.endTask((reply) =>
-        write(
-          reply,
-          lists
-            .flat()
-            .sort((a, b) => b.unixSeconds - a.unixSeconds)
-            .slice(0, count),
-        ),
-      );
+      const newestFirst = lists.flat().sort((a, b) => b.unixSeconds - a.unixSeconds);
+      session.endTask((reply) => write(reply, newestFirst.slice(0, count)));
     });
   });
 }
 
-function describeSlow({
-  address,
-  id,
-  microseconds,
-  server,
-  stages,
-  unixSeconds,
-  words,
-}: SlowEntry & SlowRequest): ReplyValue {
+function describeSlow(entry: SlowEntry & SlowRequest): ReplyValue {
+  const { address, id, microseconds, server, stages, unixSeconds, words } = entry;
   const times = Object.entries(stages).map(([name, ms]) => [`${name}-us`, Math.round(ms * 1000)] as const);
   return {
     id,

@@ -1,6 +1,7 @@
 /**
  * Commands about whole servers that every master gets, and how their replies become one.
  */
+import { sum } from '../../base';
 import { contentOf, errorTextOf, integerOf, isNull } from '../servers/replies';
 import { admitsAll, ask, toAllGroups, unlessError } from './fan-out';
 import type { LocalCall, LocalCommands } from './local-call';
@@ -59,7 +60,7 @@ function randomKey({ node, reply: { protocol }, session, spec }: LocalCall): voi
     masters,
     unlessError((keys, reply) => {
       const weights = keys.map((key, i) => (isNull(key) ? 0 : Math.max(1, sizes[i])));
-      let rest = node.world.random.fraction() * weights.reduce((sum, weight) => sum + weight);
+      let rest = node.world.random.fraction() * sum(weights);
       reply.raw(keys.find((_, i) => (rest -= weights[i]) < 0) ?? keys[0]);
     }),
   );

@@ -5,14 +5,14 @@
  * would look like lost keys. INFO is never parked like other commands: clients send it when they connect, and tools
  * when something is wrong. A server that is only being connected is waited for.
  */
-import { infoText, type Fields } from '../../metrics';
+import { infoCounts, infoText, parseInfo, type Fields } from '../../metrics';
 import { decodeReply, type ReplyWriter } from '../../resp';
-import type { Backend } from '../servers/backend';
-import { SECTIONS, sectionsWith } from '../reports/info';
+import type { Ticket } from '../clients/ticket';
 import type { ProxyNode } from '../proxy-node';
+import { SECTIONS, sectionsWith } from '../reports/info';
+import type { Backend } from '../servers/backend';
 import type { LocalCall } from './local-call';
 import { Split } from './split';
-import { type Ticket } from '../clients/ticket';
 
 /** How long the servers have for their answers, ms. */
 const ANSWER_MS_MAX = 1000;
@@ -81,7 +81,7 @@ class InfoQuery extends Split {
 
   override writeReply(reply: ReplyWriter): void {
     const texts = this.servers.map((_, i) => textOf(this.replies[i]));
-    const fields = sumOf(texts.filter((text) => text !== null));
+    const fields = keyspaceTotals(texts.filter((text) => text !== null));
     const missing = this.servers.filter((_, i) => texts[i] === null).map(({ group }) => group.id);
     if (missing.length > 0) fields['slotcache_missing_groups'] = missing.join(',');
     const sections = { ...sectionsWith(this.ofWorkers), keyspace: { ...SECTIONS['keyspace'], fields: () => fields } };
@@ -105,17 +105,14 @@ function textOf(reply: Uint8Array | undefined): string | null {
  * Adds up the lines of all servers, such as `db0:keys=5,expires=2,avg_ttl=1500`. The average TTL is that of all keys
  * with an expiry.
  */
-export function sumOf(texts: readonly string[]): Fields {
+function keyspaceTotals(texts: readonly string[]): Fields {
   const databases = new Map<number, Map<string, number>>();
-  for (const [, database, line] of texts.flatMap((text) => [...text.matchAll(/^db(\d+):(.*)$/gm)])) {
-    const counts = new Map(
-      line.split(',').map((pair) => {
-        const [name, value] = pair.trim().split('=');
-        return [name, Number(value)];
-      }),
-    );
-    const sums = databases.get(Number(database)) ?? new Map<string, number>();
-    databases.set(Number(database), sums);
+  for (const [field, line] of texts.flatMap((text) => [...parseInfo(text)])) {
+    if (!/^db\d+$/.test(field)) continue;
+    const database = Number(field.slice(2));
+    const counts = infoCounts(line);
+    const sums = databases.get(database) ?? new Map<string, number>();
+    databases.set(database, sums);
     for (const [name, count] of counts) {
       const weight = name === 'avg_ttl' ? (counts.get('expires') ?? 0) : 1;
       sums.set(name, (sums.get(name) ?? 0) + count * weight);

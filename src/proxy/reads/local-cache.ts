@@ -9,7 +9,7 @@
  *   strict    The floor rises with each command that arrives. So a read is as current as at the master. It waits for a
  *             PING, which all reads of a turn share.
  */
-import { ascii, sameBytes } from '../../base';
+import { appendTo, ascii, sameBytes, sum } from '../../base';
 import { commands, FLAG_READONLY, FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandSpec } from '../../commands';
 import { replyTypes } from '../../resp';
 import type { Session } from '../clients/session';
@@ -74,7 +74,7 @@ export class LocalCache {
   constructor(private readonly node: ProxyNode) {}
 
   get bytes(): number {
-    return this.entries.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+    return sum(this.entries, ({ value }) => value?.length ?? 0);
   }
 
   /** Must be called when the view, the lease or a setting has changed. */
@@ -213,7 +213,7 @@ export class LocalCache {
     this.bySlot.clear();
     for (const entry of entries) {
       const slot = this.node.route.rules.slotOf(entry.key, 0, entry.key.length);
-      this.bySlot.set(slot, [...(this.bySlot.get(slot) ?? []), entry]);
+      appendTo(this.bySlot, slot, entry);
     }
   }
 }

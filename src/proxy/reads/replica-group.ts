@@ -4,6 +4,7 @@
  * The proxy asks all members for their offsets. If a replica has reached an offset that the master reported, it has all
  * writes that were answered before that question was sent. So its lag is measured by the proxy's clock alone.
  */
+import { infoField } from '../../metrics';
 import { encodeCommand } from '../../resp';
 import type { Group, Member } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
@@ -80,9 +81,9 @@ export class ReplicaGroup {
     if (this.asked.has(member)) return;
     this.asked.add(member);
     this.node.sideLinks.controlOf(member).request(QUESTION, (reply) => {
-      const valueOf = (name: string): string | undefined => new RegExp(`^${name}:(\\w+)`, 'm').exec(String(reply))?.[1];
+      const info = String(reply);
       this.asked.delete(member);
-      done(valueOf('master_replid') ?? '', Number(valueOf(field)));
+      done(infoField(info, 'master_replid') ?? '', Number(infoField(info, field) || NaN));
     });
   }
 }

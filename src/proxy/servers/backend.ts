@@ -13,7 +13,7 @@
  * - A slow or unreachable server affects only commands for its slots. The proxy reconnects in the background, at growing
  *   random intervals, so that many proxies do not connect at the same moment.
  */
-import { isFailpointOn } from '../../base';
+import { backOffMs, isFailpointOn, jitterMs } from '../../base';
 import type { ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
 import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, SLOT_MOVING, unreachable } from '../error-replies';
@@ -174,8 +174,7 @@ export class Backend extends Pipeline implements LinkOwner {
 
   private retryLater(): void {
     const { timers, random } = this.node.world;
-    const bound = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** Math.min(this.failures, 10));
-    const delayMs = RETRY_MIN_MS + random.fraction() * (bound - RETRY_MIN_MS);
+    const delayMs = jitterMs(random, RETRY_MIN_MS, backOffMs(RETRY_MIN_MS, RETRY_MAX_MS, this.failures));
     this.cancelTimer = timers.after(delayMs, () => this.open());
   }
 

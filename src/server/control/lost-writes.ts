@@ -12,7 +12,8 @@
  * append-only file may begin with a few commands that the new master has, because stream offsets are recorded there
  * once per batch.
  */
-import { asBuffer, type Files, type World } from '../../base';
+import { asBuffer, replaceFile, type Files, type World } from '../../base';
+import type { Feeds, History } from '../../replication';
 import {
   COMMAND,
   CommandParser,
@@ -22,10 +23,9 @@ import {
   type ProtocolLimits,
   type ReceivedCommand,
 } from '../../resp';
-import type { Feeds, History } from '../../replication';
 import { readAofTail, type AofDirectory, type Journal, type StreamPosition } from '../../storage';
-import type { ServerSettings } from '../settings';
 import { pathIn } from '../persistence/paths';
+import type { ServerSettings } from '../settings';
 
 /** What this needs of the node. */
 export interface DemotedMaster {
@@ -176,16 +176,7 @@ function writeTail({ settings, world }: DemotedMaster, { commands, database }: S
   const directory = settings.values['dir'];
   const name = freeName(files, directory, epoch);
   const path = pathIn(directory, name);
-  const temporary = `${path}.temp`;
-  const file = files.create(temporary);
-  try {
-    for (const bytes of [encodeCommand(['SELECT', database]), ...commands]) file.write(bytes, 0, bytes.length);
-    file.sync();
-  } finally {
-    file.close();
-  }
-  files.rename(temporary, path);
-  files.syncDirectory(directory);
+  replaceFile(files, path, [encodeCommand(['SELECT', database]), ...commands], { temporary: `${path}.temp` });
   return name;
 }
 

@@ -7,7 +7,7 @@
  * After `seal`, the slots are closed and nothing follows the seal. Only a view in which that hold is over changes this,
  * never a timer: the target may be the owner by now.
  */
-import { isFailpointOn } from '../../base';
+import { backOffMs, isFailpointOn, MIB } from '../../base';
 import { ExpiryWatch, SlotFeed, type SlotFeedSink } from '../../replication';
 import { encodeCommand } from '../../resp';
 import { parseSlots, type SlotId, type SlotMove } from '../../slots';
@@ -124,7 +124,7 @@ export class Exporter implements PacedJob {
       this.problem = obstacle;
     } else if (copy === null) {
       if (nowMs >= this.retryAtMs && this.closedHold === 0) this.connect();
-    } else if ((copy.feed?.pendingBytes ?? 0) > move.pendingMb * 2 ** 20) {
+    } else if ((copy.feed?.pendingBytes ?? 0) > move.pendingMb * MIB) {
       this.end('overrun', `more is written to slots ${move.slots} than can be sent`);
     } else {
       copy.connection.checkSilence(nowMs);
@@ -206,7 +206,7 @@ export class Exporter implements PacedJob {
     if (this.copy?.connection.isStock === true && this.copy.feed !== null) return this.end('broken', reason);
     this.stop();
     this.problem = reason;
-    this.retryAtMs = this.nowMs + Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.failures++);
+    this.retryAtMs = this.nowMs + backOffMs(RETRY_MS_MIN, RETRY_MS_MAX, this.failures++);
   }
 
   private requestAnswers(copy: Copy, isAllSent: boolean): void {

@@ -5,6 +5,7 @@
  * Therefore each node first names its connection, then has its view confirmed, and then closes all other connections of
  * that name. Of two nodes, the one whose view was confirmed later closes the other's connection before it writes.
  */
+import { infoField, parseInfo } from '../../metrics';
 import type { Reply } from '../../resp';
 import type { SlotRules } from '../../slots';
 import type { TargetConnection } from './target-connection';
@@ -51,13 +52,13 @@ export function scanAll(
   const scanDatabases = ([first, ...rest]: readonly string[]): void =>
     first === undefined ? done() : connection.request(['SELECT', first], () => scanFrom('0', rest));
   connection.request(['INFO', 'keyspace'], (info) =>
-    scanDatabases(Array.from(textOf(info).matchAll(/^db(\d+):/gm), ([, index]) => index)),
+    scanDatabases([...parseInfo(textOf(info)).keys()].flatMap((name) => /^db(\d+)$/.exec(name)?.[1] ?? [])),
   );
 }
 
 /** A field of INFO; '' if it is missing. */
 export function fieldOf(info: Reply, name: string): string {
-  return new RegExp(`^${name}:(.*)$`, 'm').exec(textOf(info))?.[1] ?? '';
+  return infoField(textOf(info), name) ?? '';
 }
 
 export function textOf(reply: Reply | undefined): string {
