@@ -22,4 +22,4 @@ export {
 } from '../views/settings';
 export { ViewLink, type ViewFollower } from '../views/view-link';
 export { EXTERNAL_REACHABLE, MIRROR_STATES, type MirrorReport, type Verification } from '../views/mirror-report';
-export { EXPORT_PHASES, HOLDS_SLOTS, WAIT_KEY, type ExportReport, type LeftoversReport } from '../views/move-reports';
+export { EXPORT_PHASES, HOLDS_SLOTS, WAIT_KEY, type ExportReport, type LeftoversReport } from '../views/reports';

@@ -26,4 +26,4 @@ export {
 } from './settings';
 export { ViewLink, type ViewFollower } from './view-link';
 export { EXTERNAL_REACHABLE, MIRROR_STATES, type MirrorReport, type Verification } from './mirror-report';
-export { EXPORT_PHASES, HOLDS_SLOTS, WAIT_KEY, type ExportReport, type LeftoversReport } from './move-reports';
+export { EXPORT_PHASES, HOLDS_SLOTS, WAIT_KEY, type ExportReport, type LeftoversReport } from './reports';

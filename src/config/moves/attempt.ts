@@ -16,7 +16,7 @@ import type { ExportReport } from '../../views';
 import { readInfo } from '../failover/info-reader';
 import { readExportReport } from './json';
 import { movesOf, type MoveCommand } from './records';
-import type { Surroundings } from './surroundings';
+import type { Surroundings } from './context';
 
 const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 100;

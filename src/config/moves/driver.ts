@@ -12,7 +12,7 @@ import { Progress } from './progress';
 import { movesOf, type QueuedMove } from './records';
 import { Removal } from './removal';
 import { againstBeginning } from './schedule';
-import { Surroundings } from './surroundings';
+import { Surroundings } from './context';
 
 const TICK_MS = 50;
 /** Between the beginnings of two attempts of one move. */

@@ -17,7 +17,7 @@ import { refuse, requireGroup } from '../state/refuse';
 import type { ConfigState } from '../state/state';
 import { basisOf } from './basis';
 import { movesOf, weightOf, type PlannedMove } from './records';
-import type { Surroundings } from './surroundings';
+import type { Surroundings } from './context';
 
 export const MEASURES = ['slots', 'bytes', 'load'] as const;
 export type Measure = (typeof MEASURES)[number];

@@ -7,7 +7,7 @@ import type { Group } from '../../slots';
 import { readLeftoversReport } from './json';
 import { movesOf } from './records';
 import { againstRelay } from './schedule';
-import type { Surroundings } from './surroundings';
+import type { Surroundings } from './context';
 
 /** Each answer may become an entry of the log, and so a view for all nodes. */
 const PARTIAL_EVERY_MS = 1000;

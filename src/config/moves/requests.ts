@@ -12,7 +12,7 @@ import type { Verdict } from '../api/request-forwarder';
 import { basisOf } from './basis';
 import type { MoveRequest } from './commands';
 import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';
-import type { Surroundings } from './surroundings';
+import type { Surroundings } from './context';
 
 /** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
 export const KNOWS_MOVES = 'CONFIG KNOWS moves';

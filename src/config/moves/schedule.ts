@@ -9,7 +9,7 @@ import { MIB } from '../../base';
 import { parseSlots } from '../../slots';
 import { runIdOf } from './changes';
 import { movesOf, type QueuedMove } from './records';
-import type { Surroundings } from './surroundings';
+import type { Surroundings } from './context';
 
 /** Of `maxmemory`. */
 const FULL_SHARE = 0.95;

@@ -16,7 +16,7 @@ import { keys } from './own-keys';
 import { publisherCommands, subscriberCommands } from './pubsub';
 import { scan } from './scan';
 import { runScript, scriptCommands } from './scripts';
-import { orGetFromServer, orSetAtServers } from './server-config';
+import { orGetFromServer, orSetAtServers } from './config';
 import { exec, transactionCommands } from './transaction';
 import { wait } from './wait';
 import { watch } from './watch';
