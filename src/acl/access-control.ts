@@ -3,9 +3,9 @@
  */
 import { decodeUtf8, encodeUtf8, flatCopy, stringOfBytes } from '../base';
 import { replyName, type CallAccess, type CommandArguments, type CommandSpec, type Credentials } from '../commands';
-import type { AclHost, AclSession } from './host';
 import type { Denial } from './selector';
 import { User } from './user';
+import type { AclHost, AclSession } from './users';
 
 /** A refusal is added to an equal one among so many of the newest, if that was this recent. */
 const GROUPED_ENTRIES = 10;

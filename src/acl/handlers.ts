@@ -19,9 +19,9 @@ import {
 } from '../commands';
 import type { ReplyWriter } from '../resp';
 import { explain, type AccessLogEntry } from './access-control';
-import type { AclHandler } from './host';
 import type { Selector } from './selector';
 import { User } from './user';
+import type { AclHandler } from './users';
 
 const PASSWORD_BITS = 256;
 const PASSWORD_BITS_MAX = 4096;

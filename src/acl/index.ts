@@ -1,10 +1,9 @@
 /**
  * acl: users and their permissions, in the rules of Redis 7.2. Names, rules and passwords have one character per byte.
  */
-export { parseAclFile } from './file';
+export { parseAclFile, Users } from './users';
 export { type Denial, type Selector } from './selector';
 export { User } from './user';
 export { AccessControl } from './access-control';
 export { aclHandlers } from './handlers';
 export { ACCESS_SETTINGS } from './settings';
-export { Users } from './users';

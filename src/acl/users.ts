@@ -5,9 +5,24 @@
  * Redis, users are neither replicated nor stored with the data.
  */
 import { resolve } from 'node:path';
-import { CacheError, encodeUtf8, readSettingsBytes, Settings, systemReason, writeSettingsBytes } from '../base';
-import { parseAclFile } from './file';
-import type { AclHost, AclSession } from './host';
+import {
+  asBuffer,
+  CacheError,
+  decodeText,
+  encodeUtf8,
+  encodingOf,
+  readSettingsBytes,
+  Settings,
+  systemReason,
+  writeSettingsBytes,
+  type Setting,
+  type World,
+} from '../base';
+import type { CallSession, CommandCall } from '../commands';
+import type { AccessControl } from './access-control';
+import { UNKNOWN_NAME } from './command-rules';
+import type { Denial } from './selector';
+import { ACCESS_SETTINGS } from './settings';
 import { User } from './user';
 
 const DEFAULT = 'default';
@@ -175,3 +190,53 @@ export class Users {
     }
   }
 }
+
+/**
+ * Reads an ACL file: one line `user <name> <rule> …` for each user. Words are not quoted.
+ * Returns the users, or the errors with their lines. No error quotes a rule that could be a password.
+ */
+export function parseAclFile(bytes: Uint8Array, path: string, hasAllChannels: boolean): User[] | string {
+  const text = (encodingOf(bytes) === 'legacy' ? asBuffer(bytes) : Buffer.from(decodeText(bytes))).toString('latin1');
+  const users = new Map<string, User>();
+  const errors: string[] = [];
+  for (const [i, line] of text.split(/\r\n?|\n/).entries()) {
+    const words = line.split(/[ \t]+/).filter(Boolean);
+    const error = words.length === 0 || words[0].startsWith('#') ? null : addUser(users, words, hasAllChannels);
+    if (error !== null) errors.push(`${path}:${i + 1}: ${Buffer.from(error, 'latin1').toString()}.`);
+  }
+  return errors.length > 0 ? errors.join(' ') : [...users.values()];
+}
+
+function addUser(
+  users: Map<string, User>,
+  [keyword, name = '', ...rules]: string[],
+  hasAllChannels: boolean,
+): string | null {
+  if (keyword.toLowerCase() !== 'user' || !User.isValidName(name))
+    return 'should start with user keyword followed by the username';
+  if (users.has(name)) return `Duplicate user '${name}' found`;
+  const user = new User(name, hasAllChannels);
+  users.set(name, user);
+  const error = user.change(rules, hasAllChannels);
+  if (error === null) return null;
+  if (error.reason === UNKNOWN_NAME) return `Error in applying operation '${error.rule}': ${error.reason}`;
+  return error.reason ?? 'Unmatched parenthesis in selector definition';
+}
+
+export interface AclSession extends CallSession {
+  user: User;
+  readonly transaction: object | null;
+  readonly subscriptions: Readonly<Record<'channel' | 'pattern' | 'shard', ReadonlySet<string>>> | null;
+}
+
+/** What users and their checks need of a node and of its clients. */
+export interface AclHost {
+  readonly world: World;
+  readonly settings: Settings<typeof ACCESS_SETTINGS & Record<'requirepass' | 'dir', Setting<string>>>;
+  readonly sessions: ReadonlyMap<number, AclSession>;
+  readonly statistics: { readonly denials: Record<Denial['reason'], number> };
+  readonly users: Users;
+  readonly access: AccessControl;
+}
+
+export type AclHandler = (call: CommandCall & { readonly node: AclHost; readonly session: AclSession }) => void;

@@ -2,8 +2,8 @@
  * Names that this module exported earlier. They still work; use the new ones.
  */
 import type { FailoverInput } from './machine';
-import type { LastSeenPosition, MemberStatus } from './member-status';
 import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from './replication-history';
+import type { LastSeenPosition, MemberStatus } from './report';
 
 /** @deprecated Use `HistoryEntry`. */
 export type Era = HistoryEntry;

@@ -17,5 +17,4 @@ export {
 } from './machine';
 export { whyNotNow, type FailoverOccasion, type FailoverPolicy } from './policy';
 export { holdsData, mayReturn } from './returning';
-export { positionOf, type MemberReport, type Position } from './report';
-export type { MemberStatus, LastSeenPosition } from './member-status';
+export { positionOf, type LastSeenPosition, type MemberReport, type MemberStatus, type Position } from './report';

@@ -30,9 +30,16 @@
 import { isFailpointOn } from '../base';
 import { chooseReplica, type Candidate } from './choose';
 import { isBefore, type ReplicationHistory } from './replication-history';
-import { positionOf, type MemberReport, type Position } from './report';
+import {
+  candidateOf,
+  isNewerThan,
+  positionOf,
+  type LastSeenPosition,
+  type MemberReport,
+  type MemberStatus,
+  type Position,
+} from './report';
 import { holdsData, mayReturn } from './returning';
-import { candidateOf, isNewerThan, type MemberStatus, type LastSeenPosition } from './member-status';
 
 export interface FailoverPlan {
   readonly kind: 'automatic' | 'forced' | 'planned';

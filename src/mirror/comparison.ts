@@ -1,7 +1,8 @@
 /**
  * Comparison: scans both sides page by page, and copies the keys that differ. This is also the first full copy.
  */
-import { keyNameOf, type KeyName } from './key-name';
+import type { Verification } from '../views';
+import { keyNameOf, showKey, type KeyName } from './key-name';
 import type { Mirror } from './mirror';
 import type { MirroredServer } from './servers/mirrored-server';
 import { allEnded } from './servers/server-client';
@@ -9,6 +10,7 @@ import { readValues, type DumpedValue } from './values';
 
 /** Times to live are read at different moments. */
 const EXPIRY_TOLERANCE_MS = 1000;
+const NAMED_KEYS_MAX = 20;
 
 export interface Difference {
   readonly name: KeyName;
@@ -86,5 +88,53 @@ export class Comparison {
 
   private isExpiring({ expiresAtMs }: DumpedValue): boolean {
     return expiresAtMs - this.mirror.node.world.clock.wallMs() < EXPIRY_TOLERANCE_MS;
+  }
+}
+
+export const NO_VERIFICATION: Verification = {
+  number: 0,
+  isComplete: false,
+  checked: 0,
+  changing: 0,
+  differing: 0,
+  keys: [],
+};
+
+/**
+ * A Comparison that reports the keys that differ, while clients go on writing.
+ *
+ * Nothing is copied between the reading of a page and its judgement. So once the feeds have caught up, an unequal key is
+ * either pending, or really differs. No waiting and no second look are needed.
+ */
+export class Verifier extends Comparison {
+  private changing = 0;
+  private differing = 0;
+  private readonly keys: string[] = [];
+
+  constructor(
+    mirror: Mirror,
+    private readonly number: number,
+  ) {
+    super(mirror);
+  }
+
+  get result(): Verification {
+    const { changing, checked, differing, isComplete, keys, number } = this;
+    return { number, isComplete, checked, changing, differing, keys };
+  }
+
+  protected override async found(differences: readonly Difference[]): Promise<void> {
+    const { copier, node, primary } = this.mirror;
+    await primary.sync();
+    for (const { kind, name } of differences) {
+      if (copier.isUnderWay(name) || copier.queue.spooledBytes > 0) {
+        this.changing++;
+        continue;
+      }
+      const line = `${kind}: ${showKey(name)}`;
+      node.world.log('warning', `Verification ${this.number}: ${line}`);
+      this.mirror.mismatches++;
+      if (this.differing++ < NAMED_KEYS_MAX) this.keys.push(line);
+    }
   }
 }

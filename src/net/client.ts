@@ -8,9 +8,9 @@
 import { CacheError, type Timers } from '../base';
 import type { CommandArgument, DecodeOptions, PushReply, Reply } from '../resp';
 import { addressText, type Address, type Connection, type ConnectionHandler } from './connection';
-import { systemNetwork, type Network } from './network';
 import { closedError, DecodedRequests } from './requests';
 import type { TlsContext } from './tls-context';
+import { systemNetwork, type Network } from './transport';
 import { Turn } from './turn';
 
 export interface ClientEvents {

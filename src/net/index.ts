@@ -20,14 +20,13 @@ export {
 export { memoryPair, type MemoryEnd } from './memory';
 export { type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles } from './open-files';
-export { connect, listen } from './transport';
-export { makeBatchThreads } from './native/threads-addon';
+export { connect, listen, networkOf, systemNetwork, type Network } from './transport';
+export { makeBatchThreads } from './native/addon';
 export { currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, TlsGate } from './tls';
 export { clientTls, serverTls, type TlsContext } from './tls-context';
 export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';
-export { networkOf, systemNetwork, type Network } from './network';
 export { fetchText, httpRequest, keepAliveAgent, type HttpAnswer } from './http';
 export { closedError, DecodedRequests, Requests, type ReplyHandler } from './requests';

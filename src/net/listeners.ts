@@ -10,13 +10,12 @@ import { CacheError, type World } from '../base';
 import { addressText, type Address, type Connection, type ConnectionHandler, type Listener } from './connection';
 import type { ListenerSettings } from './listener-settings';
 import { memoryPair, type MemoryEnd } from './memory';
-import { networkOf } from './network';
 import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
-import { connect, listen } from './transport';
-import { currentTransport } from './transport-choice';
 import { listenForTls, TlsGate } from './tls';
 import { followTls, serverTls } from './tls-context';
+import { connect, listen, networkOf } from './transport';
+import { currentTransport } from './transport-choice';
 
 /**
  * Sockets that a TLS port accepts beyond `maxclients`: a rejected client gets its error reply only

@@ -1,6 +1,7 @@
 /**
  * Listens and connects over the transport that is chosen (transport-choice.ts). Outgoing TLS always uses node:tls.
  */
+import type { World } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
 import type { ListenOptions } from './sockets';
 import { connectOverNode, listenOverNode } from './tcp';
@@ -34,4 +35,19 @@ export function connect(
   if (tls !== null) connectUnderTls(address, handler, opened, tls);
   else if (native === null) connectOverNode(address, handler, opened);
   else native.connect(address, handler, opened);
+}
+
+/**
+ * How a node opens connections and ports. It is that of the operating system, unless the node's World has a
+ * `network` of its own, as in the test kit. Unix sockets and TLS ports of the settings always use the system.
+ */
+export interface Network {
+  readonly connect: typeof connect;
+  readonly listen: typeof listen;
+}
+
+export const systemNetwork: Network = { connect, listen };
+
+export function networkOf(world: Pick<World, 'log'> & { readonly network?: Network }): Network {
+  return world.network ?? systemNetwork;
 }

@@ -26,7 +26,7 @@ import { HANDLER_BY_ID, HANDLING_BY_NAME, type Handling } from './commands/handl
 import { LocalCall } from './commands/local-call';
 import type { CommandHooks } from './gateway/command-hooks';
 import type { ProxyNode } from './proxy-node';
-import { hiddenAccessOf } from './routing/hidden-access';
+import { patternsStayIn } from './routing/argument-checks';
 import { reasonFor } from './routing/plan-errors';
 import {
   ALL_GROUPS,
@@ -39,6 +39,7 @@ import {
   WRONG_ARITY,
 } from './routing/route';
 import type { Backend } from './servers/backend';
+import type { ProxySettings } from './settings';
 
 /** Their arguments become strings on the V8 heap. */
 const LOCAL_COMMAND_BYTES_MAX = 64 * 1024 * 1024;
@@ -197,4 +198,22 @@ function reject(session: Session, error: string, isExec: boolean): void {
   if (isExec) session.endTransaction();
   if (session.transaction !== null) session.transaction.isFailed = true;
   session.refuse(isExec ? execAborted(error) : error);
+}
+
+const SCRIPTS_DENIED =
+  "NOPERM a script could bypass the rules of this user; with 'trust-scripts yes' cache-proxy checks only its declared keys";
+const PATTERNS_DENIED = 'ERR BY and GET options of SORT denied due to insufficient ACL permissions.';
+
+/**
+ * Commands that reach more than their arguments name. A server checks that access against its own user, which is the
+ * proxy's. So the proxy refuses them to users whose rules they could bypass.
+ * Returns the error; null if the user may run the command.
+ */
+function hiddenAccessOf({ command, user }: Session, spec: CommandSpec, { values }: ProxySettings): string | null {
+  if (user.isUnrestricted) return null;
+  if (spec.family === 'scripting' && spec.movableKeys)
+    return values['trust-scripts'] || user.mayRunAnyScript ? null : SCRIPTS_DENIED;
+  // No pattern stays in a slot that does not exist.
+  const hasPatterns = spec.declaration.proxy === 'key patterns' && !patternsStayIn(command, -1);
+  return hasPatterns && !user.mayReadAllKeysWith(spec, command) ? PATTERNS_DENIED : null;
 }

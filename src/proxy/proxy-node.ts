@@ -15,8 +15,8 @@ import { RATE_SAMPLE_EVERY_MS } from '../metrics';
 import {
   Listeners,
   protocolLimitsOf,
-  Turn,
   rejectConnection,
+  Turn,
   type Address,
   type Connection,
   type ConnectionHandler,
@@ -27,13 +27,17 @@ import { SlotRouter, type ClusterView } from '../slots';
 import type { Connect } from '../views';
 import { Admission } from './clients/admission';
 import { Drain } from './clients/drain';
+import { ParkedSessions } from './clients/parked-sessions';
 import { Pause } from './clients/pause';
+import { Session } from './clients/session';
 import { HANDLING_BY_NAME } from './commands/handlers';
 import { ScriptCache } from './commands/script-cache';
+import { copyFunctions } from './commands/scripts';
 import { ControlPlaneClient } from './control-plane-client';
+import { DeprecatedProxyNode } from './deprecated';
 import { Dispatch } from './dispatch';
 import { ExternalServer, routingViewOf } from './dual-write';
-import { followView } from './follow-view';
+import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
 import { HeldSlots } from './held-slots';
 import { Broker } from './pushes/broker';
 import { Monitors } from './pushes/monitors';
@@ -43,19 +47,14 @@ import { LocalCache } from './reads/local-cache';
 import { Replicas } from './reads/replicas';
 import { SlowLog } from './reports/slow-log';
 import { ProxyStatistics } from './reports/statistics';
-import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
-import type { Backend } from './servers/backend';
-import { Backends } from './servers/backends';
-import { DeprecatedProxyNode } from './deprecated';
-import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
-import { ParkedSessions } from './clients/parked-sessions';
-import { dialAsSet } from './servers/dial';
-import type { Dial } from './servers/link';
 import { Route } from './routing/route';
-import { Session } from './clients/session';
+import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
+import { groupBitOf, type Backend } from './servers/backend';
+import { Backends } from './servers/backends';
+import { dialAsSet, type Dial } from './servers/link';
 import { PinnedPool } from './servers/pinned-pool';
 import { Retries } from './servers/retries';
-import { SideLinks } from './servers/side-links';
+import { SideLinks } from './servers/side-link';
 import { staticView, type ProxySettings } from './settings';
 import { Workers } from './workers/workers';
 
@@ -429,5 +428,53 @@ class EndOfTurn {
     } else {
       this.node.endTurn();
     }
+  }
+}
+
+/**
+ * Applies a new view to all parts of a proxy.
+ * The router must already have the new view.
+ */
+function followView(node: ProxyNode, before: ClusterView, isFirst: boolean): void {
+  const { backends, router } = node;
+  const { view } = router;
+  const formerOwners = backends.owners(2).map(({ group }) => group.id);
+  const { layout } = backends;
+  noteFailovers(node, view);
+  node.route.rules = view.rules;
+  backends.follow(router, before);
+  node.heldSlots.follow(view);
+  node.replicas.follow(view);
+  node.pinned.review(String(view.rules.texts) !== String(before.rules.texts));
+  node.sideLinks.follow(view);
+  node.broker.upstream.follow();
+  node.tracing.tracking.broadcastLinks.follow();
+  node.localCache.clear();
+  if (String(view.users) !== String(before.users)) node.users.adopt(view.users, isFirst);
+  if (layout === backends.layout) return;
+  node.tracing.tracking.invalidateAll();
+  node.replicas.layoutChanged();
+  noteMoves(node, before, view);
+  const source = formerOwners.map((id) => view.group(id)?.master).find(Boolean);
+  for (const { group, member } of backends.owners(2))
+    if (source && !formerOwners.includes(group.id) && !before.moves.some(({ target }) => target === group.id))
+      copyFunctions(node, source, member);
+}
+
+/** For WAIT. A planned change loses no write. */
+function noteFailovers({ backends, sessions }: ProxyNode, view: ClusterView): void {
+  for (const { group, groupBit } of backends.owners(2)) {
+    const now = view.group(group.id);
+    if (now === null || now.epoch <= group.epoch + Number(now.state === 'switching')) continue;
+    for (const session of sessions.values()) session.lostGroups |= session.writtenGroups & groupBit;
+  }
+}
+
+/** For WAIT: a client's writes have moved with their slots. */
+function noteMoves({ backends, sessions }: ProxyNode, before: ClusterView, view: ClusterView): void {
+  for (const { id, source, target } of before.moves) {
+    if (view.moves.some((move) => move.id === id)) continue;
+    const [from, to] = [groupBitOf(source), backends.ofGroup(target, 2)?.groupBit ?? 0];
+    for (const session of sessions.values()) if ((session.writtenGroups & from) !== 0) session.writtenGroups |= to;
   }
 }

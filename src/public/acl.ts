@@ -1,7 +1,6 @@
-export { parseAclFile } from '../acl/file';
+export { parseAclFile, Users } from '../acl/users';
 export { type Denial, type Selector } from '../acl/selector';
 export { User } from '../acl/user';
 export { AccessControl } from '../acl/access-control';
 export { aclHandlers } from '../acl/handlers';
 export { ACCESS_SETTINGS } from '../acl/settings';
-export { Users } from '../acl/users';

@@ -25,5 +25,10 @@ export {
 } from '../failover/machine';
 export { whyNotNow, type FailoverOccasion, type FailoverPolicy } from '../failover/policy';
 export { holdsData, mayReturn } from '../failover/returning';
-export { positionOf, type MemberReport, type Position } from '../failover/report';
-export type { MemberStatus, LastSeenPosition } from '../failover/member-status';
+export {
+  positionOf,
+  type LastSeenPosition,
+  type MemberReport,
+  type MemberStatus,
+  type Position,
+} from '../failover/report';

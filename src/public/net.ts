@@ -20,12 +20,11 @@ export {
 export { memoryPair, type MemoryEnd } from '../net/memory';
 export { type ListenOptions } from '../net/sockets';
 export { fitClientsToOpenFiles } from '../net/open-files';
-export { connect, listen } from '../net/transport';
-export { makeBatchThreads } from '../net/native/threads-addon';
+export { connect, listen, networkOf, systemNetwork, type Network } from '../net/transport';
+export { makeBatchThreads } from '../net/native/addon';
 export { currentTransport, useTransport, type Transport } from '../net/transport-choice';
 export { listenForTls, TlsGate } from '../net/tls';
 export { clientTls, serverTls, type TlsContext } from '../net/tls-context';
 export { tlsSettings, type TlsSettings } from '../net/tls-settings';
 export { Turn, type Flushable } from '../net/turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../net/listener-change';
-export { networkOf, systemNetwork, type Network } from '../net/network';

@@ -1,9 +1,13 @@
 export {
   channelsFrom,
+  FOR_SUBSCRIBERS,
   HEAP_BYTES_PER_SUBSCRIPTION,
   NAME_BYTES_MAX,
+  Subscriptions,
+  TOPIC_KINDS,
   writeConfirmation,
-} from '../sessions/channel-names';
+  type TopicKind,
+} from '../sessions/subscriptions';
 export {
   DEBUG_NOT_ALLOWED,
   DISCARD_WITHOUT_MULTI,
@@ -24,8 +28,6 @@ export {
   type SlowEntry,
   type StartedCommand,
 } from '../sessions/slow-commands';
-export { FOR_SUBSCRIBERS, Subscriptions, TOPIC_KINDS, type TopicKind } from '../sessions/subscriptions';
-export type { Tracker } from '../sessions/tracker';
+export { TrackingTable, type Tracker } from '../sessions/tracking-table';
 export { trackingHandlers } from '../sessions/tracking-handlers';
-export { TrackingTable } from '../sessions/tracking-table';
 export { waitHandlers } from '../sessions/wait-handlers';

@@ -10,7 +10,18 @@ export {
   type ProxyLeaseAnswer,
   type ServerLeaseAnswer,
 } from '../views/lease-answer';
-export { MONITOR_CLIENT_NAME } from '../views/monitor-name';
+export {
+  EXPORT_PHASES,
+  EXTERNAL_REACHABLE,
+  HOLDS_SLOTS,
+  MIRROR_STATES,
+  MONITOR_CLIENT_NAME,
+  WAIT_KEY,
+  type ExportReport,
+  type LeftoversReport,
+  type MirrorReport,
+  type Verification,
+} from '../views/reports';
 export {
   connectAsSet,
   credentialsOf,
@@ -21,5 +32,3 @@ export {
   type ServerCredentials,
 } from '../views/settings';
 export { ViewLink, type ViewFollower } from '../views/view-link';
-export { EXTERNAL_REACHABLE, MIRROR_STATES, type MirrorReport, type Verification } from '../views/mirror-report';
-export { EXPORT_PHASES, HOLDS_SLOTS, WAIT_KEY, type ExportReport, type LeftoversReport } from '../views/reports';

@@ -1,7 +1,16 @@
 /**
  * sessions: what data nodes and proxies both keep about their clients: subscriptions, tracked keys and slow commands.
  */
-export { channelsFrom, HEAP_BYTES_PER_SUBSCRIPTION, NAME_BYTES_MAX, writeConfirmation } from './channel-names';
+export {
+  channelsFrom,
+  FOR_SUBSCRIBERS,
+  HEAP_BYTES_PER_SUBSCRIPTION,
+  NAME_BYTES_MAX,
+  Subscriptions,
+  TOPIC_KINDS,
+  writeConfirmation,
+  type TopicKind,
+} from './subscriptions';
 export {
   DEBUG_NOT_ALLOWED,
   DISCARD_WITHOUT_MULTI,
@@ -16,8 +25,6 @@ export {
 } from './errors';
 export { monitorLine } from './shown-words';
 export { replySlowEntries, SlowCommands, slowEntryCount, type SlowEntry, type StartedCommand } from './slow-commands';
-export { FOR_SUBSCRIBERS, Subscriptions, TOPIC_KINDS, type TopicKind } from './subscriptions';
-export type { Tracker } from './tracker';
+export { TrackingTable, type Tracker } from './tracking-table';
 export { trackingHandlers } from './tracking-handlers';
-export { TrackingTable } from './tracking-table';
 export { waitHandlers } from './wait-handlers';

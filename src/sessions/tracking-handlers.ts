@@ -1,6 +1,7 @@
 /**
  * The subcommands of CLIENT for client-side caching; see tracking-table.ts.
  */
+import { parseInteger } from '../base';
 import {
   argumentString,
   NOT_AN_INTEGER,
@@ -11,9 +12,7 @@ import {
   type connection,
   type Handlers,
 } from '../commands';
-import { parseInteger } from '../base';
-import type { Tracker } from './tracker';
-import type { TrackingClient, TrackingTable } from './tracking-table';
+import type { Tracker, TrackingClient, TrackingTable } from './tracking-table';
 
 const SWITCHES = ['bcast', 'optin', 'optout', 'noloop'] as const;
 /** Each write is compared with each prefix. */

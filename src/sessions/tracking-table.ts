@@ -18,7 +18,6 @@ import {
 } from '../commands';
 import type { Flushable, Turn } from '../net';
 import type { ReplyWriter } from '../resp';
-import type { Tracker } from './tracker';
 
 /** The table is on the V8 heap, so its size is limited whatever `tracking-table-max-keys` says. */
 const TABLE_BYTES_MAX = 128 * 1024 * 1024;
@@ -222,4 +221,18 @@ function bytesOf(key: string, readers: number | Set<number>): number {
   return (
     BYTES_PER_KEY + key.length + (typeof readers === 'number' ? 0 : BYTES_PER_SET + readers.size * BYTES_PER_READER)
   );
+}
+
+/** The options of a client that has sent CLIENT TRACKING ON. */
+export interface Tracker {
+  readonly mode: 'default' | 'bcast' | 'optin' | 'optout';
+  /** The client is not told about its own writes. */
+  readonly isNoLoop: boolean;
+  /** The id of the client that gets the invalidations; 0 for this one. */
+  readonly redirect: number;
+  /** For `bcast`; one character per byte. */
+  readonly prefixes: readonly string[];
+  isRedirectBroken: boolean;
+  /** The command or transaction to which the last CLIENT CACHING applies. */
+  caching: 'none' | 'next' | 'current';
 }

@@ -14,7 +14,18 @@ export {
   type ProxyLeaseAnswer,
   type ServerLeaseAnswer,
 } from './lease-answer';
-export { MONITOR_CLIENT_NAME } from './monitor-name';
+export {
+  EXPORT_PHASES,
+  EXTERNAL_REACHABLE,
+  HOLDS_SLOTS,
+  MIRROR_STATES,
+  MONITOR_CLIENT_NAME,
+  WAIT_KEY,
+  type ExportReport,
+  type LeftoversReport,
+  type MirrorReport,
+  type Verification,
+} from './reports';
 export {
   connectAsSet,
   credentialsOf,
@@ -25,5 +36,3 @@ export {
   type ServerCredentials,
 } from './settings';
 export { ViewLink, type ViewFollower } from './view-link';
-export { EXTERNAL_REACHABLE, MIRROR_STATES, type MirrorReport, type Verification } from './mirror-report';
-export { EXPORT_PHASES, HOLDS_SLOTS, WAIT_KEY, type ExportReport, type LeftoversReport } from './reports';

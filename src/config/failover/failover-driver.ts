@@ -21,18 +21,17 @@
  * Conditions are checked when a member or a proxy reports something new, and 20 times per `down-after-ms`. A running
  * change is checked every 5 ms.
  */
-import { isFailpointOn } from '../../base';
-import { FailoverMachine, whyNotNow, type FailoverWork } from '../../failover';
-import type { Group } from '../../slots';
-import type { ControlHost, FailoverDriverPart, SwitchOutcome } from '../control-host';
-import { CandidateNotes } from './failover-candidates';
-import { FailoverRequests } from './failover-requests';
-import { isReplaced } from './restarted-master';
+import { CacheError, isFailpointOn } from '../../base';
+import { FailoverMachine, whyNotNow, type FailoverWork, type Position } from '../../failover';
+import type { Engine, Group } from '../../slots';
+import type { ControlHost, FailoverDriverPart, LinkReply, SwitchOutcome } from '../control-host';
 import type { LeaseManager } from '../leases/lease-manager';
-import { pauseMaster } from './master-pause';
-import type { Monitor } from './monitor';
 import type { FailoverKind, RunningFailover } from '../state/records';
 import type { Acceptance, Refusal } from '../state/state';
+import { CandidateNotes } from './failover-candidates';
+import { FailoverRequests } from './failover-requests';
+import type { Monitor } from './monitor';
+import { isReplaced } from './restarted-master';
 
 /** Checks of all masters per `down-after-ms`. */
 const CHECKS_PER_DOWN_AFTER = 20;
@@ -45,6 +44,8 @@ const STEP_MS = 5;
 const PROPOSE_AGAIN_MS = 500;
 /** How long the former master pauses writes, as a multiple of `lease-ms` or `switch-timeout-ms`, whichever is longer. */
 const PAUSE_FACTOR = 2;
+/** What a master that does not know the second argument of CLIENT PAUSE says. */
+const WITHOUT_MODE = /^ERR (syntax error|wrong number|unknown subcommand)/i;
 
 interface Running {
   readonly epoch: number;
@@ -442,4 +443,52 @@ export class FailoverDriver implements FailoverDriverPart {
 
 function abandonment(group: number, { epoch }: Running, reason: string, runId: string) {
   return { does: 'abandon-failover', group, epoch, reason, runId } as const;
+}
+
+export interface PauseResult {
+  pausedAt(position: Position): void;
+  /** The master answers, and refuses to pause. */
+  refused(reason: string): void;
+}
+
+/**
+ * Pauses writes on the master of a group for a planned switch, and finds the offset at which its replication stream then ends.
+ *
+ * Proxies have stopped sending commands by then. The pause is for clients that write to the master directly. Redis before 6.2 can
+ * only pause all commands, and then it would not answer INFO either. There the switch goes on without the pause.
+ */
+function pauseMaster(
+  monitor: Monitor,
+  { engine, epoch, memberId, durationMs }: { engine: Engine; epoch: number; memberId: string; durationMs: number },
+  nowMs: () => number,
+  result: PauseResult,
+): void {
+  const words =
+    engine === 'slotcache'
+      ? ['SLOTCACHE', 'HOLD', String(epoch), String(durationMs)]
+      : ['CLIENT', 'PAUSE', String(durationMs), 'WRITE'];
+  monitor.command(memberId, words, (reply) => {
+    if (Array.isArray(reply) && reply.length >= 2) {
+      result.pausedAt({ stream: String(reply[0]), offset: Number(reply[1]) });
+    } else if (reply === 'OK' || (isErrorReply(reply) && WITHOUT_MODE.test(reply.message))) {
+      askPosition();
+    } else if (isErrorReply(reply) && engine === 'redis') {
+      result.refused(`${memberId} refuses to pause writes: ${reply.message}`);
+    }
+  });
+
+  function askPosition(): void {
+    const askedMs = nowMs();
+    monitor.ask(memberId);
+    // Replies come in order: when this PING is answered, INFO was answered before.
+    monitor.command(memberId, ['PING'], () => {
+      const { report, askedMs: reportMs } = monitor.status(memberId);
+      if (report !== null && reportMs >= askedMs && report.role === 'master') result.pausedAt(report);
+    });
+  }
+}
+
+/** Not a lost connection: then the pause is requested again. */
+function isErrorReply(reply: LinkReply | Error): reply is CacheError {
+  return reply instanceof CacheError && reply.code === 'REPLY';
 }

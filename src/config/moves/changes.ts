@@ -6,22 +6,24 @@
  * attempt ends, the group that does not get the slots has leftovers in them, and nothing is copied there before it has
  * removed them.
  */
+import { createHash } from 'node:crypto';
 import { isFailpointOn } from '../../base';
 import { parseSlots, slotsText, type ClusterView, type Group, type Leftovers, type SlotMove } from '../../slots';
 import type { ConfigCommand } from '../state/records';
-import type { StateParts } from '../state/state-parts';
-import { refuse, requireGroup } from '../state/refuse';
-import { basisOf } from './basis';
+import { refuse, requireGroup, type StateParts } from '../state/state-parts';
 import {
   MOVE_REPORTS_MAX,
   movesOf,
   WEIGHT_DEFAULT,
   WEIGHT_MAX,
+  weightOf,
   type MoveCommand,
   type MoveReport,
   type MoveState,
   type QueuedMove,
 } from './records';
+
+const DIGITS = 12;
 
 type Command<Does extends MoveCommand['does']> = Extract<MoveCommand, { does: Does }>;
 
@@ -293,4 +295,15 @@ function refuseIfTarget(queue: readonly QueuedMove[], group: number): void {
 
 function refuseMoving(slot: number, { id, target }: QueuedMove): never {
   return refuse(`slot ${slot} moves to group ${target} already (move ${id})`);
+}
+
+/**
+ * The basis of a plan: a digest of all that the plan was computed from. A plan is queued only if the state still has
+ * its basis, so what runs is what was shown. Masters and epochs are not in it, because a failover changes no plan.
+ */
+export function basisOf(state: StateParts): string {
+  const moves = movesOf(state);
+  const groups = state.view.groups.map(({ engine, id }) => [id, engine, weightOf(moves, id)]);
+  const text = JSON.stringify([state.view.ranges(), groups, moves.queue.map(({ id }) => id)]);
+  return createHash('sha256').update(text).digest('hex').slice(0, DIGITS);
 }

@@ -2,21 +2,26 @@
  * MoveDriver: on the leader, begins the queued moves in their order, and keeps an Attempt for each one that has begun
  * and a Removal for each group with leftovers. All of it is derived from the state, so any later leader continues.
  */
+import { MIB } from '../../base';
+import { parseSlots, type Group } from '../../slots';
 import { HOLDS_SLOTS } from '../../views';
 import type { ControlHost, ControlPart } from '../control-host';
-import type { LeaseManager } from '../leases/lease-manager';
 import type { Monitor } from '../failover/monitor';
+import type { LeaseManager } from '../leases/lease-manager';
 import { Attempt } from './attempt';
 import { runIdOf } from './changes';
+import { Surroundings } from './context';
+import { readLeftoversReport } from './json';
 import { Progress } from './progress';
 import { movesOf, type QueuedMove } from './records';
-import { Removal } from './removal';
-import { againstBeginning } from './schedule';
-import { Surroundings } from './context';
 
 const TICK_MS = 50;
 /** Between the beginnings of two attempts of one move. */
 const ATTEMPT_EVERY_MS = 1000;
+/** Each answer may become an entry of the log, and so a view for all nodes. */
+const PARTIAL_EVERY_MS = 1000;
+/** Of `maxmemory`. */
+const FULL_SHARE = 0.95;
 
 export class MoveDriver implements ControlPart {
   readonly around: Surroundings;
@@ -115,4 +120,111 @@ export class MoveDriver implements ControlPart {
     this.begunMs.set(move.id, around.nowMs);
     around.propose({ does: 'begin-move', id: move.id, exporter, importer }, () => (this.isBeginning = false));
   }
+}
+
+/**
+ * Asks whether the leftovers of one group are gone, and records that, on the leader.
+ *
+ * Our own masters remove their keys. For stock servers the relay does it, or else any master of ours.
+ */
+export class Removal {
+  /** Still to be removed; -1 if unknown. */
+  keys = -1;
+  why = '';
+  private isBusy = false;
+  private recordedMs: number;
+
+  constructor(
+    private readonly around: Surroundings,
+    private readonly groupId: number,
+  ) {
+    this.recordedMs = around.nowMs;
+  }
+
+  /** Must be called regularly. */
+  advance(): void {
+    const { around, groupId } = this;
+    const { view } = around.host.state;
+    const group = view.group(groupId)!;
+    if (this.isBusy || group.state !== 'serving') return;
+    const remover = this.removerOf(group);
+    if (remover === undefined) {
+      this.why = 'no cache-server is there to remove the keys; start the relay again';
+      return;
+    }
+    this.isBusy = true;
+    around.ask(remover, ['SLOTCACHE', 'LEFTOVERS', groupId, view.version], (reply) => {
+      const report = readLeftoversReport(reply);
+      const isValid = typeof report !== 'string';
+      this.keys = isValid ? report.keys : -1;
+      this.why = isValid ? report.problem : `${remover}: ${report}`;
+      const isDue = this.keys === 0 || around.nowMs - this.recordedMs >= PARTIAL_EVERY_MS;
+      this.isBusy = isValid && report.cleared !== '' && isDue;
+      if (!isValid || !this.isBusy) return;
+      this.recordedMs = around.nowMs;
+      const command = { does: 'clear-leftovers', group: groupId, epoch: group.epoch, slots: report.cleared } as const;
+      around.propose(command, () => (this.isBusy = false));
+    });
+  }
+
+  private removerOf({ engine, master }: Group): string | undefined {
+    const { around } = this;
+    const { state } = around.host;
+    const { relay } = movesOf(state);
+    if (engine === 'slotcache') return master!.id;
+    if (relay !== '' && againstRelay(around, relay) === '') return relay;
+    return state.view.groups.find(
+      (each) => each.engine === 'slotcache' && each.master !== null && around.againstGroup(each.id) === '',
+    )?.master!.id;
+  }
+}
+
+/**
+ * Decides whether a queued move may begin, or why it waits.
+ *
+ * A process sends one move at a time and receives one, because each feed reads the whole journal. A group of stock
+ * servers takes part in only one, and receives only when it has no leftovers at all: the process that writes to it
+ * disconnects all others that do (server/moves/stock-server.ts).
+ * Returns '' if it may begin.
+ */
+function againstBeginning(around: Surroundings, move: QueuedMove): string {
+  const { state } = around.host;
+  const { settings, view } = state;
+  const { isPaused, queue } = movesOf(state);
+  const { source, target, via } = move;
+  const isStock = (id: number): boolean => view.group(id)!.engine === 'redis';
+  if (isPaused) return 'paused';
+  for (const other of view.moves) {
+    const stock = [source, target].find((id) => isStock(id) && (other.source === id || other.target === id));
+    if (other.source === source) return `group ${source} gives one move at a time`;
+    if (other.target === target || stock !== undefined) return `group ${stock ?? target} takes one move at a time`;
+    if (via !== '' && queue.find(({ id }) => id === other.id)!.via === via) return `the relay ${via} is busy`;
+  }
+  if (view.moves.length >= settings['moves-at-once']) return 'moves-at-once is reached';
+  const leftovers = view.leftoversOf(target);
+  const slots = parseSlots(move.slots);
+  if (leftovers.some((slot) => isStock(target) || slots.includes(slot)))
+    return `group ${target} is removing former keys`;
+  const unknown = [source, target].find((id) => runIdOf(state, view.group(id)!) === '');
+  if (unknown !== undefined) return `the master of group ${unknown} has not been identified yet`;
+  return (
+    around.againstGroup(source) || around.againstGroup(target) || againstRelay(around, via) || againstSize(around, move)
+  );
+}
+
+function againstRelay(around: Surroundings, via: string): string {
+  if (via === '') return '';
+  const duty = around.relayInfo(via)?.duty;
+  if (duty === undefined) return `the relay ${via} does not answer`;
+  return duty === 'stranger' ? '' : `the relay ${via} must be a cache-server with config-servers that is in no group`;
+}
+
+function againstSize({ host, monitor }: Surroundings, { bytes, target }: QueuedMove): string {
+  const memory = monitor.info(host.state.view.group(target)!.master!.id)?.memory;
+  if (memory === undefined || memory.maxBytes === 0 || memory.evicts) return '';
+  const room = Math.max(0, FULL_SHARE * memory.maxBytes - memory.usedBytes);
+  const megabytes = (count: number): string => `${(count / MIB).toFixed(1)} MB`;
+  return room > 0 && bytes <= room
+    ? ''
+    : `group ${target} has room for ${megabytes(room)} and the batch has ${megabytes(bytes)}`;
 }

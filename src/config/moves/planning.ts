@@ -13,11 +13,11 @@ import {
   type Move,
 } from '../../slots';
 import type { RebalancePlanReply } from '../api/reply-types';
-import { refuse, requireGroup } from '../state/refuse';
 import type { ConfigState } from '../state/state';
-import { basisOf } from './basis';
-import { movesOf, weightOf, type PlannedMove } from './records';
+import { refuse, requireGroup } from '../state/state-parts';
+import { basisOf } from './changes';
 import type { Surroundings } from './context';
+import { movesOf, weightOf, type PlannedMove } from './records';
 
 export const MEASURES = ['slots', 'bytes', 'load'] as const;
 export type Measure = (typeof MEASURES)[number];

@@ -7,12 +7,12 @@
 import { CacheError } from '../../base';
 import type { NodeId } from '../../raft';
 import { refusalText } from '../api/config-reply';
-import type { ConfigCommand } from '../state/records';
 import type { Verdict } from '../api/request-forwarder';
-import { basisOf } from './basis';
+import type { ConfigCommand } from '../state/records';
+import { basisOf } from './changes';
 import type { MoveRequest } from './commands';
-import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';
 import type { Surroundings } from './context';
+import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';
 
 /** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
 export const KNOWS_MOVES = 'CONFIG KNOWS moves';

@@ -11,10 +11,10 @@
  */
 import { isFailpointOn } from '../../base';
 import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../../failover';
-import { isMoveSetting, withSetting } from './cluster-settings';
+import { spread, type ClusterView } from '../../slots';
 import { checkAgainstMoves, movesChangedBy, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
-import { spread, type ClusterView } from '../../slots';
+import { isMoveSetting, withSetting } from './cluster-settings';
 import {
   STREAM_CHARS_MAX,
   type ConfigCommand,
@@ -22,8 +22,7 @@ import {
   type FailoverReport,
   type RunningFailover,
 } from './records';
-import { ALL_GROUPS, REPORTS_MAX, type StateParts } from './state-parts';
-import { refuse, requireGroup } from './refuse';
+import { ALL_GROUPS, refuse, REPORTS_MAX, requireGroup, type StateParts } from './state-parts';
 
 type Changes = Partial<StateParts>;
 type Command<Does extends ConfigCommand['does']> = Extract<ConfigCommand, { does: Does }>;

@@ -5,18 +5,12 @@
  * one. Maps keep the order of insertion, so everything derived from them is the same on all config servers. The names
  * of the fields are also those in snapshots of the Raft log, and therefore do not change.
  */
+import { CacheError } from '../../base';
 import type { ReplicationHistory } from '../../failover';
-import { ClusterView } from '../../slots';
-import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
+import { ClusterView, type Group } from '../../slots';
 import type { MoveState } from '../moves/records';
-import {
-  type ConfigMember,
-  type FailoverReport,
-  type MemberRecord,
-  type ForkPoint,
-  type ProxyRecord,
-  type RunningFailover,
-} from './records';
+import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
+import type { ConfigMember, FailoverReport, ForkPoint, MemberRecord, ProxyRecord, RunningFailover } from './records';
 
 /** When a command was proposed, and by whom. The caller passes it, because the state has no clock. */
 export interface Stamp {
@@ -88,3 +82,12 @@ export const NOTHING: StateParts = {
   configs: [],
   requests: new Map(),
 };
+
+/** Refusals of commands that do not fit the state. ConfigState turns them into its outcome. */
+export function refuse(message: string): never {
+  throw new CacheError('BAD_VIEW', message);
+}
+
+export function requireGroup(view: ClusterView, group: number): Group {
+  return view.group(group) ?? refuse(`there is no group ${group}`);
+}

@@ -29,8 +29,7 @@ import {
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { RETRIES_MAX } from '../servers/retries';
-import { clientListLine } from './client-list-line';
-import { ClientState } from './client-state';
+import { clientListLine, ClientState } from './client-state';
 import { takeTicket, type Ticket } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
 

@@ -10,8 +10,7 @@ import { replySlowEntries, slowEntryCount, type SlowEntry } from '../../sessions
 import { HOT_MEASURES, topOf } from '../reads/hot-keys';
 import type { SlowRequest } from '../reports/slow-log';
 import { info } from './info-query';
-import { afterBarrier, type LocalCommand, type LocalCommands } from './local-call';
-import { replyValue, type ReplyValue } from './reply-value';
+import { afterBarrier, replyValue, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
 const HOT_KEYS_DEFAULT = 10;
 const MANAGED_USERS = "ERR the users of this proxy come from the config servers; use 'cachectl users'";

@@ -5,9 +5,9 @@
  * element that was on its way is lost, as between a client and a Redis; none is delivered twice. An element that
  * arrives for a client that has just disconnected is put back.
  */
-import { ascii, Bytes } from '../../base';
+import { ascii, Bytes, stringOfBytes } from '../../base';
 import { timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';
-import { BatchedCommand, type ReceivedCommand } from '../../resp';
+import { BatchedCommand, replyTypes, type CommandArgument, type ReceivedCommand } from '../../resp';
 import type { SlotId } from '../../slots';
 import type { BlockingTask, Session } from '../clients/session';
 import { argumentsOf } from '../clients/well-formed';
@@ -16,12 +16,13 @@ import { blockTimeoutAt } from '../routing/argument-checks';
 import { keyNamesOf } from '../routing/command-facts';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
-import { NOT_RUN, RETRY_AFTER_MS } from '../servers/take-back';
+import { NOT_RUN, RETRY_AFTER_MS } from '../servers/retries';
 import type { LocalCall } from './local-call';
-import { putBack } from './put-back';
 
 /** How long the reply for a client that has disconnected is awaited. */
 const ABANDONED_MS_MAX = 1000;
+/** Only the name, a number and LEFT are read. */
+const WORD_BYTES_MAX = 16;
 
 export function block(call: LocalCall): void {
   const { args, node, session, spec } = call;
@@ -143,4 +144,45 @@ class BlockedCommand implements BlockingTask {
     const error = this.unblocked?.error ?? null;
     this.session.endTask((reply) => (error === null ? reply.nullArray() : reply.error(error)));
   }
+}
+
+/**
+ * Returns what a blocking command has popped for a client that disconnected before it could get the reply.
+ *
+ * BLMOVE and XREADGROUP need nothing: their elements are still in the other list, or pending.
+ * @param words of the command
+ */
+function putBack(
+  node: ProxyNode,
+  slot: SlotId,
+  { database, reply: { protocol } }: Session,
+  words: readonly Uint8Array[],
+  reply: Uint8Array,
+): void {
+  const inverse = inverseOf(
+    words.map((word) => stringOfBytes(word.subarray(0, WORD_BYTES_MAX)).toUpperCase()),
+    elementsOf(reply),
+  );
+  if (inverse === null) return;
+  const master = node.backends.of(slot, protocol);
+  const report = (reason: string): void =>
+    node.world.log('warning', `An element that was popped for a client that has left is lost: ${reason}`);
+  if (master?.isReady !== true) return report(master?.refusal() ?? node.noOwner);
+  master.begin(database);
+  master.request(inverse, (result) => isError(result) && report(errorTextOf(result)));
+}
+
+function inverseOf(words: readonly string[], [key, ...popped]: readonly Uint8Array[]): CommandArgument[] | null {
+  const [name, , keyCount] = words;
+  if (popped.length === 0 || !/POP(?:MIN|MAX)?$/.test(name)) return null;
+  // In reverse order, a score comes before its member.
+  const values = leavesOf(popped).reverse();
+  if (name.startsWith('BZ')) return ['ZADD', contentOf(key), 'NX', ...values];
+  const isLeft = name === 'BLMPOP' ? words[3 + Number(keyCount)] === 'LEFT' : name === 'BLPOP';
+  return [isLeft ? 'LPUSH' : 'RPUSH', contentOf(key), ...values];
+}
+
+function leavesOf(replies: readonly Uint8Array[]): Buffer[] {
+  const open = (reply: Uint8Array): Uint8Array[] => (reply[0] === replyTypes.ARRAY ? elementsOf(reply) : [reply]);
+  return replies.flatMap(open).flatMap(open).map(contentOf);
 }

@@ -7,8 +7,7 @@
  */
 import { commonClusterHandlers } from '../../commands';
 import { CLUSTER_SLOTS, clusterSlotOf, type ProxyAddress } from '../routing/siblings';
-import type { LocalCall, LocalCommand, LocalCommands } from './local-call';
-import { replyValue, type ReplyValue } from './reply-value';
+import { replyValue, type LocalCall, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
 const LAST_SLOT = CLUSTER_SLOTS - 1;
 

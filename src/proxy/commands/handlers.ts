@@ -7,19 +7,16 @@ import { acrossWorkers } from '../workers/across-workers';
 import { administrationCommands } from './administration';
 import { allGroupCommands } from './all-groups';
 import { block } from './blocking';
+import { orChangeListeners, orGetFromServer, orSetAtServers } from './config';
 import { connectionCommands } from './connection';
 import { discoveryCommands } from './discovery';
 import { toAnyGroup } from './fan-out';
-import { orChangeListeners } from './listener-config';
 import type { LocalCommand, LocalCommands } from './local-call';
-import { keys } from './own-keys';
 import { publisherCommands, subscriberCommands } from './pubsub';
-import { scan } from './scan';
+import { listKeys, scan } from './scan';
 import { runScript, scriptCommands } from './scripts';
-import { orGetFromServer, orSetAtServers } from './config';
-import { exec, transactionCommands } from './transaction';
+import { exec, transactionCommands, watchKeys } from './transaction';
 import { wait } from './wait';
-import { watch } from './watch';
 
 /** COMMAND INFO shows it as the tip `proxy:…`. */
 export type Handling = 'routed' | 'split' | 'all_groups' | 'pinned' | 'local' | 'refused';
@@ -60,10 +57,10 @@ const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
       EXEC: exec,
     },
   ],
-  ['all_groups', { ...allGroupCommands, ...scriptCommands, ...subscriberCommands, KEYS: keys, SCAN: scan }],
+  ['all_groups', { ...allGroupCommands, ...scriptCommands, ...subscriberCommands, KEYS: listKeys, SCAN: scan }],
   [
     'pinned',
-    { ...forAll(({ flags }) => (flags & FLAG_BLOCKING) !== 0, block), WAIT: wait, WAITAOF: wait, WATCH: watch },
+    { ...forAll(({ flags }) => (flags & FLAG_BLOCKING) !== 0, block), WAIT: wait, WAITAOF: wait, WATCH: watchKeys },
   ],
 ];
 

@@ -11,15 +11,14 @@
  */
 import { ascii, stringOfBytes } from '../../base';
 import { encodeCommand, type ReplyWriter } from '../../resp';
-import type { Group, SlotId } from '../../slots';
+import type { ClusterView, Group, SlotId } from '../../slots';
 import { argumentsOf } from '../clients/well-formed';
 import { BAD_PART, INVALID_CURSOR } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { contentOf, elementsOf, errorTextOf, isError } from '../servers/replies';
-import { ask } from './fan-out';
+import { ask, unlessError } from './fan-out';
 import type { LocalCall } from './local-call';
-import { arrayOf, keysWhere, showsForeignKeys } from './own-keys';
 import type { Merger } from './split';
 
 /** Cursors of our servers, and of any Redis outside a Redis Cluster, are below this. */
@@ -137,4 +136,40 @@ function replyPage(reply: ReplyWriter, cursor: bigint, keys: Uint8Array): void {
   reply.array(2);
   reply.text(String(cursor));
   reply.raw(keys);
+}
+
+/**
+ * Removes from the replies to KEYS and SCAN the keys that a server has for another group.
+ *
+ * Our own servers hide the keys that are arriving or have left. Stock servers cannot.
+ */
+function showsForeignKeys({ leftovers, moves }: ClusterView, { engine, id }: Group): boolean {
+  return (
+    engine === 'redis' && (leftovers.some(({ group }) => group === id) || moves.some(({ target }) => target === id))
+  );
+}
+
+/** @param keys an array of keys in RESP. Returns the elements that pass */
+function keysWhere({ rules }: ClusterView, keys: Uint8Array, test: (slot: SlotId) => boolean): Uint8Array[] {
+  return elementsOf(keys).filter((element) => {
+    const key = contentOf(element);
+    return test(rules.slotOf(key, 0, key.length));
+  });
+}
+
+function arrayOf(elements: readonly Uint8Array[]): Uint8Array {
+  return Buffer.concat([ascii(`*${elements.length}\r\n`), ...elements]);
+}
+
+export function listKeys({ node, reply: { protocol }, session, spec }: LocalCall): void {
+  const { view } = node.router;
+  const masters = node.backends.owners(protocol);
+  if (!masters.some(({ group }) => showsForeignKeys(view, group))) return ask(session, masters, spec.merge!);
+  const own = (part: Uint8Array, i: number): Uint8Array[] =>
+    keysWhere(view, part, (slot) => view.ownerOf(slot)?.id === masters[i].group.id);
+  ask(
+    session,
+    masters,
+    unlessError((parts, reply) => reply.raw(arrayOf(parts.flatMap(own)))),
+  );
 }

@@ -20,8 +20,7 @@ import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, SLOT_MOVING, unre
 import type { ProxyNode } from '../proxy-node';
 import { epochOf, errorOf, greetingOf, Link, silenceOf, type LinkOwner } from './link';
 import { Pipeline } from './pipeline';
-import type { LossErrors } from './retries';
-import { NOT_RUN } from './take-back';
+import { NOT_RUN, type LossErrors } from './retries';
 
 export type BackendState = 'idle' | 'connecting' | 'open' | 'broken' | 'closed';
 

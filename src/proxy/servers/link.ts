@@ -6,7 +6,15 @@
  * answered without an error. No client's command is sent before that.
  */
 import { asBuffer } from '../../base';
-import { Requests, type Address, type Connection, type ConnectionHandler } from '../../net';
+import {
+  clientTls,
+  networkOf,
+  Requests,
+  type Address,
+  type Connection,
+  type ConnectionHandler,
+  type TlsContext,
+} from '../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
 import { credentialsOf } from '../../views';
@@ -14,6 +22,11 @@ import type { ProxyNode } from '../proxy-node';
 
 const ERROR_BYTES_MAX = 1024;
 const HEARTBEAT_MS = 1000;
+/**
+ * A context takes milliseconds to make. After this time the files are read again, so that renewed certificates are
+ * used.
+ */
+const CONTEXT_MS_MAX = 1000;
 
 /** Opens a connection: `connect` of net, or a replacement in simulations and tests. */
 export type Dial = (address: Address, handler: ConnectionHandler, opened: (connection: Connection) => void) => void;
@@ -102,4 +115,21 @@ export function epochOf({ engine, epoch, id }: Group): Greeting {
 /** Returns the text of the error reply that `parser` has found. */
 export function errorOf({ buffer, start, end }: ReplyParser): string {
   return asBuffer(buffer).toString('utf8', start + 1, Math.min(end - 2, start + ERROR_BYTES_MAX));
+}
+
+/** Opens connections to servers, under TLS if the settings say so. */
+export function dialAsSet({ external, settings: { values }, world }: ProxyNode): Dial {
+  const [{ clock, timers }, { connect }] = [world, networkOf(world)];
+  let known: { readonly context: TlsContext; readonly untilMs: number } | null = null;
+  return (address, handler, opened) => {
+    if (!credentialsOf(values, external.isAt(address)).usesTls) return connect(address, handler, opened);
+    try {
+      const nowMs = clock.monotonicMs();
+      if (known === null || nowMs > known.untilMs)
+        known = { context: clientTls(values), untilMs: nowMs + CONTEXT_MS_MAX };
+      connect(address, handler, opened, known.context);
+    } catch (error) {
+      timers.endOfTurn(() => handler.closed(error as Error));
+    }
+  };
 }

@@ -13,8 +13,8 @@ import type { ProxyNode } from '../proxy-node';
 import type { Backend } from './backend';
 import { epochOf, loginOf } from './link';
 import { integerOf } from './replies';
+import { RETRY_AFTER_MS } from './retries';
 import { SideLink } from './side-link';
-import { RETRY_AFTER_MS } from './take-back';
 
 /** For each server. */
 const IDLE_COUNT_MAX = 16;

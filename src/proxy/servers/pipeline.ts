@@ -19,15 +19,13 @@ import {
   type CommandArgument,
 } from '../../resp';
 import type { Session } from '../clients/session';
-import { takeTicket, Ticket, type ReplyReceiver } from '../clients/ticket';
+import { deliver, takeTicket, Ticket, type ReplyReceiver } from '../clients/ticket';
 import type { ProxyNode } from '../proxy-node';
 import type { KeySample } from '../reads/hot-keys';
 import type { CommandTimer } from '../reports/durations';
-import { deliver } from './delivery';
 import { errorOf } from './link';
-import type { Orphan } from './retries';
+import { takesBack, type Orphan } from './retries';
 import { SentLog } from './sent-log';
-import { takesBack } from './take-back';
 
 const { ERROR, PUSH } = replyTypes;
 

@@ -21,18 +21,19 @@ import type { Reply } from '../../resp';
 import type { ClusterView } from '../../slots';
 import {
   connectAsSet,
+  readServerAnswer,
   ViewLink,
   type Connect,
-  type ViewFollower,
-  readServerAnswer,
   type Duty,
   type ServerLeaseAnswer,
+  type ViewFollower,
 } from '../../views';
+import { NO_KEYS } from '../blocking';
+import type { Call } from '../call';
 import type { DataNode } from '../data-node';
 import { reasonOf } from '../persistence/paths';
 import { LeaseGuard } from './lease-guard';
 import { writeLostWrites, type Demotion } from './lost-writes';
-import { WriteFreeze } from './write-freeze';
 
 /** The lease that the node grants itself under the failpoint `pending-serves`. */
 const FAILPOINT_LEASE_MS = 3_600_000;
@@ -273,5 +274,55 @@ export class ControlPlaneClient implements ViewFollower {
       this.renewNow();
     }
     return null;
+  }
+}
+
+/**
+ * A master pauses all writes so that a replica can catch up and replace it (SLOTCACHE HOLD).
+ *
+ * While it lasts, nothing is added to the stream: no key expires and none is evicted. So the offset in the reply stays
+ * the end of the stream. The master gives up its lease at once, and gets no other one while a change of master is
+ * under way. So no write runs when the freeze ends by its timeout; a control plane that forgets to end it only costs
+ * the clients that time. Afterwards paused commands run under a new lease, or are refused because this node is a
+ * replica.
+ */
+export class WriteFreeze {
+  private cancelEnd: (() => void) | null = null;
+
+  constructor(
+    private readonly node: DataNode,
+    private readonly guard: LeaseGuard,
+  ) {}
+
+  /** Begins or extends the freeze for `durationMs`. Replies to `call` with the end of the stream: its id and offset. */
+  begin(call: Call, durationMs: number): void {
+    const { node } = this;
+    const { replication } = node;
+    const { session } = call;
+    this.cancelEnd?.();
+    this.cancelEnd = node.world.timers.after(durationMs, () => this.end());
+    node.setWritePause(this, true);
+    this.guard.lapse();
+    call.block({
+      ...NO_KEYS,
+      timeoutMs: 0,
+      replyTimeout: (reply) => {
+        reply.array(2);
+        reply.text(replication.history.id);
+        reply.integer(replication.offset);
+      },
+    });
+    node.tasks.betweenCommands(() => {
+      // The request is itself a part of the stream. It comes now, so that held replies need not wait for the next one.
+      replication.feeds.requestAcknowledgements();
+      session.unblock(null);
+    });
+  }
+
+  /** Ends the freeze, if there is one. */
+  end(): void {
+    this.cancelEnd?.();
+    this.cancelEnd = null;
+    this.node.setWritePause(this, false);
   }
 }

@@ -17,8 +17,7 @@ import type { DataNode } from '../data-node';
 import type { PacedJob } from './pacer';
 import type { SlotMoves } from './slot-moves';
 import { CLOCK_DIFFERENCE_MS_MAX, StockTarget } from './stock-target';
-import { ownTarget, type Target } from './target';
-import { TargetConnection } from './target-connection';
+import { ownTarget, TargetConnection, type Target } from './target-connection';
 
 /** Bytes that may be on their way. More would only wait at the target. */
 const WINDOW_BYTES = 1024 * 1024;

@@ -10,13 +10,12 @@ import { ClusterView, JOB_QUEUE_RULES, SlotRules, type SlotMove } from '../../sl
 import type { LeftoversReport } from '../../views';
 import type { DataNode } from '../data-node';
 import { Exporter } from './exporter';
-import { GateKeeper } from './gate-keeper';
 import { Importer } from './importer';
 import { LeftoverRemoval } from './leftovers';
-import { LoadMeter } from './load-meter';
-import { Pacer, type PacedJob } from './pacer';
+import { LoadMeter, Pacer, type PacedJob } from './pacer';
 import { Relay } from './relay';
-import { StockSweep } from './stock-sweep';
+import { GateKeeper } from './slot-gate';
+import { StockSweep } from './stock-server';
 import type { StockTargetHost, Survey } from './stock-target';
 
 const SLOW_TICK_MS = 250;

@@ -8,8 +8,7 @@ import { isFailpointOn, type Clock } from '../../base';
 import type { Reply } from '../../resp';
 import type { ClusterView, SlotId } from '../../slots';
 import { claim, fieldOf, scanAll, textOf, type ViewSource } from './stock-server';
-import type { Target } from './target';
-import type { TargetConnection } from './target-connection';
+import type { Target, TargetConnection } from './target-connection';
 
 export const CLOCK_DIFFERENCE_MS_MAX = 500;
 const VERSION_MIN = 7;

@@ -8,7 +8,7 @@
 import { ascii, sameBytes, type ByteSink } from '../../base';
 import { addressText, Requests, type Connection, type ConnectionHandler } from '../../net';
 import { decodeReply, ReplyError, replyTypes, type CommandArgument, type Reply, type ReplyParser } from '../../resp';
-import type { Group } from '../../slots';
+import type { Group, SlotMove } from '../../slots';
 import type { DataNode } from '../data-node';
 
 /** Errors that may pass. `AGAIN` is that of our own nodes. */
@@ -117,4 +117,23 @@ export class TargetConnection extends Requests<Request> implements ConnectionHan
       request.isAfterEcho = false;
     }
   }
+}
+
+/** The requests by which an exporter leads the receiver of its slots. stock-target.ts has those for stock servers. */
+export interface Target {
+  /** Calls `ready` when the target has no keys in the slots, and waits for the feed. */
+  prepare(ready: () => void): void;
+  /** Calls `done` when the target has run everything that was sent. */
+  mark(isUrgent: boolean, done: () => void): void;
+  /** The same, and whether its replicas have it too. @param hold 0, or the hold for which nothing more follows */
+  confirm(hold: number, done: (isReplicated: boolean) => void): void;
+}
+
+/** A cache-server; importer.ts is the other side. */
+export function ownTarget(connection: TargetConnection, { attempt }: SlotMove): Target {
+  return {
+    prepare: (ready) => connection.request(['SLOTCACHE', 'IMPORT', attempt], ready),
+    mark: (isUrgent, done) => connection.request(['SLOTCACHE', 'MARK', Number(isUrgent)], done),
+    confirm: (hold, done) => connection.request(['SLOTCACHE', 'SYNC', hold], (reply) => done(reply === 1)),
+  };
 }
