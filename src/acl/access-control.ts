@@ -1,5 +1,8 @@
 /**
  * AccessControl: authenticates clients, checks their commands, and records what it refuses for ACL LOG.
+ *
+ * The rules are read anew for each command, so a change of a user applies at once. A client without a password can
+ * cause entries of the log. Therefore their number and length are limited, and a repeated refusal only raises a count.
  */
 import { decodeUtf8, encodeUtf8, flatCopy, stringOfBytes } from '../base';
 import { replyName, type CallAccess, type CommandArguments, type CommandSpec, type Credentials } from '../commands';
@@ -12,7 +15,7 @@ const GROUPED_ENTRIES = 10;
 const GROUPED_MS = 60_000;
 const ENTRIES_MAX = 10_000;
 const SHOWN_BYTES_MAX = 1024;
-/** Checked for an unknown name, so that the time of the reply does not show which users exist. */
+/** This user is checked for an unknown name, so that the time of the reply does not show which users exist. */
 const NO_USER = new User('');
 
 interface Refusal {
@@ -31,7 +34,7 @@ export interface AccessLogEntry extends Refusal {
 }
 
 export class AccessControl implements CallAccess {
-  /** From the newest on. */
+  /** The newest entry comes first. */
   readonly log: AccessLogEntry[] = [];
   private nextId = 0;
 
@@ -100,7 +103,7 @@ function contextOf({ transaction }: AclSession): Refusal['context'] {
   return transaction === null ? 'toplevel' : 'multi';
 }
 
-/** A copy, because a part of a string keeps the whole string in memory. */
+/** Returns a copy, because a part of a string keeps the whole string in memory. */
 function shortened(text: string): string {
   return flatCopy(text.slice(0, SHOWN_BYTES_MAX));
 }

@@ -1,5 +1,8 @@
 /**
  * CommandRules: which commands a selector allows, and the rules that have led to that: `+get`, `-@admin`, `+select|0`.
+ *
+ * Rules apply in their order, and a later one wins. Each is applied at once to a table by command id, so that a check
+ * is one array access. The texts are kept only to show and save the user; applied again, they give the same table.
  */
 import { Bytes } from '../base';
 import { categoryBit, commands, type CommandArguments, type CommandSpec } from '../commands';
@@ -8,11 +11,11 @@ export const UNKNOWN_NAME = 'Unknown command or category name in ACL';
 export const BAD_SYNTAX = 'Syntax error';
 
 export class CommandRules {
-  /** By the id of the command. */
+  /** It has a 1 at the id of each command that is allowed. */
   private readonly allowed = new Uint8Array(commands.all.length);
   /** Commands that are allowed only with one of these first arguments. */
   private firstArguments = new Map<number, readonly string[]>();
-  /** In lower case. The first one is about `@all`. */
+  /** The rules are in lower case. The first one is about `@all`. */
   private rules: readonly string[] = ['-@all'];
 
   get allowsAll(): boolean {

@@ -1,5 +1,8 @@
 /**
  * Selector: a set of commands, keys and channels. A user may run a command if one selector allows all its parts.
+ *
+ * The key specs of a command say whether it reads or writes each key, and one pattern must grant all of that access. A
+ * user's selectors are checked for every command, so what each command needs is computed once, at the start.
  */
 import { ascii, globMatch, isGlob, sameBytes } from '../base';
 import {
@@ -32,9 +35,9 @@ const ALIASES = new Map([
   ['nocommands', '-@all'],
 ]);
 
-/** For each command and each of its key specs. */
+/** The access that each command needs, for each of its key specs. */
 const NEEDED_ACCESS = commands.all.map(({ keyLayout }) => keyLayout.specs.map(({ flags }) => accessOf(flags)));
-/** The same by the result of `keysOf`. */
+/** The access that a command needs, by the result of its `keysOf`. */
 const accessByWords = new Map<string, number>();
 /** What is enough for the first key of each command, whatever the other arguments are. */
 const MOST_ACCESS = Uint8Array.from(commands.all, ({ id, declaration }) =>

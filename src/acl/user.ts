@@ -1,6 +1,9 @@
 /**
  * User: a name, passwords and selectors. Sessions refer to the object, so a change applies to them at once.
  * Only the SHA-256 of a password is kept.
+ *
+ * Rules are applied to a copy, which is taken over only if all are valid. So no client ever sees half of a change.
+ * Names, passwords and rules have one character per byte, because they need not be UTF-8.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ascii } from '../base';
@@ -26,7 +29,7 @@ export class User {
   passwordHashes: readonly string[] = [];
   /** The first one gets the rules that are not in parentheses. */
   selectors: readonly Selector[];
-  /** Only stored: payloads are always checked. */
+  /** This rule is only stored: payloads are always checked. */
   private payloadRule = 'sanitize-payload';
 
   /** @param hasAllChannels whether new selectors allow all channels (`acl-pubsub-default`) */
@@ -68,7 +71,7 @@ export class User {
     return this.isUnrestricted || this.denialOf(spec, args) === null;
   }
 
-  /** Null if the user may run the command. Else the denial of the selector that came closest. */
+  /** Returns null if the user may run the command, and else the denial of the selector that came closest. */
   denialOf(spec: CommandSpec, args: CommandArguments): Denial | null {
     let closest: Denial | null = null;
     for (let i = 0; i < this.selectors.length; i++) {
@@ -79,7 +82,7 @@ export class User {
     return closest;
   }
 
-  /** For a command whose keys are known only when it runs, such as SORT with BY. */
+  /** Checks a command whose keys are known only when it runs, such as SORT with BY. */
   mayReadAllKeysWith(spec: CommandSpec, args: CommandArguments): boolean {
     return this.selectors.some((selector) => selector.mayReadAllKeys && selector.denialOf(spec, args) === null);
   }

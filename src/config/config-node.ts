@@ -52,15 +52,15 @@ const REQUEST_BYTES_MAX = 64 * 1024;
 const REQUEST_WORDS_MAX = 2048;
 
 export class ConfigNode extends DeprecatedConfigNode {
-  readonly turn: Turn;
-  readonly limits: ProtocolLimits = {
+  /** @internal */ readonly turn: Turn;
+  /** @internal */ readonly limits: ProtocolLimits = {
     ...defaultProtocolLimits(),
     bulkBytesMax: REQUEST_BYTES_MAX,
     argumentsMax: REQUEST_WORDS_MAX,
     queryBytesMax: 4 * REQUEST_BYTES_MAX,
   };
-  readonly sessions = new Set<ConfigSession>();
-  readonly refusals: RefusalLog;
+  /** @internal */ readonly sessions = new Set<ConfigSession>();
+  /** @internal */ readonly refusals: RefusalLog;
   plane!: ControlPlane;
   private mesh: PeerMesh | null = null;
   private hasViewFile = false;

@@ -27,7 +27,7 @@
  * answered. All acknowledged writes happened before the end of fencing, so these answers cover them. The effect of an
  * operation is only read from answers to questions that were asked after it. Times are monotonic ms.
  */
-import { isFailpointOn } from '../base';
+import { assert, isFailpointOn } from '../base';
 import { chooseReplica, type Candidate } from './choose';
 import { isBefore, type ReplicationHistory } from './replication-history';
 import {
@@ -373,6 +373,7 @@ export class FailoverMachine {
   }
 
   private choose(chosen: Candidate, { nowMs }: FailoverInput): void {
+    assert(this.phase === 'asking' || this.phase === 'catching-up', 'a member is chosen only after fencing');
     this.chosen = chosen;
     this.enter('promoting', nowMs);
   }
@@ -435,6 +436,7 @@ export class FailoverMachine {
   }
 
   private enter(phase: FailoverPhase, nowMs: number): FailoverWork[] {
+    assert(phase !== 'ending' || this.phase === 'promoting', 'a new master is promoted before it is recorded');
     if (this.phase === 'fencing') this.fencedAtMs = nowMs;
     this.phases.push({ phase: this.phase, ms: Math.round(nowMs - this.phaseSinceMs) });
     this.phase = phase;

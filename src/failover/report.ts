@@ -62,12 +62,8 @@ export function positionOf(report: MemberReport): Position {
 }
 
 /**
- * What an observer knows about a member, and how a member that has answered becomes a candidate for
- * master.
- *
- * A report shows the state at the time of the question or later, never an earlier state. So everything that is
- * concluded from a report applies to the time when the question was asked (`askedMs`).
- * What an observer knows about a member.
+ * What an observer knows about a member. A report shows the state at the time of the question or later, never an
+ * earlier state. So everything that is concluded from it applies to the time when the question was asked (`askedMs`).
  */
 export interface MemberStatus {
   /** It is not subjectively down, and there is a connection to it. */

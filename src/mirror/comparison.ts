@@ -20,7 +20,7 @@ export interface Difference {
 
 export class Comparison {
   checked = 0;
-  /** Null before the first step. */
+  /** The scans that are not finished; null before the first step. */
   private scans: { readonly server: MirroredServer; readonly database: number; cursor: string }[] | null = null;
 
   constructor(protected readonly mirror: Mirror) {}

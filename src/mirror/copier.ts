@@ -27,14 +27,14 @@ export class Copier {
   readonly large: LargeValues;
   readonly payloads: Payloads;
   readonly counts = { copied: 0, failed: 0, dropped: 0 };
-  /** It follows the size of the values. */
+  /** The number of keys in a batch follows the size of the values. */
   batchKeys = 16;
   private batch: QueuedKey[] = [];
   private readonly deferred = new Map<
     KeyName,
     { readonly sinceMs: number; readonly dueMs: number; readonly error: string }
   >();
-  /** Kept only if a side is tracked; see tracking-feed.ts. */
+  /** The keys that hold streams. They are kept only if a side is tracked; see tracking-feed.ts. */
   private readonly streams = new Set<KeyName>();
   private streamsQueuedMs = -Infinity;
 
@@ -218,7 +218,7 @@ function lacking(libraries: Map<string, Buffer>, others: Map<string, Buffer>): [
   return [...libraries].filter(([name, code]) => others.get(name)?.equals(code) !== true);
 }
 
-/** Their code by name; null if the server does not offer functions. */
+/** Returns the code of each library by its name; null if the server does not offer functions. */
 async function librariesOf(client: ServerClient): Promise<Map<string, Buffer> | null> {
   const [list] = await client.send([['FUNCTION', 'LIST', 'WITHCODE']]);
   if (list instanceof Error && !/^(?:ERR|NOPERM) /.test(list.message)) throw client.failure(list.message);

@@ -19,7 +19,7 @@ export function keyOf(name: KeyName): Buffer {
   return Buffer.from(name.slice(name.indexOf(' ') + 1), 'latin1');
 }
 
-/** Printable ASCII, quoted as redis-cli reads it. */
+/** Returns the name in printable ASCII, quoted as redis-cli reads it. */
 export function showKey(name: KeyName): string {
   const key = keyOf(name);
   return `db${databaseOf(name)} ${quote(key.subarray(0, SHOWN_BYTES_MAX))}${key.length > SHOWN_BYTES_MAX ? '...' : ''}`;

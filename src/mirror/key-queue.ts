@@ -6,7 +6,7 @@
  * not return intact, are reported as dropped.
  */
 import { join } from 'node:path';
-import { CacheError, type Files } from '../base';
+import { assert, CacheError, type Files } from '../base';
 import { crc32 } from '../slots';
 import type { KeyName } from './key-name';
 
@@ -46,7 +46,7 @@ export class KeyQueue {
 
   constructor(private readonly options: QueueOptions) {}
 
-  /** Infinity if it is empty. */
+  /** Since when the oldest name waits; Infinity if the queue is empty. */
   get oldestMs(): number {
     return Math.min(firstTimeOf(this.head), this.segments.at(0)?.oldestMs ?? Infinity, firstTimeOf(this.tail));
   }
@@ -74,6 +74,7 @@ export class KeyQueue {
     const taken = Array.from({ length: Math.min(count, this.head.size) }, () => this.reader.next().value!);
     for (const [name] of taken) this.head.delete(name);
     this.length -= taken.length;
+    assert(this.length >= this.head.size + this.tail.size, 'each queued name is counted');
     return taken;
   }
 

@@ -19,12 +19,12 @@ const RESERVED_FRACTION = 1 / 8;
 const FIRST_ANSWER_MS_MAX = 2000;
 
 export class MirrorNode implements ViewFollower {
-  readonly kind = 'MIRROR';
+  /** @internal */ readonly kind = 'MIRROR';
   readonly runId: string;
   readonly addresses = [];
-  readonly spoolDirectory: string;
-  mirror: Mirror | null = null;
-  /** The version of the hold that all proxies obey. */
+  /** @internal */ readonly spoolDirectory: string;
+  /** @internal */ mirror: Mirror | null = null;
+  /** The version of the hold that all proxies obey. @internal */
   heldVersion = -1;
   private readonly link: ViewLink;
   private readonly lease = new Lease();
@@ -69,11 +69,11 @@ export class MirrorNode implements ViewFollower {
     return this.lease.isHeld(this.world.clock.monotonicMs());
   }
 
-  reportNow(): void {
+  /** @internal */ reportNow(): void {
     this.link.renewNow();
   }
 
-  /** The run ids of the proxies of this cluster. */
+  /** The run ids of the proxies of this cluster. @internal */
   proxyRunIds(): Promise<unknown[]> {
     return new Promise((resolve, reject) => {
       if (this.link.connectedTo === null) reject(new CacheError('CLOSED', 'no config server is connected'));
@@ -84,23 +84,23 @@ export class MirrorNode implements ViewFollower {
     });
   }
 
-  knownVersion(): number {
+  /** @internal */ knownVersion(): number {
     return this.version;
   }
 
-  password(): string {
+  /** @internal */ password(): string {
     return this.settings.values['config-password'];
   }
 
-  introduction(): null {
+  /** @internal */ introduction(): null {
     return null;
   }
 
-  report(): string | null {
+  /** @internal */ report(): string | null {
     return this.mirror && JSON.stringify(this.mirror.report());
   }
 
-  view(view: ClusterView): void {
+  /** @internal */ view(view: ClusterView): void {
     if (view.version <= this.version) return;
     this.version = view.version;
     const assigned = view.dualWrite?.mirror === this.runId ? view.dualWrite : null;
@@ -110,7 +110,7 @@ export class MirrorNode implements ViewFollower {
     this.link.viewInForce(view.version, assigned !== null);
   }
 
-  renewed(sentMs: number, arrivedMs: number, [leaseMs, , heldVersion]: readonly Reply[]): void {
+  /** @internal */ renewed(sentMs: number, arrivedMs: number, [leaseMs, , heldVersion]: readonly Reply[]): void {
     if (typeof leaseMs !== 'number' || typeof heldVersion !== 'number') return;
     this.onAnswer?.();
     this.lease.renewed(sentMs, leaseMs * (1 - RESERVED_FRACTION), arrivedMs);

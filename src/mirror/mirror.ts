@@ -20,7 +20,7 @@ import type { MirroredServer } from './servers/mirrored-server';
 import { allEnded, databasesIn } from './servers/server-client';
 import { Side } from './servers/side';
 
-/** It comes from a server, and config servers refuse long requests. */
+/** The text of a problem comes from a server, and config servers refuse long requests. */
 const PROBLEM_CHARS_MAX = 256;
 const IDLE_MS = 5;
 const RETRY_MS = 250;
@@ -206,7 +206,7 @@ export class Mirror {
     this.refreshedMs = this.nowMs;
   }
 
-  /** No proxy sends commands any more. */
+  /** Copies all that is left, while no proxy sends commands any more. */
   private async drain(version: number): Promise<void> {
     const { copier, primary, secondary } = this;
     await this.refresh();
@@ -224,10 +224,7 @@ export class Mirror {
   }
 }
 
-/**
- * The checks before a dual write begins. A wrong address or direction would otherwise delete data.
- * Rejects with the reason against the start.
- */
+/** Rejects if a dual write must not begin. A wrong address or direction would otherwise delete data. */
 async function checkSides({ dualWrite, external, node, own, secondary }: Mirror): Promise<void> {
   const [{ client }] = external.servers;
   const info = await client.info();

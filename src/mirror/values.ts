@@ -9,9 +9,9 @@ import type { Outcome } from './servers/server-client';
 import type { Side } from './servers/side';
 
 export interface DumpedValue {
-  /** Null if the key does not exist. */
+  /** The reply to DUMP; null if the key does not exist. */
   readonly payload: Buffer | null;
-  /** By the wall clock of the mirror, because those of the servers may differ; Infinity for never. */
+  /** The expiry by the wall clock of the mirror, because the clocks of the servers may differ; Infinity for never. */
   readonly expiresAtMs: number;
   /** The offset of the master's stream at which the key had this value, if it was requested. */
   readonly offset: number | null;

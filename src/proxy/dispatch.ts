@@ -41,11 +41,11 @@ import {
 import type { Backend } from './servers/backend';
 import type { ProxySettings } from './settings';
 
-/** Their arguments become strings on the V8 heap. */
+/** Commands that the proxy answers itself are limited, because their arguments become strings on the V8 heap. */
 const LOCAL_COMMAND_BYTES_MAX = 64 * 1024 * 1024;
 
 export class Dispatch {
-  /** Those of a custom gateway. `review` must be called after a change. */
+  /** The hooks of a custom gateway. `review` must be called after a change. */
   hooks: CommandHooks | null = null;
   /** No feature is in use that looks at every command. */
   private isPlain = true;
@@ -112,9 +112,9 @@ export class Dispatch {
 
   private performInFull(session: Session, decision: number): void {
     const { clientPause, route, statistics, tracing } = this.node;
-    const objection =
+    const hookError =
       decision < WRONG_ARITY && session.authenticated ? this.hooks?.before(session, route.spec) : undefined;
-    if (objection === null) decision = route.plan(session.command);
+    if (hookError === null) decision = route.plan(session.command);
     const { spec } = route;
     if (session.replyMode === 'skipped' && session.passesBarrier()) session.setReplyMode('on');
     if (session.isWaiting) return;
@@ -123,12 +123,12 @@ export class Dispatch {
     const refusal =
       decision >= WRONG_ARITY
         ? reasonFor(decision, route, command)
-        : (objection ?? this.refusalOf(session, spec, decision));
+        : (hookError ?? this.refusalOf(session, spec, decision));
     if (decision <= WRONG_ARITY) session.lastSpec = spec;
     if (refusal !== null) reject(session, refusal, decision <= WRONG_ARITY && spec.name === 'EXEC');
     else if (!clientPause.parks(session, spec)) this.run(session, spec, decision);
     if (session.parkedCommand !== null) return;
-    if (objection !== undefined) this.hooks!.dispatched(session);
+    if (hookError !== undefined) this.hooks!.dispatched(session);
     if (replyMode === 'skip' && session.replyMode === 'skip') session.replyMode = 'skipped';
     if (refusal !== null) return;
     statistics.ran(spec.id);
@@ -146,7 +146,7 @@ export class Dispatch {
     else if (planned === SPLIT) for (let i = 0; i < route.keys.count; i++) statistics.slotRequests[route.slots[i]]++;
   }
 
-  /** For a known command with a valid number of arguments. */
+  /** Returns why the command may not run, or null. It must be known and have a valid number of arguments. */
   private refusalOf(session: Session, spec: CommandSpec, decision: number): string | null {
     const { access, drain, route, settings, siblings } = this.node;
     const { command, connection } = session;
@@ -205,9 +205,8 @@ const SCRIPTS_DENIED =
 const PATTERNS_DENIED = 'ERR BY and GET options of SORT denied due to insufficient ACL permissions.';
 
 /**
- * Commands that reach more than their arguments name. A server checks that access against its own user, which is the
- * proxy's. So the proxy refuses them to users whose rules they could bypass.
- * Returns the error; null if the user may run the command.
+ * Some commands reach more than their arguments name. A server checks that access against its own user, which is the
+ * proxy's. So this returns an error if the command could bypass the rules of the client's user, and else null.
  */
 function hiddenAccessOf({ command, user }: Session, spec: CommandSpec, { values }: ProxySettings): string | null {
   if (user.isUnrestricted) return null;

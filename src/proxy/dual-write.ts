@@ -25,10 +25,10 @@ export function routingViewOf(view: ClusterView): ClusterView {
 
 /** Tries to log in at the external server regularly. The config servers send no commands there unless all proxies can. */
 export class ExternalServer {
-  /** Null without a dual write. */
+  /** The external server as a group; null without a dual write. */
   group: Group | null = null;
   isHolding = false;
-  /** For the config servers. */
+  /** The result of the last probe, which is sent to the config servers. */
   report: string | null = null;
   private probe: Link | null = null;
   private cancelProbing: (() => void) | null = null;

@@ -13,7 +13,7 @@ import type { ProxyNode } from './proxy-node';
 import type { Backend } from './servers/backend';
 
 export class HeldSlots {
-  /** Null unless slots are held. */
+  /** The move whose slots are held; null if there is none. */
   move: SlotMove | null = null;
   /** The durations of the last hold and of the longest, ms. */
   lastMs = 0;
@@ -24,7 +24,7 @@ export class HeldSlots {
 
   constructor(private readonly node: ProxyNode) {}
 
-  /** For the config servers. Older ones refuse a report, but they have no moves. */
+  /** Tells the config servers that this proxy can hold slots. Older ones refuse a report, but they have no moves. */
   get report(): string | null {
     return this.node.router.view.moves.length > 0 ? HOLDS_SLOTS : null;
   }

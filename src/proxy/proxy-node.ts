@@ -75,49 +75,53 @@ const CHECK_EVERY_MS = 250;
 const FIRST_VIEW_TIMEOUT_MS = 2000;
 
 export class ProxyNode extends DeprecatedProxyNode {
-  readonly statistics = new ProxyStatistics(commands.all.length);
-  readonly processGauge = new ProcessGauge();
-  readonly serverSockets: Listeners;
-  readonly turn: Turn;
-  readonly route = new Route(commands, new Set(HANDLING_BY_NAME.keys()));
+  /** @internal */ readonly statistics = new ProxyStatistics(commands.all.length);
+  /** @internal */ readonly processGauge = new ProcessGauge();
+  /** @internal */ readonly serverSockets: Listeners;
+  /** @internal */ readonly turn: Turn;
+  /** @internal */ readonly route = new Route(commands, new Set(HANDLING_BY_NAME.keys()));
   readonly router = new SlotRouter();
-  readonly backends = new Backends(this);
-  readonly dispatch: Dispatch = new Dispatch(this);
-  readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
-  readonly retries: Retries = new Retries(this);
-  readonly heldSlots: HeldSlots = new HeldSlots(this);
-  readonly sideLinks: SideLinks = new SideLinks(this);
-  readonly pinned: PinnedPool = new PinnedPool(this);
-  readonly replicas: Replicas = new Replicas(this);
-  readonly localCache: LocalCache = new LocalCache(this);
-  readonly broker: Broker = new Broker(this);
-  readonly siblings: Siblings = new Siblings(this);
-  readonly workers: Workers = new Workers(this);
-  readonly clientPause: Pause = new Pause(this);
-  readonly drain: Drain = new Drain(this);
-  readonly access: AccessControl = new AccessControl(this);
-  readonly external: ExternalServer = new ExternalServer(this);
-  readonly dial: Dial;
-  readonly scripts = new ScriptCache();
-  readonly users: Users;
-  readonly hotKeys: HotKeys;
-  readonly tracing: { readonly monitors: Monitors; readonly slowLog: SlowLog; readonly tracking: Tracking };
+  /** @internal */ readonly backends = new Backends(this);
+  /** @internal */ readonly dispatch: Dispatch = new Dispatch(this);
+  /** @internal */ readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
+  /** @internal */ readonly retries: Retries = new Retries(this);
+  /** @internal */ readonly heldSlots: HeldSlots = new HeldSlots(this);
+  /** @internal */ readonly sideLinks: SideLinks = new SideLinks(this);
+  /** @internal */ readonly pinned: PinnedPool = new PinnedPool(this);
+  /** @internal */ readonly replicas: Replicas = new Replicas(this);
+  /** @internal */ readonly localCache: LocalCache = new LocalCache(this);
+  /** @internal */ readonly broker: Broker = new Broker(this);
+  /** @internal */ readonly siblings: Siblings = new Siblings(this);
+  /** @internal */ readonly workers: Workers = new Workers(this);
+  /** @internal */ readonly clientPause: Pause = new Pause(this);
+  /** @internal */ readonly drain: Drain = new Drain(this);
+  /** @internal */ readonly access: AccessControl = new AccessControl(this);
+  /** @internal */ readonly external: ExternalServer = new ExternalServer(this);
+  /** @internal */ readonly dial: Dial;
+  /** @internal */ readonly scripts = new ScriptCache();
+  /** @internal */ readonly users: Users;
+  /** @internal */ readonly hotKeys: HotKeys;
+  /** @internal */ readonly tracing: {
+    readonly monitors: Monitors;
+    readonly slowLog: SlowLog;
+    readonly tracking: Tracking;
+  };
   /** The absolute path of the settings file, which CONFIG REWRITE writes; null if there is none. */
   configFile: string | null = null;
-  readonly limits: ProtocolLimits;
-  readonly sessions = new Map<number, Session>();
-  /** Collects replies that must wait for earlier ones. */
+  /** @internal */ readonly limits: ProtocolLimits;
+  /** @internal */ readonly sessions = new Map<number, Session>();
+  /** Collects replies that must wait for earlier ones. @internal */
   readonly scratch = new Output();
-  readonly discardedReplies = new Output();
-  readonly pushWriter = new ReplyWriter(this.scratch);
-  /** The commands that were parsed together and are being dispatched. */
+  /** @internal */ readonly discardedReplies = new Output();
+  /** @internal */ readonly pushWriter = new ReplyWriter(this.scratch);
+  /** The commands that were parsed together and are being dispatched. @internal */
   readonly batch: CommandBatch = makeBatch(BATCH_MAX);
   /** Identifies this run of the process, as Redis' run_id: forty hexadecimal digits. */
   readonly runId: string;
-  readonly startedMs: number;
-  /** Bytes of replies that may wait for one client. */
+  /** @internal */ readonly startedMs: number;
+  /** Bytes of replies that may wait for one client. @internal */
   outputBytesMax: number;
-  /** The connection to the config servers; null if the proxy follows none. */
+  /** The connection to the config servers; null if the proxy follows none. @internal */
   readonly controlPlane: ControlPlaneClient | null;
 
   private nextSessionId = 1;
@@ -174,7 +178,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     for (const backend of this.backends.all) backend.updateReadiness();
   }
 
-  /** As HELLO and INFO report it. */
+  /** The mode that HELLO and INFO report. */
   get mode(): 'standalone' | 'cluster' {
     return this.settings.values['cluster-protocol'] ? 'cluster' : 'standalone';
   }
@@ -276,7 +280,7 @@ export class ProxyNode extends DeprecatedProxyNode {
       this.world.log('warning', 'No config server has sent a view yet: clients get -CLUSTERDOWN until then');
   }
 
-  /** The error for a command whose slot has no server. */
+  /** The error for a command whose slot has no server. @internal */
   get noOwner(): string {
     return this.hasView ? SLOT_NOT_SERVED : VIEW_UNKNOWN;
   }
@@ -291,14 +295,14 @@ export class ProxyNode extends DeprecatedProxyNode {
     return this.controlPlane === null || this.controlPlane.mayServe;
   }
 
-  /** Whether commands may be sent has changed. */
+  /** Whether commands may be sent has changed. @internal */
   leaseChanged(): void {
     this.backends.updateReadiness(this.mayServe);
     this.pinned.review();
     this.localCache.clear();
   }
 
-  /** No reply of a server may pass any more, not even one that waits to be sent. */
+  /** No reply of a server may pass any more, not even one that waits to be sent. @internal */
   leaseLapsed(): void {
     this.world.log('warning', 'The lease of the config servers has lapsed: no command is sent and no reply passed on');
     for (const session of this.sessions.values()) session.leaseLapsed();
@@ -306,12 +310,12 @@ export class ProxyNode extends DeprecatedProxyNode {
     for (const link of this.pinned.all) link.close();
   }
 
-  resumeParked(): void {
+  /** @internal */ resumeParked(): void {
     this.retries.review();
     this.turn.join(this.parkedSessions);
   }
 
-  backendClosed(backend: Backend): void {
+  /** @internal */ backendClosed(backend: Backend): void {
     this.backends.forget(backend);
   }
 
@@ -329,15 +333,15 @@ export class ProxyNode extends DeprecatedProxyNode {
     return session;
   }
 
-  sessionClosed(session: Session): void {
+  /** @internal */ sessionClosed(session: Session): void {
     this.sessions.delete(session.id);
   }
 
-  requiresPassword(): boolean {
+  /** @internal */ requiresPassword(): boolean {
     return this.users.requiresPassword;
   }
 
-  /** Runs a command that has a handler in the proxy. */
+  /** Runs a command that has a handler in the proxy. @internal */
   answer(session: Session, spec: CommandSpec, args: CommandParser): void {
     this.dispatch.answer(session, spec, args);
   }
@@ -379,7 +383,7 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   // ── turns ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  beginTurn(): number {
+  /** @internal */ beginTurn(): number {
     if (!this.endOfTurn.inTurn) {
       this.turnStartMs = this.world.clock.monotonicMs();
       this.turn.join(this.endOfTurn);
@@ -390,13 +394,13 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   /**
    * Called when everything is read and nothing is sent yet. If the process was stopped during the turn, the lease may
-   * have ended, and the replies that were read must not be passed on.
+   * have ended, and the replies that were read must not be passed on. @internal
    */
   beforeSending(): void {
     this.controlPlane?.checkLease(this.world.clock.monotonicMs());
   }
 
-  endTurn(): void {
+  /** @internal */ endTurn(): void {
     const { controlPlane, knownVersion } = this;
     if (controlPlane !== null && controlPlane.versionInForce < knownVersion)
       controlPlane.viewInForce(
@@ -431,10 +435,7 @@ class EndOfTurn {
   }
 }
 
-/**
- * Applies a new view to all parts of a proxy.
- * The router must already have the new view.
- */
+/** Applies a new view to all parts of a proxy. The router must already have it. */
 function followView(node: ProxyNode, before: ClusterView, isFirst: boolean): void {
   const { backends, router } = node;
   const { view } = router;
@@ -461,7 +462,7 @@ function followView(node: ProxyNode, before: ClusterView, isFirst: boolean): voi
       copyFunctions(node, source, member);
 }
 
-/** For WAIT. A planned change loses no write. */
+/** Notes for WAIT whose writes a failover may have lost. A planned change loses none. */
 function noteFailovers({ backends, sessions }: ProxyNode, view: ClusterView): void {
   for (const { group, groupBit } of backends.owners(2)) {
     const now = view.group(group.id);
@@ -470,7 +471,7 @@ function noteFailovers({ backends, sessions }: ProxyNode, view: ClusterView): vo
   }
 }
 
-/** For WAIT: a client's writes have moved with their slots. */
+/** Notes for WAIT that a client's writes have moved with their slots. */
 function noteMoves({ backends, sessions }: ProxyNode, before: ClusterView, view: ClusterView): void {
   for (const { id, source, target } of before.moves) {
     if (view.moves.some((move) => move.id === id)) continue;

@@ -8,7 +8,7 @@ export const EXEC_WITHOUT_MULTI = 'ERR EXEC without MULTI';
 export const DISCARD_WITHOUT_MULTI = 'ERR DISCARD without MULTI';
 export const EXEC_ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
 
-/** For an EXEC that was refused because of `error`. */
+/** Returns the reply to an EXEC that was refused because of `error`. */
 export function execAborted(error: string): string {
   return `EXECABORT Transaction discarded because of: ${error.replace(/^ERR /, '')}`;
 }

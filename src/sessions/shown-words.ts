@@ -12,7 +12,7 @@ export interface WordLimits {
   readonly bytesPerWord: number;
 }
 
-/** One character per byte. */
+/** The text has one character per byte. */
 export function shownWords(
   spec: CommandSpec,
   args: CommandArguments,

@@ -1,5 +1,8 @@
 /**
  * SlowCommands: the last commands that took at least `slowlog-log-slower-than`.
+ *
+ * Data nodes and proxies time commands in different ways, so each has a subclass that adds the entries. An entry has
+ * its own copy of the words, shortened and without passwords. Ids never repeat, and the oldest entry is dropped first.
  */
 import type { Setting, Settings, World } from '../base';
 import {
@@ -33,9 +36,9 @@ export interface SlowEntry extends StartedCommand {
 }
 
 export class SlowCommands<Command extends StartedCommand = StartedCommand> {
-  /** Infinity if the log is off. */
+  /** A command that takes this long is recorded; Infinity if the log is off. */
   thresholdMs = Infinity;
-  /** By id. The ids are consecutive. */
+  /** The entries by their ids, which are consecutive. */
   readonly entries = new Map<number, Command & SlowEntry>();
   private nextId = 0;
 

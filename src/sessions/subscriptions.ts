@@ -1,5 +1,8 @@
 /**
  * Subscriptions: what one client has subscribed to. Names have one character per byte.
+ *
+ * The node keeps the other direction, from a name to its subscribers, and must change both together. Names are strings
+ * on the V8 heap, which `maxmemory` does not cover. So `channelsFrom` refuses them before they would exhaust it.
  */
 import { argumentString, replyBulk, type CommandCall, type CommandSpec } from '../commands';
 import { HEAP } from '../lua';
@@ -32,7 +35,7 @@ export class Subscriptions {
 
 export const HEAP_BYTES_PER_SUBSCRIPTION = 400;
 
-/** Null after the error reply. */
+/** Reads the names of channels from a command. Returns null after it has written an error reply. */
 export function channelsFrom({ args, reply }: CommandCall, first: number, keptBytesPerName = 0): string[] | null {
   const positions = Array.from({ length: args.argc - first }, (_, i) => first + i);
   const bytes = args.ends[args.argc - 1] - args.starts[0] + positions.length * keptBytesPerName;

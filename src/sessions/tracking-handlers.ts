@@ -1,5 +1,8 @@
 /**
  * The subcommands of CLIENT for client-side caching; see tracking-table.ts.
+ *
+ * CLIENT TRACKING ON may be repeated to add prefixes or to change the redirection, but not to switch BCAST, or between
+ * OPTIN and OPTOUT. All options are checked first, so a refused command leaves the tracking as it was.
  */
 import { parseInteger } from '../base';
 import {

@@ -230,7 +230,7 @@ export interface Tracker {
   readonly isNoLoop: boolean;
   /** The id of the client that gets the invalidations; 0 for this one. */
   readonly redirect: number;
-  /** For `bcast`; one character per byte. */
+  /** The prefixes of the mode `bcast`, with one character per byte. */
   readonly prefixes: readonly string[];
   isRedirectBroken: boolean;
   /** The command or transaction to which the last CLIENT CACHING applies. */

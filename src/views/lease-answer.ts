@@ -61,7 +61,7 @@ export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string |
   return [leaseMs, viewVersion, WORDS[duty], group, epoch, host, port, forkStream, forkOffset];
 }
 
-/** Null if the values are not such an answer. */
+/** Returns null if the values are not such an answer. */
 export function readServerAnswer(values: readonly Reply[]): ServerLeaseAnswer | null {
   const duty = DUTIES.get(textOf(values[2]));
   if (duty === undefined) return null;

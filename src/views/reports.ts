@@ -1,8 +1,8 @@
 /**
- * What data nodes, proxies and the leader of the config servers tell each other about moving slots. Reports are JSON.
+ * What data nodes, proxies and mirrors tell the config servers besides the renewal of a lease. Reports are JSON.
  */
 
-/** In a proxy's lease renewal while its view has a move: it can hold slots back. Older proxies do not say it. */
+/** While its view has a move, a proxy says in each renewal that it can hold slots back. Older proxies do not. */
 export const HOLDS_SLOTS = 'holds-slots';
 /**
  * The client name of the connection on which a config server watches a data node. A node that runs a long script
@@ -34,7 +34,7 @@ export interface ExportReport {
   readonly keys: number;
   readonly keysTotal: number;
   readonly bytes: number;
-  /** Not sent yet, or not acknowledged. */
+  /** The bytes that are not sent yet, or not acknowledged. */
   readonly lagBytes: number;
   /** How long the target and its replicas took to confirm the last changes; -1 before the first time. */
   readonly lagMs: number;

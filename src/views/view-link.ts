@@ -106,7 +106,7 @@ export class ViewLink {
     this.next = world.random.below(servers.length);
   }
 
-  /** For the next connection. The present one stays while it works. */
+  /** Sets the servers for the next connection. The present one stays while it works. */
   useServers(servers: readonly Address[]): void {
     this.servers = servers;
     this.next %= servers.length;

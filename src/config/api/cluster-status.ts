@@ -38,7 +38,7 @@ export interface ClusterStatus {
   readonly moves?: () => ReplyValue;
 }
 
-/** For config servers that know no live status. */
+/** A config server that knows no live status reports this one. */
 export const NO_STATUS: ClusterStatus = {
   id: 0,
   leader: 0,

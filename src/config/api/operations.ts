@@ -68,7 +68,7 @@ export class Operations {
       case 'dual-write':
         // A mirror that was started a moment ago has not renewed its lease yet.
         return this.waitUntil(
-          () => operation.request.verb !== 'START' || !this.host.parts.dualWrite?.againstStart(),
+          () => operation.request.verb !== 'START' || !this.host.parts.dualWrite?.startBlocker(),
           () => this.changeDualWrite(operation.request, by, requestId, answered),
           MIRROR_START_MS_MAX,
         );
@@ -201,7 +201,7 @@ export class Operations {
   private changeMoves({ request }: Of<'moves'>, by: string, requestId: string, answered: Answered): void {
     const { moves } = this.host.parts;
     if (moves === undefined) return answered({ kind: 'error', text: 'ERR this config server has no part for moves' });
-    carryOutMoveRequest(moves.around, request, {
+    carryOutMoveRequest(moves.context, request, {
       askPeer: (id, words, done) => this.forwarder.askPeer(id, words, done),
       propose: (command) => this.propose(command, by, requestId, answered),
       answered,

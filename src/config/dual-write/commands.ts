@@ -72,17 +72,17 @@ export const DUAL_WRITE_COMMANDS: Readonly<Record<string, Declaration>> = {
 };
 
 /** What the leader knows besides the state. Each method returns a reason against a change, or ''. */
-export interface DualWriteObstacles {
-  againstStart(): string;
-  againstHold(): string;
-  againstSwitch(): string;
+export interface DualWriteBlockers {
+  startBlocker(): string;
+  holdBlocker(): string;
+  switchBlocker(): string;
 }
 
 /** Returns the dual write after the first step of a request, or the text of an error reply. */
 export function planDualWrite(
   view: ClusterView,
   wanted: DualWriteRequest,
-  obstacles: DualWriteObstacles,
+  obstacles: DualWriteBlockers,
   random: Random,
 ): DualWrite | null | string {
   const present = view.dualWrite;
@@ -99,7 +99,7 @@ export function planDualWrite(
       version: 0,
     } as const;
     return (
-      refused(obstacles.againstStart()) ?? {
+      refused(obstacles.startBlocker()) ?? {
         id: random.identifier(),
         ...addressOf(address),
         external,
@@ -120,9 +120,9 @@ export function planDualWrite(
         : `UNSAFE the proxies use ${addressText(present)}, and would return to this cluster; change the mode first, or FORCE does it anyway`;
     case 'SET-MODE': {
       if (wanted.mode === present.mode) return present;
-      const risk = wanted.isForced ? '' : obstacles.againstSwitch();
+      const risk = wanted.isForced ? '' : obstacles.switchBlocker();
       if (risk !== '') return `UNSAFE the sides may differ, and only FORCE switches anyway: ${risk}`;
-      return refused(obstacles.againstHold()) ?? { ...present, phase: wanted.isForced ? 'forcing' : 'switching' };
+      return refused(obstacles.holdBlocker()) ?? { ...present, phase: wanted.isForced ? 'forcing' : 'switching' };
     }
   }
 }
@@ -131,7 +131,7 @@ export function isFulfilled(wanted: DualWriteRequest, present: DualWrite | null)
   return wanted.verb === 'SET-MODE' ? present?.mode === wanted.mode : (wanted.verb === 'STOP') === (present === null);
 }
 
-/** For the event log. */
+/** Returns the request as the event log shows it. */
 export function requestText(wanted: DualWriteRequest): string {
   const words: string[] = [wanted.verb];
   if (wanted.verb === 'START') words.push(wanted.external === 'source' ? 'FROM' : 'TO', wanted.address);

@@ -16,7 +16,7 @@ import { EXTERNAL_REACHABLE, writeProxyAnswer, type MirrorReport } from '../../v
 import { printable } from '../api/config-reply';
 import type { ControlHost, ControlPart, LeaseAnswer } from '../control-host';
 import type { LeaseManager } from '../leases/lease-manager';
-import type { DualWriteObstacles } from './commands';
+import type { DualWriteBlockers } from './commands';
 import { NO_MIRROR, readMirrorReport } from './report';
 
 const TICK_MS = 50;
@@ -27,9 +27,9 @@ const LAG_MS_MAX = 2000;
 /** A mirror that is busy with a large value is not replaced at once, because its successor must compare all keys. */
 const MIRROR_SILENT_MS_MAX = 3000;
 
-export class DualWriteDriver implements ControlPart, DualWriteObstacles {
+export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private readonly leases = new LeaseTable();
-  /** By run id. */
+  /** The key is the run id of a proxy. */
   private readonly proxyReports = new Map<string, string>();
   private lastReport: { readonly report: MirrorReport | null; readonly atMs: number } = {
     report: null,
@@ -69,7 +69,7 @@ export class DualWriteDriver implements ControlPart, DualWriteObstacles {
     else this.stop();
   }
 
-  /** That of the assigned mirror; null if it is silent. */
+  /** The last report of the assigned mirror; null if it is silent. */
   get report(): MirrorReport | null {
     return this.isMirrorSilent ? null : this.lastReport.report;
   }
@@ -106,11 +106,11 @@ export class DualWriteDriver implements ControlPart, DualWriteObstacles {
     return { values: [leaseMs, host.state.view.version, this.isHeld(present) ? present.version : -1] };
   }
 
-  againstStart(): string {
+  startBlocker(): string {
     return this.nowMs - this.anyMirrorMs > MIRROR_SILENT_MS_MAX ? NO_MIRROR : '';
   }
 
-  againstHold(): string {
+  holdBlocker(): string {
     if (routesOutside(this.present)) return '';
     for (const { address, runId } of this.host.state.proxies.values()) {
       const report = this.proxyReports.get(runId) ?? 'its version may be too old';
@@ -120,7 +120,7 @@ export class DualWriteDriver implements ControlPart, DualWriteObstacles {
     return '';
   }
 
-  againstSwitch(): string {
+  switchBlocker(): string {
     const { report } = this;
     const unsettled = this.host.state.view.groups.find(({ state }) => state !== 'serving');
     if (unsettled !== undefined) return `group ${unsettled.id} is ${unsettled.state}`;
@@ -167,7 +167,7 @@ export class DualWriteDriver implements ControlPart, DualWriteObstacles {
   private advanceStart(present: DualWrite, elapsedMs: number): void {
     const report = this.report?.version === present.version ? this.report : null;
     const obstacle =
-      report?.state === 'checked' ? this.againstHold() : (report?.problem ?? NO_MIRROR) || 'a server does not answer';
+      report?.state === 'checked' ? this.holdBlocker() : (report?.problem ?? NO_MIRROR) || 'a server does not answer';
     if (obstacle === '') this.propose({ ...present, phase: 'running' }, `MODE ${present.mode}`);
     else if (report?.state === 'refused' || elapsedMs > START_MS_MAX) this.propose(null, `ABANDON (${obstacle})`);
   }
@@ -180,7 +180,7 @@ export class DualWriteDriver implements ControlPart, DualWriteObstacles {
       isHeld &&
       present.phase === 'switching' &&
       this.report?.drained === view.version &&
-      this.againstSwitch() === ''
+      this.switchBlocker() === ''
     ) {
       this.propose({ ...present, phase: 'running', mode }, `MODE ${mode}`, view.version);
     } else if (isHeld && present.phase === 'forcing' && this.isMirrorFenced) {
@@ -189,7 +189,7 @@ export class DualWriteDriver implements ControlPart, DualWriteObstacles {
       this.propose(null, 'MODE off');
     } else if (elapsedMs > HOLD_LEASES_MAX * settings['lease-ms']) {
       const reason = isHeld
-        ? this.againstSwitch() || 'the mirror did not finish in time'
+        ? this.switchBlocker() || 'the mirror did not finish in time'
         : 'a proxy did not hold its commands in time';
       this.propose({ ...present, phase: 'running' }, `ABANDON (${reason})`);
     }

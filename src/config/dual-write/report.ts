@@ -11,7 +11,7 @@ import type { DualWriteReply } from '../api/reply-types';
 
 export const NO_MIRROR = 'no cache-mirror is running';
 
-/** Null if the text is not a report. */
+/** Returns null if the text is not a report. */
 export function readMirrorReport(text: string): MirrorReport | null {
   try {
     const report = JsonFields.parse(text, 'the report');

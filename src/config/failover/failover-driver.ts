@@ -488,7 +488,7 @@ function pauseMaster(
   }
 }
 
-/** Not a lost connection: then the pause is requested again. */
+/** A lost connection is no error reply: after that, the pause is requested again. */
 function isErrorReply(reply: LinkReply | Error): reply is CacheError {
   return reply instanceof CacheError && reply.code === 'REPLY';
 }

@@ -16,7 +16,7 @@ import type { ExportReport } from '../../views';
 import { readInfo } from '../failover/info-reader';
 import { readExportReport } from './json';
 import { movesOf, type MoveCommand } from './records';
-import type { Surroundings } from './context';
+import type { MoveContext } from './context';
 
 const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 100;
@@ -52,20 +52,20 @@ export class Attempt {
 
   /** @param move replaced by the driver when the view changes */
   constructor(
-    private readonly around: Surroundings,
+    private readonly context: MoveContext,
     public move: SlotMove,
     private readonly via: string,
   ) {
-    this.beganMs = around.nowMs;
+    this.beganMs = context.nowMs;
   }
 
   get heldMs(): number {
-    return this.heldSinceMs === null ? 0 : this.around.nowMs - this.heldSinceMs;
+    return this.heldSinceMs === null ? 0 : this.context.nowMs - this.heldSinceMs;
   }
 
   /** May be called at any time. */
   advance(): void {
-    const { host } = this.around;
+    const { host } = this.context;
     if (this.isProposing || !host.isLeader || !host.state.view.moves.includes(this.move)) return;
     if (this.move.hold === 0) this.advanceCopy();
     else this.advanceHold();
@@ -76,10 +76,10 @@ export class Attempt {
   }
 
   private advanceCopy(): void {
-    const { around, move, report, via } = this;
-    const { nowMs } = around;
+    const { context, move, report, via } = this;
+    const { nowMs } = context;
     this.heldSinceMs = null;
-    const relay = around.relayInfo(via)?.report.runId ?? move.exporter;
+    const relay = context.relayInfo(via)?.report.runId ?? move.exporter;
     if (relay !== move.exporter) return this.requeue(`the relay ${via} was restarted`);
     if (report?.phase === 'prepared' && !move.mayCopy)
       return this.propose({ does: 'allow-copy', attempt: move.attempt });
@@ -88,7 +88,7 @@ export class Attempt {
     if (report?.phase === 'overrun' || report?.phase === 'refused') return this.fail(report);
     if (report?.phase === 'following') {
       this.followsSinceMs = Math.min(this.followsSinceMs, nowMs);
-      this.why = report.problem || this.againstHold(report);
+      this.why = report.problem || this.holdBlocker(report);
       if (this.why === '') {
         this.heldSinceMs = nowMs;
         return this.propose({ does: 'hold-slots', attempt: move.attempt });
@@ -98,35 +98,35 @@ export class Attempt {
     this.ask(['EXPORT', move.attempt], pauseMs);
   }
 
-  private againstHold({ lagMs }: ExportReport): string {
-    const { around, move } = this;
-    const { settings, view } = around.host.state;
-    const { nowMs } = around;
+  private holdBlocker({ lagMs }: ExportReport): string {
+    const { context, move } = this;
+    const { settings, view } = context.host.state;
+    const { nowMs } = context;
     const share = nowMs - this.followsSinceMs < LAG_PATIENCE_MS ? LAG_SHARE : LAG_SHARE_LATE;
     if (nowMs < this.nextHoldMs) {
-      const { reason } = movesOf(around.host.state).queue.find(({ id }) => id === move.id)!;
+      const { reason } = movesOf(context.host.state).queue.find(({ id }) => id === move.id)!;
       return `hold ${this.releases} was released: ${reason}; again in ${Math.ceil((this.nextHoldMs - nowMs) / 1000)} s`;
     }
     if (lagMs < 0) return `group ${move.target} has not confirmed the copy yet`;
     if (lagMs > share * settings['move-hold-ms']) return `group ${move.target} lags by ${lagMs} ms`;
     if (view.heldMove !== null) return 'another move is being handed over';
-    const proxies = isFailpointOn('old-proxy-admitted') ? '' : around.againstProxies(view.version);
-    return around.againstGroup(move.source) || around.againstGroup(move.target) || proxies;
+    const proxies = isFailpointOn('old-proxy-admitted') ? '' : context.proxyBlocker(view.version);
+    return context.groupBlocker(move.source) || context.groupBlocker(move.target) || proxies;
   }
 
   private advanceHold(): void {
-    const { around, move } = this;
+    const { context, move } = this;
     const { attempt, hold } = move;
     if (this.heldSinceMs === null && isFailpointOn('hold-forgotten-by-new-leader')) return;
-    this.heldSinceMs ??= around.nowMs;
+    this.heldSinceMs ??= context.nowMs;
     this.why = '';
-    const isSettled = around.leases.proxiesBehind(hold) === 0 || isFailpointOn('give-before-proxies-settled');
+    const isSettled = context.leases.proxiesBehind(hold) === 0 || isFailpointOn('give-before-proxies-settled');
     if (isSettled && (this.sealedHold === hold || isFailpointOn('give-without-seal')))
       return this.propose({ does: 'give-slots', hold, keys: this.report?.keys ?? 0, holdMs: Math.round(this.heldMs) });
-    const limitMs = around.host.state.settings['move-hold-ms'] * (isSettled ? 1 : PROXIES_SHARE);
+    const limitMs = context.host.state.settings['move-hold-ms'] * (isSettled ? 1 : PROXIES_SHARE);
     if (this.heldMs >= limitMs) {
-      const late = isSettled ? `group ${move.target} has not confirmed the end` : around.againstProxies(hold);
-      this.nextHoldMs = around.nowMs + backOffMs(RETRY_MS_MIN, RETRY_MS_MAX, this.releases++);
+      const late = isSettled ? `group ${move.target} has not confirmed the end` : context.proxyBlocker(hold);
+      this.nextHoldMs = context.nowMs + backOffMs(RETRY_MS_MIN, RETRY_MS_MAX, this.releases++);
       return this.propose({ does: 'release-slots', hold, reason: `${late} within ${limitMs} ms` });
     }
     this.advanceAfter(limitMs - this.heldMs);
@@ -136,20 +136,20 @@ export class Attempt {
   }
 
   private get master(): string {
-    return this.around.host.state.view.group(this.move.source)!.master!.id;
+    return this.context.host.state.view.group(this.move.source)!.master!.id;
   }
 
   /** Asks the exporter, unless the last answer is younger than `pauseMs`. */
   private ask(words: readonly (string | number)[], pauseMs: number, hold = 0): void {
-    const { around } = this;
+    const { context } = this;
     const address = this.via || this.master;
     if (this.isAsking) return;
-    if (around.nowMs < this.askAtMs) return this.advanceAfter(this.askAtMs - around.nowMs);
+    if (context.nowMs < this.askAtMs) return this.advanceAfter(this.askAtMs - context.nowMs);
     this.isAsking = true;
-    around.ask(address, ['SLOTCACHE', ...words], (reply) => {
+    context.ask(address, ['SLOTCACHE', ...words], (reply) => {
       const report = readExportReport(reply);
       this.isAsking = false;
-      this.askAtMs = around.nowMs + pauseMs;
+      this.askAtMs = context.nowMs + pauseMs;
       this.why = typeof report === 'string' ? `${address}: ${report}` : report.problem;
       this.report = typeof report === 'string' ? null : report;
       if (this.report?.phase === 'sealed' && hold !== 0) this.sealedHold = hold;
@@ -160,7 +160,7 @@ export class Attempt {
   private askPosition(hold: number): void {
     if (this.isAsking) return;
     this.isAsking = true;
-    this.around.ask(this.master, ['INFO', 'replication'], (reply) => {
+    this.context.ask(this.master, ['INFO', 'replication'], (reply) => {
       const report = typeof reply === 'string' ? readInfo(reply)?.report : undefined;
       this.isAsking = false;
       if (report?.role !== 'master' || report.offset < 0) return;
@@ -176,7 +176,7 @@ export class Attempt {
   /** A target that has refused one move would refuse the others too. */
   private fail({ phase, problem }: ExportReport): void {
     const { id, target } = this.move;
-    const { queue } = movesOf(this.around.host.state);
+    const { queue } = movesOf(this.context.host.state);
     const ids = queue
       .filter((move) => move.id === id || (phase === 'refused' && move.target === target))
       .map((move) => move.id);
@@ -186,7 +186,7 @@ export class Attempt {
   private propose(command: MoveCommand): void {
     this.isProposing = true;
     this.askAtMs = 0;
-    this.around.propose(command, () => {
+    this.context.propose(command, () => {
       this.isProposing = false;
       // A report from before a hold does not justify another one.
       if (command.does === 'release-slots' && this.report !== null) this.report = { ...this.report, lagMs: -1 };
@@ -196,6 +196,6 @@ export class Attempt {
 
   private advanceAfter(delayMs: number): void {
     this.cancelTimer?.();
-    this.cancelTimer = this.around.host.world.timers.after(Math.ceil(delayMs), () => this.advance());
+    this.cancelTimer = this.context.host.world.timers.after(Math.ceil(delayMs), () => this.advance());
   }
 }

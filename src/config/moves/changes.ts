@@ -23,7 +23,7 @@ import {
   type QueuedMove,
 } from './records';
 
-const DIGITS = 12;
+const BASIS_DIGITS = 12;
 
 type Command<Does extends MoveCommand['does']> = Extract<MoveCommand, { does: Does }>;
 
@@ -120,7 +120,7 @@ export function withoutStaleAttempts(before: StateParts, after: StateParts): Par
   return leftovers.length === now.view.leftovers.length ? now : { ...now, view: now.view.with({ leftovers }) };
 }
 
-/** That of the group's master; '' if unknown. */
+/** Returns the run id of the group's master; '' if it is unknown. */
 export function runIdOf({ members }: StateParts, { master }: Group): string {
   return members.get(master?.id ?? '')?.runId ?? '';
 }
@@ -305,5 +305,5 @@ export function basisOf(state: StateParts): string {
   const moves = movesOf(state);
   const groups = state.view.groups.map(({ engine, id }) => [id, engine, weightOf(moves, id)]);
   const text = JSON.stringify([state.view.ranges(), groups, moves.queue.map(({ id }) => id)]);
-  return createHash('sha256').update(text).digest('hex').slice(0, DIGITS);
+  return createHash('sha256').update(text).digest('hex').slice(0, BASIS_DIGITS);
 }

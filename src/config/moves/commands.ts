@@ -24,7 +24,7 @@ export type MoveRequest =
 
 const ROUTE = '[VIA host:port] [CLEAR]';
 const REPORTS_SHOWN = 20;
-/** For the measures of the masters and the question to the other config servers. */
+/** A request may take this long to measure the slots and to ask the other config servers. */
 const PATIENCE_MS = 6000;
 
 const request = (parsed: MoveRequest): ConfigReply => operate({ does: 'moves', request: parsed });

@@ -1,5 +1,5 @@
 /**
- * Surroundings: what the leader knows about the servers and proxies that moves depend on, and how it reaches them.
+ * MoveContext: what the leader knows about the servers and proxies that moves depend on, and how it reaches them.
  */
 import { addressOf } from '../../net';
 import type { ControlHost, LinkReply } from '../control-host';
@@ -13,10 +13,10 @@ import type { MoveCommand } from './records';
 const CALM_FACTOR = 3;
 const RELAY_PING_MS = 100;
 
-export class Surroundings {
+export class MoveContext {
   /** The run ids of the proxies that can hold slots back. */
   readonly capableProxies = new Set<string>();
-  /** By address. A relay is in no group, so the monitor does not watch it. */
+  /** The connections to relays, by address. A relay is in no group, so the monitor does not watch it. */
   private readonly relays = new Map<string, MemberConnection>();
 
   constructor(
@@ -30,7 +30,7 @@ export class Surroundings {
   }
 
   /** Keeps connections to these relays. Must be called regularly. */
-  tendRelays(addresses: readonly string[]): void {
+  keepRelaysConnected(addresses: readonly string[]): void {
     const { host, relays } = this;
     const ignore = (): void => undefined;
     for (const [address, connection] of relays)
@@ -45,7 +45,7 @@ export class Surroundings {
     }
   }
 
-  /** Null if the relay does not answer. */
+  /** Returns null if the relay does not answer. */
   relayInfo(address: string): NodeInfo | null {
     const connection = this.relays.get(address);
     return connection?.isOpen === true ? connection.info : null;
@@ -63,7 +63,7 @@ export class Surroundings {
   }
 
   /** Why nothing may begin or be held in this group, because failovers come first; else ''. */
-  againstGroup(id: number): string {
+  groupBlocker(id: number): string {
     const { state, world } = this.host;
     const group = state.view.group(id)!;
     const endedAtMs = state.reports.filter((report) => report.group === id).at(-1)?.endedAtMs ?? 0;
@@ -74,7 +74,7 @@ export class Surroundings {
   }
 
   /** Why not all proxies act by this version of the view; else ''. */
-  againstProxies(version: number): string {
+  proxyBlocker(version: number): string {
     const { capableProxies, host, leases } = this;
     const live = [...host.state.proxies.values()].filter(
       ({ runId }) => Number(leases.describe(runId)['lease-left-ms']) > 0,

@@ -10,25 +10,25 @@ import type { Monitor } from '../failover/monitor';
 import type { LeaseManager } from '../leases/lease-manager';
 import { Attempt } from './attempt';
 import { runIdOf } from './changes';
-import { Surroundings } from './context';
+import { MoveContext } from './context';
 import { readLeftoversReport } from './json';
 import { Progress } from './progress';
 import { movesOf, type QueuedMove } from './records';
 
 const TICK_MS = 50;
-/** Between the beginnings of two attempts of one move. */
+/** The least time between the beginnings of two attempts of one move. */
 const ATTEMPT_EVERY_MS = 1000;
 /** Each answer may become an entry of the log, and so a view for all nodes. */
 const PARTIAL_EVERY_MS = 1000;
-/** Of `maxmemory`. */
+/** A target counts as full at this share of its `maxmemory`. */
 const FULL_SHARE = 0.95;
 
 export class MoveDriver implements ControlPart {
-  readonly around: Surroundings;
+  readonly context: MoveContext;
   readonly progress: Progress = new Progress(this);
-  /** By the id of the move. */
+  /** The key is the id of a move. */
   readonly attempts = new Map<number, Attempt>();
-  /** By group. */
+  /** The key is the id of a group. */
   readonly removals = new Map<number, Removal>();
   private readonly begunMs = new Map<number, number>();
   private isBeginning = false;
@@ -39,7 +39,7 @@ export class MoveDriver implements ControlPart {
     monitor: Monitor,
     leases: LeaseManager,
   ) {
-    this.around = new Surroundings(host, monitor, leases);
+    this.context = new MoveContext(host, monitor, leases);
   }
 
   start(): void {}
@@ -48,8 +48,8 @@ export class MoveDriver implements ControlPart {
     this.cancelTick?.();
     this.cancelTick = null;
     for (const attempt of this.attempts.values()) attempt.stop();
-    for (const each of [this.attempts, this.removals, this.begunMs, this.around.capableProxies]) each.clear();
-    this.around.tendRelays([]);
+    for (const each of [this.attempts, this.removals, this.begunMs, this.context.capableProxies]) each.clear();
+    this.context.keepRelaysConnected([]);
     this.progress.reset();
   }
 
@@ -68,22 +68,22 @@ export class MoveDriver implements ControlPart {
 
   /** Must be called after each renewal of a proxy's lease. */
   proxyRenewed(runId: string, report: string | null): void {
-    if (report === HOLDS_SLOTS && this.cancelTick !== null) this.around.capableProxies.add(runId);
+    if (report === HOLDS_SLOTS && this.cancelTick !== null) this.context.capableProxies.add(runId);
     for (const attempt of this.attempts.values()) attempt.advance();
   }
 
   /** Why a move that has not begun waits; '' if it is about to begin. */
   whyQueued(move: QueuedMove): string {
-    const isEarly = this.around.nowMs - (this.begunMs.get(move.id) ?? -Infinity) < ATTEMPT_EVERY_MS;
+    const isEarly = this.context.nowMs - (this.begunMs.get(move.id) ?? -Infinity) < ATTEMPT_EVERY_MS;
     const cause = move.reason === '' ? '' : `, and has ended: ${move.reason}`;
-    return againstBeginning(this.around, move) || (isEarly ? `an attempt began less than a second ago${cause}` : '');
+    return startBlocker(this.context, move) || (isEarly ? `an attempt began less than a second ago${cause}` : '');
   }
 
   private tick(): void {
     const { state } = this.host;
     const { queue, relay } = movesOf(state);
     const hasStockLeftovers = state.view.leftovers.some(({ group }) => state.view.group(group)!.engine === 'redis');
-    this.around.tendRelays([...queue.map(({ via }) => via), hasStockLeftovers ? relay : ''].filter(Boolean));
+    this.context.keepRelaysConnected([...queue.map(({ via }) => via), hasStockLeftovers ? relay : ''].filter(Boolean));
     this.followView();
     for (const removal of this.removals.values()) removal.advance();
     this.advance();
@@ -91,7 +91,7 @@ export class MoveDriver implements ControlPart {
   }
 
   private followView(): void {
-    const { around, attempts, removals } = this;
+    const { context, attempts, removals } = this;
     const { view } = this.host.state;
     const { queue } = movesOf(this.host.state);
     for (const [id, attempt] of attempts) {
@@ -101,13 +101,13 @@ export class MoveDriver implements ControlPart {
     }
     for (const move of view.moves)
       if (!attempts.has(move.id))
-        attempts.set(move.id, new Attempt(around, move, queue.find(({ id }) => id === move.id)!.via));
+        attempts.set(move.id, new Attempt(context, move, queue.find(({ id }) => id === move.id)!.via));
     for (const group of removals.keys()) if (view.leftoversOf(group).length === 0) removals.delete(group);
-    for (const { group } of view.leftovers) if (!removals.has(group)) removals.set(group, new Removal(around, group));
+    for (const { group } of view.leftovers) if (!removals.has(group)) removals.set(group, new Removal(context, group));
   }
 
   private advance(): void {
-    const { around } = this;
+    const { context } = this;
     const { state } = this.host;
     for (const attempt of this.attempts.values()) attempt.advance();
     // A proposal now would delay the hand-over.
@@ -115,10 +115,10 @@ export class MoveDriver implements ControlPart {
     const move = movesOf(state).queue.find((each) => !this.attempts.has(each.id) && this.whyQueued(each) === '');
     if (move === undefined) return;
     const [ofSource, importer] = [move.source, move.target].map((id) => runIdOf(state, state.view.group(id)!));
-    const exporter = around.relayInfo(move.via)?.report.runId ?? ofSource;
+    const exporter = context.relayInfo(move.via)?.report.runId ?? ofSource;
     this.isBeginning = true;
-    this.begunMs.set(move.id, around.nowMs);
-    around.propose({ does: 'begin-move', id: move.id, exporter, importer }, () => (this.isBeginning = false));
+    this.begunMs.set(move.id, context.nowMs);
+    context.propose({ does: 'begin-move', id: move.id, exporter, importer }, () => (this.isBeginning = false));
   }
 }
 
@@ -128,23 +128,23 @@ export class MoveDriver implements ControlPart {
  * Our own masters remove their keys. For stock servers the relay does it, or else any master of ours.
  */
 export class Removal {
-  /** Still to be removed; -1 if unknown. */
+  /** The number of keys that are still to be removed; -1 if it is unknown. */
   keys = -1;
   why = '';
   private isBusy = false;
   private recordedMs: number;
 
   constructor(
-    private readonly around: Surroundings,
+    private readonly context: MoveContext,
     private readonly groupId: number,
   ) {
-    this.recordedMs = around.nowMs;
+    this.recordedMs = context.nowMs;
   }
 
   /** Must be called regularly. */
   advance(): void {
-    const { around, groupId } = this;
-    const { view } = around.host.state;
+    const { context, groupId } = this;
+    const { view } = context.host.state;
     const group = view.group(groupId)!;
     if (this.isBusy || group.state !== 'serving') return;
     const remover = this.removerOf(group);
@@ -153,42 +153,41 @@ export class Removal {
       return;
     }
     this.isBusy = true;
-    around.ask(remover, ['SLOTCACHE', 'LEFTOVERS', groupId, view.version], (reply) => {
+    context.ask(remover, ['SLOTCACHE', 'LEFTOVERS', groupId, view.version], (reply) => {
       const report = readLeftoversReport(reply);
       const isValid = typeof report !== 'string';
       this.keys = isValid ? report.keys : -1;
       this.why = isValid ? report.problem : `${remover}: ${report}`;
-      const isDue = this.keys === 0 || around.nowMs - this.recordedMs >= PARTIAL_EVERY_MS;
+      const isDue = this.keys === 0 || context.nowMs - this.recordedMs >= PARTIAL_EVERY_MS;
       this.isBusy = isValid && report.cleared !== '' && isDue;
       if (!isValid || !this.isBusy) return;
-      this.recordedMs = around.nowMs;
+      this.recordedMs = context.nowMs;
       const command = { does: 'clear-leftovers', group: groupId, epoch: group.epoch, slots: report.cleared } as const;
-      around.propose(command, () => (this.isBusy = false));
+      context.propose(command, () => (this.isBusy = false));
     });
   }
 
   private removerOf({ engine, master }: Group): string | undefined {
-    const { around } = this;
-    const { state } = around.host;
+    const { context } = this;
+    const { state } = context.host;
     const { relay } = movesOf(state);
     if (engine === 'slotcache') return master!.id;
-    if (relay !== '' && againstRelay(around, relay) === '') return relay;
+    if (relay !== '' && relayBlocker(context, relay) === '') return relay;
     return state.view.groups.find(
-      (each) => each.engine === 'slotcache' && each.master !== null && around.againstGroup(each.id) === '',
+      (each) => each.engine === 'slotcache' && each.master !== null && context.groupBlocker(each.id) === '',
     )?.master!.id;
   }
 }
 
 /**
- * Decides whether a queued move may begin, or why it waits.
+ * Returns why a queued move waits, or '' if it may begin.
  *
  * A process sends one move at a time and receives one, because each feed reads the whole journal. A group of stock
  * servers takes part in only one, and receives only when it has no leftovers at all: the process that writes to it
  * disconnects all others that do (server/moves/stock-server.ts).
- * Returns '' if it may begin.
  */
-function againstBeginning(around: Surroundings, move: QueuedMove): string {
-  const { state } = around.host;
+function startBlocker(context: MoveContext, move: QueuedMove): string {
+  const { state } = context.host;
   const { settings, view } = state;
   const { isPaused, queue } = movesOf(state);
   const { source, target, via } = move;
@@ -208,18 +207,21 @@ function againstBeginning(around: Surroundings, move: QueuedMove): string {
   const unknown = [source, target].find((id) => runIdOf(state, view.group(id)!) === '');
   if (unknown !== undefined) return `the master of group ${unknown} has not been identified yet`;
   return (
-    around.againstGroup(source) || around.againstGroup(target) || againstRelay(around, via) || againstSize(around, move)
+    context.groupBlocker(source) ||
+    context.groupBlocker(target) ||
+    relayBlocker(context, via) ||
+    sizeBlocker(context, move)
   );
 }
 
-function againstRelay(around: Surroundings, via: string): string {
+function relayBlocker(context: MoveContext, via: string): string {
   if (via === '') return '';
-  const duty = around.relayInfo(via)?.duty;
+  const duty = context.relayInfo(via)?.duty;
   if (duty === undefined) return `the relay ${via} does not answer`;
   return duty === 'stranger' ? '' : `the relay ${via} must be a cache-server with config-servers that is in no group`;
 }
 
-function againstSize({ host, monitor }: Surroundings, { bytes, target }: QueuedMove): string {
+function sizeBlocker({ host, monitor }: MoveContext, { bytes, target }: QueuedMove): string {
   const memory = monitor.info(host.state.view.group(target)!.master!.id)?.memory;
   if (memory === undefined || memory.maxBytes === 0 || memory.evicts) return '';
   const room = Math.max(0, FULL_SHARE * memory.maxBytes - memory.usedBytes);

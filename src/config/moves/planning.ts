@@ -16,13 +16,13 @@ import type { RebalancePlanReply } from '../api/reply-types';
 import type { ConfigState } from '../state/state';
 import { refuse, requireGroup } from '../state/state-parts';
 import { basisOf } from './changes';
-import type { Surroundings } from './context';
+import type { MoveContext } from './context';
 import { movesOf, weightOf, type PlannedMove } from './records';
 
 export const MEASURES = ['slots', 'bytes', 'load'] as const;
 export type Measure = (typeof MEASURES)[number];
 
-/** By slot: estimated bytes, and commands in the last minutes. */
+/** The estimated bytes of each slot, and its commands in the last minutes. */
 export type SlotMeasures = Readonly<Record<'bytes' | 'load', readonly number[]>>;
 
 /** A master samples keys of so many slots for one command, which takes about a millisecond. */
@@ -30,15 +30,15 @@ const SLOTS_PER_QUESTION = 64;
 const MEASURE_MS_MAX = 1500;
 
 /** Asks the masters. A slot of stock servers, or of a master that does not answer, counts as the mean of the others. */
-export function measureSlots(around: Surroundings, done: (measures: SlotMeasures) => void): void {
-  const { state, world } = around.host;
+export function measureSlots(context: MoveContext, done: (measures: SlotMeasures) => void): void {
+  const { state, world } = context.host;
   const { view } = state;
   const measures = { bytes: Array<number>(SLOT_COUNT).fill(NaN), load: Array<number>(SLOT_COUNT).fill(NaN) };
   const groups = view.groups.filter(({ engine, id }) => engine === 'slotcache' && view.slotsOf(id).length > 0);
   for (const { engine, id, master } of view.groups) {
     const slots = engine === 'redis' ? view.slotsOf(id) : [];
     for (const slot of slots)
-      measures.bytes[slot] = (around.monitor.info(master!.id)?.memory.usedBytes ?? NaN) / slots.length;
+      measures.bytes[slot] = (context.monitor.info(master!.id)?.memory.usedBytes ?? NaN) / slots.length;
   }
   let missing = groups.length;
   const end = (): void => {
@@ -50,7 +50,7 @@ export function measureSlots(around: Surroundings, done: (measures: SlotMeasures
   const ask = (address: string, slots: number[]): void => {
     const asked = slots.splice(0, SLOTS_PER_QUESTION);
     if (asked.length === 0) return --missing === 0 ? end() : undefined;
-    around.ask(address, ['SLOTCACHE', 'SLOTS', slotsText(asked)], (reply) => {
+    context.ask(address, ['SLOTCACHE', 'SLOTS', slotsText(asked)], (reply) => {
       if (!Array.isArray(reply)) return ask(address, []);
       for (const [i, slot] of asked.entries())
         [measures.bytes[slot], measures.load[slot]] = [Number(reply[2 * i]), Number(reply[2 * i + 1])];

@@ -31,15 +31,15 @@ export class Progress {
   }
 
   sample(): void {
-    const { nowMs } = this.driver.around;
+    const { nowMs } = this.driver.context;
     if (nowMs - (this.samples.at(-1)?.atMs ?? -Infinity) < SAMPLE_EVERY_MS) return;
     this.samples = [...this.samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS), this.totals()];
   }
 
   describe(): MoveListReply {
-    const { around, removals } = this.driver;
-    const { view } = around.host.state;
-    const { firstId, isPaused, queue, reports } = movesOf(around.host.state);
+    const { context, removals } = this.driver;
+    const { view } = context.host.state;
+    const { firstId, isPaused, queue, reports } = movesOf(context.host.state);
     const now = this.totals();
     const then = this.samples[0] ?? now;
     const perMs = (name: 'keys' | 'bytes' | 'work'): number =>
@@ -93,9 +93,9 @@ export class Progress {
   }
 
   private totals(): Totals {
-    const { around, attempts } = this.driver;
-    const { firstId, queue, reports } = movesOf(around.host.state);
-    const totals = { atMs: around.nowMs, keys: 0, bytes: 0, bytesTotal: 0, work: 0, workTotal: 0 };
+    const { context, attempts } = this.driver;
+    const { firstId, queue, reports } = movesOf(context.host.state);
+    const totals = { atMs: context.nowMs, keys: 0, bytes: 0, bytesTotal: 0, work: 0, workTotal: 0 };
     const add = ({ bytes, slots }: QueuedMove, share: number, keys: number): void => {
       const work = bytes + parseSlots(slots).length * SLOT_BYTES;
       totals.keys += keys;

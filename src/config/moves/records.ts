@@ -30,19 +30,19 @@ export const MOVE_OUTCOMES = ['done', 'cancelled', 'failed'] as const;
 export interface MoveReport extends QueuedMove {
   readonly outcome: (typeof MOVE_OUTCOMES)[number];
   readonly keys: number;
-  /** From the proposal of the last hold to that of the change of owner. */
+  /** The time from the proposal of the last hold to that of the change of owner. */
   readonly holdMs: number;
   readonly endedAtMs: number;
 }
 
 export interface MoveState {
   readonly queue: readonly QueuedMove[];
-  /** Oldest first. */
+  /** The oldest comes first. */
   readonly reports: readonly MoveReport[];
   readonly nextId: number;
   /** The first move that was queued when the queue was last empty. Progress is counted from there. */
   readonly firstId: number;
-  /** Only those that differ from {@link WEIGHT_DEFAULT}. */
+  /** Only the weights that differ from {@link WEIGHT_DEFAULT} are listed. */
   readonly weights: readonly { readonly group: number; readonly weight: number }[];
   readonly isPaused: boolean;
   /** The last relay that was named. It also removes the leftovers of stock servers. */
@@ -67,7 +67,7 @@ export type MoveCommand =
   /** Queues all moves or none. Their ids are consecutive. */
   | {
       readonly does: 'queue-moves';
-      /** See basis.ts; '' for any state. */
+      /** The result of `basisOf` when the plan was made; '' for any state. */
       readonly basis: string;
       readonly moves: readonly PlannedMove[];
       readonly via: string;

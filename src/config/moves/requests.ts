@@ -11,7 +11,7 @@ import type { Verdict } from '../api/request-forwarder';
 import type { ConfigCommand } from '../state/records';
 import { basisOf } from './changes';
 import type { MoveRequest } from './commands';
-import type { Surroundings } from './context';
+import type { MoveContext } from './context';
 import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';
 
 /** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
@@ -24,18 +24,18 @@ export interface MoveRequestPorts {
   answered(verdict: Verdict): void;
 }
 
-export function carryOutMoveRequest(around: Surroundings, request: MoveRequest, ports: MoveRequestPorts): void {
+export function carryOutMoveRequest(context: MoveContext, request: MoveRequest, ports: MoveRequestPorts): void {
   const refuse = (message: string): void =>
     ports.answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
   const propose = (command: ConfigCommand): void =>
-    checkPeers(around, ports, (obstacle) => (obstacle === '' ? ports.propose(command) : refuse(obstacle)));
+    checkPeers(context, ports, (obstacle) => (obstacle === '' ? ports.propose(command) : refuse(obstacle)));
   if (request.verb === 'change') return propose(request.command);
   if (request.verb === 'start') {
     const { basis, clears, moves, via } = request;
     return propose({ does: 'queue-moves', basis, moves, via, clears, drained: null });
   }
   const plan = (measures: SlotMeasures): void => {
-    const { state } = around.host;
+    const { state } = context.host;
     if (request.verb === 'plan') {
       const moves = planShares(state, request.by, request.groups, measures);
       return ports.answered({ kind: 'value', value: describePlan(state, moves, measures) });
@@ -51,7 +51,7 @@ export function carryOutMoveRequest(around: Surroundings, request: MoveRequest, 
         drained: request.group,
       });
   };
-  measureSlots(around, (measures) => {
+  measureSlots(context, (measures) => {
     try {
       plan(measures);
     } catch (error) {
@@ -61,7 +61,7 @@ export function carryOutMoveRequest(around: Surroundings, request: MoveRequest, 
   });
 }
 
-function checkPeers({ host }: Surroundings, ports: MoveRequestPorts, done: (obstacle: string) => void): void {
+function checkPeers({ host }: MoveContext, ports: MoveRequestPorts, done: (obstacle: string) => void): void {
   const others = host.state.moves === undefined ? host.state.configs.filter(({ id }) => id !== host.id) : [];
   const obstacles: string[] = [];
   if (others.length === 0) return done('');

@@ -37,7 +37,7 @@ export function encodeFrame(kind: FrameKind, payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + payload.length);
   frame.writeUInt32BE(payload.length, 0);
   frame[KIND_AT] = KINDS.indexOf(kind);
-  frame.writeUInt32BE(sumOf(frame, payload), SUM_AT);
+  frame.writeUInt32BE(checksum(frame, payload), SUM_AT);
   frame.set(payload, FRAME_HEAD_BYTES);
   return frame;
 }
@@ -88,7 +88,7 @@ export class FrameReader {
       this.headBytes = 0;
       this.payload = null;
       this.payloadBytes = 0;
-      if (sumOf(this.head, payload) !== this.head.readUInt32BE(SUM_AT)) return 'the checksum of a frame is wrong';
+      if (checksum(this.head, payload) !== this.head.readUInt32BE(SUM_AT)) return 'the checksum of a frame is wrong';
       if (!take(KINDS[this.head[KIND_AT]], payload)) return null;
     }
     return null;
@@ -111,6 +111,6 @@ export class FrameReader {
   }
 }
 
-function sumOf(head: Buffer, payload: Uint8Array): number {
+function checksum(head: Buffer, payload: Uint8Array): number {
   return crc32(payload, crc32(head.subarray(0, SUM_AT)));
 }

@@ -77,7 +77,7 @@ export class DialerHandshake implements Handshake {
   constructor(
     private readonly self: PeerIdentity,
     private readonly wanted: NodeId,
-    private readonly objection: Objection,
+    private readonly hookError: Objection,
   ) {
     this.helloPayload.writeUInt16BE(VERSION_MIN, 0);
     this.helloPayload.writeUInt16BE(VERSION_MAX, 2);
@@ -102,8 +102,8 @@ export class DialerHandshake implements Handshake {
     const peer = { node: this.wanted, incarnation: proof.incarnation };
     const right = proofOf(self, 'acceptor', [said, this.challenge], [self.incarnation, proof.incarnation]);
     if (!timingSafeEqual(right, proof.mac)) return unproven();
-    const objection = this.objection(peer);
-    return objection === null ? { kind: 'proven', send: null, peer } : refused(objection);
+    const hookError = this.hookError(peer);
+    return hookError === null ? { kind: 'proven', send: null, peer } : refused(hookError);
   }
 }
 
@@ -114,7 +114,7 @@ export class AcceptorHandshake implements Handshake {
   /** @param whyRedundant the reason why another connection to an accepted peer is not needed; null if it is */
   constructor(
     private readonly self: PeerIdentity,
-    private readonly objection: Objection,
+    private readonly hookError: Objection,
     private readonly whyRedundant: Objection,
   ) {}
 
@@ -147,8 +147,8 @@ export class AcceptorHandshake implements Handshake {
     if (!timingSafeEqual(right, proof.mac)) return unproven();
     const wanted = hello.readUInt32BE(8);
     if (wanted !== self.id) return refused(`node ${peer.node} asks for node ${wanted}, and this is node ${self.id}`);
-    const objection = this.objection(peer);
-    if (objection !== null) return refused(objection);
+    const hookError = this.hookError(peer);
+    if (hookError !== null) return refused(hookError);
     const rival = this.whyRedundant(peer);
     if (rival !== null) return { kind: 'declined', tell: rival };
     const mac = proofOf(self, 'acceptor', [hello, challenge], [peer.incarnation, self.incarnation]);

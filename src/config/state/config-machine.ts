@@ -27,7 +27,7 @@ export interface LoggedCommand extends Stamp {
 export interface Applied {
   /** Null if the request was carried out earlier. */
   readonly outcome: Acceptance | Refusal | null;
-  /** As the text of a reply: `:17` or `-REFUSED …`. */
+  /** The outcome as the text of a reply: `:17` or `-REFUSED …`. */
   readonly answer: string;
 }
 

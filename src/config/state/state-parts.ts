@@ -34,9 +34,9 @@ export interface StateParts {
   /** Forty hexadecimal digits; '' before the cluster was named. */
   readonly clusterId: string;
   readonly settings: ClusterSettings;
-  /** By address. */
+  /** The registered proxies, by address. */
   readonly proxies: ReadonlyMap<string, ProxyRecord>;
-  /** By id (`host:port`). Each member of the view has a record. */
+  /** Each member of the view has a record under its id (`host:port`). */
   readonly members: ReadonlyMap<string, MemberRecord>;
   /** Running changes of master, by group. Each group that is not serving has one. */
   readonly failovers: ReadonlyMap<number, RunningFailover>;
@@ -51,7 +51,7 @@ export interface StateParts {
   readonly reports: readonly FailoverReport[];
   /** Groups with automatic failover paused; {@link ALL_GROUPS} for all groups. */
   readonly paused: ReadonlySet<number>;
-  /** Sorted by number. */
+  /** The config servers are sorted by number. */
   readonly configs: readonly ConfigMember[];
   /** Outcomes by request id, oldest first, as the text of the reply: `:17`, `-REFUSED …`. */
   readonly requests: ReadonlyMap<string, string>;
@@ -83,7 +83,7 @@ export const NOTHING: StateParts = {
   requests: new Map(),
 };
 
-/** Refusals of commands that do not fit the state. ConfigState turns them into its outcome. */
+/** Refuses a command that does not fit the state. ConfigState turns the exception into its outcome. */
 export function refuse(message: string): never {
   throw new CacheError('BAD_VIEW', message);
 }

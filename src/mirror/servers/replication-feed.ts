@@ -28,7 +28,7 @@ const SILENT_SECONDS_MAX = 60;
 export class ReplicationFeed implements ChangeFeed, LinkUser {
   private readonly link: MasterLink;
   private parser = new CommandParser(STREAM_LIMITS);
-  /** After the last whole command; null without a complete synchronisation. */
+  /** The position after the last whole command; null without a complete synchronisation. */
   private place: { id: string; offset: number } | null = null;
   private promisedPlace = this.place;
   private database = 0;

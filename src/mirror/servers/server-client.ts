@@ -4,7 +4,7 @@
  * A command on a connection that was given up could run after a newer one. So each connection first closes the earlier
  * ones of its name at the server, also those of a former mirror. Nothing is sent without the lease.
  */
-import { CacheError } from '../../base';
+import { assert, CacheError } from '../../base';
 import { parseInfo } from '../../metrics';
 import { Client, clientTls, type ClientEvents, type TlsContext } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
@@ -42,6 +42,7 @@ export class ServerClient {
 
   /** Rejects if the connection fails, but not for error replies. */
   async send(commands: readonly CommandWords[], database = this.database): Promise<Outcome[]> {
+    assert(this.abort === null, 'a connection of the mirror has one batch in flight');
     const timeoutMs = this.node.settings.values['server-timeout'];
     const aborted = new Promise<never>((_, reject) => (this.abort = reject));
     const cancel = this.node.world.timers.after(timeoutMs, () =>

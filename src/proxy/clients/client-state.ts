@@ -23,13 +23,13 @@ export abstract class ClientState extends ReplyQueue {
   replyMode: ReplyMode = 'on';
   transaction: Transaction | null = null;
   watch: Watch | null = null;
-  /** Null if there are none. */
+  /** Its subscriptions; null if there are none. */
   subscriptions: Subscriptions | null = null;
   tracker: Tracker | null = null;
   isMonitor = false;
-  /** Null unless the client may read from replicas, or has chosen not to. */
+  /** It is null unless the client may read from replicas, or has chosen not to. */
   reader: ReplicaReader | null = null;
-  /** Null unless the local cache is on. */
+  /** It is null unless the local cache is on. */
   cacheReader: CacheReader | null = null;
   /**
    * For WAIT, as masks of `Backend.groupBit`: the groups that it has written to, and those of them that have failed
@@ -67,11 +67,7 @@ export abstract class ClientState extends ReplyQueue {
   }
 }
 
-/**
- * The line that CLIENT LIST and the log have for a session: Redis' fields, and `owed`, the replies that the client
- * waits for.
- * Returns the line of `session` at `nowMs` of the monotonic clock.
- */
+/** Returns a session's line in CLIENT LIST and the log: Redis' fields, and `owed`, the replies that it waits for. */
 export function clientListLine(session: Session, nowMs: number): string {
   const { connection } = session;
   const line = clientLine({

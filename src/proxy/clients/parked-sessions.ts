@@ -17,6 +17,7 @@
  * If a command would exceed `hold-bytes`, it is refused at once. The timeout runs from
  * the first command that is parked for a server (`Backend.commandWaits`).
  */
+import { assert } from '../../base';
 import type { Flushable } from '../../net';
 import { HELD_TOO_MUCH } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
@@ -27,7 +28,7 @@ export class ParkedSessions implements Flushable {
   inTurn = false;
   /** Bytes of all commands that wait for a server that is not ready. */
   bytesKept = 0;
-  /** In the order in which they were parked. */
+  /** The sessions are in the order in which they were parked. */
   private readonly sessions = new Map<Session, { readonly server: Backend; readonly version: number; bytes: number }>();
 
   constructor(private readonly node: ProxyNode) {}
@@ -60,6 +61,7 @@ export class ParkedSessions implements Flushable {
   remove(session: Session): void {
     this.bytesKept -= this.sessions.get(session)?.bytes ?? 0;
     this.sessions.delete(session);
+    assert(this.sessions.size > 0 || this.bytesKept === 0, 'only parked sessions keep bytes');
   }
 
   flush(): void {

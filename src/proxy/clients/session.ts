@@ -276,7 +276,7 @@ export class Session extends ClientState implements ConnectionHandler {
     this.node.turn.join(this);
   }
 
-  /** Only after a barrier. */
+  /** A task may begin only after a barrier. */
   beginTask(blocked: BlockingTask | null = null): void {
     this.hasTask = true;
     this.blocked = blocked;

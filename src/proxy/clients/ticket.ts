@@ -38,7 +38,7 @@ export class Ticket implements ByteSink {
    */
   session: Session | null = null;
   receiver: ReplyReceiver | null = null;
-  /** Passed to the receiver. */
+  /** This number is passed to the receiver with each reply. */
   part = 0;
   /** Outstanding replies. */
   owed = 0;
@@ -47,7 +47,7 @@ export class Ticket implements ByteSink {
   keptLength = 0;
   /** When its commands arrived, monotonic ms. */
   receivedMs = Infinity;
-  /** For sending its commands again. */
+  /** These two are needed to send its commands again. */
   database = 0;
   retriesLeft = 0;
 
@@ -106,11 +106,8 @@ export interface TicketQueue {
 }
 
 /**
- * Passes a reply, or the error that replaces it, to the ticket that waits for it.
- *
- * The usual case, a reply for the first ticket of a session, is handled in pipeline.ts, which copies consecutive
- * replies at once.
- * After its last reply, the ticket must not be used any more.
+ * Passes a reply, or the error that replaces it, to its ticket, which must not be used after its last reply. The usual
+ * case, a reply for the first ticket of a session, is handled in pipeline.ts, which copies consecutive replies at once.
  */
 export function deliver(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
   const { receiver, session } = ticket;

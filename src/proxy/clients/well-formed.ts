@@ -29,7 +29,7 @@ export function reencode(args: CommandArguments): Uint8Array {
   return encodeCommand(argumentsOf(args));
 }
 
-/** Views of the arguments, not copies. */
+/** Returns views of the arguments, not copies. */
 export function argumentsOf({ buffer, starts, ends, argc }: CommandArguments): Uint8Array[] {
   return Array.from({ length: argc }, (_, i) => buffer.subarray(starts[i], ends[i]));
 }

@@ -21,7 +21,7 @@ import type { LocalCall } from './local-call';
 
 /** How long the reply for a client that has disconnected is awaited. */
 const ABANDONED_MS_MAX = 1000;
-/** Only the name, a number and LEFT are read. */
+/** To undo a pop, only the name of the command, a number and LEFT are read. */
 const WORD_BYTES_MAX = 16;
 
 export function block(call: LocalCall): void {
@@ -51,7 +51,7 @@ class BlockedCommand implements BlockingTask {
   private attempts = 0;
   /** Attempts in a row that a server has refused. */
   private refusals = 0;
-  /** Set by CLIENT UNBLOCK. */
+  /** CLIENT UNBLOCK sets it. */
   private unblocked: { readonly error: string | null } | null = null;
 
   constructor(
@@ -127,7 +127,7 @@ class BlockedCommand implements BlockingTask {
     this.link = null;
     if (session.isClosed) {
       link.close();
-      return putBack(node, this.slot, session, this.words, reply);
+      return restorePopped(node, this.slot, session, this.words, reply);
     }
     node.pinned.release(link);
     if (!mayRepeat) {
@@ -147,12 +147,12 @@ class BlockedCommand implements BlockingTask {
 }
 
 /**
- * Returns what a blocking command has popped for a client that disconnected before it could get the reply.
+ * Puts back what a blocking command has popped for a client that disconnected before it could get the reply.
  *
  * BLMOVE and XREADGROUP need nothing: their elements are still in the other list, or pending.
  * @param words of the command
  */
-function putBack(
+function restorePopped(
   node: ProxyNode,
   slot: SlotId,
   { database, reply: { protocol } }: Session,

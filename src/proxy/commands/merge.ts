@@ -11,7 +11,7 @@ import { BAD_PART } from '../error-replies';
 import { integerOf, isError } from '../servers/replies';
 
 const ZERO = 48;
-/** Those of the parts that are being merged. */
+/** The array headers of the parts that are being merged. */
 const heads: AggregateHead[] = [];
 
 /** One complete reply per part, by number of part. */

@@ -1,5 +1,5 @@
 /**
- * SCAN over all groups.
+ * SCAN and KEYS over all groups.
  *
  * A cursor has three parts: the number of the group, the lowest three bits of its epoch, and the server's cursor in 42
  * bits. So the proxy keeps no state, and a scan can continue through another proxy. A server's cursor means nothing to
@@ -23,7 +23,7 @@ import type { Merger } from './split';
 
 /** Cursors of our servers, and of any Redis outside a Redis Cluster, are below this. */
 const SERVER_CURSORS = 2n ** 42n;
-/** Those of one slot at our servers. */
+/** The number of cursors that one slot has at our servers. */
 const SLOT_CURSORS = 2n ** 32n;
 /** With group numbers below 256 the whole cursor fits into a double, in which node-redis 4 keeps it. */
 const STAMPS = 8;
@@ -39,7 +39,7 @@ interface Stretch {
   readonly end: bigint;
   /** The client's cursor for the next stretch. */
   readonly after: bigint;
-  /** Null if all keys of the server belong to it. */
+  /** Chooses the slots of the stretch; null if all keys of the server belong to it. */
   readonly includes: ((slot: SlotId) => boolean) | null;
 }
 
@@ -75,7 +75,7 @@ export function scan(call: LocalCall): void {
   ask(session, [server], merge, encodeCommand(['SCAN', String(from), ...words.slice(2)]));
 }
 
-/** Consecutive slots of one group. */
+/** Returns the consecutive slots of one group at which the cursor stands. */
 function stretchBySlot({ backends, router }: ProxyNode, protocol: 2 | 3, cursor: bigint): Stretch | null {
   const ranges = router.view.ranges();
   const slot = Number((cursor % SERVER_CURSORS) / SLOT_CURSORS);
@@ -96,7 +96,7 @@ function stretchBySlot({ backends, router }: ProxyNode, protocol: 2 | 3, cursor:
   };
 }
 
-/** If the group of the cursor is gone, the next one. */
+/** Returns the group of the cursor as one stretch, or the next group if that one is gone. */
 function stretchByGroup(
   { external, router: { view } }: ProxyNode,
   servers: readonly Backend[],
@@ -139,9 +139,8 @@ function replyPage(reply: ReplyWriter, cursor: bigint, keys: Uint8Array): void {
 }
 
 /**
- * Removes from the replies to KEYS and SCAN the keys that a server has for another group.
- *
- * Our own servers hide the keys that are arriving or have left. Stock servers cannot.
+ * Whether the replies to KEYS and SCAN must be filtered, because the server may have keys of another group. Our own
+ * servers hide the keys that are arriving or have left. Stock servers cannot.
  */
 function showsForeignKeys({ leftovers, moves }: ClusterView, { engine, id }: Group): boolean {
   return (

@@ -27,7 +27,7 @@ const NO_OWNERS = new Int16Array(0);
 export type Merger = (parts: PartReplies, reply: ReplyWriter) => void;
 
 export class Split implements ReplyReceiver {
-  /** By number of part. */
+  /** The replies so far, by the number of their part. */
   protected readonly replies: Uint8Array[] = [];
   /** Number of parts whose reply has not come. */
   private waiting: number;

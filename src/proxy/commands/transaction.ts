@@ -36,7 +36,7 @@ const RUN_AT_ONCE = /^(?:DISCARD|EXEC|MULTI|QUIT|RESET|WATCH)$/;
 const COMMAND_OVERHEAD_BYTES = 1024;
 const MULTI = encodeCommand(['MULTI']);
 const EXEC = encodeCommand(['EXEC']);
-/** For a database that a server may have, but the proxy does not offer. */
+/** It replaces the SELECT of a database that a server may have, but the proxy does not offer. */
 const FAILING_SELECT = encodeCommand(['SELECT', -1]);
 
 export class Transaction {
@@ -250,7 +250,7 @@ export class Watch {
     });
   }
 
-  /** For EXEC; null if the watch was lost. */
+  /** Hands the connection over to EXEC. Returns null if the watch was lost. */
   takeLink(): PinnedLink | null {
     const { link } = this;
     if (link === null || link.isClosed || link.protocol !== this.session.reply.protocol) return null;

@@ -12,7 +12,7 @@ import type { ProxyNode } from '../proxy-node';
 
 /** A command of a client, decoded as UTF-8. */
 export interface GatewayCommand {
-  /** In capitals, with its subcommand: `GET`, `CONFIG SET`. */
+  /** The name is in capitals, and includes the subcommand: `GET`, `CONFIG SET`. */
   readonly name: string;
   /** The words after the name, each cut at 64 KiB. They include values and passwords. */
   readonly args: readonly string[];
@@ -31,7 +31,7 @@ const WORD_BYTES_MAX = 64 * 1024;
 
 export class CommandHooks extends SlotRules {
   private readonly positions = new KeyPositions();
-  /** Of the current command, by the position of the key's first byte. */
+  /** The slots that were chosen for the current command, by the position of each key's first byte. */
   private readonly chosenSlots = new Map<number, SlotId | undefined>();
   private current!: GatewayCommand;
   /** A command is answered when so many tickets of its session have finished. */

@@ -13,7 +13,7 @@ import { CommandHooks, type GatewayCommand } from './command-hooks';
 type ServerAddress = string | { readonly host: string; readonly port: number };
 
 export interface GatewayOptions<Server extends ServerAddress = ServerAddress> {
-  /** As `host:port` or as objects. Commands without keys, such as DBSIZE and SCAN, cover all of them. */
+  /** The servers, as `host:port` or as objects. Commands without keys, such as DBSIZE and SCAN, cover all of them. */
   readonly servers: readonly Server[];
   /**
    * Chooses one of `servers` for each key of a command; undefined leaves it to the hash of the key. An exception becomes
@@ -24,7 +24,7 @@ export interface GatewayOptions<Server extends ServerAddress = ServerAddress> {
   readonly deny?: readonly string[];
   /** Called after a reply was written, with the time since its command arrived. */
   readonly onReply?: (command: GatewayCommand, durationMs: number) => void;
-  /** Those of cache-proxy. By default it listens on 127.0.0.1 and a free port. */
+  /** Any settings of cache-proxy. By default the gateway listens on 127.0.0.1 and a free port. */
   readonly settings?: SettingsInput<typeof PROXY_SETTINGS>;
 }
 

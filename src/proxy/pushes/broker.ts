@@ -35,7 +35,7 @@ export function markerOf(name: string, bit: number): string {
 
 class Topic {
   readonly subscribers = new Set<Session>();
-  /** Including the clients that wait for their confirmation. */
+  /** The number of subscribers, including the clients that wait for their confirmation. */
   count = 0;
   /** Why a server has refused the subscription. */
   refusal: Buffer | null = null;

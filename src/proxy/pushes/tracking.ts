@@ -69,7 +69,7 @@ export class Tracking extends TrackingTable<Session> {
     for (const key of keyNamesOf(spec, args)) this.tellReaders(key);
   }
 
-  /** A push on a shared connection. */
+  /** Handles a push that has come over a shared connection. */
   pushed(parser: ReplyParser): void {
     const keys = invalidatedKeysOf(parser);
     if (keys === null && this.hasReadSinceFlush) this.invalidateAll();

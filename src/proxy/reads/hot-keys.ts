@@ -24,7 +24,7 @@ export const HOT_MEASURES = ['requests', 'bytes', 'writes'] as const;
 export type HotMeasure = (typeof HOT_MEASURES)[number];
 
 export interface HotKey extends Record<HotMeasure, number> {
-  /** One character per byte. */
+  /** The text has one character per byte. */
   readonly key: string;
   readonly database: number;
   samples: number;
@@ -42,7 +42,7 @@ export class HotKeys {
   private period = PERIOD_MIN;
   private sampled = 0;
   private requests = 0;
-  /** From the newest on, which is still open. */
+  /** The first window is the newest, and is still open. */
   private readonly windows: { readonly startMs: number; readonly keys: Map<string, HotKey> }[] = [];
   private readonly positions = new KeyPositions();
 
@@ -92,7 +92,7 @@ export class HotKeys {
     return topOf(this.allCounts(), measure, count, 1000 / this.spanMs);
   }
 
-  /** Per second, for all keys together. */
+  /** Returns the requests per second for all keys together. */
   totalRequests(): number {
     return Math.round((this.allCounts().reduce((sum, { requests }) => sum + requests, 0) * 1000) / this.spanMs);
   }

@@ -1,5 +1,5 @@
 /**
- * LocalCache: answers GET of hot keys in the proxy. Tracking keeps it coherent (cache-link.ts), also with stock servers
+ * LocalCache: answers GET of hot keys in the proxy. Tracking keeps it coherent (CacheLink), also with stock servers
  * and with writers that bypass the proxies.
  *
  * A client has a *floor*: it gets a cached value only if the link is confirmed up to there.
@@ -232,7 +232,7 @@ export class CacheLink {
   /** Requests are numbered over all links. The last one that was answered, and when it was made (monotonic ms). */
   confirmed = 0;
   confirmedMs = -Infinity;
-  /** The same for the last one that was made. */
+  /** The number of the last request that was made, and when it was made. */
   asked = 0;
   askedMs = -Infinity;
   readonly link: SideLink;

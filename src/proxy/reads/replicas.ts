@@ -26,7 +26,7 @@ export class Replicas {
   private patterns: readonly Uint8Array[] = [];
   /** A replica that is not current since then may lack keys that have moved to its group. */
   private layoutMs = -Infinity;
-  /** Null until a read could have used a replica. */
+  /** Offsets are not measured until a read could have used a replica. */
   private cancelMeasuring: (() => void) | null = null;
 
   constructor(private readonly node: ProxyNode) {}
@@ -141,7 +141,7 @@ export class Replica {
     private readonly group: Group,
   ) {}
 
-  /** Null unless it takes commands now: a read never waits for a replica. */
+  /** Returns null unless the replica takes commands at once: a read never waits for a replica. */
   backendFor(protocol: 2 | 3): Backend | null {
     const { backends, group, member, node } = this;
     // A replica also serves while its group has no master, so it is told no epoch.
@@ -161,10 +161,11 @@ export class Replica {
  */
 export class ReplicaGroup {
   readonly zone: string;
-  /** Those in the zone of the proxy, and the others. */
+  /** The replicas in the zone of the proxy, and those in other zones. */
   readonly near: readonly Replica[];
   readonly remote: readonly Replica[];
-  private readonly offsets: { readonly askedMs: number; readonly stream: string; readonly offset: number }[] = [];
+  private readonly offsets: { readonly askedMs: number; readonly replicationId: string; readonly offset: number }[] =
+    [];
   private readonly asked = new Set<Member>();
 
   constructor(
@@ -186,13 +187,13 @@ export class ReplicaGroup {
   measure(): void {
     const { group, offsets } = this;
     const askedMs = this.node.world.clock.monotonicMs();
-    this.ask(group.master!, 'master_repl_offset', (stream, offset) => {
-      if (offsets.unshift({ askedMs, stream, offset }) > OFFSETS_KEPT) offsets.pop();
+    this.ask(group.master!, 'master_repl_offset', (replicationId, offset) => {
+      if (offsets.unshift({ askedMs, replicationId, offset }) > OFFSETS_KEPT) offsets.pop();
     });
     for (const replica of [...this.near, ...this.remote]) {
-      this.ask(replica.member, 'slave_repl_offset', (stream, offset) => {
+      this.ask(replica.member, 'slave_repl_offset', (replicationId, offset) => {
         replica.currentAtMs =
-          offsets.find((each) => each.stream === stream && each.offset <= offset)?.askedMs ?? -Infinity;
+          offsets.find((each) => each.replicationId === replicationId && each.offset <= offset)?.askedMs ?? -Infinity;
       });
       // Its reads go to the master.
       for (const backend of replica.backends.values()) if (backend.isStalled) backend.giveUp('it is slow');
@@ -200,7 +201,7 @@ export class ReplicaGroup {
   }
 
   /** The offset is NaN if the server has not told it. */
-  private ask(member: Member, field: string, done: (stream: string, offset: number) => void): void {
+  private ask(member: Member, field: string, done: (replicationId: string, offset: number) => void): void {
     if (this.asked.has(member)) return;
     this.asked.add(member);
     this.node.sideLinks.controlOf(member).request(QUESTION, (reply) => {

@@ -30,7 +30,7 @@ export class SlowLog extends SlowCommands<SlowRequest> {
     return this.recordsLeft > 0 ? nowMs - this.thresholdMs : -Infinity;
   }
 
-  /** For the command whose reply is being read. */
+  /** Records the command whose reply is being read. */
   record({ client, receivedMs }: Ticket, { answered, id, log }: Pipeline, nowMs: number): void {
     if (client === null || this.recordsLeft-- <= 0) return;
     const command = log.commandAt(answered);

@@ -15,7 +15,7 @@ export class ProxyStatistics extends TrafficStatistics {
   readonly retries = { lost: 0, refused: 0, noscript: 0 };
   readonly readRoutes = { local: { master: 0, replica: 0 }, remote: { master: 0, replica: 0 } };
   readonly rejections = { maxclients: 0, rate: 0, protected: 0 };
-  /** By group and class of command; null unless metrics are collected. */
+  /** The durations by group and class of command; null unless metrics are collected. */
   durations: Map<number, readonly Durations[]> | null = null;
   private readonly shownSuccesses = new Float64Array(this.calls.length);
 

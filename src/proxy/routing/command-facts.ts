@@ -23,7 +23,7 @@ export function isPlainRead(spec: CommandSpec): boolean {
   return PLAIN_READS[spec.id];
 }
 
-/** One character per byte. Very long names are cut. */
+/** Returns the keys of a command with one character per byte. Very long names are cut. */
 export function keyNamesOf(spec: CommandSpec, args: CommandArguments): string[] {
   const names: string[] = [];
   for (let i = 0, count = findKeys(spec, args, positions); i < count; i++) {

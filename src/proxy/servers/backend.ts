@@ -13,7 +13,7 @@
  * - A slow or unreachable server affects only commands for its slots. The proxy reconnects in the background, at growing
  *   random intervals, so that many proxies do not connect at the same moment.
  */
-import { backOffMs, isFailpointOn, jitterMs } from '../../base';
+import { assert, backOffMs, isFailpointOn, jitterMs } from '../../base';
 import type { ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
 import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, SLOT_MOVING, unreachable } from '../error-replies';
@@ -24,7 +24,7 @@ import { NOT_RUN, type LossErrors } from './retries';
 
 export type BackendState = 'idle' | 'connecting' | 'open' | 'broken' | 'closed';
 
-/** From the connection attempt to the end of the greeting. */
+/** The limit for the time from the connection attempt to the end of the greeting. */
 const CONNECT_TIMEOUT_MS = 1000;
 const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 1000;
@@ -138,6 +138,7 @@ export class Backend extends Pipeline implements LinkOwner {
 
   /** The connection is open, and all replies to the greeting have come. */
   opened(): void {
+    assert(this.link !== null && this.state !== 'closed', 'a link that was given up does not open');
     this.endTimer();
     if (this.failures > 0) this.node.world.log('notice', `Server ${this.id} is reachable again`);
     this.failures = 0;
@@ -194,7 +195,7 @@ export class Backend extends Pipeline implements LinkOwner {
     this.cancelTimer = null;
   }
 
-  /** To be called regularly. */
+  /** Must be called regularly. */
   checkTimeout(nowMs: number): void {
     const { values } = this.node.settings;
     if (this.state !== 'open') return;

@@ -20,14 +20,14 @@ export class Backends {
   private layoutText = '';
   private readonly bySlot2: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
   private readonly bySlot3: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
-  /** By server and protocol, including retired ones until they are closed. */
+  /** All backends by server and protocol, including retired ones until they are closed. */
   private readonly byName = new Map<string, Backend>();
   private owners2: readonly Backend[] = [];
   private owners3: readonly Backend[] = [];
-  /** By protocol; empty unless slots are held. */
+  /** The stand-in for each protocol. There are none unless slots are held. */
   private readonly standIns = new Map<2 | 3, Backend>();
   private standInHold = 0;
-  /** By group: the `layout` in which it last lost keys. */
+  /** The `layout` in which each group last lost keys. */
   private readonly losses = new Map<number, number>();
 
   constructor(private readonly node: ProxyNode) {}
@@ -72,7 +72,7 @@ export class Backends {
     return this.owners2.map(({ member }) => member);
   }
 
-  /** Including the connections to replicas. */
+  /** All shared connections, including those to replicas. */
   get all(): Iterable<Backend> {
     return [...this.byName.values(), ...this.node.replicas.backends];
   }
@@ -111,7 +111,10 @@ export class Backends {
     const move = view.heldMove;
     if ((move?.hold ?? 0) !== this.standInHold) {
       this.standInHold = move?.hold ?? 0;
-      for (const [protocol, standIn] of standIns) if (standIns.delete(protocol)) standIn.close();
+      for (const [protocol, standIn] of standIns) {
+        standIns.delete(protocol);
+        standIn.close();
+      }
     }
     if (move === null || isFailpointOn('slots-not-held')) return;
     const group: Group = { ...view.group(move.source)!, state: 'switching' };

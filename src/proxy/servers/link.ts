@@ -23,7 +23,7 @@ import type { ProxyNode } from '../proxy-node';
 const ERROR_BYTES_MAX = 1024;
 const HEARTBEAT_MS = 1000;
 /**
- * A context takes milliseconds to make. After this time the files are read again, so that renewed certificates are
+ * A TLS context takes milliseconds to make. After this time the files are read again, so that renewed certificates are
  * used.
  */
 const CONTEXT_MS_MAX = 1000;

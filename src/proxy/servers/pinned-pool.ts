@@ -16,7 +16,7 @@ import { integerOf } from './replies';
 import { RETRY_AFTER_MS } from './retries';
 import { SideLink } from './side-link';
 
-/** For each server. */
+/** So many idle connections are kept for each server. */
 const IDLE_COUNT_MAX = 16;
 const IDLE_MS_MAX = 60_000;
 /** Connections beyond IDLE_COUNT_MAX stay this long, because busy clients will soon need them again. */

@@ -24,7 +24,7 @@ import type { ProxyNode } from '../proxy-node';
 import type { KeySample } from '../reads/hot-keys';
 import type { CommandTimer } from '../reports/durations';
 import { errorOf } from './link';
-import { takesBack, type Orphan } from './retries';
+import { retryAfterError, type Orphan } from './retries';
 import { SentLog } from './sent-log';
 
 const { ERROR, PUSH } = replyTypes;
@@ -88,7 +88,7 @@ export abstract class Pipeline implements Flushable {
     if (this.database !== database) this.select(database);
   }
 
-  /** The same for the current command of a client. */
+  /** Does what `begin` does, for the current command of a client. */
   beginFor(session: Session): void {
     this.begin(session.database);
     if (session.tracker !== null) this.node.tracing.tracking.prepare(session, this);
@@ -193,10 +193,10 @@ export abstract class Pipeline implements Flushable {
       if (ticket.receivedMs <= slowUntilMs) slowLog.record(ticket, this, this.lastHeardMs);
       if (this.answered === this.nextSample) this.endSample(parser.end - parser.start);
       else if (ticket.owed > 2 && ticket.receivedMs > slowUntilMs) running = ticket;
-      const isTakenBack = parser.kind === ERROR && takesBack(this.node, this, ticket, parser);
+      const isRetried = parser.kind === ERROR && retryAfterError(this.node, this, ticket, parser);
       this.owed--;
       this.answered++;
-      if (ticket === OWN || isTakenBack) inFlight.shift();
+      if (ticket === OWN || isRetried) inFlight.shift();
       else if (ticket.session?.head === ticket && parser.buffer === buffer) this.passOn(ticket, ticket.session, buffer);
       else this.hand(ticket, buffer);
     }

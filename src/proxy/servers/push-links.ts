@@ -21,7 +21,7 @@ export interface PushUser {
 }
 
 export class PushLinks {
-  /** By the id of the master. */
+  /** The link to each master, by its id. */
   readonly links = new Map<string, SideLink>();
   private readonly prepared = new WeakSet<SideLink>();
   private isWanted = false;

@@ -10,7 +10,7 @@ export function isError(reply: Uint8Array): boolean {
   return reply[0] === replyTypes.ERROR || reply[0] === replyTypes.BULK_ERROR;
 }
 
-/** '' for other replies. */
+/** Returns the text of an error reply, and '' for other replies. */
 export function errorTextOf(reply: Uint8Array): string {
   return reply[0] === replyTypes.ERROR ? asBuffer(reply).toString('utf8', 1, reply.length - 2) : '';
 }

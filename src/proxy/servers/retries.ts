@@ -7,7 +7,7 @@
  *
  * Retries wait like parked commands, and are sent before those. So the commands of a client keep their order.
  */
-import { EMPTY_BUFFER } from '../../base';
+import { assert, EMPTY_BUFFER } from '../../base';
 import { commands, FLAG_READONLY, resolve, type CommandSpec } from '../../commands';
 import type { ReceivedCommand, ReplyParser } from '../../resp';
 import type { Session } from '../clients/session';
@@ -55,6 +55,7 @@ class Retry implements ReplyReceiver {
   }
 
   take(part: number, buffer: Uint8Array, start: number, end: number): void {
+    assert(this.commands[part].reply === null, 'each command gets exactly one answer');
     this.commands[part].reply = Buffer.from(buffer.subarray(start, end));
     this.passOn();
   }
@@ -70,6 +71,7 @@ class Retry implements ReplyReceiver {
     for (const [part, command] of this.commands.entries()) {
       if (backend === null) command.reply ??= command.error;
       if (backend === null || command.reply !== null) continue;
+      assert(retriesLeft > 0, 'a command is sent again at most RETRIES_MAX times');
       backend.begin(database);
       backend.expectFor(this, part, retriesLeft - 1);
       backend.out.constant(command.message);
@@ -151,16 +153,16 @@ function keysOf(spec: CommandSpec, command: ReceivedCommand): (string | null)[] 
 }
 
 /** When the command arrived that was last repeated for a missing script. A script could return that error itself. */
-const healedMs = new WeakMap<Session, number>();
+const scriptRetryMs = new WeakMap<Session, number>();
 
 /**
- * Errors by which a server says that it has not run a command, and that are likely to pass.
+ * Is called for each error reply. Returns true if the command is repeated; then its ticket is released.
  *
- * If the client waits for nothing else, the command is parked again and repeated, until `hold-timeout`. Otherwise the
- * error is passed on, because later commands of the client may have run.
- * Called for each error reply. Returns true if the command is repeated; then its ticket is released.
+ * Some errors say that the server has not run the command, and are likely to pass. If the client waits for nothing
+ * else, the command is parked again and repeated, until `hold-timeout`. Otherwise the error is passed on, because later
+ * commands of the client may have run.
  */
-export function takesBack(node: ProxyNode, server: Pipeline, ticket: Ticket, reply: ReplyParser): boolean {
+export function retryAfterError(node: ProxyNode, server: Pipeline, ticket: Ticket, reply: ReplyParser): boolean {
   if (ticket.client === null) return false;
   const command = server.log.commandAt(server.answered);
   const spec = resolve(commands, command)!;
@@ -175,12 +177,12 @@ export function takesBack(node: ProxyNode, server: Pipeline, ticket: Ticket, rep
   if (
     session === null ||
     !hasOnlyOneCommand(session) ||
-    !(lacksScript ? healedMs.get(session) !== receivedMs : mayPass)
+    !(lacksScript ? scriptRetryMs.get(session) !== receivedMs : mayPass)
   ) {
     node.statistics.failedCalls[spec.id]++;
     return false;
   }
-  if (lacksScript) healedMs.set(session, receivedMs);
+  if (lacksScript) scriptRetryMs.set(session, receivedMs);
   node.statistics.retries[lacksScript ? 'noscript' : 'refused']++;
   session.owed--;
   session.advance();

@@ -84,7 +84,7 @@ export class SideLink extends Requests<Answered> implements LinkOwner, Flushable
     this.giveUp(`it broke the protocol: ${reason}`);
   }
 
-  /** To be called regularly. */
+  /** Must be called regularly. */
   checkTimeout(nowMs: number): void {
     if (this.isBlocked) return;
     const silence = silenceOf(this.node, nowMs - this.lastHeardMs, this.owed);

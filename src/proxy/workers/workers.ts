@@ -1,6 +1,6 @@
 /**
  * Workers: what the processes of one proxy ask each other, so that clients see one proxy. Each worker is a whole
- * ProxyNode, with its own connections and lease. Questions and answers are JSON; bin/workers/ carries them.
+ * ProxyNode, with its own connections and lease. Questions and answers are JSON; a WorkerChannel carries them.
  */
 import { ascii, stringOfBytes } from '../../base';
 import { commands, resolve } from '../../commands';
@@ -29,7 +29,7 @@ export interface WorkerQuestion {
 }
 
 export interface WorkerChannel {
-  /** From 1 on; no other running worker of the proxy has it. */
+  /** The number of this worker, from 1 on. No other running worker of the proxy has it. */
   readonly number: number;
   /** Called by `start` before the node listens. */
   join(node: ProxyNode): Promise<void>;
@@ -91,7 +91,7 @@ export class Workers {
     this.ask(name, value, (others) => done([this.answer({ name, value }) as Answer<N>, ...others]));
   }
 
-  /** Undefined for a question of a newer version. It may be a promise. */
+  /** Returns the answer or a promise of it; undefined for a question of a newer version. */
   answer({ name, value }: Omit<WorkerQuestion, 'isLasting'>): unknown {
     this.node.beginTurn();
     return ANSWERS[name as Name]?.(this.node, value as never);

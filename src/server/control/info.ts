@@ -6,7 +6,7 @@ import type { Fields } from '../../metrics';
 import { dutyWord } from '../../views';
 import type { DataNode } from '../data-node';
 
-/** Empty for a node without config servers, so that it looks like a Redis. */
+/** A node without config servers has none of these fields, so that it looks like a Redis. */
 export function controlPlaneFields({ controlPlane, world }: DataNode): Fields {
   if (controlPlane === null) return {};
   const { configServer, duty, epoch, group, guard, isPending, lastDemotion, viewVersion } = controlPlane;

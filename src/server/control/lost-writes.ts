@@ -87,14 +87,14 @@ class StreamTail {
 /**
  * Saves the writes of this node after the fork of its successor. Must run between two commands, before the data are
  * replaced.
- * @param stream id of the stream that the successor forked from; '' if unknown
+ * @param replicationId id of the stream that the successor forked from; '' if unknown
  * @param offset where the successor forked; −1 if unknown
  * @throws CacheError FILE_FAILED: the writes cannot be saved
  */
-export function writeLostWrites(node: DemotedMaster, stream: string, offset: number, epoch: number): Demotion {
+export function writeLostWrites(node: DemotedMaster, replicationId: string, offset: number, epoch: number): Demotion {
   const { journal, replication, world } = node;
   const { history } = replication;
-  if ((stream !== history.id && stream !== history.formerId) || offset < 0) return UNKNOWN;
+  if ((replicationId !== history.id && replicationId !== history.formerId) || offset < 0) return UNKNOWN;
   const end = replication.offset;
   if (end <= offset) return NOTHING;
   const start = Math.max(offset, Math.min(replication.feeds.backlog?.start ?? end, end));
@@ -102,11 +102,11 @@ export function writeLostWrites(node: DemotedMaster, stream: string, offset: num
   const tail =
     start === offset
       ? parseTail(node, bytes)
-      : (readTailFromDisk(node, stream, offset) ?? parseFromFirstCommand(node, bytes));
+      : (readTailFromDisk(node, replicationId, offset) ?? parseFromFirstCommand(node, bytes));
   if (start === offset && tail?.changedBytes === 0) {
-    const isUnchanged = !tail.selects && stream === history.id;
+    const isUnchanged = !tail.selects && replicationId === history.id;
     return isUnchanged
-      ? { ...NOTHING, successorPosition: { id: stream, offset, database: journal.selectedDatabase } }
+      ? { ...NOTHING, successorPosition: { id: replicationId, offset, database: journal.selectedDatabase } }
       : NOTHING;
   }
   const discardedBytes = start === offset && tail !== null ? tail.changedBytes : end - offset;
@@ -159,12 +159,16 @@ function parseFromFirstCommand(node: DemotedMaster, bytes: Buffer): StreamTail |
 }
 
 /** The commands of the append-only file after the last recorded offset before the fork; null if there is none. */
-function readTailFromDisk({ persistence, world }: DemotedMaster, stream: string, offset: number): StreamTail | null {
+function readTailFromDisk(
+  { persistence, world }: DemotedMaster,
+  replicationId: string,
+  offset: number,
+): StreamTail | null {
   const { appendOnly } = persistence;
   if (appendOnly.state !== 'on') return null;
   const tail = new StreamTail(0);
   const paths = appendOnly.directory.parts.filter(({ kind }) => kind === 'incremental').map(({ path }) => path);
-  const found = readAofTail(world.files, paths, LIMITS, stream, offset, () => tail.clear(), tail.take);
+  const found = readAofTail(world.files, paths, LIMITS, replicationId, offset, () => tail.clear(), tail.take);
   if (found === null) return null;
   tail.database = found.database;
   return tail;

@@ -226,7 +226,7 @@ export class Exporter implements PacedJob {
     this.confirm(copy, closedHold);
   }
 
-  /** Only when everything is sent. */
+  /** May be called only when everything is sent. */
   private confirm(copy: Copy, hold: number): void {
     if (copy.isConfirming) return;
     const { nowMs } = this;

@@ -24,7 +24,7 @@ import type { Session } from '../session';
 import type { PacedJob } from './pacer';
 import type { SlotMoves } from './slot-moves';
 
-/** Above the exporter's window, which one large value may exceed. */
+/** This limit is above the exporter's window, which one large value may exceed. */
 const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 const SYNC_MS_MAX = 100;
 const UPPER_S = 83;
@@ -33,7 +33,7 @@ const UPPER_S = 83;
 class Copy {
   sweep: SlotSweep | null = null;
   readonly chunks = new Denque<Buffer>();
-  /** Including the chunk that the parser is reading, which has `chunkBytes`. */
+  /** The bytes that wait, including the chunk that the parser is reading, which has `chunkBytes`. */
   queuedBytes = 0;
   chunkBytes = 0;
   isPaused = false;

@@ -27,7 +27,7 @@ export class LeftoverRemoval implements PacedJob {
     return this.sweep !== null && this.mayRemove;
   }
 
-  /** Those of the view. */
+  /** Takes the slots that the current view names as leftovers. */
   follow(slots: readonly SlotId[]): void {
     if (String(slots) === String(this.slots)) return;
     this.slots = slots;

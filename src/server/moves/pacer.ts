@@ -39,7 +39,7 @@ const FALL_WEIGHT = 0.5;
 
 export class Pacer {
   latencyPercent = 150;
-  /** Of the time, while there are clients. */
+  /** The share of the time that moves get while there are clients. */
   share = SHARE_INITIAL;
   /** The 99th percentile of turns before the move, and lately; ms. */
   baselineMs = 0;
@@ -153,7 +153,7 @@ export class LoadMeter {
   /** Turns with commands on keys, since the start. */
   turns = 0;
   private durations = new Histogram();
-  /** By slot: commands in the present period, and in the one before it. */
+  /** The commands for each slot in the present period, and in the one before it. */
   private load = new Float64Array(SLOT_COUNT);
   private formerLoad = new Float64Array(SLOT_COUNT);
   private periodEndMs = 0;

@@ -39,7 +39,7 @@ const OWN_KEY = ascii(WAIT_KEY);
 const NO_SLOT = -1;
 
 export class SlotGate {
-  /** By slot. */
+  /** The state of each slot. */
   readonly states = new Uint8Array(SLOT_COUNT);
   /** False after commands have waited too long. Those for closed slots are then refused. */
   isPatient = true;

@@ -36,13 +36,13 @@ export class SlotMoves implements StockTargetHost {
   readonly meter = new LoadMeter();
   readonly pacer: Pacer;
   readonly surveys = new Map<number, Survey>();
-  /** Since the start, for INFO. */
+  /** INFO shows these totals since the start. */
   readonly totals = { keysOut: 0, keysIn: 0, failed: 0 };
 
   private readonly keeper: GateKeeper;
   private readonly leftovers: LeftoverRemoval;
   private readonly relay: Relay;
-  /** By group. */
+  /** The key is the id of a group. */
   private readonly stockSweeps = new Map<number, StockSweep>();
   private confirmations: { readonly sinceMs: number; readonly done: () => void }[] = [];
   private cancelSlowTick: (() => void) | null = null;
@@ -191,11 +191,11 @@ export class SlotMoves implements StockTargetHost {
 
   private fastTick(): void {
     const { exporter } = this;
-    exporter?.tick(this.againstExport(exporter));
+    exporter?.tick(this.exportBlocker(exporter));
     this.importer?.tick();
   }
 
-  private againstExport(exporter: Exporter): string {
+  private exportBlocker(exporter: Exporter): string {
     const { group, node, relay, rules, view } = this;
     const source = view.group(exporter.move.source)!;
     if (!node.keyspace.slots.follows(rules)) return 'the source is applying new slot rules';

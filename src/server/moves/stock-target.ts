@@ -28,7 +28,7 @@ export interface Survey {
 export interface StockTargetHost extends ViewSource {
   readonly clock: Clock;
   readonly view: ClusterView;
-  /** By group. */
+  /** The key is the id of a group. */
   readonly surveys: Map<number, Survey>;
 }
 

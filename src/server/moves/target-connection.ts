@@ -125,11 +125,11 @@ export interface Target {
   prepare(ready: () => void): void;
   /** Calls `done` when the target has run everything that was sent. */
   mark(isUrgent: boolean, done: () => void): void;
-  /** The same, and whether its replicas have it too. @param hold 0, or the hold for which nothing more follows */
+  /** Like `mark`, and tells whether its replicas have it too. @param hold 0, or the hold after which nothing follows */
   confirm(hold: number, done: (isReplicated: boolean) => void): void;
 }
 
-/** A cache-server; importer.ts is the other side. */
+/** Returns the requests for a cache-server; importer.ts is the other side. */
 export function ownTarget(connection: TargetConnection, { attempt }: SlotMove): Target {
   return {
     prepare: (ready) => connection.request(['SLOTCACHE', 'IMPORT', attempt], ready),
