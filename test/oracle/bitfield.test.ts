@@ -3,11 +3,11 @@
  */
 import { describe, expect, test } from 'vitest';
 import { command, type Stage } from '../transcripts/session';
-import { stages } from '../transcripts/stages';
+import { InProcessStage } from '../transcripts/our-stages';
 import { openComparedSessions } from './compared-sessions';
 import { OracleStage } from './oracle-stage';
 
-const testedStage = stages.find(({ name }) => /process/i.test(name));
+const testedStage = new InProcessStage();
 
 function operation(i: number): string[] {
   const field = [`${i % 2 === 0 ? 'i' : 'u'}${1 + ((i * 7) % 63)}`, i % 5 === 0 ? `#${i % 4}` : String(i % 90)];
@@ -18,8 +18,8 @@ function operation(i: number): string[] {
   ];
 }
 
-describe.skipIf(testedStage === undefined || new OracleStage(2).skipped !== null)('BITFIELD', () => {
-  const sessions = openComparedSessions(testedStage as Stage, new OracleStage(2, 'judge'));
+describe.skipIf(new OracleStage(2).skipped !== null)('BITFIELD', () => {
+  const sessions = openComparedSessions(testedStage, new OracleStage(2, 'judge'));
 
   test.each([63, 64, 65, 200, 1])('with %i operations replies and writes as in Redis', async (count) => {
     const words = ['BITFIELD', 'bits', ...Array.from({ length: count }, (_, i) => operation(i + count)).flat()];

@@ -10,7 +10,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
-import { stages } from '../transcripts/stages';
+import { InProcessStage } from '../transcripts/our-stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { openComparedSessions } from './compared-sessions';
 
@@ -127,10 +127,10 @@ function isSameScore(ours: string, theirs: string): boolean {
   return a === b || (!Number.isInteger(b) && Math.abs(a - b) <= Math.abs(b) * 1e-10);
 }
 
-const testedStage = stages.find(({ name }) => /process/i.test(name));
+const testedStage = new InProcessStage();
 
-describe.skipIf(testedStage === undefined || new OracleStage(2).skipped !== null)('positions', () => {
-  const stage = testedStage as Stage;
+describe.skipIf(new OracleStage(2).skipped !== null)('positions', () => {
+  const stage = testedStage;
   const judge = new OracleStage(2, 'judge');
 
   const sessions = openComparedSessions(stage, judge);

@@ -9,7 +9,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
-import { stages } from '../transcripts/stages';
+import { InProcessStage } from '../transcripts/our-stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { openComparedSessions } from './compared-sessions';
 
@@ -55,10 +55,10 @@ const inspection: Words[] = ['{t}a', '{t}b', '{t}c'].flatMap((name) => [
   ['OBJECT', 'ENCODING', name],
 ]);
 
-const testedStage = stages.find(({ name }) => /process/i.test(name));
+const testedStage = new InProcessStage();
 
-describe.skipIf(testedStage === undefined || new OracleStage(2).skipped !== null)('HyperLogLogs', () => {
-  const stage = testedStage as Stage;
+describe.skipIf(new OracleStage(2).skipped !== null)('HyperLogLogs', () => {
+  const stage = testedStage;
   const judge = new OracleStage(2, 'judge');
 
   const sessions = openComparedSessions(stage, judge);

@@ -81,7 +81,7 @@ const inspection: Word[][] = KEYS.flatMap((name) => [
   ['LRANGE', name, '0', '-1'],
 ]);
 
-describe.each(directStages)('$name', (stage: Stage) => {
+describe.each(directStages())('$name', (stage: Stage) => {
   const judge = new OracleStage(stage.protocol, 'judge of lists');
   let tested: StageSession;
   let oracle: StageSession;

@@ -12,6 +12,7 @@ import { Digests, ENCODING_NAMES, forEachKey, NO_EXPIRY, TYPE_NAMES, type Keyspa
 import { testData } from '../data';
 import { isSpoken, mustNotWait } from '../fuzz/comparison';
 import { randomSentence } from '../fuzz/sentences';
+import { rounds } from '../rounds';
 import { emptyKeyspace, load, save } from '../storage/rdb/rdb-files';
 import { range } from '../storage/rdb/values';
 import { oracleVersion, SEED } from './oracle-stage';
@@ -192,7 +193,7 @@ describe.skipIf(oracleVersion === null)('files saved by redis-server load here',
 
   test('after random commands', async () => {
     const sample = (arbitrary: fc.Arbitrary<(string | Buffer)[]>): (string | Buffer)[][] =>
-      fc.sample(arbitrary, { numRuns: 500, seed: SEED });
+      fc.sample(arbitrary, { numRuns: rounds(100, 500), seed: SEED });
     for (const commands of [
       sample(randomSetCommand),
       [...SORTED_SET_SETUP.filter(([name]) => name !== 'CONFIG'), ...sample(randomSortedSetCommand)],

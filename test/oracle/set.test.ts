@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { rounds } from '../rounds';
 import { sortReply } from '../transcripts/reply';
 import { command, type Stage, type StageSession } from '../transcripts/session';
-import { stages } from '../transcripts/stages';
+import { InProcessStage } from '../transcripts/our-stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { randomSetCommand, SET_KEYS, UNORDERED } from './random-sets';
 
@@ -17,10 +17,10 @@ const COMMANDS_PER_RUN_MAX = 60;
 
 type Words = (string | Buffer)[];
 
-const testedStage = stages.find(({ name }) => /process/i.test(name));
+const testedStage = new InProcessStage();
 
-describe.skipIf(testedStage === undefined || new OracleStage(2).skipped !== null)('Sets', () => {
-  const stage = testedStage as Stage;
+describe.skipIf(new OracleStage(2).skipped !== null)('Sets', () => {
+  const stage = testedStage;
   const judge = new OracleStage(2, 'judge');
   let tested: StageSession;
   let oracle: StageSession;

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { rounds } from '../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
-import { stages } from '../transcripts/stages';
+import { InProcessStage } from '../transcripts/our-stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { randomSortCommand, SORT_INSPECTION, SORT_SETUP } from './random-sort';
 
@@ -16,10 +16,10 @@ const COMMANDS_PER_RUN_MAX = 60;
 
 type Words = (string | Buffer)[];
 
-const testedStage = stages.find(({ name }) => /process/i.test(name));
+const testedStage = new InProcessStage();
 
-describe.skipIf(testedStage === undefined || new OracleStage(3).skipped !== null)('SORT', () => {
-  const stage = testedStage as Stage;
+describe.skipIf(new OracleStage(3).skipped !== null)('SORT', () => {
+  const stage = testedStage;
   const judge = new OracleStage(stage.protocol, 'judge');
   let tested: StageSession;
   let oracle: StageSession;

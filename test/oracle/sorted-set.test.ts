@@ -16,7 +16,7 @@ const COMMANDS_PER_RUN_MAX = 60;
 
 type Words = (string | Buffer)[];
 
-const testedStages = directStages.filter(({ name }) => !/oracle/i.test(name));
+const testedStages = directStages().filter(({ name }) => !/oracle/i.test(name));
 
 describe.each(testedStages)('$name', (stage: Stage) => {
   const judge = new OracleStage(stage.protocol, 'judge');

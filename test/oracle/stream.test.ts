@@ -14,7 +14,7 @@ import { openComparedSessions } from './compared-sessions';
 const RUNS = rounds(30, 300);
 const COMMANDS_PER_RUN_MAX = 60;
 
-const testedStages = directStages.filter(({ name }) => !/oracle/i.test(name));
+const testedStages = directStages().filter(({ name }) => !/oracle/i.test(name));
 
 describe.each(testedStages)('$name', (stage: Stage) => {
   const judge = new OracleStage(stage.protocol, 'judge');

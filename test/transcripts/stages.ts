@@ -8,21 +8,19 @@ import { OracleStage } from '../oracle/oracle-stage';
 import { InProcessStage, ProxyStage, ReloadedStage, ReplicaStage, ServerStage } from './our-stages';
 import type { Stage } from './session';
 
-/** The replies of these stages become the expected ones when transcripts are updated. */
-export const oracles = { resp2: new OracleStage(2), resp3: new OracleStage(3) };
+/** Makes all stages. Each test file needs its own, because a closed stage cannot be opened again. */
+export function allStages(): Stage[] {
+  return [
+    ...directStages(),
+    new ReloadedStage(),
+    new ReplicaStage(),
+    new ProxyStage(2, 'sharded'),
+    new ProxyStage(2, 'together'),
+    new ProxyStage(3, 'sharded'),
+  ];
+}
 
-export const stages: Stage[] = [
-  oracles.resp2,
-  oracles.resp3,
-  new InProcessStage(),
-  new ReloadedStage(),
-  new ReplicaStage(),
-  new ServerStage(2),
-  new ServerStage(3),
-  new ProxyStage(2, 'sharded'),
-  new ProxyStage(2, 'together'),
-  new ProxyStage(3, 'sharded'),
-];
-
-/** Stages without a proxy, reload or replica: fast enough for many random commands. */
-export const directStages: readonly Stage[] = stages.filter(({ name }) => !/proxy|reloaded|replica/i.test(name));
+/** Makes the stages without a proxy, reload or replica, which are fast enough for many random commands. */
+export function directStages(): Stage[] {
+  return [new OracleStage(2), new OracleStage(3), new InProcessStage(), new ServerStage(2), new ServerStage(3)];
+}

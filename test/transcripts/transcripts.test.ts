@@ -4,14 +4,19 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
+import { OracleStage } from '../oracle/oracle-stage';
 import { rounds } from '../rounds';
 import { adoptReplies, compareCase, isPlayedOn, playCase } from './play';
-import { oracles, stages } from './stages';
+import { allStages } from './stages';
 import { parseTranscript, printTranscript, type Case } from './transcript';
 import type { Stage } from './session';
 
 /** In the quick run these stages play all transcripts, and the others divide the transcripts among themselves. */
 const MAIN_STAGES = ['in-process', 'server RESP3', 'proxy sharded RESP2'];
+
+const stages = allStages();
+/** The replies of these stages become the expected ones when transcripts are updated. */
+const oracles = { resp2: new OracleStage(2), resp3: new OracleStage(3) };
 
 const files = readdirSync(import.meta.dirname).filter((name) => name.endsWith('.txt'));
 const transcripts = files.map((file) => {
@@ -20,7 +25,7 @@ const transcripts = files.map((file) => {
 });
 
 afterAll(async () => {
-  await Promise.all(stages.map((stage) => stage.close()));
+  await Promise.all([...stages, ...Object.values(oracles)].map((stage) => stage.close()));
 });
 
 if (process.env.UPDATE) {
