@@ -27,7 +27,7 @@ const WITH_DEADLINES = [
 ];
 
 /**
- * These replace modules or globals, close shared servers, or measure their process, so each gets a process of its own.
+ * These replace modules or globals, measure their process or need a quiet one, so each gets a process of its own.
  * The other files share processes, because loading the source again for each one would take longer than their tests.
  */
 const ISOLATED = [
@@ -99,7 +99,7 @@ export default defineConfig(({ mode }) => {
       ],
     },
     test: {
-      setupFiles: ['test/property-seed.ts', 'test/transport-choice.ts'],
+      setupFiles: ['test/equal-bytes.ts', 'test/property-seed.ts', 'test/transport-choice.ts'],
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
       maxWorkers: 2,

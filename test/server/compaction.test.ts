@@ -104,7 +104,7 @@ test('moved keys do not count as changed', () => {
   expect([node.writer.say('MULTI'), node.writer.say('EXEC')]).toEqual(['+OK\r\n', '*0\r\n']);
 });
 
-test.each(['FLUSHALL', 'FLUSHDB', 'SWAPDB 0 1'])('%s in the middle of a round', (line) => {
+test.each(rounds(['FLUSHDB'], ['FLUSHALL', 'FLUSHDB', 'SWAPDB 0 1']))('%s in the middle of a round', (line) => {
   const node = new Fragmented(setKey);
   node.writer.say('MOVE', '{one}1', '1');
   let steps = 0;

@@ -15,7 +15,7 @@ import { randomSentence } from '../fuzz/sentences';
 import { one } from '../fuzz/words';
 import { EFFECTS } from '../oracle/effects';
 import { SEED } from '../oracle/oracle-stage';
-import { rounds } from '../rounds';
+import { IS_FULL_RUN, rounds } from '../rounds';
 import { contentsOf, JournaledNode, replayed } from './journaled';
 
 const SPECS = commands.all.filter((spec) => isSpoken(spec) && spec.isWrite);
@@ -59,7 +59,7 @@ test.each(Object.keys(EFFECTS).filter((topic) => !topic.startsWith('keys whose')
     const say = typeof line === 'string' ? line : line.say;
     const speaker = say.startsWith('b: ') ? waiter : client;
     speaker.say(...say.replace('b: ', '').split(' '));
-    check(leader);
+    if (IS_FULL_RUN || line === EFFECTS[topic].at(-1)) check(leader);
   }
 });
 

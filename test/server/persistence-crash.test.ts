@@ -71,18 +71,21 @@ describe('the start that makes dump.rdb the first append-only file', () => {
     expect(life.source).toBe('aof');
   }
 
-  test.each(['process', 'power'] as const)('loses nothing if it crashes at any disk operation (%s)', async (kill) => {
-    let hasStarted = false;
-    let count = 0;
-    while (!hasStarted) {
-      const lives = await savedSequence(++count);
-      const life = await lives.begin({ values, dieIn: count });
-      hasStarted = !life.isDead;
-      lives.end(life, kill);
-      await expectKey(lives, `crash at operation ${count}`);
-    }
-    expect(count).toBeGreaterThan(10);
-  });
+  test.each(rounds<Kill[]>(['power'], ['process', 'power']))(
+    'loses nothing if it crashes at any disk operation (%s)',
+    async (kill) => {
+      let hasStarted = false;
+      let count = 0;
+      while (!hasStarted) {
+        const lives = await savedSequence(++count);
+        const life = await lives.begin({ values, dieIn: count });
+        hasStarted = !life.isDead;
+        lives.end(life, kill);
+        await expectKey(lives, `crash at operation ${count}`);
+      }
+      expect(count).toBeGreaterThan(10);
+    },
+  );
 
   test('fails if the disk is full, and succeeds later', async () => {
     const lives = await savedSequence(1);

@@ -46,7 +46,7 @@ async function fill(master: Peer): Promise<void> {
       ['ZADD', 'scores', true],
     ] as const) {
       const words: string[] = [];
-      for (let i = 0; i < 1000; i++) words.push(...(pair ? [String(i), `member:${i}`] : [`member:${i}`]));
+      for (let i = 0; i < rounds(150, 1000); i++) words.push(...(pair ? [String(i), `member:${i}`] : [`member:${i}`]));
       await master.say(command, key, ...words);
     }
   }
@@ -88,7 +88,7 @@ describe.skipIf(oracleVersion === null)('a replica of a redis-server', () => {
       const replica = stopLater(await OwnPeer.start({ 'repl-diskless-load': load }));
       await fill(master);
       // Makes loading take longer than a turn.
-      await master.say('DEBUG', 'POPULATE', '30000');
+      await master.say('DEBUG', 'POPULATE', rounds('5000', '30000'));
       if (load !== 'on-empty-db') await replica.say('SET', 'former', '1');
       let isLinked = false;
       const writing = (async () => {
@@ -109,7 +109,8 @@ describe.skipIf(oracleVersion === null)('a replica of a redis-server', () => {
     const replica = stopLater(await OwnPeer.start({ appendonly: 'yes' }));
     await fill(master);
     await follow(replica, master);
-    for (let i = 0; i < 3; i++) {
+    const cuts = rounds(1, 3);
+    for (let i = 0; i < cuts; i++) {
       const writing = write(master, 300);
       await master.say('CLIENT', 'KILL', 'TYPE', 'replica');
       await writing;
@@ -117,7 +118,7 @@ describe.skipIf(oracleVersion === null)('a replica of a redis-server', () => {
       await expectEqual(master, replica);
     }
     expect(Number(await infoOf(master, 'sync_full'))).toBe(1);
-    expect(Number(await infoOf(master, 'sync_partial_ok'))).toBe(3);
+    expect(Number(await infoOf(master, 'sync_partial_ok'))).toBe(cuts);
   });
 
   it('needs only the missing part after a restart of both', async () => {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ClusterView, planRebalance, SLOT_COUNT, spread } from '../../src/slots';
+import { rounds } from '../rounds';
 import { member, views } from './views';
 
 function carriedOut(view: ClusterView): ClusterView {
@@ -46,6 +47,7 @@ describe('planRebalance', () => {
         expect(planRebalance(after)).toEqual([]);
         expect(planRebalance(ClusterView.parse(view.toJSON()))).toEqual(moves);
       }),
+      { numRuns: rounds(20, 100) },
     );
   });
 

@@ -59,6 +59,7 @@ describe('a view', () => {
         expect(ClusterView.parse(JSON.parse(text))).toEqual(view);
         expect(JSON.stringify(ClusterView.parse(text))).toBe(text);
       }),
+      { numRuns: rounds(20, 100) },
     );
   });
 

@@ -103,7 +103,7 @@ test('small and medium blocks: fill, free many, fill with other sizes', () => {
   const marked = new MarkedArena();
   const random = new Random(7);
   for (let round = 0; round < 4; round++) {
-    for (let i = 0; i < 12_000; i++) marked.allocate(1 + random.below(round % 2 === 0 ? 120 : 3000));
+    for (let i = 0; i < rounds(3000, 12_000); i++) marked.allocate(1 + random.below(round % 2 === 0 ? 120 : 3000));
     marked.check();
     while (marked.blocks.length > 1500) marked.free(random.below(marked.blocks.length));
   }

@@ -474,7 +474,7 @@ describe.each(rounds([ENDS[1]], ENDS))('without memory, from %s', (_, rankOf) =>
   });
 
   // With full nodes only, so that the next element needs new nodes on one level, or on two.
-  test.each([64, 47 * 63 + 64])('can empty a tree of %d that ran out of memory while growing', (size) => {
+  test.each(rounds([64], [64, 47 * 63 + 64]))('can empty a tree of %d that ran out of memory while growing', (size) => {
     for (let allocations = 0; allocations < 4; allocations++) {
       const tree = new Tree();
       for (let n = 0; n < size; n++) tree.insert(n, `${n}`);

@@ -289,11 +289,11 @@ describe('sets', () => {
 
   test('of many members free all their memory', () => {
     const sets = new Sets();
-    const names = Array.from({ length: 20_000 }, (_, i) => `member:${i}`);
+    const names = Array.from({ length: rounds(3000, 20_000) }, (_, i) => `member:${i}`);
     sets.addAll('a', names);
     sets.copy('a', 'b');
     sets.check();
-    for (const name of names.slice(0, 19_500)) sets.delete('a', name);
+    for (const name of names.slice(0, -500)) sets.delete('a', name);
     sets.check();
     for (const name of ['a', 'b']) sets.open(name).removeKey();
     sets.store.keyspace.reclaim(() => false);

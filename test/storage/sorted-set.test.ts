@@ -254,6 +254,7 @@ describe('a sorted set', () => {
         expect(set.countBelowName(bytes(bound), false)).toBe(names.filter((one) => one < bound).length);
         expect(set.countBelowName(bytes(bound), true)).toBe(names.filter((one) => one <= bound).length);
       }),
+      { numRuns: rounds(15, 100) },
     );
   });
 

@@ -207,7 +207,7 @@ describe('a feed', () => {
     const whole = likeValues();
     const loadedKeys = load(whole, file).keysLoaded;
     const digest = new Digests(whole).ofAll();
-    for (const length of [1000, 65_536, 999_983]) {
+    for (const length of rounds([65_536], [1000, 65_536, 999_983])) {
       const fed = likeValues();
       const pieces = range(Math.floor(file.length / length)).map(() => length);
       const { keysLoaded } = loadFed(fed, file, pieces, {}, (_, feed) => {
