@@ -15,7 +15,7 @@ import {
   type PollRequest,
 } from './protocol';
 import { readState, writeState } from './state-files';
-import { pause } from './waiting';
+import { pause } from './queues';
 
 export interface LinkHost {
   report(): HostReport;

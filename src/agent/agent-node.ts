@@ -10,7 +10,7 @@ import { CacheError, decodeText, VERSION, type World } from '../base';
 import { AdminClient } from './admin-client';
 import { AdminLink } from './admin-link';
 import { checkCommand } from './command-checks';
-import { openHttpPort } from './http-port';
+import { openHttpPort } from '../metrics/http-port';
 import { Installation, type Programs } from './installation';
 import { agentMetrics, HostGauge, probeNode, residentBytesOf } from './metrics';
 import { Nodes } from './nodes';

@@ -7,7 +7,7 @@ import { settingOf } from './node-settings';
 import { hasEnded, sendSignal } from './processes';
 import type { Fault, NodeSpec } from './protocol';
 import { RunWatch } from './run-watch';
-import { pause } from './waiting';
+import { pause } from './queues';
 
 /** What the next agent needs to take the process over. It is stored before the start, with the pid 0. */
 export interface ProcessRecord {

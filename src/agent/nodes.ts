@@ -9,7 +9,7 @@ import type { Installation } from './installation';
 import { canListen } from './node-requests';
 import { NAME_PATTERN, POLL_MS, type NodeSpec } from './protocol';
 import { SupervisedNode, type NodeHost } from './supervised-node';
-import { Queues } from './waiting';
+import { Queues } from './queues';
 
 const SYNC_BACKENDS_MS = 5000;
 

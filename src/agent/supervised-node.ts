@@ -8,7 +8,7 @@
  */
 import { dirname, join } from 'node:path';
 import type { World } from '../base';
-import { backOffMs, FIRST_DELAY_MS, isCrashLoop, withEnd } from './back-off';
+import { backOffMs, FIRST_DELAY_MS, isCrashLoop, withEnd } from './restart-policy';
 import type { Installation } from './installation';
 import { causeInLog, lastLines, trimLog } from './node-log';
 import { NodeProcess, type ProcessRecord } from './node-process';
@@ -17,7 +17,7 @@ import { changedSettings, haveSameShape, settingOf } from './node-settings';
 import { findProcess, hasEnded, startDetached } from './processes';
 import type { NodeSpec, NodeStatus } from './protocol';
 import { readState, writeState } from './state-files';
-import type { Queues } from './waiting';
+import type { Queues } from './queues';
 
 export interface NodeHost {
   readonly world: World;

@@ -10,7 +10,7 @@ import { realTimers } from '../base';
 import { Client } from '../net';
 import { nodeFlags } from '../daemon/node-flags';
 import { freePort } from './free-port';
-import { portOwner } from './port-owner';
+import { portOwner } from './ports';
 
 export const HOST = '127.0.0.1';
 /** dist/bin. npm starts a program through a link. */

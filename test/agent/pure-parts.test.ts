@@ -4,10 +4,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { agentSettings, type AgentCommand, type NodeSpec } from '../../src/agent';
-import { backOffMs, isCrashLoop, withEnd } from '../../src/agent/back-off';
+import { backOffMs, isCrashLoop, withEnd } from '../../src/agent/restart-policy';
 import { checkCommand } from '../../src/agent/command-checks';
 import { changedSettings, configurationText } from '../../src/agent/node-settings';
-import { Queues } from '../../src/agent/waiting';
+import { Queues } from '../../src/agent/queues';
 import { splitArguments } from '../../src/base';
 
 const spec: NodeSpec = { id: 'a', kind: 'server', port: 1, metricsPort: 2, release: '', chargeBytes: 0, settings: {} };

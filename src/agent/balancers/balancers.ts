@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { CacheError, type Files } from '../../base';
 import { NAME_PATTERN, type Backend } from '../protocol';
 import { readEnd } from '../state-files';
-import { Queues } from '../waiting';
+import { Queues } from '../queues';
 import { builtin } from './builtin';
 import type { BalancerNode, Engine } from './engine';
 import { haproxy } from './haproxy';

@@ -1,5 +1,5 @@
 /**
- * The settings of the data node: those with an effect, and all others of Redis 7.2 (inert.ts). So a
+ * The settings of the data node: those with an effect, and all others of Redis 7.2 (ignored.ts). So a
  * redis.conf works unchanged, and tools that read CONFIG GET find what they expect.
  *
  * Names, defaults and bounds are Redis'. Where ours differ, a comment gives the reason. A setting that could not keep
@@ -24,8 +24,8 @@ import { EVICTION_POLICIES } from '../../storage';
 import { followerSettings, guardConfigServers } from '../../views';
 import { ACCESS_SETTINGS } from '../../acl';
 import { keyspaceEvents } from './checks';
-import { INERT_SETTINGS } from './inert';
-import { LATER_DIRECTIVES } from './later';
+import { INERT_SETTINGS } from './ignored';
+import { LATER_DIRECTIVES } from './directives';
 import { PACKING_SETTINGS } from './packing';
 import { PERSISTENCE_SETTINGS } from './persistence';
 import { REPLICATION_SETTINGS } from './replication';
