@@ -35,7 +35,7 @@ function lineOf(words: readonly string[]): string {
 export const ACCESS_SETTINGS = {
   user: userLines,
   aclfile: text('', { immutable: true, does: 'File of users, relative to `dir`; instead of `user` lines.' }),
-  'acllog-max-len': integer(128, { max: LONG_MAX, does: 'Entries of ACL LOG.' }),
+  'acllog-max-len': integer(128, { max: LONG_MAX, does: 'How many entries ACL LOG keeps.' }),
   'acl-pubsub-default': oneOf('resetchannels', ['allchannels', 'resetchannels'], {
     does: 'Channels that a new user may use.',
   }),

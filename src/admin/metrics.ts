@@ -1,6 +1,7 @@
 /**
  * The metrics of cache-admin about its tasks, placement and backups.
  */
+import { groupBy } from '../base';
 import type { Sample } from '../metrics';
 import { BACKUPS } from './backups/records';
 import { CLUSTERS } from './clusters/records';
@@ -13,9 +14,9 @@ export function* adminSamples(platform: Platform): Iterable<Sample> {
   const { store, world } = platform;
   yield ['slotcache_admin_journal_bytes', store.bytes];
   const tasks = store.all(TASKS);
-  for (const [key, count] of tally(tasks.map(({ id, state }) => `${store.get(PLANS, id)!.kind} ${state}`))) {
+  for (const [key, { length }] of groupBy(tasks, ({ id, state }) => `${store.get(PLANS, id)!.kind} ${state}`)) {
     const [kind, state] = key.split(' ');
-    yield ['slotcache_admin_tasks', count, { kind, state }];
+    yield ['slotcache_admin_tasks', length, { kind, state }];
   }
   for (const { cluster, createdAtMs, id: task } of tasks.filter(isOpen))
     yield ['slotcache_admin_task_running_seconds', (world.clock.wallMs() - createdAtMs) / 1000, { task, cluster }];
@@ -24,13 +25,7 @@ export function* adminSamples(platform: Platform): Iterable<Sample> {
     const cluster = spec.name;
     const backedUp = lastBackups.get(cluster);
     if (backedUp !== undefined) yield ['slotcache_admin_backup_last_success_timestamp_seconds', backedUp, { cluster }];
-    for (const [rule, count] of tally(auditPlacement(platform, spec, nodes).violations.map((each) => each.rule)))
-      yield ['slotcache_admin_placement_violations', count, { cluster, rule }];
+    for (const [rule, { length }] of groupBy(auditPlacement(platform, spec, nodes).violations, (each) => each.rule))
+      yield ['slotcache_admin_placement_violations', length, { cluster, rule }];
   }
-}
-
-function tally(keys: readonly string[]): Map<string, number> {
-  const counts = new Map<string, number>();
-  for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
-  return counts;
 }

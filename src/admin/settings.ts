@@ -1,6 +1,3 @@
-/**
- * The settings of cache-admin.
- */
 import { daemonSettings, integer, Refusal, Settings, single, text, yesNo, type Setting } from '../base';
 
 const { daemonize, logfile, loglevel, pidfile } = daemonSettings();
@@ -9,7 +6,7 @@ function receiver(does: string): Setting<string> {
   const isUrl = (url: string): boolean => /^https?:\/\/[^@/]+(\/|$)/.test(url) && URL.canParse(url);
   const check = (url: string): string | null =>
     url === '' || isUrl(url) ? null : 'argument must be an http or https URL without user and password';
-  return text('', { immutable: true, sensitive: true, check, does });
+  return text('', { immutable: true, sensitive: true, check, takes: 'URL', does });
 }
 
 function price(does: string): Setting<number> {
@@ -17,7 +14,7 @@ function price(does: string): Setting<number> {
     /^\d{1,9}(\.\d{1,6})?$/.test(given)
       ? Number(given)
       : new Refusal('argument must be a number such as 0.015, with at most 6 decimals');
-  return single(0, { immutable: true, does }, parse, String);
+  return single(0, { immutable: true, takes: 'decimal number', does }, parse, String);
 }
 
 const table = {
@@ -27,8 +24,8 @@ const table = {
     does: 'HTTP port for the console, cachectl, agents and Prometheus.',
   }),
   bind: text('127.0.0.1', { immutable: true, does: 'Address to listen on.' }),
-  'tls-cert-file': text('', { immutable: true, does: 'Certificate, PEM. With it the port speaks HTTPS.' }),
-  'tls-key-file': text('', { immutable: true, does: 'Private key of the certificate, PEM.' }),
+  'tls-cert-file': text('', { immutable: true, does: 'File of the certificate, PEM. With it the port speaks HTTPS.' }),
+  'tls-key-file': text('', { immutable: true, does: 'File of the private key for `tls-cert-file`, PEM.' }),
   'first-port': integer(16_000, {
     min: 1024,
     max: 52_000,
@@ -44,8 +41,8 @@ const table = {
   }),
   alertmanager: receiver('URL of an Alertmanager that gets the alerts.'),
   'alert-webhook': receiver('URL to which alerts are posted, in the webhook format of Alertmanager.'),
-  'report-schedule': yesNo(true, { immutable: true, does: 'Make daily and weekly resource reports.' }),
-  'report-webhook': receiver('URL to which those reports are posted, as JSON.'),
+  'report-schedule': yesNo(true, { immutable: true, does: 'Makes daily and weekly resource reports.' }),
+  'report-webhook': receiver('URL to which resource reports are posted, as JSON.'),
   'report-price': price('Price of one GiB of reserved memory for one hour; 0 for none.'),
   daemonize,
   pidfile,

@@ -7,10 +7,10 @@ import { EventEmitter } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
 import { CacheError, decodeText, VERSION, type World } from '../base';
+import { openHttpPort, type Page } from '../metrics';
 import { AdminClient } from './admin-client';
 import { AdminLink } from './admin-link';
 import { checkCommand } from './command-checks';
-import { openHttpPort } from '../metrics/http-port';
 import { Installation, type Programs } from './installation';
 import { agentMetrics, HostGauge, probeNode, residentBytesOf } from './metrics';
 import { Nodes } from './nodes';
@@ -20,6 +20,7 @@ import type { AgentSettings } from './settings';
 import { readEnd } from './state-files';
 import type { SupervisedNode } from './supervised-node';
 
+const HTTP_LIMITS = { connectionsMax: 256, idleMsMax: 30_000 };
 const COMMANDS = 'ensure restart stop remove busy-ports log scrape begin-fault end-fault'.split(' ');
 
 export class AgentNode extends EventEmitter {
@@ -61,8 +62,7 @@ export class AgentNode extends EventEmitter {
         execute: (id, command) => this.execute(id, command),
       });
       this.nodes = new Nodes(world, installation, () => this.link.reportNow());
-      const pages = { metrics: () => this.metrics(), probe: (id: string) => this.probe(id) };
-      const server = await openHttpPort(bind, port, pages, world.log);
+      const server = await this.listen(bind, port);
       this.addresses = [{ host: bind, port: (server.address() as AddressInfo).port }];
       this.cleanups.push(() => {
         this.link.stop();
@@ -83,6 +83,19 @@ export class AgentNode extends EventEmitter {
 
   async stop(): Promise<void> {
     for (const cleanup of this.cleanups.splice(0).reverse()) cleanup();
+  }
+
+  private listen(host: string, port: number): ReturnType<typeof openHttpPort> {
+    const pages: Record<string, Page> = {
+      '/metrics': () => [200, this.metrics()],
+      '/probe?node=<id>': async (query) => {
+        const text = await this.probe(query.get('node') ?? '');
+        return text === null ? [404, 'no such node on this host\n'] : [200, text];
+      },
+    };
+    return openHttpPort({ host, port, ...HTTP_LIMITS }, pages, this.world.log).catch((error: Error) => {
+      throw new CacheError('LISTEN_FAILED', error.message, { cause: error });
+    });
   }
 
   private checkSettings(): void {

@@ -14,9 +14,13 @@ const table = {
   }),
   'tls-ca-cert-file': text('', {
     immutable: true,
-    does: "Certificates, PEM, that the admin's is checked against. Empty for those of Node.",
+    does: "File of the authorities that the admin's certificate is checked against, PEM; empty for those of Node.",
   }),
-  'join-token': text('', { immutable: true, sensitive: true, does: 'From the admin; needed only at the first start.' }),
+  'join-token': text('', {
+    immutable: true,
+    sensitive: true,
+    does: 'Token from cache-admin; needed at the first start.',
+  }),
   bind: text('127.0.0.1', {
     immutable: true,
     check: (address) =>

@@ -17,7 +17,7 @@ const table = {
     check: (peers) => (peers.every((peer) => PEER.test(peer)) ? null : 'argument must be id@host:peer-port …'),
     does: 'The founders of the cluster, including this one, as id@host:peer-port; the same on all. Empty: a cluster of one.',
   }),
-  join: yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (CONFIG ADD).' }),
+  join: yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (`cachectl configs add`).' }),
   'peer-port': integer(0, {
     max: 65535,
     immutable: true,

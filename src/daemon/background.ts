@@ -1,5 +1,5 @@
 /**
- * `daemonize yes`: runs a daemon in the background, as start scripts expect it.
+ * What start scripts expect of a daemon: `daemonize yes` runs it in the background, and `pidfile` tells its pid.
  *
  * Node cannot fork. Therefore the started process checks the settings, starts itself a second time in a session of its
  * own, and waits until that process listens or has failed. So exit code 0 means that clients can connect. (Redis
@@ -7,10 +7,11 @@
  * appears on standard error.
  */
 import { spawn } from 'node:child_process';
-import { openSync } from 'node:fs';
+import { openSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs';
+import { systemReason, type Log } from '../base';
 import { nodeFlags } from './node-flags';
 
-/** Set for the background process only. */
+/** This environment variable is set only for the background process. */
 const MARK = 'SLOTCACHE_IN_BACKGROUND';
 
 /** Whether this is the background process of a `daemonize yes`. */
@@ -58,4 +59,25 @@ export function startInBackground(directory: string, stdin: string, logFile: str
 /** Lets the process that started this one end. Must be called once, by the background process. */
 export function reportListening(): void {
   process.send?.('listening', () => process.disconnect?.());
+}
+
+/**
+ * Writes the id of this process, and removes the file when the process ends, unless another process has taken it.
+ * As in Redis, a failure is only logged: the stock redis.conf names a file in /var/run, where only root may write.
+ */
+export function writePidFile(path: string, log: Log): void {
+  const text = `${process.pid}\n`;
+  try {
+    writeFileSync(path, text);
+  } catch (error) {
+    log('warning', `Failed to write PID file: ${systemReason(error)}`);
+    return;
+  }
+  process.once('exit', () => {
+    try {
+      if (readFileSync(path, 'latin1') === text) unlinkSync(path);
+    } catch {
+      // It was removed already.
+    }
+  });
 }

@@ -1,3 +1,8 @@
+import { availableParallelism } from 'node:os';
+import { setFlagsFromString } from 'node:v8';
+
+const NODE_DEFAULT_THREADS = 4;
+
 /**
  * Flags of Node for the daemons and workers that this package starts. A running process cannot change them.
  *
@@ -5,13 +10,36 @@
  * share few cores, an event loop then waits more than a second for a core: leases end, and a master is replaced.
  * A lower priority for these threads is no alternative: on a busy machine, a killed process then keeps its ports six
  * times as long (measured).
+ * So one core is left to the event loop, unless NODE_OPTIONS sets the number of threads.
  */
-import { availableParallelism } from 'node:os';
-
-const NODE_DEFAULT_THREADS = 4;
-
-/** Leaves one core to the event loop, unless NODE_OPTIONS sets the number of threads. */
 export function nodeFlags(cores = availableParallelism(), nodeOptions = process.env.NODE_OPTIONS ?? ''): string[] {
   if (cores > NODE_DEFAULT_THREADS || /--v8[-_]pool[-_]size\b/.test(nodeOptions)) return [];
   return [`--v8-pool-size=${Math.max(1, cores - 1)}`];
+}
+
+/** Sets the flags of V8 that every daemon runs with. */
+export function tuneV8(): void {
+  // Keeps warmed-up code compiled. By default V8 drops the bytecode of functions that were not called for a
+  // while. The next call, such as a save after a quiet minute, would then take a millisecond longer.
+  setFlagsFromString('--no-flush-bytecode');
+  // Code that all five kinds of collections share stays fast. By default V8 gives up at the fifth class.
+  setFlagsFromString('--max-valid-polymorphic-map-count=10');
+  // When a field of integers gets a double, V8 deprecates the map of its object. A field of another object can keep that map as its
+  // type, and then every compilation of code that stores there is aborted, without end. That doubled the cost of all
+  // commands (measured, Node 20).
+  setFlagsFromString('--no-track-field-types');
+  // A command passes many small functions. With three times the default budget V8 inlines most of them, which saves 5 to
+  // 15 % (measured, Node 20).
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
+  setFlagsFromString('--max-inlined-bytecode-size-absolute=10000');
+}
+
+/**
+ * Saves another 5 % of CPU in daemons that run the commands of clients. Compiling then takes 10 MB more, and on two
+ * cores it makes the longest pause after the start of a load 8 ms instead of 5 (measured, Node 20).
+ */
+export function inlineMore(): void {
+  setFlagsFromString('--max-inlined-bytecode-size=1000');
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=6000');
+  setFlagsFromString('--max-inlined-bytecode-size-absolute=20000');
 }

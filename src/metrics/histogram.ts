@@ -5,13 +5,13 @@
 const BUCKETS_PER_DOUBLING = 8;
 const DOUBLINGS_BELOW_MICROSECOND = 4;
 const BUCKETS = 36 * BUCKETS_PER_DOUBLING;
-/** By bucket, in microseconds. */
+/** The upper bound of each bucket, in microseconds. */
 const UPPER_BOUNDS = Float64Array.from(
   { length: BUCKETS },
   (_, bucket) => 2 ** (bucket / BUCKETS_PER_DOUBLING - DOUBLINGS_BELOW_MICROSECOND),
 );
 
-/** Of the counts that proxies export for the history of cache-admin: each bucket is 19 % wide. */
+/** The resolution of the counts that proxies export for the history of cache-admin: each bucket is 19 % wide. */
 export const EXPORTED_BUCKETS_PER_DOUBLING = 4;
 
 export class Histogram {
@@ -30,12 +30,12 @@ export class Histogram {
     return this.countUpTo(Infinity);
   }
 
-  /** Exact for powers of two. */
+  /** The result is exact for powers of two. */
   countUpTo(microseconds: number): number {
     return this.counts.subarray(0, Histogram.bucketOf(microseconds) + 1).reduce((sum, count) => sum + count);
   }
 
-  /** In microseconds; 0 if nothing was counted. */
+  /** Returns microseconds, or 0 if nothing was counted. */
   quantile(part: number): number {
     let missing = Math.max(1, Math.ceil(part * this.count));
     const bucket = this.counts.findIndex((count) => (missing -= count) <= 0);
@@ -51,7 +51,7 @@ export class Histogram {
     }
   }
 
-  /** Adds the counts of another one, or subtracts them. */
+  /** Adds the counts of another histogram, or subtracts them. */
   add(other: Histogram, sign: 1 | -1 = 1): this {
     other.counts.forEach((count, bucket) => (this.counts[bucket] += sign * count));
     return this;

@@ -1,22 +1,19 @@
 /**
- * The HTTP port of the agent, for Prometheus and supervisors. It only reads, and has no password.
+ * The HTTP port at which a daemon answers Prometheus, load balancers and supervisors. It only reads, and has no password.
  */
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
-import { CacheError, type Log } from '../base';
+import { createServer, type Server, type ServerOptions } from 'node:http';
+import type { Log } from '../base';
 
-export interface Pages {
-  metrics(): string;
-  /** Null for an unknown node. */
-  probe(node: string): Promise<string | null>;
-}
+type Answer = [status: number, body: string];
+export type Page = (query: URLSearchParams) => Answer | Promise<Answer>;
+/** Pages by their path. It may be followed by an example of a query, which is shown after a wrong path. */
+type Pages = Readonly<Record<string, Page>>;
+type PortOptions = ServerOptions & { host: string; port: number; connectionsMax: number; idleMsMax: number };
 
-const CONNECTIONS_MAX = 256;
-const IDLE_MS_MAX = 30_000;
-
-/** @throws CacheError LISTEN_FAILED */
-export async function openHttpPort(host: string, port: number, pages: Pages, log: Log): Promise<Server> {
-  const server = createServer(({ method, url }, response) => {
+/** Serves the pages, and /live. */
+export async function openHttpPort(options: PortOptions, pages: Pages, log: Log): Promise<Server> {
+  const server = createServer(options, ({ method, url }, response) => {
     answer(pages, method, url).then(
       ([status, body]) =>
         response.writeHead(status, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }).end(body),
@@ -26,21 +23,16 @@ export async function openHttpPort(host: string, port: number, pages: Pages, log
       },
     );
   });
-  server.maxConnections = CONNECTIONS_MAX;
-  try {
-    await once(server.setTimeout(IDLE_MS_MAX).listen(port, host), 'listening');
-  } catch (error) {
-    throw new CacheError('LISTEN_FAILED', (error as Error).message, { cause: error });
-  }
-  return server.on('error', (error) => log('warning', `The HTTP port has failed: ${error.message}`));
+  server.maxConnections = options.connectionsMax;
+  await once(server.setTimeout(options.idleMsMax).listen(options.port, options.host), 'listening');
+  return server.on('error', (error) => log('warning', `The metrics port has failed: ${error.message}`));
 }
 
-async function answer(pages: Pages, method = '', url = ''): Promise<[status: number, body: string]> {
+async function answer(pages: Pages, method = '', url = ''): Promise<Answer> {
   const [path, query] = url.split('?');
   if (method !== 'GET' && method !== 'HEAD') return [405, 'only GET\n'];
   if (path === '/live') return [200, 'live\n'];
-  if (path === '/metrics') return [200, pages.metrics()];
-  if (path !== '/probe') return [404, 'try /metrics, /probe?node=<id> or /live\n'];
-  const text = await pages.probe(new URLSearchParams(query).get('node') ?? '');
-  return text === null ? [404, 'no such node on this host\n'] : [200, text];
+  const usages = Object.keys(pages);
+  const found = usages.find((usage) => usage.split('?')[0] === path);
+  return found === undefined ? [404, `try ${usages.join(', ')} or /live\n`] : pages[found](new URLSearchParams(query));
 }

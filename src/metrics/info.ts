@@ -11,14 +11,14 @@ export type Fields = Record<string, string | number>;
 
 export interface Section<Node> {
   readonly title: string;
-  /** Only shown if requested, not by an INFO without arguments. */
+  /** Whether an INFO without arguments leaves this section out. */
   readonly onlyOnRequest?: true;
   readonly fields: (node: Node) => Fields;
   /** The same fields in several objects; see `sectionInParts`. */
   readonly parts?: (node: Node) => readonly Fields[];
 }
 
-/** For long sections. In an object literal, each field after a spread takes about 1 µs (measured, Node 20). */
+/** Makes a long section. In one object literal, each field after a spread takes about 1 µs (measured, Node 20). */
 export function sectionInParts<Node>(title: string, parts: (node: Node) => readonly Fields[]): Section<Node> {
   return { title, parts, fields: (node) => Object.assign({}, ...parts(node)) as Fields };
 }

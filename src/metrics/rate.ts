@@ -1,5 +1,5 @@
 /**
- * Rate: how fast a counter grows, computed from samples at regular intervals, as for Redis' `instantaneous_…` fields.
+ * Figures that are computed from samples at regular intervals, like Redis' `instantaneous_…` fields.
  */
 
 /** The interval at which all rates must be sampled, as in Redis. */
@@ -13,7 +13,7 @@ export class Rate {
   private lastCount = 0;
   private lastMs = 0;
 
-  /** @param nowMs monotonic */
+  /** `nowMs` is a time of the monotonic clock. */
   sample(count: number, nowMs: number): void {
     if (nowMs > this.lastMs) this.samples[this.at] = ((count - this.lastCount) * 1000) / (nowMs - this.lastMs);
     this.at = (this.at + 1) % RATE_SAMPLES;
@@ -29,5 +29,20 @@ export class Rate {
   reset(): void {
     this.samples.fill(0);
     this.lastCount = 0;
+  }
+}
+
+/** Measures for how long a condition has held. */
+export class Stopwatch {
+  totalMs = 0;
+  /** The time since the condition began. It is 0 while the condition does not hold. */
+  currentMs = 0;
+  private lastHeldMs: number | null = null;
+
+  sample(holds: boolean, nowMs: number): void {
+    const passedMs = Math.floor(nowMs) - Math.floor(this.lastHeldMs ?? nowMs);
+    this.totalMs += passedMs;
+    this.currentMs = holds ? this.currentMs + passedMs : 0;
+    this.lastHeldMs = holds ? nowMs : null;
   }
 }

@@ -1,21 +1,25 @@
 /**
  * What a node reports to Prometheus. The daemons serve it at `metrics-port`.
  */
+import type { MetricName } from './catalogue';
 import { Histogram } from './histogram';
 
 /** A name that ends with `_total` is a counter, and any other a gauge. */
-export type Sample = readonly [
+export type AnySample = readonly [
   name: string,
   value: number | boolean,
   labels?: Readonly<Record<string, string | number>>,
 ];
 
+/** A sample of our own programs. Its name must be in the catalogue. */
+export type Sample<Name = MetricName> = readonly [name: Name, value: AnySample[1], labels?: NonNullable<AnySample[2]>];
+
 export interface MetricsSource {
   /** Whether the node should get clients. */
   isReady(): boolean;
-  /** Whether it is closing its clients before its end. */
+  /** Whether the node is closing its clients before its end. */
   isDraining?(): boolean;
-  samples(): Iterable<Sample>;
+  samples(): Iterable<AnySample>;
   /** The durations of all commands so far, and the name for their quantiles. */
   readonly latency?: { readonly name: string; read(): Histogram };
 }
@@ -30,13 +34,13 @@ export class LatencyWindow {
 
   constructor(private readonly source: NonNullable<MetricsSource['latency']>) {}
 
-  /** Must be called every STEP_MS. */
+  /** The owner must call this every STEP_MS. */
   step(): void {
     const now = this.read();
     this.earlier = [...this.earlier, now].slice(-WINDOW_STEPS);
   }
 
-  samples(): Sample[] {
+  samples(): AnySample[] {
     const recent = this.read().add(this.earlier[0], -1);
     return QUANTILES.map((quantile) => [this.source.name, recent.quantile(quantile) / 1e6, { quantile }]);
   }

@@ -1,21 +1,49 @@
 /**
- * Writes samples in the text format of Prometheus, for programs that do not load prom-client.
+ * Writes metrics in the text format of Prometheus.
  */
-import type { Sample } from './samples';
+import { describeMetric } from './catalogue';
+import type { AnySample } from './samples';
 
-export function metricsText(samples: Iterable<Sample>): string {
-  const families = new Map<string, string>();
-  for (const [name, value, labels = {}] of samples) {
-    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(String(text))}"`);
-    const line = `${name}${pairs.length > 0 ? `{${pairs.join(',')}}` : ''} ${Number(value)}\n`;
-    families.set(name, (families.get(name) ?? headOf(name)) + line);
-  }
-  return [...families.values()].join('');
+/**
+ * The samples of one metric, in the JSON form of prom-client. Workers send it to each other, and may have different
+ * versions during an upgrade, so this form must stay.
+ */
+export interface Family {
+  readonly name: string;
+  readonly help: string;
+  /** prom-client declares a numeric enum here, but gives the name of the type. */
+  readonly type: string | number;
+  readonly aggregator: string;
+  readonly values: { readonly value: number; readonly labels?: object; readonly metricName?: string }[];
 }
 
-function headOf(name: string): string {
-  const type = name.endsWith('_total') ? 'counter' : 'gauge';
-  return `# HELP ${name} ${name.replaceAll('_', ' ')}\n# TYPE ${name} ${type}\n`;
+export function metricsText(samples: Iterable<AnySample>): string {
+  return familiesText(familiesOf(samples));
+}
+
+export function familiesOf(samples: Iterable<AnySample>, moreLabels: object = {}): Family[] {
+  const families = new Map<string, Family>();
+  for (const [name, value, labels] of samples) {
+    if (!families.has(name)) families.set(name, { name, ...describeMetric(name), aggregator: 'sum', values: [] });
+    families.get(name)!.values.push({ value: Number(value), labels: { ...labels, ...moreLabels } });
+  }
+  return [...families.values()];
+}
+
+/** Joins families of one name. Samples with equal labels add up, because a series may appear only once. */
+export function familiesText(families: readonly Family[]): string {
+  const texts = new Map<string, string>();
+  for (const { name, help, type, values } of families) {
+    const sums = new Map<string, number>();
+    for (const { metricName = name, labels = {}, value } of values) {
+      const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(String(text))}"`);
+      const series = pairs.length > 0 ? `${metricName}{${pairs.join(',')}}` : metricName;
+      sums.set(series, (sums.get(series) ?? 0) + value);
+    }
+    const before = texts.get(name) ?? `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
+    texts.set(name, before + Array.from(sums, ([series, sum]) => `${series} ${sum}\n`).join(''));
+  }
+  return [...texts.values()].join('');
 }
 
 function escaped(text: string): string {

@@ -1,7 +1,7 @@
 /**
  * The metrics of a mirror. Their names begin like those of a proxy, because dashboards show them together.
  */
-import type { MetricsSource } from '../metrics';
+import type { MetricsSource, Sample } from '../metrics';
 import type { MirrorNode } from './mirror-node';
 
 const PREFIX = 'slotcache_proxy_dualwrite_';
@@ -9,7 +9,7 @@ const PREFIX = 'slotcache_proxy_dualwrite_';
 export function mirrorMetrics(node: MirrorNode): MetricsSource {
   return {
     isReady: () => node.knownVersion() >= 0,
-    *samples() {
+    *samples(): Iterable<Sample> {
       const { mirror } = node;
       yield [`${PREFIX}mode`, 1, { mode: mirror?.dualWrite.mode ?? 'off' }];
       if (mirror === null) return;

@@ -1,11 +1,9 @@
 /**
  * The settings of a mirror. What it copies is not a setting: the config servers tell it.
  */
-import { daemonSettings, integer, memory, oneOf, Settings, text } from '../base';
+import { daemonSettings, integer, memory, MIB, oneOf, Settings, text } from '../base';
 import { tlsSettings } from '../net';
 import { followerSettings, serverAccessSettings } from '../views';
-
-const MEBIBYTE = 1024 * 1024;
 
 // A mirror has no fault layer.
 const { 'fault-file': _faultFile, ...processSettings } = daemonSettings();
@@ -19,15 +17,15 @@ const table = {
   'mirror-feed': oneOf('auto', ['auto', 'tracking'], {
     does: 'How changes at the external server are noticed. auto: by PSYNC, and by CLIENT TRACKING if that is refused.',
   }),
-  'mirror-queue-bytes': memory(64 * MEBIBYTE, {
+  'mirror-queue-bytes': memory(64 * MIB, {
     min: 1024,
-    max: 1024 * MEBIBYTE,
+    max: 1024 * MIB,
     does: 'Memory for the names of changed keys. As much again may be used for changes of large values.',
   }),
-  'mirror-spool-bytes': memory(1024 * MEBIBYTE, {
-    does: 'Disk space for further names. Beyond it they are dropped, and all keys are compared.',
+  'mirror-spool-bytes': memory(1024 * MIB, {
+    does: 'Disk space for names that exceed `mirror-queue-bytes`. Beyond it they are dropped, and all keys are compared.',
   }),
-  dir: text('.', { immutable: true, does: 'Directory for the folder spool/.' }),
+  dir: text('.', { immutable: true, does: 'Working directory; names of changed keys are in its folder spool/.' }),
 };
 
 export type MirrorSettings = Settings<typeof table>;

@@ -5,14 +5,13 @@
  * Names, defaults and bounds are those of Redis. If Redis can change a setting at run time and we
  * cannot, it is immutable here.
  */
-import { integer, memory, octal, text, UINT32_MAX, words, yesNo, type Settings } from '../base';
+import { integer, memory, MIB, octal, text, UINT32_MAX, words, yesNo, type Settings } from '../base';
 import { defaultProtocolLimits, type ProtocolLimits } from '../resp';
 import { tlsSettings } from './tls-settings';
 
 /** The Redis version that clients see, unless `redis-version` sets another. */
 export const REDIS_VERSION = '7.2.5';
 
-const MEBIBYTE = 1024 * 1024;
 const BIND_ADDRESSES_MAX = 16;
 
 /** Settings for listening and admission. `port` is the default port of this kind of node. */
@@ -48,12 +47,12 @@ export type ListenerSettings = Settings<ReturnType<typeof listenerSettings>>;
 export function clientSettings() {
   return {
     timeout: integer(0, { does: 'Seconds after which an idle client is closed; 0 for never.' }),
-    'client-query-buffer-limit': memory(1024 * MEBIBYTE, {
-      min: MEBIBYTE,
+    'client-query-buffer-limit': memory(1024 * MIB, {
+      min: MIB,
       does: 'Largest size of an incomplete command of a client, in bytes.',
     }),
-    'proto-max-bulk-len': memory(512 * MEBIBYTE, {
-      min: MEBIBYTE,
+    'proto-max-bulk-len': memory(512 * MIB, {
+      min: MIB,
       does: 'Largest size of one argument of a command, in bytes.',
     }),
     'redis-version': text(REDIS_VERSION, {

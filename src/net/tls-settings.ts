@@ -12,20 +12,20 @@ import { TLS_VERSIONS } from './tls-files';
 export function tlsSettings() {
   return {
     'tls-port': integer(0, { max: 65535, immutable: true, does: 'TCP port to listen on for TLS; 0 for none.' }),
-    'tls-cert-file': text('', { does: 'File of the certificate for clients, with its chain, PEM.' }),
-    'tls-key-file': text('', { does: 'File of its private key, PEM.' }),
-    'tls-key-file-pass': text('', { sensitive: true, does: 'Password of that file, if it has one.' }),
+    'tls-cert-file': text('', { does: 'File of the certificate that this daemon presents, with its chain, PEM.' }),
+    'tls-key-file': text('', { does: 'File of the private key for `tls-cert-file`, PEM.' }),
+    'tls-key-file-pass': text('', { sensitive: true, does: 'Password of `tls-key-file`, if it has one.' }),
     'tls-client-cert-file': text('', {
       does: 'File of the certificate for outgoing connections, PEM; empty for that of tls-cert-file.',
     }),
-    'tls-client-key-file': text('', { does: 'File of its private key, PEM.' }),
-    'tls-client-key-file-pass': text('', { sensitive: true, does: 'Password of that file, if it has one.' }),
+    'tls-client-key-file': text('', { does: 'File of the private key for `tls-client-cert-file`, PEM.' }),
+    'tls-client-key-file-pass': text('', { sensitive: true, does: 'Password of `tls-client-key-file`, if any.' }),
     'tls-dh-params-file': text('', {
       does: 'File of Diffie-Hellman parameters, PEM; only TLS 1.2 and older use them.',
     }),
     'tls-ca-cert-file': text('', { does: 'File of the authorities whose certificates are trusted, PEM.' }),
     'tls-ca-cert-dir': text('', {
-      does: 'Directory of such files under the names that `openssl rehash` gives them; other files are ignored.',
+      does: 'Directory of trusted authorities, under the names that `openssl rehash` gives them; other files are ignored.',
     }),
     'tls-auth-clients': oneOf('yes', ['no', 'yes', 'optional'], {
       does: 'Whether clients must present a certificate of a trusted authority; optional: only an invalid one is refused.',

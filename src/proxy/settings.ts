@@ -9,7 +9,10 @@ import { ACCESS_SETTINGS } from '../acl';
 import {
   daemonSettings,
   integer,
+  LONG_MAX,
   memory,
+  MIB,
+  oneOf,
   Refusal,
   Settings,
   text,
@@ -21,15 +24,70 @@ import {
 import { addressOf, clientSettings, listenerSettings } from '../net';
 import { ClusterView, SlotRules, spread, type GroupParts } from '../slots';
 import { followerSettings, guardConfigServers, isAddress, serverAccessSettings } from '../views';
-import { FEATURE_SETTINGS } from './settings-features';
-
-const MEBIBYTE = 1024 * 1024;
 
 /** A group of the static view: its number, and its members as `host:port`, the master first. */
 export interface StaticGroup {
   readonly id: number;
   readonly members: readonly string[];
 }
+
+const SERVER_SETTINGS =
+  'notify-keyspace-events *-max-listpack-* *-max-ziplist-* set-max-intset-entries list-compress-depth stream-node-max-* hll-sparse-max-bytes';
+
+/** What a proxy does besides forwarding: reads from replicas, the local cache, discovery, workers and logs. */
+const FEATURE_SETTINGS = {
+  'read-from': oneOf('master', ['master', 'nearest'], { does: 'Where reads go; nearest prefers a replica in `zone`.' }),
+  'read-nearest-keys': words([], { does: 'Patterns of keys that are read as with `read-from nearest`.' }),
+  'read-lag-max': integer(3000, {
+    min: 250,
+    max: 60_000,
+    does: 'Milliseconds by which a replica that is read may be behind.',
+  }),
+  'read-your-writes': yesNo(false, { does: 'Reads from a replica only if it has the writes of that client.' }),
+  'hot-key-rate': integer(1000, { min: 1, does: 'Requests per second from which a key is hot.' }),
+  'local-cache': oneOf('off', ['off', 'bounded', 'strict'], {
+    does: 'Answers GET of hot keys in the proxy. bounded: values are at most 100 ms old; strict: they are current.',
+  }),
+  'local-cache-bytes': memory(16 * MIB, { does: 'Most bytes of values that the local cache holds.' }),
+  'metrics-show-keys': yesNo(false, {
+    does: 'Shows the names of hot keys at `metrics-port`, instead of their CRC-32.',
+  }),
+  'pubsub-gap': oneOf('ignore', ['ignore', 'close'], {
+    does: 'What happens to subscribers that may have missed messages.',
+  }),
+  'cluster-protocol': yesNo(false, { does: 'Answers as a node of a Redis Cluster.' }),
+  siblings: words([], {
+    check: (addresses) => (addresses.every(isAddress) ? null : 'argument must be host:port, separated by blanks'),
+    does: 'Other proxies for clients of Cluster and Sentinel, besides those that the config servers know.',
+  }),
+  'sentinel-master-name': text('mymaster', { does: 'The name that SENTINEL MASTERS shows.' }),
+  'server-settings': words(SERVER_SETTINGS.split(' '), {
+    immutable: true,
+    does: 'Patterns of settings that CONFIG passes on to the servers.',
+  }),
+  'trust-scripts': yesNo(false, {
+    does: 'Lets restricted users run scripts, of which only the declared keys are checked.',
+  }),
+  'enable-debug-command': oneOf('no', ['no', 'yes', 'local'], {
+    immutable: true,
+    does: 'Lets clients send DEBUG to the servers; local: only from this host.',
+  }),
+  workers: integer(0, {
+    max: 256,
+    does: 'Processes that share the port; 0 for a single process without a supervisor.',
+  }),
+  'drain-timeout': integer(10_000, {
+    min: 1,
+    does: 'Milliseconds over which a proxy or a worker that ends closes its clients.',
+  }),
+  'slowlog-log-slower-than': integer(10_000, {
+    min: -1,
+    max: LONG_MAX,
+    does: 'Microseconds from which a command enters the slow log; -1 for never.',
+  }),
+  'slowlog-max-len': integer(128, { max: LONG_MAX, does: 'How many entries the slow log keeps.' }),
+  'tracking-table-max-keys': integer(1_000_000, { max: LONG_MAX, does: 'Most keys that CLIENT TRACKING remembers.' }),
+};
 
 export const PROXY_SETTINGS = {
   ...listenerSettings(6380),
@@ -39,12 +97,12 @@ export const PROXY_SETTINGS = {
   // With 511, a storm of connections loses SYN packets, which are repeated only after a second.
   'tcp-backlog': integer(4096, { immutable: true, does: 'How many connections may wait to be accepted.' }),
   'accept-rate-max': integer(0, { does: 'New clients per second; further ones wait. 0 for no limit.' }),
-  'subscriber-output-limit': memory(32 * MEBIBYTE, {
-    min: MEBIBYTE,
+  'subscriber-output-limit': memory(32 * MIB, {
+    min: MIB,
     does: 'As `client-output-limit`, for subscribers and monitors.',
   }),
-  'client-output-limit': memory(256 * MEBIBYTE, {
-    min: MEBIBYTE,
+  'client-output-limit': memory(256 * MIB, {
+    min: MIB,
     does: 'Bytes of replies that may wait for a client before it is closed.',
   }),
   databases: integer(16, {
@@ -59,9 +117,9 @@ export const PROXY_SETTINGS = {
   }),
   group: staticGroups({
     immutable: true,
-    does: 'A group of servers that never changes: its number, then host:port of its master and replicas.',
+    does: 'Instead of `config-servers`, a fixed group: its number, then host:port of its master and replicas. May be repeated.',
   }),
-  zone: text('', { does: 'The zone of this proxy.' }),
+  zone: text('', { does: 'Zone (data center or rack) of this proxy, for `read-from nearest`.' }),
   ...serverAccessSettings(),
   'server-timeout': integer(5000, {
     does: 'Milliseconds of silence after which a server that owes replies is given up; 0 for never.',
@@ -73,7 +131,7 @@ export const PROXY_SETTINGS = {
   'breaker-timeout': integer(250, {
     does: 'Milliseconds of silence after which new commands for a server wait in the proxy; 0 for never.',
   }),
-  'pinned-max': integer(1000, { min: 1, does: 'Connections to one server for clients that block or watch keys.' }),
+  'pinned-max': integer(1000, { min: 1, does: 'Most connections to one server for clients that block or WATCH.' }),
   'slot-rules': words([], {
     immutable: true,
     check: SlotRules.check,
@@ -83,7 +141,7 @@ export const PROXY_SETTINGS = {
     min: 1,
     does: 'Milliseconds that a command waits for a server that is not ready for commands, before it is refused.',
   }),
-  'hold-bytes': memory(64 * MEBIBYTE, {
+  'hold-bytes': memory(64 * MIB, {
     does: 'Bytes of commands of all clients that may wait for servers; further ones are refused.',
   }),
   'hold-when-broken': yesNo(true, {

@@ -15,8 +15,7 @@ export {
   turnRateFields,
   type NodeFacts,
 } from '../metrics/info-fields';
-export { Rate, RATE_SAMPLE_EVERY_MS } from '../metrics/rate';
-export { LatencyWindow, type MetricsSource, type Sample } from '../metrics/samples';
+export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch } from '../metrics/rate';
+export { LatencyWindow, type MetricsSource, type AnySample as Sample } from '../metrics/samples';
 export { TrafficStatistics } from '../metrics/traffic';
-export { Stopwatch } from '../metrics/stopwatch';
 export { metricsText } from '../metrics/text';

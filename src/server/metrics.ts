@@ -2,7 +2,7 @@
  * The metrics of a data node. They have the names of redis_exporter, so that its dashboards and alerts work.
  */
 import { commands, replyName } from '../commands';
-import { Histogram, type Fields, type MetricsSource, type Sample } from '../metrics';
+import { Histogram, type Fields, type MetricName, type MetricsSource, type Sample, type ShortName } from '../metrics';
 import type { DataNode } from './data-node';
 import { SECTIONS } from './info-sections';
 
@@ -14,7 +14,7 @@ const SAME_NAME = `uptime_in_seconds process_id connected_clients blocked_client
   aof_delayed_fsync`.split(/\s+/);
 
 /** The field of INFO for each other metric. */
-const RENAMED: Readonly<Record<string, string>> = {
+const RENAMED: { readonly [Name in ShortName<'redis_'>]?: string } = {
   allocator_active_bytes: 'allocator_active',
   allocator_allocated_bytes: 'allocator_allocated',
   allocator_resident_bytes: 'allocator_resident',
@@ -57,17 +57,15 @@ const RENAMED: Readonly<Record<string, string>> = {
   total_system_memory_bytes: 'total_system_memory',
 };
 
-const INSTANCE_LABELS =
-  'role redis_version redis_build_id redis_mode os maxmemory_policy tcp_port run_id process_id master_replid'.split(
-    ' ',
-  );
+const INSTANCE_LABELS = `role redis_version redis_build_id redis_mode os maxmemory_policy tcp_port run_id process_id
+  master_replid`.split(/\s+/);
 
 export function serverMetrics(node: DataNode): MetricsSource {
   return {
     isReady: () => isReady(node),
     samples: () => [...infoSamples(node), ...labelledSamples(node)],
     latency: {
-      name: 'slotcache_server_command_latency_seconds',
+      name: 'slotcache_server_command_latency_seconds' satisfies MetricName,
       read: () =>
         node.statistics.histograms.reduce(
           (all: Histogram, one) => (one === null ? all : all.add(one)),
@@ -92,14 +90,14 @@ function* infoSamples(node: DataNode): Iterable<Sample> {
   const uptimeMs = node.world.clock.monotonicMs() - node.startedMs;
   yield ['redis_start_time_seconds', Math.round((node.world.clock.wallMs() - uptimeMs) / 1000)];
   yield ['redis_latest_fork_seconds', Number(info['latest_fork_usec']) / 1e6];
-  for (const name of [...SAME_NAME, ...Object.keys(RENAMED)]) {
+  for (const name of [...SAME_NAME, ...Object.keys(RENAMED)] as ShortName<'redis_'>[]) {
     const value = info[RENAMED[name] ?? name];
     if (value !== undefined) yield [`redis_${name}`, name.endsWith('_status') ? value === 'ok' : Number(value)];
   }
   if (!node.isReplica) return;
   const master = labelsOf(['master_host', 'master_port']);
   yield ['redis_master_link_up', info['master_link_status'] === 'up', master];
-  for (const name of ['master_last_io_seconds_ago', 'master_sync_in_progress', 'slave_repl_offset']) {
+  for (const name of ['master_last_io_seconds_ago', 'master_sync_in_progress', 'slave_repl_offset'] as const) {
     yield [`redis_${name}`, Number(info[name]), master];
   }
 }

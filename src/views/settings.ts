@@ -56,8 +56,8 @@ export function serverAccessSettings() {
     'dualwrite-username': text('', {
       does: 'User at the external server of a dual write; empty for the default user.',
     }),
-    'dualwrite-password': text('', { sensitive: true, does: 'Password for that server; empty for none.' }),
-    'tls-dualwrite': yesNo(false, { does: 'Speaks TLS with that server.' }),
+    'dualwrite-password': text('', { sensitive: true, does: 'Password for the external server of a dual write.' }),
+    'tls-dualwrite': yesNo(false, { does: 'Speaks TLS with the external server of a dual write.' }),
   };
 }
 

@@ -2,6 +2,8 @@
  * The metrics port of each daemon.
  */
 import { afterEach, beforeAll, expect, test } from 'vitest';
+import { readExposition } from '../../src/admin/alerts/exposition';
+import { METRICS } from '../../src/metrics/catalogue';
 import { build, connectTo, Daemon, endAll, freePort } from './daemon';
 
 beforeAll(build);
@@ -20,7 +22,21 @@ async function start(name: string, ...args: string[]) {
   const get = (path: string) => fetch(`http://127.0.0.1:${metricsPort}${path}`);
   const status = async (path: string) => (await get(path)).status;
   await expect.poll(() => status('/live')).toBe(200);
-  return { port, status, client: await connectTo(port), metrics: async () => (await get('/metrics')).text() };
+  return {
+    port,
+    status,
+    client: await connectTo(port),
+    metrics: async () => checked(await (await get('/metrics')).text()),
+  };
+}
+
+/** Each sample must have the labels that the catalogue gives it. Those of the instance are described in words. */
+function checked(text: string): string {
+  const readings = readExposition(text, {}, (name) => !/^(process_|nodejs_|redis_instance_info)/.test(name))!;
+  expect(readings.filter(({ name, labels }) => Object.keys(labels).join(' ') !== METRICS.get(name)?.labels)).toEqual(
+    [],
+  );
+  return text;
 }
 
 test('a data node and its proxy count and time a command', async () => {

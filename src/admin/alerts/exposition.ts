@@ -12,7 +12,7 @@ const LABEL = /(\w+)="((?:[^"\\]|\\.)*)"/gs;
 
 /**
  * Returns the samples whose names are wanted, each with the labels of the target. A label of a sample that the target
- * has too gets the prefix `exported_`. Null if one of these samples is malformed, or if they are too many.
+ * has too gets the prefix `exported_`. Returns null if one of these samples is malformed, or if they are too many.
  */
 export function readExposition(text: string, target: Labels, wants: (name: string) => boolean): Reading[] | null {
   const readings: Reading[] = [];

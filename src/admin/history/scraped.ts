@@ -1,6 +1,7 @@
 /**
  * Scraped: the readings of one node or agent in one round, by name.
  */
+import type { ExternalMetricName, MetricName } from '../../metrics';
 import type { Labels } from '../alerts/promql';
 import type { Reading } from '../alerts/series';
 import { sumOf } from './arithmetic';
@@ -64,7 +65,7 @@ const NAMES = [
   'node_network_speed_bytes',
   'node_netstat_Tcp_OutSegs',
   'node_netstat_Tcp_RetransSegs',
-] as const;
+] as const satisfies readonly (MetricName | ExternalMetricName)[];
 
 export type SampleName = (typeof NAMES)[number];
 export const WANTED_SAMPLES: ReadonlySet<string> = new Set(NAMES);
@@ -89,7 +90,7 @@ export class Scraped {
     return up === 0 ? 'silent' : this.sum('slotcache_node_up') === 0 ? 'down' : 'up';
   }
 
-  /** @param having labels that they must have */
+  /** Returns the readings of this name that have all labels of `having`. */
   all(name: SampleName, having?: Labels): readonly Reading[] {
     const readings = this.byName.get(name) ?? [];
     if (having === undefined) return readings;
@@ -97,7 +98,7 @@ export class Scraped {
     return readings.filter(({ labels }) => pairs.every(([label, text]) => labels[label] === text));
   }
 
-  /** Undefined if there is none. */
+  /** Returns undefined if there is no such reading. */
   sum(name: SampleName, having?: Labels): number | undefined {
     return sumOf(this.all(name, having).map(({ value }) => value));
   }
@@ -106,7 +107,7 @@ export class Scraped {
     return this.all(name)[0]?.labels[label];
   }
 
-  /** By the label `worker`; a node without workers has one process, ''. */
+  /** Splits the readings by the label `worker`. A node without workers has one process, ''. */
   processes(): Map<string, Scraped> {
     const ofWorkers = groupBy(this.readings, ({ labels }) => labels['worker']);
     if (ofWorkers.size === 0) return new Map([['', this]]);

@@ -51,7 +51,7 @@ export class HostGauge {
     return { memoryBytes: totalBytes, usedBytes, cores, cpuBusy, networkBusy, firstEphemeralPort };
   }
 
-  *samples(): Iterable<Sample> {
+  *samples(): Iterable<Sample<string>> {
     const { totalBytes, availableBytes } = this.memory();
     yield ['slotcache_agent_simulated', this.capacity !== null];
     yield ['node_memory_MemTotal_bytes', totalBytes];

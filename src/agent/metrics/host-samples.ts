@@ -6,24 +6,24 @@ import { loadavg } from 'node:os';
 import type { Sample } from '../../metrics';
 import { numberAfter, readCores, readInterfaces, rowsOf, systemFile } from './system';
 
-const MEMORY_FIELDS = ['MemFree', 'Buffers', 'Cached', 'SwapTotal', 'SwapFree'];
-const NETWORK_COLUMNS = ['bytes', 'packets', 'errs', 'drop'];
+const MEMORY_FIELDS = ['MemFree', 'Buffers', 'Cached', 'SwapTotal', 'SwapFree'] as const;
+const NETWORK_COLUMNS = ['bytes', 'packets', 'errs', 'drop'] as const;
 /** The column of /proc/diskstats after the device, and the factor to the unit of the metric. */
-const DISK_COLUMNS = {
-  reads_completed: [0, 1],
-  read_bytes: [2, 512],
-  writes_completed: [4, 1],
-  written_bytes: [6, 512],
-  io_time_seconds: [9, 0.001],
-} as const;
+const DISK_COLUMNS = [
+  ['reads_completed', 0, 1],
+  ['read_bytes', 2, 512],
+  ['writes_completed', 4, 1],
+  ['written_bytes', 6, 512],
+  ['io_time_seconds', 9, 0.001],
+] as const;
 /** Partitions, and devices that are no disks. */
 const NO_DISK = /^(z?ram|loop|fd|(h|s|v|xv)d[a-z]+|nvme\d+n\d+p)\d+$/;
 
-/** Without total and available memory, which a simulated host has too. */
+/** Leaves out total and available memory, which a simulated host has too. */
 export function* machineSamples(): Iterable<Sample> {
   yield* coreSamples(readCores());
   const load = loadavg();
-  for (const [i, minutes] of [1, 5, 15].entries()) yield [`node_load${minutes}`, load[i]];
+  for (const [i, minutes] of ([1, 5, 15] as const).entries()) yield [`node_load${minutes}`, load[i]];
   const memory = systemFile('/proc/meminfo');
   for (const field of MEMORY_FIELDS) {
     const kibibytes = numberAfter(field, memory);
@@ -34,7 +34,7 @@ export function* machineSamples(): Iterable<Sample> {
   yield* networkSamples();
   for (const [, , device, ...counts] of rowsOf(systemFile('/proc/diskstats'))) {
     if (counts.length === 0 || NO_DISK.test(device)) continue;
-    for (const [name, [column, factor]] of Object.entries(DISK_COLUMNS))
+    for (const [name, column, factor] of DISK_COLUMNS)
       yield [`node_disk_${name}_total`, Number(counts[column]) * factor, { device }];
   }
 }
@@ -53,11 +53,11 @@ function* networkSamples(): Iterable<Sample> {
     yield ['node_network_speed_bytes', speedBytes, { device }];
   }
   const [names = [], values] = rowsOf(systemFile('/proc/net/snmp')).filter(([protocol]) => protocol === 'Tcp:');
-  for (const name of ['OutSegs', 'RetransSegs'].filter((each) => names.includes(each)))
+  for (const name of (['OutSegs', 'RetransSegs'] as const).filter((each) => names.includes(each)))
     yield [`node_netstat_Tcp_${name}`, Number(values[names.indexOf(name)])];
 }
 
-/** Empty if the directory does not exist. */
+/** Returns no samples if the directory does not exist. */
 export function fileSystemSamples(directory: string): Sample[] {
   try {
     const { bsize, blocks, bavail } = statfsSync(directory);

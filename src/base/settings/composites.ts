@@ -20,7 +20,7 @@ export function savePoints(initial: readonly SavePoint[], traits: Traits): Setti
   const format = (value: readonly SavePoint[]): string => value.map(pair).join(' ');
   return {
     initial,
-    traits,
+    traits: { takes: 'pairs of seconds and changes', ...traits },
     takesWords: true,
     parse: (words, before, repeated) => {
       if (isEmptyList(words)) return [];
@@ -66,7 +66,7 @@ const CLASSES: readonly (readonly [keyof OutputLimits, string])[] = [
 export function outputLimits(initial: OutputLimits, traits: Traits): Setting<OutputLimits> {
   return {
     initial,
-    traits,
+    traits: { takes: 'class, hard limit, soft limit, seconds', ...traits },
     takesWords: true,
     parse: (words, before) => {
       if (words.length % 4 !== 0) return new Refusal('Wrong number of arguments in buffer limit configuration.');
@@ -112,7 +112,7 @@ export function percentiles(initial: readonly number[], traits: Traits): Setting
   const name = 'latency-tracking-info-percentiles';
   return {
     initial,
-    traits,
+    traits: { takes: 'numbers from 0 to 100', ...traits },
     takesWords: true,
     parse: (words) => {
       if (isEmptyList(words)) return [];
@@ -138,7 +138,7 @@ export function someOf<const Name extends string>(
   const format = (value: readonly Name[]): string => (value.length === 0 ? none : value.join(' '));
   return {
     initial: [],
-    traits,
+    traits: { takes: `any of ${names.join(', ')}`, ...traits },
     takesWords: true,
     parse: (words) => {
       const given = words.map((word) => word.toLowerCase());

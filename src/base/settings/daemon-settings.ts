@@ -11,7 +11,7 @@ export function daemonSettings() {
     }),
     pidfile: text('', {
       immutable: true,
-      does: 'File for the number of the process, relative to `dir`; removed at the end. Empty for none.',
+      does: 'File for the process id, relative to `dir`; removed at the end. Empty for none.',
     }),
     'metrics-port': integer(0, {
       max: 65_535,
@@ -28,7 +28,7 @@ export function daemonSettings() {
       does: 'File, relative to `dir`, by which a drill cuts the network or fills the disk of the daemon. Empty for none.',
     }),
     loglevel: oneOf('notice', ['debug', 'verbose', 'notice', 'warning', 'nothing'], {
-      does: 'Least level that is logged.',
+      does: 'Lowest level of messages that are logged.',
     }),
     logfile: text('', {
       immutable: true,

@@ -34,6 +34,8 @@ export interface SettingLine {
 export interface Traits {
   /** A sentence for users that describes the setting, with its unit. */
   readonly does: string;
+  /** The allowed values, as the documentation shows them. Most kinds of settings fill this in. */
+  readonly takes?: string;
   /** A second name for the same setting, such as `slave-priority` for `replica-priority`. */
   readonly alias?: string;
   /** Its names in other versions of Redis or Valkey. They work like the name, but patterns of CONFIG GET omit them. */
@@ -46,7 +48,7 @@ export interface Traits {
   readonly sensitive?: boolean;
   /** CONFIG GET does not show it. */
   readonly hidden?: boolean;
-  /** Accepted, stored and reported, but without any effect (yet). */
+  /** It is accepted, stored and reported, but has no effect. A daemon warns if it is set. */
   readonly inert?: boolean;
 }
 
@@ -89,7 +91,7 @@ export function single<Value>(
 export function yesNo(initial: boolean, traits: Traits): Setting<boolean> {
   return single(
     initial,
-    traits,
+    { takes: 'yes or no', ...traits },
     (text) => {
       const word = text.toLowerCase();
       return word === 'yes' ? true : word === 'no' ? false : new Refusal("argument must be 'yes' or 'no'");
@@ -111,7 +113,7 @@ export function integer(initial: number, traits: Traits & Bounds): Setting<numbe
   const { min = 0, max = INT32_MAX, adjust } = traits;
   return single(
     initial,
-    traits,
+    { takes: `integer ${rangeText(min, max, decimal)}`, ...traits },
     (text) => {
       const parsed = /^(0|-?[1-9][0-9]{0,18})$/.test(text) ? BigInt(text) : null;
       if (parsed === null || parsed > LONG_MAX || parsed < -LONG_MAX - 1n) {
@@ -131,7 +133,7 @@ export function memory(initial: number, traits: Traits & Bounds & { readonly per
   const { min = 0, max = LONG_MAX, percent = false, adjust } = traits;
   return single(
     initial,
-    traits,
+    { takes: `size ${rangeText(min, max, formatMemory)}${percent ? ', or a percentage' : ''}`, ...traits },
     (text) => {
       const bytes = parseMemory(text);
       if (bytes !== null) return within(bytes, min, max, 10, adjust);
@@ -151,7 +153,7 @@ export function octal(initial: number, traits: Traits & Bounds): Setting<number>
   const { min = 0, max = 0o777, adjust } = traits;
   return single(
     initial,
-    traits,
+    { takes: 'octal number', ...traits },
     (text) => {
       const digits = /^(-?)([0-7]{0,21})$/.exec(text);
       if (digits === null) return new Refusal("argument couldn't be parsed as an octal number");
@@ -170,7 +172,7 @@ export function oneOf<const Name extends string>(
 ): Setting<Name> {
   return single<Name>(
     initial,
-    traits,
+    { takes: `one of ${names.join(', ')}`, ...traits },
     (text) => names.find((name) => name === text.toLowerCase()) ?? notOneOf(names),
     (value) => value,
   );
@@ -267,6 +269,11 @@ export function decimal(value: number): string {
   if (Number.isSafeInteger(value)) return String(value);
   if (value === 2 ** 63) return String(LONG_MAX);
   return value === 2 ** 64 ? String(UNSIGNED_LONG_MAX) : String(BigInt(value));
+}
+
+/** The limits of Redis' integer types are left out, because they tell a user nothing. */
+function rangeText(min: number | bigint, max: number | bigint, format: (value: number) => string): string {
+  return `from ${format(Number(min))}${max < INT32_MAX ? ` to ${format(Number(max))}` : ''}`;
 }
 
 function within(

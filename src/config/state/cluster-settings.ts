@@ -14,7 +14,7 @@ interface ClusterSetting {
   readonly does: string;
 }
 
-const TABLE = {
+export const CLUSTER_SETTINGS = {
   'down-after-ms': {
     initial: 1000,
     least: 300,
@@ -89,13 +89,13 @@ const TABLE = {
   },
 } as const satisfies Record<string, ClusterSetting>;
 
-export type ClusterSettingName = keyof typeof TABLE;
+export type ClusterSettingName = keyof typeof CLUSTER_SETTINGS;
 export type ClusterSettings = { readonly [Name in ClusterSettingName]: number };
 
-export const CLUSTER_SETTING_NAMES = Object.keys(TABLE) as ClusterSettingName[];
+export const CLUSTER_SETTING_NAMES = Object.keys(CLUSTER_SETTINGS) as ClusterSettingName[];
 
 export const DEFAULT_CLUSTER_SETTINGS = Object.fromEntries(
-  CLUSTER_SETTING_NAMES.map((name) => [name, TABLE[name].initial]),
+  CLUSTER_SETTING_NAMES.map((name) => [name, CLUSTER_SETTINGS[name].initial]),
 ) as ClusterSettings;
 
 /** As a share of `down-after-ms`: a lease must have lapsed before a replica is promoted. */
@@ -106,8 +106,8 @@ const LEASE_SHARE_MAX = 0.8;
  * @throws CacheError BAD_VIEW: there is no such setting, or the value is out of range
  */
 export function withSetting(settings: ClusterSettings, name: ClusterSettingName, value: number): ClusterSettings {
-  if (!Object.hasOwn(TABLE, name)) throw new CacheError('BAD_VIEW', `there is no setting '${String(name)}'`);
-  const { least, most } = TABLE[name];
+  if (!Object.hasOwn(CLUSTER_SETTINGS, name)) throw new CacheError('BAD_VIEW', `there is no setting '${String(name)}'`);
+  const { least, most } = CLUSTER_SETTINGS[name];
   if (!Number.isSafeInteger(value) || value < least || value > most) {
     throw new CacheError('BAD_VIEW', `${name} is ${least} to ${most}`);
   }
@@ -123,20 +123,9 @@ export function withSetting(settings: ClusterSettings, name: ClusterSettingName,
 
 /** Older config servers do not know these. */
 export function isMoveSetting(name: string): boolean {
-  return Object.hasOwn(TABLE, name) && name.startsWith('move');
+  return Object.hasOwn(CLUSTER_SETTINGS, name) && name.startsWith('move');
 }
 
 function longestLeaseMs(downAfterMs: number): number {
   return Math.floor(LEASE_SHARE_MAX * downAfterMs);
-}
-
-/** The table of docs/CONTROL.md. */
-export function clusterSettingsMarkdown(): string {
-  const rows = CLUSTER_SETTING_NAMES.map((name) => {
-    const { initial, least, most, does } = TABLE[name];
-    const range = most === Number.MAX_SAFE_INTEGER ? `${least} or more` : `${least} – ${most}`;
-    return [`\`${name}\``, String(initial), range, does];
-  });
-  const lines = [['setting', 'default', 'allowed', 'what it does'], ['-', '-', '-', '-'], ...rows];
-  return lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }

@@ -5,9 +5,8 @@
  * `untilMs` even if nobody removes the file. A missing or damaged file is no fault.
  */
 import { readFileSync, statSync } from 'node:fs';
-import type { World } from '../../base';
+import { fileFailed, type Files, type World, type WritableFile } from '../../base';
 import type { Network } from '../../net';
-import { fillableFiles } from './full-disk';
 import { Partition } from './partition';
 
 interface Fault {
@@ -16,13 +15,13 @@ interface Fault {
 }
 
 const NO_FAULT: Fault = { unreachable: [], isDiskFull: false };
-const LOOK_EVERY_MS = 50;
+const POLL_EVERY_MS = 50;
 const FILE_BYTES_MAX = 2 ** 20;
 
 export function withFaults(world: World, path: string): World & { readonly network: Network } {
   const network = new Partition(world.timers);
   let fault = NO_FAULT;
-  const look = (): void => {
+  const poll = (): void => {
     const before = textOf(fault);
     fault = readFault(path, world.clock.wallMs());
     const now = textOf(fault);
@@ -31,8 +30,8 @@ export function withFaults(world: World, path: string): World & { readonly netwo
     if (now !== '') world.log('warning', `The fault of a drill begins: ${now}`);
     network.cutOff(fault.unreachable);
   };
-  look();
-  world.timers.every(LOOK_EVERY_MS, look);
+  poll();
+  world.timers.every(POLL_EVERY_MS, poll);
   return { ...world, network, files: fillableFiles(world.files, () => fault.isDiskFull) };
 }
 
@@ -50,8 +49,36 @@ function readFault(path: string, nowMs: number): Fault {
   }
 }
 
-/** '' for no fault. */
+/** Describes a fault for the log. Returns '' if there is none. */
 function textOf({ unreachable, isDiskFull }: Fault): string {
   const parts = unreachable.length > 0 ? [`cannot reach ${JSON.stringify(unreachable)}`] : [];
   return [...parts, ...(isDiskFull ? ['the disk is full'] : [])].join(', ');
+}
+
+/** Writes fail with ENOSPC while `isFull` says so. As on a full disk, reading, renaming and removing still work. */
+function fillableFiles(files: Files, isFull: () => boolean): Files {
+  const fillable = (file: WritableFile, path: string): WritableFile => {
+    const noSpace = (): Error => fileFailed('write', path, Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' }));
+    return {
+      get size() {
+        return file.size;
+      },
+      write(buffer, start, end) {
+        if (isFull()) throw noSpace();
+        file.write(buffer, start, end);
+      },
+      writeLater(bytes, done) {
+        if (isFull()) setImmediate(done, noSpace());
+        else file.writeLater(bytes, done);
+      },
+      sync: () => file.sync(),
+      syncLater: (done) => file.syncLater(done),
+      truncate: (size) => file.truncate(size),
+      close: () => file.close(),
+    };
+  };
+  return Object.assign(Object.create(files) as Files, {
+    create: (path: string) => fillable(files.create(path), path),
+    append: (path: string) => fillable(files.append(path), path),
+  });
 }

@@ -24,7 +24,7 @@ export class Partition implements Network {
   /** An empty list ends the partition. */
   cutOff(addresses: readonly string[]): void {
     this.unreachable = addresses;
-    // A copy, because the owner of a connection that is reset may connect again at once.
+    // The set is copied, because the owner of a connection that is reset may connect again at once.
     for (const link of Array.from(this.links)) {
       if (addresses.includes(link.host)) link.silence();
       else link.resetIfSilent();

@@ -11,11 +11,11 @@ import type { Log } from '../../base';
 import type { Address } from '../../net';
 import type { WorkerQuestion } from '../../proxy';
 import { nodeFlags } from '../node-flags';
-import { WORKER_NUMBER, WORKER_STDIN, type WorkerMessage } from './messages';
+import { WORKER_NUMBER, WORKER_STDIN, type WorkerMessage } from './worker';
 
 const RESTART_AFTER_MS = 500;
-/** For answers, and for a worker to stop. */
-const PATIENCE_MS = 2000;
+/** How long a worker may take to answer a question, or to stop. */
+const WORKER_MS_MAX = 2000;
 
 interface Child {
   readonly worker: Worker;
@@ -122,7 +122,10 @@ export class Supervisor extends EventEmitter {
   private received(child: Child, message: WorkerMessage): void {
     if (message.kind === 'question') void this.relay(child, message.id, message.question);
     if (message.kind === 'answers') this.awaited.get(message.id)?.(message.answers);
-    if (message.kind === 'ready') [child.state, this.addresses] = ['serving', message.addresses];
+    if (message.kind === 'ready') {
+      child.state = 'serving';
+      this.addresses = message.addresses;
+    }
     if (message.kind === 'drain' && child.state === 'serving') this.isEnding = true;
     if (message.kind === 'resize' && child.state !== 'joined') {
       this.count = message.count;
@@ -141,18 +144,14 @@ export class Supervisor extends EventEmitter {
       this.lasting.delete(JSON.stringify(question));
       this.lasting.set(JSON.stringify(question), question);
     }
-    if (id === null) for (const child of others) send(child, { kind: 'question', id, question });
-    else
-      send(from, {
-        kind: 'answers',
-        id,
-        answers: (await Promise.all(others.map((child) => this.ask(child, question)))).flat(),
-      });
+    if (id === null) return others.forEach((child) => send(child, { kind: 'question', id, question }));
+    const answers = await Promise.all(others.map((child) => this.ask(child, question)));
+    send(from, { kind: 'answers', id, answers: answers.flat() });
   }
 
   private async ask(child: Child, question: WorkerQuestion): Promise<unknown[]> {
     const id = this.nextId++;
-    const timer = setTimeout(() => this.awaited.get(id)?.([]), PATIENCE_MS);
+    const timer = setTimeout(() => this.awaited.get(id)?.([]), WORKER_MS_MAX);
     send(child, { kind: 'question', id, question });
     const answers = await new Promise<unknown[]>((settle) => this.awaited.set(id, settle));
     clearTimeout(timer);
@@ -168,6 +167,6 @@ function send({ worker }: Child, message: WorkerMessage): void {
 
 async function end({ worker }: Child): Promise<void> {
   worker.process.kill('SIGTERM');
-  setTimeout(() => worker.process.kill('SIGKILL'), PATIENCE_MS).unref();
+  setTimeout(() => worker.process.kill('SIGKILL'), WORKER_MS_MAX).unref();
   await once(worker.process, 'close');
 }

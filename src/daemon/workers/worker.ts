@@ -4,12 +4,30 @@
 import cluster from 'node:cluster';
 import type { Address } from '../../net';
 import type { ProxyNode, WorkerChannel, WorkerQuestion } from '../../proxy';
-import { WORKER_NUMBER, type WorkerMessage } from './messages';
+
+/** Environment variables of a worker: its number, and the settings that the supervisor got on standard input. */
+export const WORKER_NUMBER = 'SLOTCACHE_WORKER';
+export const WORKER_STDIN = 'SLOTCACHE_WORKER_STDIN';
+
+/** The supervisor outlives upgrades, so the form of these messages must stay. */
+export type WorkerMessage =
+  /** A question without an id needs no answer. */
+  | { readonly kind: 'question'; readonly id: number | null; readonly question: WorkerQuestion }
+  | { readonly kind: 'answers'; readonly id: number; readonly answers: unknown[] }
+  /** The supervisor sends this back after it has repeated all questions that have a lasting effect. */
+  | { readonly kind: 'join' }
+  | { readonly kind: 'ready'; readonly addresses: readonly Address[] }
+  | { readonly kind: 'resize'; readonly count: number }
+  /** Other workers take the new clients. */
+  | { readonly kind: 'retire' }
+  /** The whole proxy ends. A worker sends this back when its clients are gone. */
+  | { readonly kind: 'drain' };
 
 export class WorkerLink implements WorkerChannel {
+  readonly stdin = process.env[WORKER_STDIN];
   /** Answers the question `metrics`. */
   metrics: (() => Promise<unknown>) | null = null;
-  /** Called when other workers take the new connections. */
+  /** This is called when other workers take the new connections. */
   onRetire: (() => void) | null = null;
   private readonly awaited = new Map<number, (answers: unknown[]) => void>();
   private nextId = 0;
@@ -34,7 +52,7 @@ export class WorkerLink implements WorkerChannel {
     });
   }
 
-  /** All ports are open. */
+  /** Tells the supervisor that all ports are open. */
   ready(addresses: readonly Address[]): void {
     send({ kind: 'ready', addresses });
   }
@@ -57,7 +75,7 @@ export class WorkerLink implements WorkerChannel {
   }
 }
 
-/** Null unless this process is a worker. */
+/** The channel of this process, or null if it is not a worker. */
 export const workerLink =
   cluster.isWorker && WORKER_NUMBER in process.env ? new WorkerLink(Number(process.env[WORKER_NUMBER])) : null;
 

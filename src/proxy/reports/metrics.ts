@@ -1,23 +1,23 @@
-/**
- * The metrics of a proxy.
- */
-import { ascii, decodeUtf8 } from '../../base';
+import { ascii, decodeUtf8, sum } from '../../base';
 import { commands, replyName } from '../../commands';
-import type { Fields, MetricsSource, Sample } from '../../metrics';
+import type { Fields, MetricName, MetricsSource, Sample, ShortName } from '../../metrics';
 import { crc32 } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
 import { COMMAND_CLASSES, Durations } from './durations';
 
 const PREFIX = 'slotcache_proxy_';
+type ProxySample = Sample<ShortName<typeof PREFIX>>;
+type HistogramName = 'command_duration_seconds' | 'backend_duration_seconds';
+
 const HOT_KEYS_SHOWN = 20;
-/** From 64 µs to 4 s. */
+/** The bounds of the buckets go from 64 µs to 4 s. */
 const BUCKET_MICROSECONDS = Array.from({ length: 17 }, (_, i) => 64 * 2 ** i);
 
 /** Must be called before the node starts: only then does it time commands. */
 export function proxyMetrics(node: ProxyNode): MetricsSource {
   const durations = (node.statistics.durations ??= new Map<number, readonly Durations[]>());
-  const all = (): Sample[] => [
+  const all = (): ProxySample[] => [
     ...clientSamples(node),
     ...serverSamples(node),
     ...readSamples(node),
@@ -28,19 +28,20 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
     isDraining: () => node.drain.isLeaving,
     samples: () => all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels]),
     latency: {
-      name: `${PREFIX}command_latency_seconds`,
+      name: `${PREFIX}command_latency_seconds` satisfies MetricName,
       read: () => Durations.sumOf([...durations.values()].flat()).histogram,
     },
   };
 }
 
-function* clientSamples({ broker, parkedSessions, sessions, settings, statistics }: ProxyNode): Iterable<Sample> {
+function* clientSamples(node: ProxyNode): Iterable<ProxySample> {
+  const { broker, parkedSessions, sessions, settings, statistics } = node;
   yield ['connections_active', sessions.size];
   yield ['connections_max', settings.values['maxclients']];
   yield ['connections_total', statistics.connectionsReceived];
   for (const [reason, count] of Object.entries(statistics.rejections))
     yield ['connections_rejected_total', count, { reason }];
-  yield ['inflight_requests', [...sessions.values()].reduce((sum, { owed }) => sum + owed, 0)];
+  yield ['inflight_requests', sum([...sessions.values()], ({ owed }) => owed)];
   yield ['held_sessions', parkedSessions.sessionCount];
   yield ['slot_blocked_requests', parkedSessions.sessionCount];
   yield ['worker_threads', settings.values['workers'] || 1];
@@ -57,15 +58,8 @@ function* clientSamples({ broker, parkedSessions, sessions, settings, statistics
 }
 
 /** Samples with equal labels add up. */
-function* serverSamples({
-  backends,
-  controlPlane,
-  pinned,
-  router,
-  startedMs,
-  statistics,
-  world,
-}: ProxyNode): Iterable<Sample> {
+function* serverSamples(node: ProxyNode): Iterable<ProxySample> {
+  const { backends, controlPlane, pinned, router, startedMs, statistics, world } = node;
   yield ['route_version', router.view.version];
   if (controlPlane !== null)
     yield ['route_stale_seconds', (world.clock.monotonicMs() - (controlPlane.viewConfirmedMs ?? startedMs)) / 1000];
@@ -82,7 +76,7 @@ function* serverSamples({
   for (const [reason, count] of Object.entries(statistics.retries)) yield ['retries_total', count, { reason }];
 }
 
-function* readSamples({ hotKeys, localCache, settings, statistics }: ProxyNode): Iterable<Sample> {
+function* readSamples({ hotKeys, localCache, settings, statistics }: ProxyNode): Iterable<ProxySample> {
   for (const [place, roles] of Object.entries(statistics.readRoutes)) {
     for (const [role, count] of Object.entries(roles))
       yield ['read_route_total', count, { target: `${place}_${role}` }];
@@ -97,18 +91,19 @@ function* readSamples({ hotKeys, localCache, settings, statistics }: ProxyNode):
       : (crc32(ascii(key), 0, key.length) >>> 0).toString(16);
     yield ['hot_key_qps', requests, { key: shown }];
   }
-  for (const [name, count] of Object.entries(localCache.counts)) yield [`local_cache_${name}_total`, count];
+  for (const name of ['hits', 'misses', 'evictions', 'invalidations'] as const)
+    yield [`local_cache_${name}_total`, localCache.counts[name]];
   yield ['local_cache_stale_reads_total', localCache.staleReads];
   yield ['local_cache_entries', localCache.entries.length];
   yield ['local_cache_bytes', localCache.bytes];
 }
 
-function* durationSamples(byGroup: ReadonlyMap<number, readonly Durations[]>): Iterable<Sample> {
+function* durationSamples(byGroup: ReadonlyMap<number, readonly Durations[]>): Iterable<ProxySample> {
   for (const [i, name] of COMMAND_CLASSES.entries()) {
-    const sum = Durations.sumOf(Array.from(byGroup.values(), (byClass) => byClass[i]));
-    yield* histogramSamples('command_duration_seconds', sum, { class: name });
+    const all = Durations.sumOf(Array.from(byGroup.values(), (byClass) => byClass[i]));
+    yield* histogramSamples('command_duration_seconds', all, { class: name });
   }
-  // Finer than the histogram above, and not cumulative. Without `admin`, which has the commands of the proxy itself.
+  // These buckets are finer, and not cumulative. They leave out `admin`, the class of the proxy's own commands.
   const ofClients = [...byGroup.values()].flatMap((byClass) =>
     byClass.filter((_, i) => COMMAND_CLASSES[i] !== 'admin'),
   );
@@ -118,7 +113,8 @@ function* durationSamples(byGroup: ReadonlyMap<number, readonly Durations[]>): I
     yield* histogramSamples('backend_duration_seconds', Durations.sumOf(byClass), { group });
 }
 
-function* histogramSamples(name: string, { histogram, totalMs }: Durations, labels: Fields): Iterable<Sample> {
+function* histogramSamples(name: HistogramName, durations: Durations, labels: Fields): Iterable<ProxySample> {
+  const { histogram, totalMs } = durations;
   for (const bound of BUCKET_MICROSECONDS)
     yield [`${name}_bucket`, histogram.countUpTo(bound), { ...labels, le: bound / 1e6 }];
   yield [`${name}_bucket`, histogram.count, { ...labels, le: '+Inf' }];

@@ -63,7 +63,7 @@ const EVENTS_APART = 'nKEm';
 export function keyspaceEvents(traits: Traits): Setting<string> {
   return single(
     '',
-    traits,
+    { takes: 'letters of `Ag$lshzxeKEtmdn`', ...traits },
     (text) => {
       if (!/^[Ag$lshzxeKEtmdn]*$/.test(text)) {
         return new Refusal("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");

@@ -1,6 +1,6 @@
 /**
- * Directives of other versions of Redis and Valkey that are not settings of Redis 7.2, so that their stock
- * configuration files work unchanged: redis.conf of 5.0 to 8.x, valkey.conf of 8.0 and 9.x.
+ * Directives of a configuration file that are not settings here. Most come from other versions of Redis and Valkey, whose
+ * stock files must work unchanged: redis.conf of 5.0 to 8.x, valkey.conf of 8.0 and 9.x.
  *
  * They are ignored if that is harmless: if they tune something that works differently here, or if the value switches
  * off a feature that this server does not have. Other values are refused, because their user relies on them. New names
@@ -8,7 +8,7 @@
  */
 import type { Directives } from '../../base';
 
-/** Harmless whatever their value is: tuning, observation, and details of Redis Cluster. */
+/** These are ignored whatever their value is: tuning, observation, and details of Redis Cluster. */
 const IGNORED = [
   'active-defrag-cycle-us',
   'aof-load-corrupt-tail-max-size',
@@ -67,8 +67,8 @@ const IGNORED = [
   'vset-force-single-threaded-execution',
 ];
 
-/** Harmless with this value only. */
-const IGNORED_VALUES: Readonly<Record<string, string>> = {
+/** These are ignored with this value, and refused with any other. */
+export const IGNORED_VALUES: Readonly<Record<string, string>> = {
   'gopher-enabled': 'no',
   'import-mode': 'no',
   'log-format': 'legacy',
@@ -80,11 +80,14 @@ const IGNORED_VALUES: Readonly<Record<string, string>> = {
   'tls-auto-reload-interval': '0',
 };
 
-export const LATER_DIRECTIVES: Directives = {
+export const SERVER_DIRECTIVES: Directives = {
   ...Object.fromEntries(IGNORED.map((name) => [name, oneWord])),
   ...Object.fromEntries(Object.entries(IGNORED_VALUES).map(([name, value]) => [name, only(name, value)])),
   // Without rdma-port it has no effect.
   'rdma-bind': () => null,
+  // These are always refused.
+  'rename-command': () => 'rename-command is not supported by this server',
+  loadmodule: () => 'loadmodule is not supported by this server',
   unixsocketgroup: () =>
     'unixsocketgroup is not supported by this server: start it with that group, or use unixsocketperm',
 };

@@ -1,9 +1,9 @@
 /**
- * The settings of the data node: those with an effect, and all others of Redis 7.2 (ignored.ts). So a
+ * The settings of the data node: those that work, and all others of Redis 7.2, which are ignored (ignored.ts). So a
  * redis.conf works unchanged, and tools that read CONFIG GET find what they expect.
  *
  * Names, defaults and bounds are Redis'. Where ours differ, a comment gives the reason. A setting that could not keep
- * its promise is refused, and not silently accepted.
+ * its promise is refused (directives.ts), and not silently accepted.
  */
 import {
   daemonSettings,
@@ -11,41 +11,39 @@ import {
   integer,
   LONG_MAX,
   memory,
+  MIB,
   oneOf,
   outputLimits,
   percentiles,
   Settings,
   UNSIGNED_LONG_MAX,
   yesNo,
-  type Directives,
 } from '../../base';
 import { clientSettings, listenerSettings } from '../../net';
 import { EVICTION_POLICIES } from '../../storage';
 import { followerSettings, guardConfigServers } from '../../views';
 import { ACCESS_SETTINGS } from '../../acl';
 import { keyspaceEvents } from './checks';
-import { INERT_SETTINGS } from './ignored';
-import { LATER_DIRECTIVES } from './directives';
+import { IGNORED_SETTINGS } from './ignored';
 import { PACKING_SETTINGS } from './packing';
 import { PERSISTENCE_SETTINGS } from './persistence';
 import { REPLICATION_SETTINGS } from './replication';
 
-const KIBIBYTE = 1024;
-const MEBIBYTE = 1024 * KIBIBYTE;
+export { SERVER_DIRECTIVES } from './directives';
 
 /** Which clients may use a feature: none, all, or only those on this machine. */
 const PERMISSION = ['no', 'yes', 'local'] as const;
 
-const EFFECTIVE_SETTINGS = {
+const WORKING_SETTINGS = {
   ...listenerSettings(6379),
   ...clientSettings(),
   'client-output-buffer-limit': outputLimits(
     {
       normal: { hardBytes: 0, softBytes: 0, softSeconds: 0 },
-      replica: { hardBytes: 256 * MEBIBYTE, softBytes: 64 * MEBIBYTE, softSeconds: 60 },
-      pubsub: { hardBytes: 32 * MEBIBYTE, softBytes: 8 * MEBIBYTE, softSeconds: 60 },
+      replica: { hardBytes: 256 * MIB, softBytes: 64 * MIB, softSeconds: 60 },
+      pubsub: { hardBytes: 32 * MIB, softBytes: 8 * MIB, softSeconds: 60 },
     },
-    { does: 'Per class of client: bytes of replies that may wait, and how many of them for how many seconds.' },
+    { does: 'Closes a client whose unsent replies exceed the hard limit, or the soft limit for so many seconds.' },
   ),
   databases: integer(16, { min: 1, immutable: true, does: 'How many databases SELECT can choose from.' }),
   maxmemory: memory(0, {
@@ -54,7 +52,7 @@ const EFFECTIVE_SETTINGS = {
   }),
   'maxmemory-clients': memory(0, {
     percent: true,
-    does: 'Bytes, or percent of maxmemory, for the buffers of all clients together.',
+    does: 'Bytes, or percent of maxmemory, for the buffers of all clients together; 0 for no limit.',
   }),
   // Large values are always freed in the background here. These matter to a Redis that is a replica.
   'lazyfree-lazy-eviction': yesNo(false, { does: 'Propagates evictions as UNLINK instead of DEL.' }),
@@ -65,9 +63,9 @@ const EFFECTIVE_SETTINGS = {
   'maxmemory-policy': oneOf('noeviction', EVICTION_POLICIES, {
     does: 'Which keys make room when `maxmemory` is reached; noeviction refuses writes instead.',
   }),
-  'maxmemory-samples': integer(5, { min: 1, does: 'How many keys are drawn to choose one for eviction.' }),
-  'lfu-log-factor': integer(10, { does: 'How slowly the counter of uses grows.' }),
-  'lfu-decay-time': integer(1, { does: 'Minutes after which the counter of uses shrinks by one; 0 for never.' }),
+  'maxmemory-samples': integer(5, { min: 1, does: 'How many keys are sampled to choose one for eviction.' }),
+  'lfu-log-factor': integer(10, { does: 'For LFU eviction: how slowly the access counter of a key grows.' }),
+  'lfu-decay-time': integer(1, { does: 'For LFU eviction: minutes after which a counter drops by one; 0 for never.' }),
   'active-expire-effort': integer(1, {
     min: 1,
     max: 10,
@@ -85,43 +83,46 @@ const EFFECTIVE_SETTINGS = {
     does: 'Milliseconds of a script after which other clients get -BUSY and may kill it; 0 for never.',
   }),
   // Our own. Redis has no limit, but here a large heap means long garbage collections.
-  'lua-memory-limit': memory(64 * MEBIBYTE, {
+  'lua-memory-limit': memory(64 * MIB, {
     does: 'Bytes that one call of a script or function may hold; 0 for half of the JavaScript heap.',
   }),
   'notify-keyspace-events': keyspaceEvents({ does: 'Classes of keyspace events that are published.' }),
-  'tracking-table-max-keys': integer(1_000_000, { max: LONG_MAX, does: 'Keys remembered for client-side caches.' }),
+  'tracking-table-max-keys': integer(1_000_000, { max: LONG_MAX, does: 'Most keys that CLIENT TRACKING remembers.' }),
   'slowlog-log-slower-than': integer(10_000, {
     min: -1,
     max: LONG_MAX,
     newerNames: ['commandlog-execution-slower-than'],
-    does: 'Microseconds from which a command is slow; -1 for never.',
+    does: 'Microseconds from which a command enters the slow log; -1 for never.',
   }),
   'slowlog-max-len': integer(128, {
     max: LONG_MAX,
     newerNames: ['commandlog-slow-execution-max-len'],
-    does: 'Entries of the slow log.',
+    does: 'How many entries the slow log keeps.',
   }),
   'latency-monitor-threshold': integer(0, {
     max: LONG_MAX,
-    does: 'Milliseconds from which an event is recorded; 0 for never.',
+    does: 'Milliseconds from which the latency monitor records an event; 0 for never.',
   }),
   'latency-tracking': yesNo(true, { does: 'Keeps a histogram of latency per command.' }),
-  'latency-tracking-info-percentiles': percentiles([50, 99, 99.9], { does: 'Percentiles that INFO shows.' }),
+  'latency-tracking-info-percentiles': percentiles([50, 99, 99.9], { does: 'Percentiles of latency that INFO shows.' }),
   hz: integer(10, {
     max: INT32_MAX,
     adjust: (value) => Math.min(500, Math.max(1, value)),
-    does: 'Background work per second: expiry, timeouts; between 1 and 500.',
+    does: 'How often per second expiry and timeouts are checked; a value outside 1 to 500 becomes the nearest of these.',
   }),
   ...daemonSettings(),
-  'enable-debug-command': oneOf('no', PERMISSION, { immutable: true, does: 'Who may use DEBUG.' }),
+  'enable-debug-command': oneOf('no', PERMISSION, {
+    immutable: true,
+    does: 'Allows DEBUG; local: only from this host.',
+  }),
   'enable-protected-configs': oneOf('no', PERMISSION, {
     immutable: true,
-    does: 'Who may change protected settings by CONFIG SET.',
+    does: 'Lets CONFIG SET change `dir` and `dbfilename`; local: only from this host.',
   }),
 };
 
 /** Every setting of the data node, by name. */
-export const SERVER_SETTINGS = { ...EFFECTIVE_SETTINGS, ...INERT_SETTINGS };
+export const SERVER_SETTINGS = { ...WORKING_SETTINGS, ...IGNORED_SETTINGS };
 
 export type ServerSettings = Settings<typeof SERVER_SETTINGS>;
 
@@ -129,13 +130,3 @@ export type ServerSettings = Settings<typeof SERVER_SETTINGS>;
 export function serverSettings(): ServerSettings {
   return guardConfigServers(new Settings(SERVER_SETTINGS));
 }
-
-/**
- * Directives of a redis.conf that are not settings. Those that would be dangerous to ignore are refused: a user who
- * renames a command relies on it.
- */
-export const SERVER_DIRECTIVES: Directives = {
-  'rename-command': () => 'rename-command is not supported by this server',
-  loadmodule: () => 'loadmodule is not supported by this server',
-  ...LATER_DIRECTIVES,
-};

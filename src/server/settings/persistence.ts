@@ -4,10 +4,8 @@
  * Names, defaults and bounds are Redis'. Only `rdb-version` is our own: Redis 7.0 refuses files of version 11,
  * although version 10, which every Redis 7 reads, can express the same data.
  */
-import { integer, memory, oneOf, savePoints, text, yesNo } from '../../base';
+import { integer, memory, MIB, oneOf, savePoints, text, yesNo } from '../../base';
 import { fileName, neededFileName, shutdownOptions } from './checks';
-
-const MEBIBYTE = 1024 * 1024;
 
 const DEFAULT_SAVE_POINTS = [
   { seconds: 3600, changes: 1 },
@@ -33,7 +31,7 @@ export const PERSISTENCE_SETTINGS = {
     does: 'Version of the RDB files that are written: 9 for Redis 5 to 6.2, 10 for every Redis 7, 11 from Redis 7.2 on.',
   }),
   'stop-writes-on-bgsave-error': yesNo(true, { does: 'Refuses writes after a save has failed.' }),
-  appendonly: yesNo(false, { does: 'Keeps an append-only file.' }),
+  appendonly: yesNo(false, { does: 'Writes every change to an append-only file, which is loaded at the start.' }),
   appendfilename: text('appendonly.aof', {
     immutable: true,
     check: neededFileName('appendfilename', 'filename'),
@@ -49,13 +47,13 @@ export const PERSISTENCE_SETTINGS = {
   'auto-aof-rewrite-percentage': integer(100, {
     does: 'Growth in percent after which the append-only file is rewritten; 0 for never.',
   }),
-  'auto-aof-rewrite-min-size': memory(64 * MEBIBYTE, {
+  'auto-aof-rewrite-min-size': memory(64 * MIB, {
     does: 'Bytes below which the append-only file is not rewritten by itself.',
   }),
-  'aof-load-truncated': yesNo(true, { does: 'Starts though the end of the append-only file is missing.' }),
+  'aof-load-truncated': yesNo(true, { does: 'Starts even if the end of the append-only file is missing.' }),
   'aof-use-rdb-preamble': yesNo(true, { does: 'Begins a rewritten append-only file with an RDB.' }),
   'aof-timestamp-enabled': yesNo(false, { does: 'Records times in the append-only file.' }),
-  'shutdown-on-sigint': shutdownOptions({ does: 'What SIGINT does.' }),
-  'shutdown-on-sigterm': shutdownOptions({ does: 'What SIGTERM does.' }),
+  'shutdown-on-sigint': shutdownOptions({ does: 'Options of the SHUTDOWN that SIGINT causes.' }),
+  'shutdown-on-sigterm': shutdownOptions({ does: 'Options of the SHUTDOWN that SIGTERM causes.' }),
   'shutdown-timeout': integer(10, { does: 'Seconds that a shutdown waits for replicas that lag; 0 for not at all.' }),
 };
