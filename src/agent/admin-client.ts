@@ -1,11 +1,13 @@
 /**
  * AdminClient: posts JSON to cache-admin over connections that are kept open.
  */
-import * as http from 'node:http';
+import { setMaxListeners } from 'node:events';
+import type { Agent } from 'node:http';
+import { MIB } from '../base';
+import { httpRequest, keepAliveAgent } from '../net';
 import { POLL_MS } from './protocol';
 
-const SILENCE_MS_MAX = POLL_MS + 8000;
-const ANSWER_CHARACTERS_MAX = 16 * 2 ** 20;
+const LIMITS = { timeout: POLL_MS + 8000, bytesMax: 16 * MIB };
 
 /** The admin has answered with a status other than 2xx. */
 export class AdminRefusal extends Error {
@@ -18,41 +20,35 @@ export class AdminRefusal extends Error {
 }
 
 export class AdminClient {
+  /** Ends the requests that have no connection yet when the client is closed. */
+  private readonly closing = new AbortController();
+
   private constructor(
     readonly url: string,
-    private readonly agent: http.Agent,
-  ) {}
+    private readonly agent: Agent,
+  ) {
+    setMaxListeners(0, this.closing.signal);
+  }
 
-  /** @param authorities PEM; null for those of Node */
+  /** @param authorities the trusted certificates in PEM, or null for those of Node */
   static async open(url: string, authorities: string | null): Promise<AdminClient> {
-    const { Agent } = url.startsWith('https:') ? await import('node:https') : http;
-    const options = { keepAlive: true, maxFreeSockets: 2, ...(authorities === null ? {} : { ca: authorities }) };
-    return new AdminClient(url.replace(/\/+$/, ''), new Agent(options));
+    return new AdminClient(url.replace(/\/+$/, ''), await keepAliveAgent(new URL(url), authorities ?? undefined));
   }
 
   /** Resolves with the body of the answer. */
   async post(path: string, key: string | null, body: object): Promise<string> {
     const headers = { 'content-type': 'application/json', ...(key === null ? {} : { authorization: `Bearer ${key}` }) };
-    const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-      const options = { method: 'POST', agent: this.agent, headers, timeout: SILENCE_MS_MAX };
-      const request = http.request(this.url + path, options, resolve);
-      request.on('timeout', () => request.destroy(new Error('no answer in time')));
-      request.on('error', reject).end(JSON.stringify(body));
+    const options = { method: 'POST', agent: this.agent, headers, body: JSON.stringify(body), ...LIMITS };
+    const { status, body: text } = await httpRequest(new URL(this.url + path), {
+      ...options,
+      signal: this.closing.signal,
     });
-    const text = await new Promise<string>((resolve, reject) => {
-      let received = '';
-      response.setEncoding('utf8').on('data', (part: string) => {
-        received += part;
-        if (received.length > ANSWER_CHARACTERS_MAX) response.destroy(new Error('the answer is too long'));
-      });
-      response.on('error', reject).on('end', () => resolve(received));
-    });
-    const { statusCode = 0 } = response;
-    if (statusCode < 200 || statusCode > 299) throw new AdminRefusal(statusCode, text);
+    if (status < 200 || status > 299) throw new AdminRefusal(status, text);
     return text;
   }
 
   close(): void {
+    this.closing.abort();
     this.agent.destroy();
   }
 }

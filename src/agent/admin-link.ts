@@ -2,7 +2,7 @@
  * AdminLink: the agent's end of the protocol. It joins, polls, hands commands on, and delivers their outcomes.
  */
 import { randomBytes } from 'node:crypto';
-import { CacheError, type World } from '../base';
+import { assert, CacheError, pause, type World } from '../base';
 import { AdminRefusal, type AdminClient } from './admin-client';
 import {
   AGENT_PATHS,
@@ -15,7 +15,6 @@ import {
   type PollRequest,
 } from './protocol';
 import { readState, writeState } from './state-files';
-import { pause } from './queues';
 
 export interface LinkHost {
   report(): HostReport;
@@ -24,24 +23,24 @@ export interface LinkHost {
 
 interface LinkRecord {
   readonly key: string;
-  /** Null until the agent has joined. */
+  /** This is null until the agent has joined. */
   readonly identity: HostIdentity | null;
   readonly epoch: number;
   readonly auditHead: string;
 }
 
 const RETRY_MS = 250;
-/** Between polls that bring nothing new, in case the admin does not hold them. */
-const REST_MS = 20;
+/** The pause between polls that bring nothing new, in case the admin does not hold them. */
+const IDLE_MS = 20;
 /** Statuses of 4xx that ask for another try. */
 const TRANSIENT = [408, 429];
 
 export class AdminLink {
-  /** When the admin has last answered a poll, on the monotonic clock; at first the start of the agent. */
+  /** When the admin has last answered a poll, on the monotonic clock. At first it is the start of the agent. */
   answeredMs: number;
   private record: LinkRecord;
   private readonly working = new Set<string>();
-  private trouble: string | null = null;
+  private outage: string | null = null;
   private isStopped = false;
   private abandonPoll = (): void => {};
 
@@ -73,7 +72,7 @@ export class AdminLink {
         await (this.identity === null ? this.join() : this.poll());
       } catch (error) {
         if (this.identity === null && isFinal(error)) throw error;
-        this.complain(error as Error);
+        this.logOutage(error as Error);
         await pause(this.world.timers, RETRY_MS);
       }
     }
@@ -107,8 +106,8 @@ export class AdminLink {
     });
     if (text === null) return;
     const answer = answerOf(text);
-    if (this.trouble !== null) log('notice', 'The admin answers again');
-    this.trouble = null;
+    if (this.outage !== null) log('notice', 'The admin answers again');
+    this.outage = null;
     this.answeredMs = clock.monotonicMs();
     const isStale = answer.epoch < this.record.epoch;
     if (!isStale) this.update({ epoch: answer.epoch, identity: identityOf(answer.host), auditHead: answer.auditHead });
@@ -119,7 +118,7 @@ export class AdminLink {
       const refusal = `stale epoch ${answer.epoch}: this agent has seen an admin of epoch ${this.record.epoch}`;
       void this.deliver(id, isStale ? Promise.reject(new Error(refusal)) : this.host.execute(id, command));
     }
-    if (this.working.size === size) await pause(timers, REST_MS);
+    if (this.working.size === size) await pause(timers, IDLE_MS);
   }
 
   private async deliver(id: string, work: Promise<unknown>): Promise<void> {
@@ -140,9 +139,10 @@ export class AdminLink {
     this.working.delete(id);
   }
 
-  /** A full disk must not keep commands away: `remove` may be what frees it. */
+  /** A full disk must not block commands, because `remove` may be what frees it. */
   private update(changes: Partial<LinkRecord>): void {
     const record = { ...this.record, ...changes };
+    assert(!(record.epoch < this.record.epoch), 'the epoch of the admin never goes back');
     if (JSON.stringify(record) === JSON.stringify(this.record)) return;
     this.record = record;
     try {
@@ -153,12 +153,12 @@ export class AdminLink {
   }
 
   /** Logs an outage once, and again if it becomes a refusal. */
-  private complain(error: Error): void {
-    const trouble = error instanceof AdminRefusal ? 'refuses this agent' : 'cannot be reached';
-    if (trouble === this.trouble || this.isStopped) return;
-    this.trouble = trouble;
+  private logOutage(error: Error): void {
+    const outage = error instanceof AdminRefusal ? 'refuses this agent' : 'cannot be reached';
+    if (outage === this.outage || this.isStopped) return;
+    this.outage = outage;
     const reason = error.message || (error as NodeJS.ErrnoException).code;
-    this.world.log('warning', `The admin at ${this.client.url} ${trouble}: ${reason}. The agent keeps trying.`);
+    this.world.log('warning', `The admin at ${this.client.url} ${outage}: ${reason}. The agent keeps trying.`);
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * AgentNode: cache-agent. It runs the commands of the admin on the nodes of its host, and reports on both.
  *
- * It emits `failed` if the admin refuses its join. Its nodes go on when it stops.
+ * It emits `failed` if the admin refuses its join. Its nodes keep running when it stops.
  */
 import { EventEmitter } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -32,7 +32,7 @@ export class AgentNode extends EventEmitter {
   );
   private nodes!: Nodes;
   private link!: AdminLink;
-  /** Run in reverse order. */
+  /** `stop` runs these in reverse order. */
   private readonly cleanups: (() => void)[] = [];
 
   constructor(

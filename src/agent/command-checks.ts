@@ -1,12 +1,12 @@
 /**
  * Checks the fields of a command before they become paths, lines of configuration files, or stored state.
  */
-import { CacheError } from '../base';
+import { CacheError, DAY_MS } from '../base';
 import { RESERVED_DIRECTIVES } from './node-settings';
 import { NAME_PATTERN, NODE_KINDS, type AgentCommand, type Backend, type Fault, type NodeSpec } from './protocol';
 
 const FAULT_KINDS = ['kill', 'crash', 'freeze', 'partition', 'disk-full'];
-const FAULT_MS_MAX = 24 * 3600_000;
+const FAULT_MS_MAX = DAY_MS;
 
 const isText = (value: unknown): value is string => typeof value === 'string';
 const isName = (value: unknown): boolean => isText(value) && NAME_PATTERN.test(value);

@@ -2,13 +2,13 @@
  * Faults: what drills do to the nodes of this host, and until when.
  *
  * A fault is stored before it takes effect, and marked as over only after it was undone. The effects follow from the
- * stored faults and may be applied any number of times. So a new agent goes on where the last one was killed.
+ * stored faults and may be applied any number of times. So a new agent continues where the last one was killed.
  */
 import { join } from 'node:path';
-import type { World } from '../base';
+import { replaceFile, type World } from '../base';
 import { settingOf } from './node-settings';
 import type { AgentCommand, Fault } from './protocol';
-import { readState, replaceFile, writeState } from './state-files';
+import { readState, writeState } from './state-files';
 import type { SupervisedNode } from './supervised-node';
 
 interface ActiveFault {
@@ -40,7 +40,7 @@ export class Faults {
     this.record = readState<FaultsRecord>(world.files, path) ?? { active: [], over: [] };
   }
 
-  /** Goes on with the faults of an earlier agent. */
+  /** Resumes the faults of an earlier agent. */
   start(): void {
     this.record.active.forEach((fault) => this.apply(fault));
     this.endAtDeadline();
@@ -101,13 +101,9 @@ export class Faults {
   /** Brings the nodes of a fault that has begun or ended in line with all faults that are active. */
   private apply({ fault, targets }: ActiveFault): void {
     for (const node of targets.flatMap((target) => this.nodes.get(target.node) ?? [])) {
-      const faults = this.faultsOf(node);
-      const isActive = faults.some((each) => each.fault.kind === fault.kind);
+      const isActive = this.faultsOf(node).some((each) => each.fault.kind === fault.kind);
       if (needsFile(fault)) {
-        this.writeFaultFile(
-          node,
-          faults.filter((each) => needsFile(each.fault)),
-        );
+        this.writeFaultFile(node);
       } else if (fault.kind === 'freeze') {
         node.current?.signalGroup(isActive && !node.current.record.mustEnd ? 'SIGSTOP' : 'SIGCONT');
       } else if (isActive) {
@@ -118,7 +114,8 @@ export class Faults {
     }
   }
 
-  private writeFaultFile(node: SupervisedNode, faults: readonly ActiveFault[]): void {
+  private writeFaultFile(node: SupervisedNode): void {
+    const faults = this.faultsOf(node).filter(({ fault }) => needsFile(fault));
     const path = join(node.directory, FAULT_FILE);
     if (faults.length === 0) return this.world.files.remove(path);
     const content = {

@@ -1,5 +1,12 @@
 /**
  * agent: the daemon on each host that runs nodes for cache-admin, and the protocol between the two.
+ *
+ * `AdminLink` polls the admin for commands (protocol.ts). `AgentNode` checks each one and passes it to `Nodes`, which runs
+ * the commands of one node in order. A `SupervisedNode` stores the wanted state of its node, and then starts and stops a
+ * `NodeProcess` until that state is reached. `Installation` writes its configuration and knows its command line, and
+ * `Faults` applies the faults of drills.
+ *
+ * Nodes outlive the agent. Everything that the next agent needs to adopt them is stored before it takes effect.
  */
 export { AgentNode } from './agent-node';
 export {
@@ -24,4 +31,4 @@ export {
   type PollRequest,
 } from './protocol';
 export { agentSettings, type AgentSettings } from './settings';
-export { killNodes } from './teardown';
+export { killNodes } from './node-process';

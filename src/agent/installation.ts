@@ -2,18 +2,18 @@
  * Installation: the programs of this host, and the command that starts a node with them.
  */
 import { join } from 'node:path';
-import { CacheError, type World } from '../base';
-import { balancerCommand, syncBackends, type BalancerNode } from './balancers';
+import { CacheError, replaceFile, type World } from '../base';
+import { balancerCommand, syncBackends } from './balancers/balancers';
+import type { BalancerNode } from './balancers/engine';
 import { configurationText } from './node-settings';
 import type { NodeSpec } from './protocol';
-import { replaceFile } from './state-files';
 
 export interface Programs {
   /** The executable of Node. */
   readonly nodePath: string;
-  /** Its flags for proxies, data nodes and config servers. */
+  /** The flags of Node for proxies, data nodes and config servers. */
   readonly nodeFlags?: readonly string[];
-  /** dist/bin of the agent's own package. */
+  /** The folder dist/bin of the agent's own package. */
   readonly programs: string;
 }
 
@@ -66,7 +66,8 @@ export class Installation {
 
   private balancerOf(spec: NodeSpec): BalancerNode {
     const { world, address, haproxy, own } = this;
-    const [directory, programs] = [this.directoryOf(spec.id), this.programsOf(spec.release)];
+    const directory = this.directoryOf(spec.id);
+    const programs = this.programsOf(spec.release);
     return { world, spec, address, directory, nodePath: own.nodePath, programs, haproxy };
   }
 

@@ -1,12 +1,12 @@
 /**
  * The log of a node: the file that its standard output and standard error are appended to.
  */
-import type { Files } from '../base';
+import { KIB, MIB, type Files } from '../base';
 import { readEnd } from './state-files';
 
-const LOG_BYTES_MAX = 8 * 2 ** 20;
-const KEPT_BYTES = 2 * 2 ** 20;
-const READ_BYTES_MAX = 256 * 1024;
+const LOG_BYTES_MAX = 8 * MIB;
+const KEPT_BYTES = 2 * MIB;
+const READ_BYTES_MAX = 256 * KIB;
 const CAUSE_CHARACTERS_MAX = 1000;
 
 export function lastLines(files: Files, path: string, count: number): string {

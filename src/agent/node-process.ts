@@ -1,13 +1,16 @@
 /**
- * NodeProcess: one run of a node, started or adopted, from its start to its end. It attests the end of a data node.
+ * NodeProcess: one process of a node, which this agent has started or adopted. When that of a data node ends, it tells
+ * the config servers (it attests the end), so that they can fail over without waiting for the lease.
  */
-import type { World } from '../base';
-import { acceptsConnections, attestEnd } from './node-requests';
+import { join } from 'node:path';
+import { assert, pause, type Files, type Timers, type World } from '../base';
+import { infoField } from '../metrics';
+import { Client, type Address } from '../net';
+import { acceptsConnections, attestEnd, logins } from './node-requests';
 import { settingOf } from './node-settings';
-import { hasEnded, sendSignal } from './processes';
+import { findProcess, hasEnded, sendSignal } from './processes';
 import type { Fault, NodeSpec } from './protocol';
-import { RunWatch } from './run-watch';
-import { pause } from './queues';
+import { readState } from './state-files';
 
 /** What the next agent needs to take the process over. It is stored before the start, with the pid 0. */
 export interface ProcessRecord {
@@ -16,13 +19,13 @@ export interface ProcessRecord {
   start: string;
   /** The `requirepass` that is in effect. */
   password: string;
-  /** It has accepted a connection. */
+  /** Whether the process has accepted a connection. */
   isUp: boolean;
-  /** Of a data node; '' until it is known. */
+  /** The run id of a data node. It is '' until it is known. */
   runId: string;
-  /** A command wants this process to end. */
+  /** Whether a command wants this process to end. */
   mustEnd: boolean;
-  /** When it was told to end; 0 before. */
+  /** When the process was told to end, or 0 if it was not. */
   signalledAtMs: number;
 }
 
@@ -40,10 +43,12 @@ const STOP_MS_MAX = 15_000;
 const SAVE_MS_MAX = 600_000;
 const DEFAULT_DRAIN_MS = 10_000;
 const RUN_ID_MS_MAX = 2000;
+/** The system closes the sockets of a process shortly before it marks the process as ended. */
+const LAST_CHECK_MS = 1024;
 
 export class NodeProcess {
   hasEnded = false;
-  /** The fault of a drill. It may be over before the process has ended. */
+  /** The fault by which a drill has killed the process. The drill may be over before the process has ended. */
   killedBy: Fault['kind'] | null = null;
   private readonly watch: RunWatch;
 
@@ -53,10 +58,11 @@ export class NodeProcess {
     readonly record: ProcessRecord,
     private readonly owner: ProcessOwner,
   ) {
+    assert(record.pid > 0, "a supervised process has a pid; a signal to 0 would hit the agent's own group");
     this.watch = new RunWatch(world.timers, () => this.check());
   }
 
-  /** Looks whether the process has ended. */
+  /** Checks whether the process has ended. */
   check(): void {
     if (this.hasEnded || !hasEnded(this.record)) return;
     const spec = this.owner.spec();
@@ -67,13 +73,13 @@ export class NodeProcess {
     this.owner.ended();
   }
 
-  /** Stops looking after the process. */
+  /** Stops supervising the process. */
   release(): void {
     this.hasEnded = true;
     this.watch.close();
   }
 
-  /** Also to the workers of a proxy. */
+  /** Signals the process and its children, such as the workers of a proxy. */
   signalGroup(signal: NodeJS.Signals): void {
     this.check();
     if (!this.hasEnded) sendSignal(-this.record.pid, signal);
@@ -149,4 +155,54 @@ export class NodeProcess {
 function stopMsMax(spec: NodeSpec): number {
   if (spec.kind === 'server') return SAVE_MS_MAX;
   return STOP_MS_MAX + (spec.kind === 'proxy' ? Number(settingOf(spec, 'drain-timeout')) || DEFAULT_DRAIN_MS : 0);
+}
+
+/**
+ * One idle connection to a data node. It yields the run id, and it closes when the process ends. The system
+ * reports only the end of a child, so this is how the agent notices the end of an adopted process within milliseconds.
+ * A closed connection proves nothing by itself: it is only the reason to look at the process.
+ */
+class RunWatch {
+  private client: Promise<Client> | null = null;
+
+  constructor(
+    private readonly timers: Timers,
+    private readonly checkProcess: () => void,
+  ) {}
+
+  /** Resolves with the run id; with null if a connection is open already, or if that process does not answer. */
+  async open(address: Address, password: string, pid: number): Promise<string | null> {
+    if (this.client !== null) return null;
+    const closed = (): void => {
+      if (this.client === connecting) this.client = null;
+      this.checkProcess();
+      for (let delayMs = 1; delayMs <= LAST_CHECK_MS; delayMs *= 2) this.timers.after(delayMs, this.checkProcess);
+    };
+    const connecting = (this.client = Client.connect(address, this.timers, { closed }));
+    try {
+      const replies = await (await connecting).pipeline([...logins([password]), ['INFO', 'server']]);
+      const info = String(replies.at(-1) as Buffer | Error);
+      // Another program may have the port, and its run must never be attested.
+      if (infoField(info, 'process_id') === String(pid)) return infoField(info, 'run_id');
+    } catch {
+      // The next call tries again.
+    }
+    if (this.client === connecting) this.close();
+    return null;
+  }
+
+  close(): void {
+    this.client?.then((client) => client.close()).catch(() => {});
+    this.client = null;
+  }
+}
+
+/** Kills the nodes of the agent whose `dir` this is. The agent must have ended, or it would start them again. */
+export function killNodes(files: Files, directory: string): void {
+  const folder = join(directory, 'nodes');
+  for (const id of files.list(folder)) {
+    const run = readState<{ run: ProcessRecord | null }>(files, join(folder, id, 'node.json'))?.run;
+    const found = run == null ? null : findProcess(run.command, join(folder, id));
+    if (found !== null) sendSignal(-found.pid, 'SIGKILL');
+  }
 }

@@ -36,7 +36,7 @@ export function attestEnd(timers: Timers, spec: NodeSpec, runId: string): void {
   }
 }
 
-/** Sets all or none, apart from those that can only be set at a start. */
+/** Changes all settings or none, but skips those that can only be set at a start. */
 export async function changeSettings(
   timers: Timers,
   address: Address,
@@ -54,7 +54,7 @@ export async function changeSettings(
   }
 }
 
-/** One of the passwords must be right. */
+/** Returns an AUTH for each password. It is enough that one of them is right. */
 export function logins(passwords: readonly string[]): string[][] {
   return [...new Set(passwords)].filter((password) => password !== '').map((password) => ['AUTH', password]);
 }

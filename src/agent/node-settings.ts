@@ -22,12 +22,12 @@ export function configurationText(spec: NodeSpec, address: string, directory: st
   return `# Written by cache-agent, which overwrites changes.\n${lines.join('')}`;
 }
 
-/** The value as CONFIG SET takes it; '' if the spec has none. */
+/** Returns the value as CONFIG SET takes it, or '' if the spec has none. */
 export function settingOf(spec: NodeSpec, name: string): string {
   return Object.hasOwn(spec.settings, name) ? spec.settings[name].join(' ') : '';
 }
 
-/** New and changed directives with their values. */
+/** Returns the new and changed directives with their values. */
 export function changedSettings(before: NodeSpec, after: NodeSpec): [name: string, value: string][] {
   return Object.keys(after.settings)
     .filter((name) => !Object.hasOwn(before.settings, name) || settingOf(before, name) !== settingOf(after, name))
@@ -35,8 +35,8 @@ export function changedSettings(before: NodeSpec, after: NodeSpec): [name: strin
 }
 
 /** Whether the agent reaches the process of either spec in the same way. */
-export function haveSameShape(one: NodeSpec, other: NodeSpec): boolean {
-  const shapeOf = ({ kind, port, metricsPort, balancer }: NodeSpec): string =>
+export function haveSameEndpoints(one: NodeSpec, other: NodeSpec): boolean {
+  const endpointsOf = ({ kind, port, metricsPort, balancer }: NodeSpec): string =>
     [kind, port, metricsPort, balancer?.engine].join();
-  return shapeOf(one) === shapeOf(other);
+  return endpointsOf(one) === endpointsOf(other);
 }

@@ -46,7 +46,7 @@ export class Nodes implements NodeHost {
     ];
   }
 
-  /** The processes go on. */
+  /** Stops supervising the nodes. Their processes keep running. */
   release(): void {
     this.cancelTimers.forEach((cancel) => cancel());
     this.faults.stop();
@@ -74,13 +74,13 @@ export class Nodes implements NodeHost {
       await this.byId.get(id)?.kill();
       this.byId.delete(id);
       this.changed();
-      // Also for an unknown node, whose removal may have been interrupted.
+      // This is done for an unknown node too, whose removal may have been interrupted.
       await rm(this.installation.directoryOf(id), { recursive: true, force: true });
       this.world.files.syncDirectory(this.folder);
     });
   }
 
-  /** One after another, because two checks of one port would disturb each other. */
+  /** Checks one port after another, because two checks of one port would disturb each other. */
   busyPorts(ports: readonly number[]): Promise<number[]> {
     return this.queues.run('', async () => {
       const busy: number[] = [];
@@ -106,10 +106,8 @@ export class Nodes implements NodeHost {
   private repairBackends(node: SupervisedNode): void {
     const { spec, status } = node;
     if (spec.balancer?.engine !== 'haproxy' || status.state !== 'running' || this.queues.isBusy(spec.id)) return;
-    this.inBackground(
-      node,
-      this.queues.run(spec.id, () => this.installation.syncBackends(spec)),
-    );
+    const repair = this.queues.run(spec.id, () => this.installation.syncBackends(spec));
+    this.inBackground(node, repair);
   }
 
   private inBackground({ spec }: SupervisedNode, work: Promise<void>): void {

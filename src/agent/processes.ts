@@ -17,6 +17,7 @@ import {
   realpathSync,
 } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
+import { MIB } from '../base';
 
 export interface ProcessId {
   readonly pid: number;
@@ -45,7 +46,7 @@ export async function startDetached(
   }
 }
 
-/** True only if that is certain. */
+/** Returns true only if the end is certain, because the config servers fail over when they are told. */
 export function hasEnded({ pid, start }: ProcessId): boolean {
   try {
     if (!HAS_PROC) return !process.kill(pid, 0);
@@ -119,7 +120,7 @@ function listByPs(...selection: string[]): (ProcessId & { isLeader: boolean; com
   const { stdout, error } = spawnSync('ps', [...selection, '-ww', ...columns], {
     encoding: 'utf8',
     env,
-    maxBuffer: 2 ** 26,
+    maxBuffer: 64 * MIB,
   });
   if (error !== undefined) throw error;
   return [...stdout.matchAll(/^ *(\d+) +(\d+) +(.{24}) +(.*)$/gm)].map(([, pid, group, start, command]) => ({

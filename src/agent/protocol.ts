@@ -24,7 +24,7 @@ export interface Backend {
   readonly name: string;
   readonly host: string;
   readonly port: number;
-  /** Answers GET /ready: 200 if it serves, 404 while it drains. */
+  /** This port answers GET /ready: 200 if it serves, 404 while it drains. */
   readonly checkPort: number;
 }
 
@@ -38,7 +38,7 @@ export interface NodeSpec {
   readonly id: string;
   readonly kind: NodeKind;
   readonly port: number;
-  /** Serves /metrics and /ready, on the address of the host. */
+  /** This port serves /metrics and /ready, on the address of the host. */
   readonly metricsPort: number;
   /** One of `HostReport.releases`; '' for the installation of the agent itself. */
   readonly release: string;
@@ -49,15 +49,15 @@ export interface NodeSpec {
    * `metrics-port`. It also reads `requirepass`, `config-servers` and `config-password` here.
    */
   readonly settings: Readonly<Record<string, readonly string[]>>;
-  /** Only for the kind `balancer`, which has no settings. */
+  /** Only the kind `balancer` has this, instead of settings. */
   readonly balancer?: BalancerSpec;
 }
 
 /** What a drill does to a node. */
 export type Fault =
-  /** SIGKILL. The node is not restarted until the fault ends. */
+  /** The node gets SIGKILL, and is not restarted until the fault ends. */
   | { readonly kind: 'kill' }
-  /** SIGKILL. The node is restarted as after any crash. */
+  /** The node gets SIGKILL, and is restarted as after any crash. */
   | { readonly kind: 'crash' }
   | { readonly kind: 'freeze' }
   /** Nothing passes on the connections that the node has opened, or opens, to these addresses. */
@@ -71,7 +71,7 @@ export interface AgentCommands {
    * restart; a changed release waits for the next start. Ends when the node accepts connections.
    */
   ensure: [{ readonly spec: NodeSpec }, null];
-  /** Stores the spec, stops the node as `stop` does, and starts it. Once for each command id. */
+  /** Stores the spec, stops the node as `stop` does, and starts it. This happens once for each command id. */
   restart: [{ readonly spec: NodeSpec }, null];
   /** Ends the node cleanly; a proxy drains first. It stays stopped until `ensure`. An unknown node is no error. */
   stop: [{ readonly node: string }, null];
@@ -102,9 +102,9 @@ export const NODE_STATES = ['starting', 'running', 'restarting', 'crashloop', 's
 export interface NodeStatus {
   readonly id: string;
   readonly state: (typeof NODE_STATES)[number];
-  /** 0 if there is no process. */
+  /** The id of the process, or 0 if there is none. */
   readonly pid: number;
-  /** Starts after an end that no command caused. */
+  /** How often the node was started after an end that no command caused. */
   readonly restarts: number;
   readonly residentBytes: number;
 }
@@ -117,12 +117,12 @@ export interface HostReport {
   /** Other installed versions of slotcache. */
   readonly releases: readonly string[];
   readonly hasHaproxy: boolean;
-  /** The capacity is declared, and only the agent's nodes count as load. */
+  /** Whether the capacity is declared, and only the agent's nodes count as load. */
   readonly isSimulated: boolean;
   readonly memoryBytes: number;
   readonly usedBytes: number;
   readonly cores: number;
-  /** Shares from 0 to 1. */
+  /** The utilization of the CPU and of the busiest network link, from 0 to 1. */
   readonly cpuBusy: number;
   readonly networkBusy: number;
   /** The lowest port that the system gives to outgoing connections. */
@@ -151,7 +151,7 @@ export interface PollRequest {
 }
 
 export interface PollAnswer {
-  /** Grows with each start of the admin. The agent refuses commands of an epoch below the highest that it has seen. */
+  /** The epoch grows with each start of the admin. The agent refuses commands of any but the highest that it has seen. */
   readonly epoch: number;
   readonly host: HostIdentity;
   readonly commands: readonly { readonly id: string; readonly command: AgentCommand }[];

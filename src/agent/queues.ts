@@ -1,12 +1,3 @@
-/**
- * Waiting for time to pass, and for earlier work to end.
- */
-import type { Timers } from '../base';
-
-export function pause(timers: Timers, delayMs: number): Promise<void> {
-  return new Promise((resolve) => timers.after(delayMs, resolve));
-}
-
 /** Runs the tasks of one key one after another. */
 export class Queues {
   private readonly tails = new Map<string, Promise<unknown>>();
@@ -17,7 +8,9 @@ export class Queues {
 
   run<Result>(key: string, task: () => Promise<Result>): Promise<Result> {
     const result = (this.tails.get(key) ?? Promise.resolve()).then(task);
-    const forget = (): void => void (this.tails.get(key) === tail && this.tails.delete(key));
+    const forget = (): void => {
+      if (this.tails.get(key) === tail) this.tails.delete(key);
+    };
     const tail: Promise<unknown> = result.then(forget, forget);
     this.tails.set(key, tail);
     return result;

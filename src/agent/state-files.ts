@@ -1,23 +1,9 @@
 /**
  * The small files of the agent. Each is replaced as a whole, atomically and durably.
  */
-import { dirname } from 'node:path';
-import { CacheError, type Files } from '../base';
+import { CacheError, replaceFile, type Files } from '../base';
 
 const FORMAT = 1;
-
-export function replaceFile(files: Files, path: string, text: string): void {
-  const bytes = Buffer.from(text);
-  const file = files.create(`${path}.new`);
-  try {
-    file.write(bytes, 0, bytes.length);
-    file.sync();
-  } finally {
-    file.close();
-  }
-  files.rename(`${path}.new`, path);
-  files.syncDirectory(dirname(path));
-}
 
 /** Returns at most `bytesMax` bytes from the end of a file, and none if it does not exist. */
 export function readEnd(files: Files, path: string, bytesMax = Infinity): Buffer {

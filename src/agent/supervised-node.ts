@@ -1,19 +1,19 @@
 /**
  * SupervisedNode: one node of this host, through all its runs and through restarts of the agent.
  *
- * A command first stores what shall be in node.json, and then calls `converge`, which ends and starts processes until
- * that is so. A new agent calls `converge` too. So a command that is interrupted or repeated has its effect once.
+ * A command first stores the wanted state in node.json, and then calls `converge`, which ends and starts processes until
+ * it is reached. A new agent calls `converge` too. So a command that is interrupted or repeated has its effect once.
  *
- * The asynchronous methods must run in the node's queue.
+ * A node has at most one process, because the methods that start or stop one run in the node's queue.
  */
 import { dirname, join } from 'node:path';
-import type { World } from '../base';
-import { backOffMs, FIRST_DELAY_MS, isCrashLoop, withEnd } from './restart-policy';
+import { assert, type World } from '../base';
+import { FIRST_DELAY_MS, isCrashLoop, restartDelayMs, withEnd } from './restart-policy';
 import type { Installation } from './installation';
 import { causeInLog, lastLines, trimLog } from './node-log';
 import { NodeProcess, type ProcessRecord } from './node-process';
 import { acceptsConnections, attestEnd, changeSettings } from './node-requests';
-import { changedSettings, haveSameShape, settingOf } from './node-settings';
+import { changedSettings, haveSameEndpoints, settingOf } from './node-settings';
 import { findProcess, hasEnded, startDetached } from './processes';
 import type { NodeSpec, NodeStatus } from './protocol';
 import { readState, writeState } from './state-files';
@@ -23,7 +23,7 @@ export interface NodeHost {
   readonly world: World;
   readonly installation: Installation;
   readonly queues: Queues;
-  /** By a drill. */
+  /** Whether a drill keeps this node stopped. */
   isKeptDown(node: SupervisedNode): boolean;
   /** The status of a node has changed. */
   changed(): void;
@@ -33,11 +33,11 @@ interface NodeRecord {
   readonly spec: NodeSpec;
   readonly shouldRun: boolean;
   readonly run: ProcessRecord | null;
-  /** Ids of the last `restart` commands. */
+  /** The ids of the last `restart` commands, so that a repeated one restarts nothing. */
   readonly restartIds: readonly string[];
   readonly endsAtMs: readonly number[];
   readonly restarts: number;
-  /** The next start counts as a restart. */
+  /** Whether the next start counts as a restart. */
   readonly hasCrashed: boolean;
 }
 
@@ -89,8 +89,8 @@ export class SupervisedNode {
   }
 
   async ensure(spec: NodeSpec): Promise<void> {
-    this.checkShape(spec);
-    // Before the spec is stored, because a value that the node refuses would prevent its next start.
+    this.checkEndpoints(spec);
+    // This comes before the spec is stored, because a value that the node refuses would prevent its next start.
     if (this.current?.record.mustEnd === false) await this.reconfigure(this.current, spec);
     this.store({ spec, shouldRun: true, endsAtMs: [] });
     if (this.current !== null) this.host.installation.configure(spec);
@@ -102,7 +102,7 @@ export class SupervisedNode {
     if (restartIds.includes(commandId)) {
       this.store({ endsAtMs: [] });
     } else {
-      this.checkShape(spec);
+      this.checkEndpoints(spec);
       const ids = [...restartIds, commandId].slice(-RESTART_IDS_MAX);
       this.storeEnd({ spec, shouldRun: true, endsAtMs: [], restartIds: ids });
     }
@@ -123,7 +123,7 @@ export class SupervisedNode {
     this.release();
   }
 
-  /** Stops looking after the node. Its process goes on. */
+  /** Stops supervising the node. Its process goes on. */
   release(): void {
     this.isReleased = true;
     this.cancelStart();
@@ -139,7 +139,7 @@ export class SupervisedNode {
     this.host.queues.run(id, converge).catch((error: Error) => this.world.log('warning', error.message));
   }
 
-  /** The periodic work. */
+  /** Checks the process and trims its log. This is called periodically, outside the queue. */
   async inspect(): Promise<void> {
     this.current?.check();
     await this.current?.observe();
@@ -165,6 +165,7 @@ export class SupervisedNode {
   private async start(): Promise<NodeProcess> {
     const { installation } = this.host;
     const { spec, restarts, hasCrashed } = this.record;
+    assert(this.host.queues.isBusy(spec.id), 'a node is started only in its queue');
     this.cancelStart();
     try {
       // Otherwise the answer of another program would be taken for that of the node.
@@ -199,6 +200,8 @@ export class SupervisedNode {
   }
 
   private supervise(run: ProcessRecord): NodeProcess {
+    assert(this.current === null, 'a node has at most one process');
+    assert(this.record.run === run, 'a process is recorded before it is supervised');
     const owner = { spec: () => this.spec, changed: () => this.tryToStore(), ended: () => this.ended() };
     this.current = new NodeProcess(this.world, this.host.installation.address, run, owner);
     this.tryToStore();
@@ -210,15 +213,15 @@ export class SupervisedNode {
     const { clock, log, timers } = this.world;
     const fault = this.host.isKeptDown(this) ? 'kill' : (this.current?.killedBy ?? null);
     const isIntended = this.record.run?.mustEnd === true || fault === 'kill';
-    const counts = !isIntended && fault === null;
-    const endsAtMs = counts ? withEnd(this.record.endsAtMs, clock.wallMs()) : this.record.endsAtMs;
-    if (this.current !== null) log(counts ? 'warning' : 'notice', `Node ${this.spec.id} has ended`);
-    if (counts && isCrashLoop(endsAtMs)) log('warning', `Node ${this.spec.id} ends too often, and stays down`);
+    const isCrash = !isIntended && fault === null;
+    const endsAtMs = isCrash ? withEnd(this.record.endsAtMs, clock.wallMs()) : this.record.endsAtMs;
+    if (this.current !== null) log(isCrash ? 'warning' : 'notice', `Node ${this.spec.id} has ended`);
+    if (isCrash && isCrashLoop(endsAtMs)) log('warning', `Node ${this.spec.id} ends too often, and stays down`);
     this.current = null;
     this.record = { ...this.record, run: null, endsAtMs, hasCrashed: !isIntended };
     this.host.changed();
     this.cancelStart();
-    this.cancelStart = timers.after(counts ? backOffMs(endsAtMs) : FIRST_DELAY_MS, () => {
+    this.cancelStart = timers.after(isCrash ? restartDelayMs(endsAtMs) : FIRST_DELAY_MS, () => {
       this.tryToStore();
       this.resume();
     });
@@ -237,13 +240,13 @@ export class SupervisedNode {
     current.record.password = password;
   }
 
-  private checkShape(spec: NodeSpec): void {
+  private checkEndpoints(spec: NodeSpec): void {
     this.current?.check();
-    if (this.current === null || haveSameShape(this.spec, spec)) return;
+    if (this.current === null || haveSameEndpoints(this.spec, spec)) return;
     throw new Error(`${spec.id} runs with another kind, engine or port: stop it first`);
   }
 
-  /** Stores the changes together with the wish that the current process ends. */
+  /** Stores the changes and marks the current process as one that must end. */
   private storeEnd(changes: Partial<NodeRecord>): void {
     const { run } = this.record;
     this.store({ ...changes, run: run === null ? null : { ...run, mustEnd: true } });

@@ -1,11 +1,26 @@
 /**
- * Finds out which program listens on a port, to name it to the user. Linux has this in /proc, without any tool. Other
+ * Finds out whether a port is free, and which program has it if not. Linux tells that in /proc, without any tool. Other
  * systems have lsof.
  */
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 
 const LISTENS = '0A';
+
+/** Returns the port, or one that the system chooses for 0; null if it cannot be listened on. */
+export async function freePort(host: string, port: number): Promise<number | null> {
+  const probe = createServer().listen(port, host);
+  try {
+    await once(probe, 'listening');
+    return (probe.address() as AddressInfo).port;
+  } catch {
+    return null;
+  } finally {
+    await new Promise((resolve) => probe.close(resolve));
+  }
+}
 
 /** Returns `command line (process 123)`, or 'another program' if this user may not know it. */
 export function portOwner(port: number): string {

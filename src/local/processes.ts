@@ -6,14 +6,13 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { realTimers } from '../base';
+import { realTimers, sleep } from '../base';
 import { Client } from '../net';
 import { nodeFlags } from '../daemon/node-flags';
-import { freePort } from './free-port';
-import { portOwner } from './ports';
+import { freePort, portOwner } from './ports';
 
 export const HOST = '127.0.0.1';
-/** dist/bin. npm starts a program through a link. */
+/** The folder dist/bin. npm starts a program through a link. */
 export const PROGRAMS = dirname(realpathSync(process.argv[1]));
 const END_WITH_PARENT = pathToFileURL(join(PROGRAMS, 'cluster', 'end-with-parent.js')).href;
 const READY_WITHIN_MS = 10_000;
@@ -43,10 +42,7 @@ export class Processes {
     private readonly report: (line: string) => void,
   ) {}
 
-  /**
-   * Returns the first port from `from` on that is free and was not returned before. Reports which programs use the
-   * others.
-   */
+  /** Returns the first free port from `from` on that was not returned before, and reports who has the others. */
   async freePort(from: number): Promise<number> {
     for (let port = from; port < from + 100; port++) {
       if (this.ports.has(port)) continue;
@@ -88,7 +84,7 @@ export class Processes {
         this.watch(plan, child);
         return;
       }
-      await new Promise((resolve) => setTimeout(resolve, 25));
+      await sleep(realTimers, 25);
     }
     throw new Error(`${name} did not start on port ${port}:\n${lastLines(`${folder}.log`)}`);
   }
@@ -113,18 +109,15 @@ export class Processes {
     });
   }
 
-  /**
-   * Stops all daemons, proxies first, and kills those that still run after `withinMs`. Resolves when all have
-   * ended.
-   */
+  /** Stops all daemons, proxies first, kills those that still run after `withinMs`, and waits for their end. */
   async stop(withinMs: number): Promise<void> {
     this.isStopping = true;
     const all = [...this.children.values()].reverse().filter(isAlive);
     const ended = all.map((child) => new Promise((resolve) => child.once('exit', resolve)));
     for (const child of all) child.kill('SIGTERM');
-    const impatience = setTimeout(() => all.forEach((child) => child.kill('SIGKILL')), withinMs);
+    const killTimer = setTimeout(() => all.forEach((child) => child.kill('SIGKILL')), withinMs);
     await Promise.all(ended);
-    clearTimeout(impatience);
+    clearTimeout(killTimer);
   }
 }
 

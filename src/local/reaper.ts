@@ -9,8 +9,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { killNodes } from '../agent';
-import { realFiles } from '../base';
-import { pause } from '../ctl/caller';
+import { realFiles, realTimers, sleep } from '../base';
 
 /** Time for killed processes to end. */
 const PAUSE_MS = 200;
@@ -28,8 +27,8 @@ for (const pid of pids) {
     // It has ended by itself.
   }
 }
-await pause(PAUSE_MS);
+await sleep(realTimers, PAUSE_MS);
 for (const entry of readdirSync(directory, { withFileTypes: true }))
   if (entry.isDirectory()) killNodes(realFiles, join(directory, entry.name));
-await pause(PAUSE_MS);
+await sleep(realTimers, PAUSE_MS);
 rmSync(directory, { recursive: true, force: true, maxRetries: 3 });

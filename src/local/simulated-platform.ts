@@ -11,24 +11,24 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, realpathSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { HostDescription } from '../admin';
+import { realTimers, sleep } from '../base';
 import { callAdmin } from '../ctl/platform/admin-caller';
-import { pause } from '../ctl/caller';
-import { freePort } from './free-port';
+import { freePort } from './ports';
 
 const ZONES = ['a', 'b', 'c'];
 const READY_WITHIN_MS = 60_000;
 
 export interface SimulationOptions {
-  /** dist/bin */
+  /** The folder dist/bin. */
   readonly programs: string;
   /** The first three parts of the hosts' addresses, such as `127.0.1`. */
   readonly network: string;
   readonly hostsPerZone: number;
-  /** Of the admin; 0 for any. */
+  /** The port of the admin, or 0 for any. */
   readonly port: number;
   readonly hostMemory: string;
   readonly adminArgs?: readonly string[];
-  /** Of the daemons, and so of all nodes. */
+  /** Environment variables for the daemons, which their nodes inherit. */
   readonly env?: NodeJS.ProcessEnv;
 }
 
@@ -37,7 +37,7 @@ export class SimulatedPlatform {
   readonly children = new Map<string, ChildProcess>();
   private readonly commands = new Map<string, readonly string[]>();
   url = '';
-  /** Of the account `admin`. */
+  /** The token of the account `admin`. */
   token = '';
   readonly password = randomUUID();
 
@@ -131,7 +131,7 @@ export class SimulatedPlatform {
 
   private async until(name: string, isReady: () => Promise<boolean>): Promise<void> {
     const child = this.children.get(name)!;
-    for (const untilMs = Date.now() + READY_WITHIN_MS; !(await isReady()); await pause(50)) {
+    for (const untilMs = Date.now() + READY_WITHIN_MS; !(await isReady()); await sleep(realTimers, 50)) {
       if (child.exitCode === null && child.signalCode === null && Date.now() < untilMs) continue;
       throw new Error(`${name} did not start:\n${this.logOf(name)}`);
     }

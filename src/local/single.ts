@@ -10,7 +10,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { realTimers } from '../base';
+import { realTimers, sleep } from '../base';
 import { Client, type Address } from '../net';
 import type { PushReply, Reply } from '../resp';
 import { ClusterView } from '../slots';
@@ -22,7 +22,8 @@ const STOP_WITHIN_MS = 1500;
 const SERVING_WITHIN_MS = 10_000;
 const POLL_MS = 25;
 const ZONES = ['a', 'b', 'c'];
-const PEER_PORT_BEYOND = 10_000;
+const PEER_PORT_DISTANCE = 10_000;
+const SERVER_ARGS = ['--save', '', '--appendonly', 'yes', '--repl-diskless-sync-delay', '0'];
 
 const options = readOptions();
 
@@ -47,7 +48,9 @@ async function planConfigs(): Promise<Plan[]> {
   for (let i = 0; i < howMany; i++) {
     ports.push(await processes.freePort(options['config-port']));
     peerPorts.push(
-      await processes.freePort(ports[i] + (ports[i] < 5 * PEER_PORT_BEYOND ? PEER_PORT_BEYOND : -PEER_PORT_BEYOND)),
+      await processes.freePort(
+        ports[i] + (ports[i] < 5 * PEER_PORT_DISTANCE ? PEER_PORT_DISTANCE : -PEER_PORT_DISTANCE),
+      ),
     );
   }
   const peers = howMany === 1 ? [] : ['--peers', ...peerPorts.map((port, i) => `${i + 1}@${HOST}:${port}`)];
@@ -64,16 +67,7 @@ async function planServer(group: number, index: number, configServers: readonly 
     name: `server ${group}.${index + 1}`,
     program: 'cache-server',
     port: await processes.freePort(options['server-port']),
-    args: [
-      '--save',
-      '',
-      '--appendonly',
-      'yes',
-      '--repl-diskless-sync-delay',
-      '0',
-      '--config-servers',
-      ...configServers,
-    ],
+    args: [...SERVER_ARGS, '--config-servers', ...configServers],
     group,
     zone: ZONES[(group - 1 + index) % ZONES.length],
   };
@@ -101,7 +95,7 @@ async function run(): Promise<void> {
   }
   await operator.command('SLOTS', 'SPREAD', ...new Set(servers.map(({ group }) => group)));
   await processes.start(proxy);
-  await waitUntilServing(proxy.port, new Set(servers.map(({ group }) => group)).size);
+  await waitUntilServing(proxy.port, options.groups);
   const view = ClusterView.parse(await operator.command('VIEW', 'GET'));
   const status = (await operator.command('STATUS')) as Map<Reply, Reply>;
   await operator.close();
@@ -149,14 +143,14 @@ async function connectTo(port: number): Promise<Client> {
 async function waitUntilServing(port: number, groups: number): Promise<void> {
   const client = await connectTo(port);
   const untilMs = Date.now() + SERVING_WITHIN_MS;
-  // Enough keys that every group gets some: they spread evenly over the slots.
+  // With so many keys every group gets some, because they spread evenly over the slots.
   const keys = Array.from({ length: 16 * groups }, (_, i) => `start:${i}`);
   for (;;) {
     const outcomes = await Promise.allSettled(keys.map((key) => client.command('SET', key, '', 'PX', 1)));
     const refused = outcomes.find((outcome) => outcome.status === 'rejected');
     if (refused === undefined) break;
     if (Date.now() > untilMs) throw new Error(`the cluster does not accept writes: ${String(refused.reason)}`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(realTimers, POLL_MS);
   }
   await client.close();
 }
@@ -169,18 +163,14 @@ function print(rows: readonly (readonly string[])[]): void {
   const widths = rows[0].map((_, column) => Math.max(...rows.map((cells) => cells[column].length)));
   console.log();
   for (const cells of rows) {
-    console.log(
-      `  ${cells
-        .map((cell, i) => cell.padEnd(widths[i]))
-        .join('   ')
-        .trimEnd()}`,
-    );
+    const line = cells.map((cell, i) => cell.padEnd(widths[i])).join('   ');
+    console.log(`  ${line.trimEnd()}`);
   }
 }
 
 /** Prints every change from now on. The events come from any config server that is alive. */
 function followEvents(servers: readonly Address[], next = 0): void {
-  const goOn = (): void => {
+  const reconnect = (): void => {
     if (!isStopping) setTimeout(() => followEvents(servers, (next + 1) % servers.length), POLL_MS);
   };
   const push = ({ values }: PushReply): void => {
@@ -188,10 +178,10 @@ function followEvents(servers: readonly Address[], next = 0): void {
     if (values[0] === 'event' && event instanceof Map)
       report(`${String(event.get('text'))}   (by ${String(event.get('by'))})`);
   };
-  Client.connect(servers[next], realTimers, { push, closed: goOn }).then(async (client) => {
+  Client.connect(servers[next], realTimers, { push, closed: reconnect }).then(async (client) => {
     await client.command('HELLO', 3);
     client.command('EVENTS', 'SUBSCRIBE').catch(() => undefined);
-  }, goOn);
+  }, reconnect);
 }
 
 async function stop(exitCode: number): Promise<void> {

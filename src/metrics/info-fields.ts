@@ -4,12 +4,10 @@
  *
  * Each function returns fields that are adjacent in Redis, so that a node can insert its own fields between them.
  */
-import { VERSION, type Clock, type ProcessGauge } from '../base';
+import { DAY_MS, VERSION, type Clock, type ProcessGauge } from '../base';
 import type { ErrorCounts } from './error-counts';
 import { fixed, type Fields } from './info';
 import type { TrafficStatistics } from './traffic';
-
-const SECONDS_PER_DAY = 86_400;
 
 /** Facts about a node that INFO shows. */
 export interface NodeFacts {
@@ -42,11 +40,11 @@ export function serverFields({ world, settings, processGauge, runId, startedMs }
     tcp_port: settings.values.port,
     server_time_usec: Math.floor(world.clock.wallMs() * 1000),
     uptime_in_seconds: uptimeSeconds,
-    uptime_in_days: Math.floor(uptimeSeconds / SECONDS_PER_DAY),
+    uptime_in_days: Math.floor((uptimeSeconds * 1000) / DAY_MS),
   };
 }
 
-/** Bytes that the buffers of all clients use now. O(clients). */
+/** Bytes that the buffers of all clients use now. This visits each client. */
 export function clientMemory(
   sessions: Iterable<{ readonly parser: { readonly memoryBytes: number }; readonly unsentBytes: number }>,
 ): { totalBytes: number; maxInputBytes: number; maxOutputBytes: number } {

@@ -21,4 +21,4 @@ export {
   type PollRequest,
 } from '../agent/protocol';
 export { agentSettings, type AgentSettings } from '../agent/settings';
-export { killNodes } from '../agent/teardown';
+export { killNodes } from '../agent/node-process';

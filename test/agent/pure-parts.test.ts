@@ -4,7 +4,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { agentSettings, type AgentCommand, type NodeSpec } from '../../src/agent';
-import { backOffMs, isCrashLoop, withEnd } from '../../src/agent/restart-policy';
+import { restartDelayMs, isCrashLoop, withEnd } from '../../src/agent/restart-policy';
 import { checkCommand } from '../../src/agent/command-checks';
 import { changedSettings, configurationText } from '../../src/agent/node-settings';
 import { Queues } from '../../src/agent/queues';
@@ -18,7 +18,7 @@ describe('back-off', () => {
 
   test('doubles up to 30 s, and starts again after two quiet minutes', () => {
     const seconds = [0, 40, 80, 120, 160, 200, 240, 280, 320, 441];
-    const delays = seconds.map((_, i) => backOffMs(endsAt(seconds.slice(0, i + 1))) / 1000);
+    const delays = seconds.map((_, i) => restartDelayMs(endsAt(seconds.slice(0, i + 1))) / 1000);
     expect(delays).toEqual([0.5, 1, 2, 4, 8, 16, 30, 30, 30, 0.5]);
   });
 

@@ -1,23 +1,41 @@
 /**
  * Keeps the file and the process of a load balancer equal to its spec, with either engine.
  *
+ * This file checks the spec, writes the configuration and retries. An `Engine` gives the text of the configuration and the
+ * command line, and changes the backends of the running process through its unix socket.
+ *
  * The file is written first. So a balancer that ends at any moment starts again with the right backends.
  */
 import { isIP, SocketAddress } from 'node:net';
 import { join } from 'node:path';
-import { CacheError, type Files } from '../../base';
+import { CacheError, replaceFile, sleep } from '../../base';
 import { NAME_PATTERN, type Backend } from '../protocol';
 import { readEnd } from '../state-files';
 import { Queues } from '../queues';
-import { builtin } from './builtin';
-import type { BalancerNode, Engine } from './engine';
+import { ask, SOCKET_NAME, type BalancerNode, type Engine } from './engine';
 import { haproxy } from './haproxy';
+
+/** The program src/daemon/balancer/balancer.ts, which reads its file again whenever a line arrives on its socket. */
+const builtin: Engine = {
+  fileName: 'balancer.json',
+
+  configuration: ({ address, spec: { port, metricsPort } }, backends) =>
+    `${JSON.stringify({ address, port, metricsPort, socket: SOCKET_NAME, backends }, null, 2)}\n`,
+
+  command: ({ nodePath, programs }, file) => [nodePath, join(programs, 'agent', 'balancer.js'), file],
+
+  async apply(node) {
+    const [status, ...changes] = (await ask(node, 'reload')).split('\n');
+    if (status !== 'ok') throw new CacheError('REPLY', `the load balancer did not reload its file: ${status}`);
+    return changes;
+  },
+};
 
 const ENGINES = { builtin, haproxy };
 const RETRY_MS = 50;
 const RETRIES_FOR_MS = 2000;
 
-/** By directory. */
+/** Each node has a queue, under the name of its directory. */
 const syncs = new Queues();
 
 /** Writes the configuration, and returns the program with its arguments. It must run in the node's directory. */
@@ -42,14 +60,12 @@ async function sync(node: BalancerNode): Promise<void> {
     try {
       const changes = await engine.apply(node, backends);
       if (changes.length === 0 || isChanged) return;
-      return log(
-        'warning',
-        `The load balancer ${node.spec.id} differed from its spec. Repaired: ${changes.join('; ')}`,
-      );
+      const repairs = changes.join('; ');
+      return log('warning', `The load balancer ${node.spec.id} differed from its spec. Repaired: ${repairs}`);
     } catch (error) {
       // The process may be starting, and HAProxy deletes a server only after its last connection has closed.
       if (clock.monotonicMs() >= endMs) throw error;
-      await new Promise<void>((resolve) => timers.after(RETRY_MS, resolve, true));
+      await sleep(timers, RETRY_MS);
     }
   }
 }
@@ -64,7 +80,11 @@ function configure(node: BalancerNode): { engine: Engine; file: string; backends
   }
   const engine = ENGINES[balancer.engine];
   const file = join(node.directory, engine.fileName);
-  return { engine, file, backends, isChanged: replace(node.world.files, file, engine.configuration(node, backends)) };
+  const text = engine.configuration(node, backends);
+  const isChanged = readEnd(node.world.files, file).toString() !== text;
+  // The file needs no sync, because each start writes it again.
+  if (isChanged) replaceFile(node.world.files, file, text, { syncs: false });
+  return { engine, file, backends, isChanged };
 }
 
 /** Its fields become words of a configuration and of commands. An IPv6 address gets the form that HAProxy reports. */
@@ -79,18 +99,4 @@ function checkEndpoint(host: string, ...ports: number[]): void {
   if (isIP(host) !== 0 && ports.every((port) => Number.isInteger(port) && port > 0 && port <= 65535)) return;
   const given = JSON.stringify([host, ...ports]);
   throw new CacheError('BAD_SETTING', `a load balancer needs IP addresses and ports from 1 to 65535, not ${given}`);
-}
-
-/** Returns false if the file has this text already. It is not synced, because each start writes it again. */
-function replace(files: Files, path: string, text: string): boolean {
-  const bytes = Buffer.from(text);
-  if (files.size(path) === bytes.length && readEnd(files, path).equals(bytes)) return false;
-  const file = files.create(`${path}.new`);
-  try {
-    file.write(bytes, 0, bytes.length);
-  } finally {
-    file.close();
-  }
-  files.rename(`${path}.new`, path);
-  return true;
 }

@@ -16,12 +16,12 @@ const ANSWER_MS_MAX = 2000;
 export interface BalancerNode {
   readonly world: World;
   readonly spec: NodeSpec;
-  /** Of the host. */
+  /** The IP address of the host. */
   readonly address: string;
   readonly directory: string;
   /** The program `node`. */
   readonly nodePath: string;
-  /** dist/bin of the release. */
+  /** The folder dist/bin of the release. */
   readonly programs: string;
   /** The program `haproxy`; null if the host has none. */
   readonly haproxy: string | null;

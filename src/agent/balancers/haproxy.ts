@@ -72,7 +72,7 @@ ${backends.map((backend) => `  server ${backend.name} ${serverOptions(backend)}\
   },
 };
 
-/** Repeated for each server, because `add server` ignores `default-server`. */
+/** These options are repeated for each server, because `add server` ignores `default-server`. */
 function serverOptions(backend: Backend): string {
   const check = `check port ${backend.checkPort} inter 500ms fall 2 rise 2 on-marked-down shutdown-sessions`;
   return `${addressText(backend)} ${check}`;

@@ -4,13 +4,13 @@
  * A simulated host has a declared capacity, and only the processes of its nodes count as load. It has no load average,
  * network or disks: those of the machine would raise the same alert on all its simulated hosts.
  */
-import type { World } from '../../base';
+import { sum, type World } from '../../base';
 import type { Sample } from '../../metrics';
 import type { HostReport } from '../protocol';
 import { coreSamples, fileSystemSamples, machineSamples } from './host-samples';
 import { cpuSecondsOf, readCores, readFirstEphemeralPort, readInterfaces, readMemory, residentBytesOf } from './system';
 
-export type HostUsage = Pick<
+type HostUsage = Pick<
   HostReport,
   'memoryBytes' | 'usedBytes' | 'cores' | 'cpuBusy' | 'networkBusy' | 'firstEphemeralPort'
 >;
@@ -28,10 +28,10 @@ export class HostGauge {
   private counters = new Map<string, number>();
   private cpuBusy = 0;
   private networkBusy = 0;
-  /** Of each core of a simulated host. */
+  /** The CPU time of each core of a simulated host. */
   private readonly coreSeconds = { user: 0, idle: 0 };
 
-  /** @param directory its file system is reported */
+  /** @param directory a place in the file system whose space is reported */
   constructor(
     private readonly world: Pick<World, 'clock'>,
     private readonly capacity: { readonly memoryBytes: number; readonly cores: number } | null,
@@ -100,8 +100,4 @@ export class HostGauge {
 
 function busySecondsOf(modes: Record<string, number>): number {
   return sum(Object.values(modes)) - modes['idle'] - (modes['iowait'] ?? 0);
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -13,7 +13,7 @@ const LOCAL_INTERFACE = /^(lo$|veth|ifb|docker|br-)/;
 /** The start of the dynamic range of IANA, which macOS and Windows use. */
 const DEFAULT_EPHEMERAL_PORT = 49_152;
 
-/** '' if the file cannot be read. */
+/** Returns '' if the file cannot be read. */
 export function systemFile(path: string): string {
   try {
     return readFileSync(path, 'utf8');
@@ -32,7 +32,7 @@ export function rowsOf(text: string): string[][] {
   return text.split('\n').map((line) => line.trim().split(/\s+/));
 }
 
-/** 0 if the process does not exist. Child processes are not included. */
+/** Returns 0 if the process does not exist. Child processes are not included. */
 export function residentBytesOf(pid: number): number {
   return 1024 * (numberAfter('VmRSS', systemFile(`/proc/${pid}/status`)) ?? 0);
 }
@@ -49,7 +49,7 @@ export function readMemory(): { totalBytes: number; availableBytes: number } {
   return { totalBytes: totalmem(), availableBytes: available === undefined ? freemem() : 1024 * available };
 }
 
-/** For each core: its seconds in each mode. */
+/** Returns the seconds that each core has spent in each mode. */
 export function readCores(): Record<string, number>[] {
   const lines = systemFile('/proc/stat').match(/^cpu\d.*/gm);
   if (lines === null)
@@ -62,10 +62,10 @@ export function readCores(): Record<string, number>[] {
 
 export interface NetworkInterface {
   readonly device: string;
-  /** Each begins with bytes, packets, errors and drops. */
+  /** Both lists begin with bytes, packets, errors and drops. */
   readonly receive: readonly number[];
   readonly transmit: readonly number[];
-  /** Per second; 0 if it is unknown, as on most virtual machines. */
+  /** The speed in bytes per second. It is 0 if unknown, as on most virtual machines. */
   readonly speedBytes: number;
 }
 

@@ -35,7 +35,7 @@ const backends = new Set<CheckedBackend>();
 const usable = (): CheckedBackend[] => [...backends].filter(({ state }) => state === 'UP');
 let bytesIn = 0;
 
-/** Returns the changes. */
+/** Takes the backends from the configuration file, and returns what has changed. */
 function reload(): string[] {
   const wanted = read().backends;
   const removed = [...backends].filter(({ spec }) => !wanted.some((each) => isDeepStrictEqual(each, spec)));

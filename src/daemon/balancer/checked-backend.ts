@@ -1,23 +1,23 @@
 /**
  * A proxy behind the built-in load balancer: its connections, and its state according to GET /ready.
  */
-import { get } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Backend } from '../../agent';
-import type { Log } from '../../base';
+import { realTimers, sleep, type Log } from '../../base';
+import { httpRequest } from '../../net';
 
 const CHECK_EVERY_MS = 500;
 const CHECK_MS_MAX = 1000;
 /** So many checks in a row take a backend down, or bring it back. */
 const CHECKS_TO_CHANGE = 2;
 
-/** HAProxy's names. NOLB keeps its connections and gets no new ones. */
+/** These are HAProxy's names. NOLB keeps its connections and gets no new ones. */
 type State = 'UP' | 'NOLB' | 'DOWN';
 
 export class CheckedBackend {
   /** It is up at first, so that a restarted balancer serves at once. */
   state: State = 'UP';
-  /** Includes those that are still connecting. */
+  /** The connections to the proxy, including those that are still connecting. */
   readonly sessions = new Set<Socket>();
   private contraryChecks = 0;
   private isClosed = false;
@@ -26,7 +26,7 @@ export class CheckedBackend {
     readonly spec: Backend,
     private readonly log: Log,
   ) {
-    this.check();
+    void this.checkUntilClosed();
   }
 
   close(): void {
@@ -34,21 +34,15 @@ export class CheckedBackend {
     this.closeSessions();
   }
 
-  private check(): void {
-    const { host, checkPort: port } = this.spec;
-    let found: State = 'DOWN';
-    const request = get({ host, port, path: '/ready', agent: false, signal: AbortSignal.timeout(CHECK_MS_MAX) });
-    request.on('response', ({ statusCode }) => {
-      if (statusCode === 200) found = 'UP';
-      if (statusCode === 404) found = 'NOLB';
-      request.destroy();
-    });
-    request.on('error', () => {});
-    request.on('close', () => {
+  private async checkUntilClosed(): Promise<void> {
+    const target = { host: this.spec.host, port: this.spec.checkPort, path: '/ready' };
+    for (;;) {
+      const options = { signal: AbortSignal.timeout(CHECK_MS_MAX), bytesMax: 0 };
+      const answer = await httpRequest(target, options).catch(() => null);
       if (this.isClosed) return;
-      this.note(found);
-      setTimeout(() => this.check(), CHECK_EVERY_MS);
-    });
+      this.note(answer?.status === 200 ? 'UP' : answer?.status === 404 ? 'NOLB' : 'DOWN');
+      await sleep(realTimers, CHECK_EVERY_MS);
+    }
   }
 
   private note(found: State): void {

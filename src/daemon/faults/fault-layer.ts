@@ -5,7 +5,7 @@
  * `untilMs` even if nobody removes the file. A missing or damaged file is no fault.
  */
 import { readFileSync, statSync } from 'node:fs';
-import { fileFailed, type Files, type World, type WritableFile } from '../../base';
+import { fileFailed, MIB, type Files, type World, type WritableFile } from '../../base';
 import type { Network } from '../../net';
 import { Partition } from './partition';
 
@@ -16,7 +16,7 @@ interface Fault {
 
 const NO_FAULT: Fault = { unreachable: [], isDiskFull: false };
 const POLL_EVERY_MS = 50;
-const FILE_BYTES_MAX = 2 ** 20;
+const FILE_BYTES_MAX = MIB;
 
 export function withFaults(world: World, path: string): World & { readonly network: Network } {
   const network = new Partition(world.timers);
