@@ -1,7 +1,7 @@
 /**
  * What a node reports to Prometheus. The daemons serve it at `metrics-port`.
  */
-import type { MetricName } from './catalogue';
+import type { MetricName } from '../prometheus/catalogue';
 import { Histogram } from './histogram';
 
 /** A name that ends with `_total` is a counter, and any other a gauge. */

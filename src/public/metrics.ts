@@ -18,4 +18,4 @@ export {
 export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch } from '../metrics/rate';
 export { LatencyWindow, type MetricsSource, type AnySample as Sample } from '../metrics/samples';
 export { TrafficStatistics } from '../metrics/traffic';
-export { metricsText } from '../metrics/text';
+export { metricsText } from '../prometheus/text';

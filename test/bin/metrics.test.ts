@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { readExposition } from '../../src/admin/alerts/exposition';
-import { METRICS } from '../../src/metrics/catalogue';
+import { METRICS } from '../../src/prometheus/catalogue';
 import { build, connectTo, Daemon, endAll, freePort } from './daemon';
 
 beforeAll(build);

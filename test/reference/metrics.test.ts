@@ -4,7 +4,7 @@ import { parsePromql } from '../../src/admin/alerts/promql';
 import { RULES, summaryOf, type Rule } from '../../src/admin/alerts/rules';
 import { HostGauge } from '../../src/agent/metrics';
 import { groupBy, realWorld } from '../../src/base';
-import { CATALOGUE, EXTERNAL_METRICS, METRICS, type Metric, type Prefix } from '../../src/metrics/catalogue';
+import { CATALOGUE, EXTERNAL_METRICS, METRICS, type Metric, type Prefix } from '../../src/prometheus/catalogue';
 import { DataNode, serverMetrics, serverSettings } from '../../src/server';
 import { expectCurrent } from '../generated';
 import { code, markdownTable } from './markdown-table';

@@ -2,7 +2,7 @@
  * Writes metrics in the text format of Prometheus.
  */
 import { describeMetric } from './catalogue';
-import type { AnySample } from './samples';
+import type { AnySample } from '../metrics/samples';
 
 /**
  * The samples of one metric, in the JSON form of prom-client. Workers send it to each other, and may have different
