@@ -7,7 +7,7 @@ import { EventEmitter } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
 import { CacheError, decodeText, VERSION, type World } from '../base';
-import { openHttpPort, type Page } from '../metrics';
+import { openHttpPort, type Page } from '../prometheus';
 import { AdminClient } from './admin-client';
 import { AdminLink } from './admin-link';
 import { checkCommand } from './command-checks';

@@ -4,8 +4,8 @@
  */
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { VERSION, type Log } from '../base';
-import { familiesOf, familiesText, LatencyWindow, openHttpPort } from '../metrics';
-import type { Family, MetricsSource, Page, Sample } from '../metrics';
+import { LatencyWindow, type MetricsSource } from '../metrics';
+import { familiesOf, familiesText, openHttpPort, type Family, type Page, type Sample } from '../prometheus';
 import type { WorkerLink } from './workers/worker';
 
 /** The daemon keeps few open files for other uses than clients. */

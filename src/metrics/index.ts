@@ -1,12 +1,10 @@
 /**
- * metrics: the statistics of nodes, and their text in INFO and for Prometheus. Extend `TrafficStatistics` to count, use
- * `infoText` for INFO, and declare each metric in catalogue.ts.
+ * metrics: the statistics of nodes, and their text in INFO. Extend `TrafficStatistics` to count, and
+ * use `infoText` for INFO.
  */
-export type { ExternalMetricName, MetricName, ShortName } from '../prometheus/catalogue';
 export { clientTotals } from './client-totals';
 export { ErrorCounts } from './error-counts';
 export { EXPORTED_BUCKETS_PER_DOUBLING, Histogram } from './histogram';
-export { openHttpPort, type Page } from '../prometheus/http-port';
 export { fixed, human, infoText, sectionInParts, type Fields, type Section, type Sections } from './info';
 export {
   byteRateFields,
@@ -23,6 +21,7 @@ export {
 } from './info-fields';
 export { infoCounts, infoEntries, infoField, parseInfo } from './parse-info';
 export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch } from './rate';
-export { LatencyWindow, type MetricsSource, type Sample } from './samples';
+export { LatencyWindow, type MetricsSource } from './samples';
 export { TrafficStatistics } from './traffic';
-export { familiesOf, familiesText, metricsText, type Family } from '../prometheus/text';
+export type { MetricName, Sample, ShortName } from '../prometheus';
+export { metricsText } from '../prometheus';

@@ -1,18 +1,8 @@
 /**
  * What a node reports to Prometheus. The daemons serve it at `metrics-port`.
  */
-import type { MetricName } from '../prometheus/catalogue';
+import type { AnySample } from '../prometheus';
 import { Histogram } from './histogram';
-
-/** A name that ends with `_total` is a counter, and any other a gauge. */
-export type AnySample = readonly [
-  name: string,
-  value: number | boolean,
-  labels?: Readonly<Record<string, string | number>>,
-];
-
-/** A sample of our own programs. Its name must be in the catalogue. */
-export type Sample<Name = MetricName> = readonly [name: Name, value: AnySample[1], labels?: NonNullable<AnySample[2]>];
 
 export interface MetricsSource {
   /** Whether the node should get clients. */

@@ -1,8 +1,17 @@
 /**
  * Writes metrics in the text format of Prometheus.
  */
-import { describeMetric } from './catalogue';
-import type { AnySample } from '../metrics/samples';
+import { describeMetric, type MetricName } from './catalogue';
+
+/** A name that ends with `_total` is a counter, and any other a gauge. */
+export type AnySample = readonly [
+  name: string,
+  value: number | boolean,
+  labels?: Readonly<Record<string, string | number>>,
+];
+
+/** A sample of our own programs. Its name must be in the catalogue. */
+export type Sample<Name = MetricName> = readonly [name: Name, value: AnySample[1], labels?: NonNullable<AnySample[2]>];
 
 /**
  * The samples of one metric, in the JSON form of prom-client. Workers send it to each other, and may have different

@@ -16,6 +16,6 @@ export {
   type NodeFacts,
 } from '../metrics/info-fields';
 export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch } from '../metrics/rate';
-export { LatencyWindow, type MetricsSource, type AnySample as Sample } from '../metrics/samples';
+export { LatencyWindow, type MetricsSource } from '../metrics/samples';
 export { TrafficStatistics } from '../metrics/traffic';
-export { metricsText } from '../prometheus/text';
+export { metricsText, type AnySample as Sample } from '../prometheus/text';

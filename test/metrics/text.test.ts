@@ -1,6 +1,6 @@
 import { AggregatorRegistry } from 'prom-client';
 import { expect, test } from 'vitest';
-import { familiesOf, familiesText, metricsText } from '../../src/metrics';
+import { familiesOf, familiesText, metricsText } from '../../src/prometheus';
 
 test('a metric outside the catalogue is described by its name, and samples with equal labels add up', () => {
   const sample = ['my_total', 2, { a: '"' }] as const;

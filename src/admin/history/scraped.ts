@@ -1,10 +1,13 @@
 /**
  * Scraped: the readings of one node or agent in one round, by name.
  */
-import type { ExternalMetricName, MetricName } from '../../metrics';
+import { appendTo, groupBy } from '../../base';
+import type { ExternalMetricName, MetricName } from '../../prometheus';
 import type { Labels } from '../alerts/promql';
 import type { Reading } from '../alerts/series';
 import { sumOf } from './arithmetic';
+
+export { groupBy };
 
 const NAMES = [
   'up',
@@ -81,7 +84,7 @@ export class Scraped {
 
   /** Leaves out what no sample of these names can be: infinite values and NaN. */
   constructor(readonly readings: readonly Reading[] = []) {
-    for (const reading of readings) if (Number.isFinite(reading.value)) append(this.byName, reading.name, reading);
+    for (const reading of readings) if (Number.isFinite(reading.value)) appendTo(this.byName, reading.name, reading);
   }
 
   get presence(): Presence {
@@ -113,20 +116,4 @@ export class Scraped {
     if (ofWorkers.size === 0) return new Map([['', this]]);
     return new Map(Array.from(ofWorkers, ([worker, readings]) => [worker, new Scraped(readings)]));
   }
-}
-
-/** Leaves out the items without a key. */
-export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key | undefined): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (key !== undefined) append(groups, key, item);
-  }
-  return groups;
-}
-
-function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [item]);
-  else list.push(item);
 }

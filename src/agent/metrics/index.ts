@@ -6,7 +6,7 @@
  * Prometheus reads: /metrics for the host and the agent, and /probe for one node.
  */
 import { MIB, sum, VERSION, type World } from '../../base';
-import { metricsText, type Sample } from '../../metrics';
+import { metricsText, type Sample } from '../../prometheus';
 import { fetchText } from '../../net';
 import { NODE_STATES, type HostIdentity, type NodeSpec, type NodeStatus } from '../protocol';
 import type { HostGauge } from './host-gauge';

@@ -4,7 +4,8 @@
 import type { Socket } from 'node:net';
 import type { Backend } from '../../agent';
 import { realTimers, sleep, type Log } from '../../base';
-import { httpRequest } from '../../net';
+// The entry point of net would double the code that a balancer loads.
+import { httpRequest } from '../../net/http';
 
 const CHECK_EVERY_MS = 500;
 const CHECK_MS_MAX = 1000;
