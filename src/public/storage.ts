@@ -5,7 +5,7 @@ export { AofLoader } from '../storage/aof/loader';
 export { readAofTail, type AofTail } from '../storage/aof/tail';
 export { AofWriter } from '../storage/aof/writer';
 export { blockBytes, type Address } from '../storage/memory/arena';
-export { REGISTER_COUNT } from '../storage/cardinality';
+export { REGISTER_COUNT } from '../values/hyperloglog/cardinality';
 export { Collection } from '../storage/collection';
 export { Database } from '../storage/database';
 export { Draft } from '../storage/draft';
@@ -19,13 +19,13 @@ export {
   loadBitBlock,
   storeBitBlock,
   type BitBlock,
-} from '../storage/bitmap-kernel';
+} from '../values/bitmap/bitmap-kernel';
 export { Eviction, EVICTION_POLICIES, type EvictionPolicy } from '../storage/eviction';
 export { ExpiryCycle } from '../storage/expiry-cycle';
-export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from '../storage/hyperloglog';
-export { findSketchFault } from '../storage/hyperloglog-self-test';
-export { Hash, type VisibleFields } from '../storage/hash';
-export { NO_FIELD } from '../storage/hash-fields';
+export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from '../values/hyperloglog/hyperloglog';
+export { findSketchFault } from '../values/hyperloglog/hyperloglog-self-test';
+export { Hash, type VisibleFields } from '../values/hash/hash';
+export { NO_FIELD } from '../values/hash/hash-fields';
 export {
   fixedWord,
   Journal,
@@ -42,7 +42,7 @@ export {
   type RemovalListener,
 } from '../storage/keyspace';
 export { DEFAULT_LIMITS, type PackingLimits } from '../storage/limits';
-export { List } from '../storage/list';
+export { List } from '../values/list/list';
 export { Lookahead, LOOKAHEAD_MAX } from '../storage/tables/lookahead';
 export { compareBytes } from '../storage/structures/members';
 export {
@@ -68,7 +68,7 @@ export {
   TYPE_STREAM,
   TYPE_STRING,
 } from '../storage/memory/records';
-export { MemberSet } from '../storage/set';
+export { MemberSet } from '../values/set/set';
 export {
   ADD_IF_GREATER,
   ADD_IF_LESS,
@@ -81,7 +81,7 @@ export {
   SortedSet,
   UNCHANGED,
   UPDATED,
-} from '../storage/sorted-set';
+} from '../values/sorted-set/sorted-set';
 export { memoryUsage, TABLE_ENTRY_BYTES } from '../storage/memory-usage';
 export { Dumps } from '../storage/rdb/dumps';
 export { RdbFeed } from '../storage/rdb/feed';
@@ -161,11 +161,11 @@ export {
   type SnapshotStreamOptions,
 } from '../storage/snapshot/snapshot-stream';
 export { SnapshotWalk } from '../storage/snapshot/walk';
-export { Stream, type Trim } from '../storage/stream';
-export { UNKNOWN } from '../storage/stream-groups';
-export { StreamId } from '../storage/stream-id';
-export type { EntryFields } from '../storage/stream-nodes';
-export type { StreamWalk } from '../storage/stream-walk';
+export { Stream, type Trim } from '../values/stream/stream';
+export { UNKNOWN } from '../values/stream/stream-groups';
+export { StreamId } from '../values/stream/stream-id';
+export type { EntryFields } from '../values/stream/stream-nodes';
+export type { StreamWalk } from '../values/stream/stream-walk';
 export { KEEP_EXPIRY, Strings } from '../storage/strings';
 export { forEachKey, scan } from '../storage/walk';
-export { xxh3 } from '../storage/xxh3';
+export { xxh3 } from '../values/string/xxh3';

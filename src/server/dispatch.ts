@@ -37,7 +37,7 @@ import { assert } from '../base';
 import type { ReceivedCommand } from '../resp';
 import { DEBUG_NOT_ALLOWED, execAborted, FOR_SUBSCRIBERS, NOT_IN_TRANSACTION, notForSubscribers } from '../sessions';
 import { MONITOR_CLIENT_NAME } from '../views';
-import type { Parked } from './blocking';
+import type { Parked } from '../call/blocking';
 import type { DataNode } from './data-node';
 import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';

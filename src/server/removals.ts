@@ -3,7 +3,7 @@
  */
 import type { Bytes } from '../base';
 import { fixedWord, type Database, type Journal, type RemovalListener } from '../storage';
-import type { KeyEvents } from './pubsub/key-events';
+import type { KeyEvents } from '../call/key-events';
 import type { ServerSettings } from './settings';
 import type { Tracking } from './tracing/tracking';
 

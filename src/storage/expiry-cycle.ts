@@ -19,7 +19,7 @@ import { Bytes, widen } from '../base';
 import { SLOT_COUNT } from '../slots';
 import type { Address } from './memory/arena';
 import type { Database } from './database';
-import { Hash } from './hash';
+import { Hash } from '../values/hash/hash';
 import type { KeyIndex } from './tables/key-index';
 import type { Keyspace } from './keyspace';
 import { NO_EXPIRY } from './memory/records';

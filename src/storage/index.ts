@@ -5,7 +5,7 @@ export { AofLoader } from './aof/loader';
 export { readAofTail, type AofTail } from './aof/tail';
 export { AofWriter } from './aof/writer';
 export { blockBytes, type Address } from './memory/arena';
-export { REGISTER_COUNT } from './cardinality';
+export { REGISTER_COUNT } from '../values/hyperloglog/cardinality';
 export { Collection } from './collection';
 export { Database } from './database';
 export { Draft } from './draft';
@@ -19,13 +19,13 @@ export {
   loadBitBlock,
   storeBitBlock,
   type BitBlock,
-} from './bitmap-kernel';
+} from '../values/bitmap/bitmap-kernel';
 export { Eviction, EVICTION_POLICIES, type EvictionPolicy } from './eviction';
 export { ExpiryCycle } from './expiry-cycle';
-export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from './hyperloglog';
-export { findSketchFault } from './hyperloglog-self-test';
-export { Hash, type VisibleFields } from './hash';
-export { NO_FIELD } from './hash-fields';
+export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from '../values/hyperloglog/hyperloglog';
+export { findSketchFault } from '../values/hyperloglog/hyperloglog-self-test';
+export { Hash, type VisibleFields } from '../values/hash/hash';
+export { NO_FIELD } from '../values/hash/hash-fields';
 export { fixedWord, Journal, type JournalSink, type StreamPosition, type UnitPart, type UnitPosition } from './journal';
 export {
   Keyspace,
@@ -35,7 +35,7 @@ export {
   type RemovalListener,
 } from './keyspace';
 export { DEFAULT_LIMITS, type PackingLimits } from './limits';
-export { List } from './list';
+export { List } from '../values/list/list';
 export { Lookahead, LOOKAHEAD_MAX } from './tables/lookahead';
 export { compareBytes } from './structures/members';
 export {
@@ -61,7 +61,7 @@ export {
   TYPE_STREAM,
   TYPE_STRING,
 } from './memory/records';
-export { MemberSet } from './set';
+export { MemberSet } from '../values/set/set';
 export {
   ADD_IF_GREATER,
   ADD_IF_LESS,
@@ -74,7 +74,7 @@ export {
   SortedSet,
   UNCHANGED,
   UPDATED,
-} from './sorted-set';
+} from '../values/sorted-set/sorted-set';
 export { memoryUsage, TABLE_ENTRY_BYTES } from './memory-usage';
 export { Dumps } from './rdb/dumps';
 export { RdbFeed } from './rdb/feed';
@@ -154,11 +154,11 @@ export {
   type SnapshotStreamOptions,
 } from './snapshot/snapshot-stream';
 export { SnapshotWalk } from './snapshot/walk';
-export { Stream, type Trim } from './stream';
-export { UNKNOWN } from './stream-groups';
-export { StreamId } from './stream-id';
-export type { EntryFields } from './stream-nodes';
-export type { StreamWalk } from './stream-walk';
+export { Stream, type Trim } from '../values/stream/stream';
+export { UNKNOWN } from '../values/stream/stream-groups';
+export { StreamId } from '../values/stream/stream-id';
+export type { EntryFields } from '../values/stream/stream-nodes';
+export type { StreamWalk } from '../values/stream/stream-walk';
 export { KEEP_EXPIRY, Strings } from './strings';
 export { forEachKey, scan } from './walk';
-export { xxh3 } from './xxh3';
+export { xxh3 } from '../values/string/xxh3';

@@ -20,21 +20,21 @@ import { fromDueKeys, toDueKeys, type DueKeys } from './deprecated';
 import { Eviction } from './eviction';
 import { KeyHash } from './tables/key-hash';
 import type { Collection } from './collection';
-import { Hash } from './hash';
+import { Hash } from '../values/hash/hash';
 import type { KeyIndex } from './tables/key-index';
 import { KeySlots } from './tables/key-slots';
 import { DEFAULT_LIMITS, type PackingLimits } from './limits';
-import { List } from './list';
+import { List } from '../values/list/list';
 import { Lookahead } from './tables/lookahead';
 import { MemberLookahead } from './tables/member-lookahead';
 import { TurnLookahead } from './tables/turn-lookahead';
 import { withObserver, withoutObserver } from './observers';
 import { Reclaimer, type ReclaimJob } from './memory/reclaimer';
 import { Records, TYPE_HASH } from './memory/records';
-import { SortedSet } from './sorted-set';
-import { MemberSet } from './set';
+import { SortedSet } from '../values/sorted-set/sorted-set';
+import { MemberSet } from '../values/set/set';
 import { Walks } from './snapshot/walks';
-import { Stream } from './stream';
+import { Stream } from '../values/stream/stream';
 
 export interface KeyspaceOptions {
   /** How many databases SELECT can choose from. Default: 16. */

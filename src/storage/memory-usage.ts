@@ -7,14 +7,14 @@
 import { Bytes } from '../base';
 import { blockBytes, type Address } from './memory/arena';
 import type { Database } from './database';
-import type { Hash } from './hash';
+import type { Hash } from '../values/hash/hash';
 import type { Keyspace } from './keyspace';
-import type { List } from './list';
+import type { List } from '../values/list/list';
 import { EXPIRY_BYTES } from './structures/members';
 import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from './memory/records';
-import type { MemberSet } from './set';
-import type { SortedSet } from './sorted-set';
-import type { Stream } from './stream';
+import type { MemberSet } from '../values/set/set';
+import type { SortedSet } from '../values/sorted-set/sorted-set';
+import type { Stream } from '../values/stream/stream';
 
 /** An entry of a table has 8 bytes and one of a tree 12. These figures include the free entries. */
 export const TABLE_ENTRY_BYTES = 11;

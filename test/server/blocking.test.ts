@@ -12,8 +12,8 @@ import { Keyspace, NO_EXPIRY, Strings, TYPE_STRING, type Database } from '../../
 import { Bytes, Random } from '../../src/base';
 import { commands } from '../../src/commands';
 import { BatchedCommand } from '../../src/resp';
-import { Blocking, type Parked } from '../../src/server/blocking';
-import type { Call } from '../../src/server/call';
+import { Blocking, type Parked } from '../../src/call/blocking';
+import type { Call } from '../../src/call/call';
 import type { Session } from '../../src/server/session';
 import { TestNode, textOf, type Say } from './nodes';
 

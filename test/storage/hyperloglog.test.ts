@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../src/base';
 import { CORRUPT, estimateOf, findSketchFault, isHyperLogLog, REGISTER_COUNT, Sketch } from '../../src/storage';
-import { MurmurHash } from '../../src/storage/murmur-hash';
+import { MurmurHash } from '../../src/values/hyperloglog/murmur-hash';
 
 const NO_LIMIT = Infinity;
 

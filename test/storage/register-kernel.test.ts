@@ -21,7 +21,8 @@ test.each([true, false])('merge, pack and count (vector instructions: %s)', asyn
   vi.resetModules();
   const validate = vi.spyOn(Reflect.get(globalThis, 'WebAssembly') as { validate(): boolean }, 'validate');
   if (!hasVectors) validate.mockReturnValue(false);
-  const { countPacked, countRegisters, mergePacked, packRegisters } = await import('../../src/storage/register-kernel');
+  const { countPacked, countRegisters, mergePacked, packRegisters } =
+    await import('../../src/values/hyperloglog/register-kernel');
   const random = new Random(1);
   const [first, second] = [0, 1].map(() => Uint8Array.from({ length: REGISTER_COUNT }, () => random.below(64)));
   const framed = Buffer.concat([Buffer.from('abc'), packed(first), Buffer.from('xyz')]);

@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest';
 import { Bytes, Output } from '../../src/base';
 import { MemberSet } from '../../src/storage';
-import { BATCH_MAX } from '../../src/storage/set-batch';
+import { BATCH_MAX } from '../../src/values/set/set-batch';
 import { rounds } from '../rounds';
 import { bytes, Store } from './store';
 

@@ -4,7 +4,7 @@
  */
 import { changeFailed } from '../../base';
 import { applyListenerSettings } from '../../net';
-import { NO_KEYS } from '../blocking';
+import { NO_KEYS } from '../../call/blocking';
 import type { NodeCall } from '../node-call';
 
 export function changeListeners(

@@ -4,20 +4,20 @@
  */
 import type { NodeHandler } from '../node-call';
 import { commonClusterHandlers } from '../../commands';
-import { bitmapHandlers } from './bitmap';
+import { bitmapHandlers } from '../../values/bitmap/handlers';
 import { connectionHandlers } from './connection';
-import { genericHandlers } from './generic';
-import { geoHandlers } from './geo';
-import { hashHandlers } from './hash';
-import { hyperloglogHandlers } from './hyperloglog';
-import { listHandlers } from './list';
+import { genericHandlers } from './keys/generic';
+import { geoHandlers } from '../../values/geo/handlers';
+import { hashHandlers } from '../../values/hash/handlers';
+import { hyperloglogHandlers } from '../../values/hyperloglog/handlers';
+import { listHandlers } from '../../values/list/handlers';
 import { pubsubHandlers } from './pubsub';
 import { scriptingHandlers } from './scripting';
 import { serverHandlers } from './server';
-import { setHandlers } from './set';
-import { sortedSetHandlers } from './sorted-set';
-import { streamHandlers } from './stream';
-import { stringHandlers } from './string';
+import { setHandlers } from '../../values/set/handlers';
+import { sortedSetHandlers } from '../../values/sorted-set/handlers';
+import { streamHandlers } from '../../values/stream/handlers';
+import { stringHandlers } from '../../values/string/handlers';
 import { transactionHandlers } from './transactions';
 
 export const handlers: Readonly<Record<string, NodeHandler | undefined>> = {

@@ -8,7 +8,7 @@
  */
 import type { Handlers, server } from '../../commands';
 import { UNBLOCKED } from '../../sessions';
-import { NO_KEYS } from '../blocking';
+import { NO_KEYS } from '../../call/blocking';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { CANNOT_SHUT_DOWN } from '../error-replies';
 import type { ShutdownOptions } from '../persistence/shutdown';

@@ -1,5 +1,5 @@
 /**
- * Channels: subscribing, publishing, and PUBSUB. Messages are delivered by ../pubsub/broker.ts.
+ * Channels: subscribing, publishing, and PUBSUB. Messages are delivered by server/broker.ts.
  */
 import { ascii, globMatch } from '../../base';
 import {

@@ -8,8 +8,8 @@
  */
 import type { Feeds } from '../../replication';
 import type { ReplyWriter } from '../../resp';
-import { NO_KEYS, type BlockingSession } from '../blocking';
-import type { Call } from '../call';
+import { NO_KEYS, type BlockingSession } from '../../call/blocking';
+import type { Call } from '../../call/call';
 import { WAITAOF_WITHOUT_FILE } from '../error-replies';
 import type { ServerSettings } from '../settings';
 

@@ -29,7 +29,7 @@ import {
   type Keyspace,
   type UnitPosition,
 } from '../../storage';
-import { writeTime } from '../handlers/effects';
+import { writeTime } from '../../call/effects';
 import { argumentAt, endOfOptions, isKnownTo, knowsAllForms, optionAt } from './known-commands';
 
 type Word = Bytes | string | number;

@@ -8,7 +8,7 @@ import type { ReceivedCommand } from '../../resp';
 import type { Journal, Keyspace } from '../../storage';
 import type { AccessControl } from '../../acl';
 import type { BackgroundTasks } from '../background-tasks';
-import type { Blocking } from '../blocking';
+import type { Blocking } from '../../call/blocking';
 import type { Gate } from '../gate';
 import type { MemoryGauge } from '../memory-gauge';
 import type { SlotGate } from '../moves/slot-gate';

@@ -18,11 +18,11 @@ import { Bytes, readDouble } from '../../base';
 import type { Address } from '../memory/arena';
 import type { Collection } from '../collection';
 import { Database, INTERNAL_DATABASE } from '../database';
-import { Hash } from '../hash';
+import { Hash } from '../../values/hash/hash';
 import { Int64 } from '../int64';
 import { Intset, isValidIntset } from '../structures/intset';
 import type { Keyspace } from '../keyspace';
-import { List } from '../list';
+import { List } from '../../values/list/list';
 import { Listpack, NO_POSITION } from '../structures/listpack';
 import { passesQuickCheck } from '../structures/listpack-kernel';
 import {
@@ -36,13 +36,13 @@ import {
   TYPE_SORTED_SET,
   TYPE_STRING,
 } from '../memory/records';
-import { MemberSet } from '../set';
-import { ADDED, SortedSet } from '../sorted-set';
-import { Stream } from '../stream';
+import { MemberSet } from '../../values/set/set';
+import { ADDED, SortedSet } from '../../values/sorted-set/sorted-set';
+import { Stream } from '../../values/stream/stream';
 import { Strings } from '../strings';
 import { areSortedByScore, countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED } from './checks';
-import { decodeList } from './decode-list';
-import { StreamDecoder } from './decode-stream';
+import { decodeList } from '../../values/list/decode-list';
+import { StreamDecoder } from '../../values/stream/decode-stream';
 import {
   RDB_HASH,
   RDB_HASH_LISTPACK,
@@ -81,7 +81,7 @@ import {
   EXPIRING_STEP,
   readExpiringFields,
   withoutExpiries,
-} from './field-expiries';
+} from '../../values/hash/field-expiries';
 import { listpackOfZiplist, listpackOfZipmap } from './legacy';
 import { Piece } from './piece';
 import type { RdbReader } from './reader';

@@ -12,10 +12,10 @@
 import { Bytes } from '../../base';
 import type { Address } from '../memory/arena';
 import type { Database } from '../database';
-import { Hash } from '../hash';
+import { Hash } from '../../values/hash/hash';
 import { Int64 } from '../int64';
 import type { Keyspace } from '../keyspace';
-import { List } from '../list';
+import { List } from '../../values/list/list';
 import {
   ENCODING_INTSET,
   ENCODING_LISTPACK,
@@ -27,11 +27,11 @@ import {
   TYPE_STRING,
   type Records,
 } from '../memory/records';
-import { MemberSet } from '../set';
-import { SortedSet } from '../sorted-set';
-import { Stream } from '../stream';
-import { StreamEncoder } from './encode-stream';
-import { expiringHashType, withoutExpiries, writeExpiringFields } from './field-expiries';
+import { MemberSet } from '../../values/set/set';
+import { SortedSet } from '../../values/sorted-set/sorted-set';
+import { Stream } from '../../values/stream/stream';
+import { StreamEncoder } from '../../values/stream/encode-stream';
+import { expiringHashType, withoutExpiries, writeExpiringFields } from '../../values/hash/field-expiries';
 import {
   NODE_PACKED,
   RDB_HASH,

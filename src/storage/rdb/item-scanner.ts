@@ -12,7 +12,7 @@
  *
  * Invalid data counts as complete: the reader of the item then finds the error and reports it.
  */
-import { STREAM_ID_BYTES } from '../stream-id';
+import { STREAM_ID_BYTES } from '../../values/stream/stream-id';
 import {
   COMPRESSED,
   INTEGER_16,

@@ -11,8 +11,8 @@
 import type { Bytes, Output } from '../../base';
 import type { Address } from '../memory/arena';
 import type { Database } from '../database';
-import type { Stream } from '../stream';
-import type { StreamId } from '../stream-id';
+import type { Stream } from '../../values/stream/stream';
+import type { StreamId } from '../../values/stream/stream-id';
 
 /**
  * The properties of a large value when it was frozen. They are copies, because the key may be deleted before

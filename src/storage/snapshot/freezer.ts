@@ -7,19 +7,19 @@
 import { Bytes } from '../../base';
 import type { Address } from '../memory/arena';
 import type { Database } from '../database';
-import { Hash } from '../hash';
+import { Hash } from '../../values/hash/hash';
 import type { Keyspace } from '../keyspace';
-import { List } from '../list';
+import { List } from '../../values/list/list';
 import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../memory/records';
-import { MemberSet } from '../set';
-import { SortedSet } from '../sorted-set';
-import { Stream } from '../stream';
+import { MemberSet } from '../../values/set/set';
+import { SortedSet } from '../../values/sorted-set/sorted-set';
+import { Stream } from '../../values/stream/stream';
 import type { SnapshotFormat } from './format';
 import type { Frozen } from './frozen';
-import { FrozenList } from './frozen-list';
-import { FrozenStream } from './frozen-stream';
+import { FrozenList } from '../../values/list/frozen-list';
+import { FrozenStream } from '../../values/stream/frozen-stream';
 import { FrozenTable } from './frozen-table';
-import { FrozenTree } from './frozen-tree';
+import { FrozenTree } from '../../values/sorted-set/frozen-tree';
 
 /** A value is large if it has more elements than this, or, for a list or stream, more nodes. */
 export interface LargeLimits {

@@ -14,7 +14,7 @@ import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import { Int64 } from '../int64';
 import { ValueEncoder, writeListNode } from '../rdb/encode';
-import { StreamEncoder } from '../rdb/encode-stream';
+import { StreamEncoder } from '../../values/stream/encode-stream';
 import {
   OPCODE_AUX,
   OPCODE_DATABASE,
@@ -33,13 +33,13 @@ import {
   RDB_VERSION,
   RDB_VERSION_PACKED_SETS,
 } from '../rdb/format';
-import { expiringHashType, writeExpiringField, writeSoonestExpiry } from '../rdb/field-expiries';
+import { expiringHashType, writeExpiringField, writeSoonestExpiry } from '../../values/hash/field-expiries';
 import { olderTypeOf } from '../rdb/older-forms';
 import { headerOf, versionWithFieldExpiries } from '../rdb/versions';
 import { RdbWriter } from '../rdb/writer';
 import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../memory/records';
-import type { Stream } from '../stream';
-import type { StreamId } from '../stream-id';
+import type { Stream } from '../../values/stream/stream';
+import type { StreamId } from '../../values/stream/stream-id';
 import type { LargeValue, SnapshotFormat } from './format';
 
 export interface RdbFormatOptions {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Area } from '../../../src/server/geo/area';
-import { distanceBetween } from '../../../src/server/geo/distance';
-import { decode, encode, Place } from '../../../src/server/geo/geohash';
+import { Area } from '../../../src/values/geo/area';
+import { distanceBetween } from '../../../src/values/geo/distance';
+import { decode, encode, Place } from '../../../src/values/geo/geohash';
 
 const place = (x: number, y: number): Place => Object.assign(new Place(), { longitude: x, latitude: y });
 

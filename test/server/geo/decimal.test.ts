@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { degreesText, quotedDegrees, writeDistance } from '../../../src/server/geo/decimal';
+import { degreesText, quotedDegrees, writeDistance } from '../../../src/values/geo/decimal';
 
 function distanceText(distance: number): string {
   const digits = Buffer.alloc(32);

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { hasCertainDigits } from '../../../src/server/geo/decimal';
-import { distanceBetween, ESTIMATE_ERROR, estimateDistance } from '../../../src/server/geo/distance';
-import { decode, encode, LATITUDE_MAX, Place } from '../../../src/server/geo/geohash';
+import { hasCertainDigits } from '../../../src/values/geo/decimal';
+import { distanceBetween, ESTIMATE_ERROR, estimateDistance } from '../../../src/values/geo/distance';
+import { decode, encode, LATITUDE_MAX, Place } from '../../../src/values/geo/geohash';
 
 const degrees = (max: number) => fc.integer({ min: -1e9, max: 1e9 }).map((part) => (part / 1e9) * max);
 const step = fc.tuple(degrees(1), fc.constantFrom(0, 1e-5, 1e-2, 1, 360)).map(([part, size]) => part * size);

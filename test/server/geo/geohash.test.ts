@@ -15,7 +15,7 @@ import {
   STEP_MAX,
   TEXT_LENGTH,
   writeText,
-} from '../../../src/server/geo/geohash';
+} from '../../../src/values/geo/geohash';
 
 /** The largest rounding error. */
 const SLACK = 1e-12;

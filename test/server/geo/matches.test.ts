@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ASCENDING, DESCENDING, Matches, UNSORTED } from '../../../src/server/geo/matches';
+import { ASCENDING, DESCENDING, Matches, UNSORTED } from '../../../src/values/geo/matches';
 
 /** Few different distances, so that many are equal. */
 const distances = fc.array(fc.nat(20), { maxLength: 300, size: 'max' });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { arcSine, cosine, sine } from '../../../src/server/geo/trigonometry';
+import { arcSine, cosine, sine } from '../../../src/values/geo/trigonometry';
 
 /** Converts numbers to integers in units of 2^-200. */
 const BITS = 200n;

@@ -4,7 +4,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
-import { align, commonLength } from '../../../src/server/handlers/lcs';
+import { align, commonLength } from '../../../src/values/string/handlers/lcs';
 
 function textbook(a: string, b: string): string {
   const table = Array.from({ length: a.length + 1 }, () => Array.from({ length: b.length + 1 }, () => 0));

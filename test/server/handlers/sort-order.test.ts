@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
-import { SortOrder } from '../../../src/server/handlers/sort-order';
-import { prefixWeight, Texts } from '../../../src/server/handlers/sort-texts';
+import { SortOrder } from '../../../src/server/handlers/keys/sort-order';
+import { prefixWeight, Texts } from '../../../src/server/handlers/keys/sort-texts';
 
 /** Short texts of few different bytes, and texts with the same beginning. */
 const text = fc.oneof(

@@ -4,8 +4,8 @@
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
 import { ListpackBuilder } from '../../../src/storage/rdb/listpack-builder';
-import { StreamCheck } from '../../../src/storage/rdb/stream-check';
-import { StreamId } from '../../../src/storage/stream-id';
+import { StreamCheck } from '../../../src/values/stream/stream-check';
+import { StreamId } from '../../../src/values/stream/stream-id';
 import { bytes } from '../store';
 
 const check = new StreamCheck();

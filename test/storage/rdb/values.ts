@@ -16,8 +16,8 @@ import {
   TYPE_STREAM,
   type Address,
 } from '../../../src/storage';
-import { Stream } from '../../../src/storage/stream';
-import { StreamId } from '../../../src/storage/stream-id';
+import { Stream } from '../../../src/values/stream/stream';
+import { StreamId } from '../../../src/values/stream/stream-id';
 import { bytes, Store } from '../store';
 
 const view = new Bytes();

@@ -8,8 +8,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Address } from '../../../src/storage';
-import { Stream } from '../../../src/storage/stream';
-import { StreamId } from '../../../src/storage/stream-id';
+import { Stream } from '../../../src/values/stream/stream';
+import { StreamId } from '../../../src/values/stream/stream-id';
 import { rounds } from '../../rounds';
 import { bytes } from '../store';
 import { load, valuesOf, Walked } from './walked';

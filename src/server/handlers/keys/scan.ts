@@ -1,0 +1,78 @@
+/**
+ * KEYS, SCAN and RANDOMKEY: find keys without knowing their names.
+ *
+ * A reply begins with the number of its keys. So the iteration first collects the addresses of the records, and the
+ * keys are written from these addresses afterwards. No record moves in between. Keys are copied only into the
+ * reply.
+ */
+import { Bytes } from '../../../base';
+import type { generic, Handlers } from '../../../commands';
+import { forEachKey, scan, TYPE_NAMES, type Address } from '../../../storage';
+import type { Call, Handler } from '../../../call/call';
+import { NamePattern, parseCursor, ScanOptions } from '../../../call/scan-arguments';
+
+/** Type filter if SCAN has no TYPE. */
+const ANY_TYPE = -1;
+/** Type filter if TYPE names an unknown type, which matches no key. */
+const UNKNOWN_TYPE = -2;
+
+export const scanHandlers: Pick<Handlers<typeof generic, Handler>, 'KEYS' | 'RANDOMKEY' | 'SCAN'> = {
+  KEYS(call) {
+    const pattern = new NamePattern();
+    pattern.set(call.arg(1));
+    const filter = new KeyFilter(call, pattern);
+    forEachKey(call.database, filter.visit, call.keyspace.hidden);
+    filter.reply();
+  },
+
+  RANDOMKEY(call) {
+    const record = call.database.randomRecord();
+    if (record === 0) call.reply.null();
+    else call.reply.bulk(call.keyspace.records.key(record, call.value));
+  },
+
+  SCAN(call) {
+    const cursor = parseCursor(call, 1);
+    if (Number.isNaN(cursor)) return;
+    const options = new ScanOptions();
+    if (!options.parse(call, 2, 'SCAN')) return;
+    const filter = new KeyFilter(call, options.pattern);
+    if (options.typeAt !== 0) {
+      const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name));
+      filter.type = type < 0 ? UNKNOWN_TYPE : type;
+    }
+    const next = scan(call.database, cursor, options.count, filter.visit, call.keyspace.hidden);
+    call.reply.array(2);
+    call.reply.bulkInteger(next);
+    filter.reply();
+  },
+};
+
+/** Collects the matching keys and replies them. */
+class KeyFilter {
+  type = ANY_TYPE;
+  private readonly key = new Bytes();
+  private readonly found: Address[] = [];
+
+  constructor(
+    private readonly call: Call,
+    private readonly pattern: NamePattern,
+  ) {}
+
+  readonly visit = (record: Address): void => {
+    if (this.matches(record)) this.found.push(record);
+  };
+
+  private matches(record: Address): boolean {
+    const { pattern, type } = this;
+    const { records } = this.call.keyspace;
+    if (type !== ANY_TYPE && records.type(record) !== type) return false;
+    return pattern.matchesAll || pattern.matches(records.key(record, this.key));
+  }
+
+  reply(): void {
+    const { reply, keyspace } = this.call;
+    reply.array(this.found.length);
+    for (const record of this.found) reply.bulk(keyspace.records.key(record, this.key));
+  }
+}

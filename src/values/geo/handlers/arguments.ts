@@ -1,0 +1,245 @@
+/**
+ * Arguments of geo commands: coordinates, lengths with units, and the options of a search.
+ *
+ * There are three syntaxes for a search: GEORADIUS (coordinates and radius first), GEORADIUSBYMEMBER (member and
+ * radius first) and GEOSEARCH (both as options, in any order). All are parsed into the same GeoQuery object. Checks
+ * and errors have Redis' order: first the type of the key, then argument by argument. If an option is given twice,
+ * the last one counts.
+ */
+import { parseDouble } from '../../../base';
+import type { SortedSet } from '../../../storage';
+import type { Call } from '../../../call/call';
+import {
+  ANY_NEEDS_COUNT,
+  BOX_IS_NEGATIVE,
+  COUNT_IS_NOT_ABOVE_0,
+  NO_SUCH_PLACE,
+  NOT_A_FLOAT,
+  notStorable,
+  oneCenterNeeded,
+  oneShapeNeeded,
+  placeOutOfRange,
+  RADIUS_IS_NEGATIVE,
+  RADIUS_IS_NOT_NUMERIC,
+  UNSUPPORTED_UNIT,
+  WIDTH_IS_NOT_NUMERIC,
+  HEIGHT_IS_NOT_NUMERIC,
+} from '../../../server/error-replies';
+import { Area } from '../area';
+import { quotedDegrees } from '../decimal';
+import { decode, isEncodable, Place } from '../geohash';
+import { ASCENDING, DESCENDING, UNSORTED } from '../matches';
+
+/** The syntax of a search: coordinates and radius first, member and radius first, or all as options. */
+export const BY_PLACE = 0;
+export const BY_MEMBER = 1;
+export const BY_OPTIONS = 2;
+
+/** Position of the first option after the coordinates or member, radius and unit. */
+const OPTIONS_AFTER_PLACE = 6;
+const OPTIONS_AFTER_MEMBER = 5;
+
+/** The parameters of a search, and what to do with the results. */
+export class GeoQuery {
+  readonly area = new Area();
+  withDistance = false;
+  withHash = false;
+  withPlace = false;
+  /** The most members to return; 0 for all. */
+  count = 0;
+  /** COUNT … ANY: the first members found, which need not be the nearest. */
+  isAny = false;
+  order = UNSORTED;
+  /** Position of the key to store to; 0 if the results are replied. */
+  storeAt = 0;
+  storesDistances = false;
+
+  clear(): void {
+    this.withDistance = this.withHash = this.withPlace = false;
+    this.count = 0;
+    this.isAny = false;
+    this.order = UNSORTED;
+    this.storeAt = 0;
+    this.storesDistances = false;
+  }
+
+  /** Whether members are replied with distance, hash or coordinates. */
+  get hasDetails(): boolean {
+    return this.withDistance || this.withHash || this.withPlace;
+  }
+}
+
+/** The coordinates that were read last. */
+export const place = new Place();
+
+/** Reads longitude and latitude from arguments i and i + 1 into `place`; false after the error reply. */
+export function readPlace(call: Call, i: number): boolean {
+  place.longitude = parseDouble(call.arg(i));
+  place.latitude = Number.isNaN(place.longitude) ? NaN : parseDouble(call.arg(i + 1));
+  if (Number.isNaN(place.latitude)) call.reply.error(NOT_A_FLOAT);
+  else if (isEncodable(place.longitude, place.latitude)) return true;
+  else call.reply.error(placeOutOfRange(quotedDegrees(place.longitude), quotedDegrees(place.latitude)));
+  return false;
+}
+
+/** The number of meters in the unit in argument i; NaN after the error reply. */
+export function readUnit(call: Call, i: number): number {
+  const unit = call.arg(i);
+  if (unit.is('m')) return 1;
+  if (unit.is('km')) return 1000;
+  if (unit.is('ft')) return 0.3048;
+  if (unit.is('mi')) return 1609.34;
+  call.reply.error(UNSUPPORTED_UNIT);
+  return NaN;
+}
+
+/** Argument i as a double; NaN after the error reply. */
+function readLength(call: Call, i: number, error: string): number {
+  const length = parseDouble(call.arg(i));
+  if (Number.isNaN(length)) call.reply.error(error);
+  return length;
+}
+
+/** Reads radius and unit from argument i on; false after the error reply. */
+function readCircle(call: Call, i: number, area: Area): boolean {
+  const radius = readLength(call, i, RADIUS_IS_NOT_NUMERIC);
+  if (Number.isNaN(radius)) return false;
+  if (radius < 0) {
+    call.reply.error(RADIUS_IS_NEGATIVE);
+    return false;
+  }
+  const unit = readUnit(call, i + 1);
+  area.setCircle(radius, unit);
+  return !Number.isNaN(unit);
+}
+
+/** Reads width, height and unit from argument i on; false after the error reply. */
+function readBox(call: Call, i: number, area: Area): boolean {
+  const width = readLength(call, i, WIDTH_IS_NOT_NUMERIC);
+  if (Number.isNaN(width)) return false;
+  const height = readLength(call, i + 1, HEIGHT_IS_NOT_NUMERIC);
+  if (Number.isNaN(height)) return false;
+  if (width < 0 || height < 0) {
+    call.reply.error(BOX_IS_NEGATIVE);
+    return false;
+  }
+  const unit = readUnit(call, i + 2);
+  area.setBox(width, height, unit);
+  return !Number.isNaN(unit);
+}
+
+/** Makes the member in argument i the center; false after the error reply. */
+function centerOnMember(call: Call, set: SortedSet, i: number, area: Area): boolean {
+  const score = set.scoreOf(call.arg(i));
+  if (Number.isNaN(score)) {
+    call.reply.error(NO_SUCH_PLACE);
+    return false;
+  }
+  area.setCenter(decode(score, place));
+  return true;
+}
+
+/**
+ * Parses a search; false after the error reply. If the sorted set does not exist, the center member is not looked
+ * up.
+ *
+ * @param optionsFrom position of the first option if the syntax is BY_OPTIONS
+ * @param mayStore whether STORE and STOREDIST name a key; with BY_OPTIONS, whether STOREDIST is an option without a
+ * key
+ */
+export function readQuery(
+  call: Call,
+  set: SortedSet,
+  syntax: number,
+  optionsFrom: number,
+  mayStore: boolean,
+  query: GeoQuery,
+): boolean {
+  const { area } = query;
+  query.clear();
+  if (syntax === BY_PLACE) {
+    if (!readPlace(call, 2)) return false;
+    area.setCenter(place);
+    return readCircle(call, 4, area) && readOptions(call, set, OPTIONS_AFTER_PLACE, false, mayStore, query);
+  }
+  if (syntax === BY_MEMBER) {
+    // If the set does not exist, Redis does not check the radius either.
+    if (set.exists && !(centerOnMember(call, set, 2, area) && readCircle(call, 3, area))) return false;
+    return readOptions(call, set, OPTIONS_AFTER_MEMBER, false, mayStore, query);
+  }
+  if (mayStore) query.storeAt = 1;
+  return readOptions(call, set, optionsFrom, true, mayStore, query);
+}
+
+function readOptions(
+  call: Call,
+  set: SortedSet,
+  first: number,
+  isSearch: boolean,
+  mayStore: boolean,
+  query: GeoQuery,
+): boolean {
+  const { area } = query;
+  let hasMember = false;
+  let hasPlace = false;
+  let hasCircle = false;
+  let hasBox = false;
+  for (let i = first; i < call.argc; i++) {
+    const option = call.arg(i);
+    /** Number of arguments after this one. */
+    const following = call.argc - 1 - i;
+    if (option.is('withdist')) {
+      query.withDistance = true;
+    } else if (option.is('withhash')) {
+      query.withHash = true;
+    } else if (option.is('withcoord')) {
+      query.withPlace = true;
+    } else if (option.is('any')) {
+      query.isAny = true;
+    } else if (option.is('asc')) {
+      query.order = ASCENDING;
+    } else if (option.is('desc')) {
+      query.order = DESCENDING;
+    } else if (option.is('count') && following >= 1) {
+      query.count = call.clampedInteger(++i);
+      if (Number.isNaN(query.count)) return false;
+      if (query.count <= 0) return refuse(call, COUNT_IS_NOT_ABOVE_0);
+    } else if (mayStore && isSearch && option.is('storedist')) {
+      query.storesDistances = true;
+    } else if (mayStore && !isSearch && following >= 1 && (option.is('store') || option.is('storedist'))) {
+      query.storesDistances = option.is('storedist');
+      query.storeAt = ++i;
+    } else if (isSearch && option.is('frommember') && following >= 1 && !hasPlace) {
+      hasMember = true;
+      i++;
+      if (set.exists && !centerOnMember(call, set, i, area)) return false;
+    } else if (isSearch && option.is('fromlonlat') && following >= 2 && !hasMember) {
+      hasPlace = true;
+      if (!readPlace(call, i + 1)) return false;
+      area.setCenter(place);
+      i += 2;
+    } else if (isSearch && option.is('byradius') && following >= 2 && !hasBox) {
+      hasCircle = true;
+      if (!readCircle(call, i + 1, area)) return false;
+      i += 2;
+    } else if (isSearch && option.is('bybox') && following >= 3 && !hasCircle) {
+      hasBox = true;
+      if (!readBox(call, i + 1, area)) return false;
+      i += 3;
+    } else {
+      call.syntaxError();
+      return false;
+    }
+  }
+  if (query.storeAt !== 0 && query.hasDetails)
+    return refuse(call, notStorable(isSearch ? 'GEOSEARCHSTORE' : 'STORE option in GEORADIUS'));
+  if (isSearch && !hasMember && !hasPlace) return refuse(call, oneCenterNeeded(call.text(0)));
+  if (isSearch && !hasCircle && !hasBox) return refuse(call, oneShapeNeeded(call.text(0)));
+  if (query.isAny && query.count === 0) return refuse(call, ANY_NEEDS_COUNT);
+  return true;
+}
+
+function refuse(call: Call, error: string): false {
+  call.reply.error(error);
+  return false;
+}

@@ -1,0 +1,242 @@
+/**
+ * Hash commands: fields and values under one key.
+ */
+import {
+  Bytes,
+  INT64_MAX,
+  INT64_MIN,
+  isFiniteLongDouble,
+  isShortDecimal,
+  parseInt64,
+  parseInteger,
+  parseLongDouble,
+  writeInteger,
+} from '../../../base';
+import { replyName, wrongArity, type hash, type Handlers } from '../../../commands';
+import type { Hash } from '../../../storage';
+import type { Call, Handler } from '../../../call/call';
+import {
+  HASH_VALUE_IS_NOT_A_FLOAT,
+  HASH_VALUE_IS_NOT_AN_INTEGER,
+  NOT_A_COUNT,
+  NOT_A_FLOAT,
+  OUT_OF_RANGE,
+  VALUE_IS_NOT_FINITE,
+  WOULD_OVERFLOW,
+} from '../../../server/error-replies';
+import { replyScan } from '../../../call/collection-scan';
+import { floatSum } from '../../../call/float-sum';
+import { firstField, hashExpireHandlers, propagateFieldDeletions, propagateFieldValue } from './expire';
+import { sample } from '../../../call/sampling';
+
+/**
+ * The largest count of HRANDFIELD with WITHVALUES: half of the largest int64, because each field takes two
+ * elements.
+ */
+const COUNT_WITH_VALUES_MAX = (2n ** 63n - 1n) / 2n;
+
+export const hashHandlers: Handlers<typeof hash, Handler> = {
+  ...hashExpireHandlers,
+
+  HDEL(call) {
+    const hash = call.writable(call.hash, 1);
+    if (hash === null) return;
+    let removed = 0;
+    for (let i = 2; i < call.argc && hash.exists; i++) if (hash.delete(call.arg(i))) removed++;
+    call.removed(removed, 'hdel', hash);
+    call.reply.integer(removed);
+  },
+
+  HEXISTS(call) {
+    const hash = call.readable(call.hash, 1);
+    if (hash !== null) call.reply.integer(hash.has(call.arg(2)) ? 1 : 0);
+  },
+
+  HGET(call) {
+    const hash = call.readable(call.hash, 1);
+    if (hash === null) return;
+    if (hash.get(call.arg(2), call.value)) call.reply.bulk(call.value);
+    else call.reply.null();
+  },
+
+  HGETALL(call) {
+    const hash = call.readable(call.hash, 1);
+    if (hash === null) return;
+    call.reply.map(hash.length);
+    hash.writePairs(call.reply.out);
+  },
+
+  HGETDEL(call) {
+    const hash = call.writable(call.hash, 1);
+    if (hash === null) return;
+    const first = firstField(call, 2);
+    if (first === 0) return;
+    const deleted: number[] = [];
+    call.reply.array(call.argc - first);
+    for (let i = first; i < call.argc; i++) {
+      if (!hash.get(call.arg(i), call.value)) {
+        call.reply.null();
+        continue;
+      }
+      call.reply.bulk(call.value);
+      hash.delete(call.arg(i));
+      deleted.push(i);
+    }
+    propagateFieldDeletions(call, deleted);
+    call.removed(deleted.length, 'hdel', hash);
+  },
+
+  HINCRBY(call) {
+    const increment = parseInteger(call.arg(3));
+    const exact = Number.isNaN(increment) ? call.int64(3) : 0n;
+    if (exact === null) return;
+    const hash = call.writable(call.hash, 1);
+    if (hash === null) return;
+    const field = call.arg(2);
+    const isThere = hash.get(field, call.value);
+    const small = (isThere ? parseInteger(call.value) : 0) + increment;
+    if (Number.isSafeInteger(small)) {
+      digits.end = writeInteger(digits.buffer, 0, small);
+      hash.set(field, digits, true);
+      call.changed(1, 'hincrby');
+      call.reply.integer(small);
+      return;
+    }
+    const value = isThere ? parseInt64(call.value) : 0n;
+    if (value === null) return call.reply.error(HASH_VALUE_IS_NOT_AN_INTEGER);
+    const sum = value + (Number.isNaN(increment) ? exact : BigInt(increment));
+    if (sum < INT64_MIN || sum > INT64_MAX) return call.reply.error(WOULD_OVERFLOW);
+    hash.set(field, Bytes.of(sum.toString()), true);
+    call.changed(1, 'hincrby');
+    call.reply.int64(sum);
+  },
+
+  HINCRBYFLOAT(call) {
+    if (!isShortDecimal(call.arg(3))) {
+      const increment = parseLongDouble(call.arg(3));
+      if (increment === null) return call.reply.error(NOT_A_FLOAT);
+      if (!isFiniteLongDouble(increment)) return call.reply.error(VALUE_IS_NOT_FINITE);
+    }
+    const hash = call.writable(call.hash, 1);
+    if (hash === null) return;
+    const value = hash.get(call.arg(2), call.value) ? call.value : null;
+    const text = floatSum(call, value, call.arg(3), HASH_VALUE_IS_NOT_A_FLOAT);
+    if (text === null) return;
+    hash.set(call.arg(2), text, true);
+    propagateFieldValue(call, hash, 2, text);
+    call.changed(1, 'hincrbyfloat');
+    call.reply.bulk(text);
+  },
+
+  HKEYS(call) {
+    const hash = call.readable(call.hash, 1);
+    if (hash === null) return;
+    call.reply.array(hash.length);
+    for (hash.start(); hash.next();) call.reply.bulk(hash.name(call.value));
+  },
+
+  HLEN(call) {
+    const hash = call.readable(call.hash, 1);
+    if (hash !== null) call.reply.integer(hash.storedLength);
+  },
+
+  HMGET(call) {
+    const hash = call.readable(call.hash, 1);
+    if (hash === null) return;
+    call.reply.array(call.argc - 2);
+    for (let i = 2; i < call.argc; i++) {
+      if (hash.get(call.arg(i), call.value)) call.reply.bulk(call.value);
+      else call.reply.null();
+    }
+  },
+
+  HMSET(call) {
+    if (setFields(call) >= 0) call.reply.ok();
+  },
+
+  HRANDFIELD(call) {
+    if (call.argc === 2) {
+      const hash = call.readable(call.hash, 1);
+      if (hash === null) return;
+      if (!hash.exists) return call.reply.null();
+      hash.pick(call.keyspace.random);
+      call.reply.bulk(hash.name(call.value));
+      return;
+    }
+    const exact = call.int64(2);
+    if (exact === null) return;
+    if (exact === INT64_MIN) return call.reply.error(NOT_A_COUNT);
+    const withValues = call.argc > 3;
+    if (withValues) {
+      if (call.argc > 4 || !call.is(3, 'withvalues')) return call.syntaxError();
+      if (exact < -COUNT_WITH_VALUES_MAX || exact > COUNT_WITH_VALUES_MAX) return call.reply.error(OUT_OF_RANGE);
+    }
+    const hash = call.readable(call.hash, 1);
+    if (hash !== null) replyRandom(call, hash, Number(exact), withValues);
+  },
+
+  HSCAN(call) {
+    replyScan(call, call.hash, (hash) => call.reply.bulk(hash.value(call.value)));
+  },
+
+  HSET(call) {
+    const added = setFields(call);
+    if (added >= 0) call.reply.integer(added);
+  },
+
+  HSETNX(call) {
+    const hash = call.writable(call.hash, 1);
+    if (hash === null) return;
+    if (hash.has(call.arg(2))) return call.reply.integer(0);
+    hash.set(call.arg(2), call.arg(3));
+    call.changed(1, 'hset');
+    call.reply.integer(1);
+  },
+
+  HSTRLEN(call) {
+    const hash = call.readable(call.hash, 1);
+    if (hash !== null) call.reply.integer(hash.get(call.arg(2), call.value) ? call.value.length : 0);
+  },
+
+  HVALS(call) {
+    const hash = call.readable(call.hash, 1);
+    if (hash === null) return;
+    call.reply.array(hash.length);
+    for (hash.start(); hash.next();) call.reply.bulk(hash.value(call.value));
+  },
+};
+
+/** Buffer for the text of an integer. */
+const digits = new Bytes(new Uint8Array(24), 0, 0);
+
+/** Sets the fields that the arguments name. Returns how many are new, or -1 after the error reply. */
+function setFields(call: Call): number {
+  if (call.argc % 2 !== 0) {
+    call.reply.error(wrongArity(replyName(call.spec)));
+    return -1;
+  }
+  const hash = call.writable(call.hash, 1);
+  if (hash === null) return -1;
+  let added = 0;
+  for (let i = 2; i < call.argc; i += 2) if (hash.set(call.arg(i), call.arg(i + 1))) added++;
+  call.changed((call.argc - 2) / 2, 'hset');
+  return added;
+}
+
+/** Replies random fields: different ones if `count` is positive, else −count fields that can occur several times. */
+function replyRandom(call: Call, hash: Hash, count: number, withValues: boolean): void {
+  const { reply } = call;
+  const { random } = call.keyspace;
+  const positions = count > 0 ? sample(hash, count, random) : null;
+  const chosen = hash.exists ? (positions?.length ?? -count) : 0;
+  // In RESP3 each field and its value are a pair; in RESP2 all are in one flat array.
+  const inPairs = withValues && reply.protocol === 3;
+  reply.array(withValues && !inPairs ? chosen * 2 : chosen);
+  for (let i = 0; i < chosen; i++) {
+    if (positions === null) hash.pick(random);
+    else hash.position = positions[i];
+    if (inPairs) reply.array(2);
+    reply.bulk(hash.name(call.value));
+    if (withValues) reply.bulk(hash.value(call.value));
+  }
+}

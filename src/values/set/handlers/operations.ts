@@ -1,0 +1,261 @@
+/**
+ * Set algebra: intersections, unions and differences, which are replied, counted or stored. A missing key is an
+ * empty set.
+ *
+ * An intersection iterates over the smallest set and looks up its members in the others, in batches (see
+ * set/set-batch.ts). The reply is written from
+ * the positions of the members found, so no member is copied in between. A difference works in the same way, or, if
+ * that takes longer, by removing the members of the other sets from a copy of the first. The choice uses Redis'
+ * estimate, because the encoding of the set that SDIFFSTORE stores depends on it. Unions and stored results are
+ * built in a draft.
+ */
+import { Bytes, isInt64 } from '../../../base';
+import { type set, type Handlers } from '../../../commands';
+import { ENCODING_INTSET, ENCODING_LISTPACK, MemberSet } from '../../../storage';
+import type { Call, Handler } from '../../../call/call';
+import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, TOO_MANY_KEYS } from '../../../server/error-replies';
+
+/** Number of cursors kept for later commands. */
+const CURSORS_KEPT = 16;
+/** Looking up a member in this many sets costs about as much as adding it to a draft and freeing it (measured). */
+const UNION_LOOKUPS_MAX = 4;
+
+export const setOperationHandlers: Pick<
+  Handlers<typeof set, Handler>,
+  'SDIFF' | 'SDIFFSTORE' | 'SINTER' | 'SINTERCARD' | 'SINTERSTORE' | 'SUNION' | 'SUNIONSTORE'
+> = {
+  SDIFF(call) {
+    const sets = openAll(call, 1, call.argc - 1);
+    if (sets === null) return;
+    if (isFirstKeyRepeated(call, 1)) return call.reply.set(0);
+    if (!isRemovingCheaper(sets)) return replyWhere(call, likeliestFirst(sets), false);
+    withDraft(call, (result) => {
+      subtract(sets, result);
+      replyAll(call, result);
+    });
+  },
+
+  SDIFFSTORE(call) {
+    const sets = openAll(call, 2, call.argc - 2);
+    if (sets === null) return;
+    store(call, (result) => {
+      if (isFirstKeyRepeated(call, 2)) return;
+      if (isRemovingCheaper(sets)) return subtract(sets, result);
+      const positions = positionsWhere(likeliestFirst(sets), false);
+      result.startAs(ENCODING_INTSET, positions.length);
+      addAll(result, sets[0], positions);
+    });
+  },
+
+  SINTER(call) {
+    const sets = openAll(call, 1, call.argc - 1);
+    if (sets !== null) replyWhere(call, smallestFirst(sets), true);
+  },
+
+  SINTERCARD(call) {
+    const count = call.natural(1, NUMKEYS_NOT_POSITIVE);
+    if (Number.isNaN(count)) return;
+    if (count === 0) return call.reply.error(NUMKEYS_NOT_POSITIVE);
+    if (count > call.argc - 2) return call.reply.error(TOO_MANY_KEYS);
+    let limit = 0;
+    for (let i = 2 + count; i < call.argc; i += 2) {
+      if (i + 1 === call.argc || !call.is(i, 'limit')) return call.syntaxError();
+      limit = call.natural(i + 1, LIMIT_NEGATIVE);
+      if (Number.isNaN(limit)) return;
+    }
+    const sets = openAll(call, 2, count);
+    if (sets === null) return;
+    const ordered = smallestFirst(sets);
+    let found = 0;
+    for (ordered[0].start(); (limit === 0 || found < limit) && nextWhere(ordered, true);) found++;
+    call.reply.integer(found);
+  },
+
+  SINTERSTORE(call) {
+    const sets = openAll(call, 2, call.argc - 2);
+    if (sets === null) return;
+    store(call, (result) => {
+      const ordered = smallestFirst(sets);
+      const [smallest] = ordered;
+      const positions = positionsWhere(ordered, true);
+      // As in Redis, a few integers become an intset, whatever the encoding of their sets.
+      const isFew = positions.length <= call.keyspace.limits['set-max-intset-entries'];
+      const isIntset = smallest.isIntset || (isFew && areIntegers(smallest, positions));
+      result.startAs(isIntset ? ENCODING_INTSET : ENCODING_LISTPACK, positions.length);
+      addAll(result, smallest, positions);
+    });
+  },
+
+  SUNION(call) {
+    const sets = openAll(call, 1, call.argc - 1);
+    if (sets === null) return;
+    // A union of intsets is sorted as long as it is an intset itself. People have come to rely on that.
+    if (sets.length <= UNION_LOOKUPS_MAX && !isAllIntsets(sets)) return replyUnion(call, sets);
+    withDraft(call, (result) => {
+      unite(sets, result);
+      replyAll(call, result);
+    });
+  },
+
+  SUNIONSTORE(call) {
+    const sets = openAll(call, 2, call.argc - 2);
+    if (sets !== null) store(call, (result) => unite(sets, result));
+  },
+};
+
+/** The current member. */
+const member = new Bytes();
+
+/** Opens the sets of `count` keys, beginning with argument `first`; null after the error reply. */
+function openAll(call: Call, first: number, count: number): MemberSet[] | null {
+  const { sets } = call;
+  if (sets.length > CURSORS_KEPT) sets.length = CURSORS_KEPT;
+  while (sets.length < count) sets.push(new MemberSet(call.keyspace));
+  for (let i = 0; i < count; i++) if (call.readable(sets[i], first + i) === null) return null;
+  return sets.slice(0, count);
+}
+
+function smallestFirst(sets: readonly MemberSet[]): readonly MemberSet[] {
+  // `sort` takes longer than the intersection of two small sets.
+  if (sets.length === 2) return sets[0].length <= sets[1].length ? sets : [sets[1], sets[0]];
+  return [...sets].sort((a, b) => a.length - b.length);
+}
+
+function largestFirst(sets: readonly MemberSet[]): MemberSet[] {
+  return [...sets].sort((a, b) => b.length - a.length);
+}
+
+/** The first set, then the others, the largest first: a large set is more likely to have a member. */
+function likeliestFirst([first, ...others]: readonly MemberSet[]): MemberSet[] {
+  return [first, ...largestFirst(others)];
+}
+
+/**
+ * Moves to the next member of the first set that is in all others (`shared`) or in none of them; false after the
+ * last one.
+ */
+function nextWhere(sets: readonly MemberSet[], shared: boolean): boolean {
+  const [walked] = sets;
+  search: while (walked.next()) {
+    for (let i = 1; i < sets.length; i++) if (sets[i].hasMemberOf(walked) !== shared) continue search;
+    return true;
+  }
+  return false;
+}
+
+/** Replies the members of the first set that are in all others (`shared`) or in none of them. */
+function replyWhere(call: Call, sets: readonly MemberSet[], shared: boolean): void {
+  if (sets.length === 1) return replyAll(call, sets[0]);
+  const positions = positionsWhere(sets, shared);
+  call.reply.set(positions.length);
+  sets[0].writeMembersAt(call.reply.out, positions);
+}
+
+/** Positions of the members of the first set that are in all others (`shared`) or in none of them. */
+function positionsWhere(sets: readonly MemberSet[], shared: boolean): number[] {
+  const [walked] = sets;
+  const batched = walked.positionsWhere(sets, shared);
+  if (batched !== null) return batched;
+  const positions: number[] = [];
+  for (walked.start(); nextWhere(sets, shared);) positions.push(walked.position);
+  return positions;
+}
+
+function replyAll(call: Call, set: MemberSet): void {
+  call.reply.set(set.length);
+  set.writeMembers(call.reply.out);
+}
+
+/** Replies the members of the largest set, then those of each other set that no earlier set has. */
+function replyUnion(call: Call, sets: readonly MemberSet[]): void {
+  const ordered = largestFirst(sets);
+  const positions = ordered.map((set, i) => (i === 0 ? [] : positionsWhere([set, ...ordered.slice(0, i)], false)));
+  call.reply.set(positions.reduce((count, { length }) => count + length, ordered[0].length));
+  ordered[0].writeMembers(call.reply.out);
+  ordered.forEach((set, i) => set.writeMembersAt(call.reply.out, positions[i]));
+}
+
+function areIntegers(set: MemberSet, positions: readonly number[]): boolean {
+  for (set.position of positions) {
+    const { buffer, start, end } = set.name(member);
+    if (!isInt64(buffer, start, end)) return false;
+  }
+  return true;
+}
+
+/** Adds the members at these positions of another set. None of them may be in `result` yet. */
+function addAll(result: MemberSet, set: MemberSet, positions: readonly number[]): void {
+  for (set.position of positions) result.addNew(set.name(member));
+}
+
+/**
+ * Adds all members of all sets to `result`. The set that is added first determines the encoding; otherwise the
+ * order is that of the arguments.
+ */
+function unite(sets: readonly MemberSet[], result: MemberSet): void {
+  result.startAs(ENCODING_INTSET, Math.max(...sets.map(({ length }) => length)));
+  for (const set of isAllIntsets(sets) ? largestFirst(sets) : sets) {
+    if (!result.exists && set.isIntset) {
+      result.copyIntset(set);
+    } else {
+      for (set.start(); set.next();) result.add(set.name(member));
+    }
+  }
+}
+
+function isAllIntsets(sets: readonly MemberSet[]): boolean {
+  return sets.every((set) => set.isIntset || !set.exists);
+}
+
+/** Whether the key in argument `first` is repeated in a later argument; then the difference is empty. */
+function isFirstKeyRepeated(call: Call, first: number): boolean {
+  for (let i = first + 1; i < call.argc; i++) if (call.arg(i).equals(call.arg(first))) return true;
+  return false;
+}
+
+/** Whether removing the members of all other sets is less work than looking up each member of the first set in them. */
+function isRemovingCheaper(sets: readonly MemberSet[]): boolean {
+  let lookups = 0;
+  let removals = 0;
+  for (const set of sets) {
+    if (!set.exists) continue;
+    lookups += sets[0].length;
+    removals += set.length;
+  }
+  // A lookup is cheaper than a removal, and lookups end early if sets share members.
+  return Math.floor(lookups / 2) > removals;
+}
+
+/** Computes a difference by removing the members of the other sets from a copy of the first. */
+function subtract([first, ...others]: readonly MemberSet[], result: MemberSet): void {
+  unite([first], result);
+  for (const set of others) {
+    for (set.start(); result.exists && set.next();) result.delete(set.name(member));
+  }
+}
+
+function withDraft(call: Call, make: (result: MemberSet) => void): void {
+  try {
+    make(call.setDraft.begin());
+  } finally {
+    call.setDraft.discard();
+  }
+}
+
+/**
+ * Stores the set that `make` fills under the key in argument 1, replacing any value. If the set is empty, the key
+ * is deleted.
+ */
+function store(call: Call, make: (result: MemberSet) => void): void {
+  withDraft(call, (result) => {
+    make(result);
+    const { length } = result;
+    if (length > 0) {
+      call.setDraft.moveTo(call.database, call.arg(1));
+      call.changed(1, call.eventOfCommand);
+    } else if (call.database.delete(call.arg(1))) {
+      call.changed(1, 'del');
+    }
+    call.reply.integer(length);
+  });
+}

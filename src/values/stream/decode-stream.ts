@@ -1,0 +1,166 @@
+/**
+ * StreamDecoder: reads streams from untrusted RDB bytes. It accepts the format that encode-stream.ts writes
+ * and four others. That of Redis 5 and 6 lacks the first id, the largest deleted id, the number of entries
+ * added and the number of entries read. That of Redis 7.2 adds the time when a consumer was last active. Redis 8.6
+ * adds the ids of idempotent producers (XADD IDMP), and 8.8 the entries that XNACK has released. Our streams have
+ * neither, so a stream that has some is refused.
+ *
+ * Values that an older format lacks are estimated as Redis does it. Inconsistent data is refused: invalid
+ * nodes (see stream-check.ts), counts that do not match, and entries that are pending for two consumers or
+ * for none.
+ */
+import { Bytes } from '../../base';
+import type { Address } from '../../storage/memory/arena';
+import { Int64 } from '../../storage/int64';
+import type { Stream } from './stream';
+import { UNKNOWN } from './stream-groups';
+import { STREAM_ID_BYTES, StreamId } from './stream-id';
+import {
+  RDB_STREAM_LISTPACKS,
+  RDB_STREAM_LISTPACKS_3,
+  RDB_STREAM_LISTPACKS_4,
+  RDB_STREAM_LISTPACKS_5,
+} from '../../storage/rdb/format';
+import type { RdbReader } from '../../storage/rdb/reader';
+import { StreamCheck } from './stream-check';
+
+const HALF = 2 ** 32;
+
+export class StreamDecoder {
+  private readonly check = new StreamCheck();
+  private readonly id = new StreamId();
+  private readonly wide = new Int64();
+  private readonly text = new Bytes();
+  private readonly bytes = new Bytes();
+
+  /**
+   * Reads a stream of the given RDB type into `stream`, which must point at a missing key. If the data is
+   * invalid, the reader fails.
+   */
+  decode(stream: Stream, type: number, reader: RdbReader): void {
+    stream.create();
+    this.readNodes(stream, reader);
+    if (reader.length() !== this.check.entries) return reader.fail();
+    if (this.readId(reader).compare(this.check.lastId) < 0) return reader.fail();
+    stream.setLastId(this.id);
+    if (type === RDB_STREAM_LISTPACKS) {
+      stream.entriesAdded = stream.length;
+    } else {
+      // The first id is already known from the nodes.
+      this.readId(reader);
+      stream.setMaxDeletedId(this.readId(reader));
+      stream.entriesAdded = this.readNumber(reader);
+    }
+    for (let left = reader.length(); left > 0 && !reader.isFailed; left--) this.readGroup(stream, type, reader);
+    if (type >= RDB_STREAM_LISTPACKS_4) this.readProducers(reader);
+  }
+
+  /** Two limits, the idempotent producers, and two counters. Limits and counters mean nothing without producers. */
+  private readProducers(reader: RdbReader): void {
+    this.readNumber(reader);
+    this.readNumber(reader);
+    if (reader.length() > 0)
+      return reader.fail('the stream has idempotent producers (XADD IDMP), which are not supported');
+    this.readNumber(reader);
+    this.readNumber(reader);
+  }
+
+  private readNodes(stream: Stream, reader: RdbReader): void {
+    const { check, id } = this;
+    check.start();
+    for (let left = reader.length(); left > 0; left--) {
+      const name = reader.string(this.text);
+      const bytes = reader.string(this.bytes);
+      if (reader.isFailed || name.length !== STREAM_ID_BYTES) return reader.fail();
+      id.readName(name.buffer, name.start);
+      const { entries } = check;
+      if (!check.accepts(id, bytes)) return reader.fail();
+      stream.appendNode(id, bytes, check.entries - entries);
+    }
+  }
+
+  private readGroup(stream: Stream, type: number, reader: RdbReader): void {
+    const { groups } = stream;
+    const name = reader.string(this.text);
+    this.readId(reader);
+    const hasEntriesRead = type !== RDB_STREAM_LISTPACKS;
+    const entriesRead = hasEntriesRead ? this.readNumber(reader) : stream.countUpTo(this.id);
+    if (reader.isFailed || stream.findGroup(name) !== 0) return reader.fail();
+    const group = stream.createGroup(name, this.id, entriesRead);
+    const pending = reader.length();
+    for (let left = pending; left > 0; left--) {
+      this.readRawId(reader);
+      const deliveredMs = this.readTime(reader);
+      const deliveries = this.readNumber(reader);
+      if (reader.isFailed || !groups.addUnassigned(group, this.id, deliveredMs, deliveries)) return reader.fail();
+    }
+    let assigned = 0;
+    for (let left = reader.length(); left > 0 && !reader.isFailed; left--) {
+      assigned += this.readConsumer(stream, group, type, reader);
+    }
+    if (type >= RDB_STREAM_LISTPACKS_5 && reader.length() > 0) {
+      return reader.fail('a group has entries that XNACK has released, which is not supported');
+    }
+    if (assigned !== pending) reader.fail();
+  }
+
+  /** Reads a consumer. Returns the number of its pending entries. */
+  private readConsumer(stream: Stream, group: Address, type: number, reader: RdbReader): number {
+    const { groups } = stream;
+    const name = reader.string(this.text);
+    const seenMs = this.readTime(reader);
+    const activeMs = type >= RDB_STREAM_LISTPACKS_3 ? this.readTime(reader) : seenMs;
+    if (reader.isFailed || groups.findConsumer(group, name) !== 0) {
+      reader.fail();
+      return 0;
+    }
+    const consumer = groups.createConsumer(group, name, seenMs);
+    groups.setActive(consumer, activeMs);
+    const pending = reader.length();
+    for (let left = pending; left > 0; left--) {
+      this.readRawId(reader);
+      if (reader.isFailed || !groups.assignPending(group, consumer, this.id)) {
+        reader.fail();
+        return 0;
+      }
+    }
+    return pending;
+  }
+
+  /** Reads an id that is written as two lengths into `id`. */
+  private readId(reader: RdbReader): StreamId {
+    const { id, wide } = this;
+    reader.wideLength(wide);
+    id.msHigh = wide.high | 0;
+    id.msLow = wide.low;
+    reader.wideLength(wide);
+    id.seqHigh = wide.high | 0;
+    id.seqLow = wide.low;
+    return id;
+  }
+
+  /** Reads an id of 16 bytes into `id`. */
+  private readRawId(reader: RdbReader): void {
+    const { buffer, start, end } = reader.raw(STREAM_ID_BYTES, this.text);
+    if (end - start === STREAM_ID_BYTES) this.id.readName(buffer, start);
+  }
+
+  /**
+   * Reads a number that is written as a length; 2^64 − 1 means UNKNOWN. Values above 2^53 − 1 become 2^53 −
+   * 1, as in commands.
+   */
+  private readNumber(reader: RdbReader): number {
+    const { wide } = this;
+    reader.wideLength(wide);
+    if ((wide.high & wide.low) === -1) return UNKNOWN;
+    return Math.min(Number.MAX_SAFE_INTEGER, (wide.high >>> 0) * HALF + (wide.low >>> 0));
+  }
+
+  /** Reads 64 bits of milliseconds, limited to the safe integers. */
+  private readTime(reader: RdbReader): number {
+    const { wide } = this;
+    reader.int64(wide);
+    const timeMs = wide.high * HALF + (wide.low >>> 0);
+    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, timeMs));
+  }
+}
