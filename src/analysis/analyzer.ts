@@ -4,16 +4,15 @@
  */
 import { CacheError, sameBytes } from '../base';
 import { JOB_QUEUE_RULES, SLOT_COUNT, SlotRules } from '../slots';
-import { TYPE_NAMES, TYPE_STRING } from '../storage';
+import { ENCODING_NAMES, TYPE_STRING } from '../storage';
+import { TYPE_NAMES } from '../values';
 import { FREQUENCIES, Histogram, IDLE_TIMES, Ranking, SIZES, TTLS } from './counters';
-import { NOT_GIVEN, type Entry } from './entry';
-import { ENCODING_NAMES } from './forms';
 import { keyText } from './key-text';
 import { MEMORY_MODELS, modelOf, type MemoryModel } from './memory-models';
 import { mergeTypes } from './merge';
 import { PrefixTree } from './prefix-tree';
 import type { Analysis, AnalysisOptions, LargeKey, MemoryModelName, TypeAmount } from './results';
-import { Scanner } from './scanner';
+import { NOT_GIVEN, Scanner, type Entry } from './scanner';
 
 const DEFAULT_OPTIONS: AnalysisOptions = { depth: 4, delimiters: ':/.', top: 100, prefix: '' };
 export const DEPTH_MAX = 8;
@@ -127,7 +126,7 @@ export class Analyzer {
 
   private count(entry: Entry): void {
     const { prefix, types } = this;
-    const { elements, expiryAtMs, form, key } = entry;
+    const { elements, expiryAtMs, key, type } = entry;
     if (
       prefix.length > 0 &&
       (key.length < prefix.length || !sameBytes(prefix, 0, key.buffer, key.start, prefix.length))
@@ -137,19 +136,19 @@ export class Analyzer {
     const { bytes } = entry;
     const slot = this.rules.slotOf(key.buffer, key.start, key.end);
     const ttlMs = expiryAtMs === NOT_GIVEN ? NOT_GIVEN : Math.max(0, expiryAtMs - this.savedAtMs);
-    const at = 3 * (form.type * ENCODING_NAMES.length + entry.encoding);
+    const at = 3 * (type.tag * ENCODING_NAMES.length + entry.encoding);
     types[at]++;
     types[at + 1] += bytes;
     types[at + 2] += elements;
     this.slotKeys[slot]++;
     this.slotBytes[slot] += bytes;
-    this.prefixes.add(key, form.type, bytes, ttlMs !== NOT_GIVEN);
+    this.prefixes.add(key, type.tag, bytes, ttlMs !== NOT_GIVEN);
     this.ttls.add(ttlMs, bytes);
     this.sizes.add(bytes, bytes);
     if (entry.idleSeconds !== NOT_GIVEN) this.idleTimes.add(1000 * entry.idleSeconds, bytes);
     if (entry.frequency !== NOT_GIVEN) this.frequencies.add(entry.frequency, bytes);
     if (bytes > this.byBytes.least) this.byBytes.add(largeKeyOf(entry, slot, ttlMs));
-    if (form.type !== TYPE_STRING && elements > this.byElements.least)
+    if (type.tag !== TYPE_STRING && elements > this.byElements.least)
       this.byElements.add(largeKeyOf(entry, slot, ttlMs));
   }
 
@@ -163,12 +162,12 @@ export class Analyzer {
   }
 }
 
-function largeKeyOf({ bytes, database, elements, encoding, form, key }: Entry, slot: number, ttlMs: number): LargeKey {
+function largeKeyOf({ bytes, database, elements, encoding, key, type }: Entry, slot: number, ttlMs: number): LargeKey {
   return {
     key: keyText(key.buffer.subarray(key.start, key.end)),
     database,
     slot,
-    type: TYPE_NAMES[form.type],
+    type: TYPE_NAMES[type.tag],
     encoding: ENCODING_NAMES[encoding],
     bytes,
     elements,

@@ -1,6 +1,7 @@
 /**
  * analysis: what an RDB file contains, by prefix, type, size, time to live and slot, without loading it.
  */
+export type { TypeName } from '../values';
 export { analysisOptions, Analyzer, DEPTH_MAX, TOP_MAX, type Origin } from './analyzer';
 export { compare } from './compare';
 export { analysisDocument, comparisonDocument } from './documents';
@@ -18,5 +19,4 @@ export type {
   PrefixNode,
   Totals,
   TypeAmount,
-  TypeName,
 } from './results';

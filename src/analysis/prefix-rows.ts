@@ -1,8 +1,8 @@
 /**
  * Prefixes as rows, which are easy to add and to sort, and the tree of the largest rows that a result has.
  */
-import { TYPE_NAMES } from '../storage';
-import type { PrefixNode, TypeName } from './results';
+import { TYPE_NAMES, type TypeName } from '../values';
+import type { PrefixNode } from './results';
 
 /** Without the nodes `(other)`. */
 export const LISTED_PREFIXES_MAX = 3000;

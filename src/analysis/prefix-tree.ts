@@ -9,7 +9,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { Bytes } from '../base';
-import { TYPE_NAMES } from '../storage';
+import { TYPE_NAMES } from '../values';
 import { keyText } from './key-text';
 import { LISTED_PREFIXES_MAX, treeOf, type PrefixRow } from './prefix-rows';
 import type { AnalysisOptions, PrefixNode } from './results';

@@ -4,7 +4,7 @@
  * `bytes` is always the estimated memory, as MEMORY USAGE counts it. Keys and prefixes are text for people: bytes that
  * are not printable UTF-8 appear as `\xNN`, a backslash is doubled, and a long one is cut and ends with `…`.
  */
-export type TypeName = 'string' | 'list' | 'set' | 'zset' | 'hash' | 'stream';
+import type { TypeName } from '../values';
 
 /** The server whose memory is estimated. */
 export type MemoryModelName = 'slotcache' | 'redis';

@@ -4,12 +4,31 @@
  * It follows the layouts of storage/rdb/layouts.ts in steps: an opcode, the name of a key, or one part of a value. It
  * can stop after each step, so also inside a collection. It does not look into values; the checksum finds damage there.
  */
-import { Bytes, CacheError } from '../base';
+import { asBuffer, Bytes, CacheError } from '../base';
 import { printable } from '../documents';
-import * as rdb from '../storage';
-import { Entry, NOT_GIVEN } from './entry';
-import { FORMS } from './forms';
+import { layoutsOf, VALUE_TYPES } from '../values';
 import { STEP_BYTES_MAX, Window } from './window';
+import * as rdb from '../storage';
+
+/** The file does not say it for this key. */
+export const NOT_GIVEN = -1;
+
+/** What is known about the current key of a file. One object is used for all keys. */
+export class Entry extends rdb.ValueSizes {
+  readonly key = new Bytes();
+  database = 0;
+  type: rdb.ValueType = VALUE_TYPES[rdb.TYPE_STRING];
+  form = this.type.rdb.forms[rdb.RDB_STRING];
+  expiryAtMs = NOT_GIVEN;
+  idleSeconds = NOT_GIVEN;
+  frequency = NOT_GIVEN;
+  /** The value is a string that spells an integer. */
+  isInteger = false;
+  /** The memory model sets the rest: the estimate for the parts so far, and their size if they were one listpack. */
+  partBytes = 0;
+  packedBytes = 0;
+  bytes = 0;
+}
 
 export interface Visitor {
   aux(name: string, value: string): void;
@@ -18,6 +37,8 @@ export interface Visitor {
   key(entry: Entry): void;
 }
 
+const TYPES_BY_FORM = rdb.typesByForm(VALUE_TYPES);
+const UNKNOWN_MODULE = 'values of modules cannot be analysed';
 const AUX_BYTES_KEPT = 64;
 /** What a file is if it begins so. */
 const OTHER_FILES = [
@@ -86,7 +107,7 @@ export class Scanner {
     const version = OTHER_FILES.find(([start]) => start.test(text))?.[1] ?? rdb.parseHeader(text);
     if (typeof version === 'string') throw new CacheError('BAD_RDB', printable(version));
     this.version = version;
-    this.layouts = rdb.layoutsOf(version);
+    this.layouts = layoutsOf(version);
     window.at = rdb.RDB_HEADER_BYTES;
   }
 
@@ -104,13 +125,17 @@ export class Scanner {
 
   private beginKey(opcode: number): boolean {
     const { entry, window } = this;
-    const form = FORMS[rdb.typeIn(this.version, opcode)];
-    if (form === undefined) {
+    const form = rdb.typeIn(this.version, opcode);
+    const type = TYPES_BY_FORM[form];
+    if (type === undefined) {
       const isOfModule = opcode === rdb.RDB_MODULE || opcode === rdb.RDB_MODULE_EARLY;
-      this.fail(isOfModule ? 'values of modules cannot be analysed' : 'the type is unknown');
+      this.fail(isOfModule ? UNKNOWN_MODULE : 'the type is unknown');
     }
     if (!window.name(entry.key)) return false;
-    entry.form = form;
+    entry.type = opcode === rdb.RDB_MODULE ? this.moduleType() : type;
+    entry.form = entry.type.rdb.forms[form];
+    entry.encoding = entry.form.encoding;
+    entry.partBytes = 0;
     if (opcode === rdb.RDB_STRING) {
       entry.elements = 1;
       entry.length = window.string();
@@ -118,7 +143,7 @@ export class Scanner {
       this.endKey();
       return true;
     }
-    entry.elements = entry.parts = entry.partBytes = entry.packedBytes = 0;
+    entry.elements = entry.parts = entry.packedBytes = 0;
     entry.groups = entry.consumers = entry.pending = entry.pendingTimes = this.lastNumber = 0;
     this.layout = this.layouts[opcode];
     this.part = 1;
@@ -129,7 +154,7 @@ export class Scanner {
   private endKey(): void {
     const { entry } = this;
     // An empty collection is no key for a server that loads the file.
-    if (entry.elements > 0 || entry.form.type === rdb.TYPE_STREAM) this.visitor.key(entry);
+    if (entry.elements > 0 || entry.type.mayBeEmpty || entry.type.rdb.module !== null) this.visitor.key(entry);
     entry.expiryAtMs = entry.idleSeconds = entry.frequency = NOT_GIVEN;
   }
 
@@ -142,17 +167,40 @@ export class Scanner {
       if (part === 'S') {
         entry.previousLength = entry.length;
         entry.length = window.string();
-        if (form.packing === null) continue;
-        entry.elements += this.lastNumber === rdb.NODE_PLAIN ? 1 : window.packedCount(form);
+        if (form.packing === undefined) continue;
+        entry.elements += this.lastNumber === rdb.NODE_PLAIN ? 1 : window.packedCount(form.packing);
       } else if (part === ')') this.endRepetition();
       else if (part === '(') this.beginRepetitions(window.length());
       else if (part === 'L') this.number(window.length());
       else if (part === 'T') window.at += window.bytes[window.at] >= rdb.SCORE_NAN ? 1 : 1 + window.bytes[window.at];
       else if (part === 'I') this.streamId();
+      else if (part === 'M') this.moduleField();
       else window.at += 8;
     }
     this.layout = '';
     this.endKey();
+  }
+
+  /** Looks ahead at the id of a module's value, which is a length of 64 bits. */
+  private moduleType(): rdb.ValueType {
+    const { at, bytes } = this.window;
+    const id = { high: asBuffer(bytes).readInt32BE(at + 1), low: asBuffer(bytes).readInt32BE(at + 5) };
+    return rdb.typeOfModule(VALUE_TYPES, id) ?? this.fail(UNKNOWN_MODULE);
+  }
+
+  /** Each string of a module's value counts as an element. The layout continues only after the last field. */
+  private moduleField(): void {
+    const { entry, window } = this;
+    const opcode = window.length();
+    if (opcode === rdb.MODULE_END) return;
+    this.part--;
+    const field = rdb.MODULE_FIELDS[opcode] ?? this.fail('the value of a module is invalid');
+    if (field === 'S') {
+      entry.length = window.string();
+      entry.elements = ++entry.parts;
+      this.visitor.part(entry);
+    } else if (field === 'L') window.length();
+    else window.at += Number(field);
   }
 
   private number(value: number): void {
@@ -175,7 +223,7 @@ export class Scanner {
     const { entry, layout, part } = this;
     if (part <= this.partsEnd) {
       entry.parts = count;
-      if (entry.form.packing === null) entry.elements = count;
+      if (entry.form.packing === undefined) entry.elements = count;
     } else if (layout.startsWith('I8L', part)) entry.pending += count;
     else if (layout.startsWith('S8', part)) entry.consumers += count;
     else if (layout.startsWith('SL', part) && this.loops.length === 0) entry.groups = count;

@@ -5,12 +5,13 @@
  * after which there are zeros. A string is skipped by moving `at`, also beyond `end`. So a value is never held: its
  * bytes only pass through the checksum.
  */
-import { type Bytes, INT64_TEXT_MAX, integerLength, isInt64, readInt32, widen, writeInteger } from '../base';
+import { INT64_TEXT_MAX, integerLength, isInt64, readInt32, widen, writeInteger, type Bytes } from '../base';
 import * as rdb from '../storage';
-import { PACKED_HEAD_BYTES, type Form } from './forms';
 
 /** More than any step reads, except the name of a key. The longest is a score as text. */
 export const STEP_BYTES_MAX = 512;
+/** No count of a packed string ends later. */
+const PACKED_HEAD_BYTES = 10;
 const WINDOW_BYTES = 256 * 1024;
 /** A key is needed as a whole for its slot. */
 const NAME_BYTES_MAX = 16 * 2 ** 20;
@@ -113,8 +114,7 @@ export class Window {
   }
 
   /** The number of elements in the last string, which is packed. */
-  packedCount({ packing, step }: Form): number {
-    const { countAt, countBytes } = packing!;
+  packedCount({ countAt, countBytes, step }: rdb.Packing): number {
     if (this.storedAs === 'integer' || this.at - this.start < 2) this.fail('a packed value is invalid');
     const count =
       this.storedAs === 'text'

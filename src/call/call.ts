@@ -21,11 +21,6 @@ import type { ProtocolLimits, ReceivedCommand } from '../resp';
 import {
   Draft,
   Dumps,
-  Hash,
-  List,
-  MemberSet,
-  SortedSet,
-  Stream,
   TYPE_STRING,
   type Address,
   type Collection,
@@ -33,11 +28,12 @@ import {
   type Journal,
   type Keyspace,
   type Strings,
+  type ValueType,
 } from '../storage';
+import { Hash, List, MemberSet, SortedSet, Stream } from '../values';
 import type { Blocking, BlockingSession, Parked, Wait } from './blocking';
-import { WRONG_TYPE } from '../server/error-replies';
+import { WRONG_TYPE } from './error-replies';
 import type { KeyEvent, KeyEvents } from './key-events';
-import type { ServerSettings } from '../server/settings';
 
 /** Returned if the key holds a value of another type. The error reply is already written. */
 export const WRONG = -1;
@@ -51,10 +47,17 @@ const KEPT_BYTES_MIN = 65_536;
 /** A larger buffer is released after the command. */
 const KEPT_BYTES_MAX = 1024 * 1024;
 
+interface DataSettings {
+  readonly 'hll-sparse-max-bytes': number;
+  readonly 'proto-max-bulk-len': number;
+  readonly 'rdb-version': number;
+  readonly rdbcompression: boolean;
+}
+
 /** What the handlers of data commands use of the node. Handlers that need more of it take a NodeCall. */
 export interface CallHost extends CallNode {
   readonly world: World;
-  readonly settings: ServerSettings;
+  readonly settings: CallNode['settings'] & { readonly values: DataSettings };
   readonly limits: ProtocolLimits;
   readonly keyspace: Keyspace;
   readonly strings: Strings;
@@ -119,6 +122,7 @@ export class Call extends CommandCall {
   /** Points at a value. Shared: the next use overwrites it. */
   readonly value = new Bytes();
 
+  private readonly cursors: Collection[] = [];
   /** The buffer of `keep`, and how much of it the command has used. */
   private kept: Uint8Array = EMPTY_BUFFER;
   private keptBytes = 0;
@@ -145,6 +149,11 @@ export class Call extends CommandCall {
     if (this.database !== session.database) this.database = session.database;
     if (this.keptBytes > 0) this.forgetKept();
     this.take(spec, args, session.reply);
+  }
+
+  /** Returns the cursor for commands on a type that has no field here. */
+  cursorOf<Cursor extends Collection>(type: ValueType<Cursor>): Cursor {
+    return (this.cursors[type.tag] ??= type.cursor(this.keyspace, 'live')) as Cursor;
   }
 
   /** Times the rest of this command by itself, for the slow log. See `Declaration.isTimedByHandler`. */

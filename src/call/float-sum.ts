@@ -14,7 +14,8 @@ import {
   widen,
 } from '../base';
 import type { Call } from './call';
-import { NOT_FINITE } from '../server/error-replies';
+
+const NOT_FINITE = 'ERR increment would produce NaN or Infinity';
 
 const ZERO = Bytes.of('0');
 const digits = widen(new Uint8Array(DECIMAL_SUM_BYTES_MAX));

@@ -4,59 +4,30 @@
  */
 import { Bytes, copyBytes, writeString } from '../base';
 import type { Database, Keyspace } from '../storage';
-import type { Gate } from '../server/gate';
-import type { ServerSettings } from '../server/settings';
+import { VALUE_TYPES, type TypeEvent } from '../values';
 
-/** By their letter in the setting. */
+/** The events that belong to no type, by their letter in the setting. */
 const EVENTS = {
   g: ['copy_to', 'del', 'expire', 'move_from', 'move_to', 'persist', 'rename_from', 'rename_to', 'restore'],
-  $: ['append', 'incrby', 'incrbyfloat', 'pfadd', 'set', 'setbit', 'setrange'],
-  l: ['linsert', 'lpop', 'lpush', 'lrem', 'lset', 'ltrim', 'rpop', 'rpush', 'sortstore'],
-  s: ['sadd', 'sdiffstore', 'sinterstore', 'spop', 'srem', 'sunionstore'],
-  h: ['hdel', 'hexpire', 'hexpired', 'hincrby', 'hincrbyfloat', 'hpersist', 'hset'],
-  z: [
-    'georadiusstore',
-    'geosearchstore',
-    'zadd',
-    'zdiffstore',
-    'zincr',
-    'zinterstore',
-    'zpopmax',
-    'zpopmin',
-    'zrangestore',
-    'zrem',
-    'zremrangebylex',
-    'zremrangebyrank',
-    'zremrangebyscore',
-    'zunionstore',
-  ],
-  t: [
-    'xadd',
-    'xdel',
-    'xgroup-create',
-    'xgroup-createconsumer',
-    'xgroup-delconsumer',
-    'xgroup-destroy',
-    'xgroup-setid',
-    'xsetid',
-    'xtrim',
-  ],
   x: ['expired'],
   e: ['evicted'],
   m: ['keymiss'],
   n: ['new'],
 } as const;
 
-export type KeyEvent = (typeof EVENTS)[keyof typeof EVENTS][number];
+export type KeyEvent = (typeof EVENTS)[keyof typeof EVENTS][number] | TypeEvent;
 
 /** The letter A stands for all others. */
 const NOT_IN_ALL = 'mn';
 const KEPT_BYTES = 1024;
 
 interface KeyEventsHost {
-  readonly settings: ServerSettings;
+  readonly settings: {
+    readonly values: { readonly 'notify-keyspace-events': string };
+    onChange(name: 'notify-keyspace-events', listener: (letters: string) => void): void;
+  };
   readonly keyspace: Keyspace;
-  readonly states: Gate;
+  readonly states: { readonly isLoading: boolean };
   readonly broker: {
     readonly hasSubscribers: boolean;
     publish(kind: 'channel', channel: Bytes, message: Bytes): number;
@@ -103,7 +74,8 @@ export class KeyEvents {
     this.letters = letters;
     this.isOn = /[KE]/.test(letters);
     this.wanted.clear();
-    for (const [letter, events] of Object.entries(EVENTS)) {
+    const ofTypes = VALUE_TYPES.map(({ events }) => [events.letter, events.names] as const);
+    for (const [letter, events] of [...Object.entries(EVENTS), ...ofTypes]) {
       if (!letters.includes(letter) && (!letters.includes('A') || NOT_IN_ALL.includes(letter))) continue;
       for (const event of events) this.wanted.set(event, Bytes.of(event));
     }

@@ -4,7 +4,9 @@
 import { globMatch, parseInt64, parseInteger, type Bytes } from '../base';
 import { NOT_AN_INTEGER } from '../commands';
 import type { Call } from './call';
-import { INVALID_CURSOR, NOVALUES_NEEDS_HSCAN } from '../server/error-replies';
+
+const NOVALUES_NEEDS_HSCAN = 'ERR NOVALUES option can only be used in HSCAN';
+const INVALID_CURSOR = 'ERR invalid cursor';
 
 /** The default of COUNT: elements per call. */
 const SCAN_COUNT_DEFAULT = 10;

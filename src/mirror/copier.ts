@@ -5,7 +5,7 @@
  * copied, or if a server has refused it. So one key that fails does not stop the others.
  */
 import { ReplyError } from '../resp';
-import { isStreamPayload } from '../storage';
+import { isStreamPayload } from '../values';
 import { showKey, type KeyName } from './key-name';
 import { KeyQueue, type QueuedKey } from './key-queue';
 import { LargeValues } from './large-values';

@@ -4,26 +4,26 @@
  * Equal values may have different payloads, and a server refuses those of a newer one. INFO does not tell what a managed
  * service or a proxy accepts, so the form is found by trial, for each version and type of payload.
  */
-import { Bytes, type Random } from '../base';
-import { Dumps, Keyspace, NO_EXPIRY, payloadVersion, type Database } from '../storage';
-import { Elements } from './elements';
+import { createHash } from 'node:crypto';
+import { Bytes, stringOfBytes, type Random } from '../base';
+import { Dumps, NO_EXPIRY, payloadVersion, type Database, type Keyspace } from '../storage';
+import { StandardKeyspace } from '../values';
 
 /** Unchanged, or an RDB version: that of Redis 7, of Valkey 9 (for hash fields that expire), and of Redis 6. */
 export const PAYLOAD_FORMS = [null, 10, 80, 9] as const;
+const PLAIN_BYTES_MAX = 1024;
 const KEY = Bytes.of('value');
 const STRING_BYTES_MAX = 2 ** 31 - 1;
 
 export class Payloads {
   private readonly keyspace: Keyspace;
   private readonly dumps: Dumps;
-  private readonly elements: Elements;
   /** Indexes of PAYLOAD_FORMS. */
   private readonly formByKind = new Map<number, number>();
 
   constructor(random: Random) {
-    this.keyspace = new Keyspace({ random });
+    this.keyspace = new StandardKeyspace({ random });
     this.dumps = new Dumps(this.keyspace);
-    this.elements = new Elements(this.keyspace);
   }
 
   convert(payload: Buffer): Uint8Array {
@@ -40,16 +40,22 @@ export class Payloads {
 
   areEqual(a: Buffer, b: Buffer): boolean {
     if (a.equals(b)) return true;
-    const expected = this.decoded(a, (database, record) => new Set(this.elements.of(database, KEY, record)));
+    const expected = this.decoded(a, (database, record) => new Set(this.elements(database, record)));
     if (expected === null) return false;
     const isEqual = this.decoded(b, (database, record) => {
-      for (const element of this.elements.of(database, KEY, record)) if (!expected.delete(element)) return false;
+      for (const element of this.elements(database, record)) if (!expected.delete(element)) return false;
       return expected.size === 0;
     });
     return isEqual === true;
   }
 
-  /** Null if the payload is invalid, or has the type of a module. */
+  private *elements(database: Database, record: number): Iterable<string> {
+    const { types } = this.keyspace;
+    yield types.of(record).name;
+    yield* types.of(record).elements(types.open(database, record), counted);
+  }
+
+  /** Returns null if the payload is invalid, or has a type that we lack. */
   private decoded<Result>(payload: Buffer, use: (database: Database, record: number) => Result): Result | null {
     const { dumps, keyspace } = this;
     const database = keyspace.database(0);
@@ -66,4 +72,10 @@ export class Payloads {
 
 function kindOf(payload: Buffer): number {
   return payloadVersion(new Bytes(payload)) * 256 + payload[0];
+}
+
+/** V8 hashes a long string only by its length, which would make a Set of them quadratic. */
+function counted({ buffer, start, end }: Bytes): string {
+  const isLong = end - start > PLAIN_BYTES_MAX;
+  return `${end - start}:${isLong ? createHash('sha256').update(buffer.subarray(start, end)).digest('base64') : stringOfBytes(buffer, start, end)}`;
 }

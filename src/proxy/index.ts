@@ -3,8 +3,11 @@
  * its two main decisions without sockets, for programs that build a gateway of their own.
  */
 export { mergeReplies, type PartReplies } from './commands/merge';
+export { INVALID_CURSOR } from './error-replies';
+export type { GatewayCommand } from './gateway/command-hooks';
+export { startGateway, type GatewayOptions, type RunningGateway } from './gateway/start-gateway';
 export { ProxyNode, type ProxyNodeEvents } from './proxy-node';
-export type { Dial } from './servers/link';
+export { proxyMetrics } from './reports/metrics';
 export {
   ALL_GROUPS,
   CROSS_SLOTS,
@@ -18,8 +21,6 @@ export {
   UNKNOWN_SUBCOMMAND,
   WRONG_ARITY,
 } from './routing/route';
+export type { Dial } from './servers/link';
 export { PROXY_SETTINGS, proxySettings, staticView, type ProxySettings, type StaticGroup } from './settings';
-export { proxyMetrics } from './reports/metrics';
 export type { WorkerChannel, WorkerQuestion } from './workers/workers';
-export type { GatewayCommand } from './gateway/command-hooks';
-export { startGateway, type GatewayOptions, type RunningGateway } from './gateway/start-gateway';

@@ -15,5 +15,5 @@ export type {
   PrefixNode,
   Totals,
   TypeAmount,
-  TypeName,
 } from '../analysis/results';
+export type { TypeName } from '../values/standard';

@@ -4,28 +4,13 @@ export type { AofFileOptions } from '../storage/aof/inspection';
 export { AofLoader } from '../storage/aof/loader';
 export { readAofTail, type AofTail } from '../storage/aof/tail';
 export { AofWriter } from '../storage/aof/writer';
-export { blockBytes, type Address } from '../storage/memory/arena';
-export { REGISTER_COUNT } from '../values/hyperloglog/cardinality';
 export { Collection } from '../storage/collection';
 export { Database } from '../storage/database';
-export { Draft } from '../storage/draft';
 export type { Deed, DueKeys, StreamPlace } from '../storage/deprecated';
 export { Digests } from '../storage/digest';
-export {
-  BIT_BLOCK_BYTES,
-  combineBitBlocks,
-  countManyBits,
-  fillBitBlock,
-  loadBitBlock,
-  storeBitBlock,
-  type BitBlock,
-} from '../values/bitmap/bitmap-kernel';
+export { Draft } from '../storage/draft';
 export { Eviction, EVICTION_POLICIES, type EvictionPolicy } from '../storage/eviction';
 export { ExpiryCycle } from '../storage/expiry-cycle';
-export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from '../values/hyperloglog/hyperloglog';
-export { findSketchFault } from '../values/hyperloglog/hyperloglog-self-test';
-export { Hash, type VisibleFields } from '../values/hash/hash';
-export { NO_FIELD } from '../values/hash/hash-fields';
 export {
   fixedWord,
   Journal,
@@ -34,17 +19,10 @@ export {
   type UnitPart,
   type UnitPosition,
 } from '../storage/journal';
-export {
-  Keyspace,
-  type ExpiredKeys,
-  type KeyspaceObserver,
-  type KeyspaceOptions,
-  type RemovalListener,
-} from '../storage/keyspace';
+export type { ExpiredKeys, KeyspaceObserver, KeyspaceOptions, RemovalListener } from '../storage/keyspace';
 export { DEFAULT_LIMITS, type PackingLimits } from '../storage/limits';
-export { List } from '../values/list/list';
-export { Lookahead, LOOKAHEAD_MAX } from '../storage/tables/lookahead';
-export { compareBytes } from '../storage/structures/members';
+export { memoryUsage, TABLE_ENTRY_BYTES } from '../storage/memory-usage';
+export { blockBytes, type Address } from '../storage/memory/arena';
 export {
   ENCODING_EMBSTR,
   ENCODING_HASHTABLE,
@@ -62,30 +40,14 @@ export {
   Records,
   TYPE_HASH,
   TYPE_LIST,
-  TYPE_NAMES,
   TYPE_SET,
   TYPE_SORTED_SET,
   TYPE_STREAM,
   TYPE_STRING,
 } from '../storage/memory/records';
-export { MemberSet } from '../values/set/set';
-export {
-  ADD_IF_GREATER,
-  ADD_IF_LESS,
-  ADD_IF_MISSING,
-  ADD_IF_PRESENT,
-  ADD_INCREMENT,
-  ADDED,
-  NOT_A_NUMBER,
-  NOT_ADDED,
-  SortedSet,
-  UNCHANGED,
-  UPDATED,
-} from '../values/sorted-set/sorted-set';
-export { memoryUsage, TABLE_ENTRY_BYTES } from '../storage/memory-usage';
+export { crc64 } from '../storage/rdb/crc64';
 export { Dumps } from '../storage/rdb/dumps';
 export { RdbFeed } from '../storage/rdb/feed';
-export { crc64 } from '../storage/rdb/crc64';
 export {
   COMPRESSED,
   EXPANSION_MAX,
@@ -93,8 +55,8 @@ export {
   INTEGER_32,
   INTEGER_8,
   LENGTH_32,
-  LENGTH_64,
   LENGTH_6_LIMIT,
+  LENGTH_64,
   NODE_PLAIN,
   OPCODE_AUX,
   OPCODE_DATABASE,
@@ -142,30 +104,62 @@ export {
   RDB_VERSION_PACKED_SETS,
   SCORE_NAN,
 } from '../storage/rdb/format';
-export { layoutsOf } from '../storage/rdb/layouts';
-export { decompress } from '../storage/rdb/lzf';
-export { parseHeader, typeIn } from '../storage/rdb/versions';
 export { librariesOfPayload, payloadOfLibraries, readLibraries } from '../storage/rdb/function-payload';
-export { isStreamPayload, payloadVersion } from '../storage/rdb/payload';
 export { RdbLoader, type RdbLoaderOptions } from '../storage/rdb/loader';
+export { decompress } from '../storage/rdb/lzf';
+export { payloadVersion } from '../storage/rdb/payload';
+export { parseHeader, typeIn } from '../storage/rdb/versions';
 export { ShadowDatabases } from '../storage/shadow';
 export { SnapshotFile, type SnapshotOptions } from '../storage/snapshot/file';
 export type { LargeValue, SnapshotFormat } from '../storage/snapshot/format';
+export { LARGE_LIMITS, type LargeLimits } from '../storage/snapshot/frozen';
 export { RdbFormat, type RdbFormatOptions } from '../storage/snapshot/rdb-format';
-export { LARGE_LIMITS, type LargeLimits } from '../storage/snapshot/freezer';
-export { TransferFormat } from '../storage/snapshot/transfer-format';
 export {
   SnapshotStream,
   type Snapshot,
   type SnapshotSink,
   type SnapshotStreamOptions,
 } from '../storage/snapshot/snapshot-stream';
+export { TransferFormat } from '../storage/snapshot/transfer-format';
 export { SnapshotWalk } from '../storage/snapshot/walk';
+export { KEEP_EXPIRY, Strings } from '../storage/strings';
+export { compareBytes } from '../storage/structures/members';
+export { Lookahead, LOOKAHEAD_MAX } from '../storage/tables/lookahead';
+export { forEachKey, scan } from '../storage/walk';
+export {
+  BIT_BLOCK_BYTES,
+  combineBitBlocks,
+  countManyBits,
+  fillBitBlock,
+  loadBitBlock,
+  storeBitBlock,
+  type BitBlock,
+} from '../values/bitmap/bitmap-kernel';
+export { Hash, type VisibleFields } from '../values/hash/hash';
+export { NO_FIELD } from '../values/hash/hash-fields';
+export { REGISTER_COUNT } from '../values/hyperloglog/cardinality';
+export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from '../values/hyperloglog/hyperloglog';
+export { findSketchFault } from '../values/hyperloglog/hyperloglog-self-test';
+export { List } from '../values/list/list';
+export { MemberSet } from '../values/set/set';
+export {
+  ADD_IF_GREATER,
+  ADD_IF_LESS,
+  ADD_IF_MISSING,
+  ADD_IF_PRESENT,
+  ADD_INCREMENT,
+  ADDED,
+  NOT_A_NUMBER,
+  NOT_ADDED,
+  SortedSet,
+  UNCHANGED,
+  UPDATED,
+} from '../values/sorted-set/sorted-set';
+export { layoutsOf, StandardKeyspace as Keyspace, TYPE_NAMES } from '../values/standard';
+export { isStreamPayload } from '../values/stream';
 export { Stream, type Trim } from '../values/stream/stream';
 export { UNKNOWN } from '../values/stream/stream-groups';
 export { StreamId } from '../values/stream/stream-id';
 export type { EntryFields } from '../values/stream/stream-nodes';
 export type { StreamWalk } from '../values/stream/stream-walk';
-export { KEEP_EXPIRY, Strings } from '../storage/strings';
-export { forEachKey, scan } from '../storage/walk';
 export { xxh3 } from '../values/string/xxh3';

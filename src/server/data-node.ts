@@ -9,24 +9,24 @@
  */
 import { AccessControl, Users } from '../acl';
 import { Output, ProcessGauge, type World } from '../base';
+import { Blocking, KeyEvents } from '../call';
 import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../commands';
 import {
   Listeners,
   protocolLimitsOf,
   refusalOf,
-  Turn,
   rejectConnection,
+  Turn,
   type Address,
   type Connection,
   type ConnectionHandler,
   type MemoryEnd,
 } from '../net';
 import { makeBatch, type CommandBatch, type ProtocolLimits } from '../resp';
-import { Journal, Keyspace, LOOKAHEAD_MAX, Strings } from '../storage';
+import { Journal, LOOKAHEAD_MAX, Strings, type Keyspace } from '../storage';
+import { StandardKeyspace } from '../values';
 import { BackgroundTasks } from './background-tasks';
-import { Pauses } from './pauses';
-import { PeriodicWork } from './periodic-work';
-import { Blocking } from '../call/blocking';
+import { Broker } from './broker';
 import { ControlPlaneClient } from './control/control-plane-client';
 import { DeprecatedDataNode } from './deprecated';
 import { Dispatch } from './dispatch';
@@ -35,14 +35,14 @@ import { MemoryGauge } from './memory-gauge';
 import type { SlotGate } from './moves/slot-gate';
 import { SlotMoves } from './moves/slot-moves';
 import { isOverOutputLimit } from './output-limit';
+import { Pauses } from './pauses';
+import { PeriodicWork } from './periodic-work';
 import { Persistence } from './persistence/persistence';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
-import { Broker } from './broker';
-import { KeyEvents } from '../call/key-events';
 import { Removals } from './removals';
 import type { Downgrader } from './replication/downgrader';
-import type { WriteQuorum } from './replication/write-quorum';
 import { Replication } from './replication/replication';
+import type { WriteQuorum } from './replication/write-quorum';
 import { DiskHold } from './replies/disk-hold';
 import { Pushes } from './replies/pushes';
 import { ReplyGate } from './replies/reply-gate';
@@ -165,7 +165,7 @@ export class DataNode extends DeprecatedDataNode {
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
     this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
-    this.keyspace = new Keyspace({ databases: values['databases'], random: world.random });
+    this.keyspace = new StandardKeyspace({ databases: values['databases'], random: world.random });
     this.keyspace.setTime(world.clock.wallMs());
     bindPacking(settings, this.keyspace);
     this.strings = new Strings(this.keyspace);

@@ -13,6 +13,8 @@
  * After a command that changed a key, blocked commands that wait for that key run. BackgroundTasks describes what else
  * runs between two commands.
  */
+import { assert } from '../base';
+import type { Parked } from '../call';
 import {
   commands,
   FLAG_DENYOOM,
@@ -33,11 +35,9 @@ import {
   type CommandArguments,
   type CommandSpec,
 } from '../commands';
-import { assert } from '../base';
 import type { ReceivedCommand } from '../resp';
 import { DEBUG_NOT_ALLOWED, execAborted, FOR_SUBSCRIBERS, NOT_IN_TRANSACTION, notForSubscribers } from '../sessions';
 import { MONITOR_CLIENT_NAME } from '../views';
-import type { Parked } from '../call/blocking';
 import type { DataNode } from './data-node';
 import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';

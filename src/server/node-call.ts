@@ -4,7 +4,7 @@
  * It is the same object as the Call that data commands see; only its type shows the whole node. So the handlers of
  * data commands depend on the keyspace, and not on replication, persistence and control.
  */
-import { Call } from '../call/call';
+import { Call } from '../call';
 import type { DataNode } from './data-node';
 import type { Session } from './session';
 

@@ -2,8 +2,8 @@
  * Removals: reports the keys and fields that expire or are evicted, to the journal and to clients.
  */
 import type { Bytes } from '../base';
+import type { KeyEvents } from '../call';
 import { fixedWord, type Database, type Journal, type RemovalListener } from '../storage';
-import type { KeyEvents } from '../call/key-events';
 import type { ServerSettings } from './settings';
 import type { Tracking } from './tracing/tracking';
 

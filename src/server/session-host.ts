@@ -6,12 +6,12 @@
  */
 import type { User } from '../acl';
 import type { Output, World } from '../base';
+import type { Blocking, Parked } from '../call';
 import type { CommandSpec } from '../commands';
 import type { Turn } from '../net';
 import type { Feeds, ReplicaFeed } from '../replication';
 import type { CommandBatch, ProtocolLimits, ReceivedCommand } from '../resp';
 import type { Keyspace } from '../storage';
-import type { Blocking, Parked } from '../call/blocking';
 import type { ReplyGate } from './replies/reply-gate';
 import type { Session } from './session';
 import type { Statistics } from './statistics';

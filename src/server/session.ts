@@ -7,13 +7,12 @@
  * disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
  */
 import { Output } from '../base';
+import type { DataSession, Parked } from '../call';
 import { replyName, type CommandSpec } from '../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../net';
 import { ReplicaFeed } from '../replication';
 import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../resp';
 import type { Database } from '../storage';
-import type { Parked } from '../call/blocking';
-import type { DataSession } from '../call/call';
 import { clientListLine } from './client-list-line';
 import { ClientState } from './client-state';
 import { ALL_BYTES, ReplyHold } from './replies/reply-gate';

@@ -11,23 +11,39 @@
  */
 import type { Random } from '../base';
 import { SLOT_COUNT } from '../slots';
-import type { Address } from './memory/arena';
 import type { Database } from './database';
-import { KeySampler, SAMPLES_MAX } from './tables/key-sampler';
 import type { Keyspace } from './keyspace';
+import type { Address } from './memory/arena';
 import { NO_EXPIRY } from './memory/records';
+import { KeySampler, SAMPLES_MAX } from './tables/key-sampler';
 
-export const EVICTION_POLICIES = [
-  'volatile-lru',
-  'volatile-lfu',
-  'volatile-random',
-  'volatile-ttl',
-  'allkeys-lru',
-  'allkeys-lfu',
-  'allkeys-random',
-  'noeviction',
-] as const;
-export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
+interface Policy {
+  /** Which keys may be removed. */
+  readonly keys: 'all' | 'expiring' | 'none';
+  /** What the policy reads from the access stamp of a record. */
+  readonly stamp: 'time' | 'frequency' | 'none';
+  /** Of the keys that were drawn, the one with the highest score is removed. */
+  readonly score: (keyspace: Keyspace, record: Address) => number;
+}
+
+const longestIdle: Policy['score'] = (keyspace, record) => keyspace.idleSeconds(record);
+const leastUsed: Policy['score'] = ({ eviction, records }, record) => -eviction.frequency(records.access(record));
+const nearestExpiry: Policy['score'] = ({ records }, record) => -records.expiry(record);
+const firstDrawn: Policy['score'] = () => 0;
+
+const POLICIES = {
+  'volatile-lru': { keys: 'expiring', stamp: 'time', score: longestIdle },
+  'volatile-lfu': { keys: 'expiring', stamp: 'frequency', score: leastUsed },
+  'volatile-random': { keys: 'expiring', stamp: 'none', score: firstDrawn },
+  'volatile-ttl': { keys: 'expiring', stamp: 'none', score: nearestExpiry },
+  'allkeys-lru': { keys: 'all', stamp: 'time', score: longestIdle },
+  'allkeys-lfu': { keys: 'all', stamp: 'frequency', score: leastUsed },
+  'allkeys-random': { keys: 'all', stamp: 'none', score: firstDrawn },
+  noeviction: { keys: 'none', stamp: 'none', score: firstDrawn },
+} satisfies Record<string, Policy>;
+
+export type EvictionPolicy = keyof typeof POLICIES;
+export const EVICTION_POLICIES = Object.keys(POLICIES) as unknown as readonly [EvictionPolicy, ...EvictionPolicy[]];
 
 /** Initial counter of a new key, so that it is not evicted first. */
 const LFU_INITIAL = 5;
@@ -39,7 +55,7 @@ const ACCESS_CLOCK_LIMIT = 2 ** 24;
 const RANDOM_DRAWS_MAX = 32;
 
 export class Eviction {
-  private policy: EvictionPolicy = 'noeviction';
+  private policy: Policy = POLICIES.noeviction;
   /** Whether only keys with an expiry may be removed. */
   private isVolatile = false;
   /** Whether access stamps count accesses (LFU) instead of storing the time of the last one. */
@@ -72,10 +88,10 @@ export class Eviction {
    * Chooses the policy. As in Redis, existing access stamps keep their old meaning until their keys are accessed again.
    */
   choose(policy: EvictionPolicy): void {
-    this.policy = policy;
-    this.isVolatile = policy.startsWith('volatile');
-    this.countsUses = policy.endsWith('lfu');
-    this.timesUses = policy.endsWith('lru');
+    this.policy = POLICIES[policy];
+    this.isVolatile = this.policy.keys === 'expiring';
+    this.countsUses = this.policy.stamp === 'frequency';
+    this.timesUses = this.policy.stamp === 'time';
   }
 
   /**
@@ -85,7 +101,7 @@ export class Eviction {
   makeRoom(limitBytes: number, isTimeUp: () => boolean): boolean {
     const { arena } = this.keyspace;
     while (arena.usedBytes > limitBytes) {
-      if (this.policy === 'noeviction') return false;
+      if (this.policy.keys === 'none') return false;
       // The search for a victim also removes expired keys. So there may be enough memory although no victim was found.
       if (!this.evictOne()) return arena.usedBytes <= limitBytes;
       if (isTimeUp()) return true;
@@ -168,7 +184,7 @@ export class Eviction {
     const expiry = records.expiry(record);
     const hasExpired = expiry !== NO_EXPIRY && expiry < nowMs;
     if (hasExpired ? expiredKeyPolicy === 'hide' : expiry === NO_EXPIRY && this.isVolatile) return false;
-    const score = hasExpired ? Infinity : this.evictionScore(record);
+    const score = hasExpired ? Infinity : this.policy.score(this.keyspace, record);
     if (score > this.bestScore) {
       this.bestScore = score;
       this.victim = record;
@@ -204,22 +220,5 @@ export class Eviction {
       }
     }
     return 0;
-  }
-
-  /** How suitable a key is for eviction. The key with the highest score is removed. */
-  private evictionScore(record: Address): number {
-    const { records } = this.keyspace;
-    switch (this.policy) {
-      case 'allkeys-random':
-      case 'volatile-random':
-        return 0;
-      case 'volatile-ttl':
-        return -records.expiry(record);
-      case 'allkeys-lfu':
-      case 'volatile-lfu':
-        return -this.frequency(records.access(record));
-      default:
-        return this.keyspace.idleSeconds(record);
-    }
   }
 }

@@ -17,13 +17,13 @@
  */
 import { Bytes, widen } from '../base';
 import { SLOT_COUNT } from '../slots';
-import type { Address } from './memory/arena';
 import type { Database } from './database';
-import { Hash } from '../values/hash/hash';
-import type { KeyIndex } from './tables/key-index';
 import type { Keyspace } from './keyspace';
-import { NO_EXPIRY } from './memory/records';
+import type { Address } from './memory/arena';
+import { NO_EXPIRY, TYPE_HASH } from './memory/records';
+import type { KeyIndex } from './tables/key-index';
 import { HASH_LIMIT } from './tables/tables';
+import type { ExpiringFields } from './value-type';
 
 /** Where the walk over an index continues. */
 interface Position {
@@ -42,11 +42,11 @@ export class ExpiryCycle {
   private fetched = 0;
   private readonly hashes: number[] = [];
   private readonly records: Address[] = [];
-  private readonly fields: Hash;
+  private readonly fields: ExpiringFields;
   private readonly key = new Bytes();
 
   constructor(private readonly keyspace: Keyspace) {
-    this.fields = new Hash(keyspace);
+    this.fields = keyspace.types.all[TYPE_HASH].cursor(keyspace, 'live') as ExpiringFields;
   }
 
   /** Which share of the keys with an expiry had expired in the database that the last run has visited last. */

@@ -4,28 +4,13 @@ export type { AofFileOptions } from './aof/inspection';
 export { AofLoader } from './aof/loader';
 export { readAofTail, type AofTail } from './aof/tail';
 export { AofWriter } from './aof/writer';
-export { blockBytes, type Address } from './memory/arena';
-export { REGISTER_COUNT } from '../values/hyperloglog/cardinality';
 export { Collection } from './collection';
 export { Database } from './database';
-export { Draft } from './draft';
 export type { Deed, DueKeys, StreamPlace } from './deprecated';
 export { Digests } from './digest';
-export {
-  BIT_BLOCK_BYTES,
-  combineBitBlocks,
-  countManyBits,
-  fillBitBlock,
-  loadBitBlock,
-  storeBitBlock,
-  type BitBlock,
-} from '../values/bitmap/bitmap-kernel';
+export { Draft } from './draft';
 export { Eviction, EVICTION_POLICIES, type EvictionPolicy } from './eviction';
 export { ExpiryCycle } from './expiry-cycle';
-export { CORRUPT, estimateOf, isHyperLogLog, Sketch } from '../values/hyperloglog/hyperloglog';
-export { findSketchFault } from '../values/hyperloglog/hyperloglog-self-test';
-export { Hash, type VisibleFields } from '../values/hash/hash';
-export { NO_FIELD } from '../values/hash/hash-fields';
 export { fixedWord, Journal, type JournalSink, type StreamPosition, type UnitPart, type UnitPosition } from './journal';
 export {
   Keyspace,
@@ -35,15 +20,15 @@ export {
   type RemovalListener,
 } from './keyspace';
 export { DEFAULT_LIMITS, type PackingLimits } from './limits';
-export { List } from '../values/list/list';
-export { Lookahead, LOOKAHEAD_MAX } from './tables/lookahead';
-export { compareBytes } from './structures/members';
+export { memoryUsage, TABLE_ENTRY_BYTES, ValueSizes } from './memory-usage';
+export { blockBytes, type Address } from './memory/arena';
 export {
   ENCODING_EMBSTR,
   ENCODING_HASHTABLE,
   ENCODING_HASHTABLE_EX,
   ENCODING_INT,
   ENCODING_INTSET,
+  ENCODING_LINKED_LIST,
   ENCODING_LISTPACK,
   ENCODING_LISTPACK_EX,
   ENCODING_NAMES,
@@ -53,32 +38,17 @@ export {
   ENCODING_STREAM,
   NO_EXPIRY,
   Records,
+  ROOT_BYTES,
   TYPE_HASH,
   TYPE_LIST,
-  TYPE_NAMES,
   TYPE_SET,
   TYPE_SORTED_SET,
   TYPE_STREAM,
   TYPE_STRING,
 } from './memory/records';
-export { MemberSet } from '../values/set/set';
-export {
-  ADD_IF_GREATER,
-  ADD_IF_LESS,
-  ADD_IF_MISSING,
-  ADD_IF_PRESENT,
-  ADD_INCREMENT,
-  ADDED,
-  NOT_A_NUMBER,
-  NOT_ADDED,
-  SortedSet,
-  UNCHANGED,
-  UPDATED,
-} from '../values/sorted-set/sorted-set';
-export { memoryUsage, TABLE_ENTRY_BYTES } from './memory-usage';
+export { crc64 } from './rdb/crc64';
 export { Dumps } from './rdb/dumps';
 export { RdbFeed } from './rdb/feed';
-export { crc64 } from './rdb/crc64';
 export {
   COMPRESSED,
   EXPANSION_MAX,
@@ -86,8 +56,8 @@ export {
   INTEGER_32,
   INTEGER_8,
   LENGTH_32,
-  LENGTH_64,
   LENGTH_6_LIMIT,
+  LENGTH_64,
   NODE_PLAIN,
   OPCODE_AUX,
   OPCODE_DATABASE,
@@ -135,30 +105,28 @@ export {
   RDB_VERSION_PACKED_SETS,
   SCORE_NAN,
 } from './rdb/format';
-export { layoutsOf } from './rdb/layouts';
-export { decompress } from './rdb/lzf';
-export { parseHeader, typeIn } from './rdb/versions';
 export { librariesOfPayload, payloadOfLibraries, readLibraries } from './rdb/function-payload';
-export { isStreamPayload, payloadVersion } from './rdb/payload';
+export { typesByForm } from './rdb/layouts';
 export { RdbLoader, type RdbLoaderOptions } from './rdb/loader';
+export { decompress } from './rdb/lzf';
+export { MODULE_END, MODULE_FIELDS, typeOfModule } from './rdb/modules';
+export { payloadVersion } from './rdb/payload';
+export { parseHeader, typeIn } from './rdb/versions';
 export { ShadowDatabases } from './shadow';
 export { SnapshotFile, type SnapshotOptions } from './snapshot/file';
 export type { LargeValue, SnapshotFormat } from './snapshot/format';
+export { LARGE_LIMITS, type LargeLimits } from './snapshot/frozen';
 export { RdbFormat, type RdbFormatOptions } from './snapshot/rdb-format';
-export { LARGE_LIMITS, type LargeLimits } from './snapshot/freezer';
-export { TransferFormat } from './snapshot/transfer-format';
 export {
   SnapshotStream,
   type Snapshot,
   type SnapshotSink,
   type SnapshotStreamOptions,
 } from './snapshot/snapshot-stream';
+export { TransferFormat } from './snapshot/transfer-format';
 export { SnapshotWalk } from './snapshot/walk';
-export { Stream, type Trim } from '../values/stream/stream';
-export { UNKNOWN } from '../values/stream/stream-groups';
-export { StreamId } from '../values/stream/stream-id';
-export type { EntryFields } from '../values/stream/stream-nodes';
-export type { StreamWalk } from '../values/stream/stream-walk';
 export { KEEP_EXPIRY, Strings } from './strings';
+export { compareBytes } from './structures/members';
+export { Lookahead, LOOKAHEAD_MAX } from './tables/lookahead';
+export type { Packing, ValueType } from './value-type';
 export { forEachKey, scan } from './walk';
-export { xxh3 } from '../values/string/xxh3';

@@ -1,40 +1,29 @@
 /**
- * Keyspace: the numbered databases of one data node, in one arena. Programs that need the storage without a network
- * start here:
- *
- *   const keyspace = new Keyspace({ random: new Random(1) });
- *   keyspace.setTime(Date.now());
- *   const strings = new Strings(keyspace);
- *   strings.set(keyspace.database(0), Bytes.of('greeting'), Bytes.of('hello'), NO_EXPIRY);
+ * Keyspace: the numbered databases of one data node, in one arena. It is given the types of its values.
  *
  * A keyspace has no clock: its user sets the time (`setTime`). Therefore all commands of a turn see the same time, and
  * a replayed journal and a simulation see theirs. A keyspace never waits and starts nothing by itself: `ExpiryCycle`
  * and `reclaim` do a limited part of the background work, and the user calls them when a turn has time left.
  */
-import { Random, type Bytes } from '../base';
+import type { Bytes, Random } from '../base';
 import { SLOT_COUNT } from '../slots';
-import { Arena, type Address } from './memory/arena';
-import { Compactor } from './memory/compactor';
 import { Database, INTERNAL_DATABASE } from './database';
 import { fromDueKeys, toDueKeys, type DueKeys } from './deprecated';
 import { Eviction } from './eviction';
+import { DEFAULT_LIMITS, type PackingLimits } from './limits';
+import { Arena, type Address } from './memory/arena';
+import { Compactor } from './memory/compactor';
+import { Reclaimer, type ReclaimJob } from './memory/reclaimer';
+import { Records, TYPE_HASH } from './memory/records';
+import { withObserver, withoutObserver } from './observers';
+import { Walks } from './snapshot/walks';
 import { KeyHash } from './tables/key-hash';
-import type { Collection } from './collection';
-import { Hash } from '../values/hash/hash';
 import type { KeyIndex } from './tables/key-index';
 import { KeySlots } from './tables/key-slots';
-import { DEFAULT_LIMITS, type PackingLimits } from './limits';
-import { List } from '../values/list/list';
 import { Lookahead } from './tables/lookahead';
 import { MemberLookahead } from './tables/member-lookahead';
 import { TurnLookahead } from './tables/turn-lookahead';
-import { withObserver, withoutObserver } from './observers';
-import { Reclaimer, type ReclaimJob } from './memory/reclaimer';
-import { Records, TYPE_HASH } from './memory/records';
-import { SortedSet } from '../values/sorted-set/sorted-set';
-import { MemberSet } from '../values/set/set';
-import { Walks } from './snapshot/walks';
-import { Stream } from '../values/stream/stream';
+import { ValueTypes, type ExpiringFields, type ValueType } from './value-type';
 
 export interface KeyspaceOptions {
   /** How many databases SELECT can choose from. Default: 16. */
@@ -140,27 +129,18 @@ export class Keyspace {
   readonly walks = new Walks(this.reclaimer);
   /** The number of `ShadowDatabases` that are being filled (shadow.ts). */
   shadows = 0;
-  /** By type: the collection that can free and copy the roots of this type. */
-  private readonly collections: readonly (Collection | undefined)[];
+  /** @internal The value types that this keyspace can hold. */
+  readonly types: ValueTypes;
 
-  constructor(options: KeyspaceOptions) {
+  constructor(options: KeyspaceOptions, types: readonly ValueType[]) {
     this.random = options.random;
     this.hash = new KeyHash(options.random);
     this.lookahead = new Lookahead(this);
     this.memberLookahead = new MemberLookahead(this, this.lookahead);
     this.eviction = new Eviction(this);
     this.databaseCount = options.databases ?? 16;
-    const cursors = {
-      hash: new Hash(this, 'all'),
-      list: new List(this),
-      set: new MemberSet(this),
-      sortedSet: new SortedSet(this),
-      stream: new Stream(this),
-    };
-    const collections: Collection[] = [];
-    for (const collection of Object.values(cursors)) collections[collection.type] = collection;
-    this.collections = collections;
-    this.compactor = new Compactor({ keyspace: this, ...cursors }, this.reclaimer);
+    this.types = new ValueTypes(this, types);
+    this.compactor = new Compactor(this, this.reclaimer);
   }
 
   /** Sets the time. Must be called before the commands of each turn. */
@@ -281,7 +261,7 @@ export class Keyspace {
    * by `reclaim`.
    */
   discardRoot(type: number, root: Address): void {
-    const job = this.collections[type]!.reclaimJob(root);
+    const job = this.types.cursor(type).reclaimJob(root);
     if (!this.walks.isAny || !this.walks.retain(root, job)) this.reclaimer.addValues(job, 1);
   }
 
@@ -290,7 +270,7 @@ export class Keyspace {
    * record with `hasFieldExpiries`.
    */
   soonestFieldExpiry(record: Address): number {
-    return (this.collections[TYPE_HASH] as Hash).soonestExpiryIn(record);
+    return (this.types.cursor(TYPE_HASH) as ExpiringFields).soonestExpiryIn(record);
   }
 
   /** Whether a hash of a database that clients see has a field with an expiry. */
@@ -301,7 +281,7 @@ export class Keyspace {
   /** Gives a record its own copy of a root that it shares with another record. */
   duplicateValue(record: Address): void {
     const root = this.records.root(record);
-    if (root !== 0) this.records.setRoot(record, this.collections[this.records.type(record)]!.duplicate(root));
+    if (root !== 0) this.records.setRoot(record, this.types.cursor(this.records.type(record)).duplicate(root));
   }
 
   /** The access stamp of a new key. */

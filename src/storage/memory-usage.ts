@@ -1,87 +1,80 @@
 /**
- * How much memory one key uses, for MEMORY USAGE.
+ * How much memory one key uses: in a keyspace, for MEMORY USAGE, and from its sizes in a file, for analyses.
  *
  * The size of the record is exact, and strings and packed collections have nothing else. A large collection is
  * estimated from its first elements or nodes, and from the usual cost of an element in its table or tree.
  */
-import { Bytes } from '../base';
-import { blockBytes, type Address } from './memory/arena';
+import type { Collection } from './collection';
 import type { Database } from './database';
-import type { Hash } from '../values/hash/hash';
 import type { Keyspace } from './keyspace';
-import type { List } from '../values/list/list';
-import { EXPIRY_BYTES } from './structures/members';
-import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from './memory/records';
-import type { MemberSet } from '../values/set/set';
-import type { SortedSet } from '../values/sorted-set/sorted-set';
-import type { Stream } from '../values/stream/stream';
+import { blockBytes, type Address } from './memory/arena';
 
 /** An entry of a table has 8 bytes and one of a tree 12. These figures include the free entries. */
 export const TABLE_ENTRY_BYTES = 11;
-const TREE_ENTRY_BYTES = 15;
-const TREE_BYTES_MIN = 128;
-const SCORE_BYTES = 8;
-const PENDING_ENTRY_BYTES = 48 + 2 * TREE_ENTRY_BYTES;
-
-/** A cursor for each type. One of them is pointed at the key. */
-export interface Cursors {
-  readonly keyspace: Keyspace;
-  readonly hash: Hash;
-  readonly list: List;
-  readonly set: MemberSet;
-  readonly sortedSet: SortedSet;
-  readonly stream: Stream;
-}
+export const TREE_ENTRY_BYTES = 15;
 
 /** Returns bytes. At most `samples` elements or nodes are read, but all nodes of a stream. */
-export function memoryUsage(cursors: Cursors, database: Database, record: Address, samples: number): number {
-  const { records } = cursors.keyspace;
+export function memoryUsage<Owner extends { readonly keyspace: Keyspace }>(
+  { keyspace }: Owner,
+  database: Database,
+  record: Address,
+  samples: number,
+): number {
+  const { records, types } = keyspace;
   const ofRecord = blockBytes(records.sizeOf(record)) + TABLE_ENTRY_BYTES;
-  return records.root(record) === 0 ? ofRecord : ofRecord + Math.round(ofElements(cursors, database, record, samples));
+  if (records.root(record) === 0) return ofRecord;
+  const value = types.open(database, record);
+  return ofRecord + Math.round(types.of(record).memoryBytes(value, samples, records.encoding(record)));
 }
 
-function ofElements(cursors: Cursors, database: Database, record: Address, samples: number): number {
-  const { keyspace, hash, list, set, sortedSet, stream } = cursors;
-  const key = keyspace.records.key(record, new Bytes());
-  const view = new Bytes();
-  const headerBytes = 2 + (keyspace.records.hasFieldExpiries(record) ? EXPIRY_BYTES : 0);
-  switch (keyspace.records.type(record)) {
-    case TYPE_HASH:
-      hash.open(database, key, record);
-      return ofMembers(hash, samples, () => headerBytes + hash.name(view).length + hash.value(view).length);
-    case TYPE_SET:
-      set.open(database, key, record);
-      return ofMembers(set, samples, () => 1 + set.name(view).length);
-    case TYPE_SORTED_SET:
-      sortedSet.open(database, key, record);
-      return (
-        ofMembers(sortedSet, samples, () => SCORE_BYTES + 1 + sortedSet.name(view).length) +
-        sortedSet.length * TREE_ENTRY_BYTES
-      );
-    case TYPE_LIST:
-      list.open(database, key, record);
-      return extrapolate(list.nodeCount, samples, (i) => blockBytes(list.node(i).length));
-    default:
-      stream.open(database, key, record);
-      return ofStream(stream);
-  }
-}
-
-function ofMembers(members: Hash | MemberSet | SortedSet, samples: number, currentBytes: () => number): number {
+/** Estimates the members of a table. `currentBytes` returns the size of the one at which the cursor stands. */
+export function memberBytes(
+  members: Collection & { start(): void; next(): boolean },
+  samples: number,
+  currentBytes: () => number,
+): number {
   const { length } = members;
   members.start();
   return extrapolate(length, samples, () => (members.next() ? blockBytes(currentBytes()) + TABLE_ENTRY_BYTES : 0));
 }
 
-function ofStream(stream: Stream): number {
-  let bytes = stream.allocatedBytes + Math.max(TREE_BYTES_MIN, stream.nodeCount * TREE_ENTRY_BYTES);
-  for (const group of stream.allGroups()) bytes += stream.groups.pendingOfGroup(group) * PENDING_ENTRY_BYTES;
-  return bytes;
-}
-
-function extrapolate(count: number, samples: number, bytesOf: (index: number) => number): number {
+export function extrapolate(count: number, samples: number, bytesOf: (index: number) => number): number {
   const taken = Math.min(count, samples);
   let sum = 0;
   for (let i = 0; i < taken; i++) sum += bytesOf(i);
   return taken === 0 ? 0 : (sum / taken) * count;
+}
+
+/** What a file says about a value without being decoded. */
+export class ValueSizes {
+  encoding = 0;
+  elements = 0;
+  /** The length of a string, or of a collection that is one packed string. Otherwise that of its last string. */
+  length = 0;
+  /** The length of the string before that one, such as the name of a field. */
+  previousLength = 0;
+  /** The parts of a large value: its elements, the nodes of a list or stream, or the strings of a module's value. */
+  parts = 0;
+  /** Only a stream has these. `pendingTimes` counts the different milliseconds in the ids of its pending entries. */
+  groups = 0;
+  consumers = 0;
+  pending = 0;
+  pendingTimes = 0;
+}
+
+/** Estimates the bytes of a value that is not packed: those of the part that has just ended, and those besides its parts. */
+export interface MemoryEstimate {
+  part(sizes: ValueSizes): number;
+  rest(sizes: ValueSizes): number;
+}
+
+export interface MemoryEstimates {
+  readonly slotcache: MemoryEstimate;
+  /** This is for Redis 7.0 with Debian's jemalloc on 64 bits. */
+  readonly redis: MemoryEstimate;
+  /**
+   * Files before the version `since` have a small value element by element, although cache-server had it in a listpack.
+   * An element has so many `strings` in the file, and `entries` in the listpack.
+   */
+  readonly listpack: Readonly<Record<'since' | 'elementsMax' | 'strings' | 'entries', number>> | null;
 }

@@ -10,15 +10,16 @@
  */
 import { Bytes, Random, type ReadableFile } from '../../src/base';
 import { commands } from '../../src/commands';
-import { Digests, Dumps, forEachKey, Keyspace, TYPE_STREAM } from '../../src/storage';
+import { Digests, Dumps, forEachKey, TYPE_STREAM, type Keyspace } from '../../src/storage';
 import { RdbLoader } from '../../src/storage/rdb/loader';
 import { RdbFormat } from '../../src/storage/snapshot/rdb-format';
 import { SnapshotWalk } from '../../src/storage/snapshot/walk';
+import { StandardKeyspace } from '../../src/values/standard';
 import { isSpoken, mustNotWait } from './comparison';
+import { DATABASE_COMMANDS, TIGHT_LIMITS } from './keyspace-stress';
 import { manyElements } from './many-elements';
 import { randomSentence } from './sentences';
 import { StillNode } from './still-node';
-import { TIGHT_LIMITS, DATABASE_COMMANDS } from './keyspace-stress';
 import { KEYS, one } from './words';
 
 /** Values with more elements than this count as large. */
@@ -42,7 +43,7 @@ export class SnapshotTrial {
 
   constructor(seed: number) {
     this.still = new StillNode(seed, TIGHT_LIMITS);
-    this.reader = new Keyspace({ random: new Random(1) });
+    this.reader = new StandardKeyspace({ random: new Random(1) });
     this.reader.setTime(1);
     // Values that were large must also be large in the reader, because a packed sorted set cannot store −0.
     Object.assign(this.reader.limits, TIGHT_LIMITS);

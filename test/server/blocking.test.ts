@@ -8,13 +8,14 @@
  *   GETRANGE key - timeout    waits for a list
  */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { Keyspace, NO_EXPIRY, Strings, TYPE_STRING, type Database } from '../../src/storage';
 import { Bytes, Random } from '../../src/base';
-import { commands } from '../../src/commands';
-import { BatchedCommand } from '../../src/resp';
 import { Blocking, type Parked } from '../../src/call/blocking';
 import type { Call } from '../../src/call/call';
+import { commands } from '../../src/commands';
+import { BatchedCommand } from '../../src/resp';
 import type { Session } from '../../src/server/session';
+import { NO_EXPIRY, Strings, TYPE_STRING, type Database } from '../../src/storage';
+import { StandardKeyspace } from '../../src/values/standard';
 import { TestNode, textOf, type Say } from './nodes';
 
 const TYPE_LIST = 1;
@@ -438,7 +439,7 @@ describe('Blocking', () => {
   }
 
   test('keeps 100,000 blocked clients, serves them in order, and removes those that disconnect', () => {
-    const keyspace = new Keyspace({ random: new Random(1) });
+    const keyspace = new StandardKeyspace({ random: new Random(1) });
     const strings = new Strings(keyspace);
     const database = keyspace.database(0);
     const timers = new Set<() => void>();

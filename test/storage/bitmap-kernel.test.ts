@@ -3,7 +3,13 @@
  */
 import { expect, test } from 'vitest';
 import { Bytes, countBits, Random } from '../../src/base';
-import { BIT_BLOCK_BYTES, combineBitBlocks, countManyBits, loadBitBlock, storeBitBlock } from '../../src/storage';
+import {
+  BIT_BLOCK_BYTES,
+  combineBitBlocks,
+  countManyBits,
+  loadBitBlock,
+  storeBitBlock,
+} from '../../src/values/bitmap/bitmap-kernel';
 
 const random = new Random(1);
 const noise = (length: number) => Uint8Array.from({ length }, () => random.below(256));

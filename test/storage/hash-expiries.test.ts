@@ -4,7 +4,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
-import { ENCODING_NAMES, ExpiryCycle, Hash, NO_EXPIRY, NO_FIELD } from '../../src/storage';
+import { ENCODING_NAMES, ExpiryCycle, NO_EXPIRY } from '../../src/storage';
+import { Hash } from '../../src/values/hash/hash';
+import { NO_FIELD } from '../../src/values/hash/hash-fields';
 import { rounds } from '../rounds';
 import { BORN_MS, bytes, checkDatabase, Store } from './store';
 

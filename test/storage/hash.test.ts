@@ -4,7 +4,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
-import { ENCODING_NAMES, Hash } from '../../src/storage';
+import { ENCODING_NAMES } from '../../src/storage';
+import { Hash } from '../../src/values/hash/hash';
 import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 

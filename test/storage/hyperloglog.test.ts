@@ -6,7 +6,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../src/base';
-import { CORRUPT, estimateOf, findSketchFault, isHyperLogLog, REGISTER_COUNT, Sketch } from '../../src/storage';
+import { REGISTER_COUNT } from '../../src/values/hyperloglog/cardinality';
+import { CORRUPT, estimateOf, isHyperLogLog, Sketch } from '../../src/values/hyperloglog/hyperloglog';
+import { findSketchFault } from '../../src/values/hyperloglog/hyperloglog-self-test';
 import { MurmurHash } from '../../src/values/hyperloglog/murmur-hash';
 
 const NO_LIMIT = Infinity;

@@ -4,7 +4,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Bytes, Random } from '../../src/base';
 import { BatchedCommand, COMMAND, CommandParser, defaultProtocolLimits, encodeCommand } from '../../src/resp';
-import { fixedWord, Journal, Keyspace, Strings, type JournalSink } from '../../src/storage';
+import { fixedWord, Journal, Strings, type JournalSink } from '../../src/storage';
+import { StandardKeyspace } from '../../src/values/standard';
 
 let journal: Journal;
 let written: Buffer;
@@ -202,7 +203,7 @@ describe('readers', () => {
 
 describe('removals', () => {
   it('records expired keys, which are kept while a journal is replayed', () => {
-    const keyspace = new Keyspace({ random: new Random(1) });
+    const keyspace = new StandardKeyspace({ random: new Random(1) });
     const strings = new Strings(keyspace);
     const database = keyspace.database(2);
     const key = Bytes.of('k');
@@ -223,7 +224,7 @@ describe('removals', () => {
   });
 
   it('records evicted keys', () => {
-    const keyspace = new Keyspace({ random: new Random(1) });
+    const keyspace = new StandardKeyspace({ random: new Random(1) });
     const database = keyspace.database(0);
     const key = Bytes.of('k');
     keyspace.removals = journal;
@@ -234,7 +235,7 @@ describe('removals', () => {
 
   it('are not recorded while there are no readers', () => {
     journal.isActive = false;
-    const keyspace = new Keyspace({ random: new Random(1) });
+    const keyspace = new StandardKeyspace({ random: new Random(1) });
     const database = keyspace.database(0);
     const key = Bytes.of('k');
     keyspace.removals = journal;

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
 import { Bytes, Random } from '../../src/base';
 import { SlotRules } from '../../src/slots';
-import { ExpiryCycle, Keyspace, NO_EXPIRY, SnapshotWalk, Strings, TransferFormat } from '../../src/storage';
+import { ExpiryCycle, NO_EXPIRY, SnapshotWalk, Strings, TransferFormat, type Keyspace } from '../../src/storage';
+import { StandardKeyspace } from '../../src/values/standard';
 
 const NAMES = Array.from({ length: 900 }, (_, i) => `${['bull:a:', 'bq:b:', 'bull'][i % 3]}${i}`);
 
 function filled(): Keyspace {
-  const keyspace = new Keyspace({ random: new Random(1) });
+  const keyspace = new StandardKeyspace({ random: new Random(1) });
   keyspace.setTime(1000);
   for (const [i, name] of NAMES.entries())
     new Strings(keyspace).set(keyspace.database(3), Bytes.of(name), Bytes.of('v'), i < 90 ? 2000 : NO_EXPIRY);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
-import { Keyspace } from '../../src/storage';
+import { StandardKeyspace } from '../../src/values/standard';
 import { BORN_MS, checkDatabase, Store } from './store';
 
 const COUNT = 3000;
@@ -140,7 +140,7 @@ describe('swap', () => {
 });
 
 test('has sixteen databases by default, and creates them when they are used', () => {
-  expect(new Keyspace({ random: new Random(1) }).databaseCount).toBe(16);
+  expect(new StandardKeyspace({ random: new Random(1) }).databaseCount).toBe(16);
   const { keyspace } = new Store(1, 3);
   expect(keyspace.databaseCount).toBe(3);
   expect([keyspace.hasDatabase(2), keyspace.database(2).index, keyspace.hasDatabase(2)]).toEqual([false, 2, true]);

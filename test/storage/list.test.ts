@@ -5,7 +5,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
-import { ENCODING_NAMES, List } from '../../src/storage';
+import { ENCODING_NAMES } from '../../src/storage';
+import { List } from '../../src/values/list/list';
 import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 

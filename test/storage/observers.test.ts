@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Bytes, Random } from '../../src/base';
-import { Keyspace, NO_EXPIRY, Strings, type KeyspaceObserver } from '../../src/storage';
+import { NO_EXPIRY, Strings, type KeyspaceObserver } from '../../src/storage';
+import { StandardKeyspace } from '../../src/values/standard';
 
 class Listener implements KeyspaceObserver {
   readonly heard: string[] = [];
@@ -20,7 +21,7 @@ class Listener implements KeyspaceObserver {
   }
 }
 
-const keyspace = new Keyspace({ random: new Random(1) });
+const keyspace = new StandardKeyspace({ random: new Random(1) });
 const strings = new Strings(keyspace);
 
 function set(key: string): void {

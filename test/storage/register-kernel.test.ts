@@ -3,7 +3,7 @@
  */
 import { afterEach, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
-import { REGISTER_COUNT } from '../../src/storage';
+import { REGISTER_COUNT } from '../../src/values/hyperloglog/cardinality';
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { Bytes, Output } from '../../src/base';
-import { MemberSet } from '../../src/storage';
+import { MemberSet } from '../../src/values/set/set';
 import { BATCH_MAX } from '../../src/values/set/set-batch';
 import { rounds } from '../rounds';
 import { bytes, Store } from './store';

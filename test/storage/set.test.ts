@@ -5,7 +5,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Output } from '../../src/base';
-import { Draft, ENCODING_INTSET, ENCODING_NAMES, MemberSet } from '../../src/storage';
+import { Draft, ENCODING_INTSET, ENCODING_NAMES } from '../../src/storage';
+import { MemberSet } from '../../src/values/set/set';
 import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 

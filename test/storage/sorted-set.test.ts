@@ -5,6 +5,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../src/base';
+import { Draft, ENCODING_NAMES, NO_EXPIRY } from '../../src/storage';
 import {
   ADD_IF_GREATER,
   ADD_IF_LESS,
@@ -12,15 +13,12 @@ import {
   ADD_IF_PRESENT,
   ADD_INCREMENT,
   ADDED,
-  Draft,
-  ENCODING_NAMES,
-  NO_EXPIRY,
   NOT_A_NUMBER,
   NOT_ADDED,
   SortedSet,
   UNCHANGED,
   UPDATED,
-} from '../../src/storage';
+} from '../../src/values/sorted-set/sorted-set';
 import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 

@@ -7,7 +7,8 @@
 import { expect } from 'vitest';
 import { Bytes, Random } from '../../src/base';
 import { SLOT_COUNT } from '../../src/slots';
-import { forEachKey, Keyspace, NO_EXPIRY, Strings, type Address, type Database } from '../../src/storage';
+import { forEachKey, NO_EXPIRY, Strings, type Address, type Database, type Keyspace } from '../../src/storage';
+import { StandardKeyspace } from '../../src/values/standard';
 
 export const BORN_MS = 1_700_000_000_000;
 
@@ -22,7 +23,7 @@ export class Store {
   readonly strings: Strings;
 
   constructor(seed = 1, databases = 16) {
-    this.keyspace = new Keyspace({ random: new Random(seed), databases });
+    this.keyspace = new StandardKeyspace({ random: new Random(seed), databases });
     this.keyspace.setTime(BORN_MS);
     this.strings = new Strings(this.keyspace);
   }

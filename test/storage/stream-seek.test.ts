@@ -5,7 +5,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Output } from '../../src/base';
-import { Stream, StreamId } from '../../src/storage';
+import { Stream } from '../../src/values/stream/stream';
+import { StreamId } from '../../src/values/stream/stream-id';
 import { bytes, Store } from './store';
 
 const MAX = 2n ** 64n - 1n;

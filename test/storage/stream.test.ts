@@ -4,8 +4,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
-import { Stream, StreamId, type EntryFields, type StreamWalk, type Trim } from '../../src/storage';
 import { Int64 } from '../../src/storage/int64';
+import { Stream, type Trim } from '../../src/values/stream/stream';
+import { StreamId } from '../../src/values/stream/stream-id';
+import type { EntryFields } from '../../src/values/stream/stream-nodes';
+import type { StreamWalk } from '../../src/values/stream/stream-walk';
 import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 

@@ -1,7 +1,7 @@
 /** XXH3 of one sequence of bytes, cut at the lengths where the algorithm changes. libxxhash 0.8.1 computed the values. */
 import { expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
-import { xxh3 } from '../../src/storage';
+import { xxh3 } from '../../src/values/string/xxh3';
 
 const LENGTH_MAX = 70_000;
 const bytes = Uint8Array.from({ length: LENGTH_MAX }, (_, i) => i * i * 7 + i * 13 + (i >> 8));

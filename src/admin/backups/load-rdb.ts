@@ -10,7 +10,8 @@ import { createHash } from 'node:crypto';
 import { Bytes, CacheError, quote, type ReadableFile, type World } from '../../base';
 import type { Client } from '../../net';
 import type { CommandArgument } from '../../resp';
-import { Dumps, forEachKey, Keyspace, RdbLoader, type Database } from '../../storage';
+import { Dumps, forEachKey, RdbLoader, type Database, type Keyspace } from '../../storage';
+import { StandardKeyspace } from '../../values';
 import { nextTurn } from '../waiting';
 
 const HASHED_PIECE_BYTES = 1024 * 1024;
@@ -36,7 +37,7 @@ export async function loadRdb(
   progress: (share: number) => void,
 ): Promise<{ keys: number }> {
   const file = world.files.open(path);
-  const keyspace = new Keyspace({ databases: DATABASES_MAX, random: world.random });
+  const keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
   /** Lets other work of the process run. */
   const reach = async (share: number): Promise<void> => {
     progress(share);

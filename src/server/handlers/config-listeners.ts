@@ -3,8 +3,8 @@
  * the result is known.
  */
 import { changeFailed } from '../../base';
+import { NO_KEYS } from '../../call';
 import { applyListenerSettings } from '../../net';
-import { NO_KEYS } from '../../call/blocking';
 import type { NodeCall } from '../node-call';
 
 export function changeListeners(

@@ -5,11 +5,11 @@
  * here.
  */
 import { ascii, CacheError, globMatch, parseMemory } from '../../base';
+import { NO_SUCH_KEY } from '../../call';
 import { containerHelp, type Handlers, type server } from '../../commands';
 import { NOT_IN_TRANSACTION } from '../../sessions';
 import { Digests, ENCODING_NAMES, ENCODING_QUICKLIST, type Address } from '../../storage';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { NO_SUCH_KEY } from '../error-replies';
 
 const NOT_IN_RESP2 = 'ERR RESP2 is not supported by this command';
 const NO_APPEND_ONLY_FILE = 'ERR there is no append-only file (appendonly no)';

@@ -6,11 +6,11 @@
  * scheduled after it. In a transaction snapshots are always scheduled, because they must not contain half of the
  * transaction. The replies are Redis'.
  */
+import { NO_KEYS } from '../../call';
 import type { Handlers, server } from '../../commands';
 import { UNBLOCKED } from '../../sessions';
-import { NO_KEYS } from '../../call/blocking';
-import type { NodeCall, NodeHandler } from '../node-call';
 import { CANNOT_SHUT_DOWN } from '../error-replies';
+import type { NodeCall, NodeHandler } from '../node-call';
 import type { ShutdownOptions } from '../persistence/shutdown';
 
 const SAVING_ALREADY = 'ERR Background save already in progress';

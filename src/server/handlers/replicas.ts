@@ -10,18 +10,14 @@ import { parseInt64, parseInteger } from '../../base';
 import { isPrintable, type Handlers, type server } from '../../commands';
 import { NEWEST_RELEASE, OBSERVER, releaseOfVersion, SAME_VERSION } from '../../replication';
 import type { NodeCall, NodeHandler } from '../node-call';
-import {
-  cannotFilterBy,
-  FAILOVER_OF_MASTER,
-  FAILOVER_OF_OTHER_STREAM,
-  FILTER_NEEDS_END_MARK,
-  NO_MASTER_LINK,
-  NO_SYNC_IN_FAILOVER,
-  SYNC_WITH_PENDING_OUTPUT,
-  tooLongAddress,
-  unknownReplicaOption,
-} from '../error-replies';
 import { replyRole } from '../replication/info';
+
+const NO_MASTER_LINK = "NOMASTERLINK Can't SYNC while not connected with my master";
+const NO_SYNC_IN_FAILOVER = "NOMASTERLINK Can't SYNC while failing over";
+const SYNC_WITH_PENDING_OUTPUT = 'ERR SYNC and PSYNC are invalid with pending output';
+const FILTER_NEEDS_END_MARK = 'ERR Filtered replica requires EOF capability';
+const FAILOVER_OF_MASTER = "ERR PSYNC FAILOVER can't be sent to a master.";
+const FAILOVER_OF_OTHER_STREAM = 'ERR PSYNC FAILOVER replid must match my replid.';
 
 /** The longest valid host name. */
 const ADDRESS_BYTES_MAX = 255;
@@ -168,4 +164,19 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
 function refuse(call: NodeCall, error: string): false {
   call.reply.error(error);
   return false;
+}
+
+/** For an unknown option of REPLCONF. */
+function unknownReplicaOption(option: string): string {
+  return `ERR Unrecognized REPLCONF option: ${option}`;
+}
+
+/** For an unknown filter of REPLCONF RDB-FILTER-ONLY. */
+function cannotFilterBy(filter: string): string {
+  return `ERR Unsupported rdb-filter-only option: ${filter}`;
+}
+
+/** For REPLCONF IP-ADDRESS. */
+function tooLongAddress(bytes: number): string {
+  return `ERR REPLCONF ip-address provided by replica instance is too long: ${bytes} bytes`;
 }

@@ -6,9 +6,17 @@
  * for is that of the client's last write. A client that has written nothing waits for replicas that have
  * acknowledged any offset, as in Redis 7.2.
  */
+import { NOT_POSITIVE } from '../../call';
 import type { generic, Handlers } from '../../commands';
+import { WAITAOF_WITHOUT_FILE } from '../error-replies';
 import type { NodeHandler } from '../node-call';
-import { NOT_POSITIVE, WAIT_ON_REPLICA, WAITAOF_ON_REPLICA, WAITAOF_WITHOUT_FILE } from '../error-replies';
+
+const WAIT_ON_REPLICA =
+  'ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be ' +
+  'writable (which is not the default) writes to replicas are just local and are not propagated.';
+const WAITAOF_ON_REPLICA =
+  'ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not ' +
+  'propagated.';
 
 const NOT_A_LOCAL_COUNT = 'ERR value is out of range, value must between 0 and 1';
 

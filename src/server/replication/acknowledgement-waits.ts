@@ -6,10 +6,9 @@
  * numbers. The replicas are asked to acknowledge at the end of the turn, once for all commands that began to wait in
  * it.
  */
+import { NO_KEYS, type BlockingSession, type Call } from '../../call';
 import type { Feeds } from '../../replication';
 import type { ReplyWriter } from '../../resp';
-import { NO_KEYS, type BlockingSession } from '../../call/blocking';
-import type { Call } from '../../call/call';
 import { WAITAOF_WITHOUT_FILE } from '../error-replies';
 import type { ServerSettings } from '../settings';
 

@@ -13,23 +13,20 @@
  * disconnected (`disconnect`). Nothing may commit the journal between a command and its translation.
  */
 import { Bytes } from '../../base';
+import { writeTime } from '../../call';
 import { commands, findKeys, KeyPositions, resolve, type CommandArguments, type CommandSpec } from '../../commands';
 import { StreamReader, type Release } from '../../replication';
 import { doubleText } from '../../resp';
 import {
   Dumps,
-  List,
   NO_EXPIRY,
   payloadVersion,
-  SortedSet,
-  Stream,
-  StreamId,
   type Database,
   type Journal,
   type Keyspace,
   type UnitPosition,
 } from '../../storage';
-import { writeTime } from '../../call/effects';
+import { List, SortedSet, Stream, StreamId } from '../../values';
 import { argumentAt, endOfOptions, isKnownTo, knowsAllForms, optionAt } from './known-commands';
 
 type Word = Bytes | string | number;

@@ -1,14 +1,14 @@
 /**
  * ScriptHost: what scripts use of their node. A DataNode is one.
  */
+import type { AccessControl } from '../../acl';
 import type { World } from '../../base';
+import type { Blocking } from '../../call';
 import type { CommandSpec } from '../../commands';
 import type { Turn } from '../../net';
 import type { ReceivedCommand } from '../../resp';
 import type { Journal, Keyspace } from '../../storage';
-import type { AccessControl } from '../../acl';
 import type { BackgroundTasks } from '../background-tasks';
-import type { Blocking } from '../../call/blocking';
 import type { Gate } from '../gate';
 import type { MemoryGauge } from '../memory-gauge';
 import type { SlotGate } from '../moves/slot-gate';

@@ -13,14 +13,14 @@
  *
  * Snapshot walks and jobs of the reclaimer hold addresses and views. So nothing is moved while there are any.
  */
-import { Bytes, CacheError } from '../../base';
+import { CacheError } from '../../base';
 import { SLOT_COUNT } from '../../slots';
-import type { Address } from './arena';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
-import { memoryUsage, type Cursors } from '../memory-usage';
-import type { Reclaimer } from './reclaimer';
+import { memoryUsage } from '../memory-usage';
 import { HASH_LIMIT } from '../tables/tables';
+import type { Address } from './arena';
+import type { Reclaimer } from './reclaimer';
 
 const MIB = 1024 * 1024;
 /** A round begins if more than this much, and this share of the data, is wasted. */
@@ -52,15 +52,11 @@ export class Compactor {
   private wastefulChecks = 0;
   /** The waste after the last round if that gained nothing; else 0. */
   private stuckBytes = 0;
-  private readonly keyspace: Keyspace;
-  private readonly key = new Bytes();
 
   constructor(
-    private readonly cursors: Cursors,
+    private readonly keyspace: Keyspace,
     private readonly reclaimer: Reclaimer,
-  ) {
-    this.keyspace = cursors.keyspace;
-  }
+  ) {}
 
   get isRunning(): boolean {
     return this.round !== null;
@@ -150,14 +146,11 @@ export class Compactor {
   }
 
   private copyIfShort(database: Database, record: Address): void {
-    const { cursors, keyspace } = this;
-    const { records } = keyspace;
-    const { hash, list, set, sortedSet, stream } = cursors;
-    const collection = [hash, list, set, sortedSet, stream].find(({ type }) => type === records.type(record))!;
-    collection.open(database, records.key(record, this.key), record);
+    const { keyspace } = this;
+    const collection = keyspace.types.open(database, record);
     if (collection.length > COPIED_ELEMENTS_MAX) return;
-    if (memoryUsage(cursors, database, record, Infinity) > COPIED_BYTES_MAX) return;
-    const root = records.root(record);
+    if (memoryUsage({ keyspace }, database, record, Infinity) > COPIED_BYTES_MAX) return;
+    const root = keyspace.records.root(record);
     keyspace.duplicateValue(record);
     keyspace.discardRoot(collection.type, root);
   }

@@ -11,6 +11,9 @@
  * OBJECT ENCODING returns. Records of large values reserve space for an expiry from the start, so that EXPIRE
  * never copies megabytes.
  *
+ * Three bits hold only the six native types of Redis. For the types after them, the modules, the two fields swap their
+ * jobs: the first says whether the value is in the record (6) or has a root (7), and the second counts the types.
+ *
  * The address of a record changes when its size class changes. Only the index may keep an address across a write.
  */
 import { Bytes, copyBytes, sameBytes } from '../../base';
@@ -25,9 +28,8 @@ export const TYPE_SET = 2;
 export const TYPE_SORTED_SET = 3;
 export const TYPE_HASH = 4;
 export const TYPE_STREAM = 5;
-
-/** Names of the types, as in the replies of TYPE and the option of SCAN. */
-export const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'stream'] as const;
+export const TYPE_FIRST_MODULE = 6;
+export const TYPES_MAX = TYPE_FIRST_MODULE + 16;
 
 export const ENCODING_RAW = 0;
 export const ENCODING_INT = 1;
@@ -45,6 +47,12 @@ export const ENCODING_STREAM = 8;
 /** The encodings of hashes whose fields may have expiries: a listpack in the record, and a root. */
 export const ENCODING_LISTPACK_EX = 9;
 export const ENCODING_HASHTABLE_EX = 10;
+/** A value of a module has this encoding if it has a root, and otherwise ENCODING_RAW. */
+export const ENCODING_ROOT = 11;
+/** No record has these encodings of older versions of Redis, but the values in their files do. */
+export const ENCODING_ZIPLIST = 12;
+export const ENCODING_ZIPMAP = 13;
+export const ENCODING_LINKED_LIST = 14;
 
 /** Names of the encodings, as OBJECT ENCODING returns them. */
 export const ENCODING_NAMES = [
@@ -59,6 +67,10 @@ export const ENCODING_NAMES = [
   'stream',
   'listpackex',
   'hashtable',
+  'raw',
+  'ziplist',
+  'zipmap',
+  'linkedlist',
 ] as const;
 
 /** Stands for "the key does not expire". */
@@ -67,6 +79,8 @@ export const NO_EXPIRY = 0;
 const TYPE_MASK = 0x07;
 const ENCODING_SHIFT = 3;
 const ENCODING_MASK = 0x0f;
+const MODULE_IN_RECORD = 6;
+const MODULE_WITH_ROOT = 7;
 const EXPIRY_FLAG = 0x80;
 const ACCESS_SHIFT = 8;
 
@@ -127,17 +141,21 @@ export class Records {
   }
 
   type(record: Address): number {
-    return this.header(record) & TYPE_MASK;
+    const header = this.header(record);
+    return (header & TYPE_MASK) < MODULE_IN_RECORD ? header & TYPE_MASK : moduleType(header);
   }
 
   encoding(record: Address): number {
-    return (this.header(record) >>> ENCODING_SHIFT) & ENCODING_MASK;
+    const header = this.header(record);
+    return (header & TYPE_MASK) < MODULE_IN_RECORD
+      ? (header >>> ENCODING_SHIFT) & ENCODING_MASK
+      : moduleEncoding(header);
   }
 
   setEncoding(record: Address, encoding: number): void {
     const at = (record & SEGMENT_MASK) << 3;
     const u8 = this.arena.u8s[record >>> SEGMENT_SHIFT];
-    u8[at] = (u8[at] & ~(ENCODING_MASK << ENCODING_SHIFT)) | (encoding << ENCODING_SHIFT);
+    u8[at] = (u8[at] & EXPIRY_FLAG) | kindBits(this.type(record), encoding);
   }
 
   /** The address of the root of a large collection; 0 if the value is stored in the record. */
@@ -164,7 +182,8 @@ export class Records {
 
   /** Whether the record is a hash with an encoding that has room for expiries of fields. */
   hasFieldExpiries(record: Address): boolean {
-    return this.encoding(record) >= ENCODING_LISTPACK_EX;
+    const encoding = this.encoding(record);
+    return encoding >= ENCODING_LISTPACK_EX && encoding <= ENCODING_HASHTABLE_EX;
   }
 
   /** The access clock of the last access: seconds in 24 bits. */
@@ -261,7 +280,7 @@ export class Records {
   /** Sets encoding, expiry and access clock. The record must have space for the expiry. */
   stamp(record: Address, encoding: number, expiryAtMs: number, access: number): void {
     const hasExpiry = (this.header(record) & EXPIRY_FLAG) !== 0;
-    this.writeHeader(record, this.header(record) & TYPE_MASK, encoding, hasExpiry, access);
+    this.writeHeader(record, this.type(record), encoding, hasExpiry, access);
     if (hasExpiry) this.writeExpiry(record, expiryAtMs);
   }
 
@@ -286,7 +305,7 @@ export class Records {
 
   private writeHeader(record: Address, type: number, encoding: number, hasExpiry: boolean, access: number): void {
     this.arena.u32s[record >>> SEGMENT_SHIFT][(record & SEGMENT_MASK) << 1] =
-      type | (encoding << ENCODING_SHIFT) | (hasExpiry ? EXPIRY_FLAG : 0) | (access << ACCESS_SHIFT);
+      kindBits(type, encoding) | (hasExpiry ? EXPIRY_FLAG : 0) | (access << ACCESS_SHIFT);
   }
 
   private writeExpiry(record: Address, expiryAtMs: number): void {
@@ -306,4 +325,18 @@ export class Records {
 /** Whether a value with this encoding is the address of a root. */
 function isRooted(encoding: number): boolean {
   return encoding >= ENCODING_QUICKLIST && encoding !== ENCODING_LISTPACK_EX;
+}
+
+/** Returns the bits 0–6 of a header. */
+function kindBits(type: number, encoding: number): number {
+  if (type < TYPE_FIRST_MODULE) return type | (encoding << ENCODING_SHIFT);
+  return (isRooted(encoding) ? MODULE_WITH_ROOT : MODULE_IN_RECORD) | ((type - TYPE_FIRST_MODULE) << ENCODING_SHIFT);
+}
+
+function moduleType(header: number): number {
+  return TYPE_FIRST_MODULE + ((header >>> ENCODING_SHIFT) & ENCODING_MASK);
+}
+
+function moduleEncoding(header: number): number {
+  return (header & TYPE_MASK) === MODULE_WITH_ROOT ? ENCODING_ROOT : ENCODING_RAW;
 }

@@ -69,7 +69,7 @@ export const VALKEY_TYPE = 0x100;
 /** A hash of Valkey 9 whose fields have expiries. */
 export const RDB_VALKEY_HASH_2 = VALKEY_TYPE | 22;
 
-/** Types that are recognized and refused: values of modules, and those of the release candidates of Redis 4. */
+/** Values of modules (modules.ts). The early form, of the release candidates of Redis 4, is refused. */
 export const RDB_MODULE_EARLY = 6;
 export const RDB_MODULE = 7;
 
@@ -91,8 +91,6 @@ export const OPCODE_EXPIRY_SECONDS = 0xfd;
 export const OPCODE_DATABASE = 0xfe;
 export const OPCODE_END = 0xff;
 
-/** The oldest version that can be written, for Redis 5 to 6.2. */
-export const RDB_VERSION_MIN = 9;
 /** The default version for writing. Every Redis 7 can read it. */
 export const RDB_VERSION = 10;
 /** The version with packed sets and the streams of Redis 7.2. It is the last one that Redis and Valkey share. */

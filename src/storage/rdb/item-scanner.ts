@@ -12,7 +12,7 @@
  *
  * Invalid data counts as complete: the reader of the item then finds the error and reports it.
  */
-import { STREAM_ID_BYTES } from '../../values/stream/stream-id';
+import type { ValueType } from '../value-type';
 import {
   COMPRESSED,
   INTEGER_16,
@@ -20,16 +20,17 @@ import {
   INTEGER_8,
   LENGTH_14,
   LENGTH_32,
-  LENGTH_64,
   LENGTH_6_LIMIT,
+  LENGTH_64,
   LENGTH_KIND_SHIFT,
   RDB_HEADER_BYTES,
   RDB_STRING,
-  RDB_VERSION,
   SCORE_NAN,
 } from './format';
-import { HEADER_LAYOUT, layoutsOf } from './layouts';
+import { HEADER_LAYOUT, itemLayouts } from './layouts';
+import { MODULE_END, MODULE_FIELDS } from './modules';
 
+const ID_BYTES = 16;
 const LENGTH_MASK = (1 << LENGTH_KIND_SHIFT) - 1;
 
 /** Returned instead of a length or position: more bytes are needed, or the data is invalid. */
@@ -42,7 +43,7 @@ export class ItemScanner {
   /** Longer strings are invalid. */
   stringBytesMax = Infinity;
 
-  private layouts = layoutsOf(RDB_VERSION);
+  private layouts: readonly string[] = [];
   private layout = HEADER_LAYOUT;
   /** The index of the next part of the layout, and the number of bytes of the item before this part. */
   private part = 0;
@@ -59,9 +60,11 @@ export class ItemScanner {
   /** The position after the last length that was read. */
   private after = 0;
 
+  constructor(private readonly types: readonly ValueType[]) {}
+
   /** Sets the version that the header has named. */
   expectVersion(version: number): void {
-    this.layouts = layoutsOf(version);
+    this.layouts = itemLayouts(this.types, version);
   }
 
   /**
@@ -123,10 +126,24 @@ export class ItemScanner {
       case ')':
         this.endRepetition();
         return at;
+      case 'M':
+        return this.endOfModuleField(at);
     }
     const next = this.endOfPlain(part, at);
     if (next >= 0 && next <= this.end) this.part++;
     return next;
+  }
+
+  /** The current part stays the same until the last field. */
+  private endOfModuleField(at: number): number {
+    const opcode = this.lengthAt(at);
+    if (opcode < 0) return opcode;
+    if (opcode === MODULE_END) {
+      this.part++;
+      return this.after;
+    }
+    const field = MODULE_FIELDS[opcode];
+    return field === undefined ? IMPOSSIBLE : this.endOfPlain(field, this.after);
   }
 
   private endOfPlain(part: string, at: number): number {
@@ -141,7 +158,7 @@ export class ItemScanner {
         if (at >= this.end) return MISSING;
         return this.bytes[at] >= SCORE_NAN ? at + 1 : at + 1 + this.bytes[at];
       case 'I':
-        return at + STREAM_ID_BYTES;
+        return at + ID_BYTES;
       case 'H':
         return at + RDB_HEADER_BYTES;
       default:

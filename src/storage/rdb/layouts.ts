@@ -4,11 +4,13 @@
  *
  *   S  string    L  length    T  score as text    1 4 8  that many bytes    I  id of 16 bytes    H  header of the file
  *   (…)  a length, followed by that many repetitions of the content in parentheses
+ *   M  the fields of a module's value, and their end (modules.ts)
  *
  * For all items except opcodes, the first string is the name of the key. For unknown types, only this string
- * is known. The layouts must match what decode.ts, decode-stream.ts and loader.ts read. Tests check this by
+ * is known. The layouts must match what the forms and loader.ts read. Tests check this by
  * feeding files byte by byte.
  */
+import type { Packing, ValueType } from '../value-type';
 import {
   OPCODE_AUX,
   OPCODE_DATABASE,
@@ -22,34 +24,8 @@ import {
   OPCODE_MODULE_AUX,
   OPCODE_RESIZE,
   OPCODE_SLOT_INFO,
-  RDB_HASH,
-  RDB_HASH_LISTPACK,
-  RDB_HASH_LISTPACK_METADATA,
-  RDB_HASH_LISTPACK_METADATA_EARLY,
-  RDB_HASH_METADATA,
-  RDB_HASH_METADATA_EARLY,
-  RDB_HASH_ZIPLIST,
-  RDB_HASH_ZIPMAP,
-  RDB_LIST,
-  RDB_LIST_QUICKLIST,
-  RDB_LIST_QUICKLIST_2,
-  RDB_LIST_ZIPLIST,
   RDB_MODULE,
   RDB_MODULE_EARLY,
-  RDB_SET,
-  RDB_SET_INTSET,
-  RDB_SET_LISTPACK,
-  RDB_SORTED_SET,
-  RDB_SORTED_SET_2,
-  RDB_SORTED_SET_LISTPACK,
-  RDB_SORTED_SET_ZIPLIST,
-  RDB_STREAM_LISTPACKS,
-  RDB_STREAM_LISTPACKS_2,
-  RDB_STREAM_LISTPACKS_3,
-  RDB_STREAM_LISTPACKS_4,
-  RDB_STREAM_LISTPACKS_5,
-  RDB_STRING,
-  RDB_VALKEY_HASH_2,
   RDB_VERSION_CHECKSUM,
 } from './format';
 import { typeIn } from './versions';
@@ -58,39 +34,23 @@ import { typeIn } from './versions';
 export const HEADER_LAYOUT = 'H';
 
 const TYPES = 256;
-/** Types whose value is a single string. */
-const OF_ONE_STRING = [
-  RDB_STRING,
-  RDB_HASH_ZIPMAP,
-  RDB_HASH_ZIPLIST,
-  RDB_HASH_LISTPACK,
-  RDB_HASH_LISTPACK_METADATA_EARLY,
-  RDB_LIST_ZIPLIST,
-  RDB_SET_INTSET,
-  RDB_SET_LISTPACK,
-  RDB_SORTED_SET_ZIPLIST,
-  RDB_SORTED_SET_LISTPACK,
-];
 
-/** The layouts of all types and opcodes of a version, by their first byte. */
-export function layoutsOf(version: number): string[] {
-  const layouts: Record<number, string> = {};
-  for (const type of OF_ONE_STRING) layouts[type] = 'SS';
-  layouts[RDB_LIST] = layouts[RDB_SET] = layouts[RDB_LIST_QUICKLIST] = 'S(S)';
-  layouts[RDB_LIST_QUICKLIST_2] = 'S(LS)';
-  layouts[RDB_HASH] = 'S(SS)';
-  layouts[RDB_HASH_METADATA_EARLY] = 'S(LSS)';
-  layouts[RDB_HASH_METADATA] = 'S8(LSS)';
-  layouts[RDB_HASH_LISTPACK_METADATA] = 'S8S';
-  layouts[RDB_SORTED_SET] = 'S(ST)';
-  layouts[RDB_SORTED_SET_2] = 'S(S8)';
-  layouts[RDB_STREAM_LISTPACKS] = 'S(SS)LLL(SLL(I8L)(S8(I)))';
-  layouts[RDB_STREAM_LISTPACKS_2] = 'S(SS)LLLLLLLL(SLLL(I8L)(S8(I)))';
-  layouts[RDB_STREAM_LISTPACKS_3] = 'S(SS)LLLLLLLL(SLLL(I8L)(S88(I)))';
-  layouts[RDB_STREAM_LISTPACKS_4] = 'S(SS)LLLLLLLL(SLLL(I8L)(S88(I)))LL(S(SLL))LL';
-  layouts[RDB_STREAM_LISTPACKS_5] = 'S(SS)LLLLLLLL(SLLL(I8L)(S88(I))(I))LL(S(SLL))LL';
-  layouts[RDB_VALKEY_HASH_2] = 'S(SS8)';
-  layouts[RDB_MODULE] = layouts[RDB_MODULE_EARLY] = 'SL';
+export const asListpack = (step = 1): Packing => ({ countAt: 4, countBytes: 2, step });
+export const asZiplist = (step = 1): Packing => ({ countAt: 8, countBytes: 2, step });
+
+/** Returns the value types by their RDB types. */
+export function typesByForm<Type extends ValueType>(types: readonly Type[]): (Type | undefined)[] {
+  const found: Type[] = [];
+  for (const type of types) for (const form of Object.keys(type.rdb.forms)) found[Number(form)] = type;
+  return found;
+}
+
+/** The layouts of these types and of all opcodes of a version, by their first byte. */
+export function itemLayouts(types: readonly ValueType[], version: number): string[] {
+  const layouts = typesByForm(types).map((type, form) => `S${type!.rdb.forms[form].layout}`);
+  // A value that cannot be read is refused after its id.
+  layouts[RDB_MODULE] ??= 'SL';
+  layouts[RDB_MODULE_EARLY] = 'SL';
   layouts[OPCODE_FUNCTION] = 'S';
   layouts[OPCODE_FUNCTION_EARLY] = '';
   layouts[OPCODE_AUX] = 'SS';

@@ -20,10 +20,10 @@
  * and 7.4.)
  */
 import { Bytes, CacheError, copyBytes, quote, type ReadableFile } from '../../base';
-import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import { Int64 } from '../int64';
 import type { Keyspace } from '../keyspace';
+import type { Address } from '../memory/arena';
 import { NO_EXPIRY } from '../memory/records';
 import { ValueDecoder } from './decode';
 import { RdbFeed } from './feed';
@@ -41,13 +41,11 @@ import {
   OPCODE_RESIZE,
   OPCODE_SLOT_INFO,
   RDB_HEADER_BYTES,
-  RDB_MODULE,
-  RDB_MODULE_EARLY,
   RDB_STRING,
   RDB_VERSION_CHECKSUM,
 } from './format';
 import { ItemScanner } from './item-scanner';
-import { moduleName } from './module-name';
+import { moduleName } from './modules';
 import { RdbReader } from './reader';
 import { RdbSource } from './source';
 import { StringBatch } from './string-batch';
@@ -107,7 +105,7 @@ export class RdbLoader {
   /** The source of the bytes: exactly one of the two is not null. */
   private readonly source: RdbSource | null;
   private readonly feed: RdbFeed | null;
-  private readonly scanner = new ItemScanner();
+  private readonly scanner: ItemScanner;
   private readonly reader = new RdbReader();
   private readonly decoder: ValueDecoder;
   private readonly batch: StringBatch;
@@ -142,6 +140,7 @@ export class RdbLoader {
     this.source = bytes instanceof RdbFeed ? null : new RdbSource(bytes, options.from ?? 0);
     if (this.source !== null) this.reader.from(this.source);
     if (options.stringBytesMax !== undefined) this.reader.stringBytesMax = options.stringBytesMax;
+    this.scanner = new ItemScanner(keyspace.types.all);
     this.scanner.stringBytesMax = this.reader.stringBytesMax;
     this.keepsExpired = options.keepsExpired;
     this.isTrial = options.isTrial === true;
@@ -260,12 +259,6 @@ export class RdbLoader {
     const { reader, decoder, database } = this;
     const key = this.copyKey(reader.string(this.key));
     if (reader.isFailed) return;
-    if (type === RDB_MODULE || type === RDB_MODULE_EARLY) {
-      reader.wideLength(this.wide);
-      this.refuse(
-        `key ${shown(key)} is of a module's type, '${moduleName(this.wide)}', which this server does not have`,
-      );
-    }
     if (this.isSkipped()) {
       try {
         if (decoder.decode(type, reader)) this.keysExpired++;

@@ -5,32 +5,17 @@
  * The CRC detects accidental damage, but not manipulation: a client that can send a payload can also compute
  * its CRC. Therefore the content is checked while it is read (decode.ts).
  */
-import { Bytes, readInt32, type Output } from '../../base';
+import { readInt32, type Bytes, type Output } from '../../base';
 import { writeBulk } from '../../resp';
 import { writeInt32 } from '../int64';
 import { crc64 } from './crc64';
-import {
-  RDB_HASH_METADATA_EARLY,
-  RDB_STREAM_LISTPACKS,
-  RDB_STREAM_LISTPACKS_2,
-  RDB_STREAM_LISTPACKS_3,
-  RDB_STREAM_LISTPACKS_4,
-  RDB_STREAM_LISTPACKS_5,
-  RDB_VERSION,
-} from './format';
+import { RDB_HASH_METADATA_EARLY, RDB_VERSION } from './format';
 import { isReadableVersion, versionWithFieldExpiries } from './versions';
 
 const VERSION_BYTES = 2;
 const CRC_BYTES = 8;
 const FOOTER_BYTES = VERSION_BYTES + CRC_BYTES;
 
-const STREAM_TYPES = [
-  RDB_STREAM_LISTPACKS,
-  RDB_STREAM_LISTPACKS_2,
-  RDB_STREAM_LISTPACKS_3,
-  RDB_STREAM_LISTPACKS_4,
-  RDB_STREAM_LISTPACKS_5,
-];
 const remainder = new Uint32Array(2);
 
 /**
@@ -79,10 +64,6 @@ function writeCrc(buffer: Uint8Array, start: number, end: number): void {
 export function payloadVersion({ buffer, start, end }: Bytes): number {
   const at = end - FOOTER_BYTES;
   return at < start ? Infinity : buffer[at] | (buffer[at + 1] << 8);
-}
-
-export function isStreamPayload([type]: Uint8Array): boolean {
-  return STREAM_TYPES.includes(type);
 }
 
 /** Sets `body` to the type and value of a payload. Returns false if its version is too new or its CRC is wrong. */

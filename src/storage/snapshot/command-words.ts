@@ -4,15 +4,30 @@
  */
 import { cutToInt64, type Bytes, type Output } from '../../base';
 import { HEAD_BYTES_MAX, writeBulk, writeHead } from '../../resp';
+import { fixedWord } from '../journal';
 import { writeIntegerBulk } from '../structures/intset-bulks';
 
+/** A command adds at most this many elements. */
+export const ELEMENTS_MAX = 64;
 const STAR = 42;
+const SET = fixedWord('SET');
 
 /** Begins a command of `words` words, including its name. */
 export function beginCommand(out: Output, words: number, name: Uint8Array): void {
   out.reserve(HEAD_BYTES_MAX);
   out.position = writeHead(out.buffer, out.position, STAR, words);
   out.constant(name);
+}
+
+/** Begins a command with this key and `words` more arguments. */
+export function beginPart(out: Output, name: Uint8Array, key: Bytes, words: number): void {
+  beginCommand(out, 2 + words, name);
+  writeText(out, key);
+}
+
+export function writeSet(out: Output, key: Bytes, value: Bytes): void {
+  beginPart(out, SET, key, 1);
+  writeText(out, value);
 }
 
 export function writeText(out: Output, { buffer, start, end }: Bytes): void {

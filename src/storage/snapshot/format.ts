@@ -8,11 +8,12 @@
  * reaches them are written early, to a separate output. Therefore each part must be valid at any position
  * among the others, and a format must not keep state between calls, except for the selected database.
  */
-import type { Bytes, Output } from '../../base';
-import type { Address } from '../memory/arena';
-import type { Database } from '../database';
+import { Bytes, type Output } from '../../base';
 import type { Stream } from '../../values/stream/stream';
 import type { StreamId } from '../../values/stream/stream-id';
+import type { Database } from '../database';
+import type { Address } from '../memory/arena';
+import { NO_EXPIRY } from '../memory/records';
 
 /**
  * The properties of a large value when it was frozen. They are copies, because the key may be deleted before
@@ -56,7 +57,37 @@ export interface SnapshotFormat {
   streamNode(out: Output, value: LargeValue, id: StreamId, listpack: Bytes): void;
   /** Writes everything of a stream except its nodes, which come before it. The cursor points at the stream. */
   streamRest(out: Output, value: LargeValue, stream: Stream): void;
+  /** Writes a part of a module's value. A format without this method gets such values in one piece. */
+  part?(out: Output, value: LargeValue, name: Bytes, text: Bytes, number: number): void;
   close(out: Output, value: LargeValue): void;
   /** Called after everything else. */
   end(out: Output): void;
+}
+
+/** It stands for the name or the text of a part that has none. */
+export const NO_TEXT = new Bytes();
+
+/** The base of our own formats. They treat all parts alike, and let the type of the value write them. */
+export abstract class PartFormat {
+  abstract part(out: Output, value: LargeValue, name: Bytes, text: Bytes, number: number): void;
+
+  field(out: Output, value: LargeValue, name: Bytes, text: Bytes, expiryAtMs = NO_EXPIRY): void {
+    this.part(out, value, name, text, expiryAtMs);
+  }
+
+  member(out: Output, value: LargeValue, name: Bytes): void {
+    this.part(out, value, name, NO_TEXT, 0);
+  }
+
+  scored(out: Output, value: LargeValue, name: Bytes, score: number): void {
+    this.part(out, value, name, NO_TEXT, score);
+  }
+
+  listNode(out: Output, value: LargeValue, listpack: Bytes): void {
+    this.part(out, value, NO_TEXT, listpack, 0);
+  }
+
+  streamNode(out: Output, value: LargeValue, id: StreamId, listpack: Bytes): void {
+    this.part(out, value, id.name(), listpack, 0);
+  }
 }

@@ -13,9 +13,7 @@
  */
 import { Bytes, widen, type Output } from '../../base';
 import type { Address } from '../memory/arena';
-import type { Keyspace } from '../keyspace';
-import type { SnapshotFormat } from './format';
-import { Frozen } from './frozen';
+import { Frozen, type FrozenSource } from './frozen';
 import { PositionTable } from './position-table';
 
 export abstract class FrozenNodes extends Frozen {
@@ -27,14 +25,10 @@ export abstract class FrozenNodes extends Frozen {
   private readonly view = new Bytes();
 
   constructor(
-    keyspace: Keyspace,
-    format: SnapshotFormat,
-    databaseIndex: number,
-    record: Address,
-    root: Address,
+    source: FrozenSource,
     private readonly nodes: Uint32Array,
   ) {
-    super(keyspace, format, databaseIndex, record, root);
+    super(source);
     this.length = nodes.length;
     this.positions = new PositionTable(nodes);
   }

@@ -4,19 +4,15 @@
  */
 import { Bytes, type Output } from '../../base';
 import type { Address } from '../memory/arena';
-import type { Keyspace } from '../keyspace';
-import { MARK_PART_SHIFT, Marks } from './marks';
 import { Members } from '../structures/members';
-import { TYPE_HASH } from '../memory/records';
 import { TableRoots } from '../structures/table-roots';
 import { HASH_LIMIT, Tables } from '../tables/tables';
-import type { SnapshotFormat } from './format';
-import { Frozen } from './frozen';
+import { Frozen, type FrozenSource } from './frozen';
+import { MARK_PART_SHIFT, Marks } from './marks';
 
 export class FrozenTable extends Frozen {
   override readonly length: number;
   readonly soonestFieldExpiry: number;
-  private readonly isHash: boolean;
   private readonly members: Members;
   private readonly tables: Tables;
   private readonly roots: TableRoots;
@@ -29,17 +25,20 @@ export class FrozenTable extends Frozen {
   private readonly name = new Bytes();
   private readonly text = new Bytes();
 
-  constructor(keyspace: Keyspace, format: SnapshotFormat, databaseIndex: number, record: Address, root: Address) {
-    super(keyspace, format, databaseIndex, record, root);
+  constructor(
+    source: FrozenSource,
+    private readonly hasValues: boolean,
+  ) {
+    super(source);
+    const { keyspace, record } = source;
     const { arena } = keyspace;
-    this.isHash = this.type === TYPE_HASH;
-    this.members = new Members(arena, 0, this.isHash ? 'value' : 'none');
+    this.members = new Members(arena, 0, this.hasValues ? 'value' : 'none');
     this.tables = new Tables(arena, this.members);
     this.roots = new TableRoots(arena, this.tables, this.members);
     this.soonestFieldExpiry = keyspace.records.hasFieldExpiries(record)
       ? keyspace.soonestFieldExpiry(record)
       : Infinity;
-    this.length = this.tables.count(this.roots.words(root), this.roots.at(root));
+    this.length = this.tables.count(this.roots.words(this.root), this.roots.at(this.root));
   }
 
   override memberChanging(hash: number): void {
@@ -70,7 +69,7 @@ export class FrozenTable extends Frozen {
 
   private write(out: Output, member: Address): void {
     const name = this.members.key(member, this.name);
-    if (this.isHash) {
+    if (this.hasValues) {
       this.format.field(out, this, name, this.members.value(member, this.text), this.members.expiry(member));
     } else {
       this.format.member(out, this, name);

@@ -11,11 +11,32 @@
  * and a wrong count aborts the snapshot, because an incorrect file must not be completed.
  */
 import { assert, Bytes, Output, widen } from '../../base';
-import type { Address } from '../memory/arena';
 import type { Keyspace } from '../keyspace';
+import type { Address } from '../memory/arena';
 import type { LargeValue, SnapshotFormat } from './format';
 
+/** A value is large if it has more elements than this, or, for a list or stream, more nodes. */
+export interface LargeLimits {
+  readonly elements: number;
+  readonly nodes: number;
+  /** The limit for streams, if it differs from `nodes`. */
+  readonly streamNodes?: number;
+}
+
+/** Writing a value below these limits takes at most about 50 µs. Freezing is worth its cost only above them. */
+export const LARGE_LIMITS: LargeLimits = { elements: 512, nodes: 4 };
+
+/** The value to freeze, and the format that gets its parts. */
+export interface FrozenSource {
+  readonly keyspace: Keyspace;
+  readonly format: SnapshotFormat;
+  readonly databaseIndex: number;
+  readonly record: Address;
+}
+
 export abstract class Frozen implements LargeValue {
+  readonly databaseIndex: number;
+  readonly root: Address;
   readonly key: Bytes;
   readonly type: number;
   readonly expiryAtMs: number;
@@ -26,15 +47,15 @@ export abstract class Frozen implements LargeValue {
   protected readonly aside = new Output();
   /** Number of parts written so far, including those in `aside`. */
   protected written = 0;
+  protected readonly keyspace: Keyspace;
+  protected readonly format: SnapshotFormat;
 
-  constructor(
-    protected readonly keyspace: Keyspace,
-    protected readonly format: SnapshotFormat,
-    readonly databaseIndex: number,
-    record: Address,
-    readonly root: Address,
-  ) {
+  constructor({ keyspace, format, databaseIndex, record }: FrozenSource) {
     const { records } = keyspace;
+    this.keyspace = keyspace;
+    this.format = format;
+    this.databaseIndex = databaseIndex;
+    this.root = records.root(record);
     const view = records.key(record, new Bytes());
     const copy = widen(view.buffer.slice(view.start, view.end));
     this.key = new Bytes(copy, 0, copy.length);

@@ -9,12 +9,13 @@
  * database may be selected more than once, because keys that change are written early.
  */
 import { Bytes, Output } from '../../base';
-import type { Address } from '../memory/arena';
+import type { Collection } from '../collection';
 import type { Database } from '../database';
-import type { Keyspace } from '../keyspace';
 import { Int64 } from '../int64';
-import { ValueEncoder, writeListNode } from '../rdb/encode';
-import { StreamEncoder } from '../../values/stream/encode-stream';
+import type { Keyspace } from '../keyspace';
+import type { Address } from '../memory/arena';
+import { ENCODING_ROOT, NO_EXPIRY } from '../memory/records';
+import { ValueEncoder } from '../rdb/encode';
 import {
   OPCODE_AUX,
   OPCODE_DATABASE,
@@ -24,23 +25,12 @@ import {
   OPCODE_FUNCTION,
   OPCODE_IDLE,
   OPCODE_RESIZE,
-  RDB_HASH,
-  RDB_LIST_QUICKLIST_2,
-  RDB_SET,
-  RDB_SORTED_SET_2,
-  RDB_STREAM_LISTPACKS_2,
-  RDB_STREAM_LISTPACKS_3,
   RDB_VERSION,
-  RDB_VERSION_PACKED_SETS,
 } from '../rdb/format';
-import { expiringHashType, writeExpiringField, writeSoonestExpiry } from '../../values/hash/field-expiries';
-import { olderTypeOf } from '../rdb/older-forms';
+import { MODULE_END, writeModuleId } from '../rdb/modules';
 import { headerOf, versionWithFieldExpiries } from '../rdb/versions';
 import { RdbWriter } from '../rdb/writer';
-import { NO_EXPIRY, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../memory/records';
-import type { Stream } from '../../values/stream/stream';
-import type { StreamId } from '../../values/stream/stream-id';
-import type { LargeValue, SnapshotFormat } from './format';
+import { PartFormat, type LargeValue, type SnapshotFormat } from './format';
 
 export interface RdbFormatOptions {
   /** Whether strings are compressed (`rdbcompression`). */
@@ -53,10 +43,8 @@ export interface RdbFormatOptions {
   readonly functions: readonly Uint8Array[];
 }
 
-export class RdbFormat implements SnapshotFormat {
-  /** Created with the first key, because the start of a snapshot must be fast. */
-  private madeEncoder: ValueEncoder | null = null;
-  private readonly streams = new StreamEncoder();
+export class RdbFormat extends PartFormat implements SnapshotFormat {
+  private readonly encoder: ValueEncoder;
   private readonly writer: RdbWriter;
   private readonly expiry = new Int64();
   private readonly key = new Bytes();
@@ -65,6 +53,8 @@ export class RdbFormat implements SnapshotFormat {
     private readonly keyspace: Keyspace,
     private readonly options: RdbFormatOptions,
   ) {
+    super();
+    this.encoder = new ValueEncoder(keyspace);
     this.writer = new RdbWriter(new Output());
     this.writer.compresses = options.compresses;
     this.writer.isExact = false;
@@ -104,56 +94,32 @@ export class RdbFormat implements SnapshotFormat {
     const key = records.key(record, this.key);
     const type = this.encoder.typeOf(record, writer.version);
     this.head(type, key, records.expiry(record), records.access(record));
-    this.encoder.encode(database, record, writer);
+    this.encoder.encode(database, record, writer, type);
   }
 
   open(out: Output, value: LargeValue): void {
     const writer = this.over(out);
-    const soonest = value.soonestFieldExpiry ?? Infinity;
-    const type = soonest === Infinity ? largeTypeOf(value.type, writer.version) : expiringHashType(writer.version);
-    this.head(type, value.key, value.expiryAtMs, value.access);
-    if (soonest !== Infinity) writeSoonestExpiry(writer, soonest);
-    writer.length(value.length);
+    const { parts, rdb } = this.keyspace.types.all[value.type];
+    const form = rdb.formFor(ENCODING_ROOT, writer.version, (value.soonestFieldExpiry ?? Infinity) !== Infinity);
+    this.head(form, value.key, value.expiryAtMs, value.access);
+    if (rdb.module !== null) writeModuleId(writer, rdb.module);
+    parts!.encodeHead(writer, value);
   }
 
-  field(out: Output, value: LargeValue, name: Bytes, text: Bytes, expiryAtMs = NO_EXPIRY): void {
-    const writer = this.over(out);
-    const soonest = value.soonestFieldExpiry ?? Infinity;
-    if (soonest !== Infinity) return writeExpiringField(writer, name, text, expiryAtMs, soonest);
-    writer.string(name);
-    writer.string(text);
+  part(out: Output, value: LargeValue, name: Bytes, text: Bytes, number: number): void {
+    this.keyspace.types.all[value.type].parts!.encode(this.over(out), value, name, text, number);
   }
 
-  member(out: Output, _value: LargeValue, name: Bytes): void {
-    this.over(out).string(name);
+  streamRest(out: Output, value: LargeValue, stream: Collection): void {
+    this.keyspace.types.all[value.type].parts!.rest!.encode(stream, this.over(out));
   }
 
-  scored(out: Output, _value: LargeValue, name: Bytes, score: number): void {
-    const writer = this.over(out);
-    writer.string(name);
-    writer.double(score);
+  close(out: Output, value: LargeValue): void {
+    if (this.keyspace.types.all[value.type].rdb.module !== null) this.over(out).length(MODULE_END);
   }
-
-  listNode(out: Output, _value: LargeValue, listpack: Bytes): void {
-    writeListNode(listpack.buffer, listpack.start, listpack.end, this.over(out));
-  }
-
-  streamNode(out: Output, _value: LargeValue, id: StreamId, listpack: Bytes): void {
-    this.streams.writeNode(id, listpack, this.over(out));
-  }
-
-  streamRest(out: Output, _value: LargeValue, stream: Stream): void {
-    this.streams.writeRest(stream, this.over(out));
-  }
-
-  close(_out: Output, _value: LargeValue): void {}
 
   end(out: Output): void {
     this.over(out).byte(OPCODE_END);
-  }
-
-  private get encoder(): ValueEncoder {
-    return (this.madeEncoder ??= new ValueEncoder(this.keyspace));
   }
 
   private over(out: Output): RdbWriter {
@@ -178,21 +144,5 @@ export class RdbFormat implements SnapshotFormat {
     }
     writer.byte(type);
     writer.string(key);
-  }
-}
-
-function largeTypeOf(type: number, version: number): number {
-  if (version < RDB_VERSION) return olderTypeOf(type);
-  switch (type) {
-    case TYPE_HASH:
-      return RDB_HASH;
-    case TYPE_SET:
-      return RDB_SET;
-    case TYPE_LIST:
-      return RDB_LIST_QUICKLIST_2;
-    case TYPE_SORTED_SET:
-      return RDB_SORTED_SET_2;
-    default:
-      return version >= RDB_VERSION_PACKED_SETS ? RDB_STREAM_LISTPACKS_3 : RDB_STREAM_LISTPACKS_2;
   }
 }

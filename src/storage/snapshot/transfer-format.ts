@@ -16,17 +16,16 @@
  */
 import { Bytes, type Output } from '../../base';
 import { writeBulk } from '../../resp';
-import type { Address } from '../memory/arena';
+import type { Collection } from '../collection';
 import type { Database } from '../database';
 import { fixedWord } from '../journal';
 import type { Keyspace } from '../keyspace';
-import { Dumps } from '../rdb/dumps';
+import type { Address } from '../memory/arena';
 import { NO_EXPIRY, TYPE_STRING } from '../memory/records';
-import type { Stream } from '../../values/stream/stream';
-import type { StreamId } from '../../values/stream/stream-id';
+import { Dumps } from '../rdb/dumps';
 import { CommandFormat } from './command-format';
-import { beginCommand, writeText, writeNumber } from './command-words';
-import type { LargeValue, SnapshotFormat } from './format';
+import { beginCommand, writeNumber, writeText } from './command-words';
+import { PartFormat, type LargeValue, type SnapshotFormat } from './format';
 
 /** Longer strings are sent as SET instead of a payload. */
 const PAYLOAD_STRING_BYTES_MAX = 64 * 1024;
@@ -43,7 +42,7 @@ const RESTORE_WORDS = 6;
 /** Makes a member of 640 bytes, ten times the default of `zset-max-listpack-value`. */
 const FILLER_REPEATS = 16;
 
-export class TransferFormat implements SnapshotFormat {
+export class TransferFormat extends PartFormat implements SnapshotFormat {
   private readonly commands: CommandFormat;
   private readonly dumps: Dumps;
   private readonly key = new Bytes();
@@ -52,6 +51,7 @@ export class TransferFormat implements SnapshotFormat {
   private converted: LargeValue | null = null;
 
   constructor(private readonly keyspace: Keyspace) {
+    super();
     this.commands = new CommandFormat(keyspace, []);
     this.dumps = new Dumps(keyspace);
   }
@@ -94,15 +94,11 @@ export class TransferFormat implements SnapshotFormat {
     this.remove(out, value.key);
   }
 
-  field(out: Output, value: LargeValue, name: Bytes, text: Bytes, expiryAtMs?: number): void {
-    this.commands.field(out, value, name, text, expiryAtMs);
+  part(out: Output, value: LargeValue, name: Bytes, text: Bytes, number: number): void {
+    this.commands.part(out, value, name, text, number);
   }
 
-  member(out: Output, value: LargeValue, name: Bytes): void {
-    this.commands.member(out, value, name);
-  }
-
-  scored(out: Output, value: LargeValue, name: Bytes, score: number): void {
+  override scored(out: Output, value: LargeValue, name: Bytes, score: number): void {
     // A packed sorted set stores -0 as 0. A long member, which is removed again, makes the receiver convert it first.
     const isConverting = Object.is(score, -0) && this.converted !== value;
     if (!isConverting) return this.commands.scored(out, value, name, score);
@@ -115,15 +111,7 @@ export class TransferFormat implements SnapshotFormat {
     writeText(out, filler);
   }
 
-  listNode(out: Output, value: LargeValue, listpack: Bytes): void {
-    this.commands.listNode(out, value, listpack);
-  }
-
-  streamNode(out: Output, value: LargeValue, id: StreamId, listpack: Bytes): void {
-    this.commands.streamNode(out, value, id, listpack);
-  }
-
-  streamRest(out: Output, value: LargeValue, stream: Stream): void {
+  streamRest(out: Output, value: LargeValue, stream: Collection): void {
     this.commands.streamRest(out, value, stream);
   }
 

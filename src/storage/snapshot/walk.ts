@@ -27,16 +27,15 @@
  */
 import { Output, type Bytes } from '../../base';
 import { SLOT_COUNT } from '../../slots';
-import type { Address } from '../memory/arena';
 import type { Database } from '../database';
-import type { KeyIndex } from '../tables/key-index';
 import type { Keyspace, KeyspaceObserver } from '../keyspace';
-import { Marks } from './marks';
+import type { Address } from '../memory/arena';
 import { loadBlocks } from '../memory/prefetch';
+import type { KeyIndex } from '../tables/key-index';
 import { HASH_LIMIT } from '../tables/tables';
 import type { SnapshotFormat } from './format';
-import { Freezer, LARGE_LIMITS } from './freezer';
-import type { Frozen } from './frozen';
+import { LARGE_LIMITS, type Frozen } from './frozen';
+import { Marks } from './marks';
 import type { Walk } from './walks';
 
 /** A database as it was at the beginning. */
@@ -79,8 +78,6 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   /** Large values that are still to be written, in this order. */
   private readonly waiting: Frozen[] = [];
   private readonly frozen = new Map<Address, Frozen>();
-  /** Created with the first key, because the start must be fast. */
-  private freezer: Freezer | null = null;
   private failure: Error | null = null;
   private readonly hashes: number[] = [];
   private readonly records: Address[] = [];
@@ -251,14 +248,25 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   /** Writes a key, or freezes its value if it is large. */
   private write(out: Output, database: Database, index: number, record: Address): void {
     this.keysDone++;
-    const freezer = (this.freezer ??= new Freezer(this.keyspace, this.format, this.limits));
-    const frozen = freezer.freeze(database, index, record);
+    const frozen = this.keyspace.records.root(record) === 0 ? null : this.freeze(database, index, record);
     if (frozen === null) {
       this.format.whole(out, database, record);
     } else {
       this.frozen.set(frozen.root, frozen);
       this.waiting.push(frozen);
     }
+  }
+
+  private freeze(database: Database, databaseIndex: number, record: Address): Frozen | null {
+    const { keyspace, format } = this;
+    const { parts, rdb } = keyspace.types.of(record);
+    if (parts === null || (rdb.module !== null && format.part === undefined)) return null;
+    return parts.freeze(keyspace.types.open(database, record), this.limits, {
+      keyspace,
+      format,
+      databaseIndex,
+      record,
+    });
   }
 
   private selectIn(out: Output, walked: WalkedDatabase): void {

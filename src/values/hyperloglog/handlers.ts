@@ -4,19 +4,17 @@
  * As in Redis, the encoding of a value becomes "raw" as soon as a command could change it, even if the command is
  * PFCOUNT. If a command finds a corrupt run, changes that it made before are kept.
  */
+import { WRONG, type Call, type Handler } from '../../call';
 import type { Handlers, hyperloglog } from '../../commands';
-import {
-  CORRUPT,
-  ENCODING_RAW,
-  estimateOf,
-  findSketchFault,
-  isHyperLogLog,
-  REGISTER_COUNT,
-  Sketch,
-  type Address,
-} from '../../storage';
-import { WRONG, type Call, type Handler } from '../../call/call';
-import { CORRUPT_HYPERLOGLOG, KEY_DOES_NOT_EXIST, NOT_A_HYPERLOGLOG, NOT_SPARSE } from '../../server/error-replies';
+import { ENCODING_RAW, type Address } from '../../storage';
+import { REGISTER_COUNT } from './cardinality';
+import { CORRUPT, estimateOf, isHyperLogLog, Sketch } from './hyperloglog';
+import { findSketchFault } from './hyperloglog-self-test';
+
+const NOT_A_HYPERLOGLOG = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
+const CORRUPT_HYPERLOGLOG = 'INVALIDOBJ Corrupted HLL object detected';
+const NOT_SPARSE = 'ERR HLL encoding is not sparse';
+const KEY_DOES_NOT_EXIST = 'ERR The specified key does not exist';
 
 /** The HyperLogLog of the current command. */
 const sketch = new Sketch();

@@ -7,13 +7,11 @@
  */
 import { Bytes, copyBytes, widen, type Output } from '../../base';
 import type { Address } from '../../storage/memory/arena';
-import type { Keyspace } from '../../storage/keyspace';
+import { Frozen, type FrozenSource } from '../../storage/snapshot/frozen';
 import { MARK_PART_SHIFT, Marks } from '../../storage/snapshot/marks';
 import { compareBytes } from '../../storage/structures/members';
-import { SortedRoots } from './sorted-roots';
 import type { TreeCursor } from '../../storage/structures/tree-cursor';
-import type { SnapshotFormat } from '../../storage/snapshot/format';
-import { Frozen } from '../../storage/snapshot/frozen';
+import { SortedRoots } from './sorted-roots';
 
 /** The clock is checked after this many members. */
 const MEMBERS_AT_ONCE = 64;
@@ -32,11 +30,11 @@ export class FrozenTree extends Frozen {
   private readonly found: Address[] = [];
   private readonly view = new Bytes();
 
-  constructor(keyspace: Keyspace, format: SnapshotFormat, databaseIndex: number, record: Address, root: Address) {
-    super(keyspace, format, databaseIndex, record, root);
-    this.roots = new SortedRoots(keyspace);
+  constructor(source: FrozenSource) {
+    super(source);
+    this.roots = new SortedRoots(this.keyspace);
     this.cursor = this.roots.makeCursor();
-    this.length = this.roots.count(root);
+    this.length = this.roots.count(this.root);
   }
 
   override memberChanging(hash: number): void {

@@ -13,13 +13,13 @@
  * numbers of entries added and read in version 10. They are not written in older versions.
  */
 import { Bytes } from '../../base';
-import type { Address } from '../../storage/memory/arena';
 import { Int64 } from '../../storage/int64';
+import type { Address } from '../../storage/memory/arena';
+import { RDB_VERSION, RDB_VERSION_PACKED_SETS } from '../../storage/rdb/format';
+import type { RdbWriter } from '../../storage/rdb/writer';
 import type { Stream } from './stream';
 import type { StreamGroups } from './stream-groups';
 import { StreamId } from './stream-id';
-import { RDB_VERSION, RDB_VERSION_PACKED_SETS } from '../../storage/rdb/format';
-import type { RdbWriter } from '../../storage/rdb/writer';
 
 export class StreamEncoder {
   private readonly id = new StreamId();
@@ -30,13 +30,13 @@ export class StreamEncoder {
   encode(stream: Stream, writer: RdbWriter): void {
     writer.length(stream.nodeCount);
     stream.eachNode((nodeId, listpack) => {
-      this.writeNode(nodeId, listpack, writer);
+      this.writeNode(nodeId.name(), listpack, writer);
     });
     this.writeRest(stream, writer);
   }
 
-  writeNode(id: StreamId, listpack: Bytes, writer: RdbWriter): void {
-    writer.string(id.name());
+  writeNode(id: Bytes, listpack: Bytes, writer: RdbWriter): void {
+    writer.string(id);
     writer.string(listpack);
   }
 

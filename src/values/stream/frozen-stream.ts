@@ -10,12 +10,11 @@
  */
 import { Bytes, Output } from '../../base';
 import type { Address } from '../../storage/memory/arena';
-import type { Keyspace } from '../../storage/keyspace';
+import type { FrozenSource } from '../../storage/snapshot/frozen';
+import { FrozenNodes } from '../../storage/snapshot/frozen-nodes';
 import type { Stream } from './stream';
 import { STREAM_ID_BYTES, StreamId } from './stream-id';
 import { StreamNodes } from './stream-nodes';
-import type { SnapshotFormat } from '../../storage/snapshot/format';
-import { FrozenNodes } from '../../storage/snapshot/frozen-nodes';
 
 export class FrozenStream extends FrozenNodes {
   private readonly streamNodes: StreamNodes;
@@ -24,17 +23,10 @@ export class FrozenStream extends FrozenNodes {
   private readonly listpack = new Bytes();
 
   /** `stream` must point at the record. */
-  constructor(
-    keyspace: Keyspace,
-    format: SnapshotFormat,
-    databaseIndex: number,
-    record: Address,
-    root: Address,
-    stream: Stream,
-  ) {
-    super(keyspace, format, databaseIndex, record, root, stream.nodeAddresses());
-    this.streamNodes = new StreamNodes(keyspace.arena);
-    format.streamRest(this.rest, this, stream);
+  constructor(source: FrozenSource, stream: Stream) {
+    super(source, stream.nodeAddresses());
+    this.streamNodes = new StreamNodes(this.keyspace.arena);
+    this.format.streamRest(this.rest, this, stream);
   }
 
   override get asideBytes(): number {

@@ -5,7 +5,8 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Bytes, CacheError } from '../../../src/base';
-import { Digests, Hash, NO_EXPIRY, RdbLoader, Strings, type Keyspace } from '../../../src/storage';
+import { Digests, NO_EXPIRY, RdbLoader, Strings, type Keyspace } from '../../../src/storage';
+import { Hash } from '../../../src/values/hash/hash';
 import { rounds } from '../../rounds';
 import { bytes, checkDatabase, Store } from '../store';
 import { rdbString } from './old-forms';

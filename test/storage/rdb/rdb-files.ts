@@ -3,10 +3,11 @@
  * few bytes at a time.
  */
 import { Bytes, Output, Random, type ReadableFile } from '../../../src/base';
-import { forEachKey, Keyspace, NO_EXPIRY, RdbFeed, RdbLoader, type RdbLoaderOptions } from '../../../src/storage';
+import { forEachKey, NO_EXPIRY, RdbFeed, RdbLoader, type Keyspace, type RdbLoaderOptions } from '../../../src/storage';
 import { crc64 } from '../../../src/storage/rdb/crc64';
 import { ValueEncoder } from '../../../src/storage/rdb/encode';
 import { RdbWriter } from '../../../src/storage/rdb/writer';
+import { StandardKeyspace } from '../../../src/values/standard';
 import { BORN_MS } from '../store';
 
 const CRC_BYTES = 8;
@@ -68,7 +69,7 @@ export function expiryAt(ms: number): Buffer {
 
 /** An empty keyspace into which files are loaded. */
 export function emptyKeyspace(nowMs = BORN_MS): Keyspace {
-  const keyspace = new Keyspace({ random: new Random(7) });
+  const keyspace = new StandardKeyspace({ random: new Random(7) });
   keyspace.setTime(nowMs);
   return keyspace;
 }

@@ -4,18 +4,11 @@
  */
 import { expect } from 'vitest';
 import { Bytes } from '../../../src/base';
-import {
-  Hash,
-  List,
-  MemberSet,
-  SortedSet,
-  TYPE_HASH,
-  TYPE_LIST,
-  TYPE_SET,
-  TYPE_SORTED_SET,
-  TYPE_STREAM,
-  type Address,
-} from '../../../src/storage';
+import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STREAM, type Address } from '../../../src/storage';
+import { Hash } from '../../../src/values/hash/hash';
+import { List } from '../../../src/values/list/list';
+import { MemberSet } from '../../../src/values/set/set';
+import { SortedSet } from '../../../src/values/sorted-set/sorted-set';
 import { Stream } from '../../../src/values/stream/stream';
 import { StreamId } from '../../../src/values/stream/stream-id';
 import { bytes, Store } from '../store';

@@ -9,13 +9,14 @@ import { SimulatedDisk } from '../../../src/sim';
 import {
   AofLoader,
   Digests,
-  Keyspace,
   NO_EXPIRY,
   RdbLoader,
   SnapshotFile,
   Strings,
+  type Keyspace,
   type SnapshotOptions,
 } from '../../../src/storage';
+import { StandardKeyspace } from '../../../src/values/standard';
 
 const PATH = './snapshot';
 const OPTIONS: SnapshotOptions = {
@@ -30,7 +31,7 @@ const ALWAYS = (): boolean => true;
 const NEVER = (): boolean => false;
 
 function keyspaceOf(count: number, textBytes = 20): Keyspace {
-  const keyspace = new Keyspace({ random: new Random(1) });
+  const keyspace = new StandardKeyspace({ random: new Random(1) });
   keyspace.setTime(1000);
   const strings = new Strings(keyspace);
   for (let i = 0; i < count; i++) {
@@ -47,7 +48,7 @@ function begin(keyspace: Keyspace, disk: SimulatedDisk, options = OPTIONS) {
 }
 
 function digestOfFile(disk: SimulatedDisk): string {
-  const keyspace = new Keyspace({ random: new Random(2) });
+  const keyspace = new StandardKeyspace({ random: new Random(2) });
   keyspace.setTime(1000);
   const loader = new RdbLoader(keyspace, disk.open(PATH), { keepsExpired: true });
   while (!loader.step(NEVER));

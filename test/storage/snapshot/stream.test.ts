@@ -6,14 +6,15 @@ import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../../src/base';
 import {
   Digests,
-  Keyspace,
   NO_EXPIRY,
   RdbFeed,
   RdbLoader,
   SnapshotStream,
   Strings,
+  type Keyspace,
   type SnapshotSink,
 } from '../../../src/storage';
+import { StandardKeyspace } from '../../../src/values/standard';
 
 const OPTIONS = { compresses: true, checksum: true, version: 10, aux: [], functions: [], isWithoutKeys: false };
 const ALWAYS = (): boolean => true;
@@ -34,7 +35,7 @@ class Listener implements SnapshotSink {
 }
 
 function keyspaceOf(count: number): { keyspace: Keyspace; set: (i: number, text: string) => void } {
-  const keyspace = new Keyspace({ random: new Random(1) });
+  const keyspace = new StandardKeyspace({ random: new Random(1) });
   keyspace.setTime(1000);
   const strings = new Strings(keyspace);
   const set = (i: number, text: string): void => {
@@ -53,7 +54,7 @@ function begin(keyspace: Keyspace, options = OPTIONS) {
 
 /** The digest of the data in an RDB, after a check of its checksum. */
 function digestOf(rdb: Uint8Array): string {
-  const keyspace = new Keyspace({ random: new Random(2) });
+  const keyspace = new StandardKeyspace({ random: new Random(2) });
   keyspace.setTime(1000);
   const feed = new RdbFeed();
   feed.feed(rdb, 0, rdb.length);

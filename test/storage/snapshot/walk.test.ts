@@ -3,10 +3,13 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../../src/base';
-import { Hash, Keyspace, NO_EXPIRY, SortedSet, Strings } from '../../../src/storage';
 import { SLOT_COUNT, slotOf } from '../../../src/slots';
-import { LARGE_LIMITS } from '../../../src/storage/snapshot/freezer';
+import { NO_EXPIRY, Strings, type Keyspace } from '../../../src/storage';
+import { LARGE_LIMITS } from '../../../src/storage/snapshot/frozen';
 import { SnapshotWalk } from '../../../src/storage/snapshot/walk';
+import { Hash } from '../../../src/values/hash/hash';
+import { SortedSet } from '../../../src/values/sorted-set/sorted-set';
+import { StandardKeyspace } from '../../../src/values/standard';
 import { SnapshotTrial } from '../../fuzz/snapshots';
 import { rounds } from '../../rounds';
 import { Recorder } from './recorder';
@@ -35,7 +38,7 @@ describe('a walk', () => {
     strings: Strings;
     set: (key: string, text: string) => void;
   } {
-    const keyspace = new Keyspace({ random: new Random(1) });
+    const keyspace = new StandardKeyspace({ random: new Random(1) });
     keyspace.setTime(1000);
     const strings = new Strings(keyspace);
     const set = (key: string, text: string): void => {

@@ -6,7 +6,7 @@
  */
 import { expect } from 'vitest';
 import { Bytes, Output, Random, type ReadableFile } from '../../../src/base';
-import { Keyspace, RdbLoader } from '../../../src/storage';
+import { RdbLoader, type Keyspace } from '../../../src/storage';
 import { ValueEncoder } from '../../../src/storage/rdb/encode';
 import { RDB_VERSION_PACKED_SETS } from '../../../src/storage/rdb/format';
 import { RdbWriter } from '../../../src/storage/rdb/writer';
@@ -15,6 +15,7 @@ import type { SnapshotFormat } from '../../../src/storage/snapshot/format';
 import { RdbFormat } from '../../../src/storage/snapshot/rdb-format';
 import { SnapshotWalk } from '../../../src/storage/snapshot/walk';
 import { forEachKey } from '../../../src/storage/walk';
+import { StandardKeyspace } from '../../../src/values/standard';
 import { JournaledNode, type DirectClient } from '../../server/journaled';
 import { BORN_MS } from '../store';
 
@@ -116,7 +117,7 @@ export function load(rdb: Buffer): Keyspace {
     read: (into, start, end, position) => bytes.copy(into, start, position, position + end - start),
     close() {},
   };
-  const keyspace = new Keyspace({ random: new Random(7) });
+  const keyspace = new StandardKeyspace({ random: new Random(7) });
   keyspace.setTime(BORN_MS);
   keyspace.limits['list-max-listpack-size'] = Number(SETTINGS['list-max-listpack-size']);
   new RdbLoader(keyspace, file, { keepsExpired: true }).step(() => false);

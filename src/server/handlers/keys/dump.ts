@@ -5,11 +5,16 @@
  * See storage/rdb/decode.ts for the checks.
  */
 import { Bytes, parseInteger } from '../../../base';
+import { BRIEF_BYTES_MAX, propagateDeletion, writeTime, WRONG, type Call, type Handler } from '../../../call';
 import type { generic, Handlers } from '../../../commands';
 import { fixedWord, NO_EXPIRY, payloadVersion, RDB_VERSION_PACKED_SETS } from '../../../storage';
-import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../call/call';
-import { BAD_DATA, BAD_FREQUENCY, BAD_IDLE_TIME, BAD_PAYLOAD, BAD_TTL, KEY_EXISTS } from '../../error-replies';
-import { propagateDeletion, writeTime } from '../../../call/effects';
+import { BAD_PAYLOAD } from '../../error-replies';
+
+const KEY_EXISTS = 'BUSYKEY Target key name already exists.';
+const BAD_TTL = 'ERR Invalid TTL value, must be >= 0';
+const BAD_IDLE_TIME = 'ERR Invalid IDLETIME value, must be >= 0';
+const BAD_FREQUENCY = 'ERR Invalid FREQ value, must be >= 0 and <= 255';
+const BAD_DATA = 'ERR Bad data format';
 
 const FREQUENCY_MAX = 255;
 /** A payload from a file or a master was accepted under the limit of the server that first restored it. */

@@ -6,11 +6,9 @@
  * until the year 287396, and within half a second after that, up to the end of int64, which Redis allows.
  */
 import { cutToInt64, INT64_MAX, INT64_MIN, parseInteger } from '../../../base';
+import { invalidExpireTime, propagateDeletion, propagateExpiry, WRONG, type Call, type Handler } from '../../../call';
 import { replyName, type generic, type Handlers } from '../../../commands';
 import { NO_EXPIRY } from '../../../storage';
-import { WRONG, type Call, type Handler } from '../../../call/call';
-import { invalidExpireTime } from '../../error-replies';
-import { propagateDeletion, propagateExpiry } from '../../../call/effects';
 
 const SECOND_MS = 1000;
 const MILLISECOND_MS = 1;

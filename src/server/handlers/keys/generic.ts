@@ -6,18 +6,19 @@
  * a deletion: RENAME and MOVE copy all bytes of a string or a packed collection. A large collection is not copied;
  * only its owner changes.
  */
+import { NO_SUCH_KEY, visitKeys, WRONG, type Call } from '../../../call';
 import { DB_OUT_OF_RANGE, type generic, type Handlers } from '../../../commands';
-import { TYPE_NAMES, type Database } from '../../../storage';
-import { WRONG, type Call } from '../../../call/call';
+import type { Database } from '../../../storage';
+import { TYPE_NAMES } from '../../../values';
 import type { NodeHandler } from '../../node-call';
-import { NO_SUCH_KEY, SAME_OBJECT } from '../../error-replies';
+import { waitingHandlers } from '../waiting';
 import { dumpHandlers } from './dump';
 import { expireHandlers } from './expire';
-import { visitKeys } from '../../../call/many-keys';
 import { objectHandlers } from './object';
 import { scanHandlers } from './scan';
 import { sortHandlers } from './sort';
-import { waitingHandlers } from '../waiting';
+
+const SAME_OBJECT = 'ERR source and destination objects are the same';
 
 export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
   ...dumpHandlers,

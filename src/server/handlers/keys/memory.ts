@@ -1,9 +1,9 @@
 /**
  * MEMORY USAGE, which `redis-cli --memkeys` needs. It belongs to the server family; server.ts adds it to its handlers.
  */
+import type { Handler } from '../../../call';
 import { containerHelp, type Handlers, type server } from '../../../commands';
 import { memoryUsage } from '../../../storage';
-import type { Handler } from '../../../call/call';
 
 const SAMPLES_DEFAULT = 5;
 

@@ -7,9 +7,9 @@
  * both.
  */
 import { parseInteger } from '../../../base';
+import type { Call, Handler } from '../../../call';
 import { containerHelp, type generic, type Handlers } from '../../../commands';
 import { ENCODING_INT, ENCODING_NAMES } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
 
 /** Redis keeps one shared object for each integer from 0 to this. */
 const SHARED_INTEGER_MAX = 9999;

@@ -6,10 +6,10 @@
  * reply.
  */
 import { Bytes } from '../../../base';
+import { NamePattern, parseCursor, ScanOptions, type Call, type Handler } from '../../../call';
 import type { generic, Handlers } from '../../../commands';
-import { forEachKey, scan, TYPE_NAMES, type Address } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { NamePattern, parseCursor, ScanOptions } from '../../../call/scan-arguments';
+import { forEachKey, scan, type Address } from '../../../storage';
+import { TYPE_NAMES } from '../../../values';
 
 /** Type filter if SCAN has no TYPE. */
 const ANY_TYPE = -1;

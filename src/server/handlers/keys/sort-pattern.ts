@@ -9,8 +9,8 @@
  * C strings, so a byte of 0 hides everything after it.
  */
 import { Bytes, copyBytes, widen } from '../../../base';
+import type { Call } from '../../../call';
 import { TYPE_HASH, TYPE_STRING } from '../../../storage';
-import type { Call } from '../../../call/call';
 
 const NUL = 0;
 const STAR = 42; // *

@@ -11,14 +11,15 @@
  * the locale "C".
  */
 import { Bytes, EMPTY_BUFFER, parseDouble } from '../../../base';
+import { propagateDeletion, WRONG_TYPE, type Call, type Handler } from '../../../call';
 import type { generic, Handlers } from '../../../commands';
-import { fixedWord, List, SortedSet, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, type MemberSet } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { NOT_A_SCORE, WRONG_TYPE } from '../../error-replies';
-import { propagateDeletion } from '../../../call/effects';
+import { fixedWord, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
+import { List, SortedSet, type MemberSet } from '../../../values';
 import { SortOrder } from './sort-order';
 import { SortPattern } from './sort-pattern';
 import { prefixWeight, Texts, WEIGHT_IF_MISSING } from './sort-texts';
+
+const NOT_A_SCORE = "ERR One or more scores can't be converted into double";
 
 export const sortHandlers: Pick<Handlers<typeof generic, Handler>, 'SORT' | 'SORT_RO'> = {
   SORT(call) {

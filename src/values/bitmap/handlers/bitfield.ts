@@ -6,15 +6,14 @@
  * outside that range, take the slow path with BigInt. Both give the same results.
  */
 import { Bytes, parseInt64, parseIntegerAt, readBits, writeBits } from '../../../base';
+import { BIT_OFFSET_OUT_OF_RANGE, BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../call';
 import type { bitmap, Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
-import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../call/call';
-import {
-  BAD_BITFIELD_TYPE,
-  BAD_OVERFLOW_TYPE,
-  BIT_OFFSET_OUT_OF_RANGE,
-  BITFIELD_RO_ONLY_GETS,
-} from '../../../server/error-replies';
+
+const BITFIELD_RO_ONLY_GETS = 'ERR BITFIELD_RO only supports the GET subcommand';
+const BAD_OVERFLOW_TYPE = 'ERR Invalid OVERFLOW type specified';
+const BAD_BITFIELD_TYPE =
+  'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 
 const NONE = -1;
 const GET = 0;

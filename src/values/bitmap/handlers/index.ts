@@ -6,28 +6,31 @@
  * from all sources before the result is written, so the destination can be one of the sources.
  */
 import { Bytes, countBitsBetween, findBitBetween, parseInteger } from '../../../base';
+import {
+  BIT_OFFSET_OUT_OF_RANGE,
+  BRIEF_BYTES_MAX,
+  propagateDeletion,
+  SET,
+  WRONG,
+  type Call,
+  type Handler,
+} from '../../../call';
 import type { bitmap, Handlers } from '../../../commands';
+import { NO_EXPIRY, TYPE_STRING } from '../../../storage';
 import {
   BIT_BLOCK_BYTES,
   combineBitBlocks,
   countManyBits,
   fillBitBlock,
   loadBitBlock,
-  NO_EXPIRY,
   storeBitBlock,
-  TYPE_STRING,
   type BitBlock,
-} from '../../../storage';
-import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../call/call';
-import {
-  BIT_IS_NOT_0_OR_1,
-  BIT_OFFSET_OUT_OF_RANGE,
-  BIT_OUT_OF_RANGE,
-  BITOP_NOT_TAKES_ONE,
-  bitopTakesTwo,
-} from '../../../server/error-replies';
+} from '../bitmap-kernel';
 import { bitfieldHandlers } from './bitfield';
-import { propagateDeletion, SET } from '../../../call/effects';
+
+const BIT_OUT_OF_RANGE = 'ERR bit is not an integer or out of range';
+const BIT_IS_NOT_0_OR_1 = 'ERR The bit argument must be 1 or 0.';
+const BITOP_NOT_TAKES_ONE = 'ERR BITOP NOT must be called with a single source key.';
 
 export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
   ...bitfieldHandlers,
@@ -287,4 +290,8 @@ function combineBlock(call: Call, operation: number, at: number, count: number):
 function loadBlock(call: Call, i: number, at: number, count: number, into: BitBlock): void {
   const record = call.database.peek(call.arg(i));
   loadBitBlock(into, record === 0 ? NO_VALUE : call.stringOf(record), at, count);
+}
+
+function bitopTakesTwo(operation: string): string {
+  return `ERR BITOP ${operation} must be called with at least two source keys.`;
 }

@@ -7,28 +7,22 @@
  * the last one counts.
  */
 import { parseDouble } from '../../../base';
-import type { SortedSet } from '../../../storage';
-import type { Call } from '../../../call/call';
-import {
-  ANY_NEEDS_COUNT,
-  BOX_IS_NEGATIVE,
-  COUNT_IS_NOT_ABOVE_0,
-  NO_SUCH_PLACE,
-  NOT_A_FLOAT,
-  notStorable,
-  oneCenterNeeded,
-  oneShapeNeeded,
-  placeOutOfRange,
-  RADIUS_IS_NEGATIVE,
-  RADIUS_IS_NOT_NUMERIC,
-  UNSUPPORTED_UNIT,
-  WIDTH_IS_NOT_NUMERIC,
-  HEIGHT_IS_NOT_NUMERIC,
-} from '../../../server/error-replies';
+import { NOT_A_FLOAT, type Call } from '../../../call';
+import type { SortedSet } from '../../sorted-set/sorted-set';
 import { Area } from '../area';
 import { quotedDegrees } from '../decimal';
 import { decode, isEncodable, Place } from '../geohash';
 import { ASCENDING, DESCENDING, UNSORTED } from '../matches';
+
+const UNSUPPORTED_UNIT = 'ERR unsupported unit provided. please use M, KM, FT, MI';
+const RADIUS_IS_NOT_NUMERIC = 'ERR need numeric radius';
+const RADIUS_IS_NEGATIVE = 'ERR radius cannot be negative';
+const WIDTH_IS_NOT_NUMERIC = 'ERR need numeric width';
+const HEIGHT_IS_NOT_NUMERIC = 'ERR need numeric height';
+const BOX_IS_NEGATIVE = 'ERR height or width cannot be negative';
+const NO_SUCH_PLACE = 'ERR could not decode requested zset member';
+const COUNT_IS_NOT_ABOVE_0 = 'ERR COUNT must be > 0';
+const ANY_NEEDS_COUNT = 'ERR the ANY argument requires COUNT argument';
 
 /** The syntax of a search: coordinates and radius first, member and radius first, or all as options. */
 export const BY_PLACE = 0;
@@ -242,4 +236,23 @@ function readOptions(
 function refuse(call: Call, error: string): false {
   call.reply.error(error);
   return false;
+}
+
+function placeOutOfRange(longitude: string, latitude: string): string {
+  return `ERR invalid longitude,latitude pair ${longitude},${latitude}`;
+}
+
+/** For a command or option that stores, given with options that only a reply can have. */
+function notStorable(what: string): string {
+  return `ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`;
+}
+
+/** `name` as the client spelled it. */
+function oneCenterNeeded(name: string): string {
+  return `ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`;
+}
+
+/** `name` as the client spelled it. */
+function oneShapeNeeded(name: string): string {
+  return `ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`;
 }

@@ -7,13 +7,13 @@
  * destination is changed.
  */
 import { widen } from '../../../base';
-import type { SortedSet } from '../../../storage';
-import type { Call } from '../../../call/call';
+import type { Call } from '../../../call';
+import { withDraft } from '../../sorted-set/handlers/replies';
+import type { SortedSet } from '../../sorted-set/sorted-set';
 import { degreesText, writeDistance } from '../decimal';
 import { decode } from '../geohash';
 import { ASCENDING, Matches, UNSORTED } from '../matches';
 import { GeoQuery, place, readQuery } from './arguments';
-import { withDraft } from '../../sorted-set/handlers/replies';
 
 const query = new GeoQuery();
 const matches = new Matches();

@@ -8,21 +8,21 @@
  * that got the expiry. For hashes without field expiries it is understood by every Redis.
  */
 import { parseInteger, type Bytes } from '../../../base';
-import { replyName, type hash, type Handlers } from '../../../commands';
-import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, NO_FIELD, type Hash } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import {
-  EXPIRE_TIME_IS_NEGATIVE,
-  EXPIRE_TIME_MISSING,
-  FIELDS_MISSING,
-  FXX_AND_FNX,
-  invalidExpireTime,
-  NUMFIELDS_MISMATCH,
-  NUMFIELDS_NOT_POSITIVE,
-  NUMFIELDS_OF_HEXPIRE_NOT_POSITIVE,
-  NUMFIELDS_OF_HSETEX_INVALID,
-  TWO_FIELD_EXPIRIES,
-} from '../../../server/error-replies';
+import { invalidExpireTime, type Call, type Handler } from '../../../call';
+import { replyName, type Handlers, type hash } from '../../../commands';
+import { fixedWord, KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
+import type { Hash } from '../hash';
+import { NO_FIELD } from '../hash-fields';
+
+const FIELDS_MISSING = 'ERR Mandatory argument FIELDS is missing or not at the right position';
+const NUMFIELDS_NOT_POSITIVE = 'ERR Number of fields must be a positive integer';
+const NUMFIELDS_OF_HEXPIRE_NOT_POSITIVE = 'ERR Parameter `numFields` should be greater than 0';
+const NUMFIELDS_OF_HSETEX_INVALID = 'ERR invalid number of fields';
+const NUMFIELDS_MISMATCH = 'ERR The `numfields` parameter must match the number of arguments';
+const EXPIRE_TIME_IS_NEGATIVE = 'ERR invalid expire time, must be >= 0';
+const EXPIRE_TIME_MISSING = 'ERR missing expire time';
+const FXX_AND_FNX = 'ERR Only one of FXX or FNX arguments can be specified';
+const TWO_FIELD_EXPIRIES = 'ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified';
 
 const SECOND_MS = 1000;
 const MILLISECOND_MS = 1;

@@ -12,22 +12,24 @@ import {
   parseLongDouble,
   writeInteger,
 } from '../../../base';
-import { replyName, wrongArity, type hash, type Handlers } from '../../../commands';
-import type { Hash } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
 import {
-  HASH_VALUE_IS_NOT_A_FLOAT,
-  HASH_VALUE_IS_NOT_AN_INTEGER,
+  floatSum,
   NOT_A_COUNT,
   NOT_A_FLOAT,
   OUT_OF_RANGE,
-  VALUE_IS_NOT_FINITE,
+  replyScan,
+  sample,
   WOULD_OVERFLOW,
-} from '../../../server/error-replies';
-import { replyScan } from '../../../call/collection-scan';
-import { floatSum } from '../../../call/float-sum';
+  type Call,
+  type Handler,
+} from '../../../call';
+import { replyName, wrongArity, type Handlers, type hash } from '../../../commands';
+import type { Hash } from '../hash';
 import { firstField, hashExpireHandlers, propagateFieldDeletions, propagateFieldValue } from './expire';
-import { sample } from '../../../call/sampling';
+
+const VALUE_IS_NOT_FINITE = 'ERR value is NaN or Infinity';
+const HASH_VALUE_IS_NOT_AN_INTEGER = 'ERR hash value is not an integer';
+const HASH_VALUE_IS_NOT_A_FLOAT = 'ERR hash value is not a float';
 
 /**
  * The largest count of HRANDFIELD with WITHVALUES: half of the largest int64, because each field takes two

@@ -5,11 +5,10 @@
  * Commands that may not block (in an EXEC) reply at once what they would reply after a timeout. That is a null
  * array, even for commands that return one element. Only BLMOVE and BRPOPLPUSH in an EXEC reply a null.
  */
+import { propagateAs, type Call, type Handler } from '../../../call';
 import type { Handlers, list } from '../../../commands';
 import { fixedWord, TYPE_LIST } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { propagateAs } from '../../../call/effects';
-import { ends, LPOP, move, popFromFirst, replyPopped, RPOP, multiPopOptions } from './pop';
+import { ends, LPOP, move, multiPopOptions, popFromFirst, replyPopped, RPOP } from './pop';
 
 const LMOVE = fixedWord('LMOVE');
 const RPOPLPUSH = fixedWord('RPOPLPUSH');

@@ -5,13 +5,14 @@
  * Replies are copied directly from the list's memory. A list decides itself whether it is packed or large; for that
  * a handler must call `expect` before it adds and `repack` after it removes elements.
  */
+import { NO_SUCH_KEY, type Call, type Handler } from '../../../call';
 import type { Handlers, list } from '../../../commands';
-import type { List } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { INDEX_OUT_OF_RANGE, NO_SUCH_KEY } from '../../../server/error-replies';
+import type { List } from '../list';
 import { blockingListHandlers } from './blocking';
 import { listPopHandlers } from './pop';
 import { listSearchHandlers } from './search';
+
+const INDEX_OUT_OF_RANGE = 'ERR index out of range';
 
 export const listHandlers: Handlers<typeof list, Handler> = {
   ...listPopHandlers,

@@ -4,11 +4,17 @@
  *
  * An element is replied before it is removed, because the reply is copied directly from the list's memory.
  */
+import {
+  COUNT_NOT_POSITIVE,
+  NOT_POSITIVE,
+  NUMKEYS_NOT_POSITIVE,
+  propagatePop,
+  type Call,
+  type Handler,
+} from '../../../call';
 import type { Handlers, list } from '../../../commands';
-import { fixedWord, type List } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { COUNT_NOT_POSITIVE, NOT_POSITIVE, NUMKEYS_NOT_POSITIVE } from '../../../server/error-replies';
-import { propagatePop } from '../../../call/effects';
+import { fixedWord } from '../../../storage';
+import type { List } from '../list';
 import { replyElements } from '.';
 
 /** The commands by which a removal is propagated. */

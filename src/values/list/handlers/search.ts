@@ -2,9 +2,14 @@
  * List commands that search for an element by its value: LPOS, LREM, LINSERT.
  */
 import { INT64_MIN } from '../../../base';
+import { NOT_A_COUNT, type Call, type Handler } from '../../../call';
 import type { Handlers, list } from '../../../commands';
-import type { Call, Handler } from '../../../call/call';
-import { COUNT_NEGATIVE, MAXLEN_NEGATIVE, NOT_A_COUNT, RANK_ZERO } from '../../../server/error-replies';
+
+const COUNT_NEGATIVE = "ERR COUNT can't be negative";
+const MAXLEN_NEGATIVE = "ERR MAXLEN can't be negative";
+const RANK_ZERO =
+  "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the " +
+  'end of the list';
 
 export const listSearchHandlers: Pick<Handlers<typeof list, Handler>, 'LINSERT' | 'LPOS' | 'LREM'> = {
   LINSERT(call) {

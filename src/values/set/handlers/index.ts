@@ -2,13 +2,18 @@
  * Set commands on one set, and SMOVE. Commands that combine sets are in operations.ts.
  */
 import { INT64_MIN, type Bytes } from '../../../base';
-import { type set, type Handlers } from '../../../commands';
-import { ENCODING_INTSET, ENCODING_LISTPACK, fixedWord, type MemberSet } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { NOT_A_COUNT, NOT_POSITIVE } from '../../../server/error-replies';
-import { replyScan } from '../../../call/collection-scan';
-import { propagateDeletion } from '../../../call/effects';
-import { sample } from '../../../call/sampling';
+import {
+  NOT_A_COUNT,
+  NOT_POSITIVE,
+  propagateDeletion,
+  replyScan,
+  sample,
+  type Call,
+  type Handler,
+} from '../../../call';
+import type { Handlers, set } from '../../../commands';
+import { ENCODING_INTSET, ENCODING_LISTPACK, fixedWord } from '../../../storage';
+import type { MemberSet } from '../set';
 import { setOperationHandlers } from './operations';
 
 /**

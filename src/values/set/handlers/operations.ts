@@ -10,10 +10,12 @@
  * built in a draft.
  */
 import { Bytes, isInt64 } from '../../../base';
-import { type set, type Handlers } from '../../../commands';
-import { ENCODING_INTSET, ENCODING_LISTPACK, MemberSet } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, TOO_MANY_KEYS } from '../../../server/error-replies';
+import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, type Call, type Handler } from '../../../call';
+import type { Handlers, set } from '../../../commands';
+import { ENCODING_INTSET, ENCODING_LISTPACK } from '../../../storage';
+import { MemberSet } from '../set';
+
+const TOO_MANY_KEYS = "ERR Number of keys can't be greater than number of args";
 
 /** Number of cursors kept for later commands. */
 const CURSORS_KEPT = 16;

@@ -7,9 +7,11 @@
  * valid. A name has the prefix "[", or "(" if it is excluded; "-" is before all names and "+" after all names.
  */
 import { Bytes, readDouble } from '../../../base';
-import type { SortedSet } from '../../../storage';
-import type { Call } from '../../../call/call';
-import { BAD_NAME_RANGE, BAD_SCORE_RANGE } from '../../../server/error-replies';
+import type { Call } from '../../../call';
+import type { SortedSet } from '../sorted-set';
+
+const BAD_SCORE_RANGE = 'ERR min or max is not a float';
+const BAD_NAME_RANGE = 'ERR min or max not valid string range item';
 
 /** A range as given by a client. The object is made once and reused. */
 export interface Bounds {

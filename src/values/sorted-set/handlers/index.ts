@@ -4,6 +4,7 @@
  * operations.ts.
  */
 import { INT64_MAX, INT64_MIN, parseDouble } from '../../../base';
+import { NOT_A_COUNT, NOT_A_FLOAT, OUT_OF_RANGE, replyScan, sample, type Call, type Handler } from '../../../call';
 import type { Handlers, sortedSet } from '../../../commands';
 import {
   ADD_IF_GREATER,
@@ -16,22 +17,15 @@ import {
   NOT_ADDED,
   UPDATED,
   type SortedSet,
-} from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import {
-  GT_LT_AND_NX,
-  INCR_TAKES_ONE_PAIR,
-  NOT_A_COUNT,
-  NOT_A_FLOAT,
-  OUT_OF_RANGE,
-  SCORE_IS_NAN,
-  XX_AND_NX,
-} from '../../../server/error-replies';
-import { replyScan } from '../../../call/collection-scan';
-import { sample } from '../../../call/sampling';
+} from '../sorted-set';
 import { sortedSetOperationHandlers } from './operations';
 import { sortedSetPopHandlers } from './pops';
 import { sortedSetRangeHandlers } from './ranges';
+
+const SCORE_IS_NAN = 'ERR resulting score is not a number (NaN)';
+const XX_AND_NX = 'ERR XX and NX options at the same time are not compatible';
+const GT_LT_AND_NX = 'ERR GT, LT, and/or NX options at the same time are not compatible';
+const INCR_TAKES_ONE_PAIR = 'ERR INCR option supports a single increment-element pair';
 
 /**
  * ZADD's CH, a flag in addition to those of `SortedSet.add`: the reply counts all changed members, not only new

@@ -12,11 +12,14 @@
  * order, because sums of scores may round differently in another order.
  */
 import { Bytes, parseDouble } from '../../../base';
+import { LIMIT_NEGATIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
 import { replyName, type Handlers, type sortedSet } from '../../../commands';
-import { MemberSet, SortedSet, TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { BAD_WEIGHT, LIMIT_NEGATIVE, noInputKey, WRONG_TYPE } from '../../../server/error-replies';
+import { TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
+import { MemberSet } from '../../set/set';
+import { SortedSet } from '../sorted-set';
 import { FLAT_SCORES, NO_SCORES, replyMembers, SCORES_IN_PAIRS, storeDraft, withDraft } from './replies';
+
+const BAD_WEIGHT = 'ERR weight value is not a float';
 
 /** Combines two scores of the same member. */
 type Aggregate = (score: number, other: number) => number;
@@ -294,4 +297,8 @@ function openAll(call: Call, first: number, count: number): Source[] | null {
     sources.push(new Source(collection));
   }
   return sources;
+}
+
+function noInputKey(name: string): string {
+  return `ERR at least 1 input key is needed for '${name}' command`;
 }

@@ -5,11 +5,18 @@
  * blocking.ts explains how a client is blocked. When one of the keys may have a member, the handler is called again
  * and parses its arguments again.
  */
+import {
+  COUNT_NOT_POSITIVE,
+  NOT_POSITIVE,
+  NUMKEYS_NOT_POSITIVE,
+  propagateAs,
+  propagatePop,
+  type Call,
+  type Handler,
+} from '../../../call';
 import type { Handlers, sortedSet } from '../../../commands';
-import { fixedWord, TYPE_SORTED_SET, type SortedSet } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { COUNT_NOT_POSITIVE, NOT_POSITIVE, NUMKEYS_NOT_POSITIVE } from '../../../server/error-replies';
-import { propagateAs, propagatePop } from '../../../call/effects';
+import { fixedWord, TYPE_SORTED_SET } from '../../../storage';
+import type { SortedSet } from '../sorted-set';
 import { FLAT_SCORES, SCORES_IN_PAIRS, writeMembers } from './replies';
 
 const ZPOPMAX = fixedWord('ZPOPMAX');

@@ -6,12 +6,14 @@
  * is replied, and LIMIT skips members without visiting them. Members are copied directly from the set's memory to
  * the reply.
  */
+import type { Call, Handler } from '../../../call';
 import type { Handlers, sortedSet } from '../../../commands';
-import type { SortedSet } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { LIMIT_NEEDS_BOUNDS, SCORES_WITHOUT_ORDER } from '../../../server/error-replies';
+import type { SortedSet } from '../sorted-set';
 import { nameBounds, rankBounds, scoreBounds, type Bounds } from './bounds';
 import { FLAT_SCORES, NO_SCORES, replyMembers, SCORES_IN_PAIRS, storeDraft } from './replies';
+
+const LIMIT_NEEDS_BOUNDS = 'ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX';
+const SCORES_WITHOUT_ORDER = 'ERR syntax error, WITHSCORES not supported in combination with BYLEX';
 
 /**
  * The value of LIMIT's count for all members. Any negative count means that, but with ranks only this one is

@@ -1,8 +1,8 @@
 /**
  * Functions that several sorted-set commands use: replying members in order, and storing a new sorted set.
  */
-import type { SortedSet } from '../../../storage';
-import { BRIEF_ELEMENTS_MAX, type Call } from '../../../call/call';
+import { BRIEF_ELEMENTS_MAX, type Call } from '../../../call';
+import type { SortedSet } from '../sorted-set';
 
 /**
  * How a reply contains scores: not at all, each after its member in a flat array, or each in a pair with its

@@ -3,19 +3,19 @@
  * functions write the error reply themselves, in Redis' words, and return whether they succeeded.
  */
 import { Bytes } from '../../../base';
-import { StreamId, type Trim } from '../../../storage';
-import type { Call } from '../../../call/call';
-import {
-  BAD_STREAM_ID,
-  INVALID_END_ID,
-  INVALID_START_ID,
-  LIMIT_IS_NEGATIVE,
-  LIMIT_WITHOUT_ABOUT,
-  LIMIT_WITHOUT_TRIMMING,
-  MAXLEN_AND_MINID,
-  MAXLEN_IS_NEGATIVE,
-  TRIMMING_MISSING,
-} from '../../../server/error-replies';
+import type { Call } from '../../../call';
+import type { Trim } from '../stream';
+import { StreamId } from '../stream-id';
+
+const BAD_STREAM_ID = 'ERR Invalid stream ID specified as stream command argument';
+const INVALID_START_ID = 'ERR invalid start ID for the interval';
+const INVALID_END_ID = 'ERR invalid end ID for the interval';
+const MAXLEN_AND_MINID = 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible';
+const MAXLEN_IS_NEGATIVE = 'ERR The MAXLEN argument must be >= 0.';
+const LIMIT_IS_NEGATIVE = 'ERR The LIMIT argument must be >= 0.';
+const LIMIT_WITHOUT_TRIMMING = 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy';
+const LIMIT_WITHOUT_ABOUT = 'ERR syntax error, LIMIT cannot be used without the special ~ option';
+const TRIMMING_MISSING = 'ERR syntax error, XTRIM must be called with a trimming strategy';
 
 const OPENING = 40;
 const MINUS = 45;

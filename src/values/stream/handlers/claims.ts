@@ -5,9 +5,11 @@
  * If a pending entry has been deleted from the stream in the meantime, both commands remove it from the pending
  * entries.
  */
+import type { Call, Handler } from '../../../call';
 import type { Handlers, stream } from '../../../commands';
-import { StreamId, type Address, type Stream } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
+import type { Address } from '../../../storage';
+import type { Stream } from '../stream';
+import { StreamId } from '../stream-id';
 import { parseId, parseStart } from './arguments';
 import { ConsumerArguments } from './effects';
 import { noKeyOrGroup } from './groups';

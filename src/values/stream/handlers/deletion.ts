@@ -10,11 +10,11 @@
  * references, XDEL or XTRIM for deleted entries.
  */
 import { Bytes } from '../../../base';
+import { EXACTLY, MAXLEN, type Call, type Handler } from '../../../call';
 import type { Handlers, stream } from '../../../commands';
-import { fixedWord, StreamId, type Address, type Stream } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { IDS_MISSING, NUMIDS_NOT_POSITIVE, TOO_FEW_IDS } from '../../../server/error-replies';
-import { EXACTLY, MAXLEN } from '../../../call/effects';
+import { fixedWord, type Address } from '../../../storage';
+import type { Stream } from '../stream';
+import { StreamId } from '../stream-id';
 import {
   DELETE_REFERENCES,
   KEEP_REFERENCES,
@@ -24,6 +24,10 @@ import {
   type StreamOptions,
 } from './arguments';
 import { LARGEST_ID, SMALLEST_ID } from './replies';
+
+const NUMIDS_NOT_POSITIVE = 'ERR Number of IDs must be a positive integer';
+const TOO_FEW_IDS = 'ERR The `numids` parameter must match the number of arguments';
+const IDS_MISSING = 'ERR IDS option is required';
 
 const XACK = fixedWord('XACK');
 const XDEL = fixedWord('XDEL');

@@ -8,8 +8,10 @@
  * nothing is propagated too; Redis does that only after NOACK.
  */
 import { Bytes } from '../../../base';
-import { fixedWord, StreamId, type Address, type Stream } from '../../../storage';
-import type { Call } from '../../../call/call';
+import type { Call } from '../../../call';
+import { fixedWord, type Address } from '../../../storage';
+import type { Stream } from '../stream';
+import { StreamId } from '../stream-id';
 
 const XCLAIM = fixedWord('XCLAIM');
 const XGROUP = fixedWord('XGROUP');

@@ -4,12 +4,20 @@
  * As in Redis, only two of their changes are visible to WATCH: the creation of a key and the deletion of a group.
  */
 import { Bytes } from '../../../base';
+import type { Call, Handler } from '../../../call';
 import { containerHelp, unknownSubcommandOrArity, type Handlers, type stream } from '../../../commands';
-import { StreamId, UNKNOWN, type Address, type Stream } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { ENTRIES_READ_IS_NEGATIVE, GROUP_EXISTS, GROUP_NEEDS_KEY } from '../../../server/error-replies';
+import type { Address } from '../../../storage';
+import type { Stream } from '../stream';
+import { UNKNOWN } from '../stream-groups';
+import { StreamId } from '../stream-id';
 import { isSign, parseEnd, parseId, parseIdOrExtreme, parseStart } from './arguments';
 import { appendAside, beginAside, endAside, replyId, SMALLEST_ID } from './replies';
+
+const GROUP_NEEDS_KEY =
+  'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option ' +
+  'to create an empty stream automatically.';
+const GROUP_EXISTS = 'BUSYGROUP Consumer Group name already exists';
+const ENTRIES_READ_IS_NEGATIVE = 'ERR value for ENTRIESREAD must be positive or -1';
 
 type GroupCommands =
   | 'XACK'

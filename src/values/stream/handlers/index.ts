@@ -3,22 +3,11 @@
  * in read.ts, consumer groups in stream-groups.ts and claims.ts, XINFO in info.ts.
  */
 import { Bytes } from '../../../base';
+import { EXACTLY, MAXLEN, NO_SUCH_KEY, type Call, type Handler } from '../../../call';
 import type { Handlers, stream } from '../../../commands';
-import { fixedWord, StreamId, type Stream } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import {
-  ENTRIES_ADDED_BELOW_LENGTH,
-  ENTRIES_ADDED_IS_NEGATIVE,
-  ENTRY_IS_TOO_LARGE,
-  ID_BELOW_DELETED,
-  ID_BELOW_GIVEN_DELETED,
-  ID_BELOW_TOP,
-  ID_IS_ZERO,
-  ID_NOT_ABOVE_TOP,
-  IDS_EXHAUSTED,
-  NO_SUCH_KEY,
-} from '../../../server/error-replies';
-import { EXACTLY, MAXLEN } from '../../../call/effects';
+import { fixedWord } from '../../../storage';
+import type { Stream } from '../stream';
+import { StreamId } from '../stream-id';
 import {
   ID_AUTOMATIC,
   ID_GIVEN,
@@ -35,6 +24,16 @@ import { streamGroupHandlers } from './groups';
 import { streamInfoHandlers } from './info';
 import { streamReadHandlers } from './read';
 import { replyId, replyRange } from './replies';
+
+const ID_IS_ZERO = 'ERR The ID specified in XADD must be greater than 0-0';
+const ID_NOT_ABOVE_TOP = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
+const IDS_EXHAUSTED = 'ERR The stream has exhausted the last possible ID, unable to add more items';
+const ENTRY_IS_TOO_LARGE = 'ERR Elements are too large to be stored';
+const ENTRIES_ADDED_IS_NEGATIVE = 'ERR entries_added must be positive';
+const ENTRIES_ADDED_BELOW_LENGTH = 'ERR The entries_added specified in XSETID is smaller than the target stream length';
+const ID_BELOW_GIVEN_DELETED = 'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id';
+const ID_BELOW_DELETED = 'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id';
+const ID_BELOW_TOP = 'ERR The ID specified in XSETID is smaller than the target stream top item';
 
 const XADD = fixedWord('XADD');
 const XTRIM = fixedWord('XTRIM');

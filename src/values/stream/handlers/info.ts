@@ -5,10 +5,12 @@
  * with entries plus one, which is what Redis reports for a stream with at most one such node.
  */
 import { Bytes } from '../../../base';
+import { NO_SUCH_KEY, type Call, type Handler } from '../../../call';
 import { containerHelp, unknownSubcommandOrArity, type Handlers, type stream } from '../../../commands';
-import { StreamId, UNKNOWN, type Address, type Stream } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { NO_SUCH_KEY } from '../../../server/error-replies';
+import type { Address } from '../../../storage';
+import type { Stream } from '../stream';
+import { UNKNOWN } from '../stream-groups';
+import { StreamId } from '../stream-id';
 import { noSuchGroup } from './groups';
 import { LARGEST_ID, replyEntry, replyId, replyRange, SMALLEST_ID } from './replies';
 

@@ -8,19 +8,23 @@
  * All keys, groups and ids are checked before anything is changed, so an error in the last of them changes nothing.
  * "$" means the last id at the time of the call, even if the command is run again after it was blocked.
  */
+import type { Call, Handler } from '../../../call';
 import type { Handlers, stream } from '../../../commands';
-import { StreamId, TYPE_STREAM, type Address, type Stream } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import {
-  GROUP_MISSING,
-  GROUP_NOT_FOR_XREAD,
-  LATEST_NOT_FOR_XREADGROUP,
-  NEW_NOT_FOR_XREAD,
-  NOACK_NOT_FOR_XREAD,
-} from '../../../server/error-replies';
+import { TYPE_STREAM, type Address } from '../../../storage';
+import type { Stream } from '../stream';
+import { StreamId } from '../stream-id';
 import { isSign, parseId } from './arguments';
 import { ConsumerArguments } from './effects';
 import { appendAside, beginAside, endAside, LARGEST_ID, replyEntry, replyEntryOf, replyId, replyRest } from './replies';
+
+const GROUP_NOT_FOR_XREAD = 'ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.';
+const NOACK_NOT_FOR_XREAD = 'ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.';
+const GROUP_MISSING = 'ERR Missing GROUP option for XREADGROUP';
+const NEW_NOT_FOR_XREAD =
+  'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.';
+const LATEST_NOT_FOR_XREADGROUP =
+  'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by ' +
+  'specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.';
 
 /** The timeout of a command without BLOCK. */
 const NO_WAIT = -1;

@@ -7,7 +7,9 @@
  */
 import { Bytes, Output } from '../../../base';
 import type { ReplyWriter } from '../../../resp';
-import { StreamId, type Stream, type StreamWalk } from '../../../storage';
+import type { Stream } from '../stream';
+import { StreamId } from '../stream-id';
+import type { StreamWalk } from '../stream-walk';
 
 /** The bounds of unlimited ranges. Do not modify them. */
 export const SMALLEST_ID = new StreamId();

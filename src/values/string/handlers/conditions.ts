@@ -7,11 +7,14 @@
  * follow.
  */
 import type { Bytes } from '../../../base';
+import { propagateDeletion, WRONG, type Call, type Handler } from '../../../call';
 import type { Handlers, string } from '../../../commands';
-import { TYPE_STRING, xxh3, type Address } from '../../../storage';
-import { WRONG, type Call, type Handler } from '../../../call/call';
-import { BAD_CONDITION, BAD_DIGEST, CONDITION_NEEDS_STRING } from '../../../server/error-replies';
-import { propagateDeletion } from '../../../call/effects';
+import { TYPE_STRING, type Address } from '../../../storage';
+import { xxh3 } from '../xxh3';
+
+const BAD_CONDITION = 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE';
+const BAD_DIGEST = 'ERR must be exactly 16 hexadecimal characters';
+const CONDITION_NEEDS_STRING = 'ERR Key should be of string type if conditions are specified';
 
 export const NO_COMPARISON = 0;
 /** The value equals the argument. */

@@ -5,12 +5,11 @@
  * takes the slow path with BigInt, as do all errors.
  */
 import { Bytes, INT64_MAX, INT64_MIN, parseInt64, parseInteger } from '../../../base';
+import { floatSum, KEEPTTL, NOT_A_FLOAT, SET, WOULD_OVERFLOW, WRONG, type Call, type Handler } from '../../../call';
 import { NOT_AN_INTEGER, type Handlers, type string } from '../../../commands';
 import { KEEP_EXPIRY, type Address } from '../../../storage';
-import { WRONG, type Call, type Handler } from '../../../call/call';
-import { DECREMENT_WOULD_OVERFLOW, NOT_A_FLOAT, WOULD_OVERFLOW } from '../../../server/error-replies';
-import { KEEPTTL, SET } from '../../../call/effects';
-import { floatSum } from '../../../call/float-sum';
+
+const DECREMENT_WOULD_OVERFLOW = 'ERR decrement would overflow';
 
 type CounterName = 'INCR' | 'DECR' | 'INCRBY' | 'DECRBY' | 'INCRBYFLOAT';
 

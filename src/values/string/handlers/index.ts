@@ -5,12 +5,8 @@
  * from the keyspace's memory, so a reply is always written before the value is changed.
  */
 import { Bytes } from '../../../base';
-import type { Handlers, string } from '../../../commands';
-import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, TYPE_STRING } from '../../../storage';
-import { BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../call/call';
-import { NUMKEYS_INVALID, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG, TOO_FEW_PAIRS } from '../../../server/error-replies';
-import { counterHandlers } from './counters';
 import {
+  BRIEF_BYTES_MAX,
   KEEPTTL,
   propagateAs,
   propagateDeletion,
@@ -18,10 +14,17 @@ import {
   propagateString,
   PXAT,
   SET,
+  visitKeys,
   writeTime,
-} from '../../../call/effects';
+  WRONG,
+  type Call,
+  type Handler,
+} from '../../../call';
+import type { Handlers, string } from '../../../commands';
+import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, TYPE_STRING } from '../../../storage';
+import { isComparable, isMet, stringConditionHandlers } from './conditions';
+import { counterHandlers } from './counters';
 import { lcsHandlers } from './lcs';
-import { visitKeys } from '../../../call/many-keys';
 import {
   ALWAYS,
   expiresAtOnce,
@@ -32,7 +35,11 @@ import {
   SECOND_MS,
   SetOptions,
 } from './set-options';
-import { isComparable, isMet, stringConditionHandlers } from './conditions';
+
+const NUMKEYS_INVALID = 'ERR invalid numkeys value';
+const TOO_FEW_PAIRS = 'ERR wrong number of key-value pairs';
+const OFFSET_OUT_OF_RANGE = 'ERR offset is out of range';
+const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
 const options = new SetOptions();
 

@@ -9,10 +9,13 @@
  * Redis: if there is a choice, tracing back shortens the second string.
  */
 import { Bytes } from '../../../base';
+import type { Call, Handler } from '../../../call';
 import type { Handlers, string } from '../../../commands';
 import { TYPE_STRING, type Address } from '../../../storage';
-import type { Call, Handler } from '../../../call/call';
-import { LCS_LEN_AND_IDX, LCS_NEEDS_STRINGS, LCS_TOO_LARGE } from '../../../server/error-replies';
+
+const LCS_NEEDS_STRINGS = 'ERR The specified keys must contain string values';
+const LCS_LEN_AND_IDX = 'ERR If you want both the length and indexes, please just use IDX.';
+const LCS_TOO_LARGE = 'ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len';
 
 /** A run of bytes that both strings have as part of their longest common subsequence. */
 export interface Match {

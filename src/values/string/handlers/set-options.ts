@@ -6,10 +6,9 @@
  * One object serves all commands, because they run one after another, so nothing is allocated.
  */
 import { INT64_MAX, parseInt64, parseInteger, type Bytes } from '../../../base';
+import { invalidExpireTime, type Call } from '../../../call';
 import { NOT_AN_INTEGER, replyName } from '../../../commands';
 import { KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
-import type { Call } from '../../../call/call';
-import { invalidExpireTime } from '../../../server/error-replies';
 import { comparisonOf, NO_COMPARISON } from './conditions';
 
 export const ALWAYS = 0;

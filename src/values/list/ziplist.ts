@@ -1,36 +1,18 @@
 /**
- * The forms of RDB version 9, which Redis 5 to 6.2 read. They know listpacks only in streams:
- *
- *   lists                 nodes as in version 10, but each is a ziplist
- *   hashes, sorted sets   plain types. The reader itself packs small ones
- *   streams               the same nodes, without what Redis 7 added: first id, largest deleted id, numbers of entries
- *
- * Hashes whose fields have expiries have no older form. legacy.ts describes ziplists, and reads them.
+ * Writes ziplists, because Redis 5 to 6.2 (RDB version 9) expect them as the nodes of a list. legacy.ts describes
+ * ziplists, and reads them.
  */
 import { Bytes, copyBytes, widen } from '../../base';
-import { writeInt32 } from '../int64';
-import { writeLength } from '../memory/lengths';
-import { elementBytes, END, headBytes, integerAt, isString, stringLength } from '../structures/listpack-elements';
-import { TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPE_STRING } from '../memory/records';
-import { RDB_HASH, RDB_LIST_QUICKLIST, RDB_SET, RDB_SORTED_SET_2, RDB_STREAM_LISTPACKS, RDB_STRING } from './format';
-
-/** Returns the RDB type of version 9 for a value of this type (TYPE_…) that is not a set of integers. */
-export function olderTypeOf(type: number): number {
-  switch (type) {
-    case TYPE_STRING:
-      return RDB_STRING;
-    case TYPE_LIST:
-      return RDB_LIST_QUICKLIST;
-    case TYPE_SET:
-      return RDB_SET;
-    case TYPE_SORTED_SET:
-      return RDB_SORTED_SET_2;
-    case TYPE_HASH:
-      return RDB_HASH;
-    default:
-      return RDB_STREAM_LISTPACKS;
-  }
-}
+import { writeInt32 } from '../../storage/int64';
+import { writeLength } from '../../storage/memory/lengths';
+import {
+  elementBytes,
+  END,
+  headBytes,
+  integerAt,
+  isString,
+  stringLength,
+} from '../../storage/structures/listpack-elements';
 
 const LISTPACK_HEADER_BYTES = 6;
 const HEADER_BYTES = 10;

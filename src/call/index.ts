@@ -1,0 +1,36 @@
+/** call: all that the handler of a data command needs, without the rest of the node. */
+export { Blocking, NO_KEYS, Parked, type BlockingSession } from './blocking';
+export { BRIEF_BYTES_MAX, BRIEF_ELEMENTS_MAX, Call, WRONG, type DataSession, type Handler } from './call';
+export { replyScan } from './collection-scan';
+export {
+  EXACTLY,
+  KEEPTTL,
+  MAXLEN,
+  propagateAs,
+  propagateDeletion,
+  propagateExpiry,
+  propagatePop,
+  propagateString,
+  PXAT,
+  SET,
+  writeTime,
+} from './effects';
+export {
+  BIT_OFFSET_OUT_OF_RANGE,
+  COUNT_NOT_POSITIVE,
+  invalidExpireTime,
+  LIMIT_NEGATIVE,
+  NO_SUCH_KEY,
+  NOT_A_COUNT,
+  NOT_A_FLOAT,
+  NOT_POSITIVE,
+  NUMKEYS_NOT_POSITIVE,
+  OUT_OF_RANGE,
+  WOULD_OVERFLOW,
+  WRONG_TYPE,
+} from './error-replies';
+export { floatSum } from './float-sum';
+export { KeyEvents } from './key-events';
+export { visitKeys } from './many-keys';
+export { sample } from './sampling';
+export { NamePattern, parseCursor, ScanOptions } from './scan-arguments';

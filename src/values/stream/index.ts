@@ -1,0 +1,162 @@
+/** The type of streams. The parts of a large stream are its nodes, each with the id of its first entry as its name. */
+import { ascii, Bytes } from '../../base';
+import type { Keyspace } from '../../storage/keyspace';
+import { DEFAULT_LIMITS } from '../../storage/limits';
+import { TREE_ENTRY_BYTES, type ValueSizes } from '../../storage/memory-usage';
+import { blockBytes } from '../../storage/memory/arena';
+import { ENCODING_STREAM, TYPE_STREAM } from '../../storage/memory/records';
+import {
+  RDB_STREAM_LISTPACKS,
+  RDB_STREAM_LISTPACKS_2,
+  RDB_STREAM_LISTPACKS_3,
+  RDB_STREAM_LISTPACKS_4,
+  RDB_STREAM_LISTPACKS_5,
+  RDB_VERSION,
+  RDB_VERSION_PACKED_SETS,
+} from '../../storage/rdb/format';
+import { valueType, type RdbForm } from '../../storage/value-type';
+import { allocated } from '../redis-memory';
+import { StreamCommands } from './command-streams';
+import { StreamDecoder } from './decode-stream';
+import { StreamEncoder } from './encode-stream';
+import { FrozenStream } from './frozen-stream';
+import { Stream } from './stream';
+import { StreamId } from './stream-id';
+
+/** In Redis, the number of modules comes before that of streams. */
+const DIGEST_TYPE = 6;
+const NODE_HEAD_BYTES = 25;
+const NODE_BYTES_MAX = DEFAULT_LIMITS['stream-node-max-bytes'];
+const TREE_BYTES_MIN = 128;
+const PENDING_ENTRY_BYTES = 48 + 2 * TREE_ENTRY_BYTES;
+/** MEMORY USAGE of Redis counts this much for a node of a radix tree. */
+const RADIX_NODE_BYTES = 244;
+
+const view = new Bytes();
+const nodeId = new StreamId();
+const encoder = new StreamEncoder();
+const decoder = new StreamDecoder();
+const commandWriters = new WeakMap<Keyspace, StreamCommands>();
+
+export const streamType = valueType({
+  name: 'stream',
+  tag: TYPE_STREAM,
+  events: {
+    letter: 't',
+    names: [
+      'xadd',
+      'xdel',
+      'xgroup-create',
+      'xgroup-createconsumer',
+      'xgroup-delconsumer',
+      'xgroup-destroy',
+      'xgroup-setid',
+      'xsetid',
+      'xtrim',
+    ],
+  },
+  mayBeEmpty: true,
+  cursor: (keyspace) => new Stream(keyspace),
+  rdb: {
+    module: null,
+    forms: {
+      [RDB_STREAM_LISTPACKS]: formOf('(SS)LLL(SLL(I8L)(S8(I)))'),
+      [RDB_STREAM_LISTPACKS_2]: formOf('(SS)LLLLLLLL(SLLL(I8L)(S8(I)))'),
+      [RDB_STREAM_LISTPACKS_3]: formOf('(SS)LLLLLLLL(SLLL(I8L)(S88(I)))'),
+      [RDB_STREAM_LISTPACKS_4]: formOf('(SS)LLLLLLLL(SLLL(I8L)(S88(I)))LL(S(SLL))LL'),
+      [RDB_STREAM_LISTPACKS_5]: formOf('(SS)LLLLLLLL(SLLL(I8L)(S88(I))(I))LL(S(SLL))LL'),
+    },
+    formFor(_encoding, version) {
+      if (version < RDB_VERSION) return RDB_STREAM_LISTPACKS;
+      return version < RDB_VERSION_PACKED_SETS ? RDB_STREAM_LISTPACKS_2 : RDB_STREAM_LISTPACKS_3;
+    },
+    encode: (stream, writer) => encoder.encode(stream, writer),
+  },
+  writeCommands: (stream, out, keyspace) => commandsOf(keyspace).whole(out, stream.keyView, stream),
+  parts: {
+    freeze: (stream, { nodes, streamNodes = nodes }, source) =>
+      stream.nodeCount > streamNodes ? new FrozenStream(source, stream) : null,
+    encodeHead: (writer, { length }) => writer.length(length),
+    encode: (writer, _value, id, listpack) => encoder.writeNode(id, listpack, writer),
+    writeCommands: (out, key, id, listpack, _number, keyspace) =>
+      commandsOf(keyspace).entries(out, key, nodeId.readName(id.buffer, id.start), listpack),
+    rest: {
+      encode: (stream, writer) => encoder.writeRest(stream, writer),
+      writeCommands: (stream, out, key, keyspace) => commandsOf(keyspace).rest(out, key, stream),
+    },
+  },
+  memoryBytes(stream) {
+    let bytes = stream.allocatedBytes + Math.max(TREE_BYTES_MIN, stream.nodeCount * TREE_ENTRY_BYTES);
+    for (const group of stream.allGroups()) bytes += stream.groups.pendingOfGroup(group) * PENDING_ENTRY_BYTES;
+    return bytes;
+  },
+  digest(stream, into) {
+    into.mixNumber(DIGEST_TYPE);
+    for (const walk = stream.range(new StreamId(), StreamId.max(), false); walk.next();) {
+      into.mix(ascii(walk.id.toString().replace('-', '.')));
+      for (let left = walk.fieldCount; left > 0; left--) {
+        into.mix(walk.name(view));
+        into.mix(walk.value(view));
+      }
+    }
+  },
+  elements,
+  estimates: {
+    slotcache: { part: ({ length }) => blockBytes(NODE_HEAD_BYTES + length), rest: restBytes },
+    redis: { part: ({ length }) => allocated(length), rest: redisRestBytes },
+    listpack: null,
+  },
+});
+
+export function isStreamPayload([form]: Uint8Array): boolean {
+  return form in streamType.rdb.forms;
+}
+
+function formOf(layout: string): RdbForm<Stream> {
+  return {
+    layout,
+    encoding: ENCODING_STREAM,
+    decode: (into, reader, form) => decoder.decode(into.open(), form, reader),
+  };
+}
+
+function commandsOf(keyspace: Keyspace): StreamCommands {
+  if (!commandWriters.has(keyspace)) commandWriters.set(keyspace, new StreamCommands(keyspace.arena));
+  return commandWriters.get(keyspace)!;
+}
+
+/** The times and counters of consumer groups are left out, because Redis does not keep them equal even on a replica. */
+function* elements(stream: Stream, textOf: (bytes: Bytes) => string): Iterable<string> {
+  const { groups } = stream;
+  yield `last ${String(stream.lastId(new StreamId()))}`;
+  for (const walk = stream.range(new StreamId(), StreamId.max(), false); walk.next();) {
+    let entry = `entry ${String(walk.id)} `;
+    for (let left = walk.fieldCount; left > 0; left--) entry += textOf(walk.name(view)) + textOf(walk.value(view));
+    yield entry;
+  }
+  for (const group of stream.allGroups()) {
+    const name = textOf(groups.name(group, view));
+    yield `group ${name}${String(groups.lastId(group, new StreamId()))}`;
+    for (const consumer of groups.consumersOf(group)) {
+      const owner = textOf(groups.consumerName(consumer, view));
+      for (const walk = groups.pendingOfConsumerFrom(consumer, new StreamId()); walk.next();)
+        yield `pending ${name}${owner}${String(walk.id)}`;
+    }
+  }
+}
+
+/** Counts the root, the tree of nodes, the pending entries, and the room in the last node, which grows by doubling. */
+function restBytes({ length, parts, pending }: ValueSizes): number {
+  const room = parts === 0 ? 0 : Math.max(170, Math.min(Math.round(length / 3), NODE_BYTES_MAX - length));
+  return 96 + Math.max(TREE_BYTES_MIN, parts * TREE_ENTRY_BYTES) + PENDING_ENTRY_BYTES * pending + room;
+}
+
+/**
+ * The last node has room for a full one. A pending entry is in the radix trees of its group and of its consumer, each
+ * of which has a node for it and one for its millisecond.
+ */
+function redisRestBytes({ consumers, groups, length, parts, pending, pendingTimes }: ValueSizes): number {
+  const room = parts === 0 ? 0 : Math.max(0, NODE_BYTES_MAX - allocated(length));
+  const radixNodes = Math.max(1, 2 * parts) + groups + consumers + 2 * (pending + pendingTimes);
+  return 80 + room + radixNodes * RADIX_NODE_BYTES + 40 * (groups + consumers) + 56 * pending;
+}
