@@ -3,21 +3,21 @@
  *
  * A new family gets a file of its own, a name in declaration.ts, an ACL category in table.ts, and an entry here.
  */
-import { bitmap } from './bitmap';
+import { bitmap } from '../values/bitmap/commands';
 import { cluster } from './cluster';
 import { connection } from './connection';
 import { generic } from './generic';
-import { geo } from './geo';
-import { hash } from './hash';
-import { hyperloglog } from './hyperloglog';
-import { list } from './list';
+import { geo } from '../values/geo/commands';
+import { hash } from '../values/hash/commands';
+import { hyperloglog } from '../values/hyperloglog/commands';
+import { list } from '../values/list/commands';
 import { pubsub } from './pubsub';
 import { scripting } from './scripting';
 import { server } from './server';
-import { set } from './set';
-import { sortedSet } from './sorted-set';
-import { stream } from './stream';
-import { string } from './string';
+import { set } from '../values/set/commands';
+import { sortedSet } from '../values/sorted-set/commands';
+import { stream } from '../values/stream/commands';
+import { string } from '../values/string/commands';
 import { compile, type CommandTable } from './table';
 import { transactions } from './transactions';
 

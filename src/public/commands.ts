@@ -8,7 +8,7 @@ export {
   replyLine,
   trimLineEnds,
 } from '../commands/byte-strings';
-export { bitmap } from '../commands/bitmap';
+export { bitmap } from '../values/bitmap/commands';
 export { CommandCall, type CallAccess, type CallNode, type CallSession, type CommonHandler } from '../commands/call';
 export { cluster, commonClusterHandlers } from '../commands/cluster';
 export { commands, families } from '../commands/catalogue';
@@ -92,7 +92,7 @@ export {
   flagNames,
 } from '../commands/flags';
 export { generic } from '../commands/generic';
-export { geo } from '../commands/geo';
+export { geo } from '../values/geo/commands';
 export { arityOf, parseUsage, widthMax, widthMin, type Argument } from '../commands/grammar';
 export {
   areValidCredentials,
@@ -106,10 +106,10 @@ export {
   type Hello,
 } from '../commands/hello';
 export { containerHelp } from '../commands/help';
-export { hash } from '../commands/hash';
-export { hyperloglog } from '../commands/hyperloglog';
+export { hash } from '../values/hash/commands';
+export { hyperloglog } from '../values/hyperloglog/commands';
 export { introspectionHandlers } from '../commands/introspection';
-export { list } from '../commands/list';
+export { list } from '../values/list/commands';
 export {
   KEYS_INVALID,
   keyFlagsOf,
@@ -133,10 +133,10 @@ export { writeReplyTree } from '../commands/reply-tree';
 export { pubsub } from '../commands/pubsub';
 export { scripting } from '../commands/scripting';
 export { server } from '../commands/server';
-export { set } from '../commands/set';
-export { sortedSet } from '../commands/sorted-set';
-export { stream } from '../commands/stream';
-export { string } from '../commands/string';
+export { set } from '../values/set/commands';
+export { sortedSet } from '../values/sorted-set/commands';
+export { stream } from '../values/stream/commands';
+export { string } from '../values/string/commands';
 export { ARGC_UNLIMITED, CommandSpec, CommandTable, compile, findKeys, resolve } from '../commands/table';
 export { transactions } from '../commands/transactions';
 export { timeoutMsOf, timeoutMsOfSeconds } from '../commands/timeouts';

@@ -5,7 +5,7 @@
  * the value. It does not change any reply and is therefore not a write command, but it changes the value's bytes
  * and is therefore journaled like one.
  */
-import { family } from './declaration';
+import { family } from '../../commands/declaration';
 
 export const hyperloglog = family('hyperloglog', {
   PFADD: {

@@ -8,7 +8,7 @@
  * Effects that depend on the moment are journaled as results: ids that the server chose, the exact length after
  * approximate trimming, and the new state of pending entries (XCLAIM with all options).
  */
-import { family } from './declaration';
+import { family } from '../../commands/declaration';
 
 const REFERENCES = 'KEEPREF | DELREF | ACKED';
 const TRIMMING = '<MAXLEN | MINID> [= | ~] threshold [LIMIT count]';

@@ -4,9 +4,9 @@
  * Bitmaps are not a type of their own: the commands read and change the bytes of strings. Bit 0 is the highest bit
  * of the first byte. Bits beyond the end of a string are 0.
  */
-import { Bytes } from '../base';
-import { family } from './declaration';
-import type { CommandArguments } from './keys';
+import { Bytes } from '../../base';
+import { family } from '../../commands/declaration';
+import type { CommandArguments } from '../../commands/keys';
 
 export const bitmap = family('bitmap', {
   BITCOUNT: {

@@ -7,7 +7,7 @@
  * Fields can have an expiry, as in Redis 7.4 and 8. Commands on expiries reply one number for each field: -2 if there is
  * no such field, -1 if it has no expiry.
  */
-import { family } from './declaration';
+import { family } from '../../commands/declaration';
 
 const EXPIRE_CONDITIONS = '[NX | XX | GT | LT] FIELDS numfields field...';
 const EXPIRE_COST = 'O(N), N = fields named';

@@ -8,9 +8,9 @@
  * GEORADIUS stores to the key that the last STORE or STOREDIST names. Its key specs, as Redis reports them, find
  * the first one of each. Therefore `keysBy` finds its keys, and the key that it finds is the one that is written.
  */
-import { Bytes } from '../base';
-import { family } from './declaration';
-import type { CommandArguments, KeyPositions } from './keys';
+import { Bytes } from '../../base';
+import { family } from '../../commands/declaration';
+import type { CommandArguments, KeyPositions } from '../../commands/keys';
 
 const UPPERCASE_UNITS = { '7.0.0': 'Units in capitals.' };
 const ANY = { '6.2.0': '`ANY`.' };

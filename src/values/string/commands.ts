@@ -4,8 +4,8 @@
  * The journal never contains relative times. A time to live is rewritten as the absolute time of expiry, and a
  * float increment as its result. So a replay gives the same keyspace at any time and on any machine.
  */
-import { family } from './declaration';
-import { afterKeyword } from './keys';
+import { family } from '../../commands/declaration';
+import { afterKeyword } from '../../commands/keys';
 
 export const string = family('string', {
   APPEND: {

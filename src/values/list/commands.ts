@@ -7,7 +7,7 @@
  * limit if that is 0. They are journaled as the operation that they finally did (LPOP, LMOVE …), never as a
  * blocking command. A command that chooses one of several keys (LMPOP) is journaled as the operation on that key.
  */
-import { family } from './declaration';
+import { family } from '../../commands/declaration';
 
 const SEVERAL_AT_FIRST = { '2.4.0': 'Several elements.' };
 const SEVERAL_LATER = { '4.0.0': 'Several elements.' };

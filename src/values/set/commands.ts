@@ -4,7 +4,7 @@
  * A set exists as long as it has members. Commands that combine sets treat a missing key as an empty set. SPOP is
  * journaled with the names of the removed members, because a replay would choose other random members.
  */
-import { family } from './declaration';
+import { family } from '../../commands/declaration';
 
 const SEVERAL = { '2.4.0': 'Several members.' };
 const UNORDERED = 'nondeterministic_output_order';

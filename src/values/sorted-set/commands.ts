@@ -10,7 +10,7 @@
  * limit if that is 0. These, and commands that choose one of several keys, are journaled as the ZPOPMIN or ZPOPMAX
  * that was done.
  */
-import { family } from './declaration';
+import { family } from '../../commands/declaration';
 
 const FRACTIONS = { '6.0.0': 'Fractions of seconds.' };
 const SEVERAL = { '2.4.0': 'Several members.' };
