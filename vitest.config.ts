@@ -32,7 +32,7 @@ const WITH_DEADLINES = [
  */
 const ISOLATED = [
   /^test\/(base\/buffers|embedded\/faked-timers|server\/blocking|testing\/examples|transcripts\/transcripts)\./,
-  /\/(arena|register-kernel|without-webassembly)\.test\.ts$/,
+  /\/(arena|register-kernel|conformance|without-webassembly)\.test\.ts$/,
 ];
 
 const matches = (file: string, patterns: readonly RegExp[]) => patterns.some((pattern) => pattern.test(file));

@@ -23,6 +23,7 @@ export type FamilyName =
   | 'geo'
   | 'hyperloglog'
   | 'bitmap'
+  | 'module' // The commands of all types that Redis has as modules.
   | 'generic'
   | 'cluster'
   | 'connection'
@@ -79,7 +80,8 @@ export interface Declaration {
   readonly since: string;
   /**
    * Redis does not have this command. A replica may be a Redis, so a write of this kind is never propagated as it came: its
-   * handler must propagate commands that Redis has (`call.propagate`), or nothing (`call.propagateNothing`).
+   * handler must propagate commands that Redis has (`call.propagate`), or nothing (`call.propagateNothing`). The
+   * family 'module' is the exception, because a replica that lacks such a type is disconnected.
    */
   readonly notInRedis?: true;
   /** Time complexity; exactly "O(1)" if no input makes the command slower. */

@@ -8,7 +8,6 @@ export {
   replyLine,
   trimLineEnds,
 } from './byte-strings';
-export { bitmap } from '../values/bitmap/commands';
 export { CommandCall, type CallAccess, type CallNode, type CallSession, type CommonHandler } from './call';
 export { cluster, commonClusterHandlers } from './cluster';
 export { commands, families } from './catalogue';
@@ -92,7 +91,6 @@ export {
   flagNames,
 } from './flags';
 export { generic } from './generic';
-export { geo } from '../values/geo/commands';
 export { arityOf, parseUsage, widthMax, widthMin, type Argument } from './grammar';
 export {
   areValidCredentials,
@@ -106,10 +104,7 @@ export {
   type Hello,
 } from './hello';
 export { containerHelp } from './help';
-export { hash } from '../values/hash/commands';
-export { hyperloglog } from '../values/hyperloglog/commands';
 export { introspectionHandlers } from './introspection';
-export { list } from '../values/list/commands';
 export { KEYS_INVALID, keyFlagsOf, KeyPositions, type CommandArguments, type KeyLayout, type KeySpec } from './keys';
 export { commandsMarkdown } from './markdown';
 export { NAME_UNKNOWN, NameIndex } from './names';
@@ -118,10 +113,6 @@ export { writeReplyTree } from './reply-tree';
 export { pubsub } from './pubsub';
 export { scripting } from './scripting';
 export { server } from './server';
-export { set } from '../values/set/commands';
-export { sortedSet } from '../values/sorted-set/commands';
-export { stream } from '../values/stream/commands';
-export { string } from '../values/string/commands';
 export { ARGC_UNLIMITED, CommandSpec, CommandTable, compile, findKeys, resolve } from './table';
 export { transactions } from './transactions';
 export { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';

@@ -13,12 +13,12 @@ export function commandsMarkdown(): string {
   const lines = [
     '# Commands',
     '',
-    `The ${all.length} commands and subcommands that slotcache knows, derived from the declarations in`,
-    '[`src/commands`](../src/commands). In a usage line, lower-case words are values, `[ ]` is optional, `|`',
+    `The ${all.length} commands and subcommands that slotcache knows. \`npm run generate\` writes this page`,
+    'from their declarations. In a usage line, lower-case words are values, `[ ]` is optional, `|`',
     'separates alternatives, `...` repeats what precedes it.',
     '',
   ];
-  for (const { name } of families) {
+  for (const name of new Set(families.map((family) => family.name))) {
     lines.push(`## ${name[0].toUpperCase()}${name.slice(1)}`, '');
     const own = all.filter((spec) => spec.family === name).sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const spec of own) lines.push(...entry(spec));

@@ -8,13 +8,13 @@
  */
 import { ascii, assert } from '../base';
 import type { Container, Declaration, Effect, Family, FamilyName, Fanout, Merge } from './declaration';
-import { FLAG_MOVABLEKEYS, FLAG_WRITE, categoriesImpliedBy, categoriesOf, flagsOf } from './flags';
+import { categoriesImpliedBy, categoriesOf, FLAG_MOVABLEKEYS, FLAG_WRITE, flagsOf } from './flags';
 import { arityOf, parseUsage, type Argument } from './grammar';
 import {
-  KEYS_INVALID,
   findKeysBySpecs,
   keyLayoutOf,
   keyRangeOf,
+  KEYS_INVALID,
   type CommandArguments,
   type KeyLayout,
   type KeyPositions,
@@ -35,6 +35,7 @@ const FAMILY_CATEGORIES: Readonly<Record<FamilyName, string>> = {
   geo: 'geo',
   hyperloglog: 'hyperloglog',
   bitmap: 'bitmap',
+  module: '',
   generic: 'keyspace',
   cluster: 'connection',
   connection: 'connection',
@@ -112,7 +113,8 @@ export class CommandSpec {
     this.isWrite = (this.flags & FLAG_WRITE) !== 0;
     this.briefArgcMax = declaration.isTimedByHandler === true ? BRIEF_NAMES_MAX : briefArgcMaxOf(declaration.cost);
     this.isInRedis = declaration.notInRedis !== true;
-    this.effect = declaration.effect ?? (!this.isWrite ? 'never' : this.isInRedis ? 'verbatim' : 'rewritten');
+    const isKnownToReplicas = this.isInRedis || family === 'module';
+    this.effect = declaration.effect ?? (!this.isWrite ? 'never' : isKnownToReplicas ? 'verbatim' : 'rewritten');
     this.fanout = declaration.fanout ?? null;
     this.merge = declaration.merge ?? null;
   }

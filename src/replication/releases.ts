@@ -9,6 +9,7 @@
  */
 import { asBuffer, VERSION, type Timers } from '../base';
 import { connect, type Address, type Connection, type ConnectionHandler, type TlsContext } from '../net';
+import { VALUE_TYPES } from '../values';
 
 export interface Release {
   readonly name: string;
@@ -27,11 +28,15 @@ const REDIS_7_2: Release = { name: 'Redis 7.2', since: '7.2.0', rdbVersion: 11, 
 const VALKEY_9: Release = { name: 'Valkey 9', since: '7.4.0', rdbVersion: 11, fieldExpiriesVersion: 80 };
 const REDIS_7_4: Release = { name: 'Redis 7.4', since: '7.4.0', rdbVersion: 12, fieldExpiriesVersion: 12 };
 
-/** Each one can apply a stream that was written for an earlier one. */
-export const RELEASES: readonly Release[] = [REDIS_5, REDIS_6_2, REDIS_7_0, REDIS_7_2, VALKEY_9, REDIS_7_4];
+/** It reads everything that our master writes. Only our own version is known to have our types that are modules. */
+export const NEWEST_RELEASE: Release = VALUE_TYPES.some(({ rdb }) => rdb.module !== null)
+  ? { ...REDIS_7_4, name: 'slotcache', since: '8.0.0' }
+  : REDIS_7_4;
 export const OLDEST_RELEASE = REDIS_5;
-/** It reads everything that our master writes. */
-export const NEWEST_RELEASE = REDIS_7_4;
+/** Each one can apply a stream that was written for an earlier one. */
+export const RELEASES: readonly Release[] = [
+  ...new Set([REDIS_5, REDIS_6_2, REDIS_7_0, REDIS_7_2, VALKEY_9, REDIS_7_4, NEWEST_RELEASE]),
+];
 
 /** A command that each release added; the newest first. */
 const PROBES: readonly (readonly [string, Release])[] = [

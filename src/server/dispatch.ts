@@ -337,7 +337,10 @@ export class Dispatch {
   }
 
   private propagateUnchanged(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
-    assert(spec.isInRedis, 'the handler of a write that Redis does not have must propagate other commands');
+    assert(
+      spec.isInRedis || spec.family === 'module',
+      'the handler of a write that Redis does not have must propagate other commands',
+    );
     this.node.journal.append(session.database.index, args);
   }
 

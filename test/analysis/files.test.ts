@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import { Analyzer, type Analysis } from '../../src/analysis';
-import { FORMS } from '../../src/analysis/forms';
 import { Scanner } from '../../src/analysis/scanner';
 import { runProgram } from '../../src/ctl/program';
 import { slotOf } from '../../src/slots';
-import { OPCODE_SLOT_INFO, RDB_MODULE, RDB_MODULE_EARLY, typeIn } from '../../src/storage';
+import { OPCODE_SLOT_INFO, RDB_MODULE, RDB_MODULE_EARLY, typeIn, typesByForm } from '../../src/storage';
+import { VALUE_TYPES } from '../../src/values';
 import { layoutsOf } from '../../src/values/standard';
 import { rdbLength, streamOf, ziplistOf, zipmapOf } from '../storage/rdb/old-forms';
 import { expiryAt, mended, rdbFile, save } from '../storage/rdb/rdb-files';
@@ -79,7 +79,10 @@ test('reads the files of Valkey 9, those without a checksum, and every type that
   expect(analyse(fileOfKeys(['a']).fill(0, 19)).totals.keys).toBe(1);
   for (const version of [14, 80]) {
     const types = layoutsOf(version).flatMap((layout, type) => (type < OPCODE_SLOT_INFO && layout !== 'S' ? type : []));
-    expect(types.filter((type) => FORMS[typeIn(version, type)] === undefined)).toEqual([RDB_MODULE_EARLY, RDB_MODULE]);
+    expect(types.filter((type) => typesByForm(VALUE_TYPES)[typeIn(version, type)] === undefined)).toEqual([
+      RDB_MODULE_EARLY,
+      RDB_MODULE,
+    ]);
   }
 });
 

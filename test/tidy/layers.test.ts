@@ -8,15 +8,20 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { groupBy } from '../../src/base';
 
 /** The layers from bottom to top. A module imports only from lower layers. */
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
   ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk', 'documents'],
   ['storage', 'net', 'commands'],
+  ['values'],
   ['replication', 'acl', 'sessions', 'views', 'analysis'],
+  ['call'],
+  ['handlers of values'],
   ['server', 'proxy', 'config', 'mirror', 'agent'],
   ['admin', 'sim', 'testing'],
+  ['api'],
   ['daemon', 'ctl'],
   ['local'],
   ['public', 'bin'],
@@ -28,8 +33,25 @@ const PROGRAMS = ['daemon', 'ctl', 'local', 'bin'];
 /** Imports that the layers would allow but that are forbidden. */
 const FORBIDDEN: readonly (readonly [string, string])[] = [
   ['proxy', 'storage'],
+  ['proxy', 'values'],
   ['config', 'storage'],
+  ['config', 'values'],
 ];
+
+/** These modules import the others file by file. A value type is built from the inner structures of the engine. */
+const INSIDERS: Readonly<Record<string, readonly string[]>> = {
+  values: ['storage'],
+  'handlers of values': ['values', 'commands'],
+  server: ['handlers of values'],
+};
+
+/** These files take types, but no code, from a higher layer. */
+const FILES_WITH_HIGHER_TYPES: Readonly<Record<string, string>> = {
+  'src/storage/snapshot/format.ts': 'the public SnapshotFormat has methods for streams',
+};
+
+const FILES_PER_FOLDER_MAX = 35;
+const LINES_PER_PROGRAM_MAX = 30;
 
 /** Globals that a file may not use directly, because they belong to World. */
 const WORLD_GLOBALS =
@@ -51,7 +73,7 @@ const files = [...sourceFiles('src'), ...sourceFiles('bin')].map((path) => {
   const text = readFileSync(join(root, path), 'utf8');
   return {
     path,
-    module: path.startsWith('bin/') ? 'bin' : path.split('/')[1],
+    module: moduleOf(path),
     text,
     code: withoutCommentsAndStrings(text),
   };
@@ -67,9 +89,27 @@ test('every module belongs to a layer', () => {
 });
 
 test('files import only from lower layers, and only through entry points', () => {
-  expect(
-    faultsOf(({ path, module, text }) => importsOf(text).flatMap((target) => importFault(path, module, target))),
-  ).toEqual([]);
+  const faults = faultsOf(({ path, module, text }) => {
+    const imports = importsOf(path in FILES_WITH_HIGHER_TYPES ? withoutTypeImports(text) : text);
+    return imports.flatMap((target) => importFault(path, module, target));
+  });
+  expect(faults).toEqual([]);
+});
+
+test(`a folder has at most ${FILES_PER_FOLDER_MAX} files`, () => {
+  const folders = [...groupBy(files, ({ path }) => dirname(path))];
+  expect(folders.filter(([, { length }]) => length > FILES_PER_FOLDER_MAX).map(([folder]) => folder)).toEqual([]);
+});
+
+test(`a file in bin/ only assembles, in at most ${LINES_PER_PROGRAM_MAX} lines`, () => {
+  const long = files.filter(
+    ({ module, text }) => module === 'bin' && text.split('\n').length - 1 > LINES_PER_PROGRAM_MAX,
+  );
+  expect(long.map(({ path }) => path)).toEqual([]);
+});
+
+test('no file switches over the types of values', () => {
+  expect(faultsOf(({ code }) => code.match(/\bcase (rdb\.)?(TYPE|RDB)_\w+/g) ?? [])).toEqual([]);
 });
 
 test('files name what they export', () => {
@@ -84,10 +124,13 @@ test('files take time, randomness and the process from their World', () => {
   expect(faults).toEqual([]);
 });
 
-test('the console takes only types from src, except from documents', () => {
-  const faults = sourceFiles('console').flatMap((path) =>
-    importsOf(readFileSync(join(root, path), 'utf8').replace(/^import type [^;]*;/gm, ''))
-      .filter((target) => /\/(src|bin)\/|^node:/.test(target) && !target.endsWith('/src/documents'))
+test('the console and the client of the API take only types from other modules, except from documents', () => {
+  const faults = [...sourceFiles('console'), ...sourceFiles('src/api')].flatMap((path) =>
+    importsOf(withoutTypeImports(readFileSync(join(root, path), 'utf8')))
+      .filter(
+        (target) =>
+          target.startsWith('node:') || /^(bin|src(?!\/api\b|\/documents$))/.test(join(dirname(path), target)),
+      )
       .map((target) => `${path}: ${target}`),
   );
   expect(faults).toEqual([]);
@@ -130,13 +173,25 @@ function importFault(path: string, module: string, target: string): string[] {
   if (/\.(js|ts)$/.test(target)) return [`${target}: with an extension`];
   const parts = relative(root, resolve(root, dirname(path), target)).split('/');
   if (parts[0] !== 'src') return parts[0] === 'bin' && module === 'bin' ? [] : [`${target}: outside src`];
-  const targetModule = parts[1];
+  const targetModule = moduleOf(parts.join('/'));
   if (targetModule === module) return parts.length === 2 ? [`${target}: the entry point of its own module`] : [];
-  const needsEntryPoint = module !== 'public' && !PROGRAMS.includes(targetModule);
+  const needsEntryPoint =
+    module !== 'public' && !PROGRAMS.includes(targetModule) && !INSIDERS[module]?.includes(targetModule);
   if (needsEntryPoint && parts.length !== 2) return [`${target}: not through the entry point`];
   if (layerOf(targetModule) >= layerOf(module)) return [`${target}: not from a lower layer`];
   if (FORBIDDEN.some(([from, to]) => from === module && to === targetModule)) return [`${target}: forbidden`];
   return [];
+}
+
+/** The folder of a value type has files of three layers, so that the proxy can load its commands without its data. */
+function moduleOf(path: string): string {
+  if (/^src\/values\/(.*\/)?commands\b/.test(path)) return 'commands';
+  if (/^src\/values\/(.*\/)?handlers\b/.test(path)) return 'handlers of values';
+  return path.startsWith('bin/') ? 'bin' : path.split('/')[1];
+}
+
+function withoutTypeImports(text: string): string {
+  return text.replace(/^import type [^;]*;/gm, '');
 }
 
 function layerOf(module: string): number {

@@ -9,25 +9,18 @@
  *   - else with the new values of the keys that the entry writes, as RESTORE. This costs O(N), as most of these commands
  *     do themselves (COPY, ZRANGESTORE, GEOSEARCHSTORE)
  *
- * The fields of a hash cannot expire in older releases. Such an entry stays as it is, and the older replicas are
- * disconnected (`disconnect`). Nothing may commit the journal between a command and its translation.
+ * The fields of a hash cannot expire in older releases, and they lack the types that are modules. Such an entry stays as
+ * it is, and the older replicas are disconnected (`disconnect`). Nothing may commit the journal between
+ * a command and its translation.
  */
 import { Bytes } from '../../base';
 import { writeTime } from '../../call';
 import { commands, findKeys, KeyPositions, resolve, type CommandArguments, type CommandSpec } from '../../commands';
 import { StreamReader, type Release } from '../../replication';
 import { doubleText } from '../../resp';
-import {
-  Dumps,
-  NO_EXPIRY,
-  payloadVersion,
-  type Database,
-  type Journal,
-  type Keyspace,
-  type UnitPosition,
-} from '../../storage';
+import { Dumps, NO_EXPIRY, type Database, type Journal, type Keyspace, type UnitPosition } from '../../storage';
 import { List, SortedSet, Stream, StreamId } from '../../values';
-import { argumentAt, endOfOptions, isKnownTo, knowsAllForms, optionAt } from './known-commands';
+import { argumentAt, canRestore, endOfOptions, isKnownTo, knowsAllForms, optionAt } from './known-commands';
 
 type Word = Bytes | string | number;
 
@@ -126,8 +119,8 @@ export class Downgrader {
 
   private rewrite(args: CommandArguments, database: Database): readonly Entry[] | null {
     const spec = resolve(commands, args)!;
-    // Otherwise each such command would cost a dump of its hash while an older replica waits.
-    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST') return null;
+    // Otherwise each such command would cost a dump of its value while an older replica waits.
+    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST' || spec.family === 'module') return null;
     // The replica gets a snapshot without functions instead.
     if (spec.name.startsWith('FUNCTION ')) return null;
     const lines = REWRITERS[spec.name]?.(args, this, database);
@@ -156,7 +149,7 @@ export class Downgrader {
     const record = database.peek(key);
     if (record === 0) return ['DEL', key];
     const payload = new Bytes(this.dumps.dump(database, record, false, this.release.rdbVersion));
-    if (payloadVersion(payload) > this.release.rdbVersion) return null;
+    if (!canRestore(this.release, payload)) return null;
     const expiryMs = records.expiry(record);
     return ['RESTORE', key, expiryMs === NO_EXPIRY ? 0 : expiryMs, payload, 'REPLACE', 'ABSTTL'];
   }
@@ -208,8 +201,8 @@ export class Downgrader {
  * Whether a command may propagate something that the release does not know. Redis 5 and 6 do not know many of the
  * options with which old commands are propagated.
  */
-function mayNotKnow(release: Release, { isWrite, name }: CommandSpec): boolean {
-  return isWrite && (isBeforeRedis7(release) || !knowsAllForms(release, name));
+function mayNotKnow(release: Release, { family, isWrite, name }: CommandSpec): boolean {
+  return isWrite && (isBeforeRedis7(release) || family === 'module' || !knowsAllForms(release, name));
 }
 
 function isBeforeRedis7({ since }: Release): boolean {

@@ -6,8 +6,8 @@
  */
 import { asBuffer, Bytes } from '../../base';
 import { commands, resolve, type CommandArguments } from '../../commands';
-import type { Release } from '../../replication';
-import { payloadVersion } from '../../storage';
+import { NEWEST_RELEASE, type Release } from '../../replication';
+import { payloadVersion, RDB_MODULE } from '../../storage';
 
 /** Longer arguments are no options. */
 const OPTION_BYTES_MAX = 20;
@@ -81,12 +81,19 @@ export function knowsAllForms({ since }: Release, name: string): boolean {
 }
 
 /** Whether a release knows this command of a stream. */
-export function isKnownTo({ rdbVersion, since }: Release, args: CommandArguments): boolean {
+export function isKnownTo(release: Release, args: CommandArguments): boolean {
+  const { since } = release;
   const spec = resolve(commands, args);
   // Such commands change no data here either.
   if (spec === null || spec.family === 'pubsub') return true;
+  if (spec.family === 'module') return release === NEWEST_RELEASE;
   if (spec.declaration.since > since) return false;
-  if (spec.name === 'RESTORE') return payloadVersion(argumentAt(args, 3)) <= rdbVersion;
+  if (spec.name === 'RESTORE') return canRestore(release, argumentAt(args, 3));
   const form = NEWER_FORMS[spec.name];
   return form === undefined || form.since <= since || !form.isIn(args);
+}
+
+export function canRestore(release: Release, payload: Bytes): boolean {
+  if (payload.buffer[payload.start] === RDB_MODULE && release !== NEWEST_RELEASE) return false;
+  return payloadVersion(payload) <= release.rdbVersion;
 }

@@ -5,9 +5,10 @@
  * PFCOUNT. If a command finds a corrupt run, changes that it made before are kept.
  */
 import { WRONG, type Call, type Handler } from '../../call';
-import type { Handlers, hyperloglog } from '../../commands';
+import type { Handlers } from '../../commands';
 import { ENCODING_RAW, type Address } from '../../storage';
 import { REGISTER_COUNT } from './cardinality';
+import type { hyperloglog } from './commands';
 import { CORRUPT, estimateOf, isHyperLogLog, Sketch } from './hyperloglog';
 import { findSketchFault } from './hyperloglog-self-test';
 

@@ -7,8 +7,9 @@
  */
 import { Bytes, parseInt64, parseIntegerAt, readBits, writeBits } from '../../../base';
 import { BIT_OFFSET_OUT_OF_RANGE, BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../call';
-import type { bitmap, Handlers } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
+import type { bitmap } from '../commands';
 
 const BITFIELD_RO_ONLY_GETS = 'ERR BITFIELD_RO only supports the GET subcommand';
 const BAD_OVERFLOW_TYPE = 'ERR Invalid OVERFLOW type specified';

@@ -15,7 +15,7 @@ import {
   type Call,
   type Handler,
 } from '../../../call';
-import type { bitmap, Handlers } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { NO_EXPIRY, TYPE_STRING } from '../../../storage';
 import {
   BIT_BLOCK_BYTES,
@@ -26,6 +26,7 @@ import {
   storeBitBlock,
   type BitBlock,
 } from '../bitmap-kernel';
+import type { bitmap } from '../commands';
 import { bitfieldHandlers } from './bitfield';
 
 const BIT_OUT_OF_RANGE = 'ERR bit is not an integer or out of range';

@@ -2,9 +2,10 @@
  * Geo commands: coordinates as scores of sorted sets (see geo/geohash.ts). Searches are in search.ts.
  */
 import type { Call, Handler } from '../../../call';
-import type { geo, Handlers } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { fixedWord } from '../../../storage';
 import { ADD_IF_MISSING, ADD_IF_PRESENT, ADDED, UPDATED } from '../../sorted-set/sorted-set';
+import type { geo } from '../commands';
 import { hasCertainDigits } from '../decimal';
 import { distanceBetween, ESTIMATE_ERROR, estimateDistance } from '../distance';
 import { decode, encode, Place, TEXT_LENGTH, writeText } from '../geohash';

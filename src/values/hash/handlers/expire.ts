@@ -9,8 +9,9 @@
  */
 import { parseInteger, type Bytes } from '../../../base';
 import { invalidExpireTime, type Call, type Handler } from '../../../call';
-import { replyName, type Handlers, type hash } from '../../../commands';
+import { replyName, type Handlers } from '../../../commands';
 import { fixedWord, KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
+import type { hash } from '../commands';
 import type { Hash } from '../hash';
 import { NO_FIELD } from '../hash-fields';
 

@@ -23,7 +23,8 @@ import {
   type Call,
   type Handler,
 } from '../../../call';
-import { replyName, wrongArity, type Handlers, type hash } from '../../../commands';
+import { replyName, wrongArity, type Handlers } from '../../../commands';
+import type { hash } from '../commands';
 import type { Hash } from '../hash';
 import { firstField, hashExpireHandlers, propagateFieldDeletions, propagateFieldValue } from './expire';
 

@@ -6,8 +6,9 @@
  * array, even for commands that return one element. Only BLMOVE and BRPOPLPUSH in an EXEC reply a null.
  */
 import { propagateAs, type Call, type Handler } from '../../../call';
-import type { Handlers, list } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { fixedWord, TYPE_LIST } from '../../../storage';
+import type { list } from '../commands';
 import { ends, LPOP, move, multiPopOptions, popFromFirst, replyPopped, RPOP } from './pop';
 
 const LMOVE = fixedWord('LMOVE');

@@ -6,7 +6,8 @@
  * a handler must call `expect` before it adds and `repack` after it removes elements.
  */
 import { NO_SUCH_KEY, type Call, type Handler } from '../../../call';
-import type { Handlers, list } from '../../../commands';
+import type { Handlers } from '../../../commands';
+import type { list } from '../commands';
 import type { List } from '../list';
 import { blockingListHandlers } from './blocking';
 import { listPopHandlers } from './pop';

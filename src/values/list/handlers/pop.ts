@@ -12,8 +12,9 @@ import {
   type Call,
   type Handler,
 } from '../../../call';
-import type { Handlers, list } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { fixedWord } from '../../../storage';
+import type { list } from '../commands';
 import type { List } from '../list';
 import { replyElements } from '.';
 

@@ -3,7 +3,8 @@
  */
 import { INT64_MIN } from '../../../base';
 import { NOT_A_COUNT, type Call, type Handler } from '../../../call';
-import type { Handlers, list } from '../../../commands';
+import type { Handlers } from '../../../commands';
+import type { list } from '../commands';
 
 const COUNT_NEGATIVE = "ERR COUNT can't be negative";
 const MAXLEN_NEGATIVE = "ERR MAXLEN can't be negative";

@@ -11,8 +11,9 @@ import {
   type Call,
   type Handler,
 } from '../../../call';
-import type { Handlers, set } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { ENCODING_INTSET, ENCODING_LISTPACK, fixedWord } from '../../../storage';
+import type { set } from '../commands';
 import type { MemberSet } from '../set';
 import { setOperationHandlers } from './operations';
 

@@ -11,8 +11,9 @@
  */
 import { Bytes, isInt64 } from '../../../base';
 import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, type Call, type Handler } from '../../../call';
-import type { Handlers, set } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { ENCODING_INTSET, ENCODING_LISTPACK } from '../../../storage';
+import type { set } from '../commands';
 import { MemberSet } from '../set';
 
 const TOO_MANY_KEYS = "ERR Number of keys can't be greater than number of args";

@@ -5,7 +5,8 @@
  */
 import { INT64_MAX, INT64_MIN, parseDouble } from '../../../base';
 import { NOT_A_COUNT, NOT_A_FLOAT, OUT_OF_RANGE, replyScan, sample, type Call, type Handler } from '../../../call';
-import type { Handlers, sortedSet } from '../../../commands';
+import type { Handlers } from '../../../commands';
+import type { sortedSet } from '../commands';
 import {
   ADD_IF_GREATER,
   ADD_IF_LESS,

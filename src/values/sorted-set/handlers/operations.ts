@@ -13,9 +13,10 @@
  */
 import { Bytes, parseDouble } from '../../../base';
 import { LIMIT_NEGATIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
-import { replyName, type Handlers, type sortedSet } from '../../../commands';
+import { replyName, type Handlers } from '../../../commands';
 import { TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
 import { MemberSet } from '../../set/set';
+import type { sortedSet } from '../commands';
 import { SortedSet } from '../sorted-set';
 import { FLAT_SCORES, NO_SCORES, replyMembers, SCORES_IN_PAIRS, storeDraft, withDraft } from './replies';
 

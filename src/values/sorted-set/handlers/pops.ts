@@ -14,8 +14,9 @@ import {
   type Call,
   type Handler,
 } from '../../../call';
-import type { Handlers, sortedSet } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { fixedWord, TYPE_SORTED_SET } from '../../../storage';
+import type { sortedSet } from '../commands';
 import type { SortedSet } from '../sorted-set';
 import { FLAT_SCORES, SCORES_IN_PAIRS, writeMembers } from './replies';
 

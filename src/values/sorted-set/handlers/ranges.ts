@@ -7,7 +7,8 @@
  * the reply.
  */
 import type { Call, Handler } from '../../../call';
-import type { Handlers, sortedSet } from '../../../commands';
+import type { Handlers } from '../../../commands';
+import type { sortedSet } from '../commands';
 import type { SortedSet } from '../sorted-set';
 import { nameBounds, rankBounds, scoreBounds, type Bounds } from './bounds';
 import { FLAT_SCORES, NO_SCORES, replyMembers, SCORES_IN_PAIRS, storeDraft } from './replies';

@@ -6,8 +6,9 @@
  * entries.
  */
 import type { Call, Handler } from '../../../call';
-import type { Handlers, stream } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
+import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
 import { parseId, parseStart } from './arguments';

@@ -11,8 +11,9 @@
  */
 import { Bytes } from '../../../base';
 import { EXACTLY, MAXLEN, type Call, type Handler } from '../../../call';
-import type { Handlers, stream } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { fixedWord, type Address } from '../../../storage';
+import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
 import {

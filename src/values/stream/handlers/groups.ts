@@ -5,8 +5,9 @@
  */
 import { Bytes } from '../../../base';
 import type { Call, Handler } from '../../../call';
-import { containerHelp, unknownSubcommandOrArity, type Handlers, type stream } from '../../../commands';
+import { containerHelp, unknownSubcommandOrArity, type Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
+import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { UNKNOWN } from '../stream-groups';
 import { StreamId } from '../stream-id';

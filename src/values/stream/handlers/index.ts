@@ -4,8 +4,9 @@
  */
 import { Bytes } from '../../../base';
 import { EXACTLY, MAXLEN, NO_SUCH_KEY, type Call, type Handler } from '../../../call';
-import type { Handlers, stream } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { fixedWord } from '../../../storage';
+import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
 import {

@@ -9,8 +9,9 @@
  * "$" means the last id at the time of the call, even if the command is run again after it was blocked.
  */
 import type { Call, Handler } from '../../../call';
-import type { Handlers, stream } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { TYPE_STREAM, type Address } from '../../../storage';
+import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
 import { isSign, parseId } from './arguments';

@@ -8,8 +8,9 @@
  */
 import type { Bytes } from '../../../base';
 import { propagateDeletion, WRONG, type Call, type Handler } from '../../../call';
-import type { Handlers, string } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { TYPE_STRING, type Address } from '../../../storage';
+import type { string } from '../commands';
 import { xxh3 } from '../xxh3';
 
 const BAD_CONDITION = 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE';

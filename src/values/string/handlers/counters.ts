@@ -6,8 +6,9 @@
  */
 import { Bytes, INT64_MAX, INT64_MIN, parseInt64, parseInteger } from '../../../base';
 import { floatSum, KEEPTTL, NOT_A_FLOAT, SET, WOULD_OVERFLOW, WRONG, type Call, type Handler } from '../../../call';
-import { NOT_AN_INTEGER, type Handlers, type string } from '../../../commands';
+import { NOT_AN_INTEGER, type Handlers } from '../../../commands';
 import { KEEP_EXPIRY, type Address } from '../../../storage';
+import type { string } from '../commands';
 
 const DECREMENT_WOULD_OVERFLOW = 'ERR decrement would overflow';
 

@@ -20,8 +20,9 @@ import {
   type Call,
   type Handler,
 } from '../../../call';
-import type { Handlers, string } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, TYPE_STRING } from '../../../storage';
+import type { string } from '../commands';
 import { isComparable, isMet, stringConditionHandlers } from './conditions';
 import { counterHandlers } from './counters';
 import { lcsHandlers } from './lcs';

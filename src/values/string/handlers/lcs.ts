@@ -10,8 +10,9 @@
  */
 import { Bytes } from '../../../base';
 import type { Call, Handler } from '../../../call';
-import type { Handlers, string } from '../../../commands';
+import type { Handlers } from '../../../commands';
 import { TYPE_STRING, type Address } from '../../../storage';
+import type { string } from '../commands';
 
 const LCS_NEEDS_STRINGS = 'ERR The specified keys must contain string values';
 const LCS_LEN_AND_IDX = 'ERR If you want both the length and indexes, please just use IDX.';

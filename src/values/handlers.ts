@@ -1,0 +1,28 @@
+/** The handlers of each family. A type without commands, or a command without a handler, does not compile. */
+import type { Handler } from '../call';
+import type { Handlers } from '../commands';
+import { bitmapHandlers } from './bitmap/handlers';
+import type { VALUE_FAMILIES } from './commands';
+import { geoHandlers } from './geo/handlers';
+import { hashHandlers } from './hash/handlers';
+import { hyperloglogHandlers } from './hyperloglog/handlers';
+import { listHandlers } from './list/handlers';
+import { setHandlers } from './set/handlers';
+import { sortedSetHandlers } from './sorted-set/handlers';
+import type { TypeName } from './standard';
+import { streamHandlers } from './stream/handlers';
+import { stringHandlers } from './string/handlers';
+
+type Families = typeof VALUE_FAMILIES;
+
+export const VALUE_HANDLERS: { readonly [Name in TypeName | keyof Families]: Handlers<Families[Name], Handler> } = {
+  string: stringHandlers,
+  list: listHandlers,
+  hash: hashHandlers,
+  set: setHandlers,
+  zset: sortedSetHandlers,
+  stream: streamHandlers,
+  geo: geoHandlers,
+  hyperloglog: hyperloglogHandlers,
+  bitmap: bitmapHandlers,
+};
