@@ -14,7 +14,7 @@ import type { ReplyWriter } from '../resp';
 import { NOT_AN_INTEGER, OUT_OF_INT32, SYNTAX_ERROR, wrongArity } from './errors';
 import type { Credentials } from './hello';
 import type { CommandArguments } from './keys';
-import { isOnlyInProxy } from './proxy';
+import { isOnlyInProxy } from './families/proxy';
 import { replyName } from './replies';
 import type { CommandSpec } from './table';
 

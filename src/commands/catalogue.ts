@@ -5,14 +5,14 @@
  * Any other family gets a file of its own, a name in declaration.ts, an ACL category in table.ts, and an entry here.
  */
 import { VALUE_FAMILIES } from '../values/commands';
-import { cluster } from './cluster';
-import { connection } from './connection';
-import { generic } from './generic';
-import { pubsub } from './pubsub';
-import { scripting } from './scripting';
-import { server } from './server';
+import { cluster } from './families/cluster';
+import { connection } from './families/connection';
+import { generic } from './families/generic';
+import { pubsub } from './families/pubsub';
+import { scripting } from './families/scripting';
+import { server } from './families/server';
 import { compile, type CommandTable } from './table';
-import { transactions } from './transactions';
+import { transactions } from './families/transactions';
 
 /** All families, in the order of the documentation. */
 export const families = [

@@ -9,12 +9,12 @@ export {
   trimLineEnds,
 } from './byte-strings';
 export { CommandCall, type CallAccess, type CallNode, type CallSession, type CommonHandler } from './call';
-export { cluster, commonClusterHandlers } from './cluster';
+export { cluster, commonClusterHandlers } from './families/cluster';
 export { commands, families } from './catalogue';
 export { clientLine, type ClientDescription } from './client-line';
 export { commonClientHandlers } from './common-client';
 export { commonConnectionHandlers, commonServerHandlers } from './common-connection';
-export { connection } from './connection';
+export { connection } from './families/connection';
 export {
   family,
   type ArgumentType,
@@ -90,7 +90,7 @@ export {
   FLAG_WRITE,
   flagNames,
 } from './flags';
-export { generic } from './generic';
+export { generic } from './families/generic';
 export { arityOf, parseUsage, widthMax, widthMin, type Argument } from './grammar';
 export {
   areValidCredentials,
@@ -110,10 +110,10 @@ export { commandsMarkdown } from './markdown';
 export { NAME_UNKNOWN, NameIndex } from './names';
 export { commandDocs, commandInfo, keyFlags, replyName, tipsOf, type ReplyPair, type ReplyTree } from './replies';
 export { writeReplyTree } from './reply-tree';
-export { pubsub } from './pubsub';
-export { scripting } from './scripting';
-export { server } from './server';
+export { pubsub } from './families/pubsub';
+export { scripting } from './families/scripting';
+export { server } from './families/server';
 export { ARGC_UNLIMITED, CommandSpec, CommandTable, compile, findKeys, resolve } from './table';
-export { transactions } from './transactions';
+export { transactions } from './families/transactions';
 export { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';
 export { needsAllSlots } from './all-slots';

@@ -15,7 +15,7 @@ import { containerHelp } from './help';
 import { KeyPositions, type CommandArguments } from './keys';
 import { commandDocs, commandInfoWith, keyFlags, replyName } from './replies';
 import { writeReplyTree } from './reply-tree';
-import type { server } from './server';
+import type { server } from './families/server';
 import { findKeys, resolve, type CommandSpec } from './table';
 
 const BAD_COMMAND = 'ERR Invalid command specified';

@@ -5,7 +5,7 @@
  */
 import { commands, families } from './catalogue';
 import { flagNames } from './flags';
-import { isOnlyInProxy } from './proxy';
+import { isOnlyInProxy } from './families/proxy';
 import type { CommandSpec } from './table';
 
 export function commandsMarkdown(): string {

@@ -10,12 +10,12 @@ export {
 } from '../commands/byte-strings';
 export { bitmap } from '../values/bitmap/commands';
 export { CommandCall, type CallAccess, type CallNode, type CallSession, type CommonHandler } from '../commands/call';
-export { cluster, commonClusterHandlers } from '../commands/cluster';
+export { cluster, commonClusterHandlers } from '../commands/families/cluster';
 export { commands, families } from '../commands/catalogue';
 export { clientLine, type ClientDescription } from '../commands/client-line';
 export { commonClientHandlers } from '../commands/common-client';
 export { commonConnectionHandlers, commonServerHandlers } from '../commands/common-connection';
-export { connection } from '../commands/connection';
+export { connection } from '../commands/families/connection';
 export {
   family,
   type ArgumentType,
@@ -91,7 +91,7 @@ export {
   FLAG_WRITE,
   flagNames,
 } from '../commands/flags';
-export { generic } from '../commands/generic';
+export { generic } from '../commands/families/generic';
 export { geo } from '../values/geo/commands';
 export { arityOf, parseUsage, widthMax, widthMin, type Argument } from '../commands/grammar';
 export {
@@ -130,14 +130,14 @@ export {
   type ReplyTree,
 } from '../commands/replies';
 export { writeReplyTree } from '../commands/reply-tree';
-export { pubsub } from '../commands/pubsub';
-export { scripting } from '../commands/scripting';
-export { server } from '../commands/server';
+export { pubsub } from '../commands/families/pubsub';
+export { scripting } from '../commands/families/scripting';
+export { server } from '../commands/families/server';
 export { set } from '../values/set/commands';
 export { sortedSet } from '../values/sorted-set/commands';
 export { stream } from '../values/stream/commands';
 export { string } from '../values/string/commands';
 export { ARGC_UNLIMITED, CommandSpec, CommandTable, compile, findKeys, resolve } from '../commands/table';
-export { transactions } from '../commands/transactions';
+export { transactions } from '../commands/families/transactions';
 export { timeoutMsOf, timeoutMsOfSeconds } from '../commands/timeouts';
 export { needsAllSlots } from '../commands/all-slots';

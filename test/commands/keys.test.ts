@@ -15,7 +15,7 @@ import {
   type CommandSpec,
   type Declaration,
 } from '../../src/commands';
-import { sortCommands } from '../../src/commands/sort';
+import { sortCommands } from '../../src/commands/families/sort';
 
 /** Arguments as a parser delivers them: in one buffer, with other bytes between them. */
 function argumentsOf(...words: string[]): CommandArguments {

@@ -2,7 +2,7 @@
  * Commands that only the proxy has: its own, and those by which clients of Redis Cluster and Sentinel find a server.
  * They belong to the cluster family; cluster.ts adds them to it.
  */
-import type { Declaration } from './declaration';
+import type { Declaration } from '../declaration';
 
 function declare(usage: string, reply: string, does: string, flags = ''): Declaration {
   return {

@@ -4,7 +4,7 @@
  * Every command that sets an expiry is journaled with an absolute time in milliseconds, or as a deletion if that
  * time has passed. A relative time ("in 10 seconds") would mean another moment when the journal is replayed.
  */
-import { family } from './declaration';
+import { family } from '../declaration';
 import { dumpCommands } from './dump';
 import { sortCommands } from './sort';
 

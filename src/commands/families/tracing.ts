@@ -1,7 +1,7 @@
 /**
  * Commands that show what a server does. They belong to the family `server`.
  */
-import type { Declaration } from './declaration';
+import type { Declaration } from '../declaration';
 
 export const TRACING_COMMANDS = {
   'LATENCY DOCTOR': {

@@ -5,7 +5,7 @@
  * Redis, where one function parses them by hand. Here they are declared like all others.
  */
 import { ACL_COMMANDS } from './acl';
-import { family } from './declaration';
+import { family } from '../declaration';
 import { REPLICATION_COMMANDS } from './replication';
 import { SLOTCACHE_COMMANDS } from './slotcache';
 import { TRACING_COMMANDS } from './tracing';

@@ -1,7 +1,7 @@
 /**
  * Channels. A shard channel is declared as a key, because it is routed like one.
  */
-import { family } from './declaration';
+import { family } from '../declaration';
 
 export const pubsub = family(
   'pubsub',

@@ -1,7 +1,7 @@
 /**
  * The subcommands of ACL. They belong to the family `server`.
  */
-import type { Declaration } from './declaration';
+import type { Declaration } from '../declaration';
 
 export const ACL_COMMANDS = {
   'ACL CAT': {

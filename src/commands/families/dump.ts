@@ -5,7 +5,7 @@
  * They belong to the generic family. RESTORE is journaled with the absolute time at which the key expires (ABSTTL),
  * or as a deletion if that time has passed.
  */
-import type { Declaration } from './declaration';
+import type { Declaration } from '../declaration';
 
 export const dumpCommands = {
   DUMP: {

@@ -2,9 +2,9 @@
  * Commands by which clients of a Redis Cluster prepare a connection. Data nodes answer them as a Redis without cluster
  * support does: some tools (valkey-cli --bigkeys) send them first, and go on only after exactly this error.
  */
-import type { CommonHandler } from './call';
-import { family } from './declaration';
-import { unknownCommand } from './errors';
+import type { CommonHandler } from '../call';
+import { family } from '../declaration';
+import { unknownCommand } from '../errors';
 import { PROXY_COMMANDS, PROXY_CONTAINERS } from './proxy';
 
 export const cluster = family(

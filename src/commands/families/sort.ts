@@ -7,9 +7,9 @@
  * reading the options in order. `keysBy` finds the key that is sorted and the key to store to. A gateway must check
  * by itself that patterns stay within one slot.
  */
-import { Bytes } from '../base';
-import type { Declaration } from './declaration';
-import type { CommandArguments, KeyPositions } from './keys';
+import { Bytes } from '../../base';
+import type { Declaration } from '../declaration';
+import type { CommandArguments, KeyPositions } from '../keys';
 
 const OPTIONS = '[BY by-pattern] [LIMIT offset count] [GET get-pattern]... [ASC | DESC] [ALPHA]';
 const SORT_COST = 'O(N+M*log(M)), N = elements of the key, M = elements returned; O(N) if BY disables sorting';

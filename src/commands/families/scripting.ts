@@ -1,7 +1,7 @@
 /**
  * Scripts and functions in Lua. What a script writes is propagated by the commands that it calls.
  */
-import { family } from './declaration';
+import { family } from '../declaration';
 
 const ALL_SHARDS = 'request_policy:all_shards response_policy:all_succeeded';
 const ONE_SHARD = 'request_policy:all_shards response_policy:one_succeeded';

@@ -4,7 +4,7 @@
  * They belong to the server family; server.ts adds them to it. PSYNC, SYNC and REPLCONF are used by replicas, not
  * by people. Redis parses their arguments by hand, and its COMMAND DOCS says no more about them than ours.
  */
-import type { Declaration } from './declaration';
+import type { Declaration } from '../declaration';
 
 export const REPLICATION_COMMANDS = {
   FAILOVER: {

@@ -4,7 +4,7 @@
  * They have no keys and never reach the journal. Some must work before authentication, while loading, or while a
  * script is busy. Their flags say so; the dispatch has no list of its own.
  */
-import { family } from './declaration';
+import { family } from '../declaration';
 
 export const connection = family(
   'connection',

@@ -3,7 +3,7 @@
  *
  * They belong to the server family; server.ts adds them to it.
  */
-import type { Declaration } from './declaration';
+import type { Declaration } from '../declaration';
 
 export const SLOTCACHE_COMMANDS = {
   'SLOTCACHE EPOCH': {

@@ -4,7 +4,7 @@
  * Commands that may not be queued have the flag `no_multi`. None of the five commands here reaches the journal
  * itself; the commands that EXEC runs do.
  */
-import { family } from './declaration';
+import { family } from '../declaration';
 
 export const transactions = family('transactions', {
   DISCARD: {
