@@ -16,7 +16,7 @@ import { transactions } from './families/transactions';
 
 /** All families, in the order of the documentation. */
 export const families = [
-  ...Object.values(VALUE_FAMILIES),
+  ...VALUE_FAMILIES,
   generic,
   cluster,
   connection,

@@ -1,4 +1,4 @@
-/** The commands of each type by its name, and the families over a string or a sorted set, in the order of the manual. */
+/** The commands of each type, and the families over a string or a sorted set, in the order of the manual. */
 import { bitmap } from './bitmap/commands';
 import { geo } from './geo/commands';
 import { hash } from './hash/commands';
@@ -9,4 +9,4 @@ import { sortedSet } from './sorted-set/commands';
 import { stream } from './stream/commands';
 import { string } from './string/commands';
 
-export const VALUE_FAMILIES = { string, list, hash, set, zset: sortedSet, stream, geo, hyperloglog, bitmap };
+export const VALUE_FAMILIES = [string, list, hash, set, sortedSet, stream, geo, hyperloglog, bitmap] as const;

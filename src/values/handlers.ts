@@ -1,4 +1,4 @@
-/** The handlers of each family. A type without commands, or a command without a handler, does not compile. */
+/** The handlers of each family. A type without handlers, or handlers of a family that is not listed, do not compile. */
 import type { Handler } from '../call';
 import type { Handlers } from '../commands';
 import { bitmapHandlers } from './bitmap/handlers';
@@ -13,9 +13,9 @@ import type { TypeName } from './standard';
 import { streamHandlers } from './stream/handlers';
 import { stringHandlers } from './string/handlers';
 
-type Families = typeof VALUE_FAMILIES;
+type FamilyHandlers = Handlers<(typeof VALUE_FAMILIES)[number], Handler>;
 
-export const VALUE_HANDLERS: { readonly [Name in TypeName | keyof Families]: Handlers<Families[Name], Handler> } = {
+export const VALUE_HANDLERS: Record<TypeName | 'geo' | 'hyperloglog' | 'bitmap', FamilyHandlers> = {
   string: stringHandlers,
   list: listHandlers,
   hash: hashHandlers,

@@ -29,7 +29,7 @@ vi.mock('../../src/values/types', async (original) => {
 });
 vi.mock('../../src/values/commands', async (original) => {
   const { VALUE_FAMILIES } = await original<typeof import('../../src/values/commands')>();
-  return { VALUE_FAMILIES: { ...VALUE_FAMILIES, toyledger: (await import('./ledger/commands')).ledger } };
+  return { VALUE_FAMILIES: [...VALUE_FAMILIES, (await import('./ledger/commands')).ledger] };
 });
 vi.mock('../../src/values/handlers', async (original) => {
   const { VALUE_HANDLERS } = await original<typeof import('../../src/values/handlers')>();
@@ -241,6 +241,7 @@ describe('a type that is a module', () => {
   test.each(['LEDGER.ADD', 'RESTORE'])('disconnects a replica that lacks it before %s, and says why', async (name) => {
     const log: string[] = [];
     await using master = await startServer({ log: (_level, message) => void log.push(message) });
+    master.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
     const source = new Walked();
     source.say('LEDGER.ADD key 1');
     const payload = Buffer.from(
@@ -258,6 +259,8 @@ describe('a type that is a module', () => {
     replica.write('PSYNC ? -1\r\n');
     await expect.poll(() => received, { timeout: 30_000 }).toMatch(/\$EOF:(\w{40}).*\1/s);
     replica.write('REPLCONF ACK 0\r\n');
+    master.command('SET', 'known', 1);
+    await expect.poll(() => received, { timeout: 30_000 }).toContain('known');
     master.command(name, 'key', ...(name === 'RESTORE' ? [0, payload] : [1]));
     await closed;
     expect(received).not.toContain(name);
