@@ -44,6 +44,8 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   readonly listpack = new Listpack();
   /** The id of the last value of a module. */
   readonly moduleId = new Int64();
+  /** The name in that id, if there is no such type. */
+  unknownModule: string | null = null;
   readonly limits: PackingLimits;
   /** Whether the value is an empty collection. No server should write one, and no key can hold one. */
   isEmpty = false;
@@ -136,8 +138,8 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     const { moduleId } = this;
     reader.wideLength(moduleId);
     const type = form === RDB_MODULE ? typeOfModule(this.keyspace.types.all, moduleId) : null;
-    if (type === null)
-      return reader.fail(`it is of a module's type, '${moduleName(moduleId)}', which this server does not have`);
+    this.unknownModule = type === null ? moduleName(moduleId) : null;
+    if (type === null) return reader.fail();
     if (moduleVersion(moduleId) > type.rdb.module!.version) return reader.fail('the version of its module is too new');
     this.tag = type.tag;
     type.rdb.forms[form].decode(this, reader, form);

@@ -274,6 +274,10 @@ export class RdbLoader {
         this.valuesLoaded++;
       }
     }
+    if (decoder.unknownModule !== null) {
+      const name = decoder.unknownModule;
+      this.refuse(`key ${shown(key)} is of a module's type, '${name}', which this server does not have`, '');
+    }
     if (reader.isFailed) {
       this.refuse(
         `the value of key ${shown(key)} in database ${this.databaseIndex}, of RDB type ${type & 0xff}, cannot be read`,
@@ -410,9 +414,9 @@ export class RdbLoader {
   }
 
   /** Throws an error with this text and the failure of the reader, if there is one. */
-  private refuse(what: string): never {
+  private refuse(what: string, failure = this.reader.failure): never {
     const { reader } = this;
-    const because = [what, reader.failure].filter((part) => part !== '').join(': ');
+    const because = [what, failure].filter((part) => part !== '').join(': ');
     reader.fail(what);
     throw new CacheError('BAD_RDB', `${because} (byte ${reader.failedAt})`);
   }
