@@ -16,6 +16,7 @@
  * (LeaseGuard).
  */
 import { CacheError, isFailpointOn } from '../../base';
+import { NO_KEYS, type Call } from '../../call';
 import { addressOf, networkOf } from '../../net';
 import type { Reply } from '../../resp';
 import type { ClusterView } from '../../slots';
@@ -28,8 +29,6 @@ import {
   type ServerLeaseAnswer,
   type ViewFollower,
 } from '../../views';
-import { NO_KEYS } from '../blocking';
-import type { Call } from '../call';
 import type { DataNode } from '../data-node';
 import { reasonOf } from '../persistence/paths';
 import { LeaseGuard } from './lease-guard';
