@@ -1,14 +1,13 @@
 /**
  * The histograms of an analysis, and its lists of largest keys.
  */
+import { DAY_MS, HOUR_MS } from '../base';
 import { bytesText } from '../documents';
 import type { Bucket, LargeKey } from './results';
 
 /** Each bucket takes the values below its limit that no earlier one has taken. */
 type Scale = readonly (readonly [label: string, limit: number])[];
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 const TIMES: Scale = [
   ['1 h to 4 h', 4 * HOUR_MS],
   ['4 h to 12 h', 12 * HOUR_MS],

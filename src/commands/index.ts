@@ -109,7 +109,7 @@ export { KEYS_INVALID, keyFlagsOf, KeyPositions, type CommandArguments, type Key
 export { commandsMarkdown } from './markdown';
 export { NAME_UNKNOWN, NameIndex } from './names';
 export { commandDocs, commandInfo, keyFlags, replyName, tipsOf, type ReplyPair, type ReplyTree } from './replies';
-export { writeReplyTree } from './reply-tree';
+export { writeReplyTree } from './replies';
 export { pubsub } from './families/pubsub';
 export { scripting } from './families/scripting';
 export { server } from './families/server';

@@ -10,12 +10,11 @@ import type { CommandCall, CommonHandler } from './call';
 import { commands } from './catalogue';
 import type { Handlers } from './declaration';
 import { INVALID_ARGUMENTS } from './errors';
-import { FLAG_NO_MANDATORY_KEYS, categoryBit } from './flags';
+import type { server } from './families/server';
+import { categoryBit, FLAG_NO_MANDATORY_KEYS } from './flags';
 import { containerHelp } from './help';
 import { KeyPositions, type CommandArguments } from './keys';
-import { commandDocs, commandInfoWith, keyFlags, replyName } from './replies';
-import { writeReplyTree } from './reply-tree';
-import type { server } from './families/server';
+import { commandDocs, commandInfoWith, keyFlags, replyName, writeReplyTree } from './replies';
 import { findKeys, resolve, type CommandSpec } from './table';
 
 const BAD_COMMAND = 'ERR Invalid command specified';

@@ -1,11 +1,12 @@
 /**
  * Builds the replies of COMMAND INFO and COMMAND DOCS from the table, as plain trees.
  *
- * These replies are rare and deeply nested, so they are built as data first and then written by reply-tree.ts. The
+ * These replies are rare and deeply nested, so they are built as data first and then written by `writeReplyTree`. The
  * shapes are those of Redis 7.2: sets and maps stay sets and maps in RESP3 and become arrays in RESP2. Names are in
  * lower case, with a bar between container and subcommand.
  */
-import { flagNames, categoryNames, wordsOf } from './flags';
+import type { ReplyWriter } from '../resp';
+import { categoryNames, flagNames, wordsOf } from './flags';
 import type { Argument } from './grammar';
 import { keyFlagsOf, type CommandArguments, type KeySpec } from './keys';
 import type { CommandSpec } from './table';
@@ -152,4 +153,30 @@ function map(pairs: readonly ReplyPair[]): ReplyTree {
 
 function statuses(words: readonly string[]): ReplyTree {
   return { kind: 'set', items: words.map((text) => ({ kind: 'status', text })) };
+}
+
+/**
+ * Writes a reply that was built as a tree. Only COMMAND INFO and COMMAND DOCS need this, because they are deeply
+ * nested, rare and derived from the table. All other replies are written directly; see ReplyWriter.
+ */
+export function writeReplyTree(reply: ReplyWriter, tree: ReplyTree): void {
+  if (tree === null) return reply.null();
+  if (typeof tree === 'string') return reply.text(tree);
+  if (typeof tree === 'number') return reply.integer(tree);
+  switch (tree.kind) {
+    case 'status':
+      return reply.simple(tree.text);
+    case 'map':
+      reply.map(tree.pairs.length);
+      for (const [key, value] of tree.pairs) {
+        writeReplyTree(reply, key);
+        writeReplyTree(reply, value);
+      }
+      return;
+    case 'array':
+    case 'set':
+      if (tree.kind === 'set') reply.set(tree.items.length);
+      else reply.array(tree.items.length);
+      for (const item of tree.items) writeReplyTree(reply, item);
+  }
 }

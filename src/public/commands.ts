@@ -129,7 +129,7 @@ export {
   type ReplyPair,
   type ReplyTree,
 } from '../commands/replies';
-export { writeReplyTree } from '../commands/reply-tree';
+export { writeReplyTree } from '../commands/replies';
 export { pubsub } from '../commands/families/pubsub';
 export { scripting } from '../commands/families/scripting';
 export { server } from '../commands/families/server';

@@ -1,12 +1,12 @@
 export { Backlog } from '../replication/backlog';
 export { Broadcast } from '../replication/broadcast';
-export { ExpiryWatch } from '../replication/expiry-watch';
+export { ExpiryWatch } from '../replication/slot-feed';
 export { Feeds, type FeedSettings } from '../replication/feeds';
 export { FileTransfer } from '../replication/file-transfer';
 export { History, isStreamId, NO_OFFSET, NO_STREAM } from '../replication/history';
 export { Handshake, OBSERVER, type HandshakeEnd, type Introduction } from '../replication/handshake';
 export { type Connect } from '../replication/link-attempt';
-export { LinkLine } from '../replication/link-line';
+export { LinkLine } from '../replication/link-attempt';
 export { MasterLink, type LinkState, type LinkUser } from '../replication/master-link';
 export {
   ANNOUNCED_VERSION,

@@ -17,7 +17,7 @@ export {
 export { ClusterView, GROUP_NONE } from '../slots/view';
 export { GROUPS_MAX, VIEW_CHARS_MAX, type SlotRange, type ViewParts } from '../slots/view-text';
 export { SlotRouter } from '../slots/router';
-export { planRebalance, spread, type Move } from '../slots/rebalance';
+export { planRebalance, spread, type Move } from '../slots/plan';
 export { batchesOf, planByCount, planBySize, type Batch, type GroupShare } from '../slots/plan';
 export { parseSlots, slotsText } from '../slots/slot-list';
 export type { Leftovers, SlotMove } from '../slots/moves';

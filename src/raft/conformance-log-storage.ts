@@ -35,7 +35,12 @@ export interface LogStorageUnderTest {
 }
 
 /** Declares the tests. `make` creates a new storage for each of them. */
-export function logStorageConformance({ test, assert }: ConformanceTools, make: () => LogStorageUnderTest): void {
+export function logStorageConformance(tools: ConformanceTools, make: () => LogStorageUnderTest): void {
+  testEntries(tools, make);
+  testSnapshotsAndSequences(tools, make);
+}
+
+function testEntries({ test, assert }: ConformanceTools, make: () => LogStorageUnderTest): void {
   test('a new log is empty', async () => {
     assert.deepEqual(make().storage.load(), savedLog());
   });
@@ -70,7 +75,9 @@ export function logStorageConformance({ test, assert }: ConformanceTools, make: 
     await log.append(null, entriesOf(3, 1, 1));
     assert.deepEqual(log.reopened().entries, entriesOf(3, 1, 1));
   });
+}
 
+function testSnapshotsAndSequences({ test, assert }: ConformanceTools, make: () => LogStorageUnderTest): void {
   test('a snapshot replaces the entries that it covers, and later ones stay', async () => {
     const log = new Driver(make());
     await log.append({ term: 1, vote: 1, commit: 4 }, entriesOf(1, 1, 6));

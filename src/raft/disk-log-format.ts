@@ -20,10 +20,10 @@
  */
 import { crc32 } from 'node:zlib';
 import { CacheError } from '../base';
-import { WireReader, WireWriter } from './wire-bytes';
 import type { EntryId } from './log-contents';
 import type { Entry, HardState, NodeId, Snapshot } from './types';
 import { readEntries, readHardState, readSnapshot, writeEntries, writeHardState, writeSnapshot } from './wire';
+import { WireReader, WireWriter } from './wire-bytes';
 
 /** Version of this format. */
 const FORMAT_VERSION = 1;
@@ -92,7 +92,7 @@ export function encodeRecord(
   record.writeUInt32BE(syncedTo, 12);
   record[16] = KINDS.indexOf(kind);
   record.set(body, RECORD_HEAD_BYTES);
-  record.writeUInt32BE(sumOf(record, 0, record.length, position), SUM_AT);
+  record.writeUInt32BE(checksum(record, 0, record.length, position), SUM_AT);
   return record;
 }
 
@@ -112,7 +112,7 @@ export function readRecord(bytes: Buffer, position: RecordPosition, skipsChecksu
   const kind = KINDS[bytes[offset + 16]];
   if (end > bytes.length || kind === undefined) return null;
   const sum = bytes.readUInt32BE(offset + SUM_AT);
-  if (!skipsChecksum && sum !== sumOf(bytes, offset, end, position)) return null;
+  if (!skipsChecksum && sum !== checksum(bytes, offset, end, position)) return null;
   return {
     kind,
     previousSum: bytes.readUInt32BE(offset + 8),
@@ -227,7 +227,7 @@ function readIncarnation(reader: WireReader): string {
 }
 
 /** The sum of the record at `bytes[start, end)`, without its own field for the sum. */
-function sumOf(bytes: Buffer, start: number, end: number, { incarnation, segment, offset }: RecordPosition): number {
+function checksum(bytes: Buffer, start: number, end: number, { incarnation, segment, offset }: RecordPosition): number {
   const where = crc32(`${incarnation} ${segment} ${offset}`);
   const head = crc32(bytes.subarray(start, start + SUM_AT), where);
   return crc32(bytes.subarray(start + RECORD_HEAD_BYTES, end), head);

@@ -4,13 +4,13 @@
  */
 export { Backlog } from './backlog';
 export { Broadcast } from './broadcast';
-export { ExpiryWatch } from './expiry-watch';
+export { ExpiryWatch } from './slot-feed';
 export { Feeds, type FeedSettings } from './feeds';
 export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET, NO_STREAM } from './history';
 export { Handshake, OBSERVER, type HandshakeEnd, type Introduction } from './handshake';
 export { type Connect } from './link-attempt';
-export { LinkLine } from './link-line';
+export { LinkLine } from './link-attempt';
 export { MasterLink, type LinkState, type LinkUser } from './master-link';
 export {
   ANNOUNCED_VERSION,

@@ -9,10 +9,10 @@
  * bytes that were already received are kept. If the connection closes meanwhile, this is reported after `release`,
  * because the bytes that came before are still useful.
  */
+import { asBuffer } from '../base';
 import type { Address, Connection, ConnectionHandler } from '../net';
 import { encodeCommand } from '../resp';
 import type { Handshake, HandshakeEnd } from './handshake';
-import { LinkLine } from './link-line';
 import { Transfer } from './transfer';
 
 /** Opens a connection: `connect` of net, or a replacement in simulations. */
@@ -184,5 +184,37 @@ export class LinkAttempt implements ConnectionHandler {
 
   private ask(): void {
     this.write(encodeCommand(this.handshake.command));
+  }
+}
+
+const LF = 10;
+const LINE_BYTES_MAX = 1024;
+
+/**
+ * Reads the lines of the dialogue between master and replica, however their bytes are cut.
+ *
+ * A line ends with LF or CR LF. An empty line only shows that the other side is alive. All lines of this dialogue are
+ * short, so one that does not end is invalid.
+ */
+export class LinkLine {
+  /** The line, one character per byte. Valid after `read` has found its end. */
+  text = '';
+  /** The line exceeds the limit: nothing more can be read. */
+  isTooLong = false;
+  private begun = '';
+
+  /** Continues reading in `buffer[start, end)`. Returns the position after the line, or -1 if it has not ended. */
+  read(buffer: Uint8Array, start: number, end: number): number {
+    const found = asBuffer(buffer).indexOf(LF, start);
+    const at = found < 0 || found >= end ? end : found;
+    if (this.begun.length + (at - start) > LINE_BYTES_MAX) {
+      this.isTooLong = true;
+      return -1;
+    }
+    this.begun += asBuffer(buffer).toString('latin1', start, at);
+    if (at === end) return -1;
+    this.text = this.begun.endsWith('\r') ? this.begun.slice(0, -1) : this.begun;
+    this.begun = '';
+    return at + 1;
   }
 }

@@ -34,7 +34,6 @@ import { Gate } from './gate';
 import { MemoryGauge } from './memory-gauge';
 import type { SlotGate } from './moves/slot-gate';
 import { SlotMoves } from './moves/slot-moves';
-import { isOverOutputLimit } from './output-limit';
 import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';
 import { Persistence } from './persistence/persistence';
@@ -48,7 +47,7 @@ import { Pushes } from './replies/pushes';
 import { ReplyGate } from './replies/reply-gate';
 import { Scripting } from './scripts/scripting';
 import { Suspension } from './scripts/suspension';
-import { Session } from './session';
+import { isOverOutputLimit, Session } from './session';
 import type { ServerSettings } from './settings';
 import { bindEviction } from './settings/eviction';
 import { bindPacking } from './settings/packing';
@@ -81,67 +80,67 @@ export class DataNode extends DeprecatedDataNode {
   readonly strings: Strings;
   /** All changes of the keyspace as a stream of commands, for the append-only file and replicas. */
   readonly journal = new Journal();
-  readonly watches: Watches;
-  readonly blocking: Blocking;
+  /** @internal */ readonly watches: Watches;
+  /** @internal */ readonly blocking: Blocking;
   readonly statistics = new Statistics(commands);
-  readonly turn: Turn;
-  /** Sessions whose replies wait for the disk. */
+  /** @internal */ readonly turn: Turn;
+  /** @internal Sessions whose replies wait for the disk. */
   readonly diskHold: DiskHold;
-  /** Decides when replies may leave. */
+  /** @internal Decides when replies may leave. */
   readonly replyGate: ReplyGate;
-  readonly dispatch: Dispatch;
-  readonly limits: ProtocolLimits;
-  readonly memory: MemoryGauge;
-  /** Runs internal work between two commands. */
+  /** @internal */ readonly dispatch: Dispatch;
+  /** @internal */ readonly limits: ProtocolLimits;
+  /** @internal */ readonly memory: MemoryGauge;
+  /** @internal Runs internal work between two commands. */
   readonly tasks: BackgroundTasks;
   /** Files on disk. */
   readonly persistence: Persistence;
   /** The role of this node, and its replicas. */
   readonly replication: Replication;
-  /** Holds replies for `write-quorum`; null while that is 0. */
+  /** @internal Holds replies for `write-quorum`; null while that is 0. */
   quorum: WriteQuorum | null = null;
-  /** Rewrites what commands propagate for older replicas; null if there are none. */
+  /** @internal Rewrites what commands propagate for older replicas; null if there are none. */
   downgrader: Downgrader | null = null;
-  /** The connection to the config servers; null if the node has none. */
+  /** @internal The connection to the config servers; null if the node has none. */
   readonly controlPlane: ControlPlaneClient | null;
-  /** Null without config servers. */
+  /** @internal Null without config servers. */
   readonly moves: SlotMoves | null;
-  /** Prepares the end of the node. */
+  /** @internal Prepares the end of the node. */
   readonly gracefulShutdown: Shutdown;
-  /** The states in which commands are refused. Call `statesChanged` after changing one. */
+  /** @internal The states in which commands are refused. Call `statesChanged` after changing one. */
   readonly states = new Gate();
-  /** `states` if commands are refused at present; else null. */
+  /** @internal `states` if commands are refused at present; else null. */
   gate: Gate | null = null;
-  /** Null unless slots of this node are moving or have just left. */
+  /** @internal Null unless slots of this node are moving or have just left. */
   slotGate: SlotGate | null = null;
-  readonly processGauge = new ProcessGauge();
-  readonly serverSockets: Listeners;
+  /** @internal */ readonly processGauge = new ProcessGauge();
+  /** @internal */ readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
   readonly users: Users;
-  readonly access: AccessControl = new AccessControl(this);
-  readonly pushes: Pushes = new Pushes(this);
-  readonly broker: Broker = new Broker(this.pushes);
-  readonly keyEvents: KeyEvents;
-  readonly tracing: Tracing;
-  readonly scripting: Scripting;
-  readonly suspension: Suspension = new Suspension(this);
-  readonly pauses: Pauses = new Pauses(this);
-  /** Sessions with a command that a pause holds back. */
+  /** @internal */ readonly access: AccessControl = new AccessControl(this);
+  /** @internal */ readonly pushes: Pushes = new Pushes(this);
+  /** @internal */ readonly broker: Broker = new Broker(this.pushes);
+  /** @internal */ readonly keyEvents: KeyEvents;
+  /** @internal */ readonly tracing: Tracing;
+  /** @internal */ readonly scripting: Scripting;
+  /** @internal */ readonly suspension: Suspension = new Suspension(this);
+  /** @internal */ readonly pauses: Pauses = new Pauses(this);
+  /** @internal Sessions with a command that a pause holds back. */
   readonly paused = this.pauses.sessions;
-  /** The commands that were parsed together and are running now. */
+  /** @internal The commands that were parsed together and are running now. */
   readonly batch: CommandBatch = makeBatch(LOOKAHEAD_MAX);
-  /** Receives replies that are not sent. */
+  /** @internal Receives replies that are not sent. */
   readonly discardedReplies = new Output();
   /** Forty hexadecimal digits that identify this run of the process (Redis' run_id). */
   readonly runId: string;
   readonly startedMs: number;
   /** Changes to the keyspace since the start. */
   changes = 0;
-  /** DEBUG SET-ACTIVE-EXPIRE. */
+  /** @internal DEBUG SET-ACTIVE-EXPIRE. */
   activeExpiry = true;
-  /** When the first command of this turn began (monotonic ms). */
+  /** @internal When the first command of this turn began (monotonic ms). */
   turnStartMs = 0;
-  nextSessionId = 1;
+  /** @internal */ nextSessionId = 1;
 
   private readonly periodicWork: PeriodicWork;
   /** A copy of the setting `maxmemory`. Every write reads it, and a field is faster than a setting. */
@@ -314,12 +313,12 @@ export class DataNode extends DeprecatedDataNode {
     return session;
   }
 
-  sessionClosed(session: Session): void {
+  /** @internal */ sessionClosed(session: Session): void {
     this.sessions.delete(session.id);
     this.endPushes(session);
   }
 
-  /** Ends the subscriptions, the tracking and the MONITOR of a client. */
+  /** @internal Ends the subscriptions, the tracking and the MONITOR of a client. */
   endPushes(session: Session): void {
     this.broker.forget(session);
     this.tracing.forget(session);
@@ -329,7 +328,7 @@ export class DataNode extends DeprecatedDataNode {
     return this.users.requiresPassword;
   }
 
-  /** Closes a session if its client reads too slowly, by the limits of client-output-buffer-limit. */
+  /** @internal Closes a session if its client reads too slowly, by the limits of client-output-buffer-limit. */
   checkOutputLimit(session: Session): void {
     if (!isOverOutputLimit(session, this.settings, this.world.clock.monotonicMs())) return;
     this.statistics.outputLimitDisconnects++;
@@ -337,14 +336,14 @@ export class DataNode extends DeprecatedDataNode {
     session.kill();
   }
 
-  /** Must be called after a change of `states`. */
+  /** @internal Must be called after a change of `states`. */
   statesChanged(): void {
     this.gate = this.states.isOpen ? null : this.states;
   }
 
   // ── pausing ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
+  /** @internal */ isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
     if (this.suspension.isActive) return this.suspension.holds(session, spec);
     if (this.slotGate !== null && args !== undefined && this.slotGate.holds(spec, args, session.transaction))
       return true;
@@ -365,7 +364,7 @@ export class DataNode extends DeprecatedDataNode {
     this.pauses.end();
   }
 
-  /** Begins or ends a pause of writes for an internal operation, independent of CLIENT PAUSE. */
+  /** @internal Begins or ends a pause of writes for an internal operation, independent of CLIENT PAUSE. */
   setWritePause(owner: object, isPaused: boolean): void {
     this.pauses.setInternal(owner, isPaused);
   }
@@ -383,7 +382,7 @@ export class DataNode extends DeprecatedDataNode {
     return this.pauses.mode !== 'none' || this.states.leaseRefusal !== null || this.suspension.isActive;
   }
 
-  /** Continues a session after its wait, at the end of the turn, because a command may be running now. */
+  /** @internal Continues a session after its wait, at the end of the turn, because a command may be running now. */
   resumeLater(session: Session): void {
     this.resuming.push(session);
     this.turn.join(this.resumption);
@@ -397,7 +396,7 @@ export class DataNode extends DeprecatedDataNode {
 
   // ── time and memory ──────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Called before the commands of one read run. Returns the monotonic time. */
+  /** @internal Called before the commands of one read run. Returns the monotonic time. */
   beginBatch(): number {
     const nowMs = this.world.clock.monotonicMs();
     this.keyspace.setTime(this.world.clock.wallMs());
@@ -410,7 +409,7 @@ export class DataNode extends DeprecatedDataNode {
     return nowMs;
   }
 
-  endBatch(): void {
+  /** @internal */ endBatch(): void {
     this.statistics.endBatch(this.world.clock.monotonicMs());
   }
 
@@ -427,7 +426,7 @@ export class DataNode extends DeprecatedDataNode {
   }
 
   /**
-   * Evicts keys until memory is within its limit or time is up. Returns false if the policy permits no more evictions.
+   * @internal Evicts keys until memory is within its limit or time is up. Returns false if the policy permits no more evictions.
    */
   makeRoom(isTimeUp: () => boolean): boolean {
     if (this.isKeyspaceFrozen || this.replication.leavesEvictionToMaster) return true;

@@ -27,8 +27,8 @@ import {
   type Sections,
 } from '../metrics';
 import { controlPlaneFields } from './control/info';
-import { moveFields } from './moves/info';
 import type { DataNode } from './data-node';
+import { moveFields } from './moves/info';
 import { persistenceFields } from './persistence/info';
 import { replicationFields, replicationMemoryFields } from './replication/info';
 
@@ -153,7 +153,6 @@ function memoryFields(node: DataNode): Fields[] {
 }
 
 function statisticsFields({ statistics, keyspace, persistence, replication, broker, tracing }: DataNode): Fields[] {
-  const expiredFields = keyspace.expiredFields - statistics.expiredFieldsBefore;
   return [
     trafficFields(statistics),
     {
@@ -169,13 +168,8 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
       sync_partial_ok: statistics.partialSyncs,
       sync_partial_err: statistics.partialRefusals,
     },
-    // Redis has this field since 7.4.
-    expiredFields > 0 ? { expired_subkeys: expiredFields } : {},
+    ...expiryFields({ keyspace, statistics }),
     {
-      expired_keys: keyspace.expiredKeys - statistics.expiredBefore,
-      expired_stale_perc: fixed(statistics.staleShare * 100),
-      expired_time_cap_reached_count: statistics.unfinishedExpiries,
-      expire_cycle_cpu_milliseconds: Math.floor(statistics.expiryMs),
       evicted_keys: keyspace.eviction.evictedKeys - statistics.evictedBefore,
       evicted_clients: statistics.evictedClients,
       total_eviction_exceeded_time: statistics.overMemoryLimit.totalMs,
@@ -222,6 +216,20 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
       acl_access_denied_cmd: statistics.denials.command,
       acl_access_denied_key: statistics.denials.key,
       acl_access_denied_channel: statistics.denials.channel,
+    },
+  ];
+}
+
+function expiryFields({ keyspace, statistics }: Pick<DataNode, 'keyspace' | 'statistics'>): Fields[] {
+  const expiredFields = keyspace.expiredFields - statistics.expiredFieldsBefore;
+  return [
+    // Redis has this field since 7.4.
+    expiredFields > 0 ? { expired_subkeys: expiredFields } : {},
+    {
+      expired_keys: keyspace.expiredKeys - statistics.expiredBefore,
+      expired_stale_perc: fixed(statistics.staleShare * 100),
+      expired_time_cap_reached_count: statistics.unfinishedExpiries,
+      expire_cycle_cpu_milliseconds: Math.floor(statistics.expiryMs),
     },
   ];
 }

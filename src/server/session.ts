@@ -6,18 +6,45 @@
  * blocked: see blocking.ts), the session still reads, because otherwise it would not notice that the client
  * disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
  */
-import { Output } from '../base';
+import type { User } from '../acl';
+import { decodeUtf8, Output } from '../base';
 import type { DataSession, Parked } from '../call';
-import { replyName, type CommandSpec } from '../commands';
+import { clientLine, replyName, type CommandSpec } from '../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../net';
 import { ReplicaFeed } from '../replication';
 import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../resp';
+import type { Subscriptions, Tracker } from '../sessions';
 import type { Database } from '../storage';
-import { clientListLine } from './client-list-line';
-import { ClientState } from './client-state';
 import { ALL_BYTES, ReplyHold } from './replies/reply-gate';
 import type { SessionHost } from './session-host';
+import type { ServerSettings } from './settings';
 import type { Transaction } from './transaction';
+import type { Watcher } from './watch';
+
+/** The properties and modes that a client has chosen with its commands. A Session has them. */
+export class ClientState {
+  name = '';
+  libraryName = '';
+  libraryVersion = '';
+  noEvict = false;
+  noTouch = false;
+  /** The commands queued since MULTI; null outside a transaction. */
+  transaction: Transaction | null = null;
+  /** The keys of WATCH; null if there was no WATCH since the last EXEC, DISCARD or UNWATCH. */
+  watcher: Watcher | null = null;
+  /** Null if there are none. */
+  subscriptions: Subscriptions | null = null;
+  tracker: Tracker | null = null;
+  isMonitor = false;
+  /** Gets all further bytes, because slots arrive over this connection; see Importer. */
+  diverted: ConnectionHandler['received'] | null = null;
+
+  constructor(public user: User) {}
+
+  get isSubscriber(): boolean {
+    return this.subscriptions !== null;
+  }
+}
 
 /** Modes of CLIENT REPLY. */
 export const REPLY_ON = 0;
@@ -446,4 +473,73 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   describe(): string {
     return clientListLine(this, this.node.world.clock.monotonicMs());
   }
+}
+
+/**
+ * The description of a session in CLIENT LIST and in the log: one line in Redis' format.
+ * `nowMs` is a time of the monotonic clock.
+ */
+export function clientListLine(session: Session, nowMs: number): string {
+  const { connection, isReplica, out, unsentBytes } = session;
+  return clientLine({
+    id: session.id,
+    connection,
+    name: session.name,
+    nowMs,
+    createdMs: session.createdMs,
+    lastActiveMs: session.lastActiveMs,
+    flags: flagsOf(session),
+    database: session.database.index,
+    parser: session.parser,
+    replyBytes: out.length,
+    waitingCount: 0,
+    waitingBytes: isReplica ? unsentBytes : connection.unsentBytes,
+    transaction: session.transaction,
+    subscriptions: session.subscriptions,
+    redirect: session.tracker?.redirect ?? -1,
+    user: decodeUtf8(session.user.name),
+    lastSpec: session.lastSpec,
+    protocol: session.reply.protocol,
+    libraryName: session.libraryName,
+    libraryVersion: session.libraryVersion,
+  });
+}
+
+function flagsOf(session: Session): string {
+  let flags = session.isReplica ? 'S' : '';
+  if (session.isFromMaster) flags += 'M';
+  if (session.isMonitor) flags += 'O';
+  if (session.isSubscriber) flags += 'P';
+  if (session.transaction !== null) flags += 'x';
+  if (session.isWaiting) flags += 'b';
+  if (session.tracker !== null) flags += 't';
+  if (session.tracker?.isRedirectBroken === true) flags += 'R';
+  if (session.tracker?.mode === 'bcast') flags += 'B';
+  if (session.watcher?.isTouched === true) flags += 'd';
+  if (session.closing) flags += 'c';
+  if (session.connection.localAddress.startsWith('/')) flags += 'U';
+  if (session.noEvict) flags += 'e';
+  if (session.noTouch) flags += 'T';
+  return flags;
+}
+
+/** Without a limit, the errors for a client that has no password and never reads could fill the memory. */
+const UNAUTHENTICATED_BYTES_MAX = 64 * 1024;
+
+/**
+ * The check of `client-output-buffer-limit`.
+ * Whether a client must be closed because it reads too slowly. Records when it has passed the soft limit.
+ */
+export function isOverOutputLimit(session: Session, { values }: ServerSettings, nowMs: number): boolean {
+  const { isMonitor, isReplica, isSubscriber, unsentBytes } = session;
+  if (!session.authenticated && unsentBytes > UNAUTHENTICATED_BYTES_MAX) return true;
+  const limit =
+    values['client-output-buffer-limit'][isReplica ? 'replica' : isSubscriber || isMonitor ? 'pubsub' : 'normal'];
+  // The backlog is kept for all replicas anyway, so it costs no additional memory.
+  const hardBytes = Math.max(limit.hardBytes || Infinity, isReplica ? values['repl-backlog-size'] : 0);
+  if (limit.softBytes === 0 || unsentBytes < limit.softBytes) session.overSoftLimitSinceMs = 0;
+  else if (session.overSoftLimitSinceMs === 0) session.overSoftLimitSinceMs = nowMs;
+  const isTooLong =
+    session.overSoftLimitSinceMs !== 0 && nowMs - session.overSoftLimitSinceMs >= limit.softSeconds * 1000;
+  return isTooLong || unsentBytes >= hardBytes;
 }

@@ -17,7 +17,7 @@ export {
 export { ClusterView, GROUP_NONE } from './view';
 export { GROUPS_MAX, VIEW_CHARS_MAX, type SlotRange, type ViewParts } from './view-text';
 export { SlotRouter } from './router';
-export { planRebalance, spread, type Move } from './rebalance';
+export { planRebalance, spread, type Move } from './plan';
 export { batchesOf, planByCount, planBySize, type Batch, type GroupShare } from './plan';
 export { parseSlots, slotsText } from './slot-list';
 export type { Leftovers, SlotMove } from './moves';

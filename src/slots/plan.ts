@@ -5,9 +5,10 @@
  * slot moves twice. A group gives its highest slots among equal ones, and ties go to the lower group number. Thus a plan
  * depends only on its input, and ranges stay long.
  */
-import type { GroupId } from './groups';
-import type { Move } from './rebalance';
-import type { SlotId } from './slot-of';
+import { refuse, type GroupId } from './groups';
+import { SLOT_COUNT, type SlotId } from './slot-of';
+import { GROUP_NONE, type ClusterView } from './view';
+import type { SlotRange } from './view-text';
 
 export interface GroupShare {
   readonly id: GroupId;
@@ -57,13 +58,13 @@ export function planByCount(groups: readonly GroupShare[], unowned: readonly Slo
  * @param sizes by slot
  */
 export function planBySize(groups: readonly GroupShare[], sizes: ArrayLike<number>): Move[] {
-  const sumOf = (slots: readonly SlotId[]): number => slots.reduce((sum, slot) => sum + sizes[slot], 0);
-  const total = sumOf(groups.flatMap(({ slots }) => slots));
+  const sizeOf = (slots: readonly SlotId[]): number => slots.reduce((sum, slot) => sum + sizes[slot], 0);
+  const total = sizeOf(groups.flatMap(({ slots }) => slots));
   if (total === 0) return planByCount(groups);
   const all = sharesOf(groups, total).map((share, i) => ({
     ...groups[i],
     share,
-    surplus: sumOf(groups[i].slots) - share,
+    surplus: sizeOf(groups[i].slots) - share,
   }));
   const donors = all
     .filter(({ surplus, weight }) => surplus > total * ROUNDING || weight === 0)
@@ -110,4 +111,32 @@ export function batchesOf(
 function sharesOf(groups: readonly GroupShare[], total: number): number[] {
   const weights = groups.reduce((sum, { weight }) => sum + weight, 0);
   return groups.map(({ weight }) => (total * weight) / weights);
+}
+
+/** One slot changes its owner. If `source` is null, the slot has no owner yet, and there is no data to move. */
+export interface Move {
+  readonly slot: SlotId;
+  readonly source: GroupId | null;
+  readonly target: GroupId;
+}
+
+/**
+ * Divides the slots of a view equally among its groups.
+ * Returns the fewest moves after which all slots have an owner and the slot counts of groups differ by at most
+ * one. Empty if no group has a master.
+ */
+export function planRebalance(view: ClusterView): Move[] {
+  const groups = view.groups.filter(({ master }) => master !== null);
+  return planByCount(
+    groups.map(({ id }) => ({ id, weight: 1, slots: view.slotsOf(id) })),
+    view.slotsOf(GROUP_NONE),
+  );
+}
+
+/** Divides all slots into one range per group, as equal as possible, in the given order. @throws CacheError BAD_VIEW */
+export function spread(groups: readonly number[]): SlotRange[] {
+  if (groups.length === 0 || groups.length > SLOT_COUNT) refuse(`slots can be divided among 1 to ${SLOT_COUNT} groups`);
+  if (new Set(groups).size !== groups.length) refuse('a group is listed twice');
+  const bound = (index: number): number => Math.floor((index * SLOT_COUNT) / groups.length);
+  return groups.map((group, index) => [bound(index), bound(index + 1) - 1, group]);
 }

@@ -9,7 +9,7 @@
  * Redis' format: 16 bits for the minute of the last counter update, and a counter of 8 bits that grows
  * logarithmically and decays with time (Redis documentation, "The new LFU mode").
  */
-import type { Random } from '../base';
+import { MINUTE_MS, type Random } from '../base';
 import { SLOT_COUNT } from '../slots';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
@@ -48,7 +48,6 @@ export const EVICTION_POLICIES = Object.keys(POLICIES) as unknown as readonly [E
 /** Initial counter of a new key, so that it is not evicted first. */
 const LFU_INITIAL = 5;
 const LFU_COUNTER_MAX = 255;
-const MINUTE_MS = 60_000;
 /** Access clocks are below this limit. */
 const ACCESS_CLOCK_LIMIT = 2 ** 24;
 /** After this many random draws for each sample, the missing ones are searched in a slower way that cannot fail. */

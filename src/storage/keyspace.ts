@@ -15,14 +15,11 @@ import { Arena, type Address } from './memory/arena';
 import { Compactor } from './memory/compactor';
 import { Reclaimer, type ReclaimJob } from './memory/reclaimer';
 import { Records, TYPE_HASH } from './memory/records';
-import { withObserver, withoutObserver } from './observers';
 import { Walks } from './snapshot/walks';
 import { KeyHash } from './tables/key-hash';
 import type { KeyIndex } from './tables/key-index';
 import { KeySlots } from './tables/key-slots';
-import { Lookahead } from './tables/lookahead';
-import { MemberLookahead } from './tables/member-lookahead';
-import { TurnLookahead } from './tables/turn-lookahead';
+import { Lookahead, MemberLookahead, TurnLookahead } from './tables/lookahead';
 import { ValueTypes, type ExpiringFields, type ValueType } from './value-type';
 
 export interface KeyspaceOptions {
@@ -381,4 +378,47 @@ export class Keyspace {
       return true;
     };
   }
+}
+
+class ObserverPair implements KeyspaceObserver {
+  constructor(
+    readonly first: KeyspaceObserver,
+    readonly second: KeyspaceObserver,
+  ) {}
+
+  keyChanging(database: Database, key: Bytes): void {
+    this.first.keyChanging(database, key);
+    this.second.keyChanging(database, key);
+  }
+
+  emptying(database: Database): void {
+    this.first.emptying(database);
+    this.second.emptying(database);
+  }
+
+  swapping(a: Database, b: Database): void {
+    this.first.swapping(a, b);
+    this.second.swapping(a, b);
+  }
+}
+
+/**
+ * Combines several observers of a keyspace into one.
+ *
+ * The keyspace has a single observer field, so that a write without observers costs only one comparison with null.
+ * Two observers are stored as a pair, three as a pair that contains a pair. Pairs are immutable: an observer that
+ * removes itself during a notification does not affect the notification of the others.
+ */
+function withObserver(existing: KeyspaceObserver | null, added: KeyspaceObserver): KeyspaceObserver {
+  return existing === null ? added : new ObserverPair(existing, added);
+}
+
+/** Removes an observer; returns null if none is left. */
+function withoutObserver(existing: KeyspaceObserver | null, removed: KeyspaceObserver): KeyspaceObserver | null {
+  if (existing === removed) return null;
+  if (!(existing instanceof ObserverPair)) return existing;
+  const first = withoutObserver(existing.first, removed);
+  const second = withoutObserver(existing.second, removed);
+  if (first === existing.first && second === existing.second) return existing;
+  return second === null ? first : withObserver(first, second);
 }

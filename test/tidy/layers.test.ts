@@ -13,7 +13,7 @@ import { groupBy } from '../../src/base';
 /** The layers from bottom to top. A module imports only from lower layers. */
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
-  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk', 'documents'],
+  ['resp', 'slots', 'raft', 'failover', 'metrics', 'prometheus', 'lua', 'disk', 'documents'],
   ['storage', 'net', 'commands'],
   ['values'],
   ['replication', 'acl', 'sessions', 'views', 'analysis'],

@@ -6,15 +6,51 @@
  * that the script has chosen: see `FunctionWriter.constant` and support.ts.
  */
 import { compileFunction as compileJavaScript } from 'node:vm';
-import { isRangeError } from '../runtime/errors';
-import type { Table } from '../runtime/table';
-import type { LuaFunction } from '../runtime/values';
+import { apply, callee, spread } from '../runtime/calls';
+import { fail, isRangeError } from '../runtime/errors';
+import { getField, getIndex, setIndex, setRaw } from '../runtime/indexing';
+import { Iteration } from '../runtime/iteration';
+import { checkLimits, enter, VM } from '../runtime/machine';
+import { toNumber } from '../runtime/numbers';
+import { arithmetic, concat, equals, lengthOf, lessOrEqual, lessThan, modulo, power } from '../runtime/operators';
+import type { Site } from '../runtime/site';
+import { Table } from '../runtime/table';
+import { allOf, firstOf, NO_RESULTS, PENDING, type LuaFunction, type LuaValue } from '../runtime/values';
 import { TOO_DEEP } from '../syntax/expression-parser';
 import { syntaxError } from '../syntax/lexer';
 import { parse } from '../syntax/parser';
 import type { Chunk } from './function-writer';
 import { compileFunction } from './statements';
-import { SUPPORT } from './support';
+
+/** Everything that compiled code can name, apart from its own variables. It uses no global of JavaScript. */
+const SUPPORT = {
+  Iteration,
+  NO_RESULTS,
+  PENDING,
+  Table,
+  VM,
+  allOf,
+  apply,
+  arithmetic,
+  callee,
+  checkLimits,
+  concat,
+  enter,
+  equals,
+  firstOf,
+  getField,
+  getIndex,
+  lengthOf,
+  lessOrEqual,
+  lessThan,
+  modulo,
+  power,
+  setIndex,
+  setRaw,
+  spread,
+  loopNumber: (value: LuaValue, what: string, site: Site): number =>
+    toNumber(value) ?? fail(`'for' ${what} must be a number`, site),
+};
 
 /** Compiled code reads `globals` at each access, so the host may replace the table. */
 export interface Environment {

@@ -4,11 +4,11 @@
  * `Settings` knows which settings exist, which values they accept and how the file is rewritten; the handlers turn
  * its results into replies. CONFIG GET is in src/commands/common-connection.ts.
  */
-import { rewriteSettingsFile } from '../../base';
+import { changeFailed, rewriteSettingsFile } from '../../base';
+import { NO_KEYS } from '../../call';
 import type { Handlers, server } from '../../commands';
-import { changedListenerSetting, LISTENER_SETTINGS } from '../../net';
-import type { NodeHandler } from '../node-call';
-import { changeListeners } from './config-listeners';
+import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../net';
+import type { NodeCall, NodeHandler } from '../node-call';
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
@@ -45,3 +45,24 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
     else call.reply.error(error);
   },
 };
+
+/**
+ * CONFIG SET of the settings that say where the node listens. A port opens asynchronously, so the command blocks until
+ * the result is known.
+ */
+export function changeListeners(
+  call: NodeCall,
+  name: string,
+  pairs: readonly string[],
+  mayChangeProtected: boolean,
+): void {
+  const { node, reply, session } = call;
+  if (node.controlPlane !== null)
+    return reply.error(changeFailed(name, 'the config servers know this node by its address'));
+  if (!call.mayBlock) return reply.error(changeFailed(name, 'it cannot be changed in a transaction'));
+  const result = applyListenerSettings(node, pairs, mayChangeProtected);
+  if (typeof result === 'string') return reply.error(result);
+  call.block({ ...NO_KEYS, timeoutMs: 0, replyTimeout: (writer) => writer.ok() });
+  const { parked } = session;
+  void result.then((error) => session.parked === parked && session.unblock(error));
+}

@@ -1,10 +1,57 @@
 /**
  * Connection commands that only data nodes have. Those that all nodes share (HELLO, AUTH, PING …) are in
- * src/commands/common-connection.ts, and CLIENT is in client.ts.
+ * src/commands/common-connection.ts.
  */
-import { commonConnectionHandlers, DB_OUT_OF_RANGE, type connection, type Handlers } from '../../commands';
+import {
+  commonClientHandlers,
+  commonConnectionHandlers,
+  DB_OUT_OF_RANGE,
+  type connection,
+  type Handlers,
+} from '../../commands';
+import { trackingHandlers, waitHandlers } from '../../sessions';
 import type { NodeHandler } from '../node-call';
-import { clientHandlers } from './client';
+import { REPLY_OFF, REPLY_SKIP_NEXT } from '../session';
+
+type ConnectionHandlers = Handlers<typeof connection, NodeHandler>;
+
+/**
+ * CLIENT subcommands that only data nodes have: disabled replies, eviction. Those that all nodes share are
+ * in src/commands/common-client.ts.
+ */
+const clientHandlers: Pick<ConnectionHandlers, Extract<keyof ConnectionHandlers, `CLIENT ${string}`>> = {
+  ...commonClientHandlers,
+  ...trackingHandlers,
+  ...waitHandlers,
+
+  'CLIENT NO-EVICT'(call) {
+    const on = call.onOrOff(2);
+    if (on === null) return;
+    call.session.noEvict = on;
+    call.reply.ok();
+  },
+
+  'CLIENT NO-TOUCH'(call) {
+    const on = call.onOrOff(2);
+    if (on === null) return;
+    call.session.noTouch = on;
+    call.reply.ok();
+  },
+
+  'CLIENT REPLY'(call) {
+    const { session } = call;
+    if (call.is(2, 'on')) {
+      session.turnRepliesOn();
+      call.reply.ok();
+    } else if (call.is(2, 'off')) {
+      session.replyMode = REPLY_OFF;
+    } else if (call.is(2, 'skip')) {
+      if (session.replyMode !== REPLY_OFF) session.replyMode = REPLY_SKIP_NEXT;
+    } else {
+      call.syntaxError();
+    }
+  },
+};
 
 export const connectionHandlers: Handlers<typeof connection, NodeHandler> = {
   ...clientHandlers,

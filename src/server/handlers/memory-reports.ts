@@ -1,11 +1,34 @@
 /**
- * The subcommands of MEMORY that concern the whole node. Their figures are those of INFO.
+ * The subcommands of MEMORY. The figures about the whole node are those of INFO.
  */
-import type { Handlers, server } from '../../commands';
+import type { Handler } from '../../call';
+import { containerHelp, type Handlers, type server } from '../../commands';
 import { human } from '../../metrics';
-import { TABLE_ENTRY_BYTES } from '../../storage';
+import { memoryUsage, TABLE_ENTRY_BYTES } from '../../storage';
 import { SECTIONS } from '../info-sections';
 import type { NodeHandler } from '../node-call';
+
+const SAMPLES_DEFAULT = 5;
+
+/**
+ * MEMORY USAGE, which `redis-cli --memkeys` needs. It belongs to the server family; server.ts adds it to its handlers.
+ */
+export const memoryHandlers: Pick<Handlers<typeof server, Handler>, 'MEMORY HELP' | 'MEMORY USAGE'> = {
+  'MEMORY HELP': containerHelp,
+
+  'MEMORY USAGE'(call) {
+    let samples = SAMPLES_DEFAULT;
+    for (let i = 3; i < call.argc; i += 2) {
+      if (!call.is(i, 'samples') || i + 1 === call.argc) return call.syntaxError();
+      samples = call.clampedInteger(i + 1);
+      if (Number.isNaN(samples)) return;
+      if (samples < 0) return call.syntaxError();
+    }
+    const record = call.peek(2);
+    if (record === 0) return call.reply.null();
+    call.reply.integer(memoryUsage(call, call.database, record, samples === 0 ? Infinity : samples));
+  },
+};
 
 /** The field of INFO for each name in MEMORY STATS. */
 const STATS = {

@@ -2,19 +2,18 @@
  * Server commands: INFO and LOLWUT. The others have files of their own: CONFIG, DEBUG, SLOTCACHE, and those for
  * whole databases, persistence and replication. All nodes share COMMAND and TIME.
  */
+import { aclHandlers } from '../../acl';
 import { VERSION } from '../../base';
 import { commonServerHandlers, introspectionHandlers, type Handlers, type server } from '../../commands';
 import { infoText } from '../../metrics';
-import type { NodeCall, NodeHandler } from '../node-call';
 import { SECTIONS } from '../info-sections';
-import { aclHandlers } from '../../acl';
+import type { NodeCall, NodeHandler } from '../node-call';
 import { configHandlers } from './config';
 import { controlHandlers } from './control';
 import { debugHandlers } from './debug';
 import { databaseHandlers } from './keys/keyspace-wide';
 import { latencyHandlers } from './latency';
-import { memoryHandlers } from './keys/memory';
-import { memoryReportHandlers } from './memory-reports';
+import { memoryHandlers, memoryReportHandlers } from './memory-reports';
 import { moveHandlers } from './moves';
 import { persistenceHandlers } from './persistence';
 import { replicasHandlers } from './replicas';

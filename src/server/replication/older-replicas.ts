@@ -16,7 +16,7 @@
  * they do not know.
  */
 import { isIP } from 'node:net';
-import type { World } from '../../base';
+import { backOffMs, type World } from '../../base';
 import type { CommandArguments } from '../../commands';
 import { clientTls } from '../../net';
 import {
@@ -221,7 +221,7 @@ export class OlderReplicas {
     }
     const former = this.former.get(name);
     if (former === undefined || former.failures <= FAILURES_BEFORE_FALLBACK) return null;
-    const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** (former.failures - FAILURES_BEFORE_FALLBACK - 1));
+    const pauseMs = backOffMs(PAUSE_MS_MIN, PAUSE_MS_MAX, former.failures - FAILURES_BEFORE_FALLBACK - 1);
     if (this.nowMs - former.leftAtMs >= pauseMs) return null;
     return `it has failed ${former.failures} times in a row. The next full sync begins in ${pauseMs / 1000} s`;
   }

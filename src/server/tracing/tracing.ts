@@ -2,20 +2,20 @@
  * Tracing: the features that look at each command: MONITOR, tracking of reads, and a slow log with a low threshold.
  * While none is in use, Dispatch checks one field for all of them.
  */
-import { type World } from '../../base';
+import type { World } from '../../base';
 import {
   FLAG_ADMIN,
   FLAG_READONLY,
   FLAG_RUNS_SCRIPT,
   FLAG_SKIP_MONITOR,
+  FLAG_SKIP_SLOWLOG,
   type CommandArguments,
   type CommandSpec,
 } from '../../commands';
+import { monitorLine, SlowCommands, type StartedCommand } from '../../sessions';
 import type { Session } from '../session';
 import type { Statistics } from '../statistics';
 import { LatencyMonitor } from './latency-monitor';
-import { monitorLine } from '../../sessions';
-import { SlowLog } from './slow-log';
 import { Tracking, type TrackingHost } from './tracking';
 
 /** O(1) commands are timed one by one only for a slow log with a lower threshold; see Statistics. */
@@ -86,5 +86,23 @@ export class Tracing {
   private update(): void {
     this.timesAllCommands = this.slowLog.thresholdMs < BRIEF_COMMAND_MS_MAX;
     this.isActive = this.timesAllCommands || this.monitors.size > 0 || this.tracking.clients.size > 0;
+  }
+}
+
+/** The slow commands of a data node, including scripts that run in several slices. */
+export class SlowLog extends SlowCommands {
+  private suspended: StartedCommand | null = null;
+
+  /** For a command that has reached the threshold, or is suspended. A blocked one is recorded when it runs again. */
+  record(session: Session, spec: CommandSpec, args: CommandArguments, startMs: number, endMs: number): void {
+    if ((spec.flags & FLAG_SKIP_SLOWLOG) !== 0 || session.parked !== null) return;
+    const command = this.describe(session, spec, args, startMs);
+    if (session.isSuspended) this.suspended = command;
+    else this.add(command, endMs);
+  }
+
+  suspendedScriptEnded(endMs: number): void {
+    if (this.suspended !== null && endMs - this.suspended.startMs >= this.thresholdMs) this.add(this.suspended, endMs);
+    this.suspended = null;
   }
 }

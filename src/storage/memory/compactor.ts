@@ -13,7 +13,7 @@
  *
  * Snapshot walks and jobs of the reclaimer hold addresses and views. So nothing is moved while there are any.
  */
-import { CacheError } from '../../base';
+import { CacheError, MIB } from '../../base';
 import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
@@ -22,7 +22,6 @@ import { HASH_LIMIT } from '../tables/tables';
 import type { Address } from './arena';
 import type { Reclaimer } from './reclaimer';
 
-const MIB = 1024 * 1024;
 /** A round begins if more than this much, and this share of the data, is wasted. */
 const WASTED_BYTES_MIN = 12 * MIB;
 const WASTED_SHARE_MIN = 0.25;

@@ -54,13 +54,13 @@ function addBytes(count: number): Code {
   const entries = Array.from({ length: count }, (_, i) =>
     lookUp(i < 8 ? and(low32(shiftRight64(crc, 8 * i)), 255) : load8(from, i), count - 1 - i),
   );
-  return [set(crc, xor64(load64(from), crc)), set(crc, sumOf(entries))];
+  return [set(crc, xor64(load64(from), crc)), set(crc, xorAll(entries))];
 }
 
 /** A tree, so that the processor can add several pairs at a time. */
-function sumOf(words: readonly Code[]): Code {
+function xorAll(words: readonly Code[]): Code {
   const half = words.length >> 1;
-  return half === 0 ? words[0] : xor64(sumOf(words.slice(0, half)), sumOf(words.slice(half)));
+  return half === 0 ? words[0] : xor64(xorAll(words.slice(0, half)), xorAll(words.slice(half)));
 }
 
 function addOneByte(): Code {

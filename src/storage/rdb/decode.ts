@@ -14,14 +14,15 @@
  *
  * Packed collections are stored byte for byte if they have no more elements than the limits allow.
  */
-import { Bytes } from '../../base';
+import { Bytes, copyBytes, EMPTY_BUFFER } from '../../base';
 import type { Collection } from '../collection';
 import { Database, INTERNAL_DATABASE } from '../database';
 import { Int64 } from '../int64';
 import type { Keyspace } from '../keyspace';
 import type { PackingLimits } from '../limits';
 import type { Address } from '../memory/arena';
-import { ENCODING_LISTPACK, NO_EXPIRY, TYPE_STRING } from '../memory/records';
+import { ENCODING_LISTPACK, ENCODING_LISTPACK_EX, NO_EXPIRY, TYPE_STRING } from '../memory/records';
+import { Strings } from '../strings';
 import { Listpack } from '../structures/listpack';
 import { passesQuickCheck } from '../structures/listpack-kernel';
 import type { ValueType } from '../value-type';
@@ -29,7 +30,6 @@ import { countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED } from './chec
 import { RDB_MODULE, RDB_MODULE_EARLY } from './format';
 import { typesByForm } from './layouts';
 import { MODULE_END, moduleName, moduleVersion, typeOfModule } from './modules';
-import { Piece } from './piece';
 import type { RdbReader } from './reader';
 
 const KEY = new Bytes();
@@ -204,5 +204,59 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     } finally {
       piece.clear();
     }
+  }
+}
+
+const NO_TYPE = -1;
+
+/**
+ * A value that is stored in its record, a string or a packed collection, between its check and its storing.
+ *
+ * It only borrows the bytes that were read. So RESTORE copies such a value once, directly into the record of its key.
+ */
+class Piece {
+  private type = NO_TYPE;
+  private encoding = 0;
+  private readonly bytes = new Bytes();
+  private readonly value = new Bytes();
+  private readonly strings: Strings;
+
+  constructor(private readonly keyspace: Keyspace) {
+    this.strings = new Strings(keyspace);
+  }
+
+  get exists(): boolean {
+    return this.type !== NO_TYPE;
+  }
+
+  /** Borrows checked bytes. The encoding of a string is ignored, because it follows from the bytes. */
+  set(type: number, encoding: number, { buffer, start, end }: Bytes): void {
+    this.type = type;
+    this.encoding = encoding;
+    this.bytes.set(buffer, start, end);
+  }
+
+  clear(): void {
+    this.type = NO_TYPE;
+    this.bytes.set(EMPTY_BUFFER, 0, 0);
+  }
+
+  /** Stores the value under a key and replaces any existing value. */
+  put(database: Database, key: Bytes, expiryAtMs: number): void {
+    if (this.type === TYPE_STRING) this.strings.set(database, key, this.bytes, expiryAtMs);
+    else this.putPacked(database, key, database.peek(key), expiryAtMs);
+  }
+
+  /** The same for a packed collection. `old` is the result of the last lookup, for `key`. Returns the new record. */
+  putPacked(database: Database, key: Bytes, old: Address, expiryAtMs: number): Address {
+    const { type, encoding, bytes, keyspace } = this;
+    const record =
+      old === 0
+        ? database.putMissing(key, type, encoding, bytes.length, expiryAtMs)
+        : database.putFound(old, type, encoding, bytes.length, expiryAtMs, false);
+    const to = keyspace.records.value(record, this.value);
+    copyBytes(bytes.buffer, bytes.start, bytes.end, to.buffer, to.start);
+    if (encoding === ENCODING_LISTPACK_EX) database.noteFieldExpiry(Infinity, keyspace.soonestFieldExpiry(record));
+    return record;
   }
 }

@@ -12,11 +12,22 @@
  * buffer. A `fetch` in another keyspace also ends the batch, because they share the arrays.
  */
 import { Bytes, EMPTY_BUFFER, sameBytes } from '../../base';
-import type { Address } from '../memory/arena';
+import { findFirstArgument } from '../../resp';
 import type { Database } from '../database';
-import type { KeyIndex } from './key-index';
 import type { Keyspace } from '../keyspace';
-import { ENTRY_BLOCKS, ENTRY_PAGES, ENTRY_WORDS, FETCH_MAX, fetchEntries, NAME_HASHES } from '../memory/prefetch';
+import type { Address } from '../memory/arena';
+import {
+  CACHED_ENTRIES_MAX,
+  ENTRY_BLOCKS,
+  ENTRY_PAGES,
+  ENTRY_WORDS,
+  FETCH_MAX,
+  fetchEntries,
+  locateEntry,
+  NAME_HASHES,
+  SCRATCH_ROW,
+} from '../memory/prefetch';
+import type { KeyIndex } from './key-index';
 
 /** Maximum number of keys in a batch. */
 export const LOOKAHEAD_MAX = FETCH_MAX;
@@ -169,4 +180,99 @@ function isSameKey(buffer: Uint8Array, start: number, end: number, otherStart: n
   )
     return false;
   return sameBytes(buffer, start, buffer, otherStart, end - start);
+}
+
+/** A longer read is probably a pipeline, which has its own lookahead. */
+const SINGLE_COMMAND_BYTES_MAX = 512;
+
+/**
+ * Does what `Lookahead` does for the commands of a pipeline, for those of different clients in one turn.
+ *
+ * Without pipelining, a read has one command, and its waits for main memory are a tenth of its CPU time (measured,
+ * 100,000 keys). The class only reads the keyspace, and the commands use nothing of it but the processor's cache.
+ */
+export class TurnLookahead {
+  /** Of the keys that are not fetched yet; they are all in `database`. */
+  private readonly slots = new Int32Array(FETCH_MAX);
+  private readonly hashes = new Uint32Array(FETCH_MAX);
+  private count = 0;
+  private database: Database | null = null;
+  private readonly key = new Bytes();
+
+  constructor(private readonly keyspace: Keyspace) {}
+
+  /** Announces the bytes of a read, which will run in this turn. */
+  add(database: Database, buffer: Uint8Array, readStart: number, readEnd: number): void {
+    if (database.size <= CACHED_ENTRIES_MAX || readEnd - readStart > SINGLE_COMMAND_BYTES_MAX) return;
+    if (!findFirstArgument(buffer, readStart, readEnd, this.key)) return;
+    const { start, end } = this.key;
+    if (this.count === FETCH_MAX || this.database !== database) this.fetch();
+    this.database = database;
+    this.slots[this.count] = this.keyspace.slots.of(buffer, start, end);
+    this.hashes[this.count++] = this.keyspace.hash.of(buffer, start, end);
+  }
+
+  /** Loads the records of the announced keys. */
+  fetch(): void {
+    const { count, database, slots, hashes } = this;
+    this.count = 0;
+    if (count >= 2) database?.keys.fetch(slots, hashes, count);
+  }
+}
+
+/**
+ * Does what `Lookahead` does for keys, for the fields and members of one large collection.
+ *
+ * Only a handler knows which argument is a member. So the first lookup in a large table fetches the same argument of
+ * the later commands of the batch, as far as these have the same key. Other commands pay nothing.
+ *
+ * The class only reads, and remembers only hashes of bytes that do not move during the batch.
+ */
+export class MemberLookahead {
+  /** Position and hash of a member of command `first` and of each later one, `count` in all. */
+  private readonly starts = new Int32Array(FETCH_MAX);
+  private readonly ends = new Int32Array(FETCH_MAX);
+  private readonly hashes = new Uint32Array(FETCH_MAX);
+  private first = 0;
+  private count = 0;
+  /** The number of the batch that they belong to. */
+  private batch = -1;
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly keys: Lookahead,
+  ) {}
+
+  /** The hash of a name that is about to be looked up in the table at `words[at]`. */
+  hashOf(name: Bytes, words: Uint32Array, at: number): number {
+    const { keys } = this;
+    if (words[at + 2] > CACHED_ENTRIES_MAX && keys.at < keys.count && name.buffer === keys.buffer) {
+      if (this.batch !== keys.batches || keys.at >= this.first + this.count) this.fetch(name, words, at);
+      const i = keys.at - this.first;
+      if (i >= 0 && i < this.count && name.start === this.starts[i] && name.end === this.ends[i]) return this.hashes[i];
+    }
+    return this.keyspace.hash.of(name.buffer, name.start, name.end);
+  }
+
+  private fetch(name: Bytes, words: Uint32Array, at: number): void {
+    const { keys, keyspace, starts, ends, hashes } = this;
+    const { commands } = keys;
+    const first = (this.first = keys.at);
+    this.batch = keys.batches;
+    const { argc, starts: positions } = commands[first];
+    let argument = 2;
+    while (argument < argc && positions[argument] !== name.start) argument++;
+    let count = 0;
+    for (; first + count < keys.count && keys.hashes[first + count] === keys.hashes[first]; count++) {
+      const command = commands[first + count];
+      if (argument >= command.argc) break;
+      starts[count] = command.starts[argument];
+      ends[count] = command.ends[argument];
+      hashes[count] = keyspace.hash.of(name.buffer, starts[count], ends[count]);
+    }
+    this.count = count;
+    if (count < 2) return;
+    for (let i = 0; i < count; i++) locateEntry(keyspace.arena, SCRATCH_ROW + i, words, at, hashes[i]);
+    fetchEntries(keyspace.arena, SCRATCH_ROW, SCRATCH_ROW + count);
+  }
 }

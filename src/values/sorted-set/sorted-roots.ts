@@ -7,16 +7,16 @@
  * leaf of the tree. So a lookup by name does not need the tree, and a search by score does not need the blocks.
  */
 import { Bytes, type Random } from '../../base';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
-import type { KeyHash } from '../../storage/tables/key-hash';
 import type { Keyspace } from '../../storage/keyspace';
-import type { MemberLookahead } from '../../storage/tables/member-lookahead';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
+import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import { Members } from '../../storage/structures/members';
 import { OrderedTree } from '../../storage/structures/ordered-tree';
-import type { ReclaimJob } from '../../storage/memory/reclaimer';
-import { HASH_LIMIT, TABLE_WORDS, Tables } from '../../storage/tables/tables';
 import { TreeCursor } from '../../storage/structures/tree-cursor';
 import { TREE_WORDS } from '../../storage/structures/tree-path';
+import type { KeyHash } from '../../storage/tables/key-hash';
+import type { MemberLookahead } from '../../storage/tables/lookahead';
+import { HASH_LIMIT, TABLE_WORDS, Tables } from '../../storage/tables/tables';
 
 const ROOT_WORDS = TABLE_WORDS + TREE_WORDS;
 const ROOT_BYTES = ROOT_WORDS * 4;

@@ -3,7 +3,7 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PositionTable } from '../../../src/storage/snapshot/position-table';
+import { PositionTable } from '../../../src/storage/snapshot/frozen-nodes';
 
 test('finds the position of each number in the array, and no other numbers', () => {
   const numbers = fc.uniqueArray(fc.oneof(fc.nat(40), fc.integer({ min: 0, max: 2 ** 32 - 1 })), { maxLength: 70 });

@@ -5,12 +5,11 @@
  * 1970). All of them call `expire`. Storage keeps an expiry as a double of milliseconds since 1970. That is exact
  * until the year 287396, and within half a second after that, up to the end of int64, which Redis allows.
  */
-import { cutToInt64, INT64_MAX, INT64_MIN, parseInteger } from '../../../base';
+import { cutToInt64, INT64_MAX, INT64_MIN, parseInteger, SECOND_MS } from '../../../base';
 import { invalidExpireTime, propagateDeletion, propagateExpiry, WRONG, type Call, type Handler } from '../../../call';
 import { replyName, type generic, type Handlers } from '../../../commands';
 import { NO_EXPIRY } from '../../../storage';
 
-const SECOND_MS = 1000;
 const MILLISECOND_MS = 1;
 
 /** Replies of TTL and similar commands: there is no such key; the key has no expiry. */

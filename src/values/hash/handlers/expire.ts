@@ -7,7 +7,7 @@
  * What is propagated is always understood by Redis 7.4 and later: HSET, HDEL, HPERSIST, and HPEXPIREAT with the fields
  * that got the expiry. For hashes without field expiries it is understood by every Redis.
  */
-import { parseInteger, type Bytes } from '../../../base';
+import { parseInteger, SECOND_MS, type Bytes } from '../../../base';
 import { invalidExpireTime, type Call, type Handler } from '../../../call';
 import { replyName, type Handlers } from '../../../commands';
 import { fixedWord, KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
@@ -25,7 +25,6 @@ const EXPIRE_TIME_MISSING = 'ERR missing expire time';
 const FXX_AND_FNX = 'ERR Only one of FXX or FNX arguments can be specified';
 const TWO_FIELD_EXPIRIES = 'ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified';
 
-const SECOND_MS = 1000;
 const MILLISECOND_MS = 1;
 /** The latest expiry of a field, as in Redis: a quarter of 48 bits, in the year 4199. */
 export const FIELD_EXPIRY_MAX_MS = 2 ** 46 - 1;

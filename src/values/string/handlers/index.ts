@@ -4,7 +4,7 @@
  * A plain SET or GET needs only one lookup; a SET with options takes a slower path. Replies are copied directly
  * from the keyspace's memory, so a reply is always written before the value is changed.
  */
-import { Bytes } from '../../../base';
+import { Bytes, SECOND_MS } from '../../../base';
 import {
   BRIEF_BYTES_MAX,
   KEEPTTL,
@@ -26,16 +26,7 @@ import type { string } from '../commands';
 import { isComparable, isMet, stringConditionHandlers } from './conditions';
 import { counterHandlers } from './counters';
 import { lcsHandlers } from './lcs';
-import {
-  ALWAYS,
-  expiresAtOnce,
-  IF_COMPARED,
-  IF_FOUND,
-  MILLISECOND_MS,
-  readExpiryAt,
-  SECOND_MS,
-  SetOptions,
-} from './set-options';
+import { ALWAYS, expiresAtOnce, IF_COMPARED, IF_FOUND, MILLISECOND_MS, readExpiryAt, SetOptions } from './set-options';
 
 const NUMKEYS_INVALID = 'ERR invalid numkeys value';
 const TOO_FEW_PAIRS = 'ERR wrong number of key-value pairs';

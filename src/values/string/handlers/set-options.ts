@@ -5,7 +5,7 @@
  * key in between. If there are two expiry options, the second must be the same as the first, and its time counts.
  * One object serves all commands, because they run one after another, so nothing is allocated.
  */
-import { INT64_MAX, parseInt64, parseInteger, type Bytes } from '../../../base';
+import { INT64_MAX, parseInt64, parseInteger, SECOND_MS, type Bytes } from '../../../base';
 import { invalidExpireTime, type Call } from '../../../call';
 import { NOT_AN_INTEGER, replyName } from '../../../commands';
 import { KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
@@ -25,7 +25,6 @@ const PXAT = 4;
 const KEEPTTL = 5;
 const PERSIST = 6;
 
-export const SECOND_MS = 1000;
 export const MILLISECOND_MS = 1;
 
 /** Times up to this are always in range, in both units and for every time that a clock can show. */
