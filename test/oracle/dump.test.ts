@@ -5,12 +5,16 @@
  */
 import { describe, expect, test } from 'vitest';
 import { splitArguments } from '../../src/base';
+import { rounds } from '../rounds';
 import { InProcessStage } from '../transcripts/our-stages';
 import { command, type StageSession } from '../transcripts/session';
 import { crc64 } from '../../src/storage/rdb/crc64';
 import { rdbLength, rdbString, streamOf, ziplistOf, zipmapOf } from '../storage/rdb/old-forms';
 import { OracleStage } from './oracle-stage';
 import { openComparedSessions } from './compared-sessions';
+
+/** More elements than any packed encoding holds. */
+const MANY = rounds(600, 3000);
 
 type Words = (string | Buffer)[];
 
@@ -90,7 +94,7 @@ const VALUES: Value[] = [
   ),
   value('a hash of a long value', false, ['HSET', 'k', 'f', 'y'.repeat(65), '1', '2']),
   value(
-    'a hash of 3000 fields',
+    'a hash of many fields',
     false,
     ...inPieces(
       'HSET',
@@ -119,13 +123,13 @@ const VALUES: Value[] = [
   value('a set of small integers', true, ['SADD', 'k', '1', '2', '300']),
   value('a set of 500 integers', true, ['SADD', 'k', ...range(500).map((i) => String(i * 77777))]),
   value('a set of texts', false, ['SADD', 'k', ...INTEGERS, ...TEXTS]),
-  value('a set of 3000 integers', false, ...inPieces('SADD', range(3000).map(String))),
+  value('a set of many integers', false, ...inPieces('SADD', range(MANY).map(String))),
   value(
-    'a set of 3000 texts',
+    'a set of many texts',
     false,
     ...inPieces(
       'SADD',
-      range(3000).map((i) => `member ${i}`.repeat(i % 9 || 1)),
+      range(MANY).map((i) => `member ${i}`.repeat(i % 9 || 1)),
     ),
   ),
 
@@ -133,11 +137,11 @@ const VALUES: Value[] = [
   value('a packed sorted set of equal scores', true, ['ZADD', 'k', ...range(99).flatMap((i) => ['7', `m${i}`])]),
   value('a sorted set of a long member', true, ['ZADD', 'k', '2', 'z'.repeat(65), '1', 'a', '3', 'b']),
   value(
-    'a sorted set of 3000 members',
+    'a sorted set of many members',
     true,
     ...inPieces(
       'ZADD',
-      range(3000).flatMap((i) => [i % 7 === 0 ? SCORES[i % 14] : String(i % 100), `member ${i}`]),
+      range(MANY).flatMap((i) => [i % 7 === 0 ? SCORES[i % 14] : String(i % 100), `member ${i}`]),
     ),
   ),
 

@@ -231,9 +231,9 @@ describe('large numbers', () => {
     expect(bad.received).toBe(':0\r\n-ERR Protocol error: invalid multibulk length\r\n');
   });
 
-  test('thousands of connections that are closed as soon as they are open', async () => {
+  test('crowds of connections that are closed as soon as they are open', async () => {
     const before = node.statistics.connectionsReceived;
-    for (let count = 0; count < rounds(2000, 10_000); count += 250) {
+    for (let count = 0; count < rounds(1000, 10_000); count += 250) {
       const clients = await crowd(250);
       for (const { socket } of clients) socket.destroy();
       await Promise.all(clients.map(({ closed }) => closed));

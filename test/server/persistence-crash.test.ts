@@ -15,19 +15,14 @@ import { rounds } from '../rounds';
 
 const ROUNDS = rounds(10, 250);
 const ROUNDS_OF_LIES = 100;
-const TIMEOUT_MS = 120_000;
 
-test(
-  'random sequences: every start succeeds and finds all durable writes',
-  async () => {
-    const trial = new DiskTrial();
-    for (let seed = 1; seed <= ROUNDS; seed++) {
-      const { fault } = await trial.round(seed);
-      expect(fault, `seed ${seed}`).toBeNull();
-    }
-  },
-  TIMEOUT_MS,
-);
+test('random sequences: every start succeeds and finds all durable writes', async () => {
+  const trial = new DiskTrial();
+  for (let seed = 1; seed <= ROUNDS; seed++) {
+    const { fault } = await trial.round(seed);
+    expect(fault, `seed ${seed}`).toBeNull();
+  }
+});
 
 test('a disk that wrongly reports a sync is detected', async () => {
   const trial = new DiskTrial((random, options) => new LyingDisk(random, options));
@@ -38,16 +33,12 @@ test('a disk that wrongly reports a sync is detected', async () => {
   expect(found).toBeGreaterThan(0);
 });
 
-test.each(rounds([0], [0, 1]))(
-  'workloads of %i commands: a crash at every disk operation',
-  async (operations) => {
-    for (const workload of workloads(operations)) {
-      const { fault } = await crashAtEveryOperation(workload, 1);
-      expect(fault).toBeNull();
-    }
-  },
-  TIMEOUT_MS,
-);
+test('the shortest workloads: a crash at every disk operation', async () => {
+  for (const workload of rounds([['write']], [...workloads(0), ...workloads(1)])) {
+    const { fault } = await crashAtEveryOperation(workload, 1);
+    expect(fault).toBeNull();
+  }
+});
 
 describe('the start that makes dump.rdb the first append-only file', () => {
   const values = { appendfsync: 'always', save: '' };

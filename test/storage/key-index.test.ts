@@ -1,6 +1,7 @@
 /**
  * The tables alone, with hashes that the test chooses: collisions and crowded pages that real hashes do not produce.
  */
+import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
@@ -20,7 +21,7 @@ class Table {
   readonly model = new Map<string, { hash: number; record: Address }>();
 
   insert(name: string, hash: number): void {
-    expect(this.keys.find(SLOT, hash, bytes(name))).toBe(0);
+    strictEqual(this.keys.find(SLOT, hash, bytes(name)), 0);
     const record = this.records.create(bytes(name), 0, 0, 1, NO_EXPIRY, 0);
     this.keys.insert(SLOT, hash, record);
     this.model.set(name, { hash, record });
@@ -28,7 +29,7 @@ class Table {
 
   remove(name: string): void {
     const { hash, record } = this.model.get(name) ?? expect.fail(`${name} was never inserted`);
-    expect(this.keys.find(SLOT, hash, bytes(name))).toBe(record);
+    strictEqual(this.keys.find(SLOT, hash, bytes(name)), record);
     this.keys.removeFound();
     this.records.free(record);
     this.model.delete(name);
@@ -36,7 +37,7 @@ class Table {
 
   check(): void {
     expect(this.keys.count(SLOT)).toBe(this.model.size);
-    for (const [name, { hash, record }] of this.model) expect(this.keys.find(SLOT, hash, bytes(name))).toBe(record);
+    for (const [name, { hash, record }] of this.model) strictEqual(this.keys.find(SLOT, hash, bytes(name)), record);
     expect(this.walk().sort((a, b) => a - b)).toEqual(
       [...this.model.values()].map(({ record }) => record).sort((a, b) => a - b),
     );

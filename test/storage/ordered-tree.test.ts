@@ -2,6 +2,7 @@
  * Compares ordered trees with a sorted array: random sequences of operations. After each operation, checks all
  * invariants: order, sizes, smallest elements, links between leaves, fill of the nodes, and that no block is lost.
  */
+import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, CacheError, Random } from '../../src/base';
@@ -75,7 +76,7 @@ class Tree {
 
   removeAtRank(rank: number): void {
     const element = this.model[rank];
-    expect(this.tree.removeAtRank(this.words, AT, rank)).toBe(element.member);
+    strictEqual(this.tree.removeAtRank(this.words, AT, rank), element.member);
     this.forget(element);
   }
 

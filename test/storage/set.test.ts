@@ -2,6 +2,7 @@
  * Compares sets with those of JavaScript. The limits are so small that all encodings and all conversions occur all
  * the time. The model knows which encoding Redis 7.2 would use: it repeats the rules of Redis' setTypeAdd.
  */
+import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Output } from '../../src/base';
@@ -157,7 +158,7 @@ class Sets {
       expect(this.scanned(key, 3).sort()).toEqual([...members].sort());
       const set = this.open(key);
       expect([set.length, set.exists]).toEqual([members.size, members.size > 0]);
-      for (const member of SOME_MEMBERS) expect(set.has(bytes(member))).toBe(members.has(member));
+      for (const member of SOME_MEMBERS) strictEqual(set.has(bytes(member)), members.has(member));
       if (encoding === null || members.size === 0) continue;
       expect(ENCODING_NAMES[this.store.keyspace.records.encoding(this.store.record(key))]).toBe(encoding);
     }
@@ -261,7 +262,7 @@ describe('sets', () => {
     const text = (i: number): string => `m${i}`;
     const makers = [String, text, (i: number) => (i % 2 === 0 ? String(i) : text(i))];
     const last = ['a', '99', 'thirteen byte', '9223372036854775807'];
-    for (const make of makers) {
+    for (const make of rounds([makers[0]], makers)) {
       for (let count = 1; count <= INTSET_ENTRIES + 2; count++) {
         for (const member of last) {
           const sets = new Sets();

@@ -5,6 +5,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { Random } from '../../../src/base';
 import type { SimulatedDisk } from '../../../src/sim';
+import { rounds } from '../../rounds';
 import { endAll, simulatedDisk, StoredNode, type Settings } from './stored-node';
 
 const pumps: NodeJS.Timeout[] = [];
@@ -171,7 +172,7 @@ describe('a stop at any moment', () => {
     for (let i = 1; i <= 300; i++) {
       if (i % 40 === 0) await node.say('BGREWRITEAOF').catch(() => undefined);
       await node.say(`RPUSH list ${i}`);
-      if (random.below(10) === 0) survivors.push([disk.crash(new Random(random.uint32()), kill), i]);
+      if (random.below(rounds(40, 10)) === 0) survivors.push([disk.crash(new Random(random.uint32()), kill), i]);
     }
     expect(Number(await node.info('aof_rewrites'))).toBeGreaterThan(1);
     await node.stop();

@@ -26,7 +26,6 @@ test.each(Array.from({ length: TRIALS }, (_, i) => 1 + i * ROUNDS))(
       if (fault !== null) expect.fail(`seed ${seed}: ${fault}`);
     }
   },
-  120_000,
 );
 
 describe('a walk', () => {
