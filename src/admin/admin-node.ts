@@ -3,6 +3,10 @@
  *
  * No cluster depends on it: while it is down, nodes run, restart and fail over. It emits `failed` if its disk has failed,
  * and the process must then end.
+ *
+ * Each folder is one part. All parts get a Platform, keep what must last in tables of the Store, and return the
+ * handlers of their routes (api/). A change goes from plans/ through tasks/ to the agents (hosts/). Measurements come
+ * back in the rounds of alerts/, and feed health/, history/ and reports/.
  */
 import { setMaxListeners } from 'node:events';
 import type { Server } from 'node:http';

@@ -57,7 +57,7 @@ export class Store {
     return this.tables.get(table.name)?.get(key) as Value | undefined;
   }
 
-  /** In the order in which their keys were first put. */
+  /** Returns the values in the order in which their keys were first put. */
   all<Value>(table: Table<Value>): Value[] {
     return [...(this.tables.get(table.name)?.values() ?? [])] as Value[];
   }

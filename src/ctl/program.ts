@@ -34,7 +34,7 @@ interface CommonOptions {
   /** A managed cluster, whose config servers are reached through the admin. */
   readonly cluster?: string;
   readonly json?: boolean;
-  /** Seconds. */
+  /** The limit is in seconds. */
   readonly timeout?: number;
   readonly tls?: boolean;
   readonly cacert?: string;
@@ -45,7 +45,7 @@ interface CommonOptions {
 const DEFAULT_SERVER: Address = { host: '127.0.0.1', port: 6390 };
 const DEFAULT_ADMIN = 'http://127.0.0.1:6399';
 const TIMEOUT_SECONDS = 5;
-/** For long changes, which reply when they are complete. */
+/** A long change replies only when it is complete. */
 const LONG_TIMEOUT_SECONDS = 60;
 const EVENTS_SHOWN = 20;
 const PARENTS: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 /**
- * The operations for logging in, and for accounts and tokens.
+ * The handlers for logging in, and for accounts and tokens.
  */
 import * as v from 'valibot';
 import { NAME } from '../api/inputs';

@@ -3,6 +3,10 @@
  *
  * There is no default password. While no account has the role admin, the file `setup-token` holds a secret with which the
  * first one can be created.
+ *
+ * For each request the router finds the account here, checks its role, and writes changes to the audit log (audit.ts)
+ * before they run. Routes that need no token are guarded by attempts.ts instead. Of tokens and passwords, only hashes
+ * are stored (secrets.ts).
  */
 import { join } from 'node:path';
 import { writeSettingsBytes } from '../../base';
@@ -15,7 +19,7 @@ import { hashOf, newSecret } from './secrets';
 export interface Account {
   readonly name: string;
   readonly role: Role;
-  /** Empty for all. Always empty for the roles admin and auditor. */
+  /** The businesses that it sees. An empty list means all, and admins and auditors always have that. */
   readonly businesses: readonly string[];
   /** '' if it has only tokens. */
   readonly passwordHash: string;
@@ -33,7 +37,7 @@ export interface Token {
 export type NewToken = { token: string; id: string; expiresAtMs: number };
 
 export const ACCOUNTS = new Table<Account>('accounts');
-/** By hash. */
+/** A token is stored under its hash. */
 export const TOKENS = new Table<Token>('tokens');
 
 const INCLUDED: Readonly<Record<Role, readonly Role[]>> = {

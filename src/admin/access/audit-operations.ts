@@ -1,5 +1,5 @@
 /**
- * The operations that read and verify the audit log.
+ * The handlers that read and verify the audit log.
  */
 import type { Handlers } from '../api/routes';
 import { HOSTS } from '../hosts/records';

@@ -10,13 +10,13 @@ import { RULES, type Rule } from './rules';
 import { keyOf, lookbackMsOf, SeriesStore, type Element, type Reading } from './series';
 
 export interface ActiveAlert extends Element {
-  /** With `alertname` and `severity`. */
+  /** The labels include `alertname` and `severity`. */
   readonly labels: Labels;
   readonly rule: Rule;
   readonly isFiring: boolean;
-  /** Since when its rule is true; monotonic. */
+  /** The monotonic time since which its rule is true. */
   readonly sinceMs: number;
-  /** Only for an alert from before a restart: it does not end earlier. */
+  /** An alert from before a restart does not end before this time. */
   readonly heldUntilMs?: number;
 }
 
@@ -43,7 +43,7 @@ export class Evaluator {
     }
   }
 
-  /** @param nowMs monotonic */
+  /** `nowMs` is on the monotonic clock. */
   step(readings: Iterable<Reading>, nowMs: number, wallMs: number): ActiveAlert[] {
     this.series.addRound(readings, nowMs);
     this.failures.clear();

@@ -1,5 +1,10 @@
 /**
  * Monitor: scrapes all hosts in rounds, evaluates the rules, and delivers the alerts. Listeners get each round too.
+ *
+ * In a round, targets.ts asks each agent for the metrics of its nodes, and exposition.ts parses them. The Evaluator
+ * keeps recent values (series.ts) and computes the rules of rules.ts, with promql.ts as the parser and query.ts as the
+ * interpreter. The AlertBook stores what fires and decides what is muted, and Delivery sends the rest. The rules are
+ * PromQL so that a real Prometheus can run the same ones (rule-file.ts).
  */
 import type { Sample } from '../../metrics';
 import { CLUSTERS } from '../clusters/records';
@@ -22,11 +27,11 @@ export interface OwnFacts {
 }
 
 export interface Round {
-  /** Monotonic. */
+  /** The start of the round, on the monotonic clock. */
   readonly startMs: number;
-  /** Of all targets, and of the admin. */
+  /** The samples of all targets, and those of the admin itself. */
   readonly readings: readonly Reading[];
-  /** After the evaluation of these readings. */
+  /** The alerts after these readings were evaluated. */
   readonly alerts: readonly AlertView[];
 }
 

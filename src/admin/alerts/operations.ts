@@ -1,5 +1,5 @@
 /**
- * The operations of the API for alerts and silences, and for Prometheus and Grafana.
+ * The handlers of the API for alerts and silences, and for Prometheus and Grafana.
  *
  * What belongs to no business is only for accounts that see all businesses.
  */

@@ -18,7 +18,7 @@ export interface Selector {
 
 const RANGE_FUNCTIONS = ['rate', 'increase', 'changes'] as const;
 const AGGREGATIONS = ['sum', 'min', 'max', 'avg', 'count'] as const;
-/** From the lowest precedence to the highest. */
+/** The levels go from the lowest precedence to the highest. */
 const OPERATORS = [['or'], ['and'], ['<', '>', '=='], ['+', '-'], ['*', '/']] as const;
 
 export type RangeFunction = (typeof RANGE_FUNCTIONS)[number];

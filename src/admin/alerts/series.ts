@@ -60,7 +60,7 @@ export class SeriesStore {
     return this.families.has(name);
   }
 
-  /** @param nowMs monotonic */
+  /** `nowMs` is on the monotonic clock. */
   addRound(readings: Iterable<Reading>, nowMs: number): void {
     this.nowMs = nowMs;
     this.dropped = 0;

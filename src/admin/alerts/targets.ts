@@ -20,7 +20,7 @@ export interface Target {
 /** An agent waits 3 s for a frozen node. */
 const SCRAPE_MS_MAX = 8000;
 
-/** For each host whose agent has ever polled. */
+/** Returns the targets on each host whose agent has ever polled. */
 export function targetsOf(store: Store): Map<HostRecord, Target[]> {
   const hosts = store.all(HOSTS).filter(({ address }) => address !== '');
   return new Map(hosts.map((host) => [host, targetsOn(host, store)]));

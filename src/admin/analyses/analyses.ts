@@ -3,6 +3,9 @@
  *
  * A result is the file `analyses/<id>.json`. It is written before its record says `done`, and removed after the record.
  * So a crash can leave only a file too many, which the next start removes.
+ *
+ * The handler makes a Reading (reading.ts) and lets it check that each group can be read, so that an impossible request
+ * fails at once. When its turn comes, the Reading streams snapshots into src/analysis; no snapshot is stored.
  */
 import { join } from 'node:path';
 import type { Analysis } from '../../analysis';
@@ -15,13 +18,13 @@ import { ANALYSES, type AnalysisRecord } from './records';
 
 const FORMAT = 1;
 const RECORDS_OF_A_CLUSTER_MAX = 20;
-/** Those of deleted clusters stay until they must make room. */
+/** The records of deleted clusters stay until this limit is reached. */
 const RECORDS_MAX = 2000;
 
 type Order = Pick<AnalysisRecord, 'cluster' | 'business' | 'groups' | 'isPartial' | 'createdBy'>;
 
 export class Analyses {
-  /** Those that are queued or running. A cluster has at most one. */
+  /** The analyses that are queued or running. A cluster has at most one. */
   private readonly open = new Map<string, { reading: Reading; stop: AbortController }>();
   private queue = Promise.resolve();
   private readonly directory: string;
@@ -41,7 +44,7 @@ export class Analyses {
     stopping.addEventListener('abort', () => this.open.forEach(({ stop }) => stop.abort()));
   }
 
-  /** The newest first. */
+  /** Returns all records, newest first. */
   records(): AnalysisRecord[] {
     const records = this.platform.store.all(ANALYSES).reverse();
     return records.map((record) => this.withProgress(record));

@@ -1,5 +1,5 @@
 /**
- * The operations on analyses. A result has the names of keys, so only an operator may read it.
+ * The handlers on analyses. A result has the names of keys, so only an operator may read it.
  */
 import { analysisDocument, analysisOptions, compare, comparisonDocument } from '../../analysis';
 import { CacheError } from '../../base';

@@ -12,7 +12,7 @@ import type { Request } from './router';
 
 const BODY_BYTES_MAX = 256 * 1024;
 const CONNECTIONS_MAX = 8192;
-/** Above the pause between two polls of an agent, so that its connection stays. */
+/** This is longer than the pause between two polls of an agent, so that its connection stays. */
 const KEEP_ALIVE_MS = 30_000;
 
 export interface Service {

@@ -1,5 +1,5 @@
 /**
- * Schemas that the inputs of several operations use, and the check of an input.
+ * Schemas that the inputs of several routes use, and the check of an input.
  */
 import * as v from 'valibot';
 import { NAME_PATTERN } from '../../agent';

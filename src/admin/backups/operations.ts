@@ -1,5 +1,5 @@
 /**
- * The operations that list and delete backups. Plans make and restore them.
+ * The handlers that list and delete backups. Plans make and restore them.
  */
 import type { Requester } from '../api/operation';
 import type { Handlers } from '../api/routes';

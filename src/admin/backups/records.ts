@@ -1,5 +1,9 @@
 /**
  * What cache-admin stores about a backup. Its files are in `backups/<id>/`.
+ *
+ * A backup is one RDB file for each group. Steps of tasks make and restore it: fetch-rdb.ts copies a snapshot from a
+ * member of each group, and load-rdb.ts sends the keys through a proxy, so the new cluster may have another number of
+ * groups. The record is written after the files and deleted before them.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,7 +12,7 @@ import type { Platform } from '../platform';
 import { Table } from '../store';
 
 export interface Backup {
-  /** That of the task that made it. */
+  /** A backup has the id of the task that made it. */
   readonly id: string;
   readonly spec: ClusterSpec;
   readonly createdAtMs: number;

@@ -1,5 +1,5 @@
 /**
- * The operations that show clusters, and those that pass commands on to their config servers.
+ * The handlers that show clusters, and those that pass commands on to their config servers.
  */
 import { randomUUID } from 'node:crypto';
 import { treatmentOf } from '../../config';

@@ -28,7 +28,7 @@ export function allPortsOf(node: Listener): number[] {
   return [node.port, metricsPortOf(node), ...(node.kind === 'config' ? [peerPortOf(node)] : [])];
 }
 
-/** In ascending order. */
+/** Returns the unused ports for a kind of node, in ascending order. */
 export function freePortsOf(
   first: number,
   kind: NodeKind,

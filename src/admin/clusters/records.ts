@@ -2,6 +2,9 @@
  * What cache-admin stores about a cluster: what its owner asked for, and which nodes should run where.
  *
  * Roles and slots are not here. The config servers of the cluster decide them, and are asked each time.
+ *
+ * spec.ts checks what a user asks for. node-spec.ts and ports.ts turn a record into the settings with which an agent
+ * runs a node. control.ts sends commands to the running nodes, and readiness.ts tells a task when they work.
  */
 import type { NodeKind } from '../../agent';
 import { Table } from '../store';
@@ -12,9 +15,9 @@ export interface ClusterSpec {
   /** Its nodes run only on hosts with this label. */
   readonly business: string;
   readonly groups: number;
-  /** Of each group. */
+  /** The number of replicas in each group. */
   readonly replicas: number;
-  /** Of each data node, in bytes. */
+  /** The memory limit of each data node, in bytes. */
   readonly maxmemory: number;
   readonly proxies: number;
   /** Processes of each proxy; 0 for one without a supervisor. */
@@ -36,10 +39,10 @@ export interface NodeRecord {
   readonly kind: NodeKind;
   /** Never used twice for a kind in a cluster. For a config server it is the id in Raft. */
   readonly number: number;
-  /** Of a data node; otherwise 0. */
+  /** The group of a data node. Other nodes have 0. */
   readonly group: number;
   readonly host: string;
-  /** Of the host. */
+  /** The zone and the address are copied from its host. */
   readonly zone: string;
   readonly address: string;
   readonly port: number;
@@ -51,9 +54,9 @@ export interface ClusterRecord {
   readonly generation: number;
   readonly createdAtMs: number;
   readonly createdBy: string;
-  /** For clients of the proxies. */
+  /** The password that clients give to the proxies. */
   readonly password: string;
-  /** For config servers and data nodes. */
+  /** The password of the config servers and data nodes. */
   readonly secret: string;
   /** A node is listed from before its start until after its removal, so this also reserves its ports and memory. */
   readonly nodes: readonly NodeRecord[];

@@ -1,7 +1,7 @@
 /**
  * Events: `GET /events`, a stream of server-sent events that tells the console what to read again.
  *
- * An event is only the name of a topic. The data come from the other operations, with their checks of role and business.
+ * An event is only the name of a topic. The data come from the other routes, with their checks of role and business.
  * So nothing needs to be replayed: a client that reconnects reads everything again.
  */
 import type { ServerResponse } from 'node:http';
@@ -27,7 +27,7 @@ export type Topic = (typeof TOPICS)[number];
 
 const STREAMS_MAX = 1000;
 const COLLECT_MS = 200;
-/** Then the client must show its token again. */
+/** A stream ends after this time, so that the client must show its token again. */
 const STREAM_MS_MAX = 300_000;
 
 export class Events {

@@ -1,5 +1,8 @@
 /**
  * Serves the files of the console, which the build has put into dist/console. They need no token, and contain no data.
+ *
+ * The console is a client of the API like cachectl, and has no rights of its own. Besides these files it needs only
+ * events.ts, which tells it when to read again.
  */
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';

@@ -1,6 +1,10 @@
 /**
  * Drills: the part of cache-admin that rehearses failures. It starts drills, one at a time on each cluster, keeps their
  * records, and shows them in the API and as metrics.
+ *
+ * A request reads the state of the cluster (cluster-state.ts), and kinds.ts chooses targets that the cluster can lose.
+ * A dry run ends there. Otherwise run.ts starts a Prober, which writes like an application, has the agents begin and
+ * end the fault, and gives a verdict. document.ts presents the record.
  */
 import type { Sample } from '../../metrics';
 import { exported } from '../api/answers';
@@ -16,7 +20,7 @@ import { DrillRun, endFaults, type Outcome } from './run';
 import { readSituation } from './situation';
 
 const RECORDS_MAX = 2000;
-/** For each cluster and kind, so that a frequent drill does not displace the scores of others. */
+/** Each cluster and kind has this limit, so that a frequent drill does not displace the scores of others. */
 const RECORDS_OF_A_KIND_MAX = 20;
 
 export class Drills {
@@ -160,7 +164,7 @@ export class Drills {
     return [...byName.keys()].sort().map((name) => byName.get(name)!);
   }
 
-  /** The oldest first. */
+  /** Returns all records, oldest first. */
   private get records(): DrillRecord[] {
     return this.platform.store.all(DRILLS);
   }

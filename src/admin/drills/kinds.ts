@@ -26,7 +26,7 @@ export interface DrillRequest {
 export interface DrillPlan {
   readonly fault: Fault['kind'];
   readonly targets: readonly NodeState[];
-  /** One for each host. */
+  /** The agent of each affected host gets one order. */
   readonly orders: readonly { readonly host: string; readonly nodes: readonly string[]; readonly fault: Fault }[];
   readonly warnings: readonly string[];
 }

@@ -17,7 +17,7 @@ const WRITES_PER_SECOND = 200;
 /** With many groups the rate grows, so that gaps are still measured this exactly. */
 const INTERVAL_MS_MAX = 100;
 const TIMEOUT_MS = 500;
-/** Longer than any drill, because a key that expired would count as lost writes. */
+/** The keys live longer than any drill, because a key that expired would count as lost writes. */
 const TTL_SECONDS = 1200;
 const READ_ATTEMPTS = 3;
 
@@ -34,7 +34,7 @@ interface Writer {
 }
 
 export class Prober {
-  /** Of its connections, as CLIENT LIST shows it. */
+  /** The name of its connections in CLIENT LIST. */
   readonly name: string;
   private readonly writers: Writer[];
   private readonly errors = new Map<string, number>();

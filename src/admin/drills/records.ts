@@ -19,7 +19,7 @@ export interface FailoverSummary {
 export interface ProbeReport {
   /** `gapMs`: the longest time between two acknowledged writes of one client. `lostWrites`: null if unreadable. */
   readonly groups: readonly { group: number; gapMs: number; writes: number; lostWrites: number | null }[];
-  /** By the first word of the error reply, or TIMEOUT, CLOSED, CONNECT_FAILED. */
+  /** Errors are counted by the first word of the error reply, or TIMEOUT, CLOSED, CONNECT_FAILED. */
   readonly errors: Readonly<Record<string, number>>;
 }
 
@@ -45,7 +45,7 @@ export interface BlastRadius {
   readonly kind: string;
   readonly targetMs: number;
   readonly nodes: readonly string[];
-  /** Those whose agents get a fault. In a partition these are the hosts of both sides. */
+  /** The hosts whose agents get a fault. In a partition these are the hosts of both sides. */
   readonly hosts: readonly string[];
   readonly warnings: readonly string[];
 }

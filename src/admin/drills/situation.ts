@@ -25,7 +25,7 @@ export interface Situation {
   /** The groups whose automatic failover is paused. */
   readonly paused: readonly number[];
   readonly failoverIntervalMs: number;
-  /** The newest first. */
+  /** The last changes of master, newest first. */
   readonly failovers: readonly FailoverSummary[];
 }
 

@@ -25,11 +25,11 @@ export type ClusterJudgement = Omit<ClusterHealthDetail, 'exam'>;
 
 /** What a round has found about one cluster. */
 export interface Findings {
-  /** Of the round, on the monotonic clock and on the wall clock. */
+  /** The start of the round, on the monotonic clock and on the wall clock. */
   readonly startMs: number;
   readonly wallMs: number;
   readonly hosts: ReadonlyMap<string, HostMeasurement>;
-  /** Those that ran during the round. */
+  /** The tasks of the cluster that ran during the round. */
   readonly tasks: readonly Task[];
   readonly alerts: readonly AlertView[];
   readonly violations: readonly Reading[];

@@ -22,7 +22,7 @@ export class Examiner {
 
   constructor(private readonly platform: Platform) {}
 
-  /** @param versions of its nodes, by their ids */
+  /** `versions` has the version of each node, by its id. */
   examine(cluster: ClusterRecord, versions: ReadonlyMap<string, string>): ExamItem[] {
     const { store, world } = this.platform;
     const { drills, name } = cluster.spec;

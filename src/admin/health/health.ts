@@ -1,6 +1,11 @@
 /**
  * Health: listens to the rounds of the monitor, scores every host and cluster, and adds their figures to the history.
  * It sends no request of its own. It pauses every few milliseconds, because the same event loop serves the agents.
+ *
+ * The meters of history/ turn samples into figures. NodeScorer compares them with the good and bad values of parts.ts,
+ * and ClusterScorer combines the nodes with the redundancy that structure.ts finds. A grave state limits a score
+ * whatever else is good (caps.ts). scoring.ts has the arithmetic. The Checklist is shown beside the score, and does not
+ * change it.
  */
 import type { Sample } from '../../metrics';
 import type { Round, RoundListener } from '../alerts/monitor';
@@ -151,7 +156,7 @@ export class Health implements HealthReader, RoundListener {
     return this.judgeOf(cluster)?.latest ?? { name, ...UNKNOWN, riskySinceMs: 0, now: {}, nodes: [], groups: [] };
   }
 
-  /** Not that of a deleted cluster with the same name. */
+  /** Ignores the scorer of a deleted cluster that had the same name. */
   private judgeOf({ createdAtMs, spec }: ClusterRecord): ClusterJudge | undefined {
     const judge = this.clusters.get(spec.name);
     return judge?.createdAtMs === createdAtMs ? judge : undefined;

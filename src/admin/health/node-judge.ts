@@ -25,11 +25,11 @@ const STREAM_BYTES_PER_SECOND_MIN = 1e6;
 const LOOP_TIMER_MS = 10;
 
 export interface Surroundings {
-  /** Of the round; monotonic. */
+  /** The start of the round, on the monotonic clock. */
   readonly nowMs: number;
   readonly wallMs: number;
   readonly host: HostMeasurement | undefined;
-  /** Of its group: the master, and the wall time of the last failover, or 0. */
+  /** The master of its group, and the wall time of the last failover, or 0. */
   readonly master: NodeMeasurement | undefined;
   readonly failedOverAtMs: number;
   /** A task is starting, restarting or removing it. */

@@ -5,7 +5,7 @@ import { countText, durationText, percentText } from '../../documents';
 
 export interface Part {
   readonly title: string;
-  /** Those of one table add up to 100. */
+  /** The weights in one table add up to 100. */
   readonly weight: number;
   /** A value loses nothing up to `good`, and the whole weight from `bad` on. */
   readonly good: number;
@@ -92,7 +92,7 @@ export const PROXY_PARTS = {
   restarts: count('Restarts', [5, 0, 3], 'has had {} in 24 hours', READ_LOG),
 };
 
-/** For config servers and load balancers. HAProxy reports no CPU, so the restarts alone must give a score. */
+/** These score config servers and load balancers. HAProxy reports no CPU, so the restarts alone must be enough. */
 export const OTHER_PARTS = {
   cpu: share(
     'CPU',

@@ -6,15 +6,15 @@ import type { Values } from './scoring';
 const SLICE_MS = 30_000;
 const SLICES = 10;
 const DAY_MS = 86_400_000;
-/** More do not change a score. */
+/** More events than this do not change a score. */
 const EVENTS_MAX = 100;
 
 /** Keeps sums for each half minute, so its size does not depend on the scrape interval. */
 export class RecentMeans {
-  /** By name: for each slice its number, a sum and a count. */
+  /** Each name has three numbers for each slice: the number of the slice, a sum and a count. */
   private readonly slices = new Map<string, number[]>();
 
-  /** Adds the values, and returns the means of those names that have had a value in the window. @param nowMs monotonic */
+  /** Adds the values, and returns the means of those names that have had a value in the window. `nowMs` is on the monotonic clock. */
   step<Name extends string>(values: Values<Name>, nowMs: number): Values<Name> {
     const slice = Math.floor(nowMs / SLICE_MS);
     const means: Partial<Record<Name, number>> = {};

@@ -8,18 +8,18 @@ export type Band = 'healthy' | 'watch' | 'risk' | 'critical' | 'unknown';
 
 /** One cause of a score below 100. */
 export interface Loss {
-  /** Such as `Memory` or `No replica in sync`. */
+  /** A short name, such as `Memory` or `No replica in sync`. */
   readonly title: string;
   /** 0 for a cap above the score that other causes have left. */
   readonly points: number;
   /** Where, and the value beside the good one: `orders-server-2 uses 96 % of maxmemory; good is 70 %`. */
   readonly detail: string;
-  /** One sentence. */
+  /** What the operator can do about it, in one sentence. */
   readonly advice: string;
 }
 
 export interface Score {
-  /** From 0 to 100; null if too little was measured. */
+  /** The score is from 0 to 100, or null if too little was measured. */
   readonly score: number | null;
   readonly band: Band;
   /** The share of the weights for which there are data. */
@@ -32,7 +32,7 @@ export interface ClusterHealth extends Score {
   readonly name: string;
   /** Since when it is on the list of risky clusters; 0 if it is not. */
   readonly riskySinceMs: number;
-  /** Of the last round. */
+  /** The figures of the last round. */
   readonly now: Figures;
 }
 

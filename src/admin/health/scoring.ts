@@ -1,5 +1,5 @@
 /**
- * The arithmetic of scores. Pure.
+ * The arithmetic of scores. The functions are pure.
  *
  * Every point below 100 belongs to one loss, so the list of losses explains the score completely. If several caps apply,
  * the lowest one takes the points, and the others are listed with 0.
@@ -35,7 +35,7 @@ export function bandOf(score: number): Band {
   return score >= 90 ? 'healthy' : score >= 75 ? 'watch' : score >= 60 ? 'risk' : 'critical';
 }
 
-/** Of a node or host. Parts without a value are left out, and the others weigh more. */
+/** Scores a node or host. Parts without a value are left out, and the others weigh more. */
 export function scoreOf<Name extends string>(
   subject: string,
   parts: Readonly<Record<Name, Part>>,
@@ -68,7 +68,7 @@ export function clusterScoreOf(nodes: readonly Score[], redundancy: Redundancy, 
   return concluded(isKnown ? covered / known.length : 0, [...ofNodes, ...lossesOf(redundancy)], caps);
 }
 
-/** With the points as the API shows them. Losses that round to nothing are left out, but not caps. */
+/** Rounds the points as the API shows them. Losses that round to nothing are left out, but not caps. */
 export function shown({ lost, ...rest }: Score): Score {
   const rounded = lost.map((loss) => ({ ...loss, points: Math.round(10 * loss.points) / 10 }));
   const kept = rounded.filter(({ points }, i) => points > 0 || lost[i].points === 0);
@@ -77,12 +77,12 @@ export function shown({ lost, ...rest }: Score): Score {
 
 /** Whether a cluster is on the list of risky ones. It enters and leaves at different scores, so that the list is calm. */
 export class Riskiness {
-  /** Wall clock; 0 if it is not on the list. */
+  /** The wall time at which the cluster entered the list, or 0 if it is not on it. */
   sinceMs = 0;
   private lowCount = 0;
   private safeSinceMs = Infinity;
 
-  /** @param nowMs monotonic */
+  /** `nowMs` is on the monotonic clock. */
   step(score: number | null, nowMs: number, wallMs: number): void {
     this.lowCount = score !== null && score < RISKY_BELOW ? this.lowCount + 1 : 0;
     this.safeSinceMs = score !== null && score > SAFE_ABOVE ? Math.min(this.safeSinceMs, nowMs) : Infinity;

@@ -1,5 +1,5 @@
 /**
- * The structure of a cluster in one round: its masters, replicas, proxies and config servers, as redundancy and caps. Pure.
+ * The structure of a cluster in one round: its masters, replicas, proxies and config servers, as redundancy and caps. The functions are pure.
  *
  * Both the data nodes and the leader of the config servers tell the roles. The nodes know of a change first, and the
  * leader also knows of nodes whose agent does not answer. A fault counts if either reports it.
@@ -14,16 +14,16 @@ import { groupsText, type Redundancy } from './scoring';
 
 /** What a running task does to the nodes of its cluster, by their ids. */
 export interface Changes {
-  /** Being added or removed. */
+  /** The nodes that are being added or removed. */
   readonly passing: ReadonlySet<string>;
-  /** Those, and the ones that are being restarted. */
+  /** The nodes that are being added, removed or restarted. */
   readonly changing: ReadonlySet<string>;
 }
 
 export class Structure {
-  /** Empty if no leader answers. */
+  /** The samples of the config leader. There are none if no leader answers. */
   private readonly leader: Scraped;
-  /** Without those that a task is building or taking apart. */
+  /** Groups that a task is building or taking apart are left out. */
   private readonly groups: readonly GroupMeasurement[];
 
   constructor(
@@ -48,7 +48,7 @@ export class Structure {
     return states.some(({ labels }) => ['up', 'busy'].includes(labels['state']));
   }
 
-  /** 0 for never. */
+  /** Returns the wall time of the last failover of the group, or 0 if it had none. */
   failedOverAtMs(group: number): number {
     return 1000 * (this.leader.sum('slotcache_config_last_failover_timestamp_seconds', { group: String(group) }) ?? 0);
   }

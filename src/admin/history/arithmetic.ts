@@ -20,12 +20,12 @@ export function times(value: Measured, factor: number): Measured {
   return value === undefined ? undefined : value * factor;
 }
 
-/** Not below 0. */
+/** Subtracts, but never returns less than 0. */
 export function less(value: Measured, other: Measured): Measured {
   return value === undefined || other === undefined ? undefined : Math.max(0, value - other);
 }
 
-/** To four significant digits. */
+/** Rounds to four significant digits. */
 export function rounded(value: number): number {
   if (value === 0) return 0;
   const decimals = 3 - Math.floor(Math.log10(Math.abs(value)));

@@ -30,7 +30,7 @@ type WithFigures = { readonly figures: Figures };
 export class ClusterMeter {
   private meters = new Map<string, NodeMeter>();
 
-  /** @param startMs of the round; monotonic */
+  /** `startMs` is the start of the round, on the monotonic clock. */
   measure(cluster: ClusterRecord, scrapedOf: (node: string) => Scraped, startMs: number): ClusterMeasurement {
     this.meters = new Map(cluster.nodes.map(({ id }) => [id, this.meters.get(id) ?? new NodeMeter()]));
     const all = cluster.nodes.map((node) => this.meters.get(node.id)!.measure(node, scrapedOf(node.id), startMs));
@@ -96,7 +96,7 @@ function worstOf(nodes: readonly WithFigures[]): Record<'cpuShare' | 'gcShare' |
   return { cpuShare: worst('cpuShare'), gcShare: worst('gcShare'), lagBytes: worst('lagBytes') };
 }
 
-/** With the replicas, which may serve reads. */
+/** Replicas count too, because they may serve reads. */
 function hitShareOf(servers: readonly NodeMeasurement[]): Measured {
   const measured = servers.filter(({ lookups }) => lookups !== undefined);
   return ratioOf(sumOf(measured.map(({ hits }) => hits)), sumOf(measured.map(({ lookups }) => lookups)));

@@ -3,6 +3,10 @@
  *
  * It has its own clock, which follows the monotonic one, and the wall clock only over a restart. Times are converted when
  * they are read. So if the wall clock is set, all of the past moves with it, and no step is lost or overwritten.
+ *
+ * In each round, the meters of hosts, nodes and clusters turn samples (scraped.ts) into the figures of metrics.ts, with
+ * rates.ts for counters. Health adds them here. Each subject has a Track, whose rings of cells (cells.ts) have a fixed
+ * size, so memory does not grow with time. history-file.ts saves the tracks.
  */
 import { join } from 'node:path';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
@@ -35,7 +39,7 @@ export class History implements HistoryReader {
   /** Add these to the monotonic clock for the own clock, and to the own clock for the wall clock. */
   private readonly originMs: number;
   private shiftMs = 0;
-  /** Of the last complete round, on the own clock. */
+  /** The time of the last complete round, on the clock of the history. */
   private newestMs = -Infinity;
   private saving = Promise.resolve();
 
@@ -73,7 +77,7 @@ export class History implements HistoryReader {
     return (this.saving = this.saving.then(write).catch(report));
   }
 
-  /** @param cluster null for a host. @param startMs of the round; monotonic */
+  /** `cluster` is null for a host. `startMs` is the start of the round, on the monotonic clock. */
   add(subject: Subject, cluster: ClusterRecord | null, figures: Figures, startMs: number): void {
     const atMs = this.originMs + startMs;
     const owner = { cluster: cluster?.spec.name ?? '', createdAtMs: cluster?.createdAtMs ?? 0 };
@@ -132,7 +136,7 @@ export class History implements HistoryReader {
     return reaching.filter(({ stepMs }) => stepMs <= pointMs).at(-1) ?? reaching.at(0) ?? all.at(-1)!;
   }
 
-  /** Not that of a deleted cluster, which stays until the next round. */
+  /** Ignores the track of a deleted cluster, which stays until the next round. */
   private trackOf(subject: Subject): Track | undefined {
     const track = this.tracks.get(keyOf(subject));
     if (track === undefined || subject.kind === 'host') return track;

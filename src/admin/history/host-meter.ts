@@ -15,9 +15,9 @@ export interface HostMeasurement {
   readonly presence: Presence;
   readonly figures: Figures;
   readonly diskShare: Measured;
-  /** Of the speed of the busiest interface, in its busier direction. */
+  /** The share of its speed that the busiest interface uses, in its busier direction. */
   readonly networkShare: Measured;
-  /** Of the TCP segments. */
+  /** The share of the TCP segments that were sent again. */
   readonly resentShare: Measured;
   readonly loadPerCore: Measured;
 }
@@ -25,7 +25,7 @@ export interface HostMeasurement {
 export class HostMeter {
   private readonly rates = new Rates();
 
-  /** @param startMs of the round; monotonic */
+  /** `startMs` is the start of the round, on the monotonic clock. */
   measure(scraped: Scraped, startMs: number): HostMeasurement {
     const { presence } = scraped;
     const rates = presence === 'up' ? this.rates.advance(scraped, startMs) : new Rates();

@@ -4,29 +4,29 @@
 
 /** A subject has those that make sense for it. Those of a cluster count each request and key once, without replicas. */
 export const METRICS = [
-  /** Per second. Of a cluster: what its proxies received. */
+  /** These three are per second. The requests of a cluster are those that its proxies received. */
   'requests',
   'errors',
   'evictions',
-  /** Per minute. */
+  /** Slow commands are counted per minute. */
   'slowCommands',
-  /** Percentiles of the latency. Of a cluster: in its proxies. */
+  /** Percentiles of the latency. Those of a cluster are measured in its proxies. */
   'tp50Ms',
   'tp99Ms',
   'tp999Ms',
   'tp9999Ms',
   'tp100Ms',
-  /** The memory that counts against `maxmemory`, and that limit. Of a host: its used and its total memory. */
+  /** The memory that counts against `maxmemory`, and that limit. A host has its used and its total memory. */
   'usedBytes',
   'limitBytes',
   'keys',
   'hitShare',
   'connections',
-  /** Of one core; of all cores for a host. Of a cluster or group: its busiest node. */
+  /** The share of one core, or of all cores for a host. A cluster or group has that of its busiest node. */
   'cpuShare',
-  /** The share of the time that garbage collection took. Of a cluster or group: its worst node. */
+  /** The share of the time that garbage collection took. A cluster or group has that of its worst node. */
   'gcShare',
-  /** Of a cluster or group: its worst replica. */
+  /** A cluster or group has the lag of its worst replica. */
   'lagBytes',
   'score',
 ] as const;

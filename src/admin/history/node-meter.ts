@@ -17,11 +17,11 @@ export interface NodeMeasurement {
   readonly presence: Presence;
   readonly scraped: Scraped;
   readonly figures: Figures;
-  /** Of data nodes, per second: reads that found their key, all reads, and bytes of the replication stream. */
+  /** A data node has these rates per second: reads that found their key, all reads, and bytes of the replication stream. */
   readonly hits?: Measured;
   readonly lookups?: Measured;
   readonly streamBytes?: Measured;
-  /** Of proxies, for each process: its latencies, and the commands per second that it sent to each group. */
+  /** A proxy has these for each process: its latencies, and the commands per second that it sent to each group. */
   readonly histograms?: readonly Buckets[];
   readonly groupRequests?: readonly ReadonlyMap<number, number>[];
 }
@@ -36,7 +36,7 @@ type Details = Omit<NodeMeasurement, 'node' | 'presence' | 'scraped' | 'figures'
 export class NodeMeter {
   private rates = new Map<string, Rates>();
 
-  /** @param startMs of the round; monotonic */
+  /** `startMs` is the start of the round, on the monotonic clock. */
   measure(node: NodeRecord, scraped: Scraped, startMs: number): NodeMeasurement {
     const { presence } = scraped;
     if (presence !== 'up') return { node, presence, scraped, figures: {} };

@@ -1,5 +1,5 @@
 /**
- * The operations of the API that read the history.
+ * The handlers of the API that read the history.
  */
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, nodesOf, type ClusterRecord } from '../clusters/records';
@@ -9,7 +9,7 @@ import { notFound, Problem } from '../problem';
 import { maxOf, minOf, rounded, sumOf } from './arithmetic';
 import { isPeakMetric, type HistoryReader, type Line, type Lines, type Metric, type Subject } from './metrics';
 
-/** Of one answer, which gets fewer points if it has many lines. */
+/** An answer with many lines gets fewer points, to stay below this limit. */
 const VALUES_MAX = 120_000;
 /** For a long range, each line takes some thousands of steps to compute. */
 const LINES_MAX = 2000;

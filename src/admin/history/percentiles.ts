@@ -15,7 +15,7 @@ export const QUANTILES = [
   ['tp100Ms', 1],
 ] as const;
 
-/** Of all commands of these histograms together; none if there was no command. Interpolates within a bucket. */
+/** Returns the percentiles of all these histograms together, interpolated within a bucket, or none if they are empty. */
 export function percentilesOf(histograms: readonly Buckets[]): Figures {
   const merged = new Map<number, number>();
   for (const buckets of histograms)

@@ -12,10 +12,10 @@ export class Rates {
   private now = new Map<string, number>();
   private scrapedAtMs = -Infinity;
   private uptimeSeconds: Measured;
-  /** Since the previous scrape; undefined if there was none of this process. */
+  /** The time since the previous scrape; undefined if there was none of this process. */
   seconds: Measured;
 
-  /** Begins a round, in which each counter must be asked for. @param startMs monotonic */
+  /** Begins a round, in which each counter must be asked for. `startMs` is on the monotonic clock. */
   advance(scraped: Scraped, startMs: number): this {
     const betweenRounds = (startMs - this.scrapedAtMs) / 1000;
     const uptime = scraped.sum('slotcache_uptime_seconds');
@@ -29,7 +29,7 @@ export class Rates {
     return this;
   }
 
-  /** Per second. Undefined if the counter has fallen. A counter that is new has grown from 0. */
+  /** Returns the growth per second, or undefined if the counter has fallen. A counter that is new has grown from 0. */
   of(key: string, count: Measured): Measured {
     if (count === undefined) return undefined;
     this.now.set(key, count);

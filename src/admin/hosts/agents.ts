@@ -1,6 +1,10 @@
 /**
  * Agents: the admin's end of the polls. It keeps the last report of each host, and the commands that have no outcome yet.
  * Nothing here is durable: after a restart, the tasks send their commands again.
+ *
+ * The admin opens no connection to an agent. Agents poll AgentService, which checks their keys, and the answer to a
+ * poll carries the commands that wait here. The Deployer uses these commands to start and remove nodes. inventory.ts
+ * joins the stored hosts with their reports and nodes, for placement and for the API.
  */
 import { randomUUID } from 'node:crypto';
 import {
@@ -74,7 +78,7 @@ export class Agents {
     return silentMs >= SUSPECT_AFTER_MS || channel?.poll == null ? 'suspect' : 'ready';
   }
 
-  /** From the last report of its host, however old that is. */
+  /** Returns the status in the last report of its host, however old that is. */
   statusOf({ host, id }: NodeName): NodeStatus | undefined {
     return this.reportOf(host)?.nodes.find((each) => each.id === id);
   }

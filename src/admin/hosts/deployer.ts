@@ -16,7 +16,7 @@ interface Deferred {
   readonly does: 'ensure' | 'remove';
 }
 
-/** By host and node. */
+/** The key is `<host>/<node>`. */
 export const DEFERRED = new Table<Deferred>('deferred');
 
 const CATCH_UP_EVERY_MS = 1000;

@@ -17,7 +17,7 @@ export interface Host extends PlacementHost {
   readonly report: HostReport | null;
   readonly state: Liveness | 'joining' | 'cordoned';
   readonly nodes: readonly (NodeRecord & { readonly cluster: string })[];
-  /** Of all hosts with its address. */
+  /** The ports of nodes on all hosts that share its address. */
   readonly usedPorts: ReadonlySet<number>;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The operations for hosts.
+ * The handlers for hosts.
  */
 import { hashOf, newSecret } from '../access/secrets';
 import type { Requester } from '../api/operation';

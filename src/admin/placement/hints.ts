@@ -18,7 +18,7 @@ const NEW_ZONES = ['a new zone', 'a second new zone', 'a third new zone'];
 type Trial = (changes: Partial<PlacementRequest>) => boolean;
 type Fix = (request: PlacementRequest, fits: Trial) => string | null;
 
-/** The cheapest first. */
+/** The cheapest fix comes first. */
 const FIXES: readonly Fix[] = [
   uncordon,
   freeMemory,

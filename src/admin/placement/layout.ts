@@ -11,7 +11,7 @@ export interface PlacementHost {
   readonly isReady: boolean;
   readonly memoryBytes: number;
   readonly usedBytes: number;
-  /** Of all nodes that are placed there, of all clusters. */
+  /** The memory that the nodes of all clusters reserve on it. */
   readonly chargedBytes: number;
   /** Shares from 0 to 1. */
   readonly cpuBusy: number;
@@ -100,7 +100,7 @@ export class Site {
 }
 
 export class Layout {
-  /** By name, so that the order of the request's hosts has no effect. */
+  /** The sites are sorted by name, so that the order of the request's hosts has no effect. */
   readonly sites: readonly Site[];
   readonly business: string;
   readonly zoneCount: number;

@@ -15,9 +15,9 @@ const IMPROVEMENT_ROUNDS = 3;
 export interface Placement {
   readonly node: string;
   readonly host: string;
-  /** From 0 to 100. */
+  /** How well the host suits the node, from 0 to 100. */
   readonly score: number;
-  /** Each from 0 to 1. */
+  /** The reasons for the score, each from 0 to 1. */
   readonly parts: Record<string, number>;
   readonly alternates: { readonly host: string; readonly score: number }[];
 }

@@ -154,7 +154,7 @@ export function partsOf(node: WantedNode, { host, nodes, zone, addedBytes }: Sit
   };
 }
 
-/** From 0 to 100; higher is better. */
+/** Returns how well the host suits the node, from 0 to 100. */
 export function scoreOf(node: WantedNode, site: Site): number {
   const { memory, cpu, network, zone, host } = partsOf(node, site);
   const weight = node.kind === 'server' ? SERVER_WEIGHTS : OTHER_WEIGHTS;

@@ -13,7 +13,7 @@ const NOISE_MAX = 60;
 const SERVERS_LAST = ['proxy', 'balancer', 'server', 'config'];
 const SERVERS_FIRST = ['server', 'proxy', 'balancer', 'config'];
 
-/** Is added to a score. */
+/** A bonus that is added to the score of a host. */
 type Bias = (node: WantedNode, site: Site) => number;
 const noBias: Bias = () => 0;
 /** A load balancer beside a proxy leaves one more host to the data nodes. */
@@ -34,7 +34,7 @@ export interface DeadEnd {
 export class Search {
   readonly layout: Layout;
   readonly plan = new Map<WantedNode, Site>();
-  /** Of the pass that came furthest. */
+  /** Where the pass that came furthest had to give up. */
   deadEnd: DeadEnd = { node: '', filtered: {} };
   steps = 0;
   private deadEndDepth = -1;

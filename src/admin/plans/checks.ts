@@ -1,5 +1,5 @@
 /**
- * What a plan refuses, and what it warns of. Pure.
+ * What a plan refuses, and what it warns of. The functions are pure.
  */
 import { human } from '../../metrics';
 import { chargeOf } from '../clusters/node-spec';

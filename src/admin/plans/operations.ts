@@ -1,5 +1,5 @@
 /**
- * The operations that make plans. None changes anything; `POST /tasks` runs a plan.
+ * The handlers that make plans. None changes anything; `POST /tasks` runs a plan.
  */
 import type { Requester } from '../api/operation';
 import type { Handlers } from '../api/routes';

@@ -4,7 +4,7 @@
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
 
 export interface SlotTransfer {
-  /** Such as `0-15,40`. */
+  /** The slots as text, such as `0-15,40`. */
   readonly slots: string;
   readonly from: number;
   readonly to: number;
@@ -37,7 +37,7 @@ export type Step<Does extends keyof StepFields = keyof StepFields> = {
 export interface AddedNode {
   readonly node: NodeRecord;
   readonly isMaster: boolean;
-  /** Of its host, from 0 to 100, and what it is made of. */
+  /** The score of its host, from 0 to 100. `parts` has the reasons for it. */
   readonly score: number;
   readonly parts: Readonly<Record<string, number>>;
   readonly alternates: readonly { readonly host: string; readonly score: number }[];
@@ -48,7 +48,7 @@ export interface Plan {
   readonly id: string;
   readonly kind: 'create' | 'change' | 'move' | 'restart' | 'backup' | 'delete';
   readonly plannedAtMs: number;
-  /** Of the cluster; 0 if it does not exist. */
+  /** The generation of the cluster that the plan fits, or 0 for a new cluster. */
   readonly generation: number;
   readonly before: ClusterSpec | null;
   readonly spec: ClusterSpec;
@@ -56,7 +56,7 @@ export interface Plan {
   readonly added: readonly AddedNode[];
   /** Ids of the nodes that go away. */
   readonly leaving: readonly string[];
-  /** None if there is nothing to do. */
+  /** The list is empty if there is nothing to do. */
   readonly steps: readonly Step[];
   readonly warnings: readonly string[];
 }

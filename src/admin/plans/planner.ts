@@ -3,6 +3,9 @@
  *
  * A plan is not made again when it is run, because load and memory change all the time, and so would the hosts. It is
  * only checked: if it no longer fits, it is refused.
+ *
+ * shape.ts finds the nodes that must come and go, checks.ts refuses what would not fit, host-assignment.ts gives new
+ * nodes their hosts and ports, and sequence.ts orders the steps. The result is a value (plan.ts) that a task runs.
  */
 import { batchesOf, groupId, planByCount, SLOT_COUNT, slotsText, type ClusterView } from '../../slots';
 import { hashOf } from '../access/secrets';

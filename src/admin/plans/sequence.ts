@@ -1,5 +1,5 @@
 /**
- * The order of the steps of a plan. Pure.
+ * The order of the steps of a plan. The functions are pure.
  *
  * Capacity is added before any is taken away: memory grows first and shrinks last, and a node leaves only after its
  * successor works. Thus the steps that cannot be undone come as late as possible.
@@ -83,7 +83,7 @@ export function stepsOfRestart(nodes: readonly Named[], masters: readonly string
   return [...inOrder.map(({ id }): Step => ({ does: 'restart', node: id, text: `restart ${id}` })), CHECK];
 }
 
-/** From the clients inwards. Without their config servers, the data nodes begin no failover while they go. */
+/** Proxies go first and data nodes last. Without config servers, no failover begins while the data nodes go. */
 export function stepsOfDeletion(nodes: readonly Named[]): Step[] {
   return [ofKind(nodes, 'balancer', 'proxy'), ofKind(nodes, 'config'), ofKind(nodes, 'server')].flatMap(removing);
 }

@@ -1,5 +1,5 @@
 /**
- * Shape: which nodes must come and go so that a cluster matches a spec. Pure.
+ * Shape: which nodes must come and go so that a cluster matches a spec. The functions are pure.
  */
 import type { NodeKind } from '../../agent';
 import { nodesOf, type ClusterRecord, type ClusterSpec, type NodeRecord } from '../clusters/records';
@@ -67,7 +67,7 @@ export function shapeOf(
   return { wanted, leaving, newGroups, goneGroups };
 }
 
-/** In ascending order. */
+/** Returns the groups of these nodes, in ascending order. */
 export function groupsOf(nodes: readonly Pick<NodeRecord, 'kind' | 'group'>[]): number[] {
   return [...new Set(nodes.filter(({ kind }) => kind === 'server').map(({ group }) => group))].sort((a, b) => a - b);
 }

@@ -13,7 +13,7 @@ import { recordOf } from './report';
 
 const FORMAT = 1;
 export const REPORTS_MAX = 500;
-/** Of each account and of each schedule, so that a busy one does not displace the reports of others. */
+/** Each account and each schedule has this limit, so that a busy one does not displace the reports of others. */
 export const REPORTS_OF_A_MAKER_MAX = 60;
 
 export class Archive {
@@ -60,7 +60,7 @@ export class Archive {
     this.removeStrayFiles();
   }
 
-  /** Also those that a crash has left. */
+  /** Removes every file without a record, including those that a crash has left. */
   private removeStrayFiles(): void {
     const { store, world } = this.platform;
     const ids = world.files.list(this.directory).flatMap((name) => /^([0-9a-f]{12})\.json$/.exec(name)?.[1] ?? []);

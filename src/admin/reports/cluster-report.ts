@@ -1,5 +1,5 @@
 /**
- * The part of a report about one cluster. Pure.
+ * The part of a report about one cluster. The functions are pure.
  */
 import type { ClusterRecord } from '../clusters/records';
 import type { ClusterHealthDetail } from '../health/records';
@@ -15,7 +15,7 @@ export interface ClusterFacts {
   readonly history: HistoryReader;
   readonly health: ClusterHealthDetail | undefined;
   readonly violations: readonly Violation[];
-  /** Both in the period. */
+  /** The numbers of alerts and of failovers in the period. */
   readonly alerts: number;
   readonly failovers: number | null;
 }

@@ -1,5 +1,5 @@
 /**
- * The differences between two reports, as data and as a document. Pure.
+ * The differences between two reports, as data and as a document. The functions are pure.
  */
 import { tableOf, type ColumnOf, type Document } from '../../documents';
 import type { ClusterReport, Report, ReportRecord } from './records';

@@ -20,7 +20,7 @@ export interface Readers {
   readonly health: HealthReader;
 }
 
-/** As many as the config servers keep. */
+/** A config server keeps this many reports. */
 const FAILOVERS_MAX = 100;
 const ANSWER_MS_MAX = 5000;
 
@@ -68,7 +68,7 @@ export async function gatherFacts(platform: Platform, readers: Readers, head: Fa
   return { head, hosts, room, clusters, price: settings['report-price'] };
 }
 
-/** Without planned changes of master. Null if the config servers do not answer. */
+/** Counts the failovers that were not planned. Resolves with null if the config servers do not answer. */
 function failoversOf({ world }: Platform, cluster: ClusterRecord, fromMs: number): Promise<number | null> {
   type Failover = { kind: string; 'ended-at-ms': number };
   const reading = new Control(world.timers, cluster).read<Failover[]>('FAILOVER', 'REPORTS', FAILOVERS_MAX);

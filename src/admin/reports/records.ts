@@ -37,7 +37,7 @@ export interface ReportRecord {
   };
 }
 
-/** Of a host, or the sum of several. */
+/** The capacity of one host, or the sum over several. */
 export interface Capacity {
   readonly name: string;
   readonly hosts: number;
@@ -45,7 +45,7 @@ export interface Capacity {
   readonly memoryBytes: number;
   readonly chargedBytes: number;
   readonly usedBytes: number;
-  /** Neither reserved nor used. */
+  /** The memory that is neither reserved nor used. */
   readonly freeBytes: number;
   /** What new nodes can get: the free memory below 90 %, on hosts that are ready. */
   readonly availableBytes: number;
@@ -62,7 +62,7 @@ export interface Waste {
   readonly kind: 'idle' | 'oversized' | 'unbalanced';
   readonly detail: string;
   readonly advice: string;
-  /** Only for `oversized`. */
+  /** Only an oversized cluster gets a suggestion. */
   readonly suggestedMaxmemory: number | null;
   readonly savedBytes: number;
 }
@@ -128,7 +128,7 @@ export interface Report extends ReportRecord {
     readonly room: readonly Room[];
   };
   readonly clusters: readonly ClusterReport[];
-  /** Of one GiB-hour; 0 if none is set. */
+  /** The price of one GiB-hour, or 0 if none is set. */
   readonly price: number;
   readonly costs: readonly Cost[];
   /** The names of the ten clusters with the lowest scores below 100, the lowest first. */

@@ -1,5 +1,5 @@
 /**
- * Makes a report from its facts: the sums over hosts and clusters. Pure.
+ * Makes a report from its facts: the sums over hosts and clusters. The functions are pure.
  */
 import type { PlacementHost } from '../placement';
 import type { Capacity, ClusterReport, Cost, Report, ReportRecord, Room } from './records';
@@ -13,7 +13,7 @@ export interface Facts {
   readonly price: number;
 }
 
-/** As in the rules of placement. */
+/** The rules of placement have the same limit. */
 const HOST_FILL_MAX = 0.9;
 const RISKIEST_MAX = 10;
 

@@ -1,5 +1,9 @@
 /**
  * Reports: the part of cache-admin that makes resource reports, on request and by the schedule, and shows them.
+ *
+ * facts.ts gathers what is known. cluster-report.ts sums up the history of each cluster (usage.ts) and looks for waste
+ * (waste.ts), and room.ts finds the largest cluster that would still fit. report.ts adds the totals, and the Archive
+ * stores the result. Documents and comparisons are made from stored reports when somebody asks.
  */
 import { exported } from '../api/answers';
 import type { Requester } from '../api/operation';

@@ -24,7 +24,7 @@ export function last(values: Values): number | null {
   return known(values).at(-1) ?? null;
 }
 
-/** By nearest rank. 0 gives the lowest value, and 100 the highest. */
+/** Takes the nearest rank, so 0 gives the lowest value and 100 the highest. */
 export function percentile(values: Values, percent: number): number | null {
   const sorted = known(values).sort((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil((percent * sorted.length) / 100) - 1)] ?? null;

@@ -44,7 +44,7 @@ export class Usage {
     return this.read([{ kind: 'cluster', name: this.cluster.spec.name }], metric, merge)[0];
   }
 
-  /** In the order of `groups`. */
+  /** Returns a series for each group, in the order of `groups`. */
   ofGroups(metric: Metric, merge: 'mean' | 'peak'): Series[] {
     const subjects = this.groups.map((id): Subject => ({ kind: 'group', name: `${this.cluster.spec.name}/${id}` }));
     return this.read(subjects, metric, merge);

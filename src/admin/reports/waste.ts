@@ -45,7 +45,7 @@ export function checkIdle(cluster: ClusterRecord, usage: Usage): Outcome {
   };
 }
 
-/** @param usage of OVERSIZED_DAYS */
+/** `usage` must cover OVERSIZED_DAYS. */
 export function checkOversized(cluster: ClusterRecord, usage: Usage): Outcome {
   const { spec } = cluster;
   const fullest = usage.fullestGroup();

@@ -4,6 +4,9 @@
  * The commit that accepts a plan also changes the record of its cluster: it gets the new spec and the new nodes, which
  * reserves their memory and ports. The commit that begins a rollback restores the spec, and the one that ends it drops
  * the nodes.
+ *
+ * The engine asks the machine for the next step, commits that it has begun, runs its handler with a StepContext, and
+ * commits the outcome. After a crash it runs that step again, so every handler must be repeatable.
  */
 import { newSecret } from '../access/secrets';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
@@ -26,7 +29,7 @@ const ENDED_KEPT = 200;
 const RETRY_PAUSES_MS = [1000, 4000, 16_000];
 
 export class TaskEngine {
-  /** By task: aborts the step that runs, and what that step reports. */
+  /** Each running task has a controller that aborts its step, and the last progress that the step reported. */
   private readonly runs = new Map<string, { control: AbortController; progress: string }>();
 
   constructor(

@@ -1,5 +1,5 @@
 /**
- * The state of a task, and its transitions. Pure.
+ * The state of a task, and its transitions. The functions are pure.
  *
  * A step is recorded as `running` before it does anything, and as `done` after it has done everything. So after a crash
  * one step at most is `running`, and it is run again; each step looks at what is there before it acts. A rollback undoes
@@ -20,7 +20,7 @@ export interface StepProgress {
 }
 
 export interface Task {
-  /** That of its plan. */
+  /** A task has the id of its plan. */
   readonly id: string;
   readonly cluster: string;
   readonly state: TaskState;

@@ -1,5 +1,5 @@
 /**
- * The operations that run plans, and show and steer tasks.
+ * The handlers that run plans, and show and steer tasks.
  */
 import type { Requester } from '../api/operation';
 import type { Call, Handlers } from '../api/routes';

@@ -12,9 +12,9 @@ export interface HotKey {
   /** Null if the proxies have cut the key. */
   readonly slot: number | null;
   readonly group: number | null;
-  /** Per second, like `bytes` and `writes`. */
+  /** Requests, bytes and writes are counted per second. */
   readonly requests: number;
-  /** Of all requests with keys, 0 to 1. */
+  /** Its share of all requests with keys, from 0 to 1. */
   readonly share: number;
   readonly bytes: number;
   readonly writes: number;
@@ -23,7 +23,7 @@ export interface HotKey {
 }
 
 export interface HotKeys {
-  /** The most requests first. */
+  /** The key with the most requests comes first. */
   readonly keys: readonly HotKey[];
   readonly missing: readonly string[];
 }
@@ -43,7 +43,7 @@ export interface SlowCommand {
 }
 
 export interface SlowCommands {
-  /** Newest first. */
+  /** The newest command comes first. */
   readonly commands: readonly SlowCommand[];
   readonly missing: readonly string[];
 }
@@ -52,7 +52,7 @@ export interface SlowCommands {
 export interface SlotMap {
   /** The group; 0 for none. */
   readonly owners: readonly number[];
-  /** Per second. Null until a proxy has been asked twice. */
+  /** The requests per second, or null until a proxy has been asked twice. */
   readonly requests: readonly number[] | null;
   /** Null if no master has answered. The slots of a missing master have 0. */
   readonly keys: readonly number[] | null;
@@ -62,7 +62,7 @@ export interface SlotMap {
 
 export interface SlotOfKey {
   readonly slot: number;
-  /** 0 for none. */
+  /** The group that owns the slot, or 0 if none does. */
   readonly group: number;
 }
 
@@ -93,9 +93,9 @@ export interface Migration {
   readonly bytesPerSecond: number;
   /** Null while there is no rate. */
   readonly leftMs: number | null;
-  /** Also those that have ended, by id. */
+  /** All moves in the order of their ids, including those that have ended. */
   readonly moves: readonly MigrationMove[];
-  /** By the names that `cachectl settings set` takes. */
+  /** The settings that limit moves, under the names that `cachectl settings set` takes. */
   readonly limits: Readonly<Record<string, number>>;
 }
 
@@ -103,7 +103,7 @@ export interface FailoverPhase {
   readonly name: string;
   readonly text: string;
   readonly actor: 'old master' | 'config servers' | 'new master' | 'proxies';
-  /** From `beganAtMs`. */
+  /** Both times count from `beganAtMs` of the failover. */
   readonly startMs: number;
   readonly endMs: number;
 }
@@ -130,7 +130,7 @@ export interface Failover {
   readonly from: string;
   /** '' if it was abandoned. */
   readonly to: string;
-  /** Of an automatic failover: the last answer of the old master. Otherwise the request. */
+  /** An automatic failover begins with the last answer of the old master, and any other with its request. */
   readonly beganAtMs: number;
   readonly totalMs: number;
   readonly phases: readonly FailoverPhase[];

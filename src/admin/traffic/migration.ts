@@ -9,7 +9,7 @@ import { infoFieldsOf } from './info';
 import type { Nodes } from './nodes';
 import type { MoveFacts } from './progress';
 
-/** All that a config server keeps. */
+/** A config server keeps this many reports. */
 const REPORTS_MAX = 1024;
 /** A master with clients gives a move 20 to 50 % of its time, and halves that if its latency rises. */
 const SLOWED_BELOW_PERCENT = 15;

@@ -11,7 +11,7 @@ import { Problem } from '../problem';
 import { pause, within } from '../waiting';
 
 const NODE_MS_MAX = 1000;
-/** Enough for an election. */
+/** This is long enough for an election. */
 const CONFIGS_MS_MAX = 3500;
 /** If a config server has not answered after this time, the next one is asked too. */
 const NEXT_CONFIG_MS = 200;
@@ -36,7 +36,7 @@ export class Nodes {
     return text.replace(/[\d.]+:\d+/g, (address) => this.ids.get(address) ?? address);
   }
 
-  /** For data nodes and proxies. Maps become objects, and strings have one character per byte, because keys are bytes. */
+  /** Asks a data node or proxy. Maps become objects, and strings have one character per byte, because keys are bytes. */
   async ask(node: NodeRecord, words: readonly CommandArgument[], limitMs = NODE_MS_MAX): Promise<unknown> {
     const password = node.kind === 'proxy' ? this.cluster.password : this.cluster.secret;
     const connecting = Client.connect({ host: node.address, port: node.port }, this.timers, {}, { binary: true });

@@ -1,5 +1,9 @@
 /**
- * The operations that show what a cluster does right now. Those that show keys or INFO need the role operator.
+ * The handlers that show what a cluster does right now. Those that show keys or INFO need the role operator.
+ *
+ * Nothing is stored, and nothing runs while nobody asks. A handler asks the nodes with short time limits (nodes.ts),
+ * and the file of its subject merges their replies into a type of answers.ts. Rates and progress need the previous
+ * replies, which Watches keeps for each cluster. SharedAnswers limits how often the nodes are asked.
  */
 import type { FailoverReportRow } from '../../config';
 import type { Call, Handlers } from '../api/routes';
@@ -17,7 +21,7 @@ import { SharedAnswers } from './shared-answers';
 import { SlotWatch } from './slots';
 import { readSlowCommands } from './slow-commands';
 
-/** All that a config server keeps. */
+/** A config server keeps this many reports. */
 const FAILOVERS_MAX = 100;
 /** A proxy itself waits up to a second for its data nodes. */
 const INFO_MS_MAX = 2500;

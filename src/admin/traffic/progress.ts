@@ -18,7 +18,7 @@ const UNFINISHED_SHARE_MAX = 0.99;
 
 export interface MoveFacts {
   readonly list: MoveListReply;
-  /** Newest first, and read after the list. */
+  /** The reports must be read after the list. The newest comes first. */
   readonly reports: readonly MoveReportRow[];
   readonly view: ClusterView;
   /** The task that moves slots now, if any. */

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../base';
 
-/** From the end of the work. A little less than the interval of a console, which then gets a new answer each time. */
+/** This counts from the end of the work. A console asks a little less often, so it gets a new answer each time. */
 const SHARED_MS = 900;
 
 export class SharedAnswers {

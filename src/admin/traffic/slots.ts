@@ -18,7 +18,7 @@ const SLOT_STATS = v.object({ processes: v.number(), requests: COUNTS });
 export type SlotSample = v.InferOutput<typeof SLOT_STATS> & { readonly atMs: number };
 
 export class SlotWatch {
-  /** By the id of the proxy. */
+  /** The last sample of each proxy, by its id. */
   private samples = new Map<string, SlotSample>();
 
   async read(nodes: Nodes, clock: Clock): Promise<SlotMap> {

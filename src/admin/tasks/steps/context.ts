@@ -40,7 +40,7 @@ export class StepContext {
     readonly report: (progress: string) => void,
   ) {}
 
-  /** As it is now. */
+  /** The record is read each time, because steps change it. */
   get cluster(): ClusterRecord {
     return this.platform.store.get(CLUSTERS, this.plan.spec.name)!;
   }
@@ -49,7 +49,7 @@ export class StepContext {
     return new Control(this.platform.world.timers, this.cluster);
   }
 
-  /** Those that the cluster still has, in the order of the ids. */
+  /** Returns the nodes with these ids that the cluster still has, in the order of the ids. */
   nodes(ids: readonly string[]): NodeRecord[] {
     const { nodes } = this.cluster;
     return ids.flatMap((id) => nodes.find((node) => node.id === id) ?? []);

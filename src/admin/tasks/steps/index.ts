@@ -1,5 +1,8 @@
 /**
  * The table of all kinds of steps.
+ *
+ * A kind of step has its fields in plans/plan.ts, and its handler in the file of its subject here; a kind without a
+ * handler does not compile. Handlers reach agents and config servers through context.ts, which also has their rules.
  */
 import type { Step, StepFields } from '../../plans/plan';
 import type { Reversibility } from '../machine';

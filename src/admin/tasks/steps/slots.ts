@@ -7,7 +7,6 @@ import type { SlotTransfer } from '../../plans/plan';
 import { Problem } from '../../problem';
 import type { StepContext, StepHandlers } from './context';
 
-/** The reply to MOVE LIST. */
 export const SLOT_STEPS: StepHandlers<'spread' | 'move-slots'> = {
   spread: {
     async run({ groups, rules }, context) {
