@@ -12,7 +12,7 @@ import { setMaxListeners } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import EventEmitter from 'eventemitter3';
-import type { World } from '../base';
+import { MIB, type World } from '../base';
 import type { Address } from '../net';
 import { accountHandlers, loginHandlers, tokenHandlers } from './access/account-operations';
 import { Accounts } from './access/accounts';
@@ -49,7 +49,7 @@ import { trafficHandlers } from './traffic/operations';
 
 const API_PATH = '/api/v1';
 /** An agent sends the metrics of all its nodes at once. */
-const AGENT_BODY_BYTES_MAX = 32 * 2 ** 20;
+const AGENT_BODY_BYTES_MAX = 32 * MIB;
 
 export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
   private readonly stopping = new AbortController();

@@ -1,8 +1,8 @@
 /**
  * Posts JSON to a webhook.
  */
-import type { Timers } from '../base';
-import { within } from './waiting';
+import { within, type Timers } from '../base';
+import { httpRequest } from '../net';
 
 const POST_MS_MAX = 5000;
 
@@ -10,18 +10,19 @@ const POST_MS_MAX = 5000;
 export async function postJson(timers: Timers, url: string, body: object): Promise<string | null> {
   const ending = new AbortController();
   try {
-    const request = fetch(url, {
+    const request = httpRequest(new URL(url), {
       method: 'POST',
-      headers: { 'content-type': 'application/json' },
+      headers: { 'content-type': 'application/json', 'user-agent': 'node' },
       body: JSON.stringify(body),
-      redirect: 'manual',
+      bytesMax: 0,
       signal: ending.signal,
     });
-    const { ok, status } = await within(timers, POST_MS_MAX, 'it', request);
-    return ok ? null : `status ${status}`;
+    const { status } = await within(timers, POST_MS_MAX, 'it', request);
+    return status >= 200 && status < 300 ? null : `status ${status}`;
   } catch (error) {
-    const { cause, message } = error as Error;
-    return cause instanceof Error && cause.message !== '' ? cause.message : message;
+    // If all addresses of a name refuse the connection, the error has only a code.
+    const { code = 'no connection', message } = error as NodeJS.ErrnoException;
+    return message || code;
   } finally {
     ending.abort();
   }

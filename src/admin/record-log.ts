@@ -6,7 +6,7 @@
  * writes fail too.
  */
 import { dirname } from 'node:path';
-import { CacheError, readWhole, type Files, type WritableFile } from '../base';
+import { CacheError, readWhole, replaceFile, type Files, type WritableFile } from '../base';
 import { crc32 } from '../slots';
 
 const NEWLINE = 10;
@@ -35,18 +35,18 @@ export class RecordLog<Value> {
   }
 
   append(value: Value): void {
-    this.guarded(() => writeRecords(this.file, [value]));
+    this.guarded(() => {
+      const line = lineOf(value);
+      this.file.write(line, 0, line.length);
+      this.file.sync();
+    });
   }
 
   /** Replaces the contents atomically. */
   rewrite(values: readonly Value[]): void {
     this.guarded(() => {
-      const next = this.files.create(`${this.path}.new`);
-      writeRecords(next, values);
-      next.close();
       this.file.close();
-      this.files.rename(`${this.path}.new`, this.path);
-      this.files.syncDirectory(dirname(this.path));
+      replaceFile(this.files, this.path, values.map(lineOf));
       this.file = this.files.append(this.path);
     });
   }
@@ -86,13 +86,9 @@ export function readRecords<Value>(files: Files, path: string, take: (value: Val
   return intactBytes;
 }
 
-function writeRecords(file: WritableFile, values: readonly unknown[]): void {
-  for (const value of values) {
-    const json = JSON.stringify(value);
-    const line = Buffer.from(`${checksumOf(Buffer.from(json))} ${json}\n`);
-    file.write(line, 0, line.length);
-  }
-  file.sync();
+function lineOf(value: unknown): Buffer {
+  const json = JSON.stringify(value);
+  return Buffer.from(`${checksumOf(Buffer.from(json))} ${json}\n`);
 }
 
 function checksumOf(bytes: Uint8Array): string {

@@ -5,14 +5,14 @@
  * is atomic, and durable when it returns. The file is rewritten when most of it is outdated.
  */
 import { join } from 'node:path';
-import { CacheError, type Files } from '../base';
+import { CacheError, MIB, type Files } from '../base';
 import { RecordLog } from './record-log';
 
 /** A value of null deletes the key. */
 export type Change = readonly [table: string, key: string, value: unknown];
 
 const FORMAT = 1;
-const REWRITE_BYTES_MIN = 4 * 2 ** 20;
+const REWRITE_BYTES_MIN = 4 * MIB;
 
 /** Names a table, and gives its values a type. */
 export class Table<Value> {

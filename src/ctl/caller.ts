@@ -7,7 +7,7 @@
  * only once. A command without a request id is not sent again if a server may have received it.
  */
 import { randomUUID } from 'node:crypto';
-import { CacheError, realTimers } from '../base';
+import { CacheError, realTimers, sleep, within } from '../base';
 import { addressText, Client, type Address, type ClientEvents, type TlsContext } from '../net';
 import type { Reply } from '../resp';
 import { EXIT, Failure } from './failure';
@@ -28,6 +28,7 @@ export interface CallerOptions {
 export type Retry = 'always' | 'with-id' | 'never';
 
 const GREETING_MS_MAX = 2000;
+const LATE = { message: 'no reply in time' };
 const PAUSE_MS = 100;
 /** Prefixes of the error replies of a config server that cannot decide at the moment. */
 const CANNOT_DECIDE = ['NOQUORUM', 'UNKNOWNOUTCOME'];
@@ -79,7 +80,7 @@ export class Caller {
       try {
         const client = await this.connected(Math.min(leftMs, GREETING_MS_MAX));
         isSent = true;
-        return await within(deadlineMs - performance.now(), send(client));
+        return await within(realTimers, deadlineMs - performance.now(), LATE, send(client));
       } catch (error) {
         if (!(error instanceof CacheError)) throw error;
         const prefix = error.message.split(' ', 1)[0];
@@ -117,26 +118,17 @@ export class Caller {
       this.events.closed?.(error);
     };
     const connecting = Client.connect(servers[this.next], realTimers, { ...this.events, closed }, {}, tls);
-    client = await within(withinMs, connecting);
+    client = await within(realTimers, withinMs, LATE, connecting);
     this.client = client;
     const greeting = client.command('HELLO', 3, ...(password === '' ? [] : ['AUTH', 'default', password]));
-    await within(withinMs, greeting);
+    await within(realTimers, withinMs, LATE, greeting);
     this.isOpen = true;
     return client;
   }
 }
 
-/** Rejects with TIMEOUT if the promise does not settle in time. */
-function within<Value>(timeoutMs: number, promise: Promise<Value>): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const late = (): void => reject(new CacheError('TIMEOUT', 'no reply in time'));
-    const timer = setTimeout(late, Math.max(0, timeoutMs));
-    promise.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
-}
-
 export function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
+  return sleep(realTimers, ms);
 }
 
 function unanswered(reasons: ReadonlyMap<string, string>, mayBeDone: boolean): Failure {

@@ -1,6 +1,7 @@
 /**
  * Plans and the progress of moves as text for people.
  */
+import { sum } from '../base';
 import type { MoveListReply, RebalancePlanReply } from '../config';
 import { parseSlots } from '../slots';
 import { textOf } from './present';
@@ -16,8 +17,8 @@ export function planText({ groups, moves }: RebalancePlanReply): string {
     bytes: change(bytesText(group.bytes), bytesText(group['bytes-after'])),
     load: change(countText(group.load), countText(group['load-after'])),
   }));
-  const slots = moves.reduce((sum, move) => sum + parseSlots(move.slots).length, 0);
-  const bytes = moves.reduce((sum, move) => sum + move.bytes, 0);
+  const slots = sum(moves, (move) => parseSlots(move.slots).length);
+  const bytes = sum(moves, (move) => move.bytes);
   const summary =
     moves.length === 0 ? 'nothing to move' : `${slots} slots with ${bytesText(bytes)} in ${moves.length} moves`;
   return `${textOf(table)}\n${summary}`;

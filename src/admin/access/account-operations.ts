@@ -2,6 +2,7 @@
  * The handlers for logging in, and for accounts and tokens.
  */
 import * as v from 'valibot';
+import { DAY_MS, HOUR_MS } from '../../base';
 import { NAME } from '../api/inputs';
 import { ROLES, type Requester, type Role } from '../api/operation';
 import type { Handlers } from '../api/routes';
@@ -11,7 +12,6 @@ import type { Change, Store } from '../store';
 import { ACCOUNTS, hasRole, TOKENS, type Account, type Accounts, type Token } from './accounts';
 import { hashPassword, matchesPassword } from './secrets';
 
-const HOUR_MS = 3_600_000;
 const LOGIN_MS = 12 * HOUR_MS;
 
 export interface AccountDescription extends Omit<Account, 'passwordHash'> {
@@ -84,7 +84,7 @@ export function tokenHandlers({ store }: Platform, accounts: Accounts) {
       const { account = call.by, days, label } = call.input;
       requireOwner(store, call, account);
       if (store.get(ACCOUNTS, account) === undefined) notFound('account', account);
-      return accounts.issue(account, label, days * 24 * HOUR_MS);
+      return accounts.issue(account, label, days * DAY_MS);
     },
     'DELETE /tokens/{id}'(call) {
       const { hash, id } = tokensOf(call).find(({ id }) => id === call.params.id) ?? notFound('token', call.params.id);

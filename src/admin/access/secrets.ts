@@ -3,9 +3,10 @@
  * enough. A password gets scrypt and a salt.
  */
 import { createHash, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
+import { MIB } from '../../base';
 
 /** 32 MiB, and one of the costs that OWASP lists. */
-const COST = { N: 2 ** 15, r: 8, p: 3, maxmem: 64 * 2 ** 20 };
+const COST = { N: 2 ** 15, r: 8, p: 3, maxmem: 64 * MIB };
 const KEY_BYTES = 32;
 
 export function newSecret(): string {

@@ -5,6 +5,7 @@
  * A webhook may therefore get a message twice.
  */
 import { createHash } from 'node:crypto';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base';
 import { timeText } from '../../documents';
 import type { Platform } from '../platform';
 import { postJson } from '../post-json';
@@ -12,10 +13,10 @@ import { ALERTS, isFiring, type AlertRecord } from './records';
 import { keyOf } from './series';
 
 /** Alertmanager ends an alert that is not sent again in this time. It is longer than a restart of the admin. */
-const VALID_MS = 5 * 60_000;
-const REMIND_EVERY_MS = 4 * 3_600_000;
+const VALID_MS = 5 * MINUTE_MS;
+const REMIND_EVERY_MS = 4 * HOUR_MS;
 /** For how long the end of an alert is offered to a webhook that fails. */
-const END_OFFERED_MS = 24 * 3_600_000;
+const END_OFFERED_MS = DAY_MS;
 /** The zero time of Go, which Alertmanager sends as the end of a firing alert. */
 const NO_TIME = '0001-01-01T00:00:00Z';
 

@@ -6,10 +6,10 @@
  * interpreter. The AlertBook stores what fires and decides what is muted, and Delivery sends the rest. The rules are
  * PromQL so that a real Prometheus can run the same ones (rule-file.ts).
  */
+import { nextTurn, pause } from '../../base';
 import type { Sample } from '../../metrics';
 import { CLUSTERS } from '../clusters/records';
 import type { Platform } from '../platform';
-import { nextTurn, pause } from '../waiting';
 import { AlertBook, type AlertView } from './alert-book';
 import { Delivery } from './delivery';
 import { Evaluator } from './evaluator';

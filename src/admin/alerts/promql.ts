@@ -4,7 +4,7 @@
  *     name{a="x", b=~"y|z", c!~"w"}       rate, increase and changes of name{…}[5m] offset 15m       time()
  *     sum, min, max, avg and count by (…)      + - * / < > ==      and or      on (…)      group_left ()
  */
-import { assert } from '../../base';
+import { assert, HOUR_MS } from '../../base';
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -45,7 +45,7 @@ export type Expression =
 
 const TOKEN = /"[^"\\]*"|\d+(?:\.\d+)?(?:e\d+|[smh])?|\w+|==|=~|!~|\S/g;
 const NAME = /^[a-z_]\w*$/i;
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000 };
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_MS };
 
 /** Returns the tree, and all selectors in it. The texts are constants, so a wrong one fails an assertion. */
 export function parsePromql(text: string): { expression: Expression; selectors: Selector[] } {

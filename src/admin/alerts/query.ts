@@ -2,6 +2,7 @@
  * Computes the current value of a PromQL expression, as Prometheus does. The elements have no metric name: alerts and
  * the matching of two sides ignore it.
  */
+import { groupBy, sum } from '../../base';
 import type { Aggregation, Binary, Expression, Operator, RangeFunction } from './promql';
 import { keyOf, labelsOf, type Element, type Series, type SeriesStore } from './series';
 
@@ -103,15 +104,5 @@ function combine(
 }
 
 function groupsOf(elements: readonly Element[], names: readonly string[] | null): Map<string, Element[]> {
-  const groups = new Map<string, Element[]>();
-  for (const element of elements) {
-    const key = keyOf(element.labels, names ?? undefined);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(element);
-  }
-  return groups;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
+  return groupBy(elements, ({ labels }) => keyOf(labels, names ?? undefined));
 }

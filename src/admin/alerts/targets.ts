@@ -2,11 +2,11 @@
  * The targets of scraping: each agent, and each node through its agent. The built-in monitor and Prometheus get the same
  * labels from here.
  */
+import { nextTurn } from '../../base';
 import { CLUSTERS, endpointOf } from '../clusters/records';
 import { HOSTS, type HostRecord } from '../hosts/records';
 import type { Platform } from '../platform';
 import type { Store } from '../store';
-import { nextTurn } from '../waiting';
 import { readExposition } from './exposition';
 import type { Labels } from './promql';
 import type { Reading } from './series';

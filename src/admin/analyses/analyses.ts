@@ -9,10 +9,9 @@
  */
 import { join } from 'node:path';
 import type { Analysis } from '../../analysis';
-import { readWhole } from '../../base';
+import { readWhole, replaceFileLater } from '../../base';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
-import { replaceFile } from '../replace-file';
 import type { Reading } from './reading';
 import { ANALYSES, type AnalysisRecord } from './records';
 
@@ -115,7 +114,7 @@ export class Analyses {
       const result = await reading.run(signal);
       world.files.makeDirectory(this.directory);
       world.files.syncDirectory(settings.dir);
-      await replaceFile(
+      await replaceFileLater(
         world.files,
         this.pathOf(id),
         [Buffer.from(JSON.stringify({ format: FORMAT, result }))],

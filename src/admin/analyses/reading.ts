@@ -5,14 +5,13 @@
  * move meanwhile: its keys would be counted twice or not at all.
  */
 import { Analyzer, merge, type Analysis, type AnalysisOptions } from '../../analysis';
-import type { World } from '../../base';
+import { nextTurn, type World } from '../../base';
 import type { ClusterView } from '../../slots';
 import { snapshotOf } from '../backups/fetch-rdb';
 import { Control } from '../clusters/control';
 import type { MemberRow } from '../clusters/readiness';
 import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import { notFound, Problem } from '../problem';
-import { nextTurn } from '../waiting';
 
 /** Other work of the admin runs after each slice of so many bytes, which takes about a millisecond. */
 const SLICE_BYTES = 128 * 1024;

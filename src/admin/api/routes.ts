@@ -8,6 +8,7 @@
  */
 import * as v from 'valibot';
 import { DEPTH_MAX, TOP_MAX, type Comparison } from '../../analysis';
+import { DAY_MS, HOUR_MS } from '../../base';
 import { GROUP_ID_MAX, GROUPS_MAX } from '../../slots';
 import type { AccountDescription, Identity } from '../access/account-operations';
 import type { NewToken, Token } from '../access/accounts';
@@ -45,7 +46,7 @@ const KEY_CHARACTERS_MAX = 4096;
 const FORMATS = ['json', 'document', 'html', 'csv'] as const;
 const EXPORT = { format: v.optional(v.picklist(FORMATS, 'must be json, document, html or csv'), 'json') };
 
-const SILENCE_MS_MAX = 30 * 86_400_000;
+const SILENCE_MS_MAX = 30 * DAY_MS;
 const MATCHERS_MAX = 16;
 const LINE = v.pipe(v.string(), v.maxLength(200), v.regex(/^\P{Cc}*$/u, 'must be one line of text'));
 const FILLED_LINE = v.pipe(LINE, v.nonEmpty('must not be empty'));
@@ -57,7 +58,7 @@ const NEW_SILENCE = v.strictObject({
   reason: FILLED_LINE,
 });
 
-const RANGE_MS_MAX = 90 * 86_400_000;
+const RANGE_MS_MAX = 90 * DAY_MS;
 /** The end of the year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
 const POINTS_MAX = 5000;
@@ -67,7 +68,7 @@ const SERIES = {
     v.transform((text) => [...new Set(text.split(','))]),
     v.array(v.picklist(METRICS, `must be one of ${METRICS.join(', ')}`)),
   ),
-  rangeMs: v.optional(wholeNumber(1000, RANGE_MS_MAX), 3_600_000),
+  rangeMs: v.optional(wholeNumber(1000, RANGE_MS_MAX), HOUR_MS),
   toMs: v.optional(wholeNumber(0, TIME_MS_MAX)),
   points: v.optional(wholeNumber(1, POINTS_MAX), 240),
   merge: v.optional(v.picklist(['mean', 'peak'], 'must be mean or peak')),

@@ -4,12 +4,10 @@
  * The file gets its name only when it is complete and on disk.
  */
 import { connect, type Socket } from 'node:net';
-import { CacheError, type World } from '../../base';
+import { CacheError, replaceFileLater, within, type Saved, type World } from '../../base';
 import { addressText } from '../../net';
 import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../replication';
 import { encodeCommand } from '../../resp';
-import { replaceFile, type Saved } from '../replace-file';
-import { within } from '../waiting';
 
 /** A node that prepares its snapshot sends an empty line each second. */
 const SILENCE_MS_MAX = 30_000;
@@ -22,7 +20,7 @@ export interface Source {
 }
 
 export function fetchRdb(world: World, source: Source, path: string, signal: AbortSignal): Promise<Saved> {
-  return replaceFile(world.files, path, snapshotOf(world, source, signal), signal);
+  return replaceFileLater(world.files, path, snapshotOf(world, source, signal), signal);
 }
 
 /** The bytes of an RDB. The node sends them only as fast as they are taken. */

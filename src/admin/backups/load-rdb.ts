@@ -7,12 +7,11 @@
  * elements blocks this process, and then the target, for a second or two.
  */
 import { createHash } from 'node:crypto';
-import { Bytes, CacheError, quote, type ReadableFile, type World } from '../../base';
+import { Bytes, CacheError, nextTurn, quote, type ReadableFile, type World } from '../../base';
 import type { Client } from '../../net';
 import type { CommandArgument } from '../../resp';
 import { Dumps, forEachKey, RdbLoader, type Database, type Keyspace } from '../../storage';
 import { StandardKeyspace } from '../../values';
-import { nextTurn } from '../waiting';
 
 const HASHED_PIECE_BYTES = 1024 * 1024;
 const LOADED_PIECE_BYTES = 128 * 1024;

@@ -1,11 +1,11 @@
 /**
  * Commands from cache-admin to the nodes of a cluster. Each call has a connection of its own.
  */
-import { CacheError, type Timers } from '../../base';
+import { CacheError, within, type Timers } from '../../base';
+import { infoField } from '../../metrics';
 import { Client } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
 import { ClusterView } from '../../slots';
-import { within } from '../waiting';
 import { nodesOf, type ClusterRecord, type NodeRecord } from './records';
 
 const GREETING_MS_MAX = 1500;
@@ -16,7 +16,7 @@ const CANNOT_DECIDE = /^(NOQUORUM|UNKNOWNOUTCOME)\b/;
 
 export class Control {
   constructor(
-    private readonly timers: Timers,
+    readonly timers: Timers,
     private readonly cluster: ClusterRecord,
   ) {}
 
@@ -66,7 +66,7 @@ export class Control {
 
   /** The memory of a data node that counts against `maxmemory`. */
   async usedBytes(node: NodeRecord): Promise<number> {
-    return Number(/^used_memory_dataset:(\d+)/m.exec(await this.ask(node, ['INFO', 'memory']))?.[1]);
+    return Number(infoField(await this.ask(node, ['INFO', 'memory']), 'used_memory_dataset') ?? NaN);
   }
 
   private async askConfigs<Answer>(words: readonly CommandArgument[], limitMs: number): Promise<Answer> {

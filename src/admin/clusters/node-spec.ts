@@ -2,12 +2,13 @@
  * Turns the record of a cluster into what an agent needs to run one of its nodes.
  */
 import type { NodeKind, NodeSpec } from '../../agent';
+import { MIB } from '../../base';
 import { metricsPortOf, peerPortOf } from './ports';
 import { endpointOf, nodesOf, type ClusterRecord, type ClusterSpec, type NodeRecord } from './records';
 import { SERVER_DEFAULTS } from './spec';
 
 /** An empty daemon has 80 to 100 MB. */
-const PROCESS_BYTES = 128 * 2 ** 20;
+const PROCESS_BYTES = 128 * MIB;
 /** `maxmemory` limits the data; buffers and gaps come on top. */
 const DATA_FACTOR = 1.3;
 const DRAIN_MS = 5000;

@@ -1,8 +1,7 @@
 /**
  * Whether nodes do their work: each by its own /ready, and as the config servers and load balancers see it.
  */
-import { get } from 'node:http';
-import { text } from 'node:stream/consumers';
+import { fetchText } from '../../net';
 import type { Control } from './control';
 import { metricsPortOf } from './ports';
 import { endpointOf, type ClusterRecord, type NodeRecord } from './records';
@@ -38,10 +37,10 @@ export async function whyNotReady(
     control.read<MemberRow[]>('NODE', 'LIST'),
     control.read<ConfigRow[]>('CONFIG', 'LIST'),
   ]);
-  const metrics = await Promise.all(balancers.map((balancer) => fetchText(balancer, '/metrics')));
+  const metrics = await Promise.all(balancers.map((balancer) => pageOf(control, balancer, '/metrics')));
   const whyNot = async (node: NodeRecord): Promise<string | null> => {
-    if (node.kind === 'balancer') return (await fetchText(node, '/metrics')) === null ? 'does not answer' : null;
-    if ((await fetchText(node, '/ready')) === null) return 'is not ready';
+    if (node.kind === 'balancer') return (await pageOf(control, node, '/metrics')) === null ? 'does not answer' : null;
+    if ((await pageOf(control, node, '/ready')) === null) return 'is not ready';
     if (node.kind === 'config') {
       const role = configs.find(({ id }) => id === node.number)?.role;
       return role === 'leader' || role === 'voter' ? null : 'does not vote';
@@ -61,14 +60,6 @@ export async function whyNotReady(
 }
 
 /** Resolves with null unless the status is 200. */
-function fetchText(node: NodeRecord, path: string): Promise<string | null> {
-  const target = { host: node.address, port: metricsPortOf(node), path, agent: false };
-  return new Promise((resolve) => {
-    get({ ...target, signal: AbortSignal.timeout(ANSWER_MS_MAX) }, (response) => {
-      text(response).then(
-        (body) => resolve(response.statusCode === 200 ? body : null),
-        () => resolve(null),
-      );
-    }).on('error', () => resolve(null));
-  });
+function pageOf({ timers }: Control, node: NodeRecord, path: string): Promise<string | null> {
+  return fetchText(timers, { host: node.address, port: metricsPortOf(node), path }, ANSWER_MS_MAX);
 }

@@ -2,7 +2,7 @@
  * The spec of a cluster as users write it, in a YAML file or as flags: its fields, limits and defaults.
  */
 import * as v from 'valibot';
-import { formatMemory, parseMemory } from '../../base';
+import { formatMemory, GIB, MIB, parseMemory } from '../../base';
 import { serverSettings } from '../../server';
 import { GROUP_MEMBERS_MAX } from '../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
@@ -11,7 +11,6 @@ import type { ClusterSpec } from './records';
 
 export const DEFAULT_BUSINESS = 'shared';
 
-const MIB = 2 ** 20;
 export const DEFAULT_SPEC: Omit<ClusterSpec, 'name'> = {
   business: DEFAULT_BUSINESS,
   groups: 2,
@@ -45,7 +44,7 @@ const MEMORY = v.pipe(
   v.union([v.number(), v.string()], MEMORY_MESSAGE),
   v.transform((given) => Number(parseMemory(String(given).replaceAll(' ', '').replace(/ib$/i, 'b')) ?? 0)),
   v.minValue(16 * MIB, MEMORY_MESSAGE),
-  v.maxValue(32 * 1024 * MIB, MEMORY_MESSAGE),
+  v.maxValue(32 * GIB, MEMORY_MESSAGE),
 );
 const YES_OR_NO = v.pipe(
   v.unknown(),

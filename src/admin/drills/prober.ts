@@ -5,12 +5,11 @@
  * to the next entrance. It counts its attempts, and sets the bit of that number in its key. So the lost writes are known
  * exactly: with INCR, a write that timed out and ran later would hide a lost one.
  */
-import { CacheError, type World } from '../../base';
+import { CacheError, pause, sum, within, type World } from '../../base';
 import { Client } from '../../net';
 import type { ClusterView } from '../../slots';
 import { keysOf } from '../clusters/probe-keys';
 import { entrancesOf, nodesOf, type ClusterRecord } from '../clusters/records';
-import { pause, within } from '../waiting';
 import type { ProbeReport } from './records';
 
 const WRITES_PER_SECOND = 200;
@@ -92,8 +91,8 @@ export class Prober {
       return {
         group,
         gapMs: Math.round(Math.max(...writers.map(({ gapMs }) => gapMs))),
-        writes: writers.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0),
-        lostWrites: counts.reduce((sum, count) => (sum === null || count === null ? null : sum + count)),
+        writes: sum(writers, ({ acknowledged }) => acknowledged.length),
+        lostWrites: counts.reduce((total, count) => (total === null || count === null ? null : total + count)),
       };
     });
     return { groups, errors: Object.fromEntries(this.errors) };

@@ -4,14 +4,15 @@
  * The fault begins when the prober writes steadily. It ends when it has been proven and the prober writes steadily again,
  * or at the deadline. The agents hold that deadline too, so nothing here has to survive the admin.
  */
+import { pause, sum } from '../../base';
+import { infoField } from '../../metrics';
 import { Control } from '../clusters/control';
 import { endpointOf, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
-import { pause } from '../waiting';
 import type { DrillPlan } from './kinds';
 import { Prober } from './prober';
 import type { DrillRecord, DrillReport, ProbeReport } from './records';
-import { DISK_ERROR, readSituation, whyNotWhole, type Member, type NodeState, type Situation } from './situation';
+import { hasDiskError, readSituation, whyNotWhole, type Member, type NodeState, type Situation } from './situation';
 import { verdictOf } from './verdict';
 
 export type Outcome = Pick<DrillRecord, 'verdict' | 'reason' | 'report'>;
@@ -149,8 +150,8 @@ export class DrillRun {
   /** Whether the node's last write to its disk had that result. If not, has it save, unless it writes anyway. */
   private async hasWritten(node: NodeState, result: 'failed' | 'succeeded'): Promise<boolean> {
     const info = await this.control.ask<string>(node, ['INFO', 'persistence']);
-    if (DISK_ERROR.test(info) === (result === 'failed')) return true;
-    if (info.includes('aof_enabled:0') && info.includes('rdb_bgsave_in_progress:0'))
+    if (hasDiskError(info) === (result === 'failed')) return true;
+    if (infoField(info, 'aof_enabled') === '0' && infoField(info, 'rdb_bgsave_in_progress') === '0')
       await this.control.ask(node, ['BGSAVE']);
     return false;
   }
@@ -166,9 +167,8 @@ export class DrillRun {
       findings.failovers = now.failovers.filter(
         ({ group, epoch }) => epoch > (before.view.group(group)?.epoch ?? epoch),
       );
-      findings.evictedKeys = now.nodes.reduce(
-        (sum, { evictedKeys }, at) => sum + Math.max(0, evictedKeys - before.nodes[at].evictedKeys),
-        0,
+      findings.evictedKeys = sum(now.nodes, ({ evictedKeys }, at) =>
+        Math.max(0, evictedKeys - before.nodes[at].evictedKeys),
       );
       notWhole = whyNotWhole(before, now) ?? (prober.steadyMs >= 0 ? null : 'writes still fail');
       return notWhole === null;

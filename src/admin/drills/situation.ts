@@ -2,6 +2,7 @@
  * Situation: the state of a cluster as far as a drill depends on it. Each node is asked, because an agent reports a
  * frozen process as running.
  */
+import { infoField } from '../../metrics';
 import type { ClusterView } from '../../slots';
 import { Control } from '../clusters/control';
 import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
@@ -40,7 +41,6 @@ const CHECKS = {
   proxy: ['EXISTS', '__drill:check'],
   balancer: ['EXISTS', '__drill:check'],
 } as const;
-export const DISK_ERROR = /^(rdb_last_bgsave|aof_last_write)_status:err/m;
 const CHECK_MS_MAX = 1500;
 
 /** Rejects if the config servers cannot answer. */
@@ -79,11 +79,15 @@ async function check(platform: Platform, control: Control, node: NodeRecord): Pr
   } catch (error) {
     trouble = `does not serve: ${(error as Error).message}`;
   }
-  if (DISK_ERROR.test(answer)) trouble = 'has failed to write to its disk';
+  if (hasDiskError(answer)) trouble = 'has failed to write to its disk';
   if (status?.state !== 'running') trouble = `is not running, but ${status?.state ?? 'unknown to its agent'}`;
   if (platform.agents.livenessOf(node.host) !== 'ready') trouble = `is on ${node.host}, whose agent is silent`;
-  const evictedKeys = Number(/^evicted_keys:(\d+)/m.exec(answer)?.[1] ?? 0);
+  const evictedKeys = Number(infoField(answer, 'evicted_keys'));
   return { ...node, pid: status?.pid ?? 0, trouble, evictedKeys };
+}
+
+export function hasDiskError(info: string): boolean {
+  return ['rdb_last_bgsave_status', 'aof_last_write_status'].some((name) => infoField(info, name) === 'err');
 }
 
 function roleOfMember(members: readonly Member[], id: string): NodeState['role'] {

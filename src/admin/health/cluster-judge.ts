@@ -1,6 +1,7 @@
 /**
  * ClusterJudge: measures and scores one cluster in each round, and adds the results to the history.
  */
+import { DAY_MS, HOUR_MS } from '../../base';
 import type { AlertView } from '../alerts/alert-book';
 import type { Reading } from '../alerts/series';
 import type { ClusterRecord, NodeRecord } from '../clusters/records';
@@ -18,8 +19,6 @@ import { NodeJudge } from './node-judge';
 import type { ClusterHealthDetail, NodeHealth, Score } from './records';
 import { clusterScoreOf, Riskiness, shown, UNKNOWN } from './scoring';
 import { Structure, type Changes } from './structure';
-
-const HOUR_MS = 3_600_000;
 
 export type ClusterJudgement = Omit<ClusterHealthDetail, 'exam'>;
 
@@ -104,7 +103,7 @@ export class ClusterJudge {
   }
 
   private peakRequestsOf({ id }: NodeRecord, wallMs: number): number {
-    const period = { fromMs: wallMs - 7 * 24 * HOUR_MS, toMs: wallMs - HOUR_MS, pointsMax: 1 };
+    const period = { fromMs: wallMs - 7 * DAY_MS, toMs: wallMs - HOUR_MS, pointsMax: 1 };
     return this.history.read([{ kind: 'node', name: id }], ['requests'], period, 'peak').lines[0].values[0] ?? 0;
   }
 

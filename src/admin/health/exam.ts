@@ -1,17 +1,16 @@
 /**
  * The exam: what should hold for a cluster but does not change from minute to minute. It does not affect the score.
  */
+import { DAY_MS, groupBy } from '../../base';
 import { durationText } from '../../documents';
 import { BACKUPS } from '../backups/records';
 import type { ClusterRecord } from '../clusters/records';
 import { DRILLS } from '../drills/records';
 import { maxOf } from '../history/arithmetic';
-import { groupBy } from '../history/scraped';
 import { auditPlacement } from '../plans/siting';
 import type { Platform } from '../platform';
 import type { ExamItem } from './records';
 
-const DAY_MS = 86_400_000;
 const DRILL_DAYS_MAX = 90;
 const AUDIT_KEPT_MS = 60_000;
 const DETAILS_MAX = 5;

@@ -7,6 +7,7 @@
  * whatever else is good (caps.ts). scoring.ts has the arithmetic. The Checklist is shown beside the score, and does not
  * change it.
  */
+import { groupBy, nextTurn } from '../../base';
 import type { Sample } from '../../metrics';
 import type { Round, RoundListener } from '../alerts/monitor';
 import type { Handlers } from '../api/routes';
@@ -15,11 +16,10 @@ import { ratioOf, rounded } from '../history/arithmetic';
 import type { History } from '../history/history';
 import { HostMeter, type HostMeasurement } from '../history/host-meter';
 import type { Figures } from '../history/metrics';
-import { groupBy, Scraped, WANTED_SAMPLES } from '../history/scraped';
+import { Scraped, WANTED_SAMPLES } from '../history/scraped';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { TASKS } from '../tasks/engine';
-import { nextTurn } from '../waiting';
 import { CAPS } from './caps';
 import { ClusterJudge, withScore, type ClusterJudgement } from './cluster-judge';
 import { Examiner } from './exam';

@@ -1,11 +1,11 @@
 /**
  * What a score remembers: the means of the last five minutes, and the events of the last day.
  */
+import { DAY_MS } from '../../base';
 import type { Values } from './scoring';
 
 const SLICE_MS = 30_000;
 const SLICES = 10;
-const DAY_MS = 86_400_000;
 /** More events than this do not change a score. */
 const EVENTS_MAX = 100;
 

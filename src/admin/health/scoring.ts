@@ -4,8 +4,8 @@
  * Every point below 100 belongs to one loss, so the list of losses explains the score completely. If several caps apply,
  * the lowest one takes the points, and the others are listed with 0.
  */
+import { groupBy, sum } from '../../base';
 import type { Measured } from '../history/arithmetic';
-import { groupBy } from '../history/scraped';
 import type { Cap } from './caps';
 import type { Part } from './parts';
 import type { Band, Loss, Score } from './records';
@@ -43,7 +43,7 @@ export function scoreOf<Name extends string>(
   caps: readonly Cap[] = [],
 ): Score {
   const names = (Object.keys(parts) as Name[]).filter((name) => values[name] !== undefined);
-  const weights = names.reduce((sum, name) => sum + parts[name].weight, 0);
+  const weights = sum(names, (name) => parts[name].weight);
   const lost: Loss[] = [];
   for (const name of names) {
     const { advice, bad, good, says, text, title, weight } = parts[name];
@@ -63,7 +63,7 @@ export function clusterScoreOf(nodes: readonly Score[], redundancy: Redundancy, 
     return lost.map((loss) => ({ ...loss, points: share * loss.points }));
   });
   // Of a node that is down, all that matters is known.
-  const covered = known.reduce((sum, { coverage }) => sum + (coverage < COVERAGE_MIN ? 1 : coverage), 0);
+  const covered = sum(known, ({ coverage }) => (coverage < COVERAGE_MIN ? 1 : coverage));
   const isKnown = known.length > 0 && known.length >= nodes.length / 2;
   return concluded(isKnown ? covered / known.length : 0, [...ofNodes, ...lossesOf(redundancy)], caps);
 }
@@ -139,5 +139,5 @@ function merged(losses: readonly Loss[]): Loss[] {
 }
 
 function pointsOf(losses: readonly Loss[]): number {
-  return losses.reduce((sum, { points }) => sum + points, 0);
+  return sum(losses, ({ points }) => points);
 }

@@ -4,12 +4,13 @@
  * Requests and latencies are those of the proxies. Keys and memory are those of one member of each group, so that
  * replicas and a former master are not counted.
  */
+import { groupBy } from '../../base';
 import type { ClusterRecord } from '../clusters/records';
 import { maxOf, ratioOf, sumOf, type Measured } from './arithmetic';
 import type { Figures, Metric } from './metrics';
 import { figuresOf, lagOf, NodeMeter, type Draft, type NodeMeasurement } from './node-meter';
 import { percentilesOf, QUANTILES } from './percentiles';
-import { groupBy, type Scraped } from './scraped';
+import type { Scraped } from './scraped';
 
 export interface GroupMeasurement {
   readonly id: number;

@@ -7,15 +7,14 @@
  */
 import { promisify } from 'node:util';
 import { gunzipSync, gzip } from 'node:zlib';
-import { readWhole, type Files } from '../../base';
-import { replaceFile } from '../replace-file';
+import { MIB, readWhole, replaceFileLater, type Files } from '../../base';
 import type { Metric } from './metrics';
 import { Track, type TrackHead } from './track';
 
 const FORMAT = 1;
 const LENGTH_BYTES = 4;
 const CHUNK_BYTES = 2 ** 16;
-const FRAME_BYTES_MAX = 4 * 2 ** 20;
+const FRAME_BYTES_MAX = 4 * MIB;
 
 export interface Saved {
   /** The moment of saving, on the clock of the history and on the wall clock. */
@@ -26,7 +25,7 @@ export interface Saved {
 
 /** Replaces the file atomically. Tracks may change meanwhile; each is saved as it is at one moment. */
 export async function saveHistory(files: Files, path: string, saved: Saved): Promise<void> {
-  await replaceFile(files, path, framesOf(saved));
+  await replaceFileLater(files, path, framesOf(saved));
 }
 
 async function* framesOf({ tracks, ...times }: Saved): AsyncIterable<Uint8Array> {

@@ -9,6 +9,7 @@
  * size, so memory does not grow with time. history-file.ts saves the tracks.
  */
 import { join } from 'node:path';
+import { MINUTE_MS } from '../../base';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { rounded } from './arithmetic';
@@ -24,7 +25,7 @@ import {
 } from './metrics';
 import { tiersOf, Track, type Merge } from './track';
 
-const SAVE_EVERY_MS = 10 * 60_000;
+const SAVE_EVERY_MS = 10 * MINUTE_MS;
 /** Smaller differences between the clocks are ignored, so that the times of steps stay the same. */
 const CLOCK_JUMP_MS_MIN = 2000;
 /** A round may be late by the time for which a scrape waits. The steps in between then get its figures. */

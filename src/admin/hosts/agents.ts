@@ -17,8 +17,7 @@ import {
   type PollAnswer,
   type PollRequest,
 } from '../../agent';
-import { CacheError, type World } from '../../base';
-import { pause } from '../waiting';
+import { CacheError, pause, type World } from '../../base';
 
 /** `suspect`: three polls are missing, or none has come since the admin started. */
 export type Liveness = 'ready' | 'suspect' | 'lost';

@@ -5,6 +5,7 @@
  * done there is stored as deferred, and done when its agent is back. An agent's node that is merely missing from the
  * records is never removed: the records may be an old copy.
  */
+import { MINUTE_MS } from '../../base';
 import { nodeSpecOf } from '../clusters/node-spec';
 import { CLUSTERS, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
@@ -21,7 +22,7 @@ export const DEFERRED = new Table<Deferred>('deferred');
 
 const CATCH_UP_EVERY_MS = 1000;
 /** A data node may load or save gigabytes. */
-export const NODE_COMMAND_MS_MAX = 15 * 60_000;
+export const NODE_COMMAND_MS_MAX = 15 * MINUTE_MS;
 
 export class Deployer {
   private readonly catchingUp = new Set<string>();

@@ -1,6 +1,7 @@
 /**
  * The handlers for hosts.
  */
+import { DAY_MS } from '../../base';
 import { hashOf, newSecret } from '../access/secrets';
 import type { Requester } from '../api/operation';
 import type { Call, Handlers } from '../api/routes';
@@ -12,7 +13,7 @@ import { DEFERRED, keyOf } from './deployer';
 import { inventoryOf, type Host } from './inventory';
 import { HOSTS } from './records';
 
-const JOIN_WITHIN_MS = 24 * 3_600_000;
+const JOIN_WITHIN_MS = DAY_MS;
 
 export function hostHandlers(platform: Platform) {
   const { agents, store, world } = platform;

@@ -4,10 +4,10 @@
  * Each kind of fix starts generous and shrinks while a search still finds a plan. So every hint is verified, and when
  * the steps run out it is only larger than needed.
  */
+import { MIB } from '../../base';
 import { zonesOf, type PlacementHost, type PlacementRequest } from './layout';
 import { Search } from './search';
 
-const MIB = 2 ** 20;
 const RESTARTS_PER_TRIAL = 2;
 const STEPS_PER_TRIAL = 20_000;
 const STEPS_PER_FIX = 2_000_000;

@@ -1,12 +1,12 @@
 /**
  * Survivability: what a cluster lacks after the loss of any one zone or host.
  */
+import { groupBy } from '../../base';
 import { familyOf, type Family, type PlacedNode, type PlacementHost } from './layout';
 
 /** One sentence for each zone and host that the cluster cannot lose. A zone is left out if one host of it says the same. */
 export function risksOf(hosts: readonly PlacementHost[], nodes: readonly PlacedNode[]): string[] {
-  const families = new Map<Family, PlacedNode[]>();
-  for (const node of nodes) families.set(familyOf(node), [...(families.get(familyOf(node)) ?? []), node]);
+  const families = groupBy(nodes, familyOf);
   const used = hosts.filter(({ name }) => nodes.some(({ host }) => host === name));
   const risks: string[] = [];
   for (const zone of [...new Set(used.map((host) => host.zone))].sort()) {

@@ -4,7 +4,7 @@
  * Work is counted in steps, one for each test of a node on a host. No clock is read, so a request always has the same
  * result. A plan that a search finds is also found by one with higher limits.
  */
-import { Random } from '../../base';
+import { groupBy, Random } from '../../base';
 import { familyOf, Layout, type PlacementRequest, type Site, type WantedNode } from './layout';
 import { objection, scoreOf } from './rules';
 
@@ -136,11 +136,7 @@ interface Batch {
 }
 
 function batchesOf(nodes: readonly WantedNode[], sites: readonly Site[]): Batch[] {
-  const twins = new Map<string, WantedNode[]>();
-  for (const node of nodes) {
-    const key = `${familyOf(node)} ${node.chargeBytes} ${node.pin ?? ''}`;
-    twins.set(key, [...(twins.get(key) ?? []), node]);
-  }
+  const twins = groupBy(nodes, (node) => `${familyOf(node)} ${node.chargeBytes} ${node.pin ?? ''}`);
   return [...twins.values()].map((each) => ({ nodes: each, sites }));
 }
 

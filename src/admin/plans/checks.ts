@@ -1,6 +1,7 @@
 /**
  * What a plan refuses, and what it warns of. The functions are pure.
  */
+import { MIB } from '../../base';
 import { human } from '../../metrics';
 import { chargeOf } from '../clusters/node-spec';
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
@@ -24,7 +25,7 @@ export function requireChangeable(before: ClusterSpec, spec: ClusterSpec): void 
 export function requireRoom(spec: ClusterSpec, groupBytes: number): void {
   if (groupBytes <= FILL_MAX * spec.maxmemory) return;
   const message = `a group would hold ${human(groupBytes)}, more than ${100 * FILL_MAX} % of ${human(spec.maxmemory)}`;
-  throw new Problem('refused', message, { hints: [`use maxmemory ${Math.ceil(groupBytes / FILL_MAX / 2 ** 20)}mb`] });
+  throw new Problem('refused', message, { hints: [`use maxmemory ${Math.ceil(groupBytes / FILL_MAX / MIB)}mb`] });
 }
 
 /** Returns why a host cannot run a kind of node of this spec, or null. */

@@ -7,6 +7,7 @@
  * shape.ts finds the nodes that must come and go, checks.ts refuses what would not fit, host-assignment.ts gives new
  * nodes their hosts and ports, and sequence.ts orders the steps. The result is a value (plan.ts) that a task runs.
  */
+import { MINUTE_MS, sum } from '../../base';
 import { batchesOf, groupId, planByCount, SLOT_COUNT, slotsText, type ClusterView } from '../../slots';
 import { hashOf } from '../access/secrets';
 import type { Backup } from '../backups/records';
@@ -29,7 +30,7 @@ import { BACK_UP, stepsOfChange, stepsOfCreation, stepsOfDeletion, stepsOfRestar
 import { shapeOf, type Shape } from './shape';
 import { auditPlacement, chooseHosts, probePorts, type Site } from './siting';
 
-const KEEP_MS = 15 * 60_000;
+const KEEP_MS = 15 * MINUTE_MS;
 const KEPT_MAX = 200;
 const DEFAULT_WEIGHT = 100;
 export const NO_NODES = { nodes: [], lastNumbers: { config: 0, server: 0, proxy: 0, balancer: 0 } } as const;
@@ -76,7 +77,7 @@ export class Planner {
     const isShrinking = spec.maxmemory < before.maxmemory;
     if (shape.goneGroups.length > 0 || (isShrinking && (!isForced || transfers.length > 0))) {
       const used = await Promise.all(masterNodes.map((node) => control.usedBytes(node)));
-      requireRoom(spec, transfers.length > 0 ? used.reduce((a, b) => a + b) / spec.groups : Math.max(...used));
+      requireRoom(spec, transfers.length > 0 ? sum(used) / spec.groups : Math.max(...used));
     }
     const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers });
     if (steps.some(({ does }) => does === 'restart')) this.requireRestartable(cluster, spec, shape.leaving);

@@ -1,12 +1,13 @@
 /**
  * The part of a report about one cluster. The functions are pure.
  */
+import { DAY_MS, GIB, HOUR_MS, sum } from '../../base';
 import type { ClusterRecord } from '../clusters/records';
 import type { ClusterHealthDetail } from '../health/records';
 import type { HistoryReader } from '../history/metrics';
 import type { Violation } from '../placement';
 import type { ClusterReport, Finding, Report } from './records';
-import { DAY_MS, known, last, mean, peak, percentile, slopePerDay, sum } from './statistics';
+import { known, last, mean, peak, percentile, slopePerDay } from './statistics';
 import { Usage } from './usage';
 import { chargedBytesOf, checkIdle, checkOversized, checkUnbalanced, IDLE_DAYS, OVERSIZED_DAYS } from './waste';
 
@@ -64,7 +65,7 @@ export function clusterReportOf(facts: ClusterFacts, { fromMs, toMs }: Report['p
       ...checks.flatMap(([kind, found]) => (found === 'unchecked' && !isIdle ? kind : [])),
       ...(health === undefined ? (['exam'] as const) : []),
     ],
-    gibHours: (chargedBytes / 2 ** 30) * ((toMs - usage.fromMs) / 3_600_000),
+    gibHours: (chargedBytes / GIB) * ((toMs - usage.fromMs) / HOUR_MS),
   };
 }
 
@@ -76,7 +77,7 @@ function figuresOf(usage: Usage, maxmemory: number) {
   // A quiet hour must count less than a busy one.
   const hits = usage.ofCluster('hitShare', 'mean').values;
   const weights = hits.map((share, i) => (share === null ? 0 : (requests.values[i] ?? 0)));
-  const weight = sum(weights, Number);
+  const weight = sum(weights);
   return {
     measuredMs,
     requestsMean: mean(requests.values),

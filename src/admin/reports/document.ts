@@ -1,6 +1,7 @@
 /**
  * A resource report as a document. What needs action comes first, and the long table of hosts last.
  */
+import { MIB } from '../../base';
 import { tableOf, type ColumnOf, type Document, type Fact, type Section } from '../../documents';
 import type { Capacity, ClusterReport, Report } from './records';
 import { IDLE_DAYS, OVERSIZED_DAYS } from './waste';
@@ -171,8 +172,7 @@ function capacityOf({ capacity }: Report): Section[] {
         [
           'Shape',
           'text',
-          ({ groups, maxmemory }) =>
-            groups === 0 ? 'none fits' : `groups ${groups}, maxmemory ${maxmemory / 2 ** 20}mb`,
+          ({ groups, maxmemory }) => (groups === 0 ? 'none fits' : `groups ${groups}, maxmemory ${maxmemory / MIB}mb`),
         ],
       ]),
     },

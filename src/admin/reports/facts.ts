@@ -1,6 +1,7 @@
 /**
  * Gathers the facts of a report from the running admin. It does one cluster in each turn of the event loop.
  */
+import { nextTurn, within } from '../../base';
 import { ALERTS, isFiring } from '../alerts/records';
 import { Control } from '../clusters/control';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
@@ -9,7 +10,6 @@ import type { HistoryReader } from '../history/metrics';
 import { inventoryOf, type Host } from '../hosts/inventory';
 import { violationsOf, type Violation } from '../placement';
 import type { Platform } from '../platform';
-import { nextTurn, within } from '../waiting';
 import { clusterReportOf } from './cluster-report';
 import type { ClusterReport, Room } from './records';
 import type { Facts } from './report';

@@ -1,9 +1,9 @@
 /**
  * Makes a report from its facts: the sums over hosts and clusters. The functions are pure.
  */
+import { sum } from '../../base';
 import type { PlacementHost } from '../placement';
 import type { Capacity, ClusterReport, Cost, Report, ReportRecord, Room } from './records';
-import { sum } from './statistics';
 
 export interface Facts {
   readonly head: Omit<ReportRecord, 'headline'>;

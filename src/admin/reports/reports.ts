@@ -5,6 +5,7 @@
  * (waste.ts), and room.ts finds the largest cluster that would still fit. report.ts adds the totals, and the Archive
  * stores the result. Documents and comparisons are made from stored reports when somebody asks.
  */
+import { DAY_MS } from '../../base';
 import { exported } from '../api/answers';
 import type { Requester } from '../api/operation';
 import type { Call, Handlers } from '../api/routes';
@@ -19,7 +20,6 @@ import { gatherFacts, type Readers } from './facts';
 import { REPORTS, type Report, type ReportRecord, type ReportScope } from './records';
 import { reportOf } from './report';
 import { Schedule } from './schedule';
-import { DAY_MS } from './statistics';
 
 const EVERYTHING = { scope: { business: '', cluster: '', host: '' }, businesses: [''] };
 const AT_ONCE_MAX = 3;

@@ -4,6 +4,7 @@
  * It tries clusters that have the default spec except for `groups` and `maxmemory`. Each try is a short search, and the
  * planner finds every plan that a short search finds. So the result fits, and a somewhat larger cluster may fit too.
  */
+import { MIB } from '../../base';
 import { chargeOf } from '../clusters/node-spec';
 import { DEFAULT_SPEC } from '../clusters/spec';
 import type { PlacementHost } from '../placement';
@@ -13,7 +14,7 @@ import type { Room } from './records';
 
 const GROUP_COUNTS = [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 48, 64, 96, 128];
 /** `maxmemory` is tried in units of its lowest value, up to its highest. */
-const UNIT_BYTES = 16 * 2 ** 20;
+const UNIT_BYTES = 16 * MIB;
 const UNITS_MAX = 2048;
 /** More groups are chosen only if they hold this much more. */
 const GAIN_MIN = 1.05;

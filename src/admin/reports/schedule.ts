@@ -4,13 +4,12 @@
  * A report and the mark that it was made are one commit, so a restart neither repeats nor skips it. After a longer stop,
  * only one report of each kind is made. The webhook is tried each minute until it accepts, so it may get a report twice.
  */
+import { DAY_MS, HOUR_MS, pause } from '../../base';
 import type { Platform } from '../platform';
 import { postJson } from '../post-json';
 import { Table } from '../store';
-import { pause } from '../waiting';
 import type { Archive } from './archive';
 import { REPORTS, type Report } from './records';
-import { DAY_MS } from './statistics';
 
 interface Mark {
   /** The last time for which a report was due and made. */
@@ -25,7 +24,7 @@ const SCHEDULES = [
   { name: 'weekly', title: 'Weekly resource report', days: 7 },
 ];
 /** Monday, 5 January 1970, 02:00 UTC. */
-const FIRST_DUE_MS = 4 * DAY_MS + 2 * 3_600_000;
+const FIRST_DUE_MS = 4 * DAY_MS + 2 * HOUR_MS;
 const CHECK_EVERY_MS = 60_000;
 
 export class Schedule {

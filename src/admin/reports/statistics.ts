@@ -1,9 +1,10 @@
 /**
  * Statistics of a series with gaps. A result is null if nothing was measured.
  */
+import { DAY_MS, sum } from '../../base';
+
 export type Values = readonly (number | null)[];
 
-export const DAY_MS = 86_400_000;
 /** A line that explains less of the variance (r²) is no basis for a forecast. */
 const EXPLAINED_MIN = 0.6;
 
@@ -11,13 +12,9 @@ export function known(values: Values): number[] {
   return values.filter((value) => value !== null);
 }
 
-export function sum<Item>(items: readonly Item[], valueOf: (item: Item, i: number) => number): number {
-  return items.reduce((total, item, i) => total + valueOf(item, i), 0);
-}
-
 export function mean(values: Values): number | null {
   const numbers = known(values);
-  return numbers.length === 0 ? null : sum(numbers, Number) / numbers.length;
+  return numbers.length === 0 ? null : sum(numbers) / numbers.length;
 }
 
 export function last(values: Values): number | null {

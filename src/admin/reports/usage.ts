@@ -1,10 +1,11 @@
 /**
  * Usage: the series of one cluster that a report needs, read from the history.
  */
+import { sum } from '../../base';
 import type { ClusterRecord } from '../clusters/records';
 import type { HistoryReader, Metric, Subject } from '../history/metrics';
 import { groupsOf } from '../plans/shape';
-import { known, last, peak, percentile, sum, type Values } from './statistics';
+import { known, last, peak, percentile, type Values } from './statistics';
 
 const POINTS_MAX = 360;
 /** A restart of the admin leaves a gap, which must not prevent a verdict. */
@@ -60,7 +61,7 @@ export class Usage {
     const groups = this.ofGroups('usedBytes', 'peak').map(({ values }) => values);
     const now = groups.map(last);
     const lastBytes = peak(now);
-    const share = lastBytes ? lastBytes / sum(known(now), Number) : 1;
+    const share = lastBytes ? lastBytes / sum(known(now)) : 1;
     const series = [whole.values.map((bytes) => bytes && share * bytes), ...groups];
     const bytesAt = (percent: number) => peak(series.map((values) => percentile(values, percent)));
     return { whole, share, lastBytes, bytesAt };

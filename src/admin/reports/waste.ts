@@ -1,11 +1,12 @@
 /**
  * The checks for waste. Each returns what it has found, null if all is well, or `unchecked` if the history is too short.
  */
+import { MIB, sum } from '../../base';
 import { bytesText, countText } from '../../documents';
 import { chargeOf } from '../clusters/node-spec';
 import type { ClusterRecord, ClusterSpec } from '../clusters/records';
 import type { Waste } from './records';
-import { known, last, mean, peak, percentile, sum, type Values } from './statistics';
+import { known, last, mean, peak, percentile, type Values } from './statistics';
 import type { Usage } from './usage';
 
 type Outcome = Omit<Waste, 'kind'> | null | 'unchecked';
@@ -15,7 +16,6 @@ export const OVERSIZED_DAYS = 14;
 const IDLE_BELOW = { requests: 1, connections: 2 };
 const OVERSIZED_BELOW = 0.4;
 const SUGGESTED_FILL = 0.7;
-const MIB = 2 ** 20;
 const SUGGESTED_BYTES_MIN = 64 * MIB;
 const DEVIATION_MAX = 0.2;
 /** Smaller differences between groups are noise, however large their share of the mean is. */

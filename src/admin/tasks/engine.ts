@@ -8,6 +8,7 @@
  * The engine asks the machine for the next step, commits that it has begun, runs its handler with a StepContext, and
  * commits the outcome. After a crash it runs that step again, so every handler must be repeatable.
  */
+import { pause } from '../../base';
 import { newSecret } from '../access/secrets';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Deployer } from '../hosts/deployer';
@@ -16,7 +17,6 @@ import { NO_NODES } from '../plans/planner';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { Table, type Change } from '../store';
-import { pause } from '../waiting';
 import { advance, isOpen, nextStepOf, whyNot, type Task, type TaskEvent } from './machine';
 import { handlerOf, reversibilityOf } from './steps';
 import { StepContext } from './steps/context';

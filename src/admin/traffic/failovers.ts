@@ -4,6 +4,7 @@
  * The leader measures how long each phase takes, and the last one ends with the report. So they are laid out backwards
  * from there. What remains before them is the time until the first decision was in the log.
  */
+import { sum } from '../../base';
 import type { CandidateVerdict, FailoverReportRow } from '../../config';
 import type { Failover, FailoverCandidate, FailoverPhase } from './answers';
 import type { Nodes } from './nodes';
@@ -62,7 +63,7 @@ export function failoverOf(report: FailoverReportRow, nodes: Pick<Nodes, 'withId
 }
 
 function phasesOf(report: FailoverReportRow): FailoverPhase[] {
-  const measuredMs = report.phases.reduce((sum, { ms }) => sum + ms, 0);
+  const measuredMs = sum(report.phases, ({ ms }) => ms);
   const restMs = Math.max(0, report['ended-at-ms'] - report['began-at-ms'] - measuredMs);
   const durations = [
     ...(report.kind === 'automatic' ? [{ phase: 'detecting', ms: report['detected-after-ms'] }] : []),

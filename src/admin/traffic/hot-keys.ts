@@ -3,7 +3,7 @@
  * load. So the answers of the last seconds are averaged, as far as somebody has asked in that time.
  */
 import * as v from 'valibot';
-import { ascii } from '../../base';
+import { ascii, sum } from '../../base';
 import type { ClusterView } from '../../slots';
 import { nodesOf } from '../clusters/records';
 import type { HotKey, HotKeys } from './answers';
@@ -59,17 +59,17 @@ export function mergeHotKeys(rounds: readonly (readonly HotRows[])[], view: Clus
   let allRequests = 0;
   for (const [i, replies] of rounds.entries()) {
     for (const rows of replies) {
-      const listed = rows.reduce((sum, { requests }) => sum + requests, 0);
+      const listed = sum(rows, ({ requests }) => requests);
       allRequests += Math.max(listed, rows.at(0)?.['all-requests'] ?? 0);
       for (const { bytes, cached, database, key, requests, samples = SAMPLES_MIN, writes } of rows) {
         const name = `${database} ${key}`;
-        const sum = sums.get(name) ?? { key, database, requests: 0, bytes: 0, writes: 0 };
-        sums.set(name, sum);
-        sum.requests += requests;
-        sum.bytes += bytes;
-        sum.samples = (sum.samples ?? 0) + samples;
-        sum.writes += writes;
-        if (cached === 1 && i === rounds.length - 1) sum.cached = 1;
+        const total = sums.get(name) ?? { key, database, requests: 0, bytes: 0, writes: 0 };
+        sums.set(name, total);
+        total.requests += requests;
+        total.bytes += bytes;
+        total.samples = (total.samples ?? 0) + samples;
+        total.writes += writes;
+        if (cached === 1 && i === rounds.length - 1) total.cached = 1;
       }
     }
   }
@@ -77,7 +77,7 @@ export function mergeHotKeys(rounds: readonly (readonly HotRows[])[], view: Clus
     .filter(({ samples = 0 }) => samples >= SAMPLES_MIN)
     .sort((a, b) => b.requests - a.requests)
     .slice(0, KEYS_MAX);
-  const mean = (sum: number): number => Math.round(sum / rounds.length);
+  const mean = (total: number): number => Math.round(total / rounds.length);
   return top.map(({ bytes, cached, database, key, requests, writes }) => {
     const isCut = key.length >= KEY_BYTES_MAX;
     const slot = view === null || isCut ? null : view.rules.slotOf(ascii(key), 0, key.length);

@@ -1,20 +1,19 @@
 /**
  * Reads the reply to INFO.
  */
+import { infoEntries } from '../../metrics';
 import type { InfoField } from './answers';
 import { shownText } from './shown-text';
 
 const FIELDS_MAX = 2000;
 
-/** @param secrets a field that contains one of them is left out */
+/** Returns the fields of INFO as text to show, without those that contain a secret. */
 export function infoFieldsOf(text: string, secrets: readonly string[] = []): InfoField[] {
-  const fields: InfoField[] = [];
-  let section = '';
-  for (const line of text.split('\r\n', FIELDS_MAX)) {
-    const colon = line.indexOf(':');
-    if (line.startsWith('# ')) section = shownText(line.slice(2));
-    else if (colon > 0 && !secrets.some((secret) => line.includes(secret)))
-      fields.push({ section, name: shownText(line.slice(0, colon)), value: shownText(line.slice(colon + 1)) });
-  }
-  return fields;
+  return [...infoEntries(text, FIELDS_MAX)]
+    .filter(({ name, value }) => !secrets.some((secret) => `${name}:${value}`.includes(secret)))
+    .map(({ name, section, value }) => ({
+      section: shownText(section),
+      name: shownText(name),
+      value: shownText(value),
+    }));
 }

@@ -2,10 +2,10 @@
  * Collects what is known about the moves of a cluster: from its config servers, its task, and the masters that copy.
  */
 import type { ClusterSettings, MoveListReply, MoveReportRow } from '../../config';
+import { parseInfo } from '../../metrics';
 import type { ClusterView } from '../../slots';
 import type { Store } from '../store';
 import { PLANS, TASKS } from '../tasks/engine';
-import { infoFieldsOf } from './info';
 import type { Nodes } from './nodes';
 import type { MoveFacts } from './progress';
 
@@ -46,9 +46,9 @@ export function movingTaskOf(store: Store, id: string | null): MoveFacts['task']
 async function whySlowed(nodes: Nodes, view: ClusterView): Promise<string> {
   const groups = view.moves.flatMap(({ source, target }) => [source, target]);
   const { answers } = await nodes.gather(nodes.mastersOf(view, groups), ['INFO', 'slotcache'], (reply) => {
-    const fields = new Map(infoFieldsOf(String(reply)).map(({ name, value }) => [name, Number(value)]));
-    const hasClients = (fields.get('slotcache_move_latency_ratio') ?? 0) > 0;
-    return hasClients ? (fields.get('slotcache_move_share_percent') ?? 100) : 100;
+    const fields = parseInfo(String(reply));
+    const hasClients = Number(fields.get('slotcache_move_latency_ratio') ?? 0) > 0;
+    return hasClients ? Number(fields.get('slotcache_move_share_percent') ?? 100) : 100;
   });
   const slowed = answers.find(({ answer }) => answer < SLOWED_BELOW_PERCENT);
   if (slowed === undefined) return '';

@@ -1,14 +1,13 @@
 /**
  * Asks the nodes of a cluster within a short time, so that one that hangs does not hold up the answers of the others.
  */
-import type { Timers } from '../../base';
+import { pause, within, type Timers } from '../../base';
 import { Client } from '../../net';
 import type { CommandArgument } from '../../resp';
 import { ClusterView } from '../../slots';
 import { Control, plainOf } from '../clusters/control';
 import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import { Problem } from '../problem';
-import { pause, within } from '../waiting';
 
 const NODE_MS_MAX = 1000;
 /** This is long enough for an election. */

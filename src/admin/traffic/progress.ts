@@ -5,6 +5,7 @@
  * another, so the queue may be empty in between. Its moves are therefore found by its plan, and slots of the plan that
  * are not queued yet count as still to do.
  */
+import { sum } from '../../base';
 import type { MoveListReply, MoveReportRow } from '../../config';
 import { parseSlots, type ClusterView } from '../../slots';
 import type { SlotTransfer } from '../plans/plan';
@@ -48,28 +49,27 @@ export class Progress {
     if (task === null && list.moves.length + list.leftovers.length === 0) return null;
     const moves = movesOf(facts);
     const counted = moves.filter(({ state }) => state !== 'cancelled' && state !== 'failed');
-    const sum = (valueOf: (move: Move) => number): number => counted.reduce((total, move) => total + valueOf(move), 0);
-    const slotsQueued = sum(({ slots }) => slots.length);
+    const slotsQueued = sum(counted, ({ slots }) => slots.length);
     const slotsTotal = slotsQueued + unqueuedSlotsOf(facts, counted);
     if (slotsTotal === 0) return null;
 
     const workOf = ({ bytes, slots }: Move): number => bytes + slots.length * SLOT_BYTES;
-    const shareOfQueued = sum((move) => move.share * workOf(move)) / Math.max(1, sum(workOf));
-    const slotsDone = sum(({ slots, state }) => (state === 'done' ? slots.length : 0));
+    const shareOfQueued = sum(counted, (move) => move.share * workOf(move)) / Math.max(1, sum(counted, workOf));
+    const slotsDone = sum(counted, ({ slots, state }) => (state === 'done' ? slots.length : 0));
     const name = task?.name ?? `move ${list['first-id']}`;
     const last = this.last?.name === name ? this.last : null;
     const shareMax = slotsDone < slotsTotal ? UNFINISHED_SHARE_MAX : 1;
     const share = Math.max(last?.share ?? 0, Math.min(shareMax, (shareOfQueued * slotsQueued) / slotsTotal));
     const keysMoved = Math.max(
       last?.keysMoved ?? 0,
-      sum(({ keys }) => keys),
+      sum(counted, ({ keys }) => keys),
     );
     const isStill = last?.share === share && last.keysMoved === keysMoved && last.slotsDone === slotsDone;
     const changedMs = isStill && list.state !== 'paused' ? last.changedMs : nowMs;
     this.last = { name, share, keysMoved, slotsDone, changedMs };
 
     const { reason, state } = stateOf(facts, nowMs - changedMs);
-    const bytesMoved = Math.round(sum((move) => move.bytes * move.share));
+    const bytesMoved = Math.round(sum(counted, (move) => move.bytes * move.share));
     const meanKeyBytes = bytesMoved / Math.max(1, keysMoved);
     return {
       state,
@@ -79,7 +79,7 @@ export class Progress {
       slotsTotal,
       keysMoved,
       bytesMoved,
-      bytesTotal: sum(({ bytes }) => bytes),
+      bytesTotal: sum(counted, ({ bytes }) => bytes),
       keysPerSecond: list['keys-per-second'],
       bytesPerSecond: list['bytes-per-second'] ?? Math.round(list['keys-per-second'] * meanKeyBytes),
       leftMs: state === 'running' && slotsQueued === slotsTotal ? list['eta-ms'] : null,

@@ -2,7 +2,7 @@
  * The owner, the load and the keys of each slot. A proxy only counts, so a rate is the difference of two answers.
  */
 import * as v from 'valibot';
-import type { Clock } from '../../base';
+import { sum, type Clock } from '../../base';
 import { SLOT_COUNT, type SlotId } from '../../slots';
 import { nodesOf } from '../clusters/records';
 import type { SlotMap } from './answers';
@@ -34,7 +34,7 @@ export class SlotWatch {
       return ofProxy === null ? [] : [ofProxy];
     });
     this.samples = new Map(proxies.answers.map(({ answer, node }) => [node.id, answer]));
-    const requestsOf = (slot: number): number => Math.round(10 * rates.reduce((sum, each) => sum + each[slot], 0)) / 10;
+    const requestsOf = (slot: number): number => Math.round(10 * sum(rates, (each) => each[slot])) / 10;
     // Only the owner counts: while a slot moves, two groups have its keys.
     const counts = new Map(masters.answers.map(({ answer, node }) => [node.group, answer]));
     return {

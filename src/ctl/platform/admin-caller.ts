@@ -2,9 +2,8 @@
  * Sends requests to cache-admin. A request that was certainly not sent, or that may be repeated, is tried again until the
  * timeout, so that a restart of the admin does not end a command.
  */
-import { request as plainRequest, type IncomingMessage } from 'node:http';
-import { buffer } from 'node:stream/consumers';
 import { clientOf, type AdminClient, type ApiRequest } from '../../api';
+import { httpRequest, type HttpAnswer } from '../../net';
 import { pause } from '../caller';
 import { EXIT, Failure } from '../failure';
 
@@ -36,7 +35,7 @@ export async function callAdmin<Answer>(options: AdminOptions, route: string, bo
   const untilMs = performance.now() + options.timeoutMs;
   for (;;) {
     const reply = await send(options, route, body).catch((error: NodeJS.ErrnoException) => error);
-    if (!(reply instanceof Error)) return answerOf(origin, ...reply) as Answer;
+    if (!(reply instanceof Error)) return answerOf(origin, reply) as Answer;
     const wasSent = /^(ECONNRESET|EPIPE|ABORT_ERR)$/.test(reply.code ?? '');
     if (wasSent && !REPEATABLE.test(route)) throw new Failure(EXIT.refused, `the outcome is unknown: ${reply.message}`);
     if (performance.now() >= untilMs || !(wasSent || reply.code === 'ECONNREFUSED'))
@@ -45,29 +44,29 @@ export async function callAdmin<Answer>(options: AdminOptions, route: string, bo
   }
 }
 
-async function send(options: AdminOptions, route: string, body?: object): Promise<[IncomingMessage, string]> {
+function send(options: AdminOptions, route: string, body?: object): Promise<HttpAnswer> {
   const { ca, timeoutMs, token, url } = options;
   const [method, path] = route.split(' ');
-  const request = url.protocol === 'https:' ? (await import('node:https')).request : plainRequest;
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const headers = { 'content-type': 'application/json', ...(token !== '' && { authorization: `Bearer ${token}` }) };
-    const signal = AbortSignal.timeout(Math.max(ANSWER_MS_MIN, timeoutMs));
-    const base = url.pathname.replace(/\/$/, '');
-    request(url, { method, path: `${base}/api/v1${path}`, headers, ca, signal, agent: false }, resolve)
-      .on('error', reject)
-      .end(body && JSON.stringify(body));
+  const headers = { 'content-type': 'application/json', ...(token !== '' && { authorization: `Bearer ${token}` }) };
+  const signal = AbortSignal.timeout(Math.max(ANSWER_MS_MIN, timeoutMs));
+  const base = url.pathname.replace(/\/$/, '');
+  return httpRequest(url, {
+    method,
+    path: `${base}/api/v1${path}`,
+    headers,
+    ca,
+    signal,
+    body: body && JSON.stringify(body),
   });
-  // A TextDecoder would drop the byte order mark of CSV.
-  return [response, (await buffer(response)).toString()];
 }
 
-function answerOf(origin: string, { headers, statusCode }: IncomingMessage, body: string): unknown {
+function answerOf(origin: string, { body, headers, status }: HttpAnswer): unknown {
   const type = headers['content-type'] ?? '';
   // HTML that is not a download is the page of some other web server.
-  if (statusCode === 200 && (type.startsWith('text/plain') || 'content-disposition' in headers)) return body;
+  if (status === 200 && (type.startsWith('text/plain') || 'content-disposition' in headers)) return body;
   if (!/^application\/(problem\+)?json/.test(type))
-    throw new Failure(EXIT.unreachable, `${origin} is not a cache-admin: it answers ${statusCode} with '${type}'`);
-  if (statusCode === 200) return JSON.parse(body);
+    throw new Failure(EXIT.unreachable, `${origin} is not a cache-admin: it answers ${status} with '${type}'`);
+  if (status === 200) return JSON.parse(body);
   const { code, detail, hints = [] } = JSON.parse(body) as { code: string; detail: string; hints?: string[] };
   const lines = [detail, ...hints.map((hint) => `  try: ${hint}`)];
   throw new Failure(code === 'invalid' ? EXIT.usage : EXIT.refused, lines.join('\n'));

@@ -2,11 +2,12 @@
  * The verbs for alerts and silences.
  */
 import type { AlertView } from '../../admin';
+import { DAY_MS, HOUR_MS } from '../../base';
 import { EXIT, Failure } from '../failure';
 import { textOf, type Plain } from '../present';
 import type { PlatformVerb } from './verb';
 
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_MS, d: DAY_MS };
 
 export const ALERT_VERBS: readonly PlatformVerb[] = [
   {

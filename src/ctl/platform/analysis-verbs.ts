@@ -6,7 +6,7 @@ import { basename } from 'node:path';
 import type { AnalysisRecord } from '../../admin';
 import type { Analysis, Analyzer } from '../../analysis';
 import { api } from '../../api';
-import { CacheError, systemReason } from '../../base';
+import { CacheError, MIB, systemReason } from '../../base';
 import { bytesText, countText } from '../../documents';
 import { JOB_QUEUE_RULES, SlotRules } from '../../slots';
 import { pause } from '../caller';
@@ -17,7 +17,7 @@ import { FORMAT_OPTION, formatOf, printData, printRoute } from './export';
 import { listing, type AdminDialogue, type PlatformVerb } from './verb';
 
 const POLL_MS = 250;
-const CHUNK_BYTES = 2 ** 20;
+const CHUNK_BYTES = MIB;
 
 const OPTIONS = [
   ['--depth <count>', 'levels of prefixes (4; at most 8)'],

@@ -3,7 +3,7 @@
  */
 import type { ClusterSummary, InputOf } from '../../admin';
 import { api } from '../../api';
-import { formatMemory } from '../../base';
+import { formatMemory, sum } from '../../base';
 import { human } from '../../metrics';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
@@ -132,7 +132,7 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
         cluster: spec.name,
         made: new Date(createdAtMs).toISOString(),
         groups: files.length,
-        size: human(files.reduce((sum, { bytes }) => sum + bytes, 0)),
+        size: human(sum(files, ({ bytes }) => bytes)),
       })),
   },
   {

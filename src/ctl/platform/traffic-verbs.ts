@@ -3,6 +3,7 @@
  */
 import type { HotKeys, InfoField, SlotMap } from '../../admin';
 import { api } from '../../api';
+import { sum } from '../../base';
 import { human } from '../../metrics';
 import { pause } from '../caller';
 import { textOf, type Plain } from '../present';
@@ -64,7 +65,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
       const first = await ask();
       const answer = first.requests === null ? await pause(SECOND_SAMPLE_MS).then(ask) : first;
       const { keys, missing, owners, requests } = answer;
-      const total = requests?.reduce((sum, each) => sum + each, 0) ?? 0;
+      const total = sum(requests ?? []);
       const rows = owners
         .map((group, slot) => ({
           slot,

@@ -6,6 +6,7 @@
  * any other error it is tried again.
  */
 import { randomUUID } from 'node:crypto';
+import { MINUTE_MS, pause } from '../../../base';
 import type { CommandArgument } from '../../../resp';
 import { Control } from '../../clusters/control';
 import { whyNotReady } from '../../clusters/readiness';
@@ -14,7 +15,6 @@ import type { Deployer } from '../../hosts/deployer';
 import type { Plan, Step, StepFields } from '../../plans/plan';
 import type { Platform } from '../../platform';
 import { Problem } from '../../problem';
-import { pause } from '../../waiting';
 
 export interface StepHandler<Does extends keyof StepFields> {
   run(step: Step<Does>, context: StepContext): Promise<void>;
@@ -27,7 +27,7 @@ export type StepHandlers<Does extends keyof StepFields> = { readonly [Each in Do
 
 const POLL_MS = 100;
 /** A replica may have to copy gigabytes. */
-const READY_WITHIN_MS = 15 * 60_000;
+const READY_WITHIN_MS = 15 * MINUTE_MS;
 
 export class StepContext {
   /** @param id the same for each try of the step, also after a crash */

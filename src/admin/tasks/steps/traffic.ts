@@ -1,11 +1,10 @@
 /**
  * The steps that send clients to proxies or away from them, and the one that tries a cluster as a client.
  */
-import { CacheError } from '../../../base';
+import { CacheError, within } from '../../../base';
 import { keysOf } from '../../clusters/probe-keys';
 import { entrancesOf, nodesOf } from '../../clusters/records';
 import { NODE_COMMAND_MS_MAX } from '../../hosts/deployer';
-import { within } from '../../waiting';
 import type { StepContext, StepHandlers } from './context';
 
 const CHECK_WITHIN_MS = 30_000;
