@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { fetchRdb } from '../../src/admin/backups/fetch-rdb';
 import { loadRdb } from '../../src/admin/backups/load-rdb';
 import { realTimers, realWorld } from '../../src/base';
@@ -125,6 +125,32 @@ test('all types go from a replica into three groups, also a second time', async 
   for (const group of groups) expect(String(await group.say('FCALL', 'hello', '0'))).toBe('hello');
 });
 
+test('large values go in parts, and a load that was interrupted within one can be repeated', async () => {
+  const [source] = await startPeers(1, { 'stream-node-max-entries': '2' });
+  const words = (length: number, width = 1) => Array.from({ length }, (_, i) => String(i).padEnd(width, '.'));
+  await source.say('RPUSH', 'list', ...words(3000, 1000));
+  await source.say('SADD', 'set', ...words(9000));
+  await source.say('HSET', 'hash', ...words(18_000));
+  await source.say('ZADD', 'sorted', ...words(18_000));
+  await say(source, ...words(600).map((i) => `XADD stream 1-${i} a b`), 'EXPIRE list 1000');
+  await say(source, 'XGROUP CREATE stream readers 0', 'XREADGROUP GROUP readers one COUNT 3 STREAMS stream >');
+  const file = await backUp(source);
+  const { groups, target } = await newCluster();
+  const { calls } = vi.spyOn(target, 'pipeline').mock;
+  const sent = () => calls.flatMap(([commands]) => commands.map(([name]) => String(name)));
+
+  const control = new AbortController();
+  const interrupt = () => sent().includes('RPUSH') && control.abort(new Error('cancelled'));
+  await expect(loadRdb(world, file, target, control.signal, interrupt)).rejects.toThrow('cancelled');
+  expect(await target.command('LLEN', 'list')).toSatisfy((length: number) => length > 0 && length < 3000);
+
+  expect(await loadRdb(world, file, target, never, () => {})).toEqual({ keys: 5 });
+  expect(sent()).not.toContain('RESTORE');
+  expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
+  const pending = ['XPENDING', 'stream', 'readers'];
+  expect(await target.command(...pending)).toEqual(await source.say(...pending));
+});
+
 test('keys and fields that have expired since the backup stay away', async () => {
   const endMs = Date.now() + 400;
   const file = await backupOf(
@@ -134,6 +160,8 @@ test('keys and fields that have expired since the backup stay away', async () =>
     ...['half', 'whole'].map((key) => `HPEXPIREAT ${key} ${endMs} FIELDS 1 a`),
   );
   const { target } = await newCluster();
+  // An interrupted attempt may have left a key without its expiry.
+  await target.command('SET', 'gone', 'x');
   await until(() => Date.now() > endMs);
   await loadRdb(world, file, target, never, () => {});
   expect(

@@ -1,32 +1,36 @@
 /**
  * Sends the contents of an RDB file to a proxy, which spreads the keys over its groups.
  *
- * The file is loaded piece by piece into a keyspace of its own. The keys of each piece become RESTORE commands, and the
- * keyspace is emptied again. So the memory is that of two pieces, or a few times the largest value. Every command
- * replaces what is there, so the load can be repeated. A value is converted in one go: a collection of a million
- * elements blocks this process, and then the target, for a second or two.
+ * The file is loaded piece by piece into a keyspace of its own. TransferFormat turns the keys of each piece into
+ * commands, and the keyspace is emptied again. So the memory is that of two pieces, or a few times the largest value. A
+ * large collection is sent in parts, so that it does not block the target; this process still decodes it in one go.
+ *
+ * The load can be repeated after an interruption, because the first command for a key replaces or deletes what is
+ * there. Keys that have expired are sent too, and the target drops them. If they were skipped, a value that an earlier
+ * attempt had sent without its expiry would stay for ever.
  */
 import { createHash } from 'node:crypto';
-import { Bytes, CacheError, nextTurn, quote, type ReadableFile, type World } from '../../base';
+import { CacheError, KIB, MIB, nextTurn, quote, type ReadableFile, type World } from '../../base';
 import type { Client } from '../../net';
-import type { CommandArgument } from '../../resp';
-import { Dumps, forEachKey, RdbLoader, type Database, type Keyspace } from '../../storage';
+import { decodeReply, replyEnd, type CommandArgument } from '../../resp';
+import { forEachKey, RdbLoader, SnapshotWalk, TransferFormat, type Keyspace, type LargeLimits } from '../../storage';
 import { StandardKeyspace } from '../../values';
 
-const HASHED_PIECE_BYTES = 1024 * 1024;
-const LOADED_PIECE_BYTES = 128 * 1024;
+const HASHED_PIECE_BYTES = MIB;
+const LOADED_PIECE_BYTES = 128 * KIB;
+const BATCH_BYTES = 256 * KIB;
+/** Smaller values go as one RESTORE, which is much cheaper than a command for each element, and exact for streams. */
+const LARGE: LargeLimits = { elements: 8192, nodes: 256 };
 /** The part of the progress that is for the checksum. */
 const CHECKSUM_SHARE = 0.05;
 /** Only the target decides which databases exist. This limit is against damaged numbers. */
 const DATABASES_MAX = 65_536;
 const KEY_BYTES_SHOWN = 64;
 
-type Restore = readonly [name: 'RESTORE', key: Uint8Array, ...rest: CommandArgument[]];
-
 /**
  * Sends nothing unless the checksum is right. Rejects if the target refuses anything; it then has a part of the keys.
  * @param target not used by others meanwhile; it is in database 0 after a success
- * @returns the number of keys that were sent; those that have expired are not
+ * @returns the number of keys that have not expired
  */
 export async function loadRdb(
   world: World,
@@ -48,9 +52,11 @@ export async function loadRdb(
       throw new CacheError('BAD_RDB', `'${path}' is damaged: its SHA-256 differs from that of the backup`);
     }
     const sender = new Sender(target, signal);
-    await send(world, file, keyspace, sender, (share) => reach(CHECKSUM_SHARE + share * (1 - CHECKSUM_SHARE)));
+    const keys = await send(world, file, keyspace, sender, (share) =>
+      reach(CHECKSUM_SHARE + share * (1 - CHECKSUM_SHARE)),
+    );
     progress(1);
-    return { keys: sender.keys };
+    return { keys };
   } finally {
     keyspace.flushAll();
     file.close();
@@ -75,41 +81,36 @@ async function send(
   keyspace: Keyspace,
   sender: Sender,
   reach: (share: number) => Promise<void>,
-): Promise<void> {
-  const dumps = new Dumps(keyspace);
-  const databases = new Set<Database>();
-  const into = (index: number): Database => {
-    databases.add(keyspace.database(index));
-    return keyspace.database(index);
-  };
-  const loader = new RdbLoader(keyspace, file, { keepsExpired: false, into });
+): Promise<number> {
+  const format = new TransferFormat(keyspace);
+  const loader = new RdbLoader(keyspace, file, { keepsExpired: true });
+  let keys = 0;
   for (let isDone = false; !isDone;) {
     const pieceEnd = loader.position + LOADED_PIECE_BYTES;
     keyspace.setTime(clock.wallMs());
     isDone = loader.step(() => loader.position >= pieceEnd);
-    for (const database of databases) await sender.restore(database.index, restoresOf(keyspace, database, dumps));
+    const walk = new SnapshotWalk(keyspace, format, LARGE);
+    try {
+      for (let isSent = false; !isSent;) {
+        isSent = walk.run(() => walk.out.length >= BATCH_BYTES);
+        await sender.restore(walk.out.take());
+        await reach(loader.position / file.size);
+      }
+    } catch (error) {
+      walk.abandon();
+      throw error;
+    }
+    for (const database of keyspace.usedDatabases()) forEachKey(database, () => keys++);
     keyspace.flushAll();
-    await reach(loader.position / file.size);
   }
   for (const code of loader.functions) await sender.command('a function library', 'FUNCTION', 'LOAD', 'REPLACE', code);
   await sender.command('database 0', 'SELECT', 0);
-}
-
-/** Leaves out the keys that have expired. For a record, as for RESTORE, the expiry 0 means none. */
-function restoresOf({ records }: Keyspace, database: Database, dumps: Dumps): Restore[] {
-  const commands: Restore[] = [];
-  const key = new Bytes();
-  forEachKey(database, (record) => {
-    const payload = dumps.dump(database, record, false);
-    commands.push(['RESTORE', records.key(record, key).copy(), records.expiry(record), payload, 'REPLACE', 'ABSTTL']);
-  });
-  return commands;
+  return keys;
 }
 
 /** Keeps one batch on its way while the next is prepared. */
 class Sender {
-  keys = 0;
-  private database = -1;
+  private database = '';
   private unanswered: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -117,14 +118,28 @@ class Sender {
     private readonly signal: AbortSignal,
   ) {}
 
-  async restore(database: number, commands: readonly Restore[]): Promise<void> {
+  /** Sends whole commands in RESP. */
+  async restore(bytes: Buffer): Promise<void> {
+    const batch: Buffer[][] = [];
+    for (let start = 0, end; start < bytes.length; start = end) {
+      end = replyEnd(bytes, start, bytes.length);
+      const command = decodeReply(bytes, start, end, { binary: true }) as Buffer[];
+      if (String(command[0]) !== 'SELECT') batch.push(command);
+      else if (String(command[1]) !== this.database) {
+        await this.sendBatch(batch.splice(0));
+        this.database = String(command[1]);
+        // The reply is awaited, because after a refused SELECT the keys would replace those of another database.
+        await this.command(`database ${this.database}`, ...command);
+      }
+    }
+    await this.sendBatch(batch);
+  }
+
+  private async sendBatch(commands: readonly Buffer[][]): Promise<void> {
     if (commands.length === 0) return;
-    // Not in the pipeline: after a refused SELECT, the keys would replace those of another database.
-    if (database !== this.database) await this.command(`database ${database}`, 'SELECT', database);
-    this.database = database;
     await this.answered();
-    this.start(commands, (i) => `the key ${quote(commands[i][1].subarray(0, KEY_BYTES_SHOWN))}`);
-    this.keys += commands.length;
+    const keyOf = (command: Buffer[]): Buffer => command[String(command[0]) === 'XGROUP' ? 2 : 1];
+    this.start(commands, (i) => `the key ${quote(keyOf(commands[i]).subarray(0, KEY_BYTES_SHOWN))}`);
   }
 
   async command(what: string, ...command: CommandArgument[]): Promise<void> {
