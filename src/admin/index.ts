@@ -3,17 +3,17 @@
  */
 export { AdminNode } from './admin-node';
 export { adminSettings, type AdminSettings } from './settings';
-export type { ClusterDescription, ClusterSummary } from './clusters/operations';
+export type { ClusterDescription, ClusterSummary } from './clusters/handlers';
 export type { ClusterSpec } from './clusters/records';
-export type { HostDescription } from './hosts/operations';
+export type { HostDescription } from './hosts/handlers';
 export type { Plan } from './plans/plan';
 export type { PreviewedPlan } from './plans/preview';
-export type { AccountDescription, Identity } from './access/account-operations';
+export type { AccountDescription, Identity } from './access/account-handlers';
 export type { AuditEntry } from './access/audit';
-export type { Role } from './api/operation';
+export type { Role } from './api/route';
 export type { AnswerOf, Format, InputOf, ParamOf, RouteName } from './api/routes';
 export type { Topic } from './console/events';
-export type { TaskDescription } from './tasks/operations';
+export type { TaskDescription } from './tasks/handlers';
 export type { AlertView } from './alerts/alert-book';
 export type { Silence } from './alerts/records';
 export type { Backup } from './backups/records';

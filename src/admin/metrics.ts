@@ -5,7 +5,7 @@ import { groupBy } from '../base';
 import type { Sample } from '../metrics';
 import { BACKUPS } from './backups/records';
 import { CLUSTERS } from './clusters/records';
-import { auditPlacement } from './plans/siting';
+import { auditPlacement } from './plans/host-assignment';
 import type { Platform } from './platform';
 import { PLANS, TASKS } from './tasks/engine';
 import { isOpen } from './tasks/machine';

@@ -7,7 +7,7 @@ import { idsOf, planDrill, type DrillRequest } from '../../src/admin/drills/kind
 import { keysOf } from '../../src/admin/clusters/probe-keys';
 import { countMissing } from '../../src/admin/drills/prober';
 import type { DrillRecord, DrillReport, FailoverSummary } from '../../src/admin/drills/records';
-import { whyNotWhole, type NodeState, type Situation } from '../../src/admin/drills/situation';
+import { whyNotWhole, type NodeState, type Situation } from '../../src/admin/drills/cluster-state';
 import { verdictOf } from '../../src/admin/drills/verdict';
 import { ClusterView, slotOf } from '../../src/slots';
 

@@ -10,7 +10,7 @@
  */
 import { join } from 'node:path';
 import { writeSettingsBytes } from '../../base';
-import type { Role } from '../api/operation';
+import type { Role } from '../api/route';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { Table } from '../store';

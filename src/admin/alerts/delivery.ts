@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base';
 import { timeText } from '../../documents';
 import type { Platform } from '../platform';
-import { postJson } from '../post-json';
+import { postJson } from '../webhook';
 import { ALERTS, isFiring, type AlertRecord } from './records';
 import { keyOf } from './series';
 

@@ -13,7 +13,7 @@ import type { Platform } from '../platform';
 import { AlertBook, type AlertView } from './alert-book';
 import { Delivery } from './delivery';
 import { Evaluator } from './evaluator';
-import { alertHandlers, exportHandlers, silenceHandlers } from './operations';
+import { alertHandlers, exportHandlers, silenceHandlers } from './handlers';
 import { SEVERITIES } from './rules';
 import type { Reading } from './series';
 import { scrape } from './targets';

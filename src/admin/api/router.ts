@@ -9,7 +9,7 @@ import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { checked } from './inputs';
-import type { Handler, Requester } from './operation';
+import type { Handler, Requester } from './route';
 import { ROUTES, type Handlers, type RouteName } from './routes';
 
 export interface Request {

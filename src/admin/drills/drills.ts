@@ -8,7 +8,7 @@
  */
 import type { Sample } from '../../metrics';
 import { exported } from '../api/answers';
-import type { Requester } from '../api/operation';
+import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
@@ -17,7 +17,7 @@ import { drillDocument } from './document';
 import { idsOf, KINDS, planDrill } from './kinds';
 import { DRILLS, type BlastRadius, type DrillRecord, type DrillSummary } from './records';
 import { DrillRun, endFaults, type Outcome } from './run';
-import { readSituation } from './situation';
+import { readSituation } from './cluster-state';
 
 const RECORDS_MAX = 2000;
 /** Each cluster and kind has this limit, so that a frequent drill does not displace the scores of others. */

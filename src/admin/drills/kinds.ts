@@ -5,7 +5,7 @@
  */
 import type { Fault, NodeKind } from '../../agent';
 import { Problem } from '../problem';
-import { whyNotWhole, type NodeState, type Situation } from './situation';
+import { whyNotWhole, type NodeState, type Situation } from './cluster-state';
 
 interface Kind {
   readonly fault: Fault['kind'];

@@ -12,7 +12,7 @@ import type { Platform } from '../platform';
 import type { DrillPlan } from './kinds';
 import { Prober } from './prober';
 import type { DrillRecord, DrillReport, ProbeReport } from './records';
-import { hasDiskError, readSituation, whyNotWhole, type Member, type NodeState, type Situation } from './situation';
+import { hasDiskError, readSituation, whyNotWhole, type Member, type NodeState, type Situation } from './cluster-state';
 import { verdictOf } from './verdict';
 
 export type Outcome = Pick<DrillRecord, 'verdict' | 'reason' | 'report'>;

@@ -28,7 +28,7 @@ import { outgrown, requireChangeable, requireRoom, warningsOf, whyUnfit } from '
 import type { Plan, SlotTransfer, Step } from './plan';
 import { BACK_UP, stepsOfChange, stepsOfCreation, stepsOfDeletion, stepsOfRestart } from './sequence';
 import { shapeOf, type Shape } from './shape';
-import { auditPlacement, chooseHosts, probePorts, type Site } from './siting';
+import { auditPlacement, chooseHosts, probePorts, type Site } from './host-assignment';
 
 const KEEP_MS = 15 * MINUTE_MS;
 const KEPT_MAX = 200;

@@ -7,7 +7,7 @@
  */
 import { DAY_MS } from '../../base';
 import { exported } from '../api/answers';
-import type { Requester } from '../api/operation';
+import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS } from '../clusters/records';
 import { HOSTS } from '../hosts/records';

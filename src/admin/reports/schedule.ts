@@ -6,7 +6,7 @@
  */
 import { DAY_MS, HOUR_MS, pause } from '../../base';
 import type { Platform } from '../platform';
-import { postJson } from '../post-json';
+import { postJson } from '../webhook';
 import { Table } from '../store';
 import type { Archive } from './archive';
 import { REPORTS, type Report } from './records';

@@ -14,7 +14,7 @@ import type { Reading } from '../../../src/admin/alerts/series';
 import { CLUSTERS, endpointOf, type ClusterRecord, type NodeRecord } from '../../../src/admin/clusters/records';
 import { Health } from '../../../src/admin/health/health';
 import { History } from '../../../src/admin/history/history';
-import { historyHandlers } from '../../../src/admin/history/operations';
+import { historyHandlers } from '../../../src/admin/history/handlers';
 import { Agents } from '../../../src/admin/hosts/agents';
 import { HOSTS, type HostRecord } from '../../../src/admin/hosts/records';
 import type { Platform } from '../../../src/admin/platform';

@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Score } from '../../../src/admin';
 import { CAPS } from '../../../src/admin/health/caps';
-import { serverScoreOf } from '../../../src/admin/health/node-judge';
+import { serverScoreOf } from '../../../src/admin/health/node-scorer';
 import { HOST_PARTS, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from '../../../src/admin/health/parts';
 import { bandOf, clusterScoreOf, Riskiness, shown } from '../../../src/admin/health/scoring';
 

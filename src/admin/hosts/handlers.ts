@@ -3,7 +3,7 @@
  */
 import { DAY_MS } from '../../base';
 import { hashOf, newSecret } from '../access/secrets';
-import type { Requester } from '../api/operation';
+import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
 import { DEFAULT_BUSINESS } from '../clusters/spec';
 import type { Platform } from '../platform';

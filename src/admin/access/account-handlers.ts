@@ -4,7 +4,7 @@
 import * as v from 'valibot';
 import { DAY_MS, HOUR_MS } from '../../base';
 import { NAME } from '../api/inputs';
-import { ROLES, type Requester, type Role } from '../api/operation';
+import { ROLES, type Requester, type Role } from '../api/route';
 import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';

@@ -1,9 +1,9 @@
 /**
  * The handlers that make plans. None changes anything; `POST /tasks` runs a plan.
  */
-import type { Requester } from '../api/operation';
+import type { Requester } from '../api/route';
 import type { Handlers } from '../api/routes';
-import { backupOf } from '../backups/operations';
+import { backupOf } from '../backups/handlers';
 import { CLUSTERS } from '../clusters/records';
 import { DEFAULT_SPEC, specOf, type SpecInput } from '../clusters/spec';
 import type { Platform } from '../platform';

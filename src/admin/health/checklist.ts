@@ -7,7 +7,7 @@ import { BACKUPS } from '../backups/records';
 import type { ClusterRecord } from '../clusters/records';
 import { DRILLS } from '../drills/records';
 import { maxOf } from '../history/arithmetic';
-import { auditPlacement } from '../plans/siting';
+import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
 import type { ExamItem } from './records';
 

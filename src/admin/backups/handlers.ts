@@ -1,7 +1,7 @@
 /**
  * The handlers that list and delete backups. Plans make and restore them.
  */
-import type { Requester } from '../api/operation';
+import type { Requester } from '../api/route';
 import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
 import { notFound } from '../problem';

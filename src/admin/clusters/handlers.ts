@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { treatmentOf } from '../../config';
 import type { Handlers } from '../api/routes';
-import { auditPlacement } from '../plans/siting';
+import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { Control } from './control';

@@ -1,7 +1,7 @@
 /**
  * The handlers that run plans, and show and steer tasks.
  */
-import type { Requester } from '../api/operation';
+import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
 import type { Plan } from '../plans/plan';
 import type { Planner } from '../plans/planner';

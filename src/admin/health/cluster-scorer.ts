@@ -15,7 +15,7 @@ import type { Platform } from '../platform';
 import { PLANS } from '../tasks/engine';
 import type { Task } from '../tasks/machine';
 import { CAPS, type Cap } from './caps';
-import { NodeJudge } from './node-judge';
+import { NodeJudge } from './node-scorer';
 import type { ClusterHealthDetail, NodeHealth, Score } from './records';
 import { clusterScoreOf, Riskiness, shown, UNKNOWN } from './scoring';
 import { Structure, type Changes } from './structure';
