@@ -1,10 +1,10 @@
 /**
- * Dialogue: what a verb with several steps can do.
+ * VerbContext: what a verb with several steps can do.
  */
 import type { Retry } from './caller';
 import type { Plain } from './present';
 
-export interface Dialogue {
+export interface VerbContext {
   /** Sends words of the API. Rejects with a Failure. */
   ask(words: readonly string[], retry: Retry): Promise<Plain>;
   /** Prints a result: `text`, or `value` if JSON is wanted. */
@@ -20,11 +20,11 @@ export interface Dialogue {
 const SAY_EVERY_MS = 1000;
 
 /** Returns a function that prints a line of progress if it is new, and the last one is not too recent. */
-export function progressOf(dialogue: Pick<Dialogue, 'say'>): (line: string) => void {
+export function progressOf(context: Pick<VerbContext, 'say'>): (line: string) => void {
   let [saidMs, said] = [performance.now(), ''];
   return (line) => {
     if (line === said || performance.now() - saidMs < SAY_EVERY_MS) return;
     [saidMs, said] = [performance.now(), line];
-    dialogue.say(line);
+    context.say(line);
   };
 }

@@ -3,7 +3,7 @@
  * the switch. The old server keeps its data. Each step is read from the cluster, so the command can be repeated.
  */
 import { pause } from './caller';
-import { progressOf, type Dialogue } from './dialogue';
+import { progressOf, type VerbContext } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { countText } from './move-texts';
 import type { Verb, VerbOptions } from './verb';
@@ -34,29 +34,29 @@ export const IMPORT_VERB: Verb = {
   steps: importAll,
 };
 
-async function importAll(dialogue: Dialogue, start: readonly string[], options: VerbOptions): Promise<void> {
+async function importAll(context: VerbContext, start: readonly string[], options: VerbOptions): Promise<void> {
   const address = start[3];
-  const show = async (): Promise<Shown> => (await dialogue.ask(['DUALWRITE', 'SHOW'], 'always')) as Shown;
-  if ((await show()).source !== address) await dialogue.ask(start, 'with-id');
-  await awaitCopy(dialogue, show);
-  await verify(dialogue, ['DUALWRITE', 'VERIFY']);
+  const show = async (): Promise<Shown> => (await context.ask(['DUALWRITE', 'SHOW'], 'always')) as Shown;
+  if ((await show()).source !== address) await context.ask(start, 'with-id');
+  await awaitCopy(context, show);
+  await verify(context, ['DUALWRITE', 'VERIFY']);
   if (options.switch !== true)
-    return dialogue.say(
+    return context.say(
       `The proxies use ${address}, and its changes are copied. When all clients use the proxies: cachectl import ${address} --switch`,
     );
-  await dialogue.ask(['DUALWRITE', 'SET-MODE', 'target-first'], 'with-id');
-  await dialogue.ask(['DUALWRITE', 'STOP'], 'with-id');
-  dialogue.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
+  await context.ask(['DUALWRITE', 'SET-MODE', 'target-first'], 'with-id');
+  await context.ask(['DUALWRITE', 'STOP'], 'with-id');
+  context.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
 }
 
-async function awaitCopy(dialogue: Dialogue, show: () => Promise<Shown>): Promise<void> {
-  const sayProgress = progressOf(dialogue);
+async function awaitCopy(context: VerbContext, show: () => Promise<Shown>): Promise<void> {
+  const sayProgress = progressOf(context);
   let [advancedMs, before] = [performance.now(), 0];
   for (let shown = await show(); shown.state !== 'following'; shown = await show()) {
     const { copied = 0, mode, problem, queued = 0, scanned = 0, state } = shown;
     if (mode === 'off') throw new Failure(EXIT.refused, 'the import was stopped');
     if (problem === '' || copied !== before) [advancedMs, before] = [performance.now(), copied];
-    if (performance.now() - advancedMs > dialogue.timeoutMs) throw new Failure(EXIT.refused, problem);
+    if (performance.now() - advancedMs > context.timeoutMs) throw new Failure(EXIT.refused, problem);
     const counts = `${countText(scanned)} keys compared, ${countText(copied)} copied, ${countText(queued)} differ and wait`;
     sayProgress(`${state}: ${counts}${problem === '' ? '' : `; ${problem}`}`);
     await pause(POLL_MS);

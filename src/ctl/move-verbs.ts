@@ -5,7 +5,7 @@
 import { rebalanceStart } from '../api';
 import type { MoveListReply, RebalancePlanReply } from '../config';
 import { pause } from './caller';
-import { progressOf, type Dialogue } from './dialogue';
+import { progressOf, type VerbContext } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { movesText, planText, progressLine } from './move-texts';
 import type { Verb, VerbOptions } from './verb';
@@ -58,9 +58,9 @@ export const MOVE_VERBS: readonly Verb[] = [
     name: 'moves list',
     description: 'progress of the moves, and why they wait',
     kind: 'read',
-    async steps(dialogue) {
-      const list = await listMoves(dialogue);
-      dialogue.show(list, movesText(list));
+    async steps(context) {
+      const list = await listMoves(context);
+      context.show(list, movesText(list));
     },
   },
   {
@@ -94,36 +94,36 @@ export const MOVE_VERBS: readonly Verb[] = [
   },
 ];
 
-async function listMoves(dialogue: Dialogue): Promise<MoveListReply> {
-  return (await dialogue.ask(['MOVE', 'LIST'], 'always')) as MoveListReply;
+async function listMoves(context: VerbContext): Promise<MoveListReply> {
+  return (await context.ask(['MOVE', 'LIST'], 'always')) as MoveListReply;
 }
 
-async function queueMoves(dialogue: Dialogue, words: readonly string[], { wait }: VerbOptions): Promise<void> {
-  const version = await dialogue.ask(words, 'with-id');
-  if (wait === false) dialogue.show(version, `queued: version ${Number(version)}`);
-  else await awaitMoves(dialogue);
+async function queueMoves(context: VerbContext, words: readonly string[], { wait }: VerbOptions): Promise<void> {
+  const version = await context.ask(words, 'with-id');
+  if (wait === false) context.show(version, `queued: version ${Number(version)}`);
+  else await awaitMoves(context);
 }
 
-async function rebalance(dialogue: Dialogue, words: readonly string[], options: VerbOptions): Promise<void> {
-  const plan = (await dialogue.ask(words, 'always')) as RebalancePlanReply;
-  if (options.dryRun === true || plan.moves.length === 0) return dialogue.show(plan, planText(plan));
-  dialogue.say(planText(plan));
-  const isConfirmed = options.yes === true || (await dialogue.confirm('Move them?'));
+async function rebalance(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
+  const plan = (await context.ask(words, 'always')) as RebalancePlanReply;
+  if (options.dryRun === true || plan.moves.length === 0) return context.show(plan, planText(plan));
+  context.say(planText(plan));
+  const isConfirmed = options.yes === true || (await context.confirm('Move them?'));
   if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes moves them');
   if (!isConfirmed) throw new Failure(EXIT.refused, 'nothing was moved');
-  await queueMoves(dialogue, rebalanceStart([plan.basis, plan.plan], options), options);
+  await queueMoves(context, rebalanceStart([plan.basis, plan.plan], options), options);
 }
 
-async function awaitMoves(dialogue: Dialogue): Promise<void> {
-  const sayProgress = progressOf(dialogue);
-  let list = await listMoves(dialogue);
-  for (; list.moves.length + list.leftovers.length > 0; list = await listMoves(dialogue)) {
+async function awaitMoves(context: VerbContext): Promise<void> {
+  const sayProgress = progressOf(context);
+  let list = await listMoves(context);
+  for (; list.moves.length + list.leftovers.length > 0; list = await listMoves(context)) {
     sayProgress(progressLine(list));
     await pause(POLL_MS);
   }
-  dialogue.show(list, progressLine(list));
+  context.show(list, progressLine(list));
   if (list.failed + list.cancelled === 0) return;
-  const reports = (await dialogue.ask(
+  const reports = (await context.ask(
     ['MOVE', 'REPORTS', String(list.done + list.failed + list.cancelled)],
     'always',
   )) as readonly Readonly<Record<string, string>>[];

@@ -13,12 +13,12 @@ import { clientTls, listenerSettings, type Address, type TlsContext } from '../n
 import { joinAddresses, joinOptionAddresses } from './addresses';
 import { Caller, type CallerOptions, type Retry } from './caller';
 import { completionScript, SHELLS, type Shell } from './completion';
-import type { Dialogue } from './dialogue';
+import type { VerbContext } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { followEvents, showProgress } from './follow';
 import { adminClient, sendToAdmin, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';
-import type { AdminDialogue, PlatformVerb } from './platform/verb';
+import type { AdminContext, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
 import { plainOf, textOf, type Plain } from './present';
 import type { Terminal } from './terminal';
@@ -138,7 +138,7 @@ function addVerb(program: Command, verb: Verb, terminal: Terminal): void {
 }
 
 function addPlatformVerb(program: Command, verb: PlatformVerb, terminal: Terminal): void {
-  addCommand(program, verb, (args, options, common) => verb.run(adminDialogueOf(terminal, common), args, options));
+  addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
 }
 
 function addCommand(
@@ -186,7 +186,7 @@ async function perform(
   }
   const words = CONTROL_WORDS[verb.name](args, options);
   if (verb.steps !== undefined)
-    return verb.steps({ ...conversationOf(terminal, common), ask, timeoutMs: calling.timeoutMs }, words, options);
+    return verb.steps({ ...outputOf(terminal, common), ask, timeoutMs: calling.timeoutMs }, words, options);
   const sayProgress = (text: string): void => terminal.err(`${text}\n`);
   const endProgress =
     verb.kind === 'long' && words[0] !== 'DUALWRITE' && !common.cluster
@@ -200,7 +200,7 @@ async function perform(
   }
 }
 
-function conversationOf(terminal: Terminal, common: CommonOptions): Pick<Dialogue, 'show' | 'say' | 'confirm'> {
+function outputOf(terminal: Terminal, common: CommonOptions): Pick<VerbContext, 'show' | 'say' | 'confirm'> {
   return {
     show: (value, text) => terminal.out(`${common.json === true ? JSON.stringify(value) : textOf(text)}\n`),
     say: (line) => terminal.err(`${line}\n`),
@@ -209,10 +209,10 @@ function conversationOf(terminal: Terminal, common: CommonOptions): Pick<Dialogu
   };
 }
 
-function adminDialogueOf(terminal: Terminal, common: CommonOptions): AdminDialogue {
+function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext {
   const options = adminOptions(common, TIMEOUT_SECONDS);
   return {
-    ...conversationOf(terminal, common),
+    ...outputOf(terminal, common),
     isJson: common.json === true,
     print: terminal.out,
     send: (request) => sendToAdmin(options, request),
@@ -221,7 +221,7 @@ function adminDialogueOf(terminal: Terminal, common: CommonOptions): AdminDialog
   };
 }
 
-function askerOf(common: CommonOptions, calling: CallerOptions): Dialogue['ask'] {
+function askerOf(common: CommonOptions, calling: CallerOptions): VerbContext['ask'] {
   const { cluster } = common;
   if (!cluster) return (words, retry) => askConfigs(calling, words, retry);
   const call = adminClient(adminOptions(common, calling.timeoutMs / 1000));

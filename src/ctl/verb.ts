@@ -2,7 +2,7 @@
  * Verb: the declaration of one command of cachectl. verbs.ts has the table.
  */
 import type { ControlVerb } from '../api';
-import type { Dialogue } from './dialogue';
+import type { VerbContext } from './dialogue';
 
 /** The options of a verb by their long names. Options that were not given are absent. */
 export type VerbOptions = Readonly<Record<string, string | boolean | undefined>>;
@@ -21,7 +21,7 @@ export interface Verb {
    */
   readonly kind: 'read' | 'change' | 'long';
   /** For a verb that does more than send its words and show the reply. */
-  readonly steps?: (dialogue: Dialogue, words: readonly string[], options: VerbOptions) => Promise<void>;
+  readonly steps?: (context: VerbContext, words: readonly string[], options: VerbOptions) => Promise<void>;
 }
 
 /** The options that were given with a value. */

@@ -7,7 +7,7 @@ import { idsOf, planDrill, type DrillRequest } from '../../src/admin/drills/kind
 import { keysOf } from '../../src/admin/clusters/probe-keys';
 import { countMissing } from '../../src/admin/drills/prober';
 import type { DrillRecord, DrillReport, FailoverSummary } from '../../src/admin/drills/records';
-import { whyNotWhole, type NodeState, type Situation } from '../../src/admin/drills/cluster-state';
+import { whyNotWhole, type NodeState, type ClusterState } from '../../src/admin/drills/cluster-state';
 import { verdictOf } from '../../src/admin/drills/verdict';
 import { ClusterView, slotOf } from '../../src/slots';
 
@@ -43,8 +43,8 @@ const NODES = (
 /** @param changes null removes a node */
 function situationOf(
   changes: Record<string, Partial<NodeState> | null> = {},
-  rest: Partial<Situation> = {},
-): Situation {
+  rest: Partial<ClusterState> = {},
+): ClusterState {
   const nodes = NODES.filter(({ id }) => changes[id] !== null).map((node) => ({ ...node, ...changes[node.id] }));
   return {
     nowMs: NOW_MS,
@@ -75,7 +75,7 @@ describe('the plan', () => {
     expect(idsOf(planDrill(situationOf(), request).targets).join(' ')).toBe(ids);
   });
 
-  test.each<[string, DrillRequest, Situation]>([
+  test.each<[string, DrillRequest, ClusterState]>([
     ['takes no zone', { kind: 'server-kill', zone: 'a' }, situationOf()],
     ['no such target', { kind: 'server-kill', group: 3 }, situationOf()],
     ['no such target', { kind: 'balancer-kill' }, situationOf({ b1: null })],
@@ -90,14 +90,14 @@ describe('the plan', () => {
     ['no proxy would be left', { kind: 'proxy-hang' }, situationOf({ p2: null })],
     ['no load balancer would be left', { kind: 'zone-loss', zone: 'a' }, situationOf()],
     ['share the address 10.0.0.3', { kind: 'partition', group: 1 }, situationOf({ s2: { address: '10.0.0.3' } })],
-  ])('is refused: %s', (reason, request, situation) => {
-    expect(() => planDrill(situation, request)).toThrow(reason);
+  ])('is refused: %s', (reason, request, state) => {
+    expect(() => planDrill(state, request)).toThrow(reason);
   });
 
   test('avoids a group that would not fail over, or warns of it', () => {
-    const situation = situationOf({}, { failovers: [FAILOVER] });
-    const warningsOf = (request: DrillRequest, each = situation): string => planDrill(each, request).warnings.join();
-    expect(idsOf(planDrill(situation, { kind: 'server-hang' }).targets)).toEqual(['s3']);
+    const state = situationOf({}, { failovers: [FAILOVER] });
+    const warningsOf = (request: DrillRequest, each = state): string => planDrill(each, request).warnings.join();
+    expect(idsOf(planDrill(state, { kind: 'server-hang' }).targets)).toEqual(['s3']);
     expect(warningsOf({ kind: 'server-hang', group: 1 })).toContain('will not again for 40 s');
     expect(warningsOf({ kind: 'server-kill', group: 1 })).toBe('');
     expect(warningsOf({ kind: 'server-kill' }, situationOf({}, { paused: [1, 2] }))).toContain('is paused');

@@ -25,7 +25,7 @@ export function fetchRdb(world: World, source: Source, path: string, signal: Abo
 
 /** The bytes of an RDB. The node sends them only as fast as they are taken. */
 export async function* snapshotOf(world: World, source: Source, signal: AbortSignal): AsyncIterable<Uint8Array> {
-  const node = new Dialogue(world, source, signal);
+  const node = new SyncConnection(world, source, signal);
   try {
     if (source.password !== '') await node.ask('AUTH', source.password);
     await node.ask('REPLCONF', 'capa', 'eof', 'capa', SAME_VERSION, 'capa', OBSERVER, 'rdb-only', '1');
@@ -43,7 +43,7 @@ export async function* snapshotOf(world: World, source: Source, signal: AbortSig
 }
 
 /** A connection that reads only on demand, so a slow disk slows the sender. */
-class Dialogue {
+class SyncConnection {
   readonly name: string;
   readonly socket: Socket;
   private readonly chunks: AsyncIterator<Buffer>;

@@ -1,5 +1,5 @@
 /**
- * Situation: the state of a cluster as far as a drill depends on it. Each node is asked, because an agent reports a
+ * ClusterState: the state of a cluster as far as a drill depends on it. Each node is asked, because an agent reports a
  * frozen process as running.
  */
 import { infoField } from '../../metrics';
@@ -18,7 +18,7 @@ export interface NodeState extends NodeRecord {
   readonly evictedKeys: number;
 }
 
-export interface Situation {
+export interface ClusterState {
   readonly nowMs: number;
   readonly nodes: readonly NodeState[];
   readonly view: ClusterView;
@@ -44,7 +44,7 @@ const CHECKS = {
 const CHECK_MS_MAX = 1500;
 
 /** Rejects if the config servers cannot answer. */
-export async function readSituation(platform: Platform, cluster: ClusterRecord): Promise<Situation> {
+export async function readClusterState(platform: Platform, cluster: ClusterRecord): Promise<ClusterState> {
   const control = new Control(platform.world.timers, cluster);
   const [view, members, configs, groups, moves, settings, reports, checked] = await Promise.all([
     control.view(),
@@ -114,7 +114,7 @@ function summaryOf(report: Record<string, never>): FailoverSummary {
 }
 
 /** Why the cluster is not as sound as it was before the drill; null if it is. */
-export function whyNotWhole(before: Situation, now: Situation): string | null {
+export function whyNotWhole(before: ClusterState, now: ClusterState): string | null {
   const troubled = now.nodes.find(({ trouble }) => trouble !== '');
   if (troubled !== undefined) return `${troubled.id} ${troubled.trouble}`;
   const changing = now.view.groups.find(({ state }) => state !== 'serving');

@@ -17,7 +17,7 @@ import { drillDocument } from './document';
 import { idsOf, KINDS, planDrill } from './kinds';
 import { DRILLS, type BlastRadius, type DrillRecord, type DrillSummary } from './records';
 import { DrillRun, endFaults, type Outcome } from './run';
-import { readSituation } from './cluster-state';
+import { readClusterState } from './cluster-state';
 
 const RECORDS_MAX = 2000;
 /** Each cluster and kind has this limit, so that a frequent drill does not displace the scores of others. */
@@ -82,13 +82,13 @@ export class Drills {
     const { name, business } = cluster.spec;
     if (!dryRun && nodes === undefined)
       throw new Problem('invalid', 'a drill must name the nodes that a dry run shows');
-    const situation = await readSituation(platform, cluster).catch((error: Error) => {
+    const state = await readClusterState(platform, cluster).catch((error: Error) => {
       throw new Problem('unavailable', error.message);
     });
     // A task or another drill may have begun meanwhile.
     if (this.requireFree(call.cluster(name)).generation !== cluster.generation)
       throw new Problem('plan-changed', `the cluster ${name} has just changed`);
-    const plan = planDrill(situation, call.input);
+    const plan = planDrill(state, call.input);
     const radius: BlastRadius = {
       cluster: name,
       kind,
@@ -115,7 +115,7 @@ export class Drills {
       DRILLS.put(id, record),
     );
     platform.world.log('notice', `Drill ${id} begins: ${kind} of ${radius.nodes.join(', ')}`);
-    const run = new DrillRun(platform, cluster, situation, plan, record);
+    const run = new DrillRun(platform, cluster, state, plan, record);
     this.runs.set(id, run);
     this.follow(record, run.run());
     return record;

@@ -5,7 +5,7 @@
  */
 import type { Fault, NodeKind } from '../../agent';
 import { Problem } from '../problem';
-import { whyNotWhole, type NodeState, type Situation } from './cluster-state';
+import { whyNotWhole, type NodeState, type ClusterState } from './cluster-state';
 
 interface Kind {
   readonly fault: Fault['kind'];
@@ -69,16 +69,16 @@ export const KINDS: Readonly<Record<KindName, Kind>> = TABLE;
 export const KIND_NAMES = Object.keys(TABLE) as KindName[];
 
 /** @throws Problem invalid, refused, plan-changed */
-export function planDrill(situation: Situation, request: DrillRequest): DrillPlan {
+export function planDrill(state: ClusterState, request: DrillRequest): DrillPlan {
   const { fault, takes, offers } = KINDS[request.kind];
   for (const option of ['group', 'zone'] as const)
     if (request[option] !== undefined && option !== takes)
       throw new Problem('invalid', `a drill of the kind ${request.kind} takes no ${option}`);
-  const unsound = whyNotWhole(situation, situation);
+  const unsound = whyNotWhole(state, state);
   if (unsound !== null) refuse(unsound);
-  if (situation.isMoving) refuse('slots are moving');
-  if (situation.view.dualWrite !== null) refuse('a dual write is running');
-  let offered = offers(situation.nodes, request);
+  if (state.isMoving) refuse('slots are moving');
+  if (state.view.dualWrite !== null) refuse('a dual write is running');
+  let offered = offers(state.nodes, request);
   if (offered.length === 0) refuse(`the cluster has no such target for ${request.kind}`);
   if (request.nodes !== undefined) {
     const shown = [...request.nodes].sort().join();
@@ -86,14 +86,14 @@ export function planDrill(situation: Situation, request: DrillRequest): DrillPla
     if (offered.length === 0) throw new Problem('plan-changed', 'the nodes to hit are no longer those that were shown');
   }
   const plans = offered
-    .filter((targets) => dangerOf(situation, fault, targets) === null)
-    .map((targets) => ({ fault, targets, warnings: warningsOf(situation, fault, targets) }));
-  if (plans.length === 0) refuse(dangerOf(situation, fault, offered[0])!);
+    .filter((targets) => dangerOf(state, fault, targets) === null)
+    .map((targets) => ({ fault, targets, warnings: warningsOf(state, fault, targets) }));
+  if (plans.length === 0) refuse(dangerOf(state, fault, offered[0])!);
   const plan = plans.find(({ warnings }) => warnings.length === 0) ?? plans[0];
-  return { ...plan, orders: ordersOf(situation, fault, plan.targets) };
+  return { ...plan, orders: ordersOf(state, fault, plan.targets) };
 }
 
-function dangerOf({ nodes, view }: Situation, fault: Fault['kind'], targets: readonly NodeState[]): string | null {
+function dangerOf({ nodes, view }: ClusterState, fault: Fault['kind'], targets: readonly NodeState[]): string | null {
   const spared = nodes.filter((node) => !targets.includes(node));
   const count = (among: readonly NodeState[], kind: NodeKind): number =>
     among.filter((node) => node.kind === kind).length;
@@ -114,8 +114,8 @@ function dangerOf({ nodes, view }: Situation, fault: Fault['kind'], targets: rea
     : null;
 }
 
-function warningsOf(situation: Situation, fault: Fault['kind'], targets: readonly NodeState[]): string[] {
-  const { failovers, failoverIntervalMs, paused, nowMs } = situation;
+function warningsOf(state: ClusterState, fault: Fault['kind'], targets: readonly NodeState[]): string[] {
+  const { failovers, failoverIntervalMs, paused, nowMs } = state;
   return targets.flatMap(({ role, group }) => {
     if (role !== 'master') return [];
     if (fault === 'disk-full')
@@ -131,7 +131,7 @@ function warningsOf(situation: Situation, fault: Fault['kind'], targets: readonl
   });
 }
 
-function ordersOf({ nodes }: Situation, kind: Fault['kind'], targets: readonly NodeState[]): DrillPlan['orders'] {
+function ordersOf({ nodes }: ClusterState, kind: Fault['kind'], targets: readonly NodeState[]): DrillPlan['orders'] {
   const byHost = (side: readonly NodeState[], fault: Fault): DrillPlan['orders'] =>
     [...new Set(side.map(({ host }) => host))].map((host) => ({
       host,

@@ -12,7 +12,14 @@ import type { Platform } from '../platform';
 import type { DrillPlan } from './kinds';
 import { Prober } from './prober';
 import type { DrillRecord, DrillReport, ProbeReport } from './records';
-import { hasDiskError, readSituation, whyNotWhole, type Member, type NodeState, type Situation } from './cluster-state';
+import {
+  hasDiskError,
+  readClusterState,
+  whyNotWhole,
+  type Member,
+  type NodeState,
+  type ClusterState,
+} from './cluster-state';
 import { verdictOf } from './verdict';
 
 export type Outcome = Pick<DrillRecord, 'verdict' | 'reason' | 'report'>;
@@ -45,7 +52,7 @@ export class DrillRun {
   constructor(
     private readonly platform: Platform,
     private readonly cluster: ClusterRecord,
-    private readonly before: Situation,
+    private readonly before: ClusterState,
     private readonly plan: DrillPlan,
     private readonly record: DrillRecord,
   ) {
@@ -163,7 +170,7 @@ export class DrillRun {
     await this.until(WHOLE_MS_MAX, async () => {
       // Only a write that succeeds clears the error.
       if (plan.fault === 'disk-full') await this.hasWritten(plan.targets[0], 'succeeded');
-      const now = await readSituation(this.platform, this.cluster);
+      const now = await readClusterState(this.platform, this.cluster);
       findings.failovers = now.failovers.filter(
         ({ group, epoch }) => epoch > (before.view.group(group)?.epoch ?? epoch),
       );

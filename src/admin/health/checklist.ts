@@ -1,5 +1,6 @@
 /**
- * The exam: what should hold for a cluster but does not change from minute to minute. It does not affect the score.
+ * Checklist: what should hold for a cluster but does not change from minute to minute. The API calls it `exam`. It does
+ * not affect the score.
  */
 import { DAY_MS, groupBy } from '../../base';
 import { durationText } from '../../documents';
@@ -15,14 +16,14 @@ const DRILL_DAYS_MAX = 90;
 const AUDIT_KEPT_MS = 60_000;
 const DETAILS_MAX = 5;
 
-export class Examiner {
+export class Checklist {
   /** A record is replaced by each change, which ends its entry. */
   private readonly audits = new WeakMap<ClusterRecord, { atMs: number; items: ExamItem[] }>();
 
   constructor(private readonly platform: Platform) {}
 
   /** `versions` has the version of each node, by its id. */
-  examine(cluster: ClusterRecord, versions: ReadonlyMap<string, string>): ExamItem[] {
+  itemsOf(cluster: ClusterRecord, versions: ReadonlyMap<string, string>): ExamItem[] {
     const { store, world } = this.platform;
     const { drills, name } = cluster.spec;
     const ageItem = (title: string, timesMs: readonly number[], ageMsMax: number, advice: string): ExamItem => {

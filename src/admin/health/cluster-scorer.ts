@@ -1,5 +1,5 @@
 /**
- * ClusterJudge: measures and scores one cluster in each round, and adds the results to the history.
+ * ClusterScorer: measures and scores one cluster in each round, and adds the results to the history.
  */
 import { DAY_MS, HOUR_MS } from '../../base';
 import type { AlertView } from '../alerts/alert-book';
@@ -15,12 +15,12 @@ import type { Platform } from '../platform';
 import { PLANS } from '../tasks/engine';
 import type { Task } from '../tasks/machine';
 import { CAPS, type Cap } from './caps';
-import { NodeJudge } from './node-scorer';
+import { NodeScorer } from './node-scorer';
 import type { ClusterHealthDetail, NodeHealth, Score } from './records';
-import { clusterScoreOf, Riskiness, shown, UNKNOWN } from './scoring';
+import { clusterScoreOf, RiskTracker, shown, UNKNOWN } from './scoring';
 import { Structure, type Changes } from './structure';
 
-export type ClusterJudgement = Omit<ClusterHealthDetail, 'exam'>;
+export type ScoredCluster = Omit<ClusterHealthDetail, 'exam'>;
 
 /** What a round has found about one cluster. */
 export interface Findings {
@@ -35,13 +35,13 @@ export interface Findings {
   scrapedOf(this: void, node: string): Scraped;
 }
 
-export class ClusterJudge {
-  latest: ClusterJudgement | undefined;
+export class ClusterScorer {
+  latest: ScoredCluster | undefined;
   /** The version of each node that answers; '' for a release that reports none. */
   versions = new Map<string, string>();
   private readonly meter = new ClusterMeter();
-  private readonly riskiness = new Riskiness();
-  private judges = new Map<string, NodeJudge>();
+  private readonly risk = new RiskTracker();
+  private scorers = new Map<string, NodeScorer>();
 
   constructor(
     private readonly platform: Pick<Platform, 'store' | 'agents'>,
@@ -49,7 +49,7 @@ export class ClusterJudge {
     readonly createdAtMs: number,
   ) {}
 
-  judge(cluster: ClusterRecord, findings: Findings): void {
+  score(cluster: ClusterRecord, findings: Findings): void {
     const { scrapedOf, startMs, tasks, wallMs } = findings;
     const { name } = cluster.spec;
     const measured = this.meter.measure(cluster, scrapedOf, startMs);
@@ -59,14 +59,14 @@ export class ClusterJudge {
       ? { score: UNKNOWN, scores: measured.nodes.map(() => UNKNOWN) }
       : this.scoresOf(measured, new Structure(measured, changesOf(tasks, plans, wallMs)), findings);
     // A restart in turn lowers the score on purpose.
-    if (tasks.length === 0 || score.band === 'critical') this.riskiness.step(score.score, startMs, wallMs);
+    if (tasks.length === 0 || score.band === 'critical') this.risk.step(score.score, startMs, wallMs);
 
     const nodes = measured.nodes.map(({ figures, node: { id, kind } }, i): NodeHealth => {
       return { id, kind, ...shown(scores[i]), now: withScore(figures, scores[i]) };
     });
     const groups = measured.groups.map(({ figures, id }) => ({ id, now: figures }));
     const now = withScore(measured.figures, score);
-    this.latest = { name, ...shown(score), riskySinceMs: this.riskiness.sinceMs, now, nodes, groups };
+    this.latest = { name, ...shown(score), riskySinceMs: this.risk.sinceMs, now, nodes, groups };
     this.noteVersions(measured);
 
     this.history.add({ kind: 'cluster', name }, cluster, now, startMs);
@@ -81,10 +81,10 @@ export class ClusterJudge {
     findings: Findings,
   ): { score: Score; scores: Score[] } {
     const { hosts, startMs, wallMs } = findings;
-    this.judges = new Map(nodes.map(({ node: { id } }) => [id, this.judges.get(id) ?? new NodeJudge()]));
+    this.scorers = new Map(nodes.map(({ node: { id } }) => [id, this.scorers.get(id) ?? new NodeScorer()]));
     const scores = nodes.map((each) => {
       const { node } = each;
-      return this.judges.get(node.id)!.judge(each, {
+      return this.scorers.get(node.id)!.score(each, {
         nowMs: startMs,
         wallMs,
         host: hosts.get(node.host),

@@ -21,8 +21,8 @@ import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { TASKS } from '../tasks/engine';
 import { CAPS } from './caps';
-import { ClusterJudge, withScore, type ClusterJudgement } from './cluster-scorer';
-import { Examiner } from './checklist';
+import { ClusterScorer, withScore, type ScoredCluster } from './cluster-scorer';
+import { Checklist } from './checklist';
 import { HOST_PARTS } from './parts';
 import { RecentMeans } from './recent';
 import type { ClusterHealthDetail, HealthOverview, HealthReader, HostHealth, Score } from './records';
@@ -38,16 +38,16 @@ interface HostState {
 }
 
 export class Health implements HealthReader, RoundListener {
-  private readonly clusters = new Map<string, ClusterJudge>();
+  private readonly clusters = new Map<string, ClusterScorer>();
   private readonly hosts = new Map<string, HostState>();
-  private readonly examiner: Examiner;
+  private readonly checklist: Checklist;
   private atMs = 0;
 
   constructor(
     private readonly platform: Platform,
     private readonly history: History,
   ) {
-    this.examiner = new Examiner(platform);
+    this.checklist = new Checklist(platform);
   }
 
   wants(name: string): boolean {
@@ -75,14 +75,14 @@ export class Health implements HealthReader, RoundListener {
     const hosts = new Map<string, HostMeasurement>();
     for (const { name } of store.all(HOSTS)) {
       await yieldIfDue();
-      hosts.set(name, this.judgeHost(name, new Scraped(ofAgents.get(name)), startMs));
+      hosts.set(name, this.scoreHost(name, new Scraped(ofAgents.get(name)), startMs));
     }
     for (const cluster of store.all(CLUSTERS)) {
       await yieldIfDue();
       const { name } = cluster.spec;
-      const judge = this.judgeOf(cluster) ?? new ClusterJudge(this.platform, this.history, cluster.createdAtMs);
-      this.clusters.set(name, judge);
-      judge.judge(cluster, {
+      const scorer = this.scorerOf(cluster) ?? new ClusterScorer(this.platform, this.history, cluster.createdAtMs);
+      this.clusters.set(name, scorer);
+      scorer.score(cluster, {
         startMs,
         wallMs,
         hosts,
@@ -100,7 +100,7 @@ export class Health implements HealthReader, RoundListener {
 
   ofCluster(name: string): ClusterHealthDetail | undefined {
     const cluster = this.platform.store.get(CLUSTERS, name);
-    return cluster && this.judgeOf(cluster)?.latest && this.detailOf(cluster);
+    return cluster && this.scorerOf(cluster)?.latest && this.detailOf(cluster);
   }
 
   *samples(): Iterable<Sample> {
@@ -147,22 +147,22 @@ export class Health implements HealthReader, RoundListener {
       ...latest,
       nodes: latest.nodes.map(withRoundedFigures),
       groups: latest.groups.map(withRoundedFigures),
-      exam: this.examiner.examine(cluster, this.judgeOf(cluster)?.versions ?? new Map()),
+      exam: this.checklist.itemsOf(cluster, this.scorerOf(cluster)?.versions ?? new Map()),
     };
   }
 
-  private latestOf(cluster: ClusterRecord): ClusterJudgement {
+  private latestOf(cluster: ClusterRecord): ScoredCluster {
     const { name } = cluster.spec;
-    return this.judgeOf(cluster)?.latest ?? { name, ...UNKNOWN, riskySinceMs: 0, now: {}, nodes: [], groups: [] };
+    return this.scorerOf(cluster)?.latest ?? { name, ...UNKNOWN, riskySinceMs: 0, now: {}, nodes: [], groups: [] };
   }
 
   /** Ignores the scorer of a deleted cluster that had the same name. */
-  private judgeOf({ createdAtMs, spec }: ClusterRecord): ClusterJudge | undefined {
-    const judge = this.clusters.get(spec.name);
-    return judge?.createdAtMs === createdAtMs ? judge : undefined;
+  private scorerOf({ createdAtMs, spec }: ClusterRecord): ClusterScorer | undefined {
+    const scorer = this.clusters.get(spec.name);
+    return scorer?.createdAtMs === createdAtMs ? scorer : undefined;
   }
 
-  private judgeHost(name: string, scraped: Scraped, startMs: number): HostMeasurement {
+  private scoreHost(name: string, scraped: Scraped, startMs: number): HostMeasurement {
     const { meter, means } = this.hosts.get(name) ?? { meter: new HostMeter(), means: new RecentMeans() };
     const measured = meter.measure(scraped, startMs);
     const { figures, presence } = measured;

@@ -1,5 +1,5 @@
 /**
- * NodeJudge: scores one node in each round. Its parts are means of five minutes. What is down is of this round only.
+ * NodeScorer: scores one node in each round. Its parts are means of five minutes. What is down is of this round only.
  */
 import { percentText } from '../../documents';
 import { less, maxOf, ratioOf, times, type Measured } from '../history/arithmetic';
@@ -24,7 +24,7 @@ const STREAM_BYTES_PER_SECOND_MIN = 1e6;
 /** The lag that Node reports includes the interval of its measuring timer. */
 const LOOP_TIMER_MS = 10;
 
-export interface Surroundings {
+export interface NodeContext {
   /** The start of the round, on the monotonic clock. */
   readonly nowMs: number;
   readonly wallMs: number;
@@ -41,28 +41,28 @@ export interface Surroundings {
   peakRequests(): number;
 }
 
-export class NodeJudge {
+export class NodeScorer {
   private readonly means = new RecentMeans();
   private readonly incidents = new RecentEvents();
   private restarts: Measured;
   private failedOverAtMs = 0;
 
-  judge(measured: NodeMeasurement, around: Surroundings): Score {
+  score(measured: NodeMeasurement, context: NodeContext): Score {
     const { node, presence } = measured;
-    const restarts = this.countIncidents(measured, around);
-    if (presence === 'unseen' || (presence === 'silent' && around.isReached)) return UNKNOWN;
-    const caps = [...capsOf(measured, around)];
-    if (around.isChanging && caps.length > 0) return UNKNOWN;
+    const restarts = this.countIncidents(measured, context);
+    if (presence === 'unseen' || (presence === 'silent' && context.isReached)) return UNKNOWN;
+    const caps = [...capsOf(measured, context)];
+    if (context.isChanging && caps.length > 0) return UNKNOWN;
     if (presence !== 'up') return scoreOf(node.id, {}, {}, caps);
-    const recent = <Name extends string>(values: Values<Name>): Values<Name> => this.means.step(values, around.nowMs);
+    const recent = <Name extends string>(values: Values<Name>): Values<Name> => this.means.step(values, context.nowMs);
     if (node.kind === 'proxy') return scoreOf(node.id, PROXY_PARTS, { ...recent(ofProxy(measured)), restarts }, caps);
     if (node.kind !== 'server')
       return scoreOf(node.id, OTHER_PARTS, { ...recent({ cpu: measured.figures.cpuShare }), restarts }, caps);
-    const values = { ...recent(ofServer(measured, around)), restarts };
+    const values = { ...recent(ofServer(measured, context)), restarts };
     return serverScoreOf(node.id, values, caps);
   }
 
-  private countIncidents({ scraped }: NodeMeasurement, { failedOverAtMs, nowMs, wallMs }: Surroundings): number {
+  private countIncidents({ scraped }: NodeMeasurement, { failedOverAtMs, nowMs, wallMs }: NodeContext): number {
     const restarts = scraped.sum('slotcache_node_restarts_total');
     this.incidents.add(nowMs, less(restarts, this.restarts) ?? 0);
     this.restarts = restarts ?? this.restarts;
@@ -80,33 +80,33 @@ export function serverScoreOf(id: string, values: Values<keyof typeof SERVER_PAR
   return scoreOf(id, SERVER_PARTS, values, [...caps, ...full]);
 }
 
-function* capsOf({ node: { host, id }, presence, scraped }: NodeMeasurement, around: Surroundings): Iterable<Cap> {
+function* capsOf({ node: { host, id }, presence, scraped }: NodeMeasurement, context: NodeContext): Iterable<Cap> {
   if (presence === 'silent') yield CAPS.hostSilent(`the agent of ${host} does not answer for ${id}`);
   if (presence === 'down') yield CAPS.nodeDown(`${id} on ${host} does not answer`);
-  if (around.isInCrashloop) yield CAPS.crashloop(`${id} has ended so often that its agent no longer starts it`);
+  if (context.isInCrashloop) yield CAPS.crashloop(`${id} has ended so often that its agent no longer starts it`);
   if (scraped.sum('redis_master_link_up') === 0) yield CAPS.linkDown(`${id} has no link to its master`);
   if (scraped.sum('redis_rdb_last_bgsave_status') === 0 || scraped.sum('redis_aof_last_write_status') === 0)
     yield CAPS.persistenceFailing(`${id} cannot write its snapshot or its append-only file`);
 }
 
-function ofServer(measured: NodeMeasurement, around: Surroundings): Values<keyof typeof SERVER_PARTS> {
+function ofServer(measured: NodeMeasurement, context: NodeContext): Values<keyof typeof SERVER_PARTS> {
   const { figures, lookups = 0, scraped } = measured;
   const { requests = 0 } = figures;
   const isCache = scraped.label('redis_instance_info', 'maxmemory_policy') !== 'noeviction';
   // The peak costs a read of the history, and matters only if the least capacity would lose points.
-  const peak = requests > SERVER_PARTS.load.good * CAPACITY_MIN ? around.peakRequests() : 0;
+  const peak = requests > SERVER_PARTS.load.good * CAPACITY_MIN ? context.peakRequests() : 0;
   return {
     cpu: figures.cpuShare,
     memory: ratioOf(figures.usedBytes, figures.limitBytes),
     latencyMs: requests >= SERVER_REQUESTS_MIN ? figures.tp99Ms : undefined,
     load: ratioOf(figures.requests, Math.max(CAPACITY_MIN, CAPACITY_PER_PEAK * peak)),
-    hostMemory: ratioOf(around.host?.figures.usedBytes, around.host?.figures.limitBytes),
-    lagMs: lagMsOf(measured, around.master),
+    hostMemory: ratioOf(context.host?.figures.usedBytes, context.host?.figures.limitBytes),
+    lagMs: lagMsOf(measured, context.master),
     connections: ratioOf(figures.connections, scraped.sum('redis_config_maxclients')),
     hits: isCache && lookups >= REQUESTS_MIN ? figures.hitShare : undefined,
     evictions: figures.evictions,
     slowCommands: figures.slowCommands,
-    network: around.host?.networkShare,
+    network: context.host?.networkShare,
   };
 }
 

@@ -76,7 +76,7 @@ export function shown({ lost, ...rest }: Score): Score {
 }
 
 /** Whether a cluster is on the list of risky ones. It enters and leaves at different scores, so that the list is calm. */
-export class Riskiness {
+export class RiskTracker {
   /** The wall time at which the cluster entered the list, or 0 if it is not on it. */
   sinceMs = 0;
   private lowCount = 0;

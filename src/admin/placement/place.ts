@@ -42,14 +42,14 @@ export function place(request: PlacementRequest): { placements: Placement[] } | 
 
 function improve(search: Search, node: WantedNode): void {
   const site = search.plan.get(node)!;
-  search.takeBack(node);
+  search.unassign(node);
   const [best] = search.choices(node);
   search.put(node, best.score > scoreOf(node, site) ? best.site : site);
 }
 
 function explain(search: Search, node: WantedNode): Placement {
   const site = search.plan.get(node)!;
-  search.takeBack(node);
+  search.unassign(node);
   const others = search.choices(node).filter((choice) => choice.site !== site);
   const placement = {
     node: node.id,

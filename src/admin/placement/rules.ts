@@ -71,7 +71,7 @@ const RULES: readonly Rule[] = [
 ];
 
 /** The code of the first rule that keeps the node from the site; null if there is none. */
-export function objection(node: WantedNode, site: Site, layout: Layout): string | null {
+export function violatedRule(node: WantedNode, site: Site, layout: Layout): string | null {
   for (const rule of RULES) if (!rule.allows(node, site, layout)) return rule.code;
   return null;
 }

@@ -6,7 +6,7 @@
  */
 import { groupBy, Random } from '../../base';
 import { familyOf, Layout, type PlacementRequest, type Site, type WantedNode } from './layout';
-import { objection, scoreOf } from './rules';
+import { violatedRule, scoreOf } from './rules';
 
 const NOISE_MIN = 20;
 const NOISE_MAX = 60;
@@ -75,14 +75,14 @@ export class Search {
     this.plan.set(node, site);
   }
 
-  takeBack(node: WantedNode): void {
+  unassign(node: WantedNode): void {
     this.plan.get(node)!.remove(node);
     this.plan.delete(node);
   }
 
   private allows(node: WantedNode, site: Site): boolean {
     this.steps++;
-    return objection(node, site, this.layout) === null;
+    return violatedRule(node, site, this.layout) === null;
   }
 
   private pass(order: readonly WantedNode[], bias: Bias): boolean {
@@ -99,13 +99,13 @@ export class Search {
     if (this.plan.size > this.deadEndDepth) {
       const filtered: Record<string, number> = {};
       for (const site of this.layout.sites) {
-        const code = objection(node, site, this.layout)!;
+        const code = violatedRule(node, site, this.layout)!;
         filtered[code] = (filtered[code] ?? 0) + 1;
       }
       this.deadEnd = { node: node.id, filtered };
       this.deadEndDepth = this.plan.size;
     }
-    for (const placed of this.plan.keys()) this.takeBack(placed);
+    for (const placed of this.plan.keys()) this.unassign(placed);
     return false;
   }
 
@@ -123,7 +123,7 @@ export class Search {
       // A host that failed for this node would fail for its twins too.
       const rest = twins.length === 0 ? others : [{ nodes: twins, sites: ranked.slice(i + 1) }, ...others];
       if (this.backtrack(rest, lastStep)) return true;
-      this.takeBack(node);
+      this.unassign(node);
     }
     return false;
   }

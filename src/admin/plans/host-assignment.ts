@@ -1,5 +1,5 @@
 /**
- * Siting: gives new nodes their hosts, by the placement planner, and their ports.
+ * Gives new nodes their hosts, by the placement planner, and their ports.
  */
 import { chargeOf } from '../clusters/node-spec';
 import { allPortsOf, freePortsOf } from '../clusters/ports';
@@ -15,7 +15,7 @@ import type { NewNode } from './shape';
 /** So many ports more than needed are tried, in case other programs use some. */
 const SPARE_PORTS = 32;
 
-export interface Site {
+export interface HostRequest {
   readonly spec: ClusterSpec;
   /** The present nodes, and those of them that go away. */
   readonly nodes: readonly NodeRecord[];
@@ -31,8 +31,8 @@ export interface Located extends AddedNode {
 }
 
 /** @throws Problem unplaceable */
-export function chooseHosts(platform: Platform, site: Site): Located[] {
-  const { avoid, leaving, masters, nodes, spec, wanted } = site;
+export function chooseHosts(platform: Platform, request: HostRequest): Located[] {
+  const { avoid, leaving, masters, nodes, spec, wanted } = request;
   if (wanted.length === 0) return [];
   const known = inventoryOf(platform, { spec, nodes });
   const unfit = known.flatMap((host) => whyUnfit(host, spec, 'balancer') ?? []);

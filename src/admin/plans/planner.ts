@@ -28,7 +28,7 @@ import { outgrown, requireChangeable, requireRoom, warningsOf, whyUnfit } from '
 import type { Plan, SlotTransfer, Step } from './plan';
 import { BACK_UP, stepsOfChange, stepsOfCreation, stepsOfDeletion, stepsOfRestart } from './sequence';
 import { shapeOf, type Shape } from './shape';
-import { auditPlacement, chooseHosts, probePorts, type Site } from './host-assignment';
+import { auditPlacement, chooseHosts, probePorts, type HostRequest } from './host-assignment';
 
 const KEEP_MS = 15 * MINUTE_MS;
 const KEPT_MAX = 200;
@@ -58,8 +58,8 @@ export class Planner {
       throw new Problem('conflict', `there is a cluster '${spec.name}' already`);
     if (backup !== null) requireRoom(spec, backup.usedBytes / spec.groups);
     const shape = shapeOf(NO_NODES, spec, { masters: [], moving: [], down: [] });
-    const site = { spec, nodes: [], masters: [], avoid: [], ...shape };
-    return this.complete('create', null, site, stepsOfCreation(shape, backup));
+    const request = { spec, nodes: [], masters: [], avoid: [], ...shape };
+    return this.complete('create', null, request, stepsOfCreation(shape, backup));
   }
 
   async change(cluster: ClusterRecord, spec: ClusterSpec, options: ChangeOptions = {}): Promise<Plan> {
@@ -82,8 +82,8 @@ export class Planner {
     const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers });
     if (steps.some(({ does }) => does === 'restart')) this.requireRestartable(cluster, spec, shape.leaving);
     const wanted = shape.wanted.map((node) => (to !== '' && node.replaces !== '' ? { ...node, pin: to } : node));
-    const site = { spec, nodes, masters, avoid, wanted, leaving: shape.leaving };
-    return this.complete(options.moving === undefined ? 'change' : 'move', cluster, site, steps);
+    const request = { spec, nodes, masters, avoid, wanted, leaving: shape.leaving };
+    return this.complete(options.moving === undefined ? 'change' : 'move', cluster, request, steps);
   }
 
   async restart(cluster: ClusterRecord, nodes: readonly NodeRecord[]): Promise<Plan> {
@@ -128,12 +128,17 @@ export class Planner {
     }
   }
 
-  private async complete(kind: Plan['kind'], cluster: ClusterRecord | null, site: Site, steps: Step[]): Promise<Plan> {
-    const { leaving, spec } = site;
+  private async complete(
+    kind: Plan['kind'],
+    cluster: ClusterRecord | null,
+    request: HostRequest,
+    steps: Step[],
+  ): Promise<Plan> {
+    const { leaving, spec } = request;
     const reserved = (): NodeRecord[] =>
       this.fresh().flatMap((plan) => (plan.spec.name === spec.name ? [] : plan.added.map(({ node }) => node)));
-    const added = (await probePorts(this.platform, chooseHosts(this.platform, site), reserved))();
-    const after = [...site.nodes.filter((node) => !leaving.includes(node)), ...added.map(({ node }) => node)];
+    const added = (await probePorts(this.platform, chooseHosts(this.platform, request), reserved))();
+    const after = [...request.nodes.filter((node) => !leaving.includes(node)), ...added.map(({ node }) => node)];
     const risks =
       added.length + leaving.length > 0 && after.length > 0 ? auditPlacement(this.platform, spec, after).risks : [];
     const contents = {
@@ -181,7 +186,7 @@ function mastersOf(cluster: ClusterRecord, view: ClusterView): NodeRecord[] {
   return nodesOf(cluster, 'server').filter((node) => ids.includes(endpointOf(node)));
 }
 
-function unchanged({ nodes, spec }: ClusterRecord): Site {
+function unchanged({ nodes, spec }: ClusterRecord): HostRequest {
   return { spec, nodes, leaving: [], masters: [], wanted: [], avoid: [] };
 }
 

@@ -17,7 +17,7 @@ export interface Shape {
   readonly goneGroups: readonly number[];
 }
 
-export interface Circumstances {
+export interface NodeStates {
   /** Ids of the data nodes that are masters. */
   readonly masters: readonly string[];
   /** Ids of nodes that must be replaced by others. */
@@ -29,7 +29,7 @@ export interface Circumstances {
 export function shapeOf(
   cluster: Pick<ClusterRecord, 'nodes' | 'lastNumbers'>,
   spec: ClusterSpec,
-  { down, masters, moving }: Circumstances,
+  { down, masters, moving }: NodeStates,
 ): Shape {
   const numbers = { ...cluster.lastNumbers };
   const wanted: NewNode[] = [];
@@ -41,12 +41,12 @@ export function shapeOf(
   const fit = (kind: NodeKind, group: number, count: number): void => {
     const staying = nodesOf(cluster, kind).filter((node) => node.group === group);
     // A node that is down or moving goes first and a master last; otherwise the newest of the fullest zone.
-    const needlessness = ({ id, zone }: NodeRecord): number =>
+    const removalPriority = ({ id, zone }: NodeRecord): number =>
       (masters.includes(id) ? -1000 : 0) +
       (down.includes(id) || moving.includes(id) ? 100 : 0) +
       staying.filter((node) => node.zone === zone).length;
     while (staying.length > count) {
-      const surplus = staying.reduce((a, b) => (needlessness(b) >= needlessness(a) ? b : a));
+      const surplus = staying.reduce((a, b) => (removalPriority(b) >= removalPriority(a) ? b : a));
       leaving.push(...staying.splice(staying.indexOf(surplus), 1));
     }
     for (const node of staying.filter(({ id }) => moving.includes(id))) {

@@ -13,7 +13,7 @@ import { notFound, Problem } from '../problem';
 import type { SlotOfKey } from './answers';
 import { failoverOf } from './failovers';
 import { HotKeyWatch } from './hot-keys';
-import { infoFieldsOf } from './info';
+import { shownInfo } from './info';
 import { movingTaskOf, readMoveFacts } from './migration';
 import { Nodes } from './nodes';
 import { Progress } from './progress';
@@ -85,7 +85,7 @@ export function trafficHandlers(
       if (node.kind !== 'server' && node.kind !== 'proxy')
         throw new Problem('refused', 'only data nodes and proxies have INFO');
       return shared(call, `info ${node.id}`, async (nodes) =>
-        infoFieldsOf(String(await nodes.ask(node, ['INFO', 'everything'], INFO_MS_MAX)), [password, secret]),
+        shownInfo(String(await nodes.ask(node, ['INFO', 'everything'], INFO_MS_MAX)), [password, secret]),
       );
     },
   } satisfies Partial<Handlers>;

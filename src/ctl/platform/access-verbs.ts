@@ -9,62 +9,59 @@ import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import { valuesOf } from '../verb';
 import { readUserFile } from './spec-file';
-import { listing, type AdminDialogue, type PlatformVerb } from './verb';
+import { listing, type AdminContext, type PlatformVerb } from './verb';
 
 export const ACCESS_VERBS: readonly PlatformVerb[] = [
   {
     name: 'setup',
     syntax: '<account> <setup-token-file>',
     description: 'create the first account of a cache-admin, and print a token for it',
-    async run(dialogue, [name, file]) {
+    async run(context, [name, file]) {
       const token = decodeText(readUserFile(file)).trim();
-      await showToken(
-        dialogue,
-        api('POST /setup', { name, token, password: await dialogue.password('New password: ') }),
-      );
+      await showToken(context, api('POST /setup', { name, token, password: await context.password('New password: ') }));
     },
   },
   {
     name: 'login',
     syntax: '<account>',
     description: 'ask for the password, and print a token for CACHECTL_TOKEN that lasts 12 hours',
-    run: async (dialogue, [name]) =>
-      showToken(dialogue, api('POST /login', { name, password: await dialogue.password('Password: ') })),
+    run: async (context, [name]) =>
+      showToken(context, api('POST /login', { name, password: await context.password('Password: ') })),
   },
   {
     name: 'accounts list',
     description: 'all accounts',
-    run: (dialogue) =>
-      listing(dialogue, api('GET /accounts'), ({ hasPassword, ...account }) => ({ ...account, password: hasPassword })),
+    run: (context) =>
+      listing(context, api('GET /accounts'), ({ hasPassword, ...account }) => ({ ...account, password: hasPassword })),
   },
   {
     name: 'accounts set',
     syntax: '<account> <role> [businesses...]',
     description: 'create or change an account: viewer, auditor, operator or admin; by default for all businesses',
-    run: (dialogue, [name, role, ...businesses]) =>
-      change(dialogue, api('PUT /accounts/{name}', { name, role: role as Role, businesses })),
+    run: (context, [name, role, ...businesses]) =>
+      change(context, api('PUT /accounts/{name}', { name, role: role as Role, businesses })),
   },
   {
     name: 'accounts password',
     syntax: '<account>',
     description: 'ask for a new password, and end the logins of the account',
-    run: async (dialogue, [name]) =>
+    run: async (context, [name]) =>
       change(
-        dialogue,
-        api('PUT /accounts/{name}/password', { name, password: await dialogue.password('New password: ') }),
+        context,
+        api('PUT /accounts/{name}/password', { name, password: await context.password('New password: ') }),
       ),
   },
   {
     name: 'accounts delete',
     syntax: '<account>',
     description: 'delete an account with its tokens',
-    run: (dialogue, [name]) => change(dialogue, api('DELETE /accounts/{name}', { name })),
+    run: (context, [name]) => change(context, api('DELETE /accounts/{name}', { name })),
   },
   {
     name: 'tokens list',
     description: 'your tokens; for an admin, all',
-    run: (dialogue) =>
-      listing(dialogue, api('GET /tokens'), ({ account, expiresAtMs, id, label }) => ({
+    run: (context) =>
+      listing(context, api('GET /tokens'), ({ account, expiresAtMs, id, label }) => ({
         id,
         account,
         label,
@@ -79,22 +76,22 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
       ['--account <account>', 'of this account (default: yours)'],
       ['--days <days>', 'until it expires (90)'],
     ],
-    run: (dialogue, [label], options) => showToken(dialogue, api('POST /tokens', { label, ...valuesOf(options) })),
+    run: (context, [label], options) => showToken(context, api('POST /tokens', { label, ...valuesOf(options) })),
   },
   {
     name: 'tokens revoke',
     syntax: '<id>',
     description: 'end a token',
-    run: (dialogue, [id]) => change(dialogue, api('DELETE /tokens/{id}', { id })),
+    run: (context, [id]) => change(context, api('DELETE /tokens/{id}', { id })),
   },
   {
     name: 'audit list',
     syntax: '[count]',
     description: 'the last requests, newest first',
     options: [['--by <account>', 'only those of this account']],
-    run: (dialogue, [count = '20'], options) =>
+    run: (context, [count = '20'], options) =>
       listing(
-        dialogue,
+        context,
         api('GET /audit', { count, by: valuesOf(options).by }),
         ({ atMs, by, from, input, number, outcome, request }) => ({
           number,
@@ -112,12 +109,12 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     name: 'audit verify',
     syntax: '[head]',
     description: 'check that the audit log is unchanged, and contains a head that an earlier check has printed',
-    async run(dialogue, [head = '']) {
-      const answer = await dialogue.call('GET /audit/verify', { head });
+    async run(context, [head = '']) {
+      const answer = await context.call('GET /audit/verify', { head });
       if (answer.faults.length > 0)
         throw new Failure(EXIT.refused, ['the audit log was changed', ...answer.faults].join('\n  '));
       const { acceptedBreaks, witnesses } = answer;
-      dialogue.show(
+      context.show(
         answer,
         textOf({ intact: true, head: answer['head'], witnesses, 'accepted breaks': acceptedBreaks }),
       );
@@ -127,15 +124,15 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     name: 'audit accept',
     syntax: '<reason>',
     description: 'record that entries are missing, as after a restore of the admin',
-    run: (dialogue, [reason]) => change(dialogue, api('POST /audit/accept', { reason })),
+    run: (context, [reason]) => change(context, api('POST /audit/accept', { reason })),
   },
 ];
 
-async function change(dialogue: AdminDialogue, request: ApiRequest): Promise<void> {
-  dialogue.show(await dialogue.send(request), 'done');
+async function change(context: AdminContext, request: ApiRequest): Promise<void> {
+  context.show(await context.send(request), 'done');
 }
 
-async function showToken(dialogue: AdminDialogue, request: ApiRequest<{ token: string }>): Promise<void> {
-  const answer = await dialogue.send(request);
-  dialogue.show(answer, answer.token);
+async function showToken(context: AdminContext, request: ApiRequest<{ token: string }>): Promise<void> {
+  const answer = await context.send(request);
+  context.show(answer, answer.token);
 }

@@ -13,54 +13,54 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
   {
     name: 'alerts list',
     description: 'the alerts that fire or are pending',
-    async run(dialogue) {
-      const alerts = await dialogue.call('GET /alerts');
+    async run(context) {
+      const alerts = await context.call('GET /alerts');
       const rows = alerts.map((alert) => rowOf(alert, { state: alert.state, mutedBy: alert.mutedBy }));
-      dialogue.show(alerts, textOf(rows));
+      context.show(alerts, textOf(rows));
     },
   },
   {
     name: 'alerts history',
     description: 'the alerts that have ended, from the last one on',
-    async run(dialogue) {
-      const alerts = await dialogue.call('GET /alerts/history');
-      dialogue.show(alerts, textOf(alerts.map((alert) => rowOf(alert, { resolvedAtMs: alert.resolvedAtMs }))));
+    async run(context) {
+      const alerts = await context.call('GET /alerts/history');
+      context.show(alerts, textOf(alerts.map((alert) => rowOf(alert, { resolvedAtMs: alert.resolvedAtMs }))));
     },
   },
   {
     name: 'alerts ack',
     syntax: '<id> [note]',
     description: 'acknowledge a firing alert; the webhook gets no more reminders of it',
-    async run(dialogue, [id, note = '']) {
-      dialogue.show(await dialogue.call('POST /alerts/{id}/ack', { id, note }), `Alert ${id} is acknowledged.`);
+    async run(context, [id, note = '']) {
+      context.show(await context.call('POST /alerts/{id}/ack', { id, note }), `Alert ${id} is acknowledged.`);
     },
   },
   {
     name: 'alerts rules',
     description: 'print the rules as a rule file for Prometheus',
-    async run(dialogue) {
-      const text = await dialogue.call('GET /alert-rules');
-      dialogue.show(text, text.trimEnd());
+    async run(context) {
+      const text = await context.call('GET /alert-rules');
+      context.show(text, text.trimEnd());
     },
   },
   {
     name: 'alerts dashboard',
     description: 'print a dashboard for Grafana',
-    async run(dialogue) {
-      const dashboard = await dialogue.call('GET /dashboard');
-      dialogue.show(dashboard, JSON.stringify(dashboard, null, 2));
+    async run(context) {
+      const dashboard = await context.call('GET /dashboard');
+      context.show(dashboard, JSON.stringify(dashboard, null, 2));
     },
   },
   {
     name: 'silences list',
     description: 'the silences that have not ended',
-    async run(dialogue) {
-      const silences = await dialogue.call('GET /silences');
+    async run(context) {
+      const silences = await context.call('GET /silences');
       const rows = silences.map((silence) => ({
         ...silence,
         matchers: Object.entries(silence.matchers).map((pair) => pair.join('=')),
       }));
-      dialogue.show(silences, textOf(rows));
+      context.show(silences, textOf(rows));
     },
   },
   {
@@ -71,19 +71,19 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
       ['--for <duration>', 'such as 30m, 2h or 7d (default: 1h)'],
       ['--reason <text>', 'why; required'],
     ],
-    async run(dialogue, matchers, { for: duration = '1h', reason }) {
+    async run(context, matchers, { for: duration = '1h', reason }) {
       const durationMs = durationMsOf('--for', String(duration));
       if (typeof reason !== 'string') throw new Failure(EXIT.usage, 'a silence needs a --reason');
-      const silence = await dialogue.call('POST /silences', { matchers: [...matchers], durationMs, reason });
-      dialogue.show(silence, `Silence ${silence.id} ends at ${new Date(silence.endsAtMs).toISOString()}.`);
+      const silence = await context.call('POST /silences', { matchers: [...matchers], durationMs, reason });
+      context.show(silence, `Silence ${silence.id} ends at ${new Date(silence.endsAtMs).toISOString()}.`);
     },
   },
   {
     name: 'silences delete',
     syntax: '<id>',
     description: 'end a silence',
-    async run(dialogue, [id]) {
-      dialogue.show(await dialogue.call('DELETE /silences/{id}', { id }), `Silence ${id} has ended.`);
+    async run(context, [id]) {
+      context.show(await context.call('DELETE /silences/{id}', { id }), `Silence ${id} has ended.`);
     },
   },
 ];

@@ -14,7 +14,7 @@ import { progressOf } from '../dialogue';
 import { EXIT, Failure } from '../failure';
 import { valuesOf, type VerbOptions } from '../verb';
 import { FORMAT_OPTION, formatOf, printData, printRoute } from './export';
-import { listing, type AdminDialogue, type PlatformVerb } from './verb';
+import { listing, type AdminContext, type PlatformVerb } from './verb';
 
 const POLL_MS = 250;
 const CHUNK_BYTES = MIB;
@@ -31,7 +31,7 @@ export const ANALYSIS_VERBS: readonly PlatformVerb[] = [
   {
     name: 'analyses list',
     description: 'the analyses of clusters, newest first',
-    run: (dialogue) => listing(dialogue, api('GET /analyses'), rowOf),
+    run: (context) => listing(context, api('GET /analyses'), rowOf),
   },
   {
     name: 'analyses run',
@@ -61,29 +61,29 @@ export const ANALYSIS_VERBS: readonly PlatformVerb[] = [
     syntax: '<id>',
     description: 'the result of an analysis',
     options: [FORMAT_OPTION],
-    run: (dialogue, [id], options) => printRoute(dialogue, api('GET /analyses/{id}', { id }), options),
+    run: (context, [id], options) => printRoute(context, api('GET /analyses/{id}', { id }), options),
   },
   {
     name: 'analyses compare',
     syntax: '<id> <older>',
     description: 'which prefixes have grown or shrunk since an older analysis',
     options: [FORMAT_OPTION],
-    run: (dialogue, [id, older], options) =>
-      printRoute(dialogue, api('GET /analyses/{id}/compare/{older}', { id, older }), options),
+    run: (context, [id, older], options) =>
+      printRoute(context, api('GET /analyses/{id}/compare/{older}', { id, older }), options),
   },
   {
     name: 'analyses cancel',
     syntax: '<id>',
     description: 'stop an analysis that is queued or running',
-    run: async (dialogue, [id]) =>
-      dialogue.show(await dialogue.call('POST /analyses/{id}/cancel', { id }), `analysis ${id}: cancelled`),
+    run: async (context, [id]) =>
+      context.show(await context.call('POST /analyses/{id}/cancel', { id }), `analysis ${id}: cancelled`),
   },
   {
     name: 'analyses delete',
     syntax: '<id>',
     description: 'remove an analysis with its result',
-    run: async (dialogue, [id]) =>
-      dialogue.show(await dialogue.call('DELETE /analyses/{id}', { id }), `analysis ${id}: deleted`),
+    run: async (context, [id]) =>
+      context.show(await context.call('DELETE /analyses/{id}', { id }), `analysis ${id}: deleted`),
   },
 ];
 
@@ -102,31 +102,31 @@ function optionsOf(options: VerbOptions) {
 }
 
 async function analyseCluster(
-  dialogue: AdminDialogue,
+  context: AdminContext,
   [cluster]: readonly string[],
   options: VerbOptions,
 ): Promise<void> {
-  formatOf(dialogue, options);
+  formatOf(context, options);
   const groups = typeof options.groups === 'string' ? options.groups.split(',').map((id) => id.trim()) : undefined;
   const body = { ...optionsOf(options), groups, allowMaster: options.allowMaster === true || undefined };
-  let record = await dialogue.call('POST /clusters/{cluster}/analyses', { cluster, ...body });
+  let record = await context.call('POST /clusters/{cluster}/analyses', { cluster, ...body });
   const { id } = record;
-  if (options.wait === false) return dialogue.show(record, `analysis ${id}: ${record.state}`);
-  dialogue.say(`Analysis ${id} goes on without this command; 'analyses cancel ${id}' ends it.`);
-  const sayProgress = progressOf(dialogue);
+  if (options.wait === false) return context.show(record, `analysis ${id}: ${record.state}`);
+  context.say(`Analysis ${id} goes on without this command; 'analyses cancel ${id}' ends it.`);
+  const sayProgress = progressOf(context);
   while (record.endedAtMs === 0) {
     const { bytesRead, groupsDone } = record.progress;
     const done = `${groupsDone} of ${record.groups.length} groups done, ${bytesText(bytesRead)} read`;
     sayProgress(record.state === 'queued' ? 'waits for another analysis' : done);
     await pause(POLL_MS);
-    record = await dialogue.call('GET /analyses/{id}', { id });
+    record = await context.call('GET /analyses/{id}', { id });
   }
   if (record.state !== 'done') throw new Failure(EXIT.refused, `analysis ${id}: ${record.error || record.state}`);
-  await printRoute(dialogue, api('GET /analyses/{id}', { id }), options);
+  await printRoute(context, api('GET /analyses/{id}', { id }), options);
 }
 
-async function analyseFiles(dialogue: AdminDialogue, paths: readonly string[], options: VerbOptions): Promise<void> {
-  formatOf(dialogue, options);
+async function analyseFiles(context: AdminContext, paths: readonly string[], options: VerbOptions): Promise<void> {
+  formatOf(context, options);
   // It loads the storage engine, which no other verb needs.
   const { analysisDocument, analysisOptions, Analyzer, merge } = await import('../../analysis');
   const chosen = analysisOptions(optionsOf(options));
@@ -134,14 +134,14 @@ async function analyseFiles(dialogue: AdminDialogue, paths: readonly string[], o
   if (model !== options.model) throw new Failure(EXIT.usage, '--model must be slotcache or redis');
   const { slotRules } = options;
   const rules = new SlotRules(typeof slotRules === 'string' ? (slotRules.match(/\S+/g) ?? []) : JOB_QUEUE_RULES);
-  const sayProgress = progressOf(dialogue);
+  const sayProgress = progressOf(context);
   let sum: Analysis | null = null;
   for (const path of paths) {
     const part = await analyseFile(path, new Analyzer({ nowMs: Date.now(), model, rules }, chosen), sayProgress);
     sum = sum === null ? part : merge(sum, part);
   }
   const subject = paths.length > 3 ? `${paths.length} files` : paths.map((path) => basename(path)).join(', ');
-  printData(dialogue, sum!, (analysis) => analysisDocument(analysis, subject), options);
+  printData(context, sum!, (analysis) => analysisDocument(analysis, subject), options);
 }
 
 /** `-` is standard input. */

@@ -35,20 +35,20 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     syntax: '<file>',
     description: 'create a cluster from a YAML file, or change it to match the file',
     options: PLANNING,
-    run: async (dialogue, [file], options) =>
-      planAndRun(dialogue, api('POST /plans/apply', await readSpecFile(file)), options),
+    run: async (context, [file], options) =>
+      planAndRun(context, api('POST /plans/apply', await readSpecFile(file)), options),
   },
   {
     name: 'clusters list',
     description: 'all clusters',
-    run: (dialogue) => listing(dialogue, api('GET /clusters'), rowOf),
+    run: (context) => listing(context, api('GET /clusters'), rowOf),
   },
   {
     name: 'clusters show',
     syntax: '<cluster>',
     description: 'its nodes, their roles and health, and what puts it at risk',
-    async run(dialogue, [name]) {
-      const cluster = await dialogue.call('GET /clusters/{cluster}', { cluster: name });
+    async run(context, [name]) {
+      const cluster = await context.call('GET /clusters/{cluster}', { cluster: name });
       const nodes = cluster.nodes.map((node) => ({
         id: node.id,
         role: node.kind === 'server' ? `group ${node.group} ${node.role}` : node.role,
@@ -62,7 +62,7 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
         restarts: node.restarts,
       }));
       const warnings = [...cluster.problems, ...cluster.risks].map((each) => `\nWarning: ${each}`).join('');
-      dialogue.show(
+      context.show(
         cluster,
         `${textOf({ ...rowOf(cluster), ...cluster.spec.settings, nodes })}${warnings && `\n${warnings}`}`,
       );
@@ -72,18 +72,18 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     name: 'clusters url',
     syntax: '<cluster>',
     description: 'the URL for clients, with the password; one for each load balancer',
-    async run(dialogue, [name]) {
-      const urls = await dialogue.call('GET /clusters/{cluster}/urls', { cluster: name });
-      dialogue.show(urls, urls.join('\n'));
+    async run(context, [name]) {
+      const urls = await context.call('GET /clusters/{cluster}/urls', { cluster: name });
+      context.show(urls, urls.join('\n'));
     },
   },
   {
     name: 'clusters log',
     syntax: '<cluster> <node> [lines]',
     description: 'the end of the log of a node',
-    async run(dialogue, [name, node, lines = '50']) {
-      const log = await dialogue.call('GET /clusters/{cluster}/nodes/{node}/log', { cluster: name, node, lines });
-      dialogue.show(log, log.trimEnd());
+    async run(context, [name, node, lines = '50']) {
+      const log = await context.call('GET /clusters/{cluster}/nodes/{node}/log', { cluster: name, node, lines });
+      context.show(log, log.trimEnd());
     },
   },
   {
@@ -91,43 +91,43 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'place and start a cluster',
     options: [...CHANGEABLE, ...FIXED, ...PLANNING],
-    run: (dialogue, [name], options) => planAndRun(dialogue, api('POST /plans/create', specOf(name, options)), options),
+    run: (context, [name], options) => planAndRun(context, api('POST /plans/create', specOf(name, options)), options),
   },
   {
     name: 'clusters set',
     syntax: '<cluster>',
     description: 'scale, configure or upgrade a cluster',
     options: [...CHANGEABLE, ['--force', 'lower maxmemory even below what the data need'], ...PLANNING],
-    run: (dialogue, [name], options) => planAndRun(dialogue, api('POST /plans/set', specOf(name, options)), options),
+    run: (context, [name], options) => planAndRun(context, api('POST /plans/set', specOf(name, options)), options),
   },
   {
     name: 'clusters move',
     syntax: '<cluster> <node-or-host>',
     description: 'replace a node, or all on a host, by new ones elsewhere',
     options: [['--to <host>', 'the new host (default: the best)'], ...PLANNING],
-    run: (dialogue, [name, what], options) =>
-      planAndRun(dialogue, api('POST /plans/move', { name, what, to: valuesOf(options).to }), options),
+    run: (context, [name, what], options) =>
+      planAndRun(context, api('POST /plans/move', { name, what, to: valuesOf(options).to }), options),
   },
   {
     name: 'clusters restart',
     syntax: '<cluster> [node]',
     description: 'restart a node, or all but the load balancers in turn',
     options: PLANNING,
-    run: (dialogue, [name, node], options) => planAndRun(dialogue, api('POST /plans/restart', { name, node }), options),
+    run: (context, [name, node], options) => planAndRun(context, api('POST /plans/restart', { name, node }), options),
   },
   {
     name: 'clusters delete',
     syntax: '<cluster>',
     description: 'back a cluster up, and remove it with its data',
     options: [['--no-backup', 'without the backup'], ...PLANNING],
-    run: (dialogue, [name], options) =>
-      planAndRun(dialogue, api('POST /plans/delete', { name, backup: options.backup !== false }), options),
+    run: (context, [name], options) =>
+      planAndRun(context, api('POST /plans/delete', { name, backup: options.backup !== false }), options),
   },
   {
     name: 'backups list',
     description: 'all backups',
-    run: (dialogue) =>
-      listing(dialogue, api('GET /backups'), ({ createdAtMs, files, id, spec }) => ({
+    run: (context) =>
+      listing(context, api('GET /backups'), ({ createdAtMs, files, id, spec }) => ({
         id,
         cluster: spec.name,
         made: new Date(createdAtMs).toISOString(),
@@ -140,22 +140,22 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'save an RDB file of each group; the backup has the id of the task',
     options: PLANNING,
-    run: (dialogue, [name], options) =>
-      planAndRun(dialogue, api('POST /plans/backup', { name }), { ...options, yes: true }),
+    run: (context, [name], options) =>
+      planAndRun(context, api('POST /plans/backup', { name }), { ...options, yes: true }),
   },
   {
     name: 'backups restore',
     syntax: '<backup> <cluster>',
     description: 'create a new cluster with the data of a backup, and by default with its spec',
     options: [...CHANGEABLE, ...FIXED, ...PLANNING],
-    run: (dialogue, [backup, name], options) =>
-      planAndRun(dialogue, api('POST /plans/create', { ...specOf(name, options), backup }), options),
+    run: (context, [backup, name], options) =>
+      planAndRun(context, api('POST /plans/create', { ...specOf(name, options), backup }), options),
   },
   {
     name: 'backups delete',
     syntax: '<backup>',
     description: 'delete a backup with its files',
-    run: async (dialogue, [id]) => dialogue.show(await dialogue.call('DELETE /backups/{id}', { id }), 'done'),
+    run: async (context, [id]) => context.show(await context.call('DELETE /backups/{id}', { id }), 'done'),
   },
 ];
 

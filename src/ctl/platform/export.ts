@@ -6,7 +6,7 @@ import { cellText, csvOf, htmlOf, printable, type Document, type Section } from 
 import { EXIT, Failure } from '../failure';
 import { aligned } from '../present';
 import type { VerbOptions } from '../verb';
-import type { AdminDialogue } from './verb';
+import type { AdminContext } from './verb';
 
 const FORMATS = ['text', 'html', 'csv', 'json'] as const;
 type Format = (typeof FORMATS)[number];
@@ -14,7 +14,7 @@ type Format = (typeof FORMATS)[number];
 export const FORMAT_OPTION = ['--format <text|html|csv|json>', 'what is printed (text)'] as const;
 
 /** Call it before long work, to refuse a wrong format early. @throws Failure */
-export function formatOf({ isJson }: AdminDialogue, { format }: VerbOptions): Format {
+export function formatOf({ isJson }: AdminContext, { format }: VerbOptions): Format {
   const chosen = FORMATS.find((each) => each === (format ?? (isJson ? 'json' : 'text')));
   if (chosen === undefined) throw new Failure(EXIT.usage, '--format must be text, html, csv or json');
   if (isJson && chosen !== 'json') throw new Failure(EXIT.usage, `--json does not go with --format ${chosen}`);
@@ -22,23 +22,23 @@ export function formatOf({ isJson }: AdminDialogue, { format }: VerbOptions): Fo
 }
 
 /** The route of the request must take `format`. */
-export async function printRoute(dialogue: AdminDialogue, request: ApiRequest, options: VerbOptions): Promise<void> {
-  const format = formatOf(dialogue, options);
-  if (format === 'text') dialogue.print(documentText(await dialogue.send(inFormat(request, 'document'))));
-  else if (format === 'json') dialogue.print(jsonText(await dialogue.send(inFormat(request, format))));
-  else dialogue.print(await dialogue.send(inFormat(request, format)));
+export async function printRoute(context: AdminContext, request: ApiRequest, options: VerbOptions): Promise<void> {
+  const format = formatOf(context, options);
+  if (format === 'text') context.print(documentText(await context.send(inFormat(request, 'document'))));
+  else if (format === 'json') context.print(jsonText(await context.send(inFormat(request, format))));
+  else context.print(await context.send(inFormat(request, format)));
 }
 
 /** Prints what `printRoute` would print if the admin had these data. */
 export function printData<Data>(
-  dialogue: AdminDialogue,
+  context: AdminContext,
   data: Data,
   documentOf: (data: Data) => Document,
   options: VerbOptions,
 ): void {
-  const format = formatOf(dialogue, options);
+  const format = formatOf(context, options);
   const write = { text: documentText, html: htmlOf, csv: csvOf };
-  dialogue.print(format === 'json' ? jsonText(data) : write[format](documentOf(data)));
+  context.print(format === 'json' ? jsonText(data) : write[format](documentOf(data)));
 }
 
 export function documentText({ facts, sections, title }: Document): string {

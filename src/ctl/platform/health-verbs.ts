@@ -12,19 +12,19 @@ export const HEALTH_VERBS: readonly PlatformVerb[] = [
     name: 'clusters health',
     syntax: '[cluster]',
     description: 'the scores of all clusters, lowest first; or the points that one has lost, with advice',
-    async run(dialogue, [cluster]: readonly (string | undefined)[]) {
+    async run(context, [cluster]: readonly (string | undefined)[]) {
       if (cluster !== undefined) {
-        const detail = await dialogue.call('GET /clusters/{cluster}/health', { cluster });
-        return dialogue.show(detail, detailText(detail));
+        const detail = await context.call('GET /clusters/{cluster}/health', { cluster });
+        return context.show(detail, detailText(detail));
       }
-      const overview = await dialogue.call('GET /health');
+      const overview = await context.call('GET /health');
       const rows = overview.clusters.map((each) => ({
         cluster: each.name,
         ...summaryOf(each),
         risky: each.riskySinceMs !== 0,
         'largest loss': largestLossOf(each),
       }));
-      dialogue.show(overview, textOf(rows));
+      context.show(overview, textOf(rows));
     },
   },
   {
@@ -36,12 +36,12 @@ export const HEALTH_VERBS: readonly PlatformVerb[] = [
       ['--points <count>', 'at most so many rows (default: 20)'],
       ['--by <subject>', 'cluster, group, proxy or server (default: cluster)'],
     ],
-    async run(dialogue, [cluster, ...metrics], { by = 'cluster', last = '1h', points = '20' }) {
+    async run(context, [cluster, ...metrics], { by = 'cluster', last = '1h', points = '20' }) {
       const rangeMs = durationMsOf('--last', String(last));
       const subject = by as InputOf<'GET /clusters/{cluster}/series'>['by'];
       const query = { metrics: metrics.join(), rangeMs, points: String(points), by: subject };
-      const answer = await dialogue.call('GET /clusters/{cluster}/series', { cluster, ...query });
-      dialogue.show(answer, linesText(answer, by !== 'cluster'));
+      const answer = await context.call('GET /clusters/{cluster}/series', { cluster, ...query });
+      context.show(answer, linesText(answer, by !== 'cluster'));
     },
   },
 ];

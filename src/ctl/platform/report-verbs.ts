@@ -19,40 +19,40 @@ export const REPORT_VERBS: readonly PlatformVerb[] = [
       ['--host <name>', 'only this host, and the clusters on it'],
       FORMAT_OPTION,
     ],
-    async run(dialogue, [cluster], options) {
-      formatOf(dialogue, options);
+    async run(context, [cluster], options) {
+      formatOf(context, options);
       const { business, days, host } = valuesOf(options);
-      const { id } = await dialogue.call('POST /reports', { days, business, cluster, host });
-      dialogue.say(`Report ${id} is stored.`);
-      await printRoute(dialogue, api('GET /reports/{id}', { id }), options);
+      const { id } = await context.call('POST /reports', { days, business, cluster, host });
+      context.say(`Report ${id} is stored.`);
+      await printRoute(context, api('GET /reports/{id}', { id }), options);
     },
   },
   {
     name: 'reports list',
     description: 'the stored reports, newest first',
-    run: (dialogue) => listing(dialogue, api('GET /reports'), rowOf),
+    run: (context) => listing(context, api('GET /reports'), rowOf),
   },
   {
     name: 'reports show',
     syntax: '<report>',
     description: 'a stored report',
     options: [FORMAT_OPTION],
-    run: (dialogue, [id], options) => printRoute(dialogue, api('GET /reports/{id}', { id }), options),
+    run: (context, [id], options) => printRoute(context, api('GET /reports/{id}', { id }), options),
   },
   {
     name: 'reports compare',
     syntax: '<newer> <older>',
     description: 'what has changed between two reports',
     options: [FORMAT_OPTION],
-    run: (dialogue, [id, older], options) =>
-      printRoute(dialogue, api('GET /reports/{id}/compare/{older}', { id, older }), options),
+    run: (context, [id, older], options) =>
+      printRoute(context, api('GET /reports/{id}/compare/{older}', { id, older }), options),
   },
   {
     name: 'reports delete',
     syntax: '<report>',
     description: 'delete a stored report',
-    async run(dialogue, [id]) {
-      dialogue.show(await dialogue.call('DELETE /reports/{id}', { id }), `Report ${id} is deleted.`);
+    async run(context, [id]) {
+      context.show(await context.call('DELETE /reports/{id}', { id }), `Report ${id} is deleted.`);
     },
   },
 ];

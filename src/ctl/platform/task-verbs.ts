@@ -12,21 +12,21 @@ export const TASK_VERBS: readonly PlatformVerb[] = [
     name: 'tasks list',
     syntax: '[count]',
     description: 'the last tasks, newest first',
-    run: (dialogue, [count = '20']) => listing(dialogue, api('GET /tasks', { count }), rowOf),
+    run: (context, [count = '20']) => listing(context, api('GET /tasks', { count }), rowOf),
   },
   {
     name: 'tasks show',
     syntax: '<task>',
     description: 'a task with its steps',
-    async run(dialogue, [id]) {
-      const task = await dialogue.call('GET /tasks/{id}', { id });
+    async run(context, [id]) {
+      const task = await context.call('GET /tasks/{id}', { id });
       const steps = task.steps.map(({ beganAtMs, endedAtMs, reversibility, state, text }) => ({
         step: reversibility === 'final' ? `${text} (cannot be undone)` : text,
         state,
         seconds: endedAtMs === 0 ? null : ((endedAtMs - beganAtMs) / 1000).toFixed(1),
       }));
       const errors = task.errors.map((error) => [error]);
-      dialogue.show(task, textOf({ ...rowOf(task), changes: task.changes, steps, errors }));
+      context.show(task, textOf({ ...rowOf(task), changes: task.changes, steps, errors }));
     },
   },
   {
@@ -34,13 +34,13 @@ export const TASK_VERBS: readonly PlatformVerb[] = [
     syntax: '<plan>',
     description: 'run a plan that --dry-run has shown, exactly so or not at all',
     options: WAITING,
-    run: async (dialogue, [plan], options) => follow(dialogue, await dialogue.call('POST /tasks', { plan }), options),
+    run: async (context, [plan], options) => follow(context, await context.call('POST /tasks', { plan }), options),
   },
   {
     name: 'tasks wait',
     syntax: '<task>',
     description: 'show the progress until the end',
-    run: async (dialogue, [id]) => follow(dialogue, await dialogue.call('GET /tasks/{id}', { id }), {}),
+    run: async (context, [id]) => follow(context, await context.call('GET /tasks/{id}', { id }), {}),
   },
   steering('cancel', 'stop a task and undo what it has done', ['rolled-back']),
   steering('retry', 'continue a failed task, or its rollback', ['succeeded', 'rolled-back']),
@@ -57,8 +57,8 @@ function steering(
     syntax: '<task>',
     description,
     options: WAITING,
-    run: async (dialogue, [id], options) =>
-      follow(dialogue, await dialogue.call(`POST /tasks/{id}/${verb}`, { id }), options, expected),
+    run: async (context, [id], options) =>
+      follow(context, await context.call(`POST /tasks/{id}/${verb}`, { id }), options, expected),
   };
 }
 

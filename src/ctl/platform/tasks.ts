@@ -9,7 +9,7 @@ import { progressOf } from '../dialogue';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import type { VerbOptions } from '../verb';
-import type { AdminDialogue } from './verb';
+import type { AdminContext } from './verb';
 
 const POLL_MS = 150;
 
@@ -17,47 +17,47 @@ export const WAITING = [['--no-wait', 'do not wait for the end of the task']] as
 export const PLANNING = [['--dry-run', 'only show the plan'], ['--yes', 'do not ask'], ...WAITING] as const;
 
 export async function planAndRun(
-  dialogue: AdminDialogue,
+  context: AdminContext,
   request: ApiRequest<Plan>,
   options: VerbOptions,
 ): Promise<void> {
-  const plan = await dialogue.send(request);
-  if (plan.steps.length === 0) return dialogue.show(plan, `${plan.spec.name} is so already`);
+  const plan = await context.send(request);
+  if (plan.steps.length === 0) return context.show(plan, `${plan.spec.name} is so already`);
   if (options.dryRun === true)
-    return dialogue.show(plan, `${planText(plan)}\n\nTo run it: cachectl tasks run ${plan.id}`);
-  dialogue.say(`${planText(plan)}\n`);
-  const isConfirmed = options.yes === true || (await dialogue.confirm('Run it?'));
+    return context.show(plan, `${planText(plan)}\n\nTo run it: cachectl tasks run ${plan.id}`);
+  context.say(`${planText(plan)}\n`);
+  const isConfirmed = options.yes === true || (await context.confirm('Run it?'));
   if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes runs it');
   if (!isConfirmed) throw new Failure(EXIT.refused, 'nothing was changed');
-  await follow(dialogue, await dialogue.call('POST /tasks', { plan: plan.id }), options);
+  await follow(context, await context.call('POST /tasks', { plan: plan.id }), options);
 }
 
 /** Fails unless the task ends in the expected state. */
 export async function follow(
-  dialogue: AdminDialogue,
+  context: AdminContext,
   first: TaskDescription,
   { wait }: VerbOptions,
   expected: readonly string[] = ['succeeded'],
 ): Promise<void> {
   let task = first;
-  if (wait === false) return dialogue.show(task, `task ${task.id}: ${task.state}`);
-  const sayProgress = progressOf(dialogue);
+  if (wait === false) return context.show(task, `task ${task.id}: ${task.state}`);
+  const sayProgress = progressOf(context);
   const said: string[] = task.steps.map(({ state }) => (state === 'running' || state === 'undoing' ? '' : state));
-  for (; ; task = await dialogue.call('GET /tasks/{id}', { id: task.id })) {
+  for (; ; task = await context.call('GET /tasks/{id}', { id: task.id })) {
     const lines = task.steps.flatMap(({ state, text }, i) => {
       const now = { pending: '', running: 'done', done: 'done', undoing: 'undone', undone: 'undone' }[state];
       if (now === '' || said[i] === now) return [];
       said[i] = now;
       return [`[${i + 1}/${task.steps.length}] ${now === 'undone' ? 'undo: ' : ''}${text}`];
     });
-    for (const line of task.state.startsWith('roll') ? lines.reverse() : lines) dialogue.say(line);
+    for (const line of task.state.startsWith('roll') ? lines.reverse() : lines) context.say(line);
     if (task.state !== 'running' && task.state !== 'rolling-back') break;
     if (task.progress !== '') sayProgress(`      ${task.progress}`);
     await pause(POLL_MS);
   }
   if (expected.includes(task.state)) {
     const seconds = ((task.endedAtMs - task.createdAtMs) / 1000).toFixed(1);
-    return dialogue.show(task, `task ${task.id}: ${task.state} after ${seconds} s`);
+    return context.show(task, `task ${task.id}: ${task.state} after ${seconds} s`);
   }
   const hint = task.state === 'failed' ? [`try: cachectl tasks retry, cancel or abandon ${task.id}`] : [];
   throw new Failure(EXIT.refused, [`task ${task.id}: ${task.state}`, ...task.errors, ...hint].join('\n  '));

@@ -19,8 +19,8 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
     name: 'clusters hot-keys',
     syntax: '<cluster>',
     description: 'the keys with the most requests, estimated from a sample',
-    async run(dialogue, [name]) {
-      const ask = (): Promise<HotKeys> => dialogue.call('GET /clusters/{cluster}/hot-keys', { cluster: name });
+    async run(context, [name]) {
+      const ask = (): Promise<HotKeys> => context.call('GET /clusters/{cluster}/hot-keys', { cluster: name });
       let answer = await ask();
       // Under a light load the admin needs several samples, and takes one for each request.
       for (let round = 1; answer.keys.length === 0 && round < HOT_KEY_ROUNDS; round++)
@@ -36,15 +36,15 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
         db: each.database,
         key: each.key,
       }));
-      dialogue.show(answer, tableOf(rows, answer.missing));
+      context.show(answer, tableOf(rows, answer.missing));
     },
   },
   {
     name: 'clusters slow-commands',
     syntax: '<cluster>',
     description: 'the slow logs of its proxies and data nodes, newest first',
-    async run(dialogue, [name]) {
-      const answer = await dialogue.call('GET /clusters/{cluster}/slow-commands', { cluster: name });
+    async run(context, [name]) {
+      const answer = await context.call('GET /clusters/{cluster}/slow-commands', { cluster: name });
       const rows = answer.commands.map(({ atMs, client, command, durationMs, key, node }) => ({
         at: new Date(atMs).toISOString().replace('.000', ''),
         ms: durationMs.toFixed(1),
@@ -53,15 +53,15 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
         command,
         key,
       }));
-      dialogue.show(answer, tableOf(rows, answer.missing));
+      context.show(answer, tableOf(rows, answer.missing));
     },
   },
   {
     name: 'clusters slots',
     syntax: '<cluster>',
     description: 'the slots with the most requests, and their keys',
-    async run(dialogue, [name]) {
-      const ask = (): Promise<SlotMap> => dialogue.call('GET /clusters/{cluster}/slots', { cluster: name });
+    async run(context, [name]) {
+      const ask = (): Promise<SlotMap> => context.call('GET /clusters/{cluster}/slots', { cluster: name });
       const first = await ask();
       const answer = first.requests === null ? await pause(SECOND_SAMPLE_MS).then(ask) : first;
       const { keys, missing, owners, requests } = answer;
@@ -76,16 +76,16 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
         }))
         .filter((row) => row['requests/s'] || row.keys)
         .sort((a, b) => Number(b['requests/s']) - Number(a['requests/s']) || Number(b.keys) - Number(a.keys));
-      dialogue.show(answer, tableOf(rows, missing));
+      context.show(answer, tableOf(rows, missing));
     },
   },
   {
     name: 'clusters info',
     syntax: '<cluster> <node>',
     description: 'INFO of a data node or a proxy',
-    run: (dialogue, [name, node]) =>
+    run: (context, [name, node]) =>
       listing(
-        dialogue,
+        context,
         api('GET /clusters/{cluster}/nodes/{node}/info', { cluster: name, node }),
         (field: InfoField) => ({ ...field }),
       ),

@@ -2,11 +2,11 @@
  * PlatformVerb: the declaration of a command of cachectl that goes to cache-admin.
  */
 import type { AdminClient, ApiRequest } from '../../api';
-import type { Dialogue } from '../dialogue';
+import type { VerbContext } from '../dialogue';
 import { textOf, type Plain } from '../present';
 import type { Verb, VerbOptions } from '../verb';
 
-export interface AdminDialogue extends Pick<Dialogue, 'show' | 'say' | 'confirm'> {
+export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confirm'> {
   /** Whether `--json` was given. */
   readonly isJson: boolean;
   /** Writes to standard output, and adds nothing. */
@@ -20,15 +20,15 @@ export interface AdminDialogue extends Pick<Dialogue, 'show' | 'say' | 'confirm'
 
 export interface PlatformVerb extends Pick<Verb, 'syntax' | 'description' | 'options'> {
   readonly name: string;
-  run(dialogue: AdminDialogue, args: readonly string[], options: VerbOptions): Promise<void>;
+  run(context: AdminContext, args: readonly string[], options: VerbOptions): Promise<void>;
 }
 
 /** Requests a list, and prints it as a table. */
 export async function listing<Item>(
-  dialogue: AdminDialogue,
+  context: AdminContext,
   request: ApiRequest<readonly Item[]>,
   rowOf: (item: Item) => Plain,
 ): Promise<void> {
-  const items = await dialogue.send(request);
-  dialogue.show(items, textOf(items.map(rowOf)));
+  const items = await context.send(request);
+  context.show(items, textOf(items.map(rowOf)));
 }

@@ -6,7 +6,7 @@ import type { Score } from '../../../src/admin';
 import { CAPS } from '../../../src/admin/health/caps';
 import { serverScoreOf } from '../../../src/admin/health/node-scorer';
 import { HOST_PARTS, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from '../../../src/admin/health/parts';
-import { bandOf, clusterScoreOf, Riskiness, shown } from '../../../src/admin/health/scoring';
+import { bandOf, clusterScoreOf, RiskTracker, shown } from '../../../src/admin/health/scoring';
 
 const IDLE = {
   cpu: 0.02,
@@ -135,11 +135,11 @@ test('bands', () => {
 });
 
 test('a cluster is risky after two scores below 75, until it has been above 80 for five minutes', () => {
-  const riskiness = new Riskiness();
+  const risk = new RiskTracker();
   const scores = [74, 75, 74, null, 74, 74, 81, 81, 80, 81, 81, 81, 81, 81, 81];
   const since = scores.map((score, minute) => {
-    riskiness.step(score, 60_000 * minute, minute);
-    return riskiness.sinceMs;
+    risk.step(score, 60_000 * minute, minute);
+    return risk.sinceMs;
   });
   expect(since).toEqual([0, 0, 0, 0, 0, 5, 5, 5, 5, 5, 5, 5, 5, 5, 0]);
 });

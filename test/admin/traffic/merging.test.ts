@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { mergeHotKeys, type HotRows } from '../../../src/admin/traffic/hot-keys';
-import { infoFieldsOf } from '../../../src/admin/traffic/info';
+import { shownInfo } from '../../../src/admin/traffic/info';
 import { SharedAnswers } from '../../../src/admin/traffic/shared-answers';
 import { shownText } from '../../../src/admin/traffic/shown-text';
 import { ratesOf } from '../../../src/admin/traffic/slots';
@@ -96,7 +96,7 @@ test('a rate of slots needs two samples of the same counters', () => {
 });
 
 test('INFO becomes fields, without those that have a secret', () => {
-  expect(infoFieldsOf('# One\r\na:1:2\r\nb:my-secret\r\n\r\n# Two\r\nc:\r\n', ['secret'])).toEqual([
+  expect(shownInfo('# One\r\na:1:2\r\nb:my-secret\r\n\r\n# Two\r\nc:\r\n', ['secret'])).toEqual([
     { section: 'One', name: 'a', value: '1:2' },
     { section: 'Two', name: 'c', value: '' },
   ]);
