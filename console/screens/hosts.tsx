@@ -110,21 +110,7 @@ export function Host({ id }: { id: string }) {
 }
 
 function HostDetails({ host }: { host: HostDescription }) {
-  const {
-    address,
-    business,
-    chargedBytes,
-    cores,
-    memoryBytes,
-    name,
-    nodes,
-    releases,
-    state,
-    strangers,
-    usedBytes,
-    version,
-    zone,
-  } = host;
+  const { name, nodes, state } = host;
   const clusters = distinct(nodes.map(({ cluster }) => cluster));
   return (
     <>
@@ -166,20 +152,7 @@ function HostDetails({ host }: { host: HostDescription }) {
           />
         </Block>
         <div class="blocks">
-          <Facts
-            of={{
-              Zone: zone,
-              Business: business,
-              Address: address,
-              Memory:
-                memoryBytes > 0 &&
-                `${bytesText(memoryBytes)}: ${bytesText(chargedBytes)} reserved, ${bytesText(usedBytes)} used`,
-              Cores: cores || null,
-              Version: version,
-              'Other releases': releases.join(', '),
-              'Nodes of no cluster': strangers.join(', '),
-            }}
-          />
+          <HostFacts host={host} />
           {clusters.length > 0 && (
             <Block title="To empty it" note="cordon it, and move the nodes of each cluster">
               <div class="stack">
@@ -212,5 +185,25 @@ function HostDetails({ host }: { host: HostDescription }) {
         />
       </Block>
     </>
+  );
+}
+
+function HostFacts({ host }: { host: HostDescription }) {
+  const { address, business, chargedBytes, cores, memoryBytes, releases, strangers, usedBytes, version, zone } = host;
+  return (
+    <Facts
+      of={{
+        Zone: zone,
+        Business: business,
+        Address: address,
+        Memory:
+          memoryBytes > 0 &&
+          `${bytesText(memoryBytes)}: ${bytesText(chargedBytes)} reserved, ${bytesText(usedBytes)} used`,
+        Cores: cores || null,
+        Version: version,
+        'Other releases': releases.join(', '),
+        'Nodes of no cluster': strangers.join(', '),
+      }}
+    />
   );
 }

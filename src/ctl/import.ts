@@ -3,11 +3,9 @@
  * the switch. The old server keeps its data. Each step is read from the cluster, so the command can be repeated.
  */
 import { pause } from './caller';
-import { progressOf, type VerbContext } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { countText } from './move-texts';
-import type { Verb, VerbOptions } from './verb';
-import { verify } from './verification';
+import { progressOf, type VerbContext, type Verb, type VerbOptions } from './verb';
 
 const POLL_MS = 250;
 
@@ -20,6 +18,7 @@ type Shown = Readonly<{
   scanned?: number;
   copied?: number;
   queued?: number;
+  verification?: Verification;
 }>;
 
 export const IMPORT_VERB: Verb = {
@@ -61,4 +60,44 @@ async function awaitCopy(context: VerbContext, show: () => Promise<Shown>): Prom
     sayProgress(`${state}: ${counts}${problem === '' ? '' : `; ${problem}`}`);
     await pause(POLL_MS);
   }
+}
+
+type Verification = Readonly<{
+  state: string;
+  checked: number;
+  changing: number;
+  differing: number;
+  keys: readonly string[];
+}>;
+
+/** Verifies a dual write, and shows the progress and the result. */
+export async function verify(context: VerbContext, words: readonly string[]): Promise<void> {
+  await context.ask(words, 'with-id');
+  const result = await awaitVerification(context);
+  context.show(result, verificationText(result));
+  if (result.differing > 0) throw new Failure(EXIT.refused, 'the differing keys are copied again; verify once more');
+}
+
+/** Gives up if the mirror has a problem and makes no progress. */
+async function awaitVerification(context: VerbContext): Promise<Verification> {
+  const sayProgress = progressOf(context);
+  let [advancedMs, before] = [performance.now(), ''];
+  for (; ; await pause(POLL_MS)) {
+    const { mode, problem, state, verification } = (await context.ask(['DUALWRITE', 'SHOW'], 'always')) as Shown;
+    if (verification?.state === 'complete') return verification;
+    if (mode === 'off') throw new Failure(EXIT.refused, 'the dual write was stopped');
+    const nowMs = performance.now();
+    const line =
+      verification?.state === 'running' ? `${verification.checked} keys checked` : `waiting: the mirror is ${state}`;
+    if (problem === '' || line !== before) [advancedMs, before] = [nowMs, line];
+    if (nowMs - advancedMs > context.timeoutMs) throw new Failure(EXIT.refused, problem);
+    sayProgress(line);
+  }
+}
+
+function verificationText({ changing, checked, differing, keys }: Verification): string {
+  const more =
+    differing > keys.length ? [`and ${differing - keys.length} more, which are in the log of the mirror`] : [];
+  const note = changing > 0 ? ` (${changing} were being written, and were copied instead)` : '';
+  return [...keys, ...more, `${differing} differing keys of ${checked}${note}`].join('\n');
 }

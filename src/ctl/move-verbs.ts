@@ -5,10 +5,9 @@
 import { rebalanceStart } from '../api';
 import type { MoveListReply, RebalancePlanReply } from '../config';
 import { pause } from './caller';
-import { progressOf, type VerbContext } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { movesText, planText, progressLine } from './move-texts';
-import type { Verb, VerbOptions } from './verb';
+import { progressOf, type VerbContext, type Verb, type VerbOptions } from './verb';
 
 const POLL_MS = 100;
 const MOVING = [
@@ -108,9 +107,7 @@ async function rebalance(context: VerbContext, words: readonly string[], options
   const plan = (await context.ask(words, 'always')) as RebalancePlanReply;
   if (options.dryRun === true || plan.moves.length === 0) return context.show(plan, planText(plan));
   context.say(planText(plan));
-  const isConfirmed = options.yes === true || (await context.confirm('Move them?'));
-  if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes moves them');
-  if (!isConfirmed) throw new Failure(EXIT.refused, 'nothing was moved');
+  await context.confirm(options, { question: 'Move them?', yesDoes: 'moves them', declined: 'nothing was moved' });
   await queueMoves(context, rebalanceStart([plan.basis, plan.plan], options), options);
 }
 

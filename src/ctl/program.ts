@@ -13,7 +13,6 @@ import { clientTls, listenerSettings, type Address, type TlsContext } from '../n
 import { joinAddresses, joinOptionAddresses } from './addresses';
 import { Caller, type CallerOptions, type Retry } from './caller';
 import { completionScript, SHELLS, type Shell } from './completion';
-import type { VerbContext } from './dialogue';
 import { EXIT, Failure } from './failure';
 import { followEvents, showProgress } from './follow';
 import { adminClient, sendToAdmin, type AdminOptions } from './platform/admin-caller';
@@ -22,7 +21,7 @@ import type { AdminContext, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
 import { plainOf, textOf, type Plain } from './present';
 import type { Terminal } from './terminal';
-import type { Verb, VerbOptions } from './verb';
+import type { VerbContext, Verb, VerbOptions } from './verb';
 import { VERBS } from './verbs';
 
 /** The options of every command. */
@@ -115,8 +114,10 @@ export function makeProgram(terminal: Terminal): Command {
     .exitOverride()
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.err })
     .showHelpAfterError('(cachectl --help says more)');
-  for (const verb of VERBS) addVerb(program, verb, terminal);
-  for (const verb of PLATFORM_VERBS) addPlatformVerb(program, verb, terminal);
+  for (const verb of VERBS)
+    addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
+  for (const verb of PLATFORM_VERBS)
+    addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
   program
     .command('raw')
     .argument('<words...>', 'words of the API; HELP lists them')
@@ -131,14 +132,6 @@ export function makeProgram(terminal: Terminal): Command {
     .description('print the completion script of a shell')
     .action((shell: Shell) => terminal.out(completionScript(shell, program)));
   return program;
-}
-
-function addVerb(program: Command, verb: Verb, terminal: Terminal): void {
-  addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
-}
-
-function addPlatformVerb(program: Command, verb: PlatformVerb, terminal: Terminal): void {
-  addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
 }
 
 function addCommand(
@@ -204,8 +197,12 @@ function outputOf(terminal: Terminal, common: CommonOptions): Pick<VerbContext, 
   return {
     show: (value, text) => terminal.out(`${common.json === true ? JSON.stringify(value) : textOf(text)}\n`),
     say: (line) => terminal.err(`${line}\n`),
-    confirm: async (question) =>
-      terminal.question ? /^y(?:es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim()) : null,
+    async confirm({ yes }, { declined, question, yesDoes }) {
+      if (yes === true) return;
+      if (!terminal.question) throw new Failure(EXIT.usage, `there is no terminal to ask; --yes ${yesDoes}`);
+      const answer = await terminal.question(`${question} [y/N] `);
+      if (!/^y(?:es)?$/i.test(answer.trim())) throw new Failure(EXIT.refused, declined);
+    },
   };
 }
 

@@ -2,7 +2,8 @@
  * Verb: the declaration of one command of cachectl. verbs.ts has the table.
  */
 import type { ControlVerb } from '../api';
-import type { VerbContext } from './dialogue';
+import type { Retry } from './caller';
+import type { Plain } from './present';
 
 /** The options of a verb by their long names. Options that were not given are absent. */
 export type VerbOptions = Readonly<Record<string, string | boolean | undefined>>;
@@ -29,4 +30,30 @@ export function valuesOf(options: VerbOptions): Partial<Record<string, string>> 
   return Object.fromEntries(
     Object.entries(options).filter((pair): pair is [string, string] => typeof pair[1] === 'string'),
   );
+}
+
+/** What a verb with several steps can do. */
+export interface VerbContext {
+  /** Sends words of the API. Rejects with a Failure. */
+  ask(words: readonly string[], retry: Retry): Promise<Plain>;
+  /** Prints a result: `text`, or `value` if JSON is wanted. */
+  show(value: unknown, text: string): void;
+  /** Prints a line to standard error. */
+  say(line: string): void;
+  /** Returns if the user agrees or has given `--yes`. Otherwise it rejects with a Failure. */
+  confirm(options: VerbOptions, texts: { question: string; yesDoes: string; declined: string }): Promise<void>;
+  /** How long a call may take, and how long nothing may advance. */
+  readonly timeoutMs: number;
+}
+
+const SAY_EVERY_MS = 1000;
+
+/** Returns a function that prints a line of progress if it is new, and the last one is not too recent. */
+export function progressOf(context: Pick<VerbContext, 'say'>): (line: string) => void {
+  let [saidMs, said] = [performance.now(), ''];
+  return (line) => {
+    if (line === said || performance.now() - saidMs < SAY_EVERY_MS) return;
+    [saidMs, said] = [performance.now(), line];
+    context.say(line);
+  };
 }

@@ -2,10 +2,9 @@
  * The verbs of cachectl that go to the config servers. The parser, the help, the completions and the reference page are
  * made from this table. A name has the order that a shell user expects: first the object, then the operation.
  */
-import { IMPORT_VERB } from './import';
+import { IMPORT_VERB, verify } from './import';
 import { MOVE_VERBS } from './move-verbs';
 import type { Verb } from './verb';
-import { verify } from './verification';
 
 const FORCE = ['--force', 'even if data may be lost'] as const;
 const TARGET = ['--to <address>', 'the new master (default: the best replica)'] as const;

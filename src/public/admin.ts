@@ -4,7 +4,7 @@ export type { ClusterDescription, ClusterSummary } from '../admin/clusters/handl
 export type { ClusterSpec } from '../admin/clusters/records';
 export type { HostDescription } from '../admin/hosts/handlers';
 export type { Plan } from '../admin/plans/plan';
-export type { PreviewedPlan } from '../admin/plans/preview';
+export type { PreviewedPlan } from '../admin/plans/handlers';
 export type { AccountDescription, Identity } from '../admin/access/account-handlers';
 export type { AuditEntry } from '../admin/access/audit';
 export type { Role } from '../admin/api/route';

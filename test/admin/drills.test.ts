@@ -8,7 +8,7 @@ import { keysOf } from '../../src/admin/clusters/probe-keys';
 import { countMissing } from '../../src/admin/drills/prober';
 import type { DrillRecord, DrillReport, FailoverSummary } from '../../src/admin/drills/records';
 import { whyNotWhole, type NodeState, type ClusterState } from '../../src/admin/drills/cluster-state';
-import { verdictOf } from '../../src/admin/drills/verdict';
+import { verdictOf } from '../../src/admin/drills/run';
 import { ClusterView, slotOf } from '../../src/slots';
 
 const NOW_MS = 1_000_000;

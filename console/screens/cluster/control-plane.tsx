@@ -104,83 +104,101 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
               )}
             </Reply>
           </Block>
-          <Block title="Proxies" note="a proxy forwards commands only while it has a lease">
-            <Reply cluster={cluster} words="PROXY LIST">
-              {(rows) => (
-                <Table
-                  name="proxies"
-                  isPlain
-                  rows={rows}
-                  columns={[
-                    { title: 'Address', unit: 'code', value: ({ id }) => id },
-                    { title: 'Zone', value: ({ zone }) => zone },
-                    { title: 'View', value: ({ version }) => version },
-                    {
-                      title: 'Lease',
-                      value: (row) => row['lease-left-ms'],
-                      show: (row) => (row['lease-left-ms'] > 0 ? 'valid' : <Status tone="warning">none</Status>),
-                    },
-                    {
-                      title: 'Actions',
-                      show: (row) =>
-                        row['lease-left-ms'] <= 0 && (
-                          <ActionButton action={removeProxy} fixed={{ cluster, address: row.id }} kind="link" />
-                        ),
-                    },
-                  ]}
-                />
-              )}
-            </Reply>
-          </Block>
+          <Proxies cluster={cluster} />
           <Users cluster={cluster} />
           <DualWrite cluster={cluster} />
         </div>
         <div class="blocks">
-          <Block title="Settings">
-            <Reply cluster={cluster} words="SETTINGS">
-              {(settings) => (
-                <Table
-                  name="settings"
-                  isPlain
-                  rows={Object.entries(settings)}
-                  columns={[
-                    { title: 'Setting', unit: 'code', value: ([name]) => name },
-                    { title: 'Value', value: ([, value]) => value },
-                    {
-                      title: 'Actions',
-                      show: ([name, value]) => (
-                        <ActionButton
-                          action={setSetting}
-                          fixed={{ cluster, name }}
-                          initial={{ value: String(value) }}
-                          kind="link"
-                        >
-                          Change
-                        </ActionButton>
-                      ),
-                    },
-                  ]}
-                />
-              )}
-            </Reply>
-          </Block>
+          <Settings cluster={cluster} />
         </div>
       </div>
-      <Block title="Events">
-        <Reply cluster={cluster} words="EVENTS 100">
-          {(rows) => (
-            <Table
-              name="events"
-              rows={rows}
-              shownAtFirst={10}
-              columns={[
-                { title: 'Time', unit: 'time', value: (row) => row['at-ms'] },
-                { title: 'Event', value: ({ text }) => text },
-              ]}
-            />
-          )}
-        </Reply>
-      </Block>
+      <Events cluster={cluster} />
     </>
+  );
+}
+
+function Proxies({ cluster }: { cluster: string }) {
+  return (
+    <Block title="Proxies" note="a proxy forwards commands only while it has a lease">
+      <Reply cluster={cluster} words="PROXY LIST">
+        {(rows) => (
+          <Table
+            name="proxies"
+            isPlain
+            rows={rows}
+            columns={[
+              { title: 'Address', unit: 'code', value: ({ id }) => id },
+              { title: 'Zone', value: ({ zone }) => zone },
+              { title: 'View', value: ({ version }) => version },
+              {
+                title: 'Lease',
+                value: (row) => row['lease-left-ms'],
+                show: (row) => (row['lease-left-ms'] > 0 ? 'valid' : <Status tone="warning">none</Status>),
+              },
+              {
+                title: 'Actions',
+                show: (row) =>
+                  row['lease-left-ms'] <= 0 && (
+                    <ActionButton action={removeProxy} fixed={{ cluster, address: row.id }} kind="link" />
+                  ),
+              },
+            ]}
+          />
+        )}
+      </Reply>
+    </Block>
+  );
+}
+
+function Settings({ cluster }: { cluster: string }) {
+  return (
+    <Block title="Settings">
+      <Reply cluster={cluster} words="SETTINGS">
+        {(settings) => (
+          <Table
+            name="settings"
+            isPlain
+            rows={Object.entries(settings)}
+            columns={[
+              { title: 'Setting', unit: 'code', value: ([name]) => name },
+              { title: 'Value', value: ([, value]) => value },
+              {
+                title: 'Actions',
+                show: ([name, value]) => (
+                  <ActionButton
+                    action={setSetting}
+                    fixed={{ cluster, name }}
+                    initial={{ value: String(value) }}
+                    kind="link"
+                  >
+                    Change
+                  </ActionButton>
+                ),
+              },
+            ]}
+          />
+        )}
+      </Reply>
+    </Block>
+  );
+}
+
+function Events({ cluster }: { cluster: string }) {
+  return (
+    <Block title="Events">
+      <Reply cluster={cluster} words="EVENTS 100">
+        {(rows) => (
+          <Table
+            name="events"
+            rows={rows}
+            shownAtFirst={10}
+            columns={[
+              { title: 'Time', unit: 'time', value: (row) => row['at-ms'] },
+              { title: 'Event', value: ({ text }) => text },
+            ]}
+          />
+        )}
+      </Reply>
+    </Block>
   );
 }

@@ -1,6 +1,3 @@
-/**
- * The handlers for logging in, and for accounts and tokens.
- */
 import * as v from 'valibot';
 import { DAY_MS, HOUR_MS } from '../../base';
 import { NAME } from '../api/inputs';

@@ -1,6 +1,3 @@
-/**
- * The handlers that read and verify the audit log.
- */
 import type { Handlers } from '../api/routes';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';

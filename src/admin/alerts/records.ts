@@ -1,6 +1,3 @@
-/**
- * What cache-admin stores about alerts and silences.
- */
 import { Table } from '../store';
 import type { Labels } from './promql';
 

@@ -26,7 +26,7 @@ import type { BlastRadius, DrillRecord, DrillSummary } from '../drills/records';
 import type { ClusterHealthDetail, HealthOverview } from '../health/records';
 import { METRICS, type Lines } from '../history/metrics';
 import type { HostDescription, Invitation } from '../hosts/handlers';
-import type { PreviewedPlan } from '../plans/preview';
+import type { PreviewedPlan } from '../plans/handlers';
 import type { ReportComparison } from '../reports/comparison';
 import type { Report, ReportRecord } from '../reports/records';
 import type { TaskDescription } from '../tasks/handlers';

@@ -1,6 +1,3 @@
-/**
- * The record of a drill as a document.
- */
 import { tableOf, type Document, type Fact, type Section } from '../../documents';
 import type { DrillRecord, DrillReport } from './records';
 

@@ -1,6 +1,3 @@
-/**
- * What cache-admin stores about a drill.
- */
 import { Table } from '../store';
 
 export interface FailoverSummary {

@@ -9,9 +9,6 @@ import { infoField } from '../../metrics';
 import { Control } from '../clusters/control';
 import { endpointOf, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
-import type { DrillPlan } from './kinds';
-import { Prober } from './prober';
-import type { DrillRecord, DrillReport, ProbeReport } from './records';
 import {
   hasDiskError,
   readClusterState,
@@ -20,7 +17,9 @@ import {
   type NodeState,
   type ClusterState,
 } from './cluster-state';
-import { verdictOf } from './verdict';
+import type { DrillPlan } from './kinds';
+import { Prober } from './prober';
+import type { DrillRecord, DrillReport, ProbeReport, Verdict } from './records';
 
 export type Outcome = Pick<DrillRecord, 'verdict' | 'reason' | 'report'>;
 type Findings = { -readonly [Name in keyof Omit<DrillReport, keyof ProbeReport | 'recoveryMs'>]: DrillReport[Name] };
@@ -214,4 +213,20 @@ export async function endFaults({ agents, stopping, world }: Platform, { id, hos
       world.log('warning', `The fault of drill ${id} on ${host} lasts until its deadline: ${error.message}`);
     });
   await Promise.all(hosts.map(end));
+}
+
+/** Judges a drill that has run to its end. `notWhole` is why the cluster was not whole at the end, or null */
+export function verdictOf(report: DrillReport, targetMs: number, notWhole: string | null): [Verdict, reason: string] {
+  const { groups, failovers, evictedKeys, recoveryMs } = report;
+  if (notWhole !== null) return ['failed', `the cluster is not whole again: ${notWhole}`];
+  if (recoveryMs > targetMs) return ['failed', `recovery took ${recoveryMs} ms, and the target is ${targetMs} ms`];
+  // Replication is asynchronous, so a failover may lose writes.
+  if (groups.some(({ group, lostWrites }) => (lostWrites ?? 0) > 0 && !failovers.some((one) => one.group === group)))
+    return evictedKeys === 0
+      ? ['failed', 'a group has lost acknowledged writes without a failover']
+      : ['inconclusive', 'acknowledged writes are missing, and may have been evicted'];
+  if (!report.hasTakenEffect) return ['inconclusive', 'there is no proof that the fault took effect'];
+  if (!report.hasRecovered) return ['inconclusive', 'the fault ended before the service had recovered'];
+  if (groups.some(({ lostWrites }) => lostWrites === null)) return ['inconclusive', 'the written keys cannot be read'];
+  return ['passed', ''];
 }

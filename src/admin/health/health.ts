@@ -4,7 +4,7 @@
  *
  * The meters of history/ turn samples into figures. NodeScorer compares them with the good and bad values of parts.ts,
  * and ClusterScorer combines the nodes with the redundancy that structure.ts finds. A grave state limits a score
- * whatever else is good (caps.ts). scoring.ts has the arithmetic. The Checklist is shown beside the score, and does not
+ * whatever else is good (a cap). scoring.ts has the arithmetic. The Checklist is shown beside the score, and does not
  * change it.
  */
 import { groupBy, nextTurn } from '../../base';
@@ -20,10 +20,9 @@ import { Scraped, WANTED_SAMPLES } from '../history/scraped';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { TASKS } from '../tasks/engine';
-import { CAPS } from './caps';
-import { ClusterScorer, withScore, type ScoredCluster } from './cluster-scorer';
 import { Checklist } from './checklist';
-import { HOST_PARTS } from './parts';
+import { ClusterScorer, withScore, type ScoredCluster } from './cluster-scorer';
+import { CAPS, HOST_PARTS } from './parts';
 import { RecentMeans } from './recent';
 import type { ClusterHealthDetail, HealthOverview, HealthReader, HostHealth, Score } from './records';
 import { scoreOf, shown, UNKNOWN } from './scoring';

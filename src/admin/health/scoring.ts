@@ -6,8 +6,7 @@
  */
 import { groupBy, sum } from '../../base';
 import type { Measured } from '../history/arithmetic';
-import type { Cap } from './caps';
-import type { Part } from './parts';
+import type { Cap, Part } from './parts';
 import type { Band, Loss, Score } from './records';
 
 export type Values<Name extends string> = Readonly<Partial<Record<Name, Measured>>>;

@@ -9,7 +9,7 @@ import { endpointOf, type NodeRecord } from '../clusters/records';
 import type { ClusterMeasurement, GroupMeasurement } from '../history/cluster-meter';
 import type { NodeMeasurement } from '../history/node-meter';
 import { Scraped } from '../history/scraped';
-import { CAPS, type Cap } from './caps';
+import { CAPS, type Cap } from './parts';
 import { groupsText, type Redundancy } from './scoring';
 
 /** What a running task does to the nodes of its cluster, by their ids. */

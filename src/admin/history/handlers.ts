@@ -1,6 +1,3 @@
-/**
- * The handlers of the API that read the history.
- */
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, nodesOf, type ClusterRecord } from '../clusters/records';
 import { HOSTS } from '../hosts/records';

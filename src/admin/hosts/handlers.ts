@@ -1,6 +1,3 @@
-/**
- * The handlers for hosts.
- */
 import { DAY_MS } from '../../base';
 import { hashOf, newSecret } from '../access/secrets';
 import type { Requester } from '../api/route';

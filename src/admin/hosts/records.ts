@@ -1,6 +1,3 @@
-/**
- * What cache-admin stores about a host.
- */
 import type { HostIdentity } from '../../agent';
 import { Table } from '../store';
 

@@ -6,11 +6,12 @@ import type { Handlers } from '../api/routes';
 import { backupOf } from '../backups/handlers';
 import { CLUSTERS } from '../clusters/records';
 import { DEFAULT_SPEC, specOf, type SpecInput } from '../clusters/spec';
+import { inventoryOf } from '../hosts/inventory';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
+import { reversibilityOf } from '../tasks/steps';
 import type { Plan } from './plan';
 import type { Planner } from './planner';
-import { preview, type PreviewedPlan } from './preview';
 
 export function planHandlers(platform: Platform, planner: Planner) {
   const { store } = platform;
@@ -54,4 +55,23 @@ export function planHandlers(platform: Platform, planner: Planner) {
     'POST /plans/backup': (call) => shown(planner.backUp(call.cluster(call.input.name))),
     'POST /plans/delete': (call) => shown(planner.delete(call.cluster(call.input.name), call.input.backup)),
   } satisfies Partial<Handlers>;
+}
+
+/** A plan with its consequences, for the person who decides on it. */
+export interface PreviewedPlan extends Plan {
+  /** The memory that will be reserved on each host of the cluster's business. */
+  readonly chargedBytesAfter: Readonly<Record<string, number>>;
+  /** The index of the first step that cannot be undone; −1 if there is none. */
+  readonly finalStep: number;
+}
+
+function preview(platform: Platform, plan: Plan): PreviewedPlan {
+  const { added, leaving, spec, steps } = plan;
+  const staying = (platform.store.get(CLUSTERS, spec.name)?.nodes ?? []).filter(({ id }) => !leaving.includes(id));
+  const hosts = inventoryOf(platform, { spec, nodes: [...staying, ...added.map(({ node }) => node)] });
+  const charges = hosts.flatMap(({ business, chargedBytes, name }) =>
+    business === spec.business ? [[name, chargedBytes] as const] : [],
+  );
+  const finalStep = steps.findIndex((step) => reversibilityOf(step) === 'final');
+  return { ...plan, chargedBytesAfter: Object.fromEntries(charges), finalStep };
 }

@@ -9,6 +9,7 @@ import { chargeOf } from '../clusters/node-spec';
 import { DEFAULT_SPEC } from '../clusters/spec';
 import type { PlacementHost } from '../placement';
 import { Search } from '../placement/search';
+import { NO_NODES } from '../plans/planner';
 import { shapeOf } from '../plans/shape';
 import type { Room } from './records';
 
@@ -48,8 +49,7 @@ export async function roomOf(
 
 function fits(hosts: readonly PlacementHost[], room: Room): boolean {
   const spec = { ...DEFAULT_SPEC, name: 'new', ...room };
-  const nothing = { nodes: [], lastNumbers: { config: 0, server: 0, proxy: 0, balancer: 0 } };
-  const shape = shapeOf(nothing, spec, { masters: [], moving: [], down: [] });
+  const shape = shapeOf(NO_NODES, spec, { masters: [], moving: [], down: [] });
   const wanted = shape.wanted.map((node) => ({ ...node, chargeBytes: chargeOf(spec, node.kind) }));
   const search = new Search({ hosts, business: room.business, placed: [], leaving: [], wanted, avoid: [] });
   return search.run(RESTARTS_PER_TRY, STEPS_PER_TRY);

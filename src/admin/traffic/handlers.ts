@@ -5,6 +5,7 @@
  * and the file of its subject merges their replies into a type of answers.ts. Rates and progress need the previous
  * replies, which Watches keeps for each cluster. SharedAnswers limits how often the nodes are asked.
  */
+import type { Clock } from '../../base';
 import type { FailoverReportRow } from '../../config';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
@@ -13,11 +14,10 @@ import { notFound, Problem } from '../problem';
 import type { SlotOfKey } from './answers';
 import { failoverOf } from './failovers';
 import { HotKeyWatch } from './hot-keys';
-import { shownInfo } from './info';
 import { movingTaskOf, readMoveFacts } from './migration';
 import { Nodes } from './nodes';
 import { Progress } from './progress';
-import { SharedAnswers } from './shared-answers';
+import { shownInfo } from './shown-text';
 import { SlotWatch } from './slots';
 import { readSlowCommands } from './slow-commands';
 
@@ -25,6 +25,8 @@ import { readSlowCommands } from './slow-commands';
 const FAILOVERS_MAX = 100;
 /** A proxy itself waits up to a second for its data nodes. */
 const INFO_MS_MAX = 2500;
+/** This counts from the end of the work. A console asks a little less often, so it gets a new answer each time. */
+const SHARED_MS = 900;
 
 /** What is kept about a cluster from one answer to the next. */
 class Watches {
@@ -89,4 +91,26 @@ export function trafficHandlers(
       );
     },
   } satisfies Partial<Handlers>;
+}
+
+/**
+ * Lets all who ask the same question within a second have one answer, so the load on a cluster does not
+ * grow with the number of open consoles. It has no timer: while nobody asks, nothing runs.
+ */
+export class SharedAnswers {
+  private readonly answers = new Map<string, { readonly promise: Promise<unknown>; untilMs: number }>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** A failure is shared too. */
+  get<Answer>(question: string, make: () => Promise<Answer>): Promise<Answer> {
+    const nowMs = this.clock.monotonicMs();
+    for (const [name, { untilMs }] of this.answers) if (untilMs <= nowMs) this.answers.delete(name);
+    if (!this.answers.has(question)) {
+      const promise = make().finally(() => (answer.untilMs = this.clock.monotonicMs() + SHARED_MS));
+      const answer: { promise: Promise<unknown>; untilMs: number } = { promise, untilMs: Infinity };
+      this.answers.set(question, answer);
+    }
+    return this.answers.get(question)!.promise as Promise<Answer>;
+  }
 }

@@ -1,6 +1,3 @@
-/**
- * The verbs for alerts and silences.
- */
 import type { AlertView } from '../../admin';
 import { DAY_MS, HOUR_MS } from '../../base';
 import { EXIT, Failure } from '../failure';

@@ -10,9 +10,8 @@ import { CacheError, MIB, systemReason } from '../../base';
 import { bytesText, countText } from '../../documents';
 import { JOB_QUEUE_RULES, SlotRules } from '../../slots';
 import { pause } from '../caller';
-import { progressOf } from '../dialogue';
 import { EXIT, Failure } from '../failure';
-import { valuesOf, type VerbOptions } from '../verb';
+import { progressOf, valuesOf, type VerbOptions } from '../verb';
 import { FORMAT_OPTION, formatOf, printData, printRoute } from './export';
 import { listing, type AdminContext, type PlatformVerb } from './verb';
 

@@ -1,6 +1,3 @@
-/**
- * The verbs of cachectl for fault drills.
- */
 import type { BlastRadius, DrillRecord } from '../../admin';
 import { api, drillStart, type ApiRequest, type DrillKind } from '../../api';
 import { pause } from '../caller';
@@ -69,9 +66,11 @@ async function runDrill(
   const radius = await context.send(dryRun);
   if (options.dryRun === true) return context.show(radius, radiusText(radius));
   context.say(radiusText(radius));
-  const isConfirmed = options.yes === true || (await context.confirm('Run the drill?'));
-  if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes runs the drill');
-  if (!isConfirmed) throw new Failure(EXIT.refused, 'the drill was not run');
+  await context.confirm(options, {
+    question: 'Run the drill?',
+    yesDoes: 'runs the drill',
+    declined: 'the drill was not run',
+  });
   const started = await context.send(drillStart(dryRun, radius.nodes));
   context.say(`Drill ${started.id} is running. It goes on without this command; 'drills abort ${started.id}' ends it.`);
   const { verdict, reason } = await follow(context, started);

@@ -1,6 +1,3 @@
-/**
- * The verbs for hosts.
- */
 import type { HostDescription, InputOf } from '../../admin';
 import { api } from '../../api';
 import { human } from '../../metrics';

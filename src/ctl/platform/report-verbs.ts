@@ -1,6 +1,3 @@
-/**
- * The verbs for resource reports.
- */
 import type { ReportRecord } from '../../admin';
 import { api } from '../../api';
 import { bytesText } from '../../documents';

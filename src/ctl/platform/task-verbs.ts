@@ -1,6 +1,3 @@
-/**
- * The verbs for tasks.
- */
 import type { TaskDescription } from '../../admin';
 import { api } from '../../api';
 import { textOf } from '../present';

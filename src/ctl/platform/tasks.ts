@@ -5,10 +5,9 @@ import type { Plan, TaskDescription } from '../../admin';
 import type { ApiRequest } from '../../api';
 import { formatMemory } from '../../base';
 import { pause } from '../caller';
-import { progressOf } from '../dialogue';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
-import type { VerbOptions } from '../verb';
+import { progressOf, type VerbOptions } from '../verb';
 import type { AdminContext } from './verb';
 
 const POLL_MS = 150;
@@ -26,9 +25,7 @@ export async function planAndRun(
   if (options.dryRun === true)
     return context.show(plan, `${planText(plan)}\n\nTo run it: cachectl tasks run ${plan.id}`);
   context.say(`${planText(plan)}\n`);
-  const isConfirmed = options.yes === true || (await context.confirm('Run it?'));
-  if (isConfirmed === null) throw new Failure(EXIT.usage, 'there is no terminal to ask; --yes runs it');
-  if (!isConfirmed) throw new Failure(EXIT.refused, 'nothing was changed');
+  await context.confirm(options, { question: 'Run it?', yesDoes: 'runs it', declined: 'nothing was changed' });
   await follow(context, await context.call('POST /tasks', { plan: plan.id }), options);
 }
 

@@ -2,9 +2,8 @@
  * PlatformVerb: the declaration of a command of cachectl that goes to cache-admin.
  */
 import type { AdminClient, ApiRequest } from '../../api';
-import type { VerbContext } from '../dialogue';
 import { textOf, type Plain } from '../present';
-import type { Verb, VerbOptions } from '../verb';
+import type { VerbContext, Verb, VerbOptions } from '../verb';
 
 export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confirm'> {
   /** Whether `--json` was given. */

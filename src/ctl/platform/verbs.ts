@@ -1,6 +1,3 @@
-/**
- * All verbs of cachectl that go to cache-admin.
- */
 import { ACCESS_VERBS } from './access-verbs';
 import { ALERT_VERBS } from './alert-verbs';
 import { ANALYSIS_VERBS } from './analysis-verbs';

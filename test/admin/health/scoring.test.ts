@@ -3,9 +3,8 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { Score } from '../../../src/admin';
-import { CAPS } from '../../../src/admin/health/caps';
+import { CAPS, HOST_PARTS, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from '../../../src/admin/health/parts';
 import { serverScoreOf } from '../../../src/admin/health/node-scorer';
-import { HOST_PARTS, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from '../../../src/admin/health/parts';
 import { bandOf, clusterScoreOf, RiskTracker, shown } from '../../../src/admin/health/scoring';
 
 const IDLE = {

@@ -3,9 +3,8 @@
  */
 import { describe, expect, test } from 'vitest';
 import { mergeHotKeys, type HotRows } from '../../../src/admin/traffic/hot-keys';
-import { shownInfo } from '../../../src/admin/traffic/info';
-import { SharedAnswers } from '../../../src/admin/traffic/shared-answers';
-import { shownText } from '../../../src/admin/traffic/shown-text';
+import { shownInfo, shownText } from '../../../src/admin/traffic/shown-text';
+import { SharedAnswers } from '../../../src/admin/traffic/handlers';
 import { ratesOf } from '../../../src/admin/traffic/slots';
 import { nameAndKeyOf } from '../../../src/admin/traffic/slow-commands';
 import { encodeUtf8, realClock } from '../../../src/base';

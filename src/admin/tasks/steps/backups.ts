@@ -23,13 +23,8 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore'> = {
       try {
         for (const [i, { name, sha256 }] of files.entries()) {
           const report = (share: number): void => context.report(`${Math.floor((100 * (i + share)) / files.length)} %`);
-          await loadRdb(
-            platform.world,
-            { path: join(directoryOf(platform, id), name), sha256 },
-            client,
-            signal,
-            report,
-          );
+          const path = join(directoryOf(platform, id), name);
+          await loadRdb(platform.world, { path, sha256 }, client, signal, report);
         }
       } finally {
         void client.close();
