@@ -4,9 +4,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { place, type PlacementHost, type PlacementRequest } from '../../src/admin/placement';
+import { rounds } from '../rounds';
 import { host, hostsOf, isValid, MIB, nodes, ports, request } from './placements';
 
-const RUNS = 500;
+const RUNS = rounds(50, 500);
 
 function isFeasible(asked: PlacementRequest, names: string[] = []): boolean {
   if (!isValid(asked, names)) return false;

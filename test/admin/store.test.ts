@@ -4,6 +4,7 @@ import { RecordLog } from '../../src/admin/record-log';
 import { Store, Table } from '../../src/admin/store';
 import { Random } from '../../src/base';
 import { DiskCrash, SimulatedDisk } from '../../src/disk';
+import { rounds } from '../rounds';
 
 const NUMBERS = new Table<{ n: number; filler: string }>('numbers');
 const open = (disk: SimulatedDisk, failures: Error[] = []): Store =>
@@ -15,8 +16,8 @@ function commit(store: Store, n: number, filler = ''): void {
 }
 
 test.each([
-  ['small commits', 'x\n'.repeat(400), 100],
-  ['commits that make it rewrite the file', 'x'.repeat(1_100_000), 20],
+  ['small commits', 'x\n'.repeat(400), rounds(20, 100)],
+  ['commits that make it rewrite the file', 'x'.repeat(1_100_000), rounds(4, 20)],
 ])('after a power loss during %s, the last one is there whole or not at all', (_, filler, numRuns) => {
   const property = fc.property(fc.integer({ min: 1, max: 20 }), fc.integer(), (operations, seed) => {
     const random = new Random(seed);

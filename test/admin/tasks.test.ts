@@ -9,6 +9,7 @@ import { NO_NODES } from '../../src/admin/plans/planner';
 import { stepsOfChange } from '../../src/admin/plans/sequence';
 import { groupsOf, shapeOf, type NewNode } from '../../src/admin/plans/shape';
 import { advance, isOpen, nextStepOf, whyNot, type Task } from '../../src/admin/tasks/machine';
+import { rounds } from '../rounds';
 
 test('under any failures and requests, steps run in order and once, and are undone in reverse', () => {
   const reversibilities = fc.array(fc.constantFrom('free', 'free', 'free', 'costly', 'final'), { maxLength: 6 });
@@ -42,7 +43,7 @@ test('under any failures and requests, steps run in order and once, and are undo
       expect(undone).toEqual(task.state === 'succeeded' ? [] : [...begun].reverse());
       expect(undone.map((step) => kinds[step])).not.toContain('final');
     }),
-    { numRuns: 1000 },
+    { numRuns: rounds(200, 1000) },
   );
 });
 
@@ -94,6 +95,6 @@ test('the steps lead from any cluster to any spec, and no group or kind ever has
       expect([countOf('config'), countOf('proxy'), countOf('balancer')]).toEqual([3, spec.proxies, spec.balancers]);
       expect(running.filter(({ id }) => moving.includes(id))).toEqual([]);
     }),
-    { numRuns: 300 },
+    { numRuns: rounds(60, 300) },
   );
 });
