@@ -1,7 +1,7 @@
 /**
  * Problem: a request that cache-admin refuses. The API sends it as `application/problem+json` (RFC 9457).
  */
-const STATUSES = {
+export const STATUSES = {
   invalid: 400,
   unauthenticated: 401,
   forbidden: 403,

@@ -92,7 +92,7 @@ export function makeProgram(terminal: Terminal): Command {
         .default(''),
     )
     .addOption(
-      new Option('--admin <url>', 'cache-admin')
+      new Option('--admin <url>', 'address of cache-admin')
         .env('CACHECTL_ADMIN')
         .argParser(parseUrl)
         .default(new URL(DEFAULT_ADMIN), DEFAULT_ADMIN),
@@ -106,7 +106,11 @@ export function makeProgram(terminal: Terminal): Command {
         .argParser(trimFileMarks),
     )
     .option('--json', 'print replies as JSON')
-    .option('--timeout <seconds>', `how long to wait (${TIMEOUT_SECONDS}, or ${LONG_TIMEOUT_SECONDS})`, parseSeconds)
+    .option(
+      '--timeout <seconds>',
+      `how long to wait (${TIMEOUT_SECONDS}, or ${LONG_TIMEOUT_SECONDS} for a long change)`,
+      parseSeconds,
+    )
     .option('--tls', 'connect under TLS')
     .option('--cacert <file>', 'certificate authorities to trust, PEM')
     .option('--cert <file>', 'client certificate, PEM')

@@ -79,6 +79,7 @@ function oneOf<const Name extends string>(...names: [Name, ...Name[]]) {
   return v.optional(v.picklist(names, `must be one of ${names.join(', ')}`), names[0]);
 }
 
+/** The comments between the rows are the headings of the reference page. */
 export const ROUTES = {
   // Logging in
   'GET /setup': anyone<{ isNeeded: boolean }>('Says whether the first account has yet to be created.'),
@@ -137,7 +138,9 @@ export const ROUTES = {
   // Clusters
   'GET /clusters': viewer<ClusterSummary[]>('Lists the clusters.'),
   'GET /clusters/{cluster}': viewer<ClusterDescription>('Returns a cluster with its nodes, problems and risks.'),
-  'GET /clusters/{cluster}/urls': operator<string[]>('Lists the URLs for clients, with the password; is audited.'),
+  'GET /clusters/{cluster}/urls': operator<string[]>(
+    'Lists the URLs for clients, with the password; the audit log records it.',
+  ),
   'GET /clusters/{cluster}/nodes/{node}/log': operator<string>('Returns the end of a log as plain text.').takes({
     lines: v.optional(wholeNumber(1, 1000), 50),
   }),

@@ -14,9 +14,9 @@ import { listing, type PlatformVerb } from './verb';
 
 const CHANGEABLE = [
   ['--groups <count>', 'groups of data nodes (2 at first)'],
-  ['--replicas <count>', 'of each group (1)'],
-  ['--maxmemory <size>', 'of each data node (256mb)'],
-  ['--proxies <count>', '(2)'],
+  ['--replicas <count>', 'replicas of each group (1)'],
+  ['--maxmemory <size>', 'memory of each data node (256mb)'],
+  ['--proxies <count>', 'number of proxies (2)'],
   ['--workers <count>', 'processes of each proxy, which limits its CPU (0: one, without a supervisor)'],
   ['--balancers <count>', 'load balancers (1)'],
   ['--release <name>', "an installed version of slotcache ('': that of each agent)"],

@@ -34,6 +34,6 @@ export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   reports: 'platform: capacity, usage, waste and cost',
   analyses: 'platform: what the keys of a cluster or an RDB file use',
   accounts: 'platform: users of cache-admin',
-  tokens: 'platform: their tokens',
-  audit: 'platform: the log of their requests',
+  tokens: 'platform: tokens of accounts',
+  audit: 'platform: the log of what accounts have requested',
 };
