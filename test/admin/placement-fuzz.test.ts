@@ -4,7 +4,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { place, type PlacementHost, type PlacementRequest } from '../../src/admin/placement';
-import { rounds } from '../rounds';
+import { IS_FULL_RUN, rounds } from '../rounds';
 import { host, hostsOf, isValid, MIB, nodes, ports, request } from './placements';
 
 const RUNS = rounds(50, 500);
@@ -118,5 +118,6 @@ test('there is a plan exactly if brute force finds one; plans, alternates and hi
   };
   fc.assert(fc.property(anyRequest, check), { numRuns: RUNS });
   expect(Math.min(seen.plans, seen.refusals)).toBeGreaterThan(RUNS / 10);
-  expect([...seen.hints].sort()).toEqual(['add', 'free', 'lower', 'uncordon']);
+  // The rarest kind of hint needs all rounds to appear.
+  if (IS_FULL_RUN) expect([...seen.hints].sort()).toEqual(['add', 'free', 'lower', 'uncordon']);
 });
