@@ -7,7 +7,7 @@ import type { MoveListReply, RebalancePlanReply } from '../config';
 import { pause } from './caller';
 import { EXIT, Failure } from './failure';
 import { movesText, planText, progressLine } from './move-texts';
-import { progressOf, type VerbContext, type Verb, type VerbOptions } from './verb';
+import { change, long, progressOf, read, type Verb, type VerbContext, type VerbOptions } from './verb';
 
 const POLL_MS = 100;
 const MOVING = [
@@ -18,17 +18,11 @@ const MOVING = [
 ] as const;
 
 export const MOVE_VERBS: readonly Verb[] = [
-  {
-    name: 'slots move',
-    syntax: '<slots> <group>',
-    description: 'move slots (17, or 0-15,40) with their keys to a group',
+  long('slots move', '<slots> <group>', 'move slots (17, or 0-15,40) with their keys to a group', {
     options: MOVING,
-    kind: 'long',
     steps: queueMoves,
-  },
-  {
-    name: 'rebalance',
-    description: 'move slots until each group has its share; shows the plan and asks',
+  }),
+  long('rebalance', '', 'move slots until each group has its share; shows the plan and asks', {
     options: [
       ['--by <measure>', 'slots (default), bytes or load'],
       ['--groups <groups>', 'only among these groups, such as 1,2,3'],
@@ -36,61 +30,26 @@ export const MOVE_VERBS: readonly Verb[] = [
       ['--yes', 'do not ask'],
       ...MOVING,
     ],
-    kind: 'long',
     steps: rebalance,
-  },
-  {
-    name: 'groups drain',
-    syntax: '<group>',
-    description: 'move all slots of a group to the others, so that it can be deleted',
+  }),
+  long('groups drain', '<group>', 'move all slots of a group to the others, so that it can be deleted', {
     options: MOVING,
-    kind: 'long',
     steps: queueMoves,
-  },
-  {
-    name: 'groups weight',
-    syntax: '<group> <weight>',
-    description: 'set the share of a group for rebalance: 0 to 1000 (default: 100)',
-    kind: 'change',
-  },
-  {
-    name: 'moves list',
-    description: 'progress of the moves, and why they wait',
-    kind: 'read',
+  }),
+  change('groups weight', '<group> <weight>', 'set the share of a group for rebalance: 0 to 1000 (default: 100)'),
+  read('moves list', '', 'progress of the moves, and why they wait', {
     async steps(context) {
       const list = await listMoves(context);
       context.show(list, movesText(list));
     },
-  },
-  {
-    name: 'moves wait',
-    description: 'show the progress until all moves have ended',
-    kind: 'read',
-    steps: awaitMoves,
-  },
-  {
-    name: 'moves reports',
-    syntax: '[count]',
-    description: 'the last moves that have ended',
-    kind: 'read',
-  },
-  {
-    name: 'moves pause',
-    description: 'begin no more moves',
+  }),
+  read('moves wait', '', 'show the progress until all moves have ended', { steps: awaitMoves }),
+  read('moves reports', '[count]', 'the last moves that have ended'),
+  change('moves pause', '', 'begin no more moves', {
     options: [['--now', 'also put the running ones back into the queue']],
-    kind: 'change',
-  },
-  {
-    name: 'moves resume',
-    description: 'go on after a pause',
-    kind: 'change',
-  },
-  {
-    name: 'moves cancel',
-    syntax: '<move>',
-    description: 'end a move, or all; its slots stay where they are',
-    kind: 'change',
-  },
+  }),
+  change('moves resume', '', 'go on after a pause'),
+  change('moves cancel', '<move>', 'end a move, or all; its slots stay where they are'),
 ];
 
 async function listMoves(context: VerbContext): Promise<MoveListReply> {

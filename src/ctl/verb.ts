@@ -25,6 +25,21 @@ export interface Verb {
   readonly steps?: (context: VerbContext, words: readonly string[], options: VerbOptions) => Promise<void>;
 }
 
+const ofKind =
+  (kind: Verb['kind']) =>
+  (name: ControlVerb, syntax: string, description: string, more: Pick<Verb, 'options' | 'steps'> = {}): Verb => ({
+    kind,
+    name,
+    syntax,
+    description,
+    ...more,
+  });
+
+/** Each of these makes a row of the table of verbs. */
+export const read = ofKind('read');
+export const change = ofKind('change');
+export const long = ofKind('long');
+
 /** The options that were given with a value. */
 export function valuesOf(options: VerbOptions): Partial<Record<string, string>> {
   return Object.fromEntries(
