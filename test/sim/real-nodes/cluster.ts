@@ -1,7 +1,7 @@
 /**
  * A cluster of real config servers, data nodes and proxies on virtual time, with simulated disks and network.
  */
-import { Random, type World } from '../../../src/base';
+import { Random, type Timers, type World } from '../../../src/base';
 import { ConfigNode, configSettings, type ConfigState, type ControlAnswer } from '../../../src/config';
 import { SimulatedDisk } from '../../../src/disk';
 import { ProxyNode, proxySettings } from '../../../src/proxy';
@@ -27,6 +27,8 @@ export const EARLY_GROUP = 3;
 const AHEAD_MS = 5000;
 const CONFIGS = [1, 2, 3];
 const CONFIG_PORT = 6390;
+/** Real timers always let time pass. Otherwise a node that waits for a remainder of rounding would wait without end. */
+const TIMER_MS_MIN = 0.001;
 
 export function groupOf(serverPort: number): number {
   return Math.floor(serverPort / 10) % 10;
@@ -58,9 +60,10 @@ export class Process<Node extends ConfigNode | DataNode | ProxyNode> {
     machine.jumpWall(this.aheadMs + 1_700_000_000_000 + Math.floor(time.nowMs) - clock.wallMs());
     disk.onPending = () => void timers.after(0.1 + random.fraction(), () => disk.runPending(1));
     const log: World['log'] = (_level, message) => cluster.trace(`${name}: ${message}`);
+    const after: Timers['after'] = (delayMs, task) => timers.after(Math.max(delayMs, TIMER_MS_MIN), task);
     const world = {
       clock,
-      timers,
+      timers: { ...timers, after },
       random: new Random(random.uint32()),
       files: disk,
       log,
