@@ -12,11 +12,12 @@ import { parseCLI } from 'vitest/node';
 
 const ROOT = import.meta.dirname;
 
-/** These need minutes, a compiler or the network, however few rounds they play. */
+/** These need minutes, a compiler, the network or new daemons for each case, so fewer rounds would not make them quick. */
 const SLOW_BY_NATURE = [
   /-drill\.test\.ts$/,
   /^test\/(installed|peers|platform)\//,
-  /^test\/(bin\/npm-start|net\/sanitizer-fuzz)\./,
+  /^test\/bin\/(access|background|cache-config|npm-start|open-files|users)\./,
+  /^test\/net\/sanitizer-fuzz\./,
 ];
 
 /** These have processes with deadlines, so in the slow run nothing runs beside them. Simulated time has no deadlines. */

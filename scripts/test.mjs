@@ -32,7 +32,10 @@ async function buildAndTest() {
   if (isBuilt) await step('tests', test);
 }
 
-/** The checks run one at a time and with the lowest priority, so that they take no time from tests with deadlines. */
+/**
+ * The checks run one at a time and with a low priority, so that they cannot starve tests with deadlines. With the lowest
+ * priority they would hardly advance on a busy machine.
+ */
 async function check() {
   for (const [name, line] of Object.entries(CHECKS)) await step(name, () => node(line, { isInBackground: true }));
 }
@@ -55,7 +58,7 @@ async function step(name, run) {
 /** Resolves with whether a program succeeds. Its output is printed only if it fails. */
 async function node(line, { isInBackground = false } = {}) {
   const child = spawn(process.execPath, line.split(' '), { stdio: ['ignore', 'pipe', 'pipe'] });
-  if (isInBackground) setPriority(child.pid, constants.priority.PRIORITY_LOW);
+  if (isInBackground) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
   const output = [];
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => output.push(bytes));
   const [status] = await once(child, 'close');

@@ -98,7 +98,7 @@ const VALUES: Value[] = [
     false,
     ...inPieces(
       'HSET',
-      range(6000).map((i) => `${i * i}:${i}`),
+      range(2 * MANY).map((i) => `${i * i}:${i}`),
     ),
   ),
 

@@ -139,7 +139,8 @@ describe.skipIf(oracleVersion === null)('files saved by redis-server load here',
   test('values of every type and encoding, in several databases', async () => {
     const members = (count: number): string[] => range(count).map((i) => (i % 2 === 0 ? String(i * i) : `member ${i}`));
     const withScores = (count: number): string[] => members(count).flatMap((name, i) => [String(i / 4), name]);
-    for (const database of ['0', '7', '15']) {
+    const databases = rounds(['7'], ['0', '7', '15']);
+    for (const database of databases) {
       await sayAll([
         ['SELECT', database],
         ['FLUSHDB'],
@@ -167,7 +168,7 @@ describe.skipIf(oracleVersion === null)('files saved by redis-server load here',
         ['XGROUP', 'CREATECONSUMER', 'stream', 'readers', 'second'],
       ]);
     }
-    await check(3 * 15);
+    await check(databases.length * 15);
   });
 
   test('including when or how often keys were used', async () => {

@@ -2,6 +2,7 @@
  * MEMORY USAGE is within a tenth of the memory that the key really takes from the arena.
  */
 import { describe, expect, test } from 'vitest';
+import { rounds } from '../rounds';
 import { JournaledNode } from './journaled';
 
 const WRITES = [
@@ -14,7 +15,7 @@ const WRITES = [
   'XADD k * f #',
 ];
 
-describe.each([6, 13, 200])('with elements of %i bytes', (length) => {
+describe.each(rounds([13], [6, 13, 200]))('with elements of %i bytes', (length) => {
   test.each(WRITES)('%s', (line) => {
     const server = new JournaledNode();
     const client = server.client();

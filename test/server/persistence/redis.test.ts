@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { hasProgram } from '../../bin/daemon';
+import { rounds } from '../../rounds';
 import { RealRedis } from './real-redis';
 import { endAll, makeFolder, StoredNode } from './stored-node';
 
@@ -50,62 +51,68 @@ async function fill(say: Say): Promise<void> {
 }
 
 describe.skipIf(!hasProgram('redis-server'))('with a real redis-server', () => {
-  test.each(['9', '10', '11'])('RDB of version %s: ours there (except 11), theirs here', async (version) => {
-    const dir = makeFolder();
-    const node = await StoredNode.start({ dir, 'rdb-version': version });
-    const say: Say = (line) => node.say(line);
-    await fill(say);
-    await node.say('BGSAVE');
-    await node.reaches('rdb_bgsave_in_progress', '0');
-    const digest = await node.say('DEBUG DIGEST');
-    await node.stop();
-    if (version === '11') {
+  test.each(rounds(['10'], ['9', '10', '11']))(
+    'RDB of version %s: ours there (except 11), theirs here',
+    async (version) => {
+      const dir = makeFolder();
+      const node = await StoredNode.start({ dir, 'rdb-version': version });
+      const say: Say = (line) => node.say(line);
+      await fill(say);
+      await node.say('BGSAVE');
+      await node.reaches('rdb_bgsave_in_progress', '0');
+      const digest = await node.say('DEBUG DIGEST');
+      await node.stop();
+      if (version === '11') {
+        const again = await StoredNode.start({ dir });
+        expect(await again.say('DEBUG DIGEST')).toBe(digest);
+        return;
+      }
+      const check = spawnSync('redis-check-rdb', [join(dir, 'dump.rdb')], { encoding: 'utf8' });
+      expect(check.stdout).toContain('RDB looks OK');
+      const redis = await RealRedis.start(dir);
+      expect(await redis.say('DEBUG DIGEST')).toBe(digest);
+      await redis.say('SAVE');
+      await redis.stop();
       const again = await StoredNode.start({ dir });
       expect(await again.say('DEBUG DIGEST')).toBe(digest);
-      return;
-    }
-    const check = spawnSync('redis-check-rdb', [join(dir, 'dump.rdb')], { encoding: 'utf8' });
-    expect(check.stdout).toContain('RDB looks OK');
-    const redis = await RealRedis.start(dir);
-    expect(await redis.say('DEBUG DIGEST')).toBe(digest);
-    await redis.say('SAVE');
-    await redis.stop();
-    const again = await StoredNode.start({ dir });
-    expect(await again.say('DEBUG DIGEST')).toBe(digest);
-  });
+    },
+  );
 
-  test.each(['yes', 'no'])('append-only files, aof-use-rdb-preamble %s: ours there, theirs here', async (preamble) => {
-    const dir = makeFolder();
-    const settings = { dir, appendonly: 'yes', 'aof-use-rdb-preamble': preamble, 'aof-timestamp-enabled': 'yes' };
-    const node = await StoredNode.start(settings);
-    const say: Say = (line) => node.say(line);
-    await fill(say);
-    await node.say('BGREWRITEAOF');
-    await node.say('RPUSH small-list during');
-    await node.reaches('aof_rewrite_in_progress', '0');
-    expect(await node.info('aof_last_bgrewrite_status')).toBe('ok');
-    for (const line of ['MULTI', 'SET t1 1', 'SET t2 2', 'EXEC', 'RPUSH small-list after']) await node.say(line);
-    const digest = await node.say('DEBUG DIGEST');
-    await node.stop();
-    const manifest = join(dir, 'appendonlydir', 'appendonly.aof.manifest');
-    const check = spawnSync('redis-check-aof', [manifest], { encoding: 'utf8' });
-    expect(check.stdout).toContain('All AOF files and manifest are valid');
-    const redis = await RealRedis.start(dir, '--appendonly', 'yes', '--aof-use-rdb-preamble', preamble);
-    expect(await redis.say('DEBUG DIGEST')).toBe(digest);
-    await redis.say('RPUSH small-list theirs');
-    const theirs = await redis.say('DEBUG DIGEST');
-    await redis.stop();
-    const again = await StoredNode.start(settings);
-    expect(await again.say('DEBUG DIGEST')).toBe(theirs);
-    await again.say('RPUSH small-list ours');
-    const ours = await again.say('DEBUG DIGEST');
-    await again.stop();
-    const redisAgain = await RealRedis.start(dir, '--appendonly', 'yes');
-    expect(await redisAgain.say('DEBUG DIGEST')).toBe(ours);
-    await redisAgain.say('BGREWRITEAOF');
-    while (!String(await redisAgain.say('INFO persistence')).includes('aof_rewrite_in_progress:0')) continue;
-    await redisAgain.stop();
-    const last = await StoredNode.start(settings);
-    expect(await last.say('DEBUG DIGEST')).toBe(ours);
-  });
+  test.each(rounds(['yes'], ['yes', 'no']))(
+    'append-only files, aof-use-rdb-preamble %s: ours there, theirs here',
+    async (preamble) => {
+      const dir = makeFolder();
+      const settings = { dir, appendonly: 'yes', 'aof-use-rdb-preamble': preamble, 'aof-timestamp-enabled': 'yes' };
+      const node = await StoredNode.start(settings);
+      const say: Say = (line) => node.say(line);
+      await fill(say);
+      await node.say('BGREWRITEAOF');
+      await node.say('RPUSH small-list during');
+      await node.reaches('aof_rewrite_in_progress', '0');
+      expect(await node.info('aof_last_bgrewrite_status')).toBe('ok');
+      for (const line of ['MULTI', 'SET t1 1', 'SET t2 2', 'EXEC', 'RPUSH small-list after']) await node.say(line);
+      const digest = await node.say('DEBUG DIGEST');
+      await node.stop();
+      const manifest = join(dir, 'appendonlydir', 'appendonly.aof.manifest');
+      const check = spawnSync('redis-check-aof', [manifest], { encoding: 'utf8' });
+      expect(check.stdout).toContain('All AOF files and manifest are valid');
+      const redis = await RealRedis.start(dir, '--appendonly', 'yes', '--aof-use-rdb-preamble', preamble);
+      expect(await redis.say('DEBUG DIGEST')).toBe(digest);
+      await redis.say('RPUSH small-list theirs');
+      const theirs = await redis.say('DEBUG DIGEST');
+      await redis.stop();
+      const again = await StoredNode.start(settings);
+      expect(await again.say('DEBUG DIGEST')).toBe(theirs);
+      await again.say('RPUSH small-list ours');
+      const ours = await again.say('DEBUG DIGEST');
+      await again.stop();
+      const redisAgain = await RealRedis.start(dir, '--appendonly', 'yes');
+      expect(await redisAgain.say('DEBUG DIGEST')).toBe(ours);
+      await redisAgain.say('BGREWRITEAOF');
+      while (!String(await redisAgain.say('INFO persistence')).includes('aof_rewrite_in_progress:0')) continue;
+      await redisAgain.stop();
+      const last = await StoredNode.start(settings);
+      expect(await last.say('DEBUG DIGEST')).toBe(ours);
+    },
+  );
 });

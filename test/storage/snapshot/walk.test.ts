@@ -14,7 +14,7 @@ import { SnapshotTrial } from '../../fuzz/snapshots';
 import { rounds } from '../../rounds';
 import { Recorder } from './recorder';
 
-const TRIALS = 4;
+const TRIALS = rounds(2, 4);
 const ROUNDS = rounds(15, 500);
 
 test.each(Array.from({ length: TRIALS }, (_, i) => 1 + i * ROUNDS))(
