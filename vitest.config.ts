@@ -79,7 +79,7 @@ const fastModules: Plugin = {
     return { code: code + PLAIN_EXPORTS, map: null };
   },
   configureVitest(context) {
-    // The cache of transformed modules holds resolved imports, which are wrong once name.ts has become name/index.ts.
+    // The cache of transformed modules holds resolved imports, which are wrong once a file has become a folder.
     const indexes = ['src', 'test'].flatMap((folder) => filesIn(folder, 'index.ts')).join();
     context.experimental_defineCacheKeyGenerator(() => indexes);
   },

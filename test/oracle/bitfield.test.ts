@@ -2,7 +2,7 @@
  * BITFIELD with more operations than the node keeps objects for, compared with a real Redis.
  */
 import { describe, expect, test } from 'vitest';
-import { command, type Stage } from '../transcripts/session';
+import { command } from '../transcripts/session';
 import { InProcessStage } from '../transcripts/our-stages';
 import { openComparedSessions } from './compared-sessions';
 import { OracleStage } from './oracle-stage';

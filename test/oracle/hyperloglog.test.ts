@@ -8,7 +8,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../rounds';
-import { command, type Stage, type StageSession } from '../transcripts/session';
+import { command, type StageSession } from '../transcripts/session';
 import { InProcessStage } from '../transcripts/our-stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { openComparedSessions } from './compared-sessions';

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { rounds } from '../rounds';
 import { sortReply } from '../transcripts/reply';
-import { command, type Stage, type StageSession } from '../transcripts/session';
+import { command, type StageSession } from '../transcripts/session';
 import { InProcessStage } from '../transcripts/our-stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { randomSetCommand, SET_KEYS, UNORDERED } from './random-sets';

@@ -6,7 +6,7 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { rounds } from '../rounds';
-import { command, type Stage, type StageSession } from '../transcripts/session';
+import { command, type StageSession } from '../transcripts/session';
 import { InProcessStage } from '../transcripts/our-stages';
 import { OracleStage, SEED } from './oracle-stage';
 import { randomSortCommand, SORT_INSPECTION, SORT_SETUP } from './random-sort';

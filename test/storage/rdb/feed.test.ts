@@ -50,7 +50,7 @@ const otherForms = rdbFile(
 
 /** Values larger than a chunk, of the types that are written in parts, and the size of the largest one. */
 function largeFile(): { file: Buffer; largest: number } {
-  const parts = range(rounds(1800, 3000)).map((i) => text(`${i} ${'x'.repeat(400 + i)}`));
+  const parts = range(3000).map((i) => text(`${i} ${'x'.repeat(400 + i)}`));
   const count = Buffer.from([0x80, 0, 0, parts.length >> 8, parts.length & 255]);
   const of = (type: number, behind: Buffer, before = Buffer.alloc(0)): Buffer =>
     named(type, Buffer.concat([count, ...parts.map((part) => Buffer.concat([before, part, behind]))]));
