@@ -66,7 +66,7 @@ export interface Handshake {
 }
 
 /** The reason why this peer is refused; null if it is accepted. */
-export type Objection = (peer: PeerProof) => string | null;
+export type PeerCheck = (peer: PeerProof) => string | null;
 
 export class DialerHandshake implements Handshake {
   /** The first frame of the connection, after the preface. */
@@ -77,7 +77,7 @@ export class DialerHandshake implements Handshake {
   constructor(
     private readonly self: PeerIdentity,
     private readonly wanted: NodeId,
-    private readonly hookError: Objection,
+    private readonly refusalOf: PeerCheck,
   ) {
     this.helloPayload.writeUInt16BE(VERSION_MIN, 0);
     this.helloPayload.writeUInt16BE(VERSION_MAX, 2);
@@ -102,8 +102,8 @@ export class DialerHandshake implements Handshake {
     const peer = { node: this.wanted, incarnation: proof.incarnation };
     const right = proofOf(self, 'acceptor', [said, this.challenge], [self.incarnation, proof.incarnation]);
     if (!timingSafeEqual(right, proof.mac)) return unproven();
-    const hookError = this.hookError(peer);
-    return hookError === null ? { kind: 'proven', send: null, peer } : refused(hookError);
+    const refusal = this.refusalOf(peer);
+    return refusal === null ? { kind: 'proven', send: null, peer } : refused(refusal);
   }
 }
 
@@ -114,8 +114,8 @@ export class AcceptorHandshake implements Handshake {
   /** @param whyRedundant the reason why another connection to an accepted peer is not needed; null if it is */
   constructor(
     private readonly self: PeerIdentity,
-    private readonly hookError: Objection,
-    private readonly whyRedundant: Objection,
+    private readonly refusalOf: PeerCheck,
+    private readonly whyRedundant: PeerCheck,
   ) {}
 
   step(kind: FrameKind, payload: Buffer): Verdict {
@@ -147,8 +147,8 @@ export class AcceptorHandshake implements Handshake {
     if (!timingSafeEqual(right, proof.mac)) return unproven();
     const wanted = hello.readUInt32BE(8);
     if (wanted !== self.id) return refused(`node ${peer.node} asks for node ${wanted}, and this is node ${self.id}`);
-    const hookError = this.hookError(peer);
-    if (hookError !== null) return refused(hookError);
+    const refusal = this.refusalOf(peer);
+    if (refusal !== null) return refused(refusal);
     const rival = this.whyRedundant(peer);
     if (rival !== null) return { kind: 'declined', tell: rival };
     const mac = proofOf(self, 'acceptor', [hello, challenge], [peer.incarnation, self.incarnation]);

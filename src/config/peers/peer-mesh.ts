@@ -105,8 +105,8 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
     }
     for (const followed of others) this.followOne(followed);
     for (const link of this.links.values()) {
-      const hookError = this.hookError(link.peer!);
-      if (hookError !== null) link.leave(hookError);
+      const refusal = this.refusalOf(link.peer!);
+      if (refusal !== null) link.leave(refusal);
     }
     for (const peer of this.peers.values()) {
       if (!this.links.has(peer.id)) dialPeer(peer);
@@ -215,7 +215,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
   private dial(id: NodeId): PeerLink {
     const { address } = this.peers.get(id)!;
     assert(address !== null, 'a peer without an address is not dialled');
-    const handshake = new DialerHandshake(this.options, id, (proof) => this.hookError(proof));
+    const handshake = new DialerHandshake(this.options, id, (proof) => this.refusalOf(proof));
     const link = new PeerLink(this, handshake, handshake.hello);
     this.sockets.connect(address, link, (connection) => {
       if (!this.isGuarded && !connection.isLocal) link.refuse(UNGUARDED);
@@ -227,7 +227,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
   private accept(connection: Connection): ConnectionHandler {
     const handshake = new AcceptorHandshake(
       this.options,
-      (proof) => this.hookError(proof),
+      (proof) => this.refusalOf(proof),
       (proof) => this.whyRedundant(link, proof),
     );
     const link = new PeerLink(this, handshake, null);
@@ -245,7 +245,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
     return link;
   }
 
-  private hookError({ node, incarnation }: PeerProof): string | null {
+  private refusalOf({ node, incarnation }: PeerProof): string | null {
     if (node === this.options.id) return `node ${node} is this node itself`;
     const peer = this.peers.get(node);
     if (peer === undefined && !this.letsInUnknown) return `node ${node} is not known here`;
