@@ -13,7 +13,8 @@ import { groupBy } from '../../src/base';
 /** The layers from bottom to top. A module imports only from lower layers. */
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
-  ['resp', 'slots', 'raft', 'failover', 'metrics', 'prometheus', 'lua', 'disk', 'documents'],
+  ['prometheus'],
+  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk', 'documents'],
   ['storage', 'net', 'commands'],
   ['values'],
   ['replication', 'acl', 'sessions', 'views', 'analysis'],
@@ -43,6 +44,7 @@ const INSIDERS: Readonly<Record<string, readonly string[]>> = {
   values: ['storage'],
   'handlers of values': ['values', 'commands'],
   server: ['handlers of values'],
+  daemon: ['net'],
 };
 
 /** These files take types, but no code, from a higher layer. */

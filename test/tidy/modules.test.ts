@@ -12,7 +12,7 @@ const root = resolve(import.meta.dirname, '../..');
 const modules = readdirSync(join(root, 'src/public'))
   .filter((name) => name !== 'index.ts')
   .map((name) => name.slice(0, -'.ts'.length));
-const readme = readFileSync(join(root, 'README.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/MODULES.md'), 'utf8');
 const architecture = readFileSync(join(root, 'docs/ARCHITECTURE.md'), 'utf8');
 
 test('every entry point is published and documented', () => {
@@ -34,8 +34,8 @@ function gapsOf(module: string): string[] {
   if (JSON.stringify(listed) !== JSON.stringify(entry)) {
     gaps.push(`package.json: add to "exports" "./${module}": ${JSON.stringify(entry)}`);
   }
-  if (!readme.includes(`| \`slotcache/${module}\` `))
-    gaps.push(`README.md: add \`slotcache/${module}\` to the table of modules`);
+  if (!page.includes(`| \`slotcache/${module}\` `))
+    gaps.push(`docs/MODULES.md: add \`slotcache/${module}\` to the table of modules`);
   if (!new RegExp(`^ +\\d .*\\b${module}\\b`, 'm').test(architecture)) {
     gaps.push(`docs/ARCHITECTURE.md: add ${module} to its layer in the table of modules`);
   }
