@@ -2,7 +2,6 @@
  * `slotcache --platform`: cache-admin, six simulated hosts in three zones, and a first cluster on them. Ctrl-C stops
  * everything and removes the data.
  */
-import type { Plan } from '../admin';
 import { runProgram } from '../ctl/program';
 import type { Options } from './options';
 import { PROGRAMS } from './processes';
@@ -38,16 +37,10 @@ export async function runPlatform({ configs, groups, replicas, shift }: Options)
   try {
     await platform.start();
     await cachectl('hosts');
-    const plan = await platform.request<Plan>('POST /plans/create', {
-      name: 'demo',
-      drills: true,
-      groups,
-      replicas,
-      configs,
-    });
+    const plan = await platform.client('POST /plans/create', { name: 'demo', drills: true, groups, replicas, configs });
     await cachectl('tasks', 'run', plan.id);
     await cachectl('clusters', 'show', 'demo');
-    const [url] = await platform.request<string[]>('GET /clusters/demo/urls');
+    const [url] = await platform.client('GET /clusters/{cluster}/urls', { cluster: 'demo' });
     print(`
 redis-cli --no-auth-warning -u ${url} SET greeting hello
 

@@ -7,8 +7,6 @@ import type { Labels } from '../alerts/promql';
 import type { Reading } from '../alerts/series';
 import { sumOf } from './arithmetic';
 
-export { groupBy };
-
 const NAMES = [
   'up',
   'slotcache_node_up',

@@ -69,7 +69,7 @@ const WORKING_SETTINGS = {
   'active-expire-effort': integer(1, {
     min: 1,
     max: 10,
-    does: 'From 1 to 10: a higher effort uses more CPU to keep fewer expired keys in memory; about 9 % with 1.',
+    does: 'A higher effort, from 1 to 10, uses more CPU to remove expired keys sooner.',
   }),
   ...ACCESS_SETTINGS,
   ...PACKING_SETTINGS,

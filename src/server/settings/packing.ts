@@ -14,12 +14,12 @@ const bytes = (name: keyof PackingLimits, does: string, alias?: string): ReturnT
 export const PACKING_SETTINGS = {
   'hash-max-listpack-entries': count(
     'hash-max-listpack-entries',
-    'Fields up to which a hash is packed.',
+    'Fields up to which a hash is stored compactly.',
     'hash-max-ziplist-entries',
   ),
   'hash-max-listpack-value': bytes(
     'hash-max-listpack-value',
-    'Bytes of a field or value up to which a hash is packed.',
+    'Bytes of a field or value up to which a hash is stored compactly.',
     'hash-max-ziplist-value',
   ),
   'list-max-listpack-size': integer(DEFAULT_LIMITS['list-max-listpack-size'], {
@@ -27,17 +27,17 @@ export const PACKING_SETTINGS = {
     alias: 'list-max-ziplist-size',
     does: 'Elements of a chunk of a list, or -1 to -5 for 4 to 64 KiB.',
   }),
-  'set-max-intset-entries': count('set-max-intset-entries', 'Integers up to which a set of integers is packed.'),
-  'set-max-listpack-entries': count('set-max-listpack-entries', 'Members up to which a set is packed.'),
-  'set-max-listpack-value': bytes('set-max-listpack-value', 'Bytes of a member up to which a set is packed.'),
+  'set-max-intset-entries': count('set-max-intset-entries', 'Integers up to which a set is stored compactly.'),
+  'set-max-listpack-entries': count('set-max-listpack-entries', 'Members up to which a set is stored compactly.'),
+  'set-max-listpack-value': bytes('set-max-listpack-value', 'Member size up to which a set is stored compactly.'),
   'zset-max-listpack-entries': count(
     'zset-max-listpack-entries',
-    'Members up to which a sorted set is packed.',
+    'Members up to which a sorted set is stored compactly.',
     'zset-max-ziplist-entries',
   ),
   'zset-max-listpack-value': bytes(
     'zset-max-listpack-value',
-    'Bytes of a member up to which a sorted set is packed.',
+    'Bytes of a member up to which a sorted set is stored compactly.',
     'zset-max-ziplist-value',
   ),
   'stream-node-max-bytes': bytes('stream-node-max-bytes', 'Bytes of a node of a stream; 0 for no limit.'),
