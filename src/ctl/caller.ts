@@ -96,7 +96,7 @@ export class Caller {
         reasons.set(this.server, error.cause instanceof Error ? error.cause.message : error.message);
         this.turnToNext();
         // Every server was tried. Waits a little, because the reason (an election, for example) may pass.
-        if (this.next === 0) await pause(Math.min(PAUSE_MS, Math.max(0, deadlineMs - performance.now())));
+        if (this.next === 0) await sleep(realTimers, Math.min(PAUSE_MS, Math.max(0, deadlineMs - performance.now())));
       }
     }
   }
@@ -125,10 +125,6 @@ export class Caller {
     this.isOpen = true;
     return client;
   }
-}
-
-export function pause(ms: number): Promise<void> {
-  return sleep(realTimers, ms);
 }
 
 function unanswered(reasons: ReadonlyMap<string, string>, mayBeDone: boolean): Failure {

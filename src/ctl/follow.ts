@@ -6,8 +6,9 @@
  * with the pushed events, or because another server took over) are therefore shown once. No event is missed as
  * long as the history reaches back to the last one that was shown.
  */
+import { realTimers, sleep } from '../base';
 import type { Reply } from '../resp';
-import { Caller, pause, type CallerOptions } from './caller';
+import { Caller, type CallerOptions } from './caller';
 import { plainOf, textOf, type Plain } from './present';
 
 const POLL_MS = 250;
@@ -59,7 +60,7 @@ export function showProgress(
   let shown = '';
   const poll = async (): Promise<void> => {
     while (!isOver) {
-      await pause(POLL_MS);
+      await sleep(realTimers, POLL_MS);
       const list = plainOf(await caller.call(asked, 'always'));
       const matching = Array.isArray(list) ? list.filter((each) => subjectOf(each as Plain) === subject) : [];
       const text = matching.length === 0 ? '' : textOf(matching as Plain);

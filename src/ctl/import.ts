@@ -2,7 +2,7 @@
  * `cachectl import`: moves a whole Redis into the cluster by the steps of a dual write: start, copy, verify, and on request
  * the switch. The old server keeps its data. Each step is read from the cluster, so the command can be repeated.
  */
-import { pause } from './caller';
+import { realTimers, sleep } from '../base';
 import { EXIT, Failure } from './failure';
 import { countText } from './move-texts';
 import { progressOf, type VerbContext, type Verb, type VerbOptions } from './verb';
@@ -58,7 +58,7 @@ async function awaitCopy(context: VerbContext, show: () => Promise<Shown>): Prom
     if (performance.now() - advancedMs > context.timeoutMs) throw new Failure(EXIT.refused, problem);
     const counts = `${countText(scanned)} keys compared, ${countText(copied)} copied, ${countText(queued)} differ and wait`;
     sayProgress(`${state}: ${counts}${problem === '' ? '' : `; ${problem}`}`);
-    await pause(POLL_MS);
+    await sleep(realTimers, POLL_MS);
   }
 }
 
@@ -82,7 +82,7 @@ export async function verify(context: VerbContext, words: readonly string[]): Pr
 async function awaitVerification(context: VerbContext): Promise<Verification> {
   const sayProgress = progressOf(context);
   let [advancedMs, before] = [performance.now(), ''];
-  for (; ; await pause(POLL_MS)) {
+  for (; ; await sleep(realTimers, POLL_MS)) {
     const { mode, problem, state, verification } = (await context.ask(['DUALWRITE', 'SHOW'], 'always')) as Shown;
     if (verification?.state === 'complete') return verification;
     if (mode === 'off') throw new Failure(EXIT.refused, 'the dual write was stopped');

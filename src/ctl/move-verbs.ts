@@ -3,8 +3,8 @@
  * cachectl does not stop them.
  */
 import { rebalanceStart } from '../api';
+import { realTimers, sleep } from '../base';
 import type { MoveListReply, RebalancePlanReply } from '../config';
-import { pause } from './caller';
 import { EXIT, Failure } from './failure';
 import { movesText, planText, progressLine } from './move-texts';
 import { change, long, progressOf, read, type Verb, type VerbContext, type VerbOptions } from './verb';
@@ -75,7 +75,7 @@ async function awaitMoves(context: VerbContext): Promise<void> {
   let list = await listMoves(context);
   for (; list.moves.length + list.leftovers.length > 0; list = await listMoves(context)) {
     sayProgress(progressLine(list));
-    await pause(POLL_MS);
+    await sleep(realTimers, POLL_MS);
   }
   context.show(list, progressLine(list));
   if (list.failed + list.cancelled === 0) return;

@@ -3,8 +3,8 @@
  * timeout, so that a restart of the admin does not end a command.
  */
 import { clientOf, type AdminClient, type ApiRequest } from '../../api';
+import { realTimers, sleep } from '../../base';
 import { httpRequest, type HttpAnswer } from '../../net';
-import { pause } from '../caller';
 import { EXIT, Failure } from '../failure';
 
 export interface AdminOptions {
@@ -40,7 +40,7 @@ export async function callAdmin<Answer>(options: AdminOptions, route: string, bo
     if (wasSent && !REPEATABLE.test(route)) throw new Failure(EXIT.refused, `the outcome is unknown: ${reply.message}`);
     if (performance.now() >= untilMs || !(wasSent || reply.code === 'ECONNREFUSED'))
       throw new Failure(EXIT.unreachable, `cache-admin at ${origin} does not answer: ${reply.message}`);
-    await pause(PAUSE_MS);
+    await sleep(realTimers, PAUSE_MS);
   }
 }
 

@@ -6,10 +6,9 @@ import { basename } from 'node:path';
 import type { AnalysisRecord } from '../../admin';
 import type { Analysis, Analyzer } from '../../analysis';
 import { api } from '../../api';
-import { CacheError, MIB, systemReason } from '../../base';
+import { CacheError, MIB, realTimers, sleep, systemReason } from '../../base';
 import { bytesText, countText } from '../../documents';
 import { JOB_QUEUE_RULES, SlotRules } from '../../slots';
-import { pause } from '../caller';
 import { EXIT, Failure } from '../failure';
 import { progressOf, valuesOf, type VerbOptions } from '../verb';
 import { FORMAT_OPTION, formatOf, printData, printRoute } from './export';
@@ -117,7 +116,7 @@ async function analyseCluster(
     const { bytesRead, groupsDone } = record.progress;
     const done = `${groupsDone} of ${record.groups.length} groups done, ${bytesText(bytesRead)} read`;
     sayProgress(record.state === 'queued' ? 'waits for another analysis' : done);
-    await pause(POLL_MS);
+    await sleep(realTimers, POLL_MS);
     record = await context.call('GET /analyses/{id}', { id });
   }
   if (record.state !== 'done') throw new Failure(EXIT.refused, `analysis ${id}: ${record.error || record.state}`);

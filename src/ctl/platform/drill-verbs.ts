@@ -1,6 +1,6 @@
 import type { BlastRadius, DrillRecord } from '../../admin';
 import { api, drillStart, type ApiRequest, type DrillKind } from '../../api';
-import { pause } from '../caller';
+import { realTimers, sleep } from '../../base';
 import { EXIT, Failure } from '../failure';
 import { textOf, type Plain } from '../present';
 import { valuesOf, type VerbOptions } from '../verb';
@@ -80,7 +80,7 @@ async function runDrill(
 /** Waits for the end of the drill, and shows its report. */
 async function follow(context: AdminContext, drill: DrillRecord): Promise<DrillRecord> {
   while (drill.verdict === 'running') {
-    await pause(POLL_MS);
+    await sleep(realTimers, POLL_MS);
     drill = await context.call('GET /drills/{id}', { id: drill.id });
   }
   context.show(drill, textOf(drill as object as Plain));

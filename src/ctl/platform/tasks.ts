@@ -3,8 +3,7 @@
  */
 import type { Plan, TaskDescription } from '../../admin';
 import type { ApiRequest } from '../../api';
-import { formatMemory } from '../../base';
-import { pause } from '../caller';
+import { formatMemory, realTimers, sleep } from '../../base';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import { progressOf, type VerbOptions } from '../verb';
@@ -50,7 +49,7 @@ export async function follow(
     for (const line of task.state.startsWith('roll') ? lines.reverse() : lines) context.say(line);
     if (task.state !== 'running' && task.state !== 'rolling-back') break;
     if (task.progress !== '') sayProgress(`      ${task.progress}`);
-    await pause(POLL_MS);
+    await sleep(realTimers, POLL_MS);
   }
   if (expected.includes(task.state)) {
     const seconds = ((task.endedAtMs - task.createdAtMs) / 1000).toFixed(1);

@@ -3,9 +3,8 @@
  */
 import type { HotKeys, InfoField, SlotMap } from '../../admin';
 import { api } from '../../api';
-import { sum } from '../../base';
+import { realTimers, sleep, sum } from '../../base';
 import { human } from '../../metrics';
-import { pause } from '../caller';
 import { textOf, type Plain } from '../present';
 import { listing, type PlatformVerb } from './verb';
 
@@ -24,7 +23,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
       let answer = await ask();
       // Under a light load the admin needs several samples, and takes one for each request.
       for (let round = 1; answer.keys.length === 0 && round < HOT_KEY_ROUNDS; round++)
-        answer = await pause(SECOND_SAMPLE_MS).then(ask);
+        answer = await sleep(realTimers, SECOND_SAMPLE_MS).then(ask);
       const rows = answer.keys.map((each) => ({
         'requests/s': each.requests,
         share: percentText(each.share),
@@ -63,7 +62,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
     async run(context, [name]) {
       const ask = (): Promise<SlotMap> => context.call('GET /clusters/{cluster}/slots', { cluster: name });
       const first = await ask();
-      const answer = first.requests === null ? await pause(SECOND_SAMPLE_MS).then(ask) : first;
+      const answer = first.requests === null ? await sleep(realTimers, SECOND_SAMPLE_MS).then(ask) : first;
       const { keys, missing, owners, requests } = answer;
       const total = sum(requests ?? []);
       const rows = owners
