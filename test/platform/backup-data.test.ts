@@ -134,6 +134,8 @@ test('large values go in parts, and a load that was interrupted within one can b
   await source.say('ZADD', 'sorted', ...words(18_000));
   await say(source, ...words(600).map((i) => `XADD stream 1-${i} a b`), 'EXPIRE list 1000');
   await say(source, 'XGROUP CREATE stream readers 0', 'XREADGROUP GROUP readers one COUNT 3 STREAMS stream >');
+  // Only a RESTORE keeps an entry pending that was deleted.
+  await say(source, 'XDEL stream 1-0');
   const file = await backUp(source);
   const { groups, target } = await newCluster();
   const { calls } = vi.spyOn(target, 'pipeline').mock;
@@ -145,7 +147,7 @@ test('large values go in parts, and a load that was interrupted within one can b
   expect(await target.command('LLEN', 'list')).toSatisfy((length: number) => length > 0 && length < 3000);
 
   expect(await loadRdb(world, file, target, never, () => {})).toEqual({ keys: 5 });
-  expect(sent()).not.toContain('RESTORE');
+  expect(sent()).toEqual(expect.arrayContaining(['SADD', 'HMSET', 'ZADD']));
   expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
   const pending = ['XPENDING', 'stream', 'readers'];
   expect(await target.command(...pending)).toEqual(await source.say(...pending));

@@ -19,8 +19,11 @@ import { StandardKeyspace } from '../../values';
 const HASHED_PIECE_BYTES = MIB;
 const LOADED_PIECE_BYTES = 128 * KIB;
 const BATCH_BYTES = 256 * KIB;
-/** Smaller values go as one RESTORE, which is much cheaper than a command for each element, and exact for streams. */
-const LARGE: LargeLimits = { elements: 8192, nodes: 256 };
+/**
+ * Smaller values go as one RESTORE, which is much cheaper than a command for each element. So does every stream, because
+ * commands cannot express all of its consumer groups.
+ */
+const LARGE: LargeLimits = { elements: 8192, nodes: 256, streamNodes: Infinity };
 /** The part of the progress that is for the checksum. */
 const CHECKSUM_SHARE = 0.05;
 /** Only the target decides which databases exist. This limit is against damaged numbers. */
@@ -138,8 +141,7 @@ class Sender {
   private async sendBatch(commands: readonly Buffer[][]): Promise<void> {
     if (commands.length === 0) return;
     await this.answered();
-    const keyOf = (command: Buffer[]): Buffer => command[String(command[0]) === 'XGROUP' ? 2 : 1];
-    this.start(commands, (i) => `the key ${quote(keyOf(commands[i]).subarray(0, KEY_BYTES_SHOWN))}`);
+    this.start(commands, (i) => `the key ${quote(commands[i][1].subarray(0, KEY_BYTES_SHOWN))}`);
   }
 
   async command(what: string, ...command: CommandArgument[]): Promise<void> {
