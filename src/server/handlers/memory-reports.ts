@@ -13,7 +13,7 @@ const SAMPLES_DEFAULT = 5;
 /**
  * MEMORY USAGE, which `redis-cli --memkeys` needs. It belongs to the server family; server.ts adds it to its handlers.
  */
-export const memoryHandlers: Pick<Handlers<typeof server, Handler>, 'MEMORY HELP' | 'MEMORY USAGE'> = {
+export const memoryHandlers = {
   'MEMORY HELP': containerHelp,
 
   'MEMORY USAGE'(call) {
@@ -28,7 +28,7 @@ export const memoryHandlers: Pick<Handlers<typeof server, Handler>, 'MEMORY HELP
     if (record === 0) return call.reply.null();
     call.reply.integer(memoryUsage(call, call.database, record, samples === 0 ? Infinity : samples));
   },
-};
+} satisfies Partial<Handlers<typeof server, Handler>>;
 
 /** The field of INFO for each name in MEMORY STATS. */
 const STATS = {

@@ -24,9 +24,7 @@ const WAITING: ExportReport = {
   problem: NO_VIEW,
 };
 
-type Names = `SLOTCACHE ${'EXPORT' | 'IMPORT' | 'KEYCOUNTS' | 'LEFTOVERS' | 'SEAL' | 'SLOTS'}`;
-
-export const moveHandlers: Pick<Handlers<typeof server, NodeHandler>, Names> = {
+export const moveHandlers = {
   'SLOTCACHE EXPORT': managed(1, (call, { exporter }, [attempt]) => {
     replyJson(call, exporter?.move.attempt === attempt ? exporter.report() : WAITING);
   }),
@@ -76,7 +74,7 @@ export const moveHandlers: Pick<Handlers<typeof server, NodeHandler>, Names> = {
       call.reply.integer(meter.loadOf(slot));
     }
   }),
-};
+} satisfies Partial<Handlers<typeof server, NodeHandler>>;
 
 /** A handler for a managed node, whose first `count` arguments are integers. */
 function managed(

@@ -20,7 +20,7 @@ const WAITAOF_ON_REPLICA =
 
 const NOT_A_LOCAL_COUNT = 'ERR value is out of range, value must between 0 and 1';
 
-export const waitingHandlers: Pick<Handlers<typeof generic, NodeHandler>, 'WAIT' | 'WAITAOF'> = {
+export const waitingHandlers = {
   WAIT(call) {
     const { replication } = call.node;
     if (replication.isReplica) return call.reply.error(WAIT_ON_REPLICA);
@@ -53,4 +53,4 @@ export const waitingHandlers: Pick<Handlers<typeof generic, NodeHandler>, 'WAIT'
       timeoutMs,
     );
   },
-};
+} satisfies Partial<Handlers<typeof generic, NodeHandler>>;

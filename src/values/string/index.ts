@@ -10,7 +10,7 @@ import { writeSet } from '../../storage/snapshot/command-words';
 import { valueType } from '../../storage/value-type';
 import { allocated, OBJECT_BYTES, sdsBytes } from '../redis-memory';
 
-class StringValue extends Collection {
+export class StringValue extends Collection {
   readonly length = 1;
 
   get text(): Bytes {

@@ -31,7 +31,7 @@ const options = {
   frequency: -1,
 };
 
-export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RESTORE'> = {
+export const dumpHandlers = {
   DUMP(call) {
     const record = call.lookup(1);
     if (record === 0) return call.reply.null();
@@ -71,7 +71,7 @@ export const dumpHandlers: Pick<Handlers<typeof generic, Handler>, 'DUMP' | 'RES
       dumps.discard();
     }
   },
-};
+} satisfies Partial<Handlers<typeof generic, Handler>>;
 
 /**
  * Propagates the command with `expiryMs`, if there is one, instead of the time to live. A payload of a version that only

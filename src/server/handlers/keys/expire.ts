@@ -27,41 +27,15 @@ const IF_SOONER = 8;
 const NX_CONFLICT = 'ERR NX and XX, GT or LT options at the same time are not compatible';
 const GT_LT_CONFLICT = 'ERR GT and LT options at the same time are not compatible';
 
-export const expireHandlers: Pick<
-  Handlers<typeof generic, Handler>,
-  'EXPIRE' | 'EXPIREAT' | 'EXPIRETIME' | 'PERSIST' | 'PEXPIRE' | 'PEXPIREAT' | 'PEXPIRETIME' | 'PTTL' | 'TTL'
-> = {
-  EXPIRE(call) {
-    expire(call, SECOND_MS, call.keyspace.nowMs);
-  },
-
-  PEXPIRE(call) {
-    expire(call, MILLISECOND_MS, call.keyspace.nowMs);
-  },
-
-  EXPIREAT(call) {
-    expire(call, SECOND_MS, 0);
-  },
-
-  PEXPIREAT(call) {
-    expire(call, MILLISECOND_MS, 0);
-  },
-
-  TTL(call) {
-    replyExpiry(call, SECOND_MS, call.keyspace.nowMs);
-  },
-
-  PTTL(call) {
-    replyExpiry(call, MILLISECOND_MS, call.keyspace.nowMs);
-  },
-
-  EXPIRETIME(call) {
-    replyExpiry(call, SECOND_MS, 0);
-  },
-
-  PEXPIRETIME(call) {
-    replyExpiry(call, MILLISECOND_MS, 0);
-  },
+export const expireHandlers = {
+  EXPIRE: (call) => expire(call, SECOND_MS, call.keyspace.nowMs),
+  PEXPIRE: (call) => expire(call, MILLISECOND_MS, call.keyspace.nowMs),
+  EXPIREAT: (call) => expire(call, SECOND_MS, 0),
+  PEXPIREAT: (call) => expire(call, MILLISECOND_MS, 0),
+  TTL: (call) => replyExpiry(call, SECOND_MS, call.keyspace.nowMs),
+  PTTL: (call) => replyExpiry(call, MILLISECOND_MS, call.keyspace.nowMs),
+  EXPIRETIME: (call) => replyExpiry(call, SECOND_MS, 0),
+  PEXPIRETIME: (call) => replyExpiry(call, MILLISECOND_MS, 0),
 
   PERSIST(call) {
     const record = call.database.find(call.arg(1));
@@ -70,7 +44,7 @@ export const expireHandlers: Pick<
     call.changed(1, 'persist');
     call.reply.integer(1);
   },
-};
+} satisfies Partial<Handlers<typeof generic, Handler>>;
 
 /** Executes `key time [conditions]`; the time counts units of `unitMs` from `fromMs` on. */
 function expire(call: Call, unitMs: number, fromMs: number): void {

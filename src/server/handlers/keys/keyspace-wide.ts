@@ -14,10 +14,7 @@ import type { Session } from '../../session';
 const INVALID_FIRST_INDEX = 'ERR invalid first DB index';
 const INVALID_SECOND_INDEX = 'ERR invalid second DB index';
 
-export const databaseHandlers: Pick<
-  Handlers<typeof server, NodeHandler>,
-  'DBSIZE' | 'FLUSHALL' | 'FLUSHDB' | 'SWAPDB'
-> = {
+export const databaseHandlers = {
   DBSIZE(call) {
     call.reply.integer(call.database.visibleSize);
   },
@@ -62,7 +59,7 @@ export const databaseHandlers: Pick<
     call.changed();
     call.reply.ok();
   },
-};
+} satisfies Partial<Handlers<typeof server, NodeHandler>>;
 
 /** Moves a session that uses one of two databases to the other one. */
 function moveSession(session: Session, a: Database, b: Database): void {

@@ -21,10 +21,7 @@ const SWITCHING =
 const NOT_LFU = `ERR An LFU maxmemory policy is not selected, access frequency not tracked. ${SWITCHING}`;
 const LFU = `ERR An LFU maxmemory policy is selected, idle time not tracked. ${SWITCHING}`;
 
-export const objectHandlers: Pick<
-  Handlers<typeof generic, Handler>,
-  'OBJECT ENCODING' | 'OBJECT FREQ' | 'OBJECT HELP' | 'OBJECT IDLETIME' | 'OBJECT REFCOUNT'
-> = {
+export const objectHandlers = {
   'OBJECT ENCODING'(call) {
     const record = call.peek(2);
     if (record === 0) return call.reply.null();
@@ -54,7 +51,7 @@ export const objectHandlers: Pick<
   },
 
   'OBJECT HELP': containerHelp,
-};
+} satisfies Partial<Handlers<typeof generic, Handler>>;
 
 function isLfuSelected(call: Call): boolean {
   return call.keyspace.eviction.countsUses;

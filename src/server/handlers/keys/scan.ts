@@ -16,7 +16,7 @@ const ANY_TYPE = -1;
 /** Type filter if TYPE names an unknown type, which matches no key. */
 const UNKNOWN_TYPE = -2;
 
-export const scanHandlers: Pick<Handlers<typeof generic, Handler>, 'KEYS' | 'RANDOMKEY' | 'SCAN'> = {
+export const scanHandlers = {
   KEYS(call) {
     const pattern = new NamePattern();
     pattern.set(call.arg(1));
@@ -46,7 +46,7 @@ export const scanHandlers: Pick<Handlers<typeof generic, Handler>, 'KEYS' | 'RAN
     call.reply.bulkInteger(next);
     filter.reply();
   },
-};
+} satisfies Partial<Handlers<typeof generic, Handler>>;
 
 /** Collects the matching keys and replies them. */
 class KeyFilter {

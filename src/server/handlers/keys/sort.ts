@@ -21,15 +21,10 @@ import { prefixWeight, Texts, WEIGHT_IF_MISSING } from './sort-texts';
 
 const NOT_A_SCORE = "ERR One or more scores can't be converted into double";
 
-export const sortHandlers: Pick<Handlers<typeof generic, Handler>, 'SORT' | 'SORT_RO'> = {
-  SORT(call) {
-    sort(call, true);
-  },
-
-  SORT_RO(call) {
-    sort(call, false);
-  },
-};
+export const sortHandlers = {
+  SORT: (call) => sort(call, true),
+  SORT_RO: (call) => sort(call, false),
+} satisfies Partial<Handlers<typeof generic, Handler>>;
 
 type Sortable = List | MemberSet | SortedSet;
 

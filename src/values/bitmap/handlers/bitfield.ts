@@ -45,7 +45,7 @@ const OPERATIONS_KEPT = 64;
 
 const NOTHING = new Bytes();
 
-export const bitfieldHandlers: Pick<Handlers<typeof bitmap, Handler>, 'BITFIELD' | 'BITFIELD_RO'> = {
+export const bitfieldHandlers = {
   BITFIELD(call) {
     if (operations.parse(call)) {
       if (operations.bytesWritten === 0) replyFields(call);
@@ -61,7 +61,7 @@ export const bitfieldHandlers: Pick<Handlers<typeof bitmap, Handler>, 'BITFIELD'
     }
     operations.shrink();
   },
-};
+} satisfies Partial<Handlers<typeof bitmap, Handler>>;
 
 /** A GET, SET or INCRBY. */
 class Operation {

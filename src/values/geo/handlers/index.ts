@@ -84,29 +84,12 @@ export const geoHandlers: Handlers<typeof geo, Handler> = {
     });
   },
 
-  GEORADIUS(call) {
-    search(call, 1, BY_PLACE, true);
-  },
-
-  GEORADIUSBYMEMBER(call) {
-    search(call, 1, BY_MEMBER, true);
-  },
-
-  GEORADIUSBYMEMBER_RO(call) {
-    search(call, 1, BY_MEMBER, false);
-  },
-
-  GEORADIUS_RO(call) {
-    search(call, 1, BY_PLACE, false);
-  },
-
-  GEOSEARCH(call) {
-    search(call, 1, BY_OPTIONS, false);
-  },
-
-  GEOSEARCHSTORE(call) {
-    search(call, 2, BY_OPTIONS, true);
-  },
+  GEORADIUS: (call) => search(call, 1, BY_PLACE, true),
+  GEORADIUSBYMEMBER: (call) => search(call, 1, BY_MEMBER, true),
+  GEORADIUSBYMEMBER_RO: (call) => search(call, 1, BY_MEMBER, false),
+  GEORADIUS_RO: (call) => search(call, 1, BY_PLACE, false),
+  GEOSEARCH: (call) => search(call, 1, BY_OPTIONS, false),
+  GEOSEARCHSTORE: (call) => search(call, 2, BY_OPTIONS, true),
 };
 
 /**

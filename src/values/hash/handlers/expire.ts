@@ -42,51 +42,15 @@ const HPERSIST = fixedWord('HPERSIST');
 const HPEXPIREAT = fixedWord('HPEXPIREAT');
 const HSET = fixedWord('HSET');
 
-type ExpireCommand =
-  | 'HEXPIRE'
-  | 'HEXPIREAT'
-  | 'HEXPIRETIME'
-  | 'HGETEX'
-  | 'HPERSIST'
-  | 'HPEXPIRE'
-  | 'HPEXPIREAT'
-  | 'HPEXPIRETIME'
-  | 'HPTTL'
-  | 'HSETEX'
-  | 'HTTL';
-
-export const hashExpireHandlers: Pick<Handlers<typeof hash, Handler>, ExpireCommand> = {
-  HEXPIRE(call) {
-    expire(call, SECOND_MS, call.keyspace.nowMs);
-  },
-
-  HPEXPIRE(call) {
-    expire(call, MILLISECOND_MS, call.keyspace.nowMs);
-  },
-
-  HEXPIREAT(call) {
-    expire(call, SECOND_MS, 0);
-  },
-
-  HPEXPIREAT(call) {
-    expire(call, MILLISECOND_MS, 0);
-  },
-
-  HTTL(call) {
-    replyExpiries(call, SECOND_MS, call.keyspace.nowMs);
-  },
-
-  HPTTL(call) {
-    replyExpiries(call, MILLISECOND_MS, call.keyspace.nowMs);
-  },
-
-  HEXPIRETIME(call) {
-    replyExpiries(call, SECOND_MS, 0);
-  },
-
-  HPEXPIRETIME(call) {
-    replyExpiries(call, MILLISECOND_MS, 0);
-  },
+export const hashExpireHandlers = {
+  HEXPIRE: (call) => expire(call, SECOND_MS, call.keyspace.nowMs),
+  HPEXPIRE: (call) => expire(call, MILLISECOND_MS, call.keyspace.nowMs),
+  HEXPIREAT: (call) => expire(call, SECOND_MS, 0),
+  HPEXPIREAT: (call) => expire(call, MILLISECOND_MS, 0),
+  HTTL: (call) => replyExpiries(call, SECOND_MS, call.keyspace.nowMs),
+  HPTTL: (call) => replyExpiries(call, MILLISECOND_MS, call.keyspace.nowMs),
+  HEXPIRETIME: (call) => replyExpiries(call, SECOND_MS, 0),
+  HPEXPIRETIME: (call) => replyExpiries(call, MILLISECOND_MS, 0),
 
   HPERSIST(call) {
     const hash = call.writable(call.hash, 1);
@@ -154,7 +118,7 @@ export const hashExpireHandlers: Pick<Handlers<typeof hash, Handler>, ExpireComm
     call.removed(fields.length, whenMs > NO_EXPIRY ? eventOfExpiry(call, whenMs) : 'hset', hash);
     call.reply.integer(1);
   },
-};
+} satisfies Partial<Handlers<typeof hash, Handler>>;
 
 /** The options of HSETEX, and the position of the first field; null after the error reply. */
 function parseSetOptions(call: Call): { first: number; condition: string; whenMs: number } | null {

@@ -178,9 +178,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (hash !== null) replyRandom(call, hash, Number(exact), withValues);
   },
 
-  HSCAN(call) {
-    replyScan(call, call.hash, (hash) => call.reply.bulk(hash.value(call.value)));
-  },
+  HSCAN: (call) => replyScan(call, call.hash, (hash) => call.reply.bulk(hash.value(call.value))),
 
   HSET(call) {
     const added = setFields(call);

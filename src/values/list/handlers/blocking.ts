@@ -14,24 +14,15 @@ import { ends, LPOP, move, multiPopOptions, popFromFirst, replyPopped, RPOP } fr
 const LMOVE = fixedWord('LMOVE');
 const RPOPLPUSH = fixedWord('RPOPLPUSH');
 
-type Names = 'BLMOVE' | 'BLMPOP' | 'BLPOP' | 'BRPOP' | 'BRPOPLPUSH';
-
-export const blockingListHandlers: Pick<Handlers<typeof list, Handler>, Names> = {
-  BLPOP(call) {
-    popOrWait(call, true);
-  },
-
-  BRPOP(call) {
-    popOrWait(call, false);
-  },
+export const blockingListHandlers = {
+  BLPOP: (call) => popOrWait(call, true),
+  BRPOP: (call) => popOrWait(call, false),
 
   BLMOVE(call) {
     if (ends.read(call, 3)) moveOrWait(call, ends.fromHead, ends.toHead, 5, LMOVE);
   },
 
-  BRPOPLPUSH(call) {
-    moveOrWait(call, false, true, 3, RPOPLPUSH);
-  },
+  BRPOPLPUSH: (call) => moveOrWait(call, false, true, 3, RPOPLPUSH),
 
   BLMPOP(call) {
     if (!multiPopOptions.read(call, 2)) return;
@@ -39,7 +30,7 @@ export const blockingListHandlers: Pick<Handlers<typeof list, Handler>, Names> =
     if (Number.isNaN(timeoutMs) || popFromFirst(call)) return;
     waitForList(call, multiPopOptions.firstKey, multiPopOptions.keyCount, timeoutMs);
   },
-};
+} satisfies Partial<Handlers<typeof list, Handler>>;
 
 function popOrWait(call: Call, atHead: boolean): void {
   const last = call.argc - 1;

@@ -20,21 +20,10 @@ export const listHandlers: Handlers<typeof list, Handler> = {
   ...listSearchHandlers,
   ...blockingListHandlers,
 
-  LPUSH(call) {
-    push(call, call.writable(call.list, 1), true);
-  },
-
-  RPUSH(call) {
-    push(call, call.writable(call.list, 1), false);
-  },
-
-  LPUSHX(call) {
-    pushToExisting(call, true);
-  },
-
-  RPUSHX(call) {
-    pushToExisting(call, false);
-  },
+  LPUSH: (call) => push(call, call.writable(call.list, 1), true),
+  RPUSH: (call) => push(call, call.writable(call.list, 1), false),
+  LPUSHX: (call) => pushToExisting(call, true),
+  RPUSHX: (call) => pushToExisting(call, false),
 
   LLEN(call) {
     const list = call.readable(call.list, 1);

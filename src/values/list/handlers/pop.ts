@@ -22,32 +22,23 @@ import { replyElements } from '.';
 export const LPOP = fixedWord('LPOP');
 export const RPOP = fixedWord('RPOP');
 
-type Names = 'LMOVE' | 'LMPOP' | 'LPOP' | 'RPOP' | 'RPOPLPUSH';
-
-export const listPopHandlers: Pick<Handlers<typeof list, Handler>, Names> = {
-  LPOP(call) {
-    pop(call, true);
-  },
-
-  RPOP(call) {
-    pop(call, false);
-  },
+export const listPopHandlers = {
+  LPOP: (call) => pop(call, true),
+  RPOP: (call) => pop(call, false),
 
   LMOVE(call) {
     if (!ends.read(call, 3)) return;
     move(call, ends.fromHead, ends.toHead);
   },
 
-  RPOPLPUSH(call) {
-    move(call, false, true);
-  },
+  RPOPLPUSH: (call) => move(call, false, true),
 
   LMPOP(call) {
     if (!multiPopOptions.read(call, 1)) return;
     if (popFromFirst(call)) return;
     call.reply.nullArray();
   },
-};
+} satisfies Partial<Handlers<typeof list, Handler>>;
 
 function pop(call: Call, atHead: boolean): void {
   if (call.argc > 3) {

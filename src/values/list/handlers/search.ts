@@ -12,7 +12,7 @@ const RANK_ZERO =
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the " +
   'end of the list';
 
-export const listSearchHandlers: Pick<Handlers<typeof list, Handler>, 'LINSERT' | 'LPOS' | 'LREM'> = {
+export const listSearchHandlers = {
   LINSERT(call) {
     const isAfter = call.is(2, 'after');
     if (!isAfter && !call.is(2, 'before')) {
@@ -78,7 +78,7 @@ export const listSearchHandlers: Pick<Handlers<typeof list, Handler>, 'LINSERT' 
     }
     replyFound(call, count >= 0);
   },
-};
+} satisfies Partial<Handlers<typeof list, Handler>>;
 
 /** Positions that the current LPOS has found. */
 const found: number[] = [];

@@ -108,9 +108,7 @@ export const setHandlers: Handlers<typeof set, Handler> = {
     call.reply.integer(removed);
   },
 
-  SSCAN(call) {
-    replyScan(call, call.set, null);
-  },
+  SSCAN: (call) => replyScan(call, call.set, null),
 
   ...setOperationHandlers,
 };

@@ -23,10 +23,7 @@ const CURSORS_KEPT = 16;
 /** Looking up a member in this many sets costs about as much as adding it to a draft and freeing it (measured). */
 const UNION_LOOKUPS_MAX = 4;
 
-export const setOperationHandlers: Pick<
-  Handlers<typeof set, Handler>,
-  'SDIFF' | 'SDIFFSTORE' | 'SINTER' | 'SINTERCARD' | 'SINTERSTORE' | 'SUNION' | 'SUNIONSTORE'
-> = {
+export const setOperationHandlers = {
   SDIFF(call) {
     const sets = openAll(call, 1, call.argc - 1);
     if (sets === null) return;
@@ -104,7 +101,7 @@ export const setOperationHandlers: Pick<
     const sets = openAll(call, 2, call.argc - 2);
     if (sets !== null) store(call, (result) => unite(sets, result));
   },
-};
+} satisfies Partial<Handlers<typeof set, Handler>>;
 
 /** The current member. */
 const member = new Bytes();

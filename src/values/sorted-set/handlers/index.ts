@@ -41,18 +41,14 @@ const COUNT_CHANGED = 32;
 const COUNT_WITH_SCORES_MAX = INT64_MAX / 2n;
 
 export const sortedSetHandlers: Handlers<typeof sortedSet, Handler> = {
-  ZADD(call) {
-    add(call, 0);
-  },
+  ZADD: (call) => add(call, 0),
 
   ZCARD(call) {
     const set = call.readable(call.sortedSet, 1);
     if (set !== null) call.reply.integer(set.length);
   },
 
-  ZINCRBY(call) {
-    add(call, ADD_INCREMENT);
-  },
+  ZINCRBY: (call) => add(call, ADD_INCREMENT),
 
   ZMSCORE(call) {
     const set = call.readable(call.sortedSet, 1);
@@ -82,9 +78,7 @@ export const sortedSetHandlers: Handlers<typeof sortedSet, Handler> = {
     if (set !== null) replyRandom(call, set, Number(exact), withScores);
   },
 
-  ZRANK(call) {
-    replyRank(call, false);
-  },
+  ZRANK: (call) => replyRank(call, false),
 
   ZREM(call) {
     const set = call.writable(call.sortedSet, 1);
@@ -95,13 +89,8 @@ export const sortedSetHandlers: Handlers<typeof sortedSet, Handler> = {
     call.reply.integer(removed);
   },
 
-  ZREVRANK(call) {
-    replyRank(call, true);
-  },
-
-  ZSCAN(call) {
-    replyScan(call, call.sortedSet, (set) => call.reply.text(set.scoreText));
-  },
+  ZREVRANK: (call) => replyRank(call, true),
+  ZSCAN: (call) => replyScan(call, call.sortedSet, (set) => call.reply.text(set.scoreText)),
 
   ZSCORE(call) {
     const set = call.readable(call.sortedSet, 1);

@@ -56,20 +56,10 @@ type Make = (combination: Combination, result: SortedSet) => void;
 /** Number of cursors kept for later commands. */
 const CURSORS_KEPT = 16;
 
-type Names = 'ZDIFF' | 'ZDIFFSTORE' | 'ZINTER' | 'ZINTERCARD' | 'ZINTERSTORE' | 'ZUNION' | 'ZUNIONSTORE';
-
-export const sortedSetOperationHandlers: Pick<Handlers<typeof sortedSet, Handler>, Names> = {
-  ZDIFF(call) {
-    replyResult(call, DIFFERENCE, subtract);
-  },
-
-  ZDIFFSTORE(call) {
-    storeResult(call, {}, subtract);
-  },
-
-  ZINTER(call) {
-    replyResult(call, COMBINED, intersect);
-  },
+export const sortedSetOperationHandlers = {
+  ZDIFF: (call) => replyResult(call, DIFFERENCE, subtract),
+  ZDIFFSTORE: (call) => storeResult(call, {}, subtract),
+  ZINTER: (call) => replyResult(call, COMBINED, intersect),
 
   ZINTERCARD(call) {
     const combination = parse(call, 1, { limit: true });
@@ -83,18 +73,10 @@ export const sortedSetOperationHandlers: Pick<Handlers<typeof sortedSet, Handler
     call.reply.integer(found);
   },
 
-  ZINTERSTORE(call) {
-    storeResult(call, COMBINED_AND_STORED, intersect);
-  },
-
-  ZUNION(call) {
-    replyResult(call, COMBINED, unite);
-  },
-
-  ZUNIONSTORE(call) {
-    storeResult(call, COMBINED_AND_STORED, unite);
-  },
-};
+  ZINTERSTORE: (call) => storeResult(call, COMBINED_AND_STORED, intersect),
+  ZUNION: (call) => replyResult(call, COMBINED, unite),
+  ZUNIONSTORE: (call) => storeResult(call, COMBINED_AND_STORED, unite),
+} satisfies Partial<Handlers<typeof sortedSet, Handler>>;
 
 /** The current member. */
 const member = new Bytes();

@@ -23,9 +23,7 @@ import { FLAT_SCORES, SCORES_IN_PAIRS, writeMembers } from './replies';
 const ZPOPMAX = fixedWord('ZPOPMAX');
 const ZPOPMIN = fixedWord('ZPOPMIN');
 
-type Names = 'BZMPOP' | 'BZPOPMAX' | 'BZPOPMIN' | 'ZMPOP' | 'ZPOPMAX' | 'ZPOPMIN';
-
-export const sortedSetPopHandlers: Pick<Handlers<typeof sortedSet, Handler>, Names> = {
+export const sortedSetPopHandlers = {
   BZMPOP(call) {
     if (!multiPopOptions.read(call, 2)) return;
     const timeoutMs = call.timeout(1);
@@ -33,26 +31,16 @@ export const sortedSetPopHandlers: Pick<Handlers<typeof sortedSet, Handler>, Nam
     waitForMembers(call, multiPopOptions.firstKey, multiPopOptions.keyCount, timeoutMs);
   },
 
-  BZPOPMAX(call) {
-    popOrWait(call, true);
-  },
-
-  BZPOPMIN(call) {
-    popOrWait(call, false);
-  },
+  BZPOPMAX: (call) => popOrWait(call, true),
+  BZPOPMIN: (call) => popOrWait(call, false),
 
   ZMPOP(call) {
     if (multiPopOptions.read(call, 1) && !popFromFirst(call)) call.reply.nullArray();
   },
 
-  ZPOPMAX(call) {
-    pop(call, true);
-  },
-
-  ZPOPMIN(call) {
-    pop(call, false);
-  },
-};
+  ZPOPMAX: (call) => pop(call, true),
+  ZPOPMIN: (call) => pop(call, false),
+} satisfies Partial<Handlers<typeof sortedSet, Handler>>;
 
 /** Without a count the reply is the same in both protocols: member and score in one flat array. */
 function pop(call: Call, isHighest: boolean): void {

@@ -22,40 +22,12 @@ const SCORES_WITHOUT_ORDER = 'ERR syntax error, WITHSCORES not supported in comb
  */
 const UNLIMITED = -1;
 
-export const sortedSetRangeHandlers: Pick<
-  Handlers<typeof sortedSet, Handler>,
-  | 'ZCOUNT'
-  | 'ZLEXCOUNT'
-  | 'ZRANGE'
-  | 'ZRANGEBYLEX'
-  | 'ZRANGEBYSCORE'
-  | 'ZRANGESTORE'
-  | 'ZREMRANGEBYLEX'
-  | 'ZREMRANGEBYRANK'
-  | 'ZREMRANGEBYSCORE'
-  | 'ZREVRANGE'
-  | 'ZREVRANGEBYLEX'
-  | 'ZREVRANGEBYSCORE'
-> = {
-  ZCOUNT(call) {
-    count(call, scoreBounds);
-  },
-
-  ZLEXCOUNT(call) {
-    count(call, nameBounds);
-  },
-
-  ZRANGE(call) {
-    replyRange(call, null, null);
-  },
-
-  ZRANGEBYLEX(call) {
-    replyRange(call, nameBounds, false);
-  },
-
-  ZRANGEBYSCORE(call) {
-    replyRange(call, scoreBounds, false);
-  },
+export const sortedSetRangeHandlers = {
+  ZCOUNT: (call) => count(call, scoreBounds),
+  ZLEXCOUNT: (call) => count(call, nameBounds),
+  ZRANGE: (call) => replyRange(call, null, null),
+  ZRANGEBYLEX: (call) => replyRange(call, nameBounds, false),
+  ZRANGEBYSCORE: (call) => replyRange(call, scoreBounds, false),
 
   ZRANGESTORE(call) {
     if (!range.parse(call, 2, null, null, true)) return;
@@ -73,30 +45,13 @@ export const sortedSetRangeHandlers: Pick<
     });
   },
 
-  ZREMRANGEBYLEX(call) {
-    remove(call, nameBounds);
-  },
-
-  ZREMRANGEBYRANK(call) {
-    remove(call, rankBounds);
-  },
-
-  ZREMRANGEBYSCORE(call) {
-    remove(call, scoreBounds);
-  },
-
-  ZREVRANGE(call) {
-    replyRange(call, rankBounds, true);
-  },
-
-  ZREVRANGEBYLEX(call) {
-    replyRange(call, nameBounds, true);
-  },
-
-  ZREVRANGEBYSCORE(call) {
-    replyRange(call, scoreBounds, true);
-  },
-};
+  ZREMRANGEBYLEX: (call) => remove(call, nameBounds),
+  ZREMRANGEBYRANK: (call) => remove(call, rankBounds),
+  ZREMRANGEBYSCORE: (call) => remove(call, scoreBounds),
+  ZREVRANGE: (call) => replyRange(call, rankBounds, true),
+  ZREVRANGEBYLEX: (call) => replyRange(call, nameBounds, true),
+  ZREVRANGEBYSCORE: (call) => replyRange(call, scoreBounds, true),
+} satisfies Partial<Handlers<typeof sortedSet, Handler>>;
 
 /** The range that a command requests, and the members in it. */
 class Range {

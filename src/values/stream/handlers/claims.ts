@@ -81,7 +81,7 @@ class ClaimOptions {
 
 const options = new ClaimOptions();
 
-export const streamClaimHandlers: Pick<Handlers<typeof stream, Handler>, 'XAUTOCLAIM' | 'XCLAIM'> = {
+export const streamClaimHandlers = {
   XAUTOCLAIM(call) {
     const minIdleMs = Math.max(0, call.clampedInteger(4, XAUTOCLAIM_MIN_IDLE));
     if (Number.isNaN(minIdleMs) || !parseStart(call, 5, id)) return;
@@ -109,7 +109,7 @@ export const streamClaimHandlers: Pick<Handlers<typeof stream, Handler>, 'XAUTOC
     const group = stream === null ? 0 : claimedGroup(call, stream);
     if (stream !== null && group !== 0 && options.parse(call)) claimNamed(call, stream, group);
   },
-};
+} satisfies Partial<Handlers<typeof stream, Handler>>;
 
 /** The group in argument 2, which must exist; 0 after the error reply. */
 function claimedGroup(call: Call, stream: Stream): Address {

@@ -46,7 +46,7 @@ const other = new StreamId();
 const text = new Bytes();
 const name = new Bytes();
 
-export const streamDeletionHandlers: Pick<Handlers<typeof stream, Handler>, 'XACKDEL' | 'XDELEX'> = {
+export const streamDeletionHandlers = {
   XDELEX(call) {
     const stream = call.writable(call.stream, 1);
     if (stream === null || !options.parse(call, 2)) return;
@@ -100,7 +100,7 @@ export const streamDeletionHandlers: Pick<Handlers<typeof stream, Handler>, 'XAC
     call.changed(deletedAt.length + removed);
     if (deletedAt.length > 0) call.notify('xdel');
   },
-};
+} satisfies Partial<Handlers<typeof stream, Handler>>;
 
 /** The positions of the arguments with the ids of deleted entries. */
 const deletedAt: number[] = [];

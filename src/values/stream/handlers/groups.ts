@@ -20,16 +20,6 @@ const GROUP_NEEDS_KEY =
 const GROUP_EXISTS = 'BUSYGROUP Consumer Group name already exists';
 const ENTRIES_READ_IS_NEGATIVE = 'ERR value for ENTRIESREAD must be positive or -1';
 
-type GroupCommands =
-  | 'XACK'
-  | 'XGROUP CREATE'
-  | 'XGROUP CREATECONSUMER'
-  | 'XGROUP DELCONSUMER'
-  | 'XGROUP DESTROY'
-  | 'XGROUP HELP'
-  | 'XGROUP SETID'
-  | 'XPENDING';
-
 /** The most arguments of XGROUP CREATE. A repeated option can exceed it. */
 const CREATE_ARGC_MAX = 8;
 
@@ -37,7 +27,7 @@ const id = new StreamId();
 const last = new StreamId();
 const name = new Bytes();
 
-export const streamGroupHandlers: Pick<Handlers<typeof stream, Handler>, GroupCommands> = {
+export const streamGroupHandlers = {
   XACK(call) {
     const stream = call.readable(call.stream, 1);
     if (stream === null) return;
@@ -136,7 +126,7 @@ export const streamGroupHandlers: Pick<Handlers<typeof stream, Handler>, GroupCo
     const group = stream === null ? 0 : pendingGroup(call, stream);
     if (stream !== null && group !== 0) replyPendingRange(call, stream, group);
   },
-};
+} satisfies Partial<Handlers<typeof stream, Handler>>;
 
 /** The stream in argument 2, which must exist; null after the error reply. */
 function existing(call: Call): Stream | null {

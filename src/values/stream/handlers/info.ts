@@ -15,15 +15,13 @@ import { StreamId } from '../stream-id';
 import { noSuchGroup } from './groups';
 import { LARGEST_ID, replyEntry, replyId, replyRange, SMALLEST_ID } from './replies';
 
-type InfoCommands = 'XINFO CONSUMERS' | 'XINFO GROUPS' | 'XINFO HELP' | 'XINFO STREAM';
-
 /** The default of COUNT for FULL: the most entries of each list. */
 const COUNT_DEFAULT = 10;
 
 const id = new StreamId();
 const name = new Bytes();
 
-export const streamInfoHandlers: Pick<Handlers<typeof stream, Handler>, InfoCommands> = {
+export const streamInfoHandlers = {
   'XINFO CONSUMERS'(call) {
     const stream = existing(call);
     if (stream === null) return;
@@ -73,7 +71,7 @@ export const streamInfoHandlers: Pick<Handlers<typeof stream, Handler>, InfoComm
     const count = call.argc === 4 ? COUNT_DEFAULT : call.clampedInteger(5);
     if (!Number.isNaN(count)) replyFull(call, stream, count < 0 ? COUNT_DEFAULT : count);
   },
-};
+} satisfies Partial<Handlers<typeof stream, Handler>>;
 
 /** The stream in argument 2, which must exist; null after the error reply. */
 function existing(call: Call): Stream | null {

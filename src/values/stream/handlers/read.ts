@@ -90,7 +90,7 @@ const reader = new ConsumerArguments();
 const after = new StreamId();
 const other = new StreamId();
 
-export const streamReadHandlers: Pick<Handlers<typeof stream, Handler>, 'XREAD' | 'XREADGROUP'> = {
+export const streamReadHandlers = {
   XREAD(call) {
     if (options.parse(call, false) && checkKeys(call)) replyStreams(call, readStream);
   },
@@ -99,7 +99,7 @@ export const streamReadHandlers: Pick<Handlers<typeof stream, Handler>, 'XREAD' 
     call.propagateNothing();
     if (options.parse(call, true) && checkKeys(call)) replyStreams(call, readGroup);
   },
-};
+} satisfies Partial<Handlers<typeof stream, Handler>>;
 
 /** Checks all keys, groups and ids; false after the error reply. */
 function checkKeys(call: Call): boolean {

@@ -27,7 +27,7 @@ const DIGEST_DIFFERENT = 4;
 
 const DIGEST_LENGTH = 16;
 
-export const stringConditionHandlers: Pick<Handlers<typeof string, Handler>, 'DELEX' | 'DELIFEQ' | 'DIGEST'> = {
+export const stringConditionHandlers = {
   DELEX(call) {
     const record = call.lookup(1);
     if (record === 0) return call.reply.integer(0);
@@ -55,7 +55,7 @@ export const stringConditionHandlers: Pick<Handlers<typeof string, Handler>, 'DE
     if (record === 0) call.reply.null();
     else call.reply.text(digestOf(call.stringOf(record)));
   },
-};
+} satisfies Partial<Handlers<typeof string, Handler>>;
 
 function deleteKey(call: Call): void {
   call.database.delete(call.arg(1));

@@ -12,16 +12,9 @@ import type { string } from '../commands';
 
 const DECREMENT_WOULD_OVERFLOW = 'ERR decrement would overflow';
 
-type CounterName = 'INCR' | 'DECR' | 'INCRBY' | 'DECRBY' | 'INCRBYFLOAT';
-
-export const counterHandlers: Pick<Handlers<typeof string, Handler>, CounterName> = {
-  INCR(call) {
-    add(call, 1);
-  },
-
-  DECR(call) {
-    add(call, -1);
-  },
+export const counterHandlers = {
+  INCR: (call) => add(call, 1),
+  DECR: (call) => add(call, -1),
 
   INCRBY(call) {
     const increment = parseInteger(call.arg(2));
@@ -56,7 +49,7 @@ export const counterHandlers: Pick<Handlers<typeof string, Handler>, CounterName
     call.changed(1, 'incrbyfloat');
     call.reply.bulk(text);
   },
-};
+} satisfies Partial<Handlers<typeof string, Handler>>;
 
 function add(call: Call, increment: number): void {
   const record = call.findString(1);

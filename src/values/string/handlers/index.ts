@@ -69,13 +69,8 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
     call.reply.integer(1);
   },
 
-  SETEX(call) {
-    setExpiring(call, SECOND_MS);
-  },
-
-  PSETEX(call) {
-    setExpiring(call, MILLISECOND_MS);
-  },
+  SETEX: (call) => setExpiring(call, SECOND_MS),
+  PSETEX: (call) => setExpiring(call, MILLISECOND_MS),
 
   GET(call) {
     replyString(call);

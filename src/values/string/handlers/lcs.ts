@@ -34,7 +34,7 @@ export interface Alignment {
 /** Bytes per cell of Redis' table. */
 const REDIS_CELL_BYTES = 4;
 
-export const lcsHandlers: Pick<Handlers<typeof string, Handler>, 'LCS'> = {
+export const lcsHandlers = {
   LCS(call) {
     const first = call.lookup(1);
     const second = call.lookup(2);
@@ -83,7 +83,7 @@ export const lcsHandlers: Pick<Handlers<typeof string, Handler>, 'LCS'> = {
         wantsMatchLengths,
       );
   },
-};
+} satisfies Partial<Handlers<typeof string, Handler>>;
 
 function isStringOrMissing(call: Call, record: Address): boolean {
   return record === 0 || call.keyspace.records.type(record) === TYPE_STRING;
