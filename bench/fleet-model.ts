@@ -8,7 +8,6 @@ import { runProgram } from '../src/ctl/program';
 import { SimulatedPlatform } from '../src/local/simulated-platform';
 import { realTimers } from '../src/base';
 import { Client } from '../src/net';
-import { adminOf } from '../test/platform/testbed';
 import { BenchError } from './processes';
 
 export const MODEL_NAME = 'model';
@@ -42,7 +41,7 @@ export async function recordModel(): Promise<Model> {
     const line = `--admin ${platform.url} --token ${platform.token} clusters create ${MODEL_NAME} --maxmemory ${MAXMEMORY_BYTES} --yes`;
     if ((await runProgram(line.split(' '), { out: print, err: print })) !== 0)
       throw new BenchError(`the model cluster cannot be created:\n${output}`);
-    const [url] = await adminOf(platform)('GET /clusters/{cluster}/urls', { cluster: MODEL_NAME });
+    const [url] = await platform.call('GET /clusters/{cluster}/urls', { cluster: MODEL_NAME });
     // The load balancer gives one of the clients to each proxy.
     await Promise.all([load(new URL(url)), load(new URL(url))]);
     const texts = await scrape(platform);
@@ -69,7 +68,7 @@ async function load({ hostname: host, password, port }: URL): Promise<void> {
 }
 
 async function scrape(platform: SimulatedPlatform): Promise<Record<string, string>> {
-  const targets = await adminOf(platform)('GET /sd/prometheus');
+  const targets = await platform.call('GET /sd/prometheus');
   const texts = targets.map(async ({ targets: [agent], labels: { pod = '' } }) => {
     const response = await fetch(`http://${agent}/${pod === '' ? 'metrics' : `probe?node=${pod}`}`);
     return [pod, await response.text()] as const;

@@ -12,7 +12,6 @@ import type { ClusterDescription } from '../src/admin';
 import { cpuSecondsOf, residentBytesOf } from '../src/agent/metrics/system';
 import { realTimers } from '../src/base';
 import { Client } from '../src/net';
-import { adminOf } from '../test/platform/testbed';
 import { BenchError } from './processes';
 import { CACHE_SERVER } from './programs';
 import { circumstances, median, row, type Options, type Report } from './table';
@@ -35,7 +34,7 @@ export async function benchPlatform(options: Options): Promise<Report> {
   const rows: string[][] = [];
   try {
     await platform.start();
-    const hosts = await adminOf(platform)('GET /hosts');
+    const hosts = await platform.call('GET /hosts');
     const creationSeconds: number[] = [];
     for (const engine of ['builtin', ...(hosts[0].hasHaproxy ? ['haproxy'] : [])]) {
       for (let round = 0; round < (engine === 'builtin' ? creations : 1); round++) {
@@ -97,10 +96,10 @@ async function kills(
   rounds: number,
   isVictim: (node: ClusterDescription['nodes'][number]) => boolean,
 ): Promise<number[]> {
-  const [url] = await adminOf(platform)('GET /clusters/{cluster}/urls', { cluster: 'c' });
+  const [url] = await platform.call('GET /clusters/{cluster}/urls', { cluster: 'c' });
   const gaps: number[] = [];
   for (let round = 0; round < rounds; round++) {
-    const victims = (await adminOf(platform)('GET /clusters/{cluster}', { cluster: 'c' })).nodes.filter(isVictim);
+    const victims = (await platform.call('GET /clusters/{cluster}', { cluster: 'c' })).nodes.filter(isVictim);
     const { id, pid } = victims[round % victims.length];
     if (pid === 0) throw new BenchError(`${id} does not run`);
     const kill = { atMs: Infinity };
@@ -148,7 +147,7 @@ async function idleAgent(platform: SimulatedPlatform, seconds: number): Promise<
   for (const [i, name] of ['x', 'y'].entries()) await platform.addHost(name, 'a', 101 + i, 'idle');
   const size = '--groups 10 --replicas 0 --configs 1 --proxies 1 --balancers 0 --maxmemory 64mb';
   await cachectl(platform, `clusters create idle --business idle ${size} --yes`);
-  const hosts = await adminOf(platform)('GET /hosts');
+  const hosts = await platform.call('GET /hosts');
   const { name, nodes } = hosts.reduce((a, b) => (b.nodes.length > a.nodes.length ? b : a));
   const pid = platform.children.get(name)!.pid!;
   await sleep(10_000);

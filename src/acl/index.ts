@@ -1,8 +1,7 @@
 /**
  * acl: users and their permissions, in the rules of Redis 7.2. Names, rules and passwords have one character per byte.
  */
-export { parseAclFile, Users } from './users';
-export { type Denial, type Selector } from './selector';
+export { Users } from './users';
 export { User } from './user';
 export { AccessControl } from './access-control';
 export { aclHandlers } from './handlers';

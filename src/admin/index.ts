@@ -2,7 +2,7 @@
  * admin: the daemon that places, deploys, scales and watches clusters through the agents of their hosts.
  */
 export { AdminNode } from './admin-node';
-export { adminSettings, type AdminSettings } from './settings';
+export { adminSettings } from './settings';
 export type { ClusterDescription, ClusterSummary } from './clusters/handlers';
 export type { ClusterSpec } from './clusters/records';
 export type { HostDescription } from './hosts/handlers';
@@ -15,10 +15,10 @@ export type { Topic } from './console/events';
 export type { TaskDescription } from './tasks/handlers';
 export type { AlertView } from './alerts/alert-book';
 export type { BlastRadius, DrillRecord, DrillReport, DrillSummary } from './drills/records';
-export type { Report, ReportRecord } from './reports/records';
+export type { ReportRecord } from './reports/records';
 export type { Failover, HotKeys, InfoField, Migration, MigrationMove, SlotMap, SlowCommand } from './traffic/answers';
 export type { DualWriteReply, ProxyListRow, RebalancePlanReply, StatusReply } from '../config';
-export type { AnalysisDescription, AnalysisRecord } from './analyses/records';
-export type { Analysis, Bucket, Comparison, LargeKey, PrefixNode } from '../analysis';
+export type { AnalysisRecord } from './analyses/records';
+export type { Analysis, Bucket, LargeKey, PrefixNode } from '../analysis';
 export type { Band, ClusterHealth, ClusterHealthDetail, HealthOverview, Score } from './health/records';
 export type { Figures, Lines, Metric } from './history/metrics';

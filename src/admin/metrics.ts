@@ -2,7 +2,7 @@
  * The metrics of cache-admin about its tasks, placement and backups.
  */
 import { groupBy } from '../base';
-import type { Sample } from '../metrics';
+import type { Sample } from '../prometheus';
 import { BACKUPS } from './backups/records';
 import { CLUSTERS } from './clusters/records';
 import { auditPlacement } from './plans/host-assignment';

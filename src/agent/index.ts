@@ -18,17 +18,15 @@ export {
   type AgentCommand,
   type AgentCommands,
   type Backend,
-  type BalancerSpec,
   type CommandOutcome,
   type Fault,
   type HostIdentity,
   type HostReport,
-  type JoinRequest,
   type NodeKind,
   type NodeSpec,
   type NodeStatus,
   type PollAnswer,
   type PollRequest,
 } from './protocol';
-export { agentSettings, type AgentSettings } from './settings';
+export { agentSettings } from './settings';
 export { killNodes } from './node-process';

@@ -3,5 +3,5 @@
  * a browser, and loads nothing of the admin.
  */
 export { api, clientOf, controlRead, drillStart, inFormat } from './requests';
-export type { AdminClient, ApiRequest, ArgumentsOf, ControlReplies, DrillKind } from './requests';
+export type { AdminClient, ApiRequest, ControlReplies, DrillKind } from './requests';
 export { CONTROL_WORDS, rebalanceStart, type ControlVerb } from './words';

@@ -19,17 +19,14 @@ export {
   parseIntegerAt,
   writeInteger,
 } from './integers';
-export { addLongDoubles, formatLongDouble, isFiniteLongDouble, parseLongDouble, type LongDouble } from './long-double';
+export { addLongDoubles, formatLongDouble, isFiniteLongDouble, parseLongDouble } from './long-double';
 export { addDecimals, DECIMAL_SUM_BYTES_MAX, isShortDecimal, NO_SUM } from './long-double-sum';
-export { isPlanted } from './deprecated';
 export { isFailpointOn } from './failpoints';
 export { Output, type ByteSink } from './output';
 export { openFilesMax, ProcessGauge } from './process-gauge';
 export { quote, splitArguments, UNBALANCED, unquoteArguments } from './quoting';
 export { Random } from './random';
 export { copyShort, sameShort } from './short-ranges';
-export { RealFiles } from './real-files';
-export { type Processes } from './directory-claim';
 export {
   realClock,
   realFiles,
@@ -45,33 +42,10 @@ export {
 export { decodeText, encodingOf } from './text-encoding';
 export { VERSION } from './version';
 export { globMatch, isGlob } from './glob';
-export { assignmentLine, parseCommandLine, type CommandLine } from './settings/command-line';
-export {
-  BAD_DIRECTIVE,
-  changeFailed,
-  Settings,
-  type SettingsInput,
-  type SettingSource,
-  type SettingsTable,
-  type SettingsValues,
-} from './settings/settings';
-export {
-  outputLimits,
-  percentiles,
-  savePoints,
-  someOf,
-  type OutputLimit,
-  type OutputLimits,
-  type SavePoint,
-} from './settings/composites';
-export {
-  loadSettings,
-  loadSettingsText,
-  systemReason,
-  type Directives,
-  type LoadOptions,
-  type SettingsReader,
-} from './settings/file';
+export { parseCommandLine, type CommandLine } from './settings/command-line';
+export { changeFailed, Settings, type SettingsInput, type SettingsValues } from './settings/settings';
+export { outputLimits, percentiles, savePoints, someOf } from './settings/composites';
+export { loadSettings, systemReason, type Directives } from './settings/file';
 export {
   formatMemory,
   INT32_MAX,
@@ -88,13 +62,11 @@ export {
   UNSIGNED_LONG_MAX,
   words,
   yesNo,
-  type Bounds,
   type Setting,
-  type SettingLine,
   type Traits,
 } from './settings/kinds';
 export { settingsFromDisk } from './settings/reader';
-export { readSettingsBytes, rewriteSettingsFile, rewriteSettingsText, writeSettingsBytes } from './settings/rewrite';
+export { readSettingsBytes, rewriteSettingsFile, writeSettingsBytes } from './settings/rewrite';
 export { disposable } from './disposable';
 export { backOffMs, jitterMs } from './back-off';
 export { appendTo, groupBy, sum } from './lists';

@@ -1,7 +1,8 @@
 /**
  * The metrics of a config server. Only the leader reports those of the cluster, so that sums are right.
  */
-import type { MetricsSource, Sample } from '../metrics';
+import type { MetricsSource } from '../metrics';
+import type { Sample } from '../prometheus';
 import { SLOT_COUNT, type SlotId } from '../slots';
 import type { ConfigNode } from './config-node';
 import type { ControlPlane } from './control-plane';

@@ -37,10 +37,10 @@ export async function runPlatform({ configs, groups, replicas, shift }: Options)
   try {
     await platform.start();
     await cachectl('hosts');
-    const plan = await platform.client('POST /plans/create', { name: 'demo', drills: true, groups, replicas, configs });
+    const plan = await platform.call('POST /plans/create', { name: 'demo', drills: true, groups, replicas, configs });
     await cachectl('tasks', 'run', plan.id);
     await cachectl('clusters', 'show', 'demo');
-    const [url] = await platform.client('GET /clusters/{cluster}/urls', { cluster: 'demo' });
+    const [url] = await platform.call('GET /clusters/{cluster}/urls', { cluster: 'demo' });
     print(`
 redis-cli --no-auth-warning -u ${url} SET greeting hello
 

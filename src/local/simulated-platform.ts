@@ -40,7 +40,7 @@ export class SimulatedPlatform {
   /** The token of the account `admin`. */
   token = '';
   readonly password = randomUUID();
-  readonly client = clientOf(({ method, path, body }) => this.request(`${method} ${path}`, body));
+  readonly call = clientOf(({ method, path, body }) => this.request(`${method} ${path}`, body));
 
   readonly directory = realpathSync(mkdtempSync(join(tmpdir(), 'slotcache-')));
   private readonly reaper: ChildProcess;
@@ -62,8 +62,8 @@ export class SimulatedPlatform {
   /** Resolves when all hosts are ready. */
   async start(): Promise<void> {
     const account = { token: await this.startAdmin(), name: 'admin', password: this.password };
-    ({ token: this.token } = await this.client('POST /setup', account));
-    ({ token: this.token } = await this.client('POST /tokens', { label: 'simulation' }));
+    ({ token: this.token } = await this.call('POST /setup', account));
+    ({ token: this.token } = await this.call('POST /tokens', { label: 'simulation' }));
     await this.addHosts();
   }
 
@@ -88,13 +88,13 @@ export class SimulatedPlatform {
   /** @param number the last part of its address */
   async addHost(name: string, zone: string, number: number, business = 'shared'): Promise<void> {
     const { hostMemory, network } = this.options;
-    const { token } = await this.client('POST /hosts', { name, zone, business });
+    const { token } = await this.call('POST /hosts', { name, zone, business });
     const own = `${network}.${number}`;
     const address = (await freePort(own, 0)) === null ? '127.0.0.1' : own;
     const place = ['--bind', address, '--port', String(await freePort(address, 0))];
     const capacity = ['--capacity-memory', hostMemory, '--capacity-cores', '2'];
     this.launch(name, ['cache-agent.js', '--admin', this.url, '--join-token', token, ...place, ...capacity]);
-    await this.until(name, async () => (await this.client('GET /hosts/{host}', { host: name })).state === 'ready');
+    await this.until(name, async () => (await this.call('GET /hosts/{host}', { host: name })).state === 'ready');
   }
 
   request<Answer>(route: string, body?: object): Promise<Answer> {

@@ -1,6 +1,4 @@
 // For programs that run scripts.
-export { type HostFunction, type SandboxInput, type SandboxOutput } from './host-values';
-export { Sandbox, type SandboxOptions, type SandboxScript } from './sandbox';
 
 // For hosts that work with the values of Lua themselves, as the data node does.
 export { describe, protectedCaller } from './libraries/base';
@@ -10,14 +8,11 @@ export { type Execution, type ExecutionLimits } from './runtime/execution';
 export { charge, enter, mustPause, paced, reserve } from './runtime/machine';
 export { HEAP } from './runtime/memory';
 export { numberText, toInteger, toNumber, toText } from './runtime/numbers';
-export { type Site } from './runtime/site';
-export { decodeUtf8, encodeUtf8, flatCopy, stringOfBytes, writeString } from '../base';
 export { untilZero } from './runtime/strings';
 export { Table } from './runtime/table';
 export {
   firstOf,
   NO_RESULTS,
-  PENDING,
   type Activation,
   type LuaFunction,
   type LuaValue,

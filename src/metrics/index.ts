@@ -3,9 +3,8 @@
  * use `infoText` for INFO.
  */
 export { clientTotals } from './client-totals';
-export { ErrorCounts } from './error-counts';
 export { EXPORTED_BUCKETS_PER_DOUBLING, Histogram } from './histogram';
-export { fixed, human, infoText, sectionInParts, type Fields, type Section, type Sections } from './info';
+export { fixed, human, infoText, sectionInParts, type Fields, type Sections } from './info';
 export {
   byteRateFields,
   clientMemory,
@@ -17,11 +16,8 @@ export {
   trafficFields,
   turnFields,
   turnRateFields,
-  type NodeFacts,
 } from './info-fields';
 export { infoCounts, infoEntries, infoField, parseInfo } from './parse-info';
 export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch } from './rate';
 export { LatencyWindow, type MetricsSource } from './samples';
 export { TrafficStatistics } from './traffic';
-export type { MetricName, Sample, ShortName } from '../prometheus';
-export { metricsText } from '../prometheus';

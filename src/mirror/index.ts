@@ -3,4 +3,4 @@
  */
 export { mirrorMetrics } from './metrics';
 export { MirrorNode } from './mirror-node';
-export { mirrorSettings, type MirrorSettings } from './settings';
+export { mirrorSettings } from './settings';

@@ -1,7 +1,8 @@
 /**
  * The metrics of a mirror. Their names begin like those of a proxy, because dashboards show them together.
  */
-import type { MetricsSource, Sample } from '../metrics';
+import type { MetricsSource } from '../metrics';
+import type { Sample } from '../prometheus';
 import type { MirrorNode } from './mirror-node';
 
 const PREFIX = 'slotcache_proxy_dualwrite_';

@@ -1,4 +1,4 @@
-export { refusalOf, rejectConnection, type AdmissionSettings } from './admission';
+export { refusalOf, rejectConnection } from './admission';
 export { Client, type ClientEvents } from './client';
 export {
   addressOf,
@@ -8,15 +8,8 @@ export {
   type ConnectionHandler,
   type Listener,
 } from './connection';
-export { Doorway, doorwaySettings, turnAway, type DoorwaySettings } from './deprecated';
 export { Listeners } from './listeners';
-export {
-  clientSettings,
-  listenerSettings,
-  protocolLimitsOf,
-  REDIS_VERSION,
-  type ListenerSettings,
-} from './listener-settings';
+export { clientSettings, listenerSettings, protocolLimitsOf, REDIS_VERSION } from './listener-settings';
 export { memoryPair, type MemoryEnd } from './memory';
 export { type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles } from './open-files';

@@ -1,3 +1,4 @@
+/** Simulation: disks, networks, clocks and clusters that a seed decides, and the checks of what they promise. */
 export { DiskCrash, SimulatedDisk, type Deed, type DiskOperation, type DiskOptions } from '../disk';
 export { isLinearizable, type RegisterOperation } from '../sim/linearizability';
 export { SimulatedMachine } from '../sim/simulated-machine';

@@ -2,13 +2,12 @@
  * replication: the stream between master and replicas. `Feeds` and `Backlog` are the side of the master, `MasterLink` is
  * that of the replica. `SlotFeed` copies single slots to another server.
  */
-export { Backlog } from './backlog';
 export { Broadcast } from './broadcast';
 export { ExpiryWatch } from './slot-feed';
-export { Feeds, type FeedSettings } from './feeds';
+export { Feeds } from './feeds';
 export { FileTransfer } from './file-transfer';
-export { History, isStreamId, NO_OFFSET, NO_STREAM } from './history';
-export { Handshake, OBSERVER, type HandshakeEnd, type Introduction } from './handshake';
+export { History, isStreamId, NO_OFFSET } from './history';
+export { OBSERVER, type Introduction } from './handshake';
 export { type Connect } from './link-attempt';
 export { LinkLine } from './link-attempt';
 export { MasterLink, type LinkState, type LinkUser } from './master-link';
@@ -23,7 +22,7 @@ export {
   type Release,
 } from './releases';
 export { Transfer } from './transfer';
-export { ReplicaFeed, type FeedState, type ReplicaConnection } from './replica-feed';
-export { SlotFeed, type SlotFeedPhase, type SlotFeedSink, type SlotFeedSource } from './slot-feed';
+export { ReplicaFeed, type FeedState } from './replica-feed';
+export { SlotFeed, type SlotFeedSink } from './slot-feed';
 export { SlotSweep } from './slot-sweep';
 export { STREAM_LIMITS, StreamReader } from './stream-reader';

@@ -6,21 +6,12 @@ import * as replyTypes from './types';
 
 export { BatchedCommand, findFirstArgument, makeBatch, type CommandBatch, type ReceivedCommand } from './command-batch';
 export { CommandParser } from './command-parser';
-export { DECODE_DEPTH_MAX, decodeReply, PushReply, ReplyError, type DecodeOptions, type Reply } from './decode';
+export { decodeReply, PushReply, ReplyError, type DecodeOptions, type Reply } from './decode';
 export { DOUBLE_TEXT_MAX, doubleText, writeDouble } from './double';
 export { encodeCommand, HEAD_BYTES_MAX, writeBulk, writeCommand, writeHead, type CommandArgument } from './encode';
-export {
-  COMMAND,
-  defaultProtocolLimits,
-  defaultReplyLimits,
-  NEED_MORE,
-  PROTOCOL_ERROR,
-  REPLY,
-  type ProtocolLimits,
-  type ReplyLimits,
-} from './limits';
+export { COMMAND, defaultProtocolLimits, NEED_MORE, REPLY, type ProtocolLimits } from './limits';
 export { ReplyParser } from './reply-parser';
-export { AggregateHead, INCOMPLETE_REPLY, MALFORMED_REPLY, replyEnd } from './reply-ranges';
+export { AggregateHead, replyEnd } from './reply-ranges';
 export { ReplyWriter } from './writer';
 /** The type bytes, by name: `replyTypes.PUSH`. */
 export { replyTypes };

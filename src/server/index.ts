@@ -1,8 +1,6 @@
-export { DataNode, type DataNodeEvents } from './data-node';
-export { type PauseMode } from './pauses';
+export { DataNode } from './data-node';
 export { warmUp } from './warm-up';
 export { serverSettings, SERVER_DIRECTIVES, type ServerSettings } from './settings';
-export { REDIS_VERSION } from '../net';
 export { serverMetrics } from './metrics';
 export type { Interceptor } from './dispatch';
 export { LocalClient } from './local-client';

@@ -2,7 +2,8 @@
  * The metrics of a data node. They have the names of redis_exporter, so that its dashboards and alerts work.
  */
 import { commands, replyName } from '../commands';
-import { Histogram, type Fields, type MetricName, type MetricsSource, type Sample, type ShortName } from '../metrics';
+import { Histogram, type Fields, type MetricsSource } from '../metrics';
+import type { MetricName, Sample, ShortName } from '../prometheus';
 import type { DataNode } from './data-node';
 import { SECTIONS } from './info-sections';
 

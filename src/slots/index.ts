@@ -5,20 +5,17 @@ export {
   GROUP_MEMBERS_MAX,
   groupId,
   type Engine,
-  type Epoch,
   type Group,
-  type GroupId,
   type GroupParts,
-  type GroupState,
   type Member,
   type MemberParts,
   type Role,
 } from './groups';
 export { ClusterView, GROUP_NONE } from './view';
-export { GROUPS_MAX, VIEW_CHARS_MAX, type SlotRange, type ViewParts } from './view-text';
+export { GROUPS_MAX } from './view-text';
 export { SlotRouter } from './router';
-export { planRebalance, spread, type Move } from './plan';
-export { batchesOf, planByCount, planBySize, type Batch, type GroupShare } from './plan';
+export { spread, type Move } from './plan';
+export { batchesOf, planByCount, planBySize, type GroupShare } from './plan';
 export { parseSlots, slotsText } from './slot-list';
 export type { Leftovers, SlotMove } from './moves';
 export { JOB_QUEUE_RULES, SlotRules } from './rules';

@@ -11,7 +11,6 @@ export {
   writeProxyAnswer,
   writeServerAnswer,
   type Duty,
-  type ProxyLeaseAnswer,
   type ServerLeaseAnswer,
 } from './lease-answer';
 export {

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build } from 'tsup';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { realFiles, RealFiles } from '../../src/base';
+import { realFiles, RealFiles } from '../../src/public/base';
 import { rounds } from '../rounds';
 import { expectFailure, fill, testFiles, textOf } from './files-conformance';
 
@@ -70,7 +70,7 @@ describe('the lock', () => {
   beforeAll(async () => {
     bundle = mkdtempSync(join(tmpdir(), 'slotcache-files-bundle-'));
     await build({
-      entry: { base: 'src/base/index.ts' },
+      entry: { base: 'src/public/base.ts' },
       outDir: bundle,
       outExtension: () => ({ js: '.mjs' }),
       format: 'esm',

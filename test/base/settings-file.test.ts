@@ -12,7 +12,7 @@ import {
   text,
   words,
   type Directives,
-} from '../../src/base';
+} from '../../src/public/base';
 
 const does = 'Serves as an example.';
 

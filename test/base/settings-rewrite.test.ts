@@ -28,7 +28,7 @@ import {
   text,
   words,
   yesNo,
-} from '../../src/base';
+} from '../../src/public/base';
 
 const does = 'Serves as an example.';
 const none = { hardBytes: 0, softBytes: 0, softSeconds: 0 };

@@ -10,7 +10,7 @@ import { runProgram } from '../../src/ctl/program';
 import { VERBS } from '../../src/ctl/verbs';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { realWorld, silentLog } from '../../src/base';
-import { ConfigNode, configSettings, ConfigState, perform } from '../../src/config';
+import { ConfigNode, configSettings, ConfigState, perform } from '../../src/public/config';
 import { build, Daemon, endAll, freePort } from './daemon';
 import { DROP, FakeConfigServer, LATER, type FakeConnection, type Script } from './fake-config-server';
 

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Output } from '../../src/base';
-import { areValidCredentials, parseAuth, parseHello, writeHello, type Hello } from '../../src/commands';
+import { areValidCredentials, parseAuth, parseHello, writeHello, type Hello } from '../../src/public/commands';
 import { decodeReply, ReplyWriter } from '../../src/resp';
 
 const NOTHING: Hello = { protocol: null, credentials: null, clientName: null };

@@ -14,7 +14,7 @@ import {
   type CommandArguments,
   type CommandSpec,
   type Declaration,
-} from '../../src/commands';
+} from '../../src/public/commands';
 import { sortCommands } from '../../src/commands/families/sort';
 
 /** Arguments as a parser delivers them: in one buffer, with other bytes between them. */

@@ -6,7 +6,14 @@
  */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { commandDocs, commandInfo, commands, replyName, type CommandSpec, type ReplyTree } from '../../src/commands';
+import {
+  commandDocs,
+  commandInfo,
+  commands,
+  replyName,
+  type CommandSpec,
+  type ReplyTree,
+} from '../../src/public/commands';
 import { isKnownToOracle, OracleStage, oracleVersion } from '../oracle/oracle-stage';
 
 class Oracle extends OracleStage {

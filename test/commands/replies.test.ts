@@ -13,7 +13,7 @@ import {
   type CommandArguments,
   type CommandSpec,
   type ReplyTree,
-} from '../../src/commands';
+} from '../../src/public/commands';
 
 function spec(name: string): CommandSpec {
   const found = commands.byName(name);

@@ -16,7 +16,7 @@ import {
   resolve,
   type CommandSpec,
   type Handlers,
-} from '../../src/commands';
+} from '../../src/public/commands';
 
 function find(text: string): CommandSpec | null {
   const buffer = Buffer.from(`*1\r\n${text}\r\n`, 'latin1');

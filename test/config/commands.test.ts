@@ -9,7 +9,7 @@ import {
   type ConfigCommand,
   type ConfigReply,
   type ClusterStatus,
-} from '../../src/config';
+} from '../../src/public/config';
 import { ClusterView } from '../../src/slots';
 
 /** Runs commands one after the other on one state, like a config server. */

@@ -2,7 +2,7 @@
  * The guards of moves in the replicated state.
  */
 import { expect, test } from 'vitest';
-import { ConfigState, type ConfigCommand } from '../../src/config';
+import { ConfigState, type ConfigCommand } from '../../src/public/config';
 import { ClusterView, type SlotId } from '../../src/slots';
 
 class Log {

@@ -9,7 +9,7 @@ import { realWorld, Settings, silentLog, type World } from '../../src/base';
 import { PeerMesh, type PeerMeshOptions } from '../../src/config/peers/peer-mesh';
 import { peerSockets } from '../../src/config/peers/sockets';
 import { listenerSettings, type TlsSettings } from '../../src/net';
-import { transportConformance, type NodeId, type Transport } from '../../src/raft';
+import { transportConformance, type NodeId, type Transport } from '../../src/public/raft';
 import { freePort } from '../bin/daemon';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
 

@@ -14,7 +14,7 @@ import {
   type PeerNetwork,
   type ServerDialer,
 } from '../../src/config';
-import { MemoryLog } from '../../src/raft';
+import { MemoryLog } from '../../src/public/raft';
 import { VirtualTime } from '../sim/virtual-time';
 
 const DELAY_MS = 1;

@@ -4,7 +4,7 @@
 import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../src/base/failpoints';
-import { ALL_GROUPS, ConfigState, type ConfigCommand } from '../../src/config';
+import { ALL_GROUPS, ConfigState, type ConfigCommand } from '../../src/public/config';
 import { rounds } from '../rounds';
 
 afterEach(() => setFailpoint(null));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { splitArguments } from '../../src/base';
-import { ConfigState, EVENTS_MAX, perform, type ConfigCommand, type ConfigReply } from '../../src/config';
+import { ConfigState, EVENTS_MAX, perform, type ConfigCommand, type ConfigReply } from '../../src/public/config';
 
 const stamp = { atMs: 1_700_000_000_000, by: '127.0.0.1:50000' };
 const member = { host: 'localhost', port: 6379, zone: 'a', role: 'master' } as const;

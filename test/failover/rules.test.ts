@@ -14,7 +14,7 @@ import {
   type ChoiceRules,
   type ReplicationHistory,
   type MemberReport,
-} from '../../src/failover';
+} from '../../src/public/failover';
 
 afterEach(() => setFailpoint(null));
 

@@ -8,7 +8,7 @@
  */
 import { CacheError, Random, realWorld } from '../../src/base';
 import { DataNode, serverSettings } from '../../src/server';
-import { DiskCrash, type SimulatedDisk } from '../../src/sim';
+import { DiskCrash, type SimulatedDisk } from '../../src/public/sim';
 import { DiskClient, isError } from './disk-client';
 import { History, Recorder, type State } from './disk-history';
 import { DurabilityModel, type Kill, type Source } from './durability-model';

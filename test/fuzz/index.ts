@@ -13,7 +13,7 @@
  * If there is a fault, the exit status is 1, and the output contains the seed or the shortest conversation that shows
  * it. The same seed always does the same.
  */
-import { families } from '../../src/commands';
+import { families } from '../../src/public/commands';
 import { oracleVersion } from '../oracle/oracle-stage';
 import { failUsage, readArguments } from '../program-arguments';
 import { SKIPPED } from './comparison';

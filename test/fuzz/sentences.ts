@@ -6,7 +6,7 @@
  * included as soon as they are declared.
  */
 import type { Random } from '../../src/base';
-import type { Argument, CommandSpec } from '../../src/commands';
+import type { Argument, CommandSpec } from '../../src/public/commands';
 import { one, randomKey, randomValue } from './words';
 
 export type Sentence = readonly string[];

@@ -2,7 +2,7 @@
  * Sandbox: values, errors and limits; and programs that are too large or too deep for the fuzzer.
  */
 import { describe, expect, test } from 'vitest';
-import { Sandbox, type SandboxInput } from '../../src/lua';
+import { Sandbox, type SandboxInput } from '../../src/public/lua';
 
 const run = (source: string | Buffer, ...args: SandboxInput[]) =>
   new Sandbox({ timeoutMs: 30_000 }).run(source, ...args);

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
-import { ErrorCounts, fixed, human, infoText, Rate, TrafficStatistics, type Sections } from '../../src/metrics';
+import { ErrorCounts, fixed, human, infoText, Rate, TrafficStatistics, type Sections } from '../../src/public/metrics';
 
 describe('Rate', () => {
   /** A rate, sampled every 100 ms while its counter grew by `step`. */

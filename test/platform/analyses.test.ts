@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { AnalysisDescription, AnalysisRecord, ClusterDescription, Comparison } from '../../src/admin';
+import type { AnalysisDescription, AnalysisRecord, ClusterDescription, Comparison } from '../../src/public/admin';
 import { slotOf } from '../../src/slots';
 import { countsOf } from '../analysis/analyse';
 import { build, connectTo } from '../bin/daemon';

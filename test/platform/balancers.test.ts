@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Backend, BalancerSpec } from '../../src/agent';
+import type { Backend, BalancerSpec } from '../../src/public/agent';
 import { balancerCommand, syncBackends } from '../../src/agent/balancers/balancers';
 import { ask, type BalancerNode } from '../../src/agent/balancers/engine';
 import { realWorld } from '../../src/base';

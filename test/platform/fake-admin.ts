@@ -15,7 +15,7 @@ import {
   type JoinRequest,
   type NodeStatus,
   type PollRequest,
-} from '../../src/agent';
+} from '../../src/public/agent';
 
 export const TOKEN = 'join-token';
 const HOST = { name: 'h1', zone: 'z1', business: 'shared' };

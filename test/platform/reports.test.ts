@@ -2,7 +2,7 @@
  * Resource reports and the export of a drill by cachectl, on real processes.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { DrillRecord, Report } from '../../src/admin';
+import type { DrillRecord, Report } from '../../src/public/admin';
 import { build } from '../bin/daemon';
 import { eventually, Testbed } from './testbed';
 

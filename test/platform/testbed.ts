@@ -6,10 +6,10 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { clientOf, type AdminClient, type ApiRequest } from '../../src/api';
+import type { ClusterDescription } from '../../src/admin';
+import type { ApiRequest } from '../../src/api';
 import { runProgram } from '../../src/ctl/program';
 import { SimulatedPlatform, type SimulationOptions } from '../../src/local/simulated-platform';
-import type { ClusterDescription } from '../../src/admin';
 
 export interface Outcome {
   readonly exitCode: number;
@@ -17,14 +17,7 @@ export interface Outcome {
   readonly err: string;
 }
 
-export function adminOf(platform: SimulatedPlatform): AdminClient {
-  return clientOf(({ body, method, path }) => platform.request(`${method} ${path}`, body));
-}
-
 export class Testbed extends SimulatedPlatform {
-  /** The typed client. `request` is for input that must not compile. */
-  readonly call = adminOf(this);
-
   constructor(options: Partial<SimulationOptions> = {}) {
     super({
       programs: resolve('dist/bin'),

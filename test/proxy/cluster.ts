@@ -4,10 +4,10 @@
  */
 import { Random, realTimers, realWorld, type World } from '../../src/base';
 import { Client, type Address, type ConnectionHandler } from '../../src/net';
-import { ProxyNode, proxySettings, type Dial } from '../../src/proxy';
+import { ProxyNode, proxySettings, type Dial } from '../../src/public/proxy';
 import type { Reply } from '../../src/resp';
 import { DataNode, serverSettings } from '../../src/server';
-import type { Planned } from '../../src/sim';
+import type { Planned } from '../../src/public/sim';
 import { ClusterView, slotOf, spread } from '../../src/slots';
 import { VirtualNetwork, type VirtualConnection } from '../sim/virtual-network';
 import { VirtualTime } from '../sim/virtual-time';

@@ -3,8 +3,8 @@
  */
 import { setFailpoint } from '../../src/base/failpoints';
 import { addressText, type Address } from '../../src/net';
-import { ProxyNode, proxySettings, type Dial } from '../../src/proxy';
-import { ClusterView, slotOf, type Engine, type GroupState } from '../../src/slots';
+import { ProxyNode, proxySettings, type Dial } from '../../src/public/proxy';
+import { ClusterView, slotOf, type Engine, type GroupState } from '../../src/public/slots';
 import { FakeServer, VirtualTime } from '../views/virtual';
 import { RawClient } from './cluster';
 

@@ -4,7 +4,7 @@
 import { onTestFinished } from 'vitest';
 import { realWorld } from '../../src/base';
 import { ProxyNode, proxySettings } from '../../src/proxy';
-import { ClusterView, spread, type GroupState } from '../../src/slots';
+import { ClusterView, spread, type GroupState } from '../../src/public/slots';
 import { connectTo, freePort } from '../bin/daemon';
 import { TextClient } from '../net/text-client';
 import { OwnPeer, type Peer } from '../server/replicas';

@@ -16,7 +16,7 @@ import {
   UNKNOWN_COMMAND,
   UNKNOWN_SUBCOMMAND,
   WRONG_ARITY,
-} from '../../src/proxy';
+} from '../../src/public/proxy';
 import { CommandParser, defaultProtocolLimits, encodeCommand, ReplyWriter } from '../../src/resp';
 import { slotOf } from '../../src/slots';
 

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { realTimers, realWorld } from '../../src/base';
 import { ConfigNode, configSettings } from '../../src/config';
 import { Client } from '../../src/net';
-import { ProxyNode, proxySettings, staticView } from '../../src/proxy';
+import { ProxyNode, proxySettings, staticView } from '../../src/public/proxy';
 import { until } from './cluster';
 
 test('group lines add up to a view with the slots spread evenly', () => {

@@ -14,7 +14,7 @@ import {
   type NodeId,
   type RaftOptions,
   type Ready,
-} from '../../src/raft';
+} from '../../src/public/raft';
 
 const ELECTION_TIMEOUT_MS = 100;
 const HEARTBEAT_MS = 20;

@@ -8,7 +8,7 @@ import { Random, realFiles } from '../../src/base';
 import { logStorageConformance } from '../../src/raft/conformance-log-storage';
 import { DiskLog } from '../../src/raft/disk-log';
 import { MemoryLog } from '../../src/raft/memory-log';
-import { SimulatedDisk } from '../../src/sim';
+import { SimulatedDisk } from '../../src/public/sim';
 
 const tools = { test: (name: string, run: () => Promise<void>) => test(name, run), assert };
 const root = mkdtempSync(join(tmpdir(), 'slotcache-raft-'));

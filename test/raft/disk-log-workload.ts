@@ -4,7 +4,7 @@ import { DiskLog } from '../../src/raft/disk-log';
 import { MemoryLog } from '../../src/raft/memory-log';
 import type { SavedLog } from '../../src/raft/ports';
 import type { Entry, HardState, Membership, Snapshot } from '../../src/raft/types';
-import { DiskCrash, type SimulatedDisk } from '../../src/sim';
+import { DiskCrash, type SimulatedDisk } from '../../src/public/sim';
 
 export const DIRECTORY = '/raft';
 

@@ -17,7 +17,7 @@ import {
   type MembershipFault,
   type MembershipStep,
   type NodeId,
-} from '../../src/raft';
+} from '../../src/public/raft';
 import { testData } from '../data';
 
 interface Directive {

@@ -17,7 +17,7 @@ import {
   type NodeId,
   type RaftOptions,
   type Ready,
-} from '../../src/raft';
+} from '../../src/public/raft';
 
 export const ELECTION_TIMEOUT_MS = 100;
 export const HEARTBEAT_MS = 10;

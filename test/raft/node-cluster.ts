@@ -1,12 +1,12 @@
 /** Raft nodes on one virtual clock. Each has a simulated disk with delays, and a list of words as its state machine. */
 import { Random, silentLog } from '../../src/base';
-import type { RaftNodeOptions } from '../../src/raft';
+import type { RaftNodeOptions } from '../../src/public/raft';
 import { DiskLog } from '../../src/raft/disk-log';
 import { RaftNode } from '../../src/raft/node';
 import type { Outcome } from '../../src/raft/pending-requests';
 import type { StateMachine } from '../../src/raft/ports';
 import type { Entry, Message, NodeId } from '../../src/raft/types';
-import { SimulatedDisk } from '../../src/sim';
+import { SimulatedDisk } from '../../src/public/sim';
 import { VirtualTime } from '../sim/virtual-time';
 import { MemoryNetwork } from './memory-network';
 

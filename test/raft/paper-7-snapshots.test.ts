@@ -1,6 +1,6 @@
 /** Raft paper §7 (log compaction). */
 import { expect, test } from 'vitest';
-import { membershipOf, NO_MEMBERS, type Message, type SnapshotChunk } from '../../src/raft';
+import { membershipOf, NO_MEMBERS, type Message, type SnapshotChunk } from '../../src/public/raft';
 import { ELECTION_TIMEOUT_MS, entriesOf, HEARTBEAT_MS, Network } from './network';
 
 /** A leader whose log begins after a snapshot, and a third node that has received none of the entries. */

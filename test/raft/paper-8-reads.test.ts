@@ -2,7 +2,7 @@
  * Raft paper §8 and dissertation §6.4 (linearizable reads without log entries), §6.2 (a leader that lost its quorum).
  */
 import { expect, test } from 'vitest';
-import { READ_FAILED } from '../../src/raft';
+import { READ_FAILED } from '../../src/public/raft';
 import { ELECTION_TIMEOUT_MS, HEARTBEAT_MS, Network } from './network';
 
 test('§6.4: a read is confirmed by a round of heartbeats, at the commit index of its request', () => {

@@ -8,7 +8,7 @@
  */
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../src/base/failpoints';
-import { type AppendReply } from '../../src/raft';
+import { type AppendReply } from '../../src/public/raft';
 import { entriesOf, networkWith } from './network';
 
 afterEach(() => setFailpoint(null));

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Random, realWorld } from '../../src/base';
 import { encodeCommand } from '../../src/resp';
-import { Feeds, FileTransfer, History, ReplicaFeed, type ReplicaConnection } from '../../src/replication';
+import { Feeds, FileTransfer, History, ReplicaFeed, type ReplicaConnection } from '../../src/public/replication';
 import { Journal } from '../../src/storage';
 
 /**

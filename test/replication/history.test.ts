@@ -3,7 +3,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../src/base';
-import { History, isStreamId, NO_OFFSET, NO_STREAM } from '../../src/replication';
+import { History, isStreamId, NO_OFFSET, NO_STREAM } from '../../src/public/replication';
 
 describe('a history', () => {
   it('begins with an id of its own', () => {

@@ -13,7 +13,7 @@ import {
   type Introduction,
   type LinkUser,
   SAME_VERSION,
-} from '../../src/replication';
+} from '../../src/public/replication';
 
 const ID = '0123456789abcdef0123456789abcdef01234567';
 const MARK = 'ffffffffff0000000000ffffffffff0000000000';

@@ -7,7 +7,7 @@ import {
   encodeCommand,
   NEED_MORE,
   PROTOCOL_ERROR,
-} from '../../src/resp';
+} from '../../src/public/resp';
 import { rounds } from '../rounds';
 import { argumentsOf, everyPlace, limitsWith, parseCommands } from './support';
 

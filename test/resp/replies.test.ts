@@ -19,7 +19,7 @@ import {
   replyTypes,
   ReplyWriter,
   type Reply,
-} from '../../src/resp';
+} from '../../src/public/resp';
 import { rounds } from '../rounds';
 import { cut, everyPlace } from './support';
 

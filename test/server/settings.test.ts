@@ -2,7 +2,7 @@
  * The settings of the data node: complete, documented, and able to read a redis.conf with every directive.
  */
 import { describe, expect, it } from 'vitest';
-import { loadSettingsText, rewriteSettingsText, type SettingsTable } from '../../src/base';
+import { loadSettingsText, rewriteSettingsText, type SettingsTable } from '../../src/public/base';
 import { SERVER_DIRECTIVES, SERVER_SETTINGS, serverSettings } from '../../src/server/settings';
 
 const reader = { readFile: (): string => '', readStdin: (): string => '' };

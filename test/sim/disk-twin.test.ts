@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CacheError, Random, realFiles, type Files, type WritableFile } from '../../src/base';
-import { SimulatedDisk } from '../../src/sim';
+import { SimulatedDisk } from '../../src/public/sim';
 import { textOf } from '../base/files-conformance';
 import { rounds } from '../rounds';
 

@@ -7,7 +7,7 @@
  * Exit status: 128 if a pending request did not finish, 129 if a result was wrong, 130 if a seed had two different
  * hashes, 131 if a required rare event never occurred in a long run.
  */
-import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/sim';
+import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/public/sim';
 import { failUsage, readArguments } from '../program-arguments';
 import { REAL_PROBES, simulateRealNodes, type RealVerdict } from './real-nodes/simulation';
 

@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { rounds } from '../rounds';
 import { EVENTS, findMutant, isFound, MUTANTS } from './mutants';
-import { simulate } from '../../src/sim';
+import { simulate } from '../../src/public/sim';
 
 const QUICK = ['vote-twice', 'ack-before-fsync', 'minority-is-enough', 'promote-before-lease-expiry'];
 const mutants = rounds(

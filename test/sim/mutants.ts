@@ -12,7 +12,7 @@
  * change of master in progress already prevents. The tests of their modules find these.
  */
 import { setFailpoint } from '../../src/base/failpoints';
-import { simulate, type Stage, type Verdict } from '../../src/sim';
+import { simulate, type Stage, type Verdict } from '../../src/public/sim';
 
 export interface Mutant {
   /** The name in `isFailpointOn(name)`. */

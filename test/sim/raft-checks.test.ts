@@ -3,7 +3,7 @@
  * and one more step that breaks one. If a check did nothing, its case would fail.
  */
 import { describe, expect, test } from 'vitest';
-import { membershipOf, type Entry, type EntryKind, type Message, type NodeId } from '../../src/raft';
+import { membershipOf, type Entry, type EntryKind, type Message, type NodeId } from '../../src/public/raft';
 import { RaftChecks, type CheckedNode } from '../../src/sim/raft/raft-checks';
 
 const TRIO = membershipOf([1, 2, 3]);

@@ -10,7 +10,7 @@ import {
   type GroupShare,
   type Move,
   type SlotId,
-} from '../../src/slots';
+} from '../../src/public/slots';
 
 const SLOTS = 12;
 const owners = fc.array(fc.integer({ min: 0, max: 2 }), { minLength: SLOTS, maxLength: SLOTS });

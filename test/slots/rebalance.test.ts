@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ClusterView, planRebalance, SLOT_COUNT, spread } from '../../src/slots';
+import { ClusterView, planRebalance, SLOT_COUNT, spread } from '../../src/public/slots';
 import { rounds } from '../rounds';
 import { member, views } from './views';
 

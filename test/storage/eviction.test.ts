@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest';
 import { slotOf } from '../../src/slots';
 import { NO_EXPIRY } from '../../src/storage';
-import type { EvictionPolicy } from '../../src/storage';
+import type { EvictionPolicy } from '../../src/public/storage';
 import { BORN_MS, checkDatabase, Store } from './store';
 
 const never = (): boolean => false;

@@ -10,7 +10,7 @@ import { commands, FLAG_READONLY } from '../../src/commands';
 import type { MemoryEnd } from '../../src/net';
 import { ProxyNode, proxySettings } from '../../src/proxy';
 import { DataNode, serverSettings } from '../../src/server';
-import { SimulatedDisk } from '../../src/sim';
+import { SimulatedDisk } from '../../src/public/sim';
 import { slotOf } from '../../src/slots';
 import { command, WireSession, type Stage, type StageSession } from './session';
 import { TcpStage } from './tcp-stage';

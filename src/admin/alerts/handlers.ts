@@ -3,7 +3,7 @@
  *
  * What belongs to no business is only for accounts that see all businesses.
  */
-import { metricsText } from '../../metrics';
+import { metricsText } from '../../prometheus';
 import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';

@@ -7,7 +7,7 @@
  * PromQL so that a real Prometheus can run the same ones (rule-file.ts).
  */
 import { nextTurn, pause } from '../../base';
-import type { Sample } from '../../metrics';
+import type { Sample } from '../../prometheus';
 import { CLUSTERS } from '../clusters/records';
 import type { Platform } from '../platform';
 import { AlertBook, type AlertView } from './alert-book';

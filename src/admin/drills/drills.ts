@@ -6,18 +6,18 @@
  * A dry run ends there. Otherwise run.ts starts a Prober, which writes like an application, has the agents begin and
  * end the fault, and gives a verdict. document.ts presents the record.
  */
-import type { Sample } from '../../metrics';
+import type { Sample } from '../../prometheus';
 import { exported } from '../api/answers';
 import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
+import { readClusterState } from './cluster-state';
 import { drillDocument } from './document';
 import { idsOf, KINDS, planDrill } from './kinds';
 import { DRILLS, type BlastRadius, type DrillRecord, type DrillSummary } from './records';
 import { DrillRun, endFaults, type Outcome } from './run';
-import { readClusterState } from './cluster-state';
 
 const RECORDS_MAX = 2000;
 /** Each cluster and kind has this limit, so that a frequent drill does not displace the scores of others. */

@@ -8,7 +8,7 @@
  * change it.
  */
 import { groupBy, nextTurn } from '../../base';
-import type { Sample } from '../../metrics';
+import type { Sample } from '../../prometheus';
 import type { Round, RoundListener } from '../alerts/monitor';
 import type { Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';

@@ -5,7 +5,7 @@
  * network or disks: those of the machine would raise the same alert on all its simulated hosts.
  */
 import { sum, type World } from '../../base';
-import type { Sample } from '../../metrics';
+import type { Sample } from '../../prometheus';
 import type { HostReport } from '../protocol';
 import { coreSamples, fileSystemSamples, machineSamples } from './host-samples';
 import { cpuSecondsOf, readCores, readFirstEphemeralPort, readInterfaces, readMemory, residentBytesOf } from './system';

@@ -3,7 +3,7 @@
  */
 import { realpathSync, statfsSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import type { Sample } from '../../metrics';
+import type { Sample } from '../../prometheus';
 import { numberAfter, readCores, readInterfaces, rowsOf, systemFile } from './system';
 
 const MEMORY_FIELDS = ['MemFree', 'Buffers', 'Cached', 'SwapTotal', 'SwapFree'] as const;

@@ -8,7 +8,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { Backend } from '../../agent';
 import type { Log } from '../../base';
-import type { Sample } from '../../metrics';
+import type { Sample } from '../../prometheus';
 import { serveMetrics } from '../metrics-server';
 import { CheckedBackend } from './checked-backend';
 

@@ -1,6 +1,7 @@
 import { ascii, decodeUtf8, sum } from '../../base';
 import { commands, replyName } from '../../commands';
-import type { Fields, MetricName, MetricsSource, Sample, ShortName } from '../../metrics';
+import type { Fields, MetricsSource } from '../../metrics';
+import type { MetricName, Sample, ShortName } from '../../prometheus';
 import { crc32 } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { HOT_SAMPLES_MIN } from '../reads/hot-keys';

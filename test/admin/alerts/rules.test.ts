@@ -7,7 +7,7 @@ import { readExposition } from '../../../src/admin/alerts/exposition';
 import { parsePromql } from '../../../src/admin/alerts/promql';
 import { RULES, summaryOf } from '../../../src/admin/alerts/rules';
 import { SERIES_MAX, SeriesStore } from '../../../src/admin/alerts/series';
-import { metricsText } from '../../../src/metrics';
+import { metricsText } from '../../../src/prometheus';
 import { calmAndTrouble, readingsAt, STEP_SECONDS, STEPS, TROUBLE } from './scenarios';
 
 describe('in its scenario', () => {

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { adminSettings, type Report, type ReportRecord, type RouteName } from '../../../src/admin';
+import { adminSettings, type ReportRecord, type RouteName } from '../../../src/admin';
 import { CLUSTERS } from '../../../src/admin/clusters/records';
 import { Agents } from '../../../src/admin/hosts/agents';
 import { HOSTS, type HostRecord } from '../../../src/admin/hosts/records';
@@ -17,6 +17,7 @@ import { Reports } from '../../../src/admin/reports/reports';
 import { Store } from '../../../src/admin/store';
 import { Random, realTimers, realWorld } from '../../../src/base';
 import { SimulatedDisk } from '../../../src/disk';
+import type { Report } from '../../../src/public/admin';
 import { handle } from '../handlers';
 import { clusterOf, DAY_MS, historyOf, HOUR_MS, START_MS } from './fixture';
 

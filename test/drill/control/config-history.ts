@@ -11,7 +11,7 @@
 import type { Random } from '../../../src/base';
 import type { Client } from '../../../src/net';
 import type { CommandArgument, Reply } from '../../../src/resp';
-import { isLinearizable, type RegisterOperation } from '../../../src/sim';
+import { isLinearizable, type RegisterOperation } from '../../../src/public/sim';
 import { sleep } from '../load';
 import { connectResp3, within, type Formation } from './formation';
 

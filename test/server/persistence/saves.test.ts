@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Random } from '../../../src/base';
-import type { SimulatedDisk } from '../../../src/sim';
+import type { SimulatedDisk } from '../../../src/public/sim';
 import { endAll, makeFolder, simulatedDisk, StoredNode } from './stored-node';
 
 afterEach(endAll);

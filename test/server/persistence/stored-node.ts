@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Random, realWorld, type World } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { DataNode, serverSettings } from '../../../src/server';
-import { SimulatedDisk } from '../../../src/sim';
+import { SimulatedDisk } from '../../../src/public/sim';
 
 const folders: string[] = [];
 

@@ -8,7 +8,7 @@ import { Bytes, CacheError } from '../../../src/base';
 import type { Connection } from '../../../src/net';
 import { decodeReply, encodeCommand, REPLY, ReplyParser, type Reply } from '../../../src/resp';
 import type { DataNode } from '../../../src/server';
-import { Violation } from '../../../src/sim';
+import { Violation } from '../../../src/public/sim';
 import { slotOf } from '../../../src/slots';
 import { EARLY_GROUP, groupOf, GROUPS, HOST, type Cluster } from './cluster';
 

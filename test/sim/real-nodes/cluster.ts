@@ -5,8 +5,9 @@ import { Random, type Timers, type World } from '../../../src/base';
 import { ConfigNode, configSettings, type ConfigState, type ControlAnswer } from '../../../src/config';
 import { SimulatedDisk } from '../../../src/disk';
 import { ProxyNode, proxySettings } from '../../../src/proxy';
+import { SimulatedTime, Violation, type SimulatedMachine } from '../../../src/public/sim';
 import { DataNode, serverSettings } from '../../../src/server';
-import { Probes, SimulatedTime, Violation, type SimulatedMachine } from '../../../src/sim';
+import { Probes } from '../../../src/sim/violation';
 import type { ClusterView } from '../../../src/slots';
 import { VirtualNetwork, type Host } from '../virtual-network';
 

@@ -14,7 +14,7 @@
  * F6 needs several replicas in a group, and is left to the models of src/sim/cluster.
  */
 import type { DataNode } from '../../../src/server';
-import { demand } from '../../../src/sim';
+import { demand } from '../../../src/sim/violation';
 import { slotOf } from '../../../src/slots';
 import { Clients, SLOTS, valueAt, type Script } from './clients';
 import { groupOf, type Cluster, type Process } from './cluster';

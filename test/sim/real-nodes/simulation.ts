@@ -3,7 +3,8 @@
  * docs/MOVING.md are checked. Then masters fail (failovers.ts).
  */
 import { Random } from '../../../src/base';
-import { faultOf, Violation, type Verdict } from '../../../src/sim';
+import { Violation, type Verdict } from '../../../src/public/sim';
+import { faultOf } from '../../../src/sim/simulation';
 import { GROUP_NONE, SLOT_COUNT, type SlotId } from '../../../src/slots';
 import { Clients } from './clients';
 import { Cluster, GROUPS } from './cluster';

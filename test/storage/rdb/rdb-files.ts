@@ -3,7 +3,14 @@
  * few bytes at a time.
  */
 import { Bytes, Output, Random, type ReadableFile } from '../../../src/base';
-import { forEachKey, NO_EXPIRY, RdbFeed, RdbLoader, type Keyspace, type RdbLoaderOptions } from '../../../src/storage';
+import {
+  forEachKey,
+  NO_EXPIRY,
+  RdbFeed,
+  RdbLoader,
+  type Keyspace,
+  type RdbLoaderOptions,
+} from '../../../src/public/storage';
 import { crc64 } from '../../../src/storage/rdb/crc64';
 import { ValueEncoder } from '../../../src/storage/rdb/encode';
 import { RdbWriter } from '../../../src/storage/rdb/writer';
