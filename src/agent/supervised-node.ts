@@ -7,8 +7,7 @@
  * A node has at most one process, because the methods that start or stop one run in the node's queue.
  */
 import { dirname, join } from 'node:path';
-import { assert, type World } from '../base';
-import { FIRST_DELAY_MS, isCrashLoop, restartDelayMs, withEnd } from './restart-policy';
+import { assert, backOffMs, type World } from '../base';
 import type { Installation } from './installation';
 import { causeInLog, lastLines, trimLog } from './node-log';
 import { NodeProcess, type ProcessRecord } from './node-process';
@@ -16,8 +15,8 @@ import { acceptsConnections, attestEnd, changeSettings } from './node-requests';
 import { changedSettings, haveSameEndpoints, settingOf } from './node-settings';
 import { findProcess, hasEnded, startDetached } from './processes';
 import type { NodeSpec, NodeStatus } from './protocol';
-import { readState, writeState } from './state-files';
 import type { Queues } from './queues';
+import { readState, writeState } from './state-files';
 
 export interface NodeHost {
   readonly world: World;
@@ -269,4 +268,28 @@ export class SupervisedNode {
       this.world.log('warning', (error as Error).message);
     }
   }
+}
+
+const FIRST_DELAY_MS = 500;
+const DELAY_MS_MAX = 30_000;
+const WINDOW_MS = 120_000;
+const CRASH_LOOP_ENDS = 5;
+/** So many ends are remembered, which is enough to reach the longest delay. */
+const ENDS_MAX = 8;
+
+/**
+ * Decides when a node that has ended by itself is started again, from the times of its recent ends, oldest first.
+ * Earlier ends are forgotten after a window without any.
+ */
+export function withEnd(endsAtMs: readonly number[], nowMs: number): number[] {
+  const isRecent = Math.abs(nowMs - (endsAtMs.at(-1) ?? nowMs)) <= WINDOW_MS;
+  return [...(isRecent ? endsAtMs : []), nowMs].slice(-ENDS_MAX);
+}
+
+export function restartDelayMs(endsAtMs: readonly number[]): number {
+  return backOffMs(FIRST_DELAY_MS, DELAY_MS_MAX, endsAtMs.length - 1);
+}
+
+export function isCrashLoop(endsAtMs: readonly number[]): boolean {
+  return endsAtMs.length >= CRASH_LOOP_ENDS && endsAtMs.at(-1)! - endsAtMs.at(-CRASH_LOOP_ENDS)! <= WINDOW_MS;
 }

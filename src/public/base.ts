@@ -1,3 +1,5 @@
+import { isFailpointOn } from '../base/failpoints';
+
 export {
   byteAt,
   decodeUtf8,
@@ -35,7 +37,6 @@ export {
   type LongDouble,
 } from '../base/long-double';
 export { addDecimals, DECIMAL_SUM_BYTES_MAX, isShortDecimal, NO_SUM } from '../base/long-double-sum';
-export { isPlanted } from '../base/deprecated';
 export { isFailpointOn } from '../base/failpoints';
 export { Output, type ByteSink } from '../base/output';
 export { openFilesMax, ProcessGauge } from '../base/process-gauge';
@@ -115,3 +116,6 @@ export {
   writeSettingsBytes,
 } from '../base/settings/rewrite';
 export { disposable } from '../base/disposable';
+
+/** @deprecated Use `isFailpointOn`. */
+export const isPlanted = isFailpointOn;

@@ -1,3 +1,5 @@
+import { areValidCredentials, type ServerIdentity } from '../commands/hello';
+
 export {
   appendAsLine,
   argumentString,
@@ -28,7 +30,6 @@ export {
   type Handlers,
   type Merge,
 } from '../commands/declaration';
-export { areRight, type Greeter } from '../commands/deprecated';
 export {
   BAD_CLIENT_NAME,
   DB_OUT_OF_RANGE,
@@ -141,3 +142,8 @@ export { ARGC_UNLIMITED, CommandSpec, CommandTable, compile, findKeys, resolve }
 export { transactions } from '../commands/families/transactions';
 export { timeoutMsOf, timeoutMsOfSeconds } from '../commands/timeouts';
 export { needsAllSlots } from '../commands/all-slots';
+
+/** @deprecated Use `areValidCredentials`. */
+export const areRight = areValidCredentials;
+/** @deprecated Use `ServerIdentity`. */
+export type Greeter = ServerIdentity;

@@ -1,3 +1,7 @@
+import type { ClusterStatus } from '../config/api/cluster-status';
+import type { ForwardedRequest } from '../config/control-host';
+import type { ForkPoint } from '../config/state/records';
+
 export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from '../config/state/cluster-settings';
 export { type ControlIdentity } from '../config/peers/peer-directory';
 export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from '../config/api/commands';
@@ -36,7 +40,6 @@ export {
   type RunningFailover,
 } from '../config/state/records';
 export { type Follower, type ReplyValue, type ClusterStatus } from '../config/api/cluster-status';
-export { type Parting, type PassedRequest, type Scene } from '../config/deprecated';
 export { configSettings, type ConfigSettings } from '../config/settings';
 export { ConfigState, type Acceptance, type Refusal } from '../config/state/state';
 export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from '../config/state/state-parts';
@@ -54,3 +57,10 @@ export type {
   StatusReply,
   UserListReply,
 } from '../config/api/reply-types';
+
+/** @deprecated Use `ForwardedRequest`. */
+export type PassedRequest = ForwardedRequest;
+/** @deprecated Use `ForkPoint`. */
+export type Parting = ForkPoint;
+/** @deprecated Use `ClusterStatus`. */
+export type Scene = ClusterStatus;

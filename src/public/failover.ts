@@ -1,12 +1,8 @@
+import type { FailoverInput } from '../failover/machine';
+import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../failover/replication-history';
+import type { LastSeenPosition, MemberStatus } from '../failover/report';
+
 export { chooseReplica, type Candidate, type ChoiceRules } from '../failover/choose';
-export {
-  withEra,
-  type Era,
-  type Lineage,
-  type MemberSight,
-  type Sighting,
-  type Surroundings,
-} from '../failover/deprecated';
 export {
   Detector,
   type DetectorRules,
@@ -32,3 +28,16 @@ export {
   type MemberStatus,
   type Position,
 } from '../failover/report';
+
+/** @deprecated Use `HistoryEntry`. */
+export type Era = HistoryEntry;
+/** @deprecated Use `ReplicationHistory`. */
+export type Lineage = ReplicationHistory;
+/** @deprecated Use `MemberStatus`. */
+export type MemberSight = MemberStatus;
+/** @deprecated Use `LastSeenPosition`. */
+export type Sighting = LastSeenPosition;
+/** @deprecated Use `FailoverInput`. */
+export type Surroundings = FailoverInput;
+/** @deprecated Use `withHistoryEntry`. */
+export const withEra = withHistoryEntry;

@@ -1,3 +1,6 @@
+import { rejectConnection } from '../net/admission';
+import { listenerSettings, type ListenerSettings } from '../net/listener-settings';
+
 export { refusalOf, rejectConnection, type AdmissionSettings } from '../net/admission';
 export { Client, type ClientEvents } from '../net/client';
 export {
@@ -8,7 +11,6 @@ export {
   type ConnectionHandler,
   type Listener,
 } from '../net/connection';
-export { Doorway, doorwaySettings, turnAway, type DoorwaySettings } from '../net/deprecated';
 export { Listeners } from '../net/listeners';
 export {
   clientSettings,
@@ -28,3 +30,11 @@ export { clientTls, serverTls, type TlsContext } from '../net/tls-context';
 export { tlsSettings, type TlsSettings } from '../net/tls-settings';
 export { Turn, type Flushable } from '../net/turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../net/listener-change';
+
+/** @deprecated Use `listenerSettings`. */
+export const doorwaySettings = listenerSettings;
+/** @deprecated Use `ListenerSettings`. */
+export type DoorwaySettings = ListenerSettings;
+/** @deprecated Use `rejectConnection`. */
+export const turnAway = rejectConnection;
+export { /** @deprecated Use `Listeners`. */ Listeners as Doorway } from '../net/listeners';

@@ -1,3 +1,6 @@
+import type { FileOperation } from '../storage/aof/file-operations';
+import type { StreamPosition } from '../storage/journal';
+
 export { AofDirectory, type AofDirectoryOptions, type AofPart, type RewritePaths } from '../storage/aof/directory';
 export type { FileOperation } from '../storage/aof/file-operations';
 export type { AofFileOptions } from '../storage/aof/inspection';
@@ -6,7 +9,6 @@ export { readAofTail, type AofTail } from '../storage/aof/tail';
 export { AofWriter } from '../storage/aof/writer';
 export { Collection } from '../storage/collection';
 export { Database } from '../storage/database';
-export type { Deed, DueKeys, StreamPlace } from '../storage/deprecated';
 export { Digests } from '../storage/digest';
 export { Draft } from '../storage/draft';
 export { Eviction, EVICTION_POLICIES, type EvictionPolicy } from '../storage/eviction';
@@ -163,3 +165,9 @@ export { StreamId } from '../values/stream/stream-id';
 export type { EntryFields } from '../values/stream/stream-nodes';
 export type { StreamWalk } from '../values/stream/stream-walk';
 export { xxh3 } from '../values/string/xxh3';
+export type { DueKeys } from '../storage/deprecated';
+
+/** @deprecated Use `FileOperation`. */
+export type Deed = FileOperation;
+/** @deprecated Use `StreamPosition`. */
+export type StreamPlace = StreamPosition;

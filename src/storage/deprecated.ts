@@ -1,15 +1,7 @@
 /**
  * Names that this module exported earlier. They still work; use the new ones.
  */
-import type { FileOperation } from './aof/file-operations';
-import type { StreamPosition } from './journal';
 import type { ExpiredKeys } from './keyspace';
-
-/** @deprecated Use `FileOperation`. */
-export type Deed = FileOperation;
-
-/** @deprecated Use `StreamPosition`. */
-export type StreamPlace = StreamPosition;
 
 /** @deprecated Use `ExpiredKeys`. */
 export type DueKeys = 'go' | 'hide' | 'stay';

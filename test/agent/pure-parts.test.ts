@@ -4,7 +4,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { agentSettings, type AgentCommand, type NodeSpec } from '../../src/agent';
-import { restartDelayMs, isCrashLoop, withEnd } from '../../src/agent/restart-policy';
+import { restartDelayMs, isCrashLoop, withEnd } from '../../src/agent/supervised-node';
 import { checkCommand } from '../../src/agent/command-checks';
 import { changedSettings, configurationText } from '../../src/agent/node-settings';
 import { Queues } from '../../src/agent/queues';

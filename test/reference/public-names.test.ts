@@ -20,12 +20,13 @@ test('the public names and their members are those of the committed list', () =>
     const entry = `slotcache/${basename(path, '.ts')}`.replace('/index', '');
     return checker
       .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(path)!)!)
-      .map((symbol) => [entry, symbol.name, ...membersOf(checker, checker.getAliasedSymbol(symbol))].join(' '));
+      .map((symbol) => [entry, symbol.name, ...membersOf(checker, symbol)].join(' '));
   });
   expectCurrent('test/reference/public-names.txt', `${lines.sort().join('\n')}\n`);
 });
 
-function membersOf(checker: TypeScript.TypeChecker, symbol: TypeScript.Symbol): string[] {
+function membersOf(checker: TypeScript.TypeChecker, exported: TypeScript.Symbol): string[] {
+  const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
   const types = [checker.getDeclaredTypeOfSymbol(symbol), checker.getTypeOfSymbol(symbol)];
   const members = types.flatMap((type) => checker.getPropertiesOfType(type)).filter(isPublic);
   // The compiler names a member whose key is a symbol `__@name@id`, and the id changes from run to run.

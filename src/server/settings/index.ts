@@ -25,7 +25,7 @@ import { followerSettings, guardConfigServers } from '../../views';
 import { ACCESS_SETTINGS } from '../../acl';
 import { keyspaceEvents } from './checks';
 import { IGNORED_SETTINGS } from './ignored';
-import { PACKING_SETTINGS } from './packing';
+import { PACKING_SETTINGS } from './keyspace';
 import { PERSISTENCE_SETTINGS } from './persistence';
 import { REPLICATION_SETTINGS } from './replication';
 

@@ -13,25 +13,12 @@
  * Invalid data counts as complete: the reader of the item then finds the error and reports it.
  */
 import type { ValueType } from '../value-type';
-import {
-  COMPRESSED,
-  INTEGER_16,
-  INTEGER_32,
-  INTEGER_8,
-  LENGTH_14,
-  LENGTH_32,
-  LENGTH_6_LIMIT,
-  LENGTH_64,
-  LENGTH_KIND_SHIFT,
-  RDB_HEADER_BYTES,
-  RDB_STRING,
-  SCORE_NAN,
-} from './format';
+import * as rdb from './format';
 import { HEADER_LAYOUT, itemLayouts } from './layouts';
 import { MODULE_END, MODULE_FIELDS } from './modules';
 
 const ID_BYTES = 16;
-const LENGTH_MASK = (1 << LENGTH_KIND_SHIFT) - 1;
+const LENGTH_MASK = (1 << rdb.LENGTH_KIND_SHIFT) - 1;
 
 /** Returned instead of a length or position: more bytes are needed, or the data is invalid. */
 const MISSING = -1;
@@ -78,7 +65,7 @@ export class ItemScanner {
     if (at === start && this.layout !== HEADER_LAYOUT) {
       if (at === end) return this.stop(start, at, at + 1);
       const type = bytes[at++];
-      if (type === RDB_STRING && this.isCompleteString(at)) return true;
+      if (type === rdb.RDB_STRING && this.isCompleteString(at)) return true;
       this.layout = this.layouts[type];
     }
     while (this.part < this.layout.length) {
@@ -156,11 +143,11 @@ export class ItemScanner {
       }
       case 'T':
         if (at >= this.end) return MISSING;
-        return this.bytes[at] >= SCORE_NAN ? at + 1 : at + 1 + this.bytes[at];
+        return this.bytes[at] >= rdb.SCORE_NAN ? at + 1 : at + 1 + this.bytes[at];
       case 'I':
         return at + ID_BYTES;
       case 'H':
-        return at + RDB_HEADER_BYTES;
+        return at + rdb.RDB_HEADER_BYTES;
       default:
         return at + Number(part);
     }
@@ -212,13 +199,13 @@ export class ItemScanner {
     const { bytes, end } = this;
     if (at >= end) return MISSING;
     const first = bytes[at];
-    if (first < LENGTH_6_LIMIT) {
+    if (first < rdb.LENGTH_6_LIMIT) {
       this.after = at + 1;
       return first;
     }
-    const isOf14Bits = first >>> LENGTH_KIND_SHIFT === LENGTH_14;
-    const width = isOf14Bits ? 1 : first === LENGTH_32 ? 4 : 8;
-    if (width === 8 && first !== LENGTH_64) return IMPOSSIBLE;
+    const isOf14Bits = first >>> rdb.LENGTH_KIND_SHIFT === rdb.LENGTH_14;
+    const width = isOf14Bits ? 1 : first === rdb.LENGTH_32 ? 4 : 8;
+    if (width === 8 && first !== rdb.LENGTH_64) return IMPOSSIBLE;
     this.after = at + 1 + width;
     if (this.after > end) return MISSING;
     let length = isOf14Bits ? first & LENGTH_MASK : 0;
@@ -229,15 +216,15 @@ export class ItemScanner {
   private endOfString(at: number): number {
     if (at >= this.end) return MISSING;
     const first = this.bytes[at];
-    if (first < LENGTH_6_LIMIT) return at + 1 + first;
+    if (first < rdb.LENGTH_6_LIMIT) return at + 1 + first;
     switch (first) {
-      case INTEGER_8:
+      case rdb.INTEGER_8:
         return at + 2;
-      case INTEGER_16:
+      case rdb.INTEGER_16:
         return at + 3;
-      case INTEGER_32:
+      case rdb.INTEGER_32:
         return at + 5;
-      case COMPRESSED:
+      case rdb.COMPRESSED:
         return this.endOfCompressed(at + 1);
       default:
         return this.endOfBytes(this.lengthAt(at));

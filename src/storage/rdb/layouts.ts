@@ -11,23 +11,7 @@
  * feeding files byte by byte.
  */
 import type { Packing, ValueType } from '../value-type';
-import {
-  OPCODE_AUX,
-  OPCODE_DATABASE,
-  OPCODE_END,
-  OPCODE_EXPIRY_MS,
-  OPCODE_EXPIRY_SECONDS,
-  OPCODE_FREQUENCY,
-  OPCODE_FUNCTION,
-  OPCODE_FUNCTION_EARLY,
-  OPCODE_IDLE,
-  OPCODE_MODULE_AUX,
-  OPCODE_RESIZE,
-  OPCODE_SLOT_INFO,
-  RDB_MODULE,
-  RDB_MODULE_EARLY,
-  RDB_VERSION_CHECKSUM,
-} from './format';
+import * as rdb from './format';
 import { typeIn } from './versions';
 
 /** The layout of the file header. */
@@ -49,20 +33,20 @@ export function typesByForm<Type extends ValueType>(types: readonly Type[]): (Ty
 export function itemLayouts(types: readonly ValueType[], version: number): string[] {
   const layouts = typesByForm(types).map((type, form) => `S${type!.rdb.forms[form].layout}`);
   // A value that cannot be read is refused after its id.
-  layouts[RDB_MODULE] ??= 'SL';
-  layouts[RDB_MODULE_EARLY] = 'SL';
-  layouts[OPCODE_FUNCTION] = 'S';
-  layouts[OPCODE_FUNCTION_EARLY] = '';
-  layouts[OPCODE_AUX] = 'SS';
-  layouts[OPCODE_MODULE_AUX] = layouts[OPCODE_IDLE] = layouts[OPCODE_DATABASE] = 'L';
-  layouts[OPCODE_RESIZE] = 'LL';
-  layouts[OPCODE_SLOT_INFO] = 'LLL';
-  layouts[OPCODE_FREQUENCY] = '1';
-  layouts[OPCODE_EXPIRY_SECONDS] = '4';
-  layouts[OPCODE_EXPIRY_MS] = '8';
-  layouts[OPCODE_END] = version >= RDB_VERSION_CHECKSUM ? '8' : '';
+  layouts[rdb.RDB_MODULE] ??= 'SL';
+  layouts[rdb.RDB_MODULE_EARLY] = 'SL';
+  layouts[rdb.OPCODE_FUNCTION] = 'S';
+  layouts[rdb.OPCODE_FUNCTION_EARLY] = '';
+  layouts[rdb.OPCODE_AUX] = 'SS';
+  layouts[rdb.OPCODE_MODULE_AUX] = layouts[rdb.OPCODE_IDLE] = layouts[rdb.OPCODE_DATABASE] = 'L';
+  layouts[rdb.OPCODE_RESIZE] = 'LL';
+  layouts[rdb.OPCODE_SLOT_INFO] = 'LLL';
+  layouts[rdb.OPCODE_FREQUENCY] = '1';
+  layouts[rdb.OPCODE_EXPIRY_SECONDS] = '4';
+  layouts[rdb.OPCODE_EXPIRY_MS] = '8';
+  layouts[rdb.OPCODE_END] = version >= rdb.RDB_VERSION_CHECKSUM ? '8' : '';
   return Array.from(
     { length: TYPES },
-    (_, byte) => layouts[byte < OPCODE_SLOT_INFO ? typeIn(version, byte) : byte] ?? 'S',
+    (_, byte) => layouts[byte < rdb.OPCODE_SLOT_INFO ? typeIn(version, byte) : byte] ?? 'S',
   );
 }

@@ -1,5 +1,5 @@
 /**
- * Converts the packed collections of Redis versions before 7 to listpacks.
+ * Converts the packed collections of Redis versions before 7 to listpacks, and listpacks to ziplists.
  *
  *   ziplist   u32 bytes | u32 offset of the last entry | u16 entries (65535: unknown) | entries | 0xFF
  *     entry   size of the previous entry: u8, or 254 and u32 | kind and length, or kind and integer | bytes
@@ -10,8 +10,11 @@
  * if they are invalid, the functions return null and read nothing outside of them. (Redis: ziplist.c,
  * zipmap.c of 6.2.)
  */
-import { Bytes, readInt32, writeInteger } from '../../base';
-import { Int64, INT64_SPELLING_BYTES } from '../int64';
+import { Bytes, copyBytes, readInt32, widen, writeInteger } from '../../base';
+import { Int64, INT64_SPELLING_BYTES, writeInt32 } from '../int64';
+import { writeLength } from '../memory/lengths';
+import { LISTPACK_HEADER_BYTES } from '../structures/listpack';
+import { elementBytes, headBytes, integerAt, isString, stringLength } from '../structures/listpack-elements';
 import { ListpackBuilder } from './listpack-builder';
 
 const END = 0xff;
@@ -37,6 +40,12 @@ const INTEGER_8 = 0xfe;
 /** Integers from 0 to 12 are stored in the kind itself. */
 const SMALL_FIRST = 0xf1;
 const SMALL_LAST = 0xfd;
+const STRING_6_LIMIT = 1 << 6;
+const STRING_14_LIMIT = 1 << 14;
+/** The first byte of a listpack element with an integer of 64 bits. */
+const LISTPACK_INT64 = 0xf4;
+/** A ziplist entry is at most so much longer than the listpack element. */
+const GROWTH_BYTES_MAX = 8;
 
 const wide = new Int64();
 const spelling = new Uint8Array(INT64_SPELLING_BYTES);
@@ -152,4 +161,70 @@ function readZipmapString(u8: Uint8Array, at: number, end: number, extra: number
   if (next > end) return 0;
   text.set(u8, dataAt, dataEnd);
   return next;
+}
+
+/** Converts the listpack `u8[start, end)` to a ziplist in new memory, for the lists of RDB version 9. */
+export function ziplistOfListpack(u8: Uint8Array, start: number, end: number): Bytes {
+  const known = u8[start + 4] | (u8[start + 5] << 8);
+  const elements = known === ZIPLIST_COUNT_UNKNOWN ? end - start : known;
+  const list = widen(new Uint8Array(ZIPLIST_HEADER_BYTES + 1 + end - start + elements * GROWTH_BYTES_MAX));
+  let to = ZIPLIST_HEADER_BYTES;
+  let tail = to;
+  let before = 0;
+  let count = 0;
+  for (let at = start + LISTPACK_HEADER_BYTES; u8[at] !== END; at += elementBytes(u8, at)) {
+    tail = to;
+    to = writeEntry(u8, at, list, writeLength(list, to, before));
+    before = to - tail;
+    count++;
+  }
+  list[to++] = END;
+  writeInt32(list, 0, to);
+  writeInt32(list, 4, tail);
+  const shown = Math.min(count, ZIPLIST_COUNT_UNKNOWN);
+  list[8] = shown;
+  list[9] = shown >>> 8;
+  return new Bytes(list, 0, to);
+}
+
+/** Writes the listpack element at `at` as the kind and the data of a ziplist entry. Returns the position after it. */
+function writeEntry(u8: Uint8Array, at: number, list: Uint8Array, to: number): number {
+  const first = u8[at];
+  if (isString(first)) {
+    const length = stringLength(u8, at);
+    const dataAt = at + headBytes(first);
+    return copyBytes(u8, dataAt, dataAt + length, list, writeStringHead(list, to, length));
+  }
+  if (first === LISTPACK_INT64) {
+    list[to] = INTEGER_64;
+    return copyBytes(u8, at + 1, at + 9, list, to + 1);
+  }
+  return writeSmallInteger(list, to, integerAt(u8, at));
+}
+
+function writeStringHead(list: Uint8Array, to: number, length: number): number {
+  if (length < STRING_6_LIMIT) {
+    list[to] = length;
+    return to + 1;
+  }
+  if (length < STRING_14_LIMIT) {
+    list[to] = (STRING_14 << KIND_SHIFT) | (length >>> 8);
+    list[to + 1] = length;
+    return to + 2;
+  }
+  list[to] = STRING_32 << KIND_SHIFT;
+  for (let i = 1; i <= 4; i++) list[to + i] = length >>> (32 - 8 * i);
+  return to + 5;
+}
+
+/** Writes an integer of up to 32 bits in the shortest form. */
+function writeSmallInteger(list: Uint8Array, to: number, value: number): number {
+  if (value >= 0 && value <= SMALL_LAST - SMALL_FIRST) {
+    list[to] = SMALL_FIRST + value;
+    return to + 1;
+  }
+  const bytes = [1, 2, 3].find((count) => (value << (32 - 8 * count)) >> (32 - 8 * count) === value) ?? 4;
+  list[to] = [INTEGER_8, INTEGER_16, INTEGER_24, INTEGER_32][bytes - 1];
+  for (let i = 0; i < bytes; i++) list[to + 1 + i] = value >> (8 * i);
+  return to + 1 + bytes;
 }

@@ -27,23 +27,7 @@ import type { Address } from '../memory/arena';
 import { NO_EXPIRY } from '../memory/records';
 import { ValueDecoder } from './decode';
 import { RdbFeed } from './feed';
-import {
-  OPCODE_AUX,
-  OPCODE_DATABASE,
-  OPCODE_END,
-  OPCODE_EXPIRY_MS,
-  OPCODE_EXPIRY_SECONDS,
-  OPCODE_FREQUENCY,
-  OPCODE_FUNCTION,
-  OPCODE_FUNCTION_EARLY,
-  OPCODE_IDLE,
-  OPCODE_MODULE_AUX,
-  OPCODE_RESIZE,
-  OPCODE_SLOT_INFO,
-  RDB_HEADER_BYTES,
-  RDB_STRING,
-  RDB_VERSION_CHECKSUM,
-} from './format';
+import * as rdb from './format';
 import { ItemScanner } from './item-scanner';
 import { moduleName } from './modules';
 import { RdbReader } from './reader';
@@ -219,7 +203,7 @@ export class RdbLoader {
 
   private readHeader(): void {
     const { reader, text } = this;
-    const version = parseHeader(reader.raw(RDB_HEADER_BYTES, text).toLatin1());
+    const version = parseHeader(reader.raw(rdb.RDB_HEADER_BYTES, text).toLatin1());
     if (typeof version === 'string') this.refuse(version);
     this.version = version;
     this.scanner.expectVersion(version);
@@ -229,8 +213,8 @@ export class RdbLoader {
   private readNext(): void {
     const { reader } = this;
     const type = reader.byte();
-    if (type < OPCODE_SLOT_INFO) {
-      if (type === RDB_STRING) this.readString();
+    if (type < rdb.OPCODE_SLOT_INFO) {
+      if (type === rdb.RDB_STRING) this.readString();
       else this.readValue(typeIn(this.version, type));
     } else {
       this.readOpcode(type);
@@ -330,39 +314,39 @@ export class RdbLoader {
   private readOpcode(opcode: number): void {
     const { reader, text, wide } = this;
     switch (opcode) {
-      case OPCODE_EXPIRY_MS:
+      case rdb.OPCODE_EXPIRY_MS:
         reader.int64(wide);
         return this.setExpiry((wide.high | 0) * HALF + (wide.low >>> 0));
-      case OPCODE_EXPIRY_SECONDS:
+      case rdb.OPCODE_EXPIRY_SECONDS:
         return this.setExpiry(reader.int32() * 1000);
-      case OPCODE_IDLE:
+      case rdb.OPCODE_IDLE:
         this.idleSeconds = reader.length();
         return;
-      case OPCODE_FREQUENCY:
+      case rdb.OPCODE_FREQUENCY:
         this.frequency = reader.byte();
         return;
-      case OPCODE_DATABASE:
+      case rdb.OPCODE_DATABASE:
         return this.select(reader.length());
-      case OPCODE_RESIZE:
+      case rdb.OPCODE_RESIZE:
         // The sizes of the two hash tables of the database. They are not needed, because tables here grow
         // steadily.
         reader.length();
         reader.length();
         return;
-      case OPCODE_SLOT_INFO:
+      case rdb.OPCODE_SLOT_INFO:
         for (let i = 0; i < 3; i++) reader.length();
         return;
-      case OPCODE_AUX:
+      case rdb.OPCODE_AUX:
         return this.readAux();
-      case OPCODE_FUNCTION:
+      case rdb.OPCODE_FUNCTION:
         this.functions.push(reader.string(text).copy());
         return;
-      case OPCODE_FUNCTION_EARLY:
+      case rdb.OPCODE_FUNCTION_EARLY:
         return this.refuse('functions in the format of a release candidate of Redis 7 are not supported');
-      case OPCODE_MODULE_AUX:
+      case rdb.OPCODE_MODULE_AUX:
         reader.wideLength(wide);
         return this.refuse(`the file has data of the module '${moduleName(wide)}', which this server does not have`);
-      case OPCODE_END:
+      case rdb.OPCODE_END:
         this.readEnd();
     }
   }
@@ -390,7 +374,7 @@ export class RdbLoader {
 
   private readEnd(): void {
     const { reader, wide } = this;
-    if (this.version >= RDB_VERSION_CHECKSUM) {
+    if (this.version >= rdb.RDB_VERSION_CHECKSUM) {
       const [low, high] = this.checksum();
       reader.int64(wide);
       // All zeros means that the file was saved without a checksum.

@@ -12,25 +12,12 @@
 import { Bytes, EMPTY_BUFFER, readInt32, widen, writeInteger } from '../../base';
 import { Int64 } from '../int64';
 import { AREA_BYTES, isWorkspace, RESTORED_STRINGS_AT } from '../memory/wasm/workspace';
-import {
-  COMPRESSED,
-  EXPANSION_MAX,
-  INTEGER_16,
-  INTEGER_32,
-  INTEGER_8,
-  LENGTH_14,
-  LENGTH_32,
-  LENGTH_32_LIMIT,
-  LENGTH_6,
-  LENGTH_64,
-  LENGTH_6_LIMIT,
-  LENGTH_KIND_SHIFT,
-} from './format';
+import * as rdb from './format';
 import { decompress } from './lzf';
 import { decompressByKernel } from './lzf-kernel';
 import { CHUNK_BYTES, type RdbSource } from './source';
 
-const LENGTH_MASK = (1 << LENGTH_KIND_SHIFT) - 1;
+const LENGTH_MASK = (1 << rdb.LENGTH_KIND_SHIFT) - 1;
 const EIGHT_BYTES = 8;
 /** Size of each buffer for decompressed strings and spelled integers. Longer strings get their own memory. */
 const SCRATCH_BYTES = AREA_BYTES;
@@ -123,10 +110,10 @@ export class RdbReader {
 
   /** Reads a length, or another number in the same form. Fails if it is not a safe integer. */
   length(): number {
-    if (this.at < this.end && this.u8[this.at] < LENGTH_6_LIMIT) return this.u8[this.at++];
+    if (this.at < this.end && this.u8[this.at] < rdb.LENGTH_6_LIMIT) return this.u8[this.at++];
     const { wide } = this;
     this.wideLength(wide);
-    const value = (wide.high >>> 0) * LENGTH_32_LIMIT + (wide.low >>> 0);
+    const value = (wide.high >>> 0) * rdb.LENGTH_32_LIMIT + (wide.low >>> 0);
     if (Number.isSafeInteger(value)) return value;
     this.fail();
     return 0;
@@ -136,16 +123,16 @@ export class RdbReader {
   wideLength(into: Int64): void {
     const first = this.byte();
     into.high = 0;
-    switch (first >>> LENGTH_KIND_SHIFT) {
-      case LENGTH_6:
+    switch (first >>> rdb.LENGTH_KIND_SHIFT) {
+      case rdb.LENGTH_6:
         into.low = first;
         break;
-      case LENGTH_14:
+      case rdb.LENGTH_14:
         into.low = ((first & LENGTH_MASK) << 8) | this.byte();
         break;
       default:
-        if (first === LENGTH_64) into.high = this.bigEndian();
-        else if (first !== LENGTH_32) this.fail();
+        if (first === rdb.LENGTH_64) into.high = this.bigEndian();
+        else if (first !== rdb.LENGTH_32) this.fail();
         into.low = this.bigEndian();
     }
     if (this.isFailed) into.set(0);
@@ -155,22 +142,22 @@ export class RdbReader {
   string(into: Bytes): Bytes {
     if (this.at === this.end && !this.refill(1)) return this.failForMissingBytes(into);
     const first = this.u8[this.at];
-    if (first < LENGTH_6_LIMIT) {
+    if (first < rdb.LENGTH_6_LIMIT) {
       this.at++;
       return this.raw(first, into);
     }
-    if (first >>> LENGTH_KIND_SHIFT === LENGTH_14 || first === LENGTH_32 || first === LENGTH_64) {
+    if (first >>> rdb.LENGTH_KIND_SHIFT === rdb.LENGTH_14 || first === rdb.LENGTH_32 || first === rdb.LENGTH_64) {
       return this.raw(this.length(), into);
     }
     this.at++;
     switch (first) {
-      case INTEGER_8:
+      case rdb.INTEGER_8:
         return this.spelled(this.littleEndian(1), into);
-      case INTEGER_16:
+      case rdb.INTEGER_16:
         return this.spelled(this.littleEndian(2), into);
-      case INTEGER_32:
+      case rdb.INTEGER_32:
         return this.spelled(this.littleEndian(4), into);
-      case COMPRESSED:
+      case rdb.COMPRESSED:
         return this.decompressed(into);
       default:
         this.fail('a string has an unknown form');
@@ -280,7 +267,7 @@ export class RdbReader {
     const compressedLength = this.length();
     const length = this.length();
     const isPossible =
-      compressedLength <= this.left && length <= compressedLength * EXPANSION_MAX && length <= this.stringBytesMax;
+      compressedLength <= this.left && length <= compressedLength * rdb.EXPANSION_MAX && length <= this.stringBytesMax;
     if (!isPossible) this.fail('a compressed string has an impossible length');
     const { buffer, start, end } = this.raw(this.isFailed ? 0 : compressedLength, this.compressed);
     if (this.isFailed) return into.set(EMPTY_BUFFER, 0, 0);

@@ -4,14 +4,7 @@
  * Redis and Valkey share the versions up to 11. Redis continues with 12 ("REDIS0012"). Valkey continues with 80
  * ("VALKEY080"), and neither reads the new versions of the other. This module reads both.
  */
-import {
-  RDB_HASH_METADATA_EARLY,
-  RDB_HEADER_BYTES,
-  RDB_VERSION_FIELD_EXPIRIES,
-  RDB_VERSION_MAX,
-  RDB_VERSION_VALKEY,
-  VALKEY_TYPE,
-} from './format';
+import * as rdb from './format';
 
 const MAGIC = /^(REDIS|VALKEY)/;
 
@@ -21,8 +14,8 @@ export function hasRdbMagic(header: string): boolean {
 }
 
 export function headerOf(version: number): string {
-  const magic = version === RDB_VERSION_VALKEY ? 'VALKEY' : 'REDIS';
-  return magic + String(version).padStart(RDB_HEADER_BYTES - magic.length, '0');
+  const magic = version === rdb.RDB_VERSION_VALKEY ? 'VALKEY' : 'REDIS';
+  return magic + String(version).padStart(rdb.RDB_HEADER_BYTES - magic.length, '0');
 }
 
 /** Returns the version that a header names, or a text that says why the file cannot be read. */
@@ -31,19 +24,19 @@ export function parseHeader(header: string): number | string {
   const digits = header.replace(MAGIC, '');
   const version = Number.parseInt(digits, 10);
   if (version >= 1 && isReadableVersion(version) && header === headerOf(version)) return version;
-  return `RDB version '${digits}' is unknown: versions 1 to ${RDB_VERSION_MAX} and Valkey's ${RDB_VERSION_VALKEY} can be read`;
+  return `RDB version '${digits}' is unknown: versions 1 to ${rdb.RDB_VERSION_MAX} and Valkey's ${rdb.RDB_VERSION_VALKEY} can be read`;
 }
 
 export function isReadableVersion(version: number): boolean {
-  return version <= RDB_VERSION_MAX || version === RDB_VERSION_VALKEY;
+  return version <= rdb.RDB_VERSION_MAX || version === rdb.RDB_VERSION_VALKEY;
 }
 
 /** The version to write if `wanted` was requested and fields of hashes have expiries. */
 export function versionWithFieldExpiries(wanted: number): number {
-  return Math.max(wanted, RDB_VERSION_FIELD_EXPIRIES);
+  return Math.max(wanted, rdb.RDB_VERSION_FIELD_EXPIRIES);
 }
 
 /** The type (RDB_…) that the first byte of a value means in this version. */
 export function typeIn(version: number, byte: number): number {
-  return version === RDB_VERSION_VALKEY && byte >= RDB_HASH_METADATA_EARLY ? byte | VALKEY_TYPE : byte;
+  return version === rdb.RDB_VERSION_VALKEY && byte >= rdb.RDB_HASH_METADATA_EARLY ? byte | rdb.VALKEY_TYPE : byte;
 }

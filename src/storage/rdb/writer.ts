@@ -10,22 +10,7 @@ import type { Int64 } from '../int64';
 import { writeInt32 } from '../int64';
 import { compressByKernel } from './lzf-kernel';
 import { compressQuickly } from './lzf-quick';
-import {
-  COMPRESSED,
-  COMPRESSED_FROM_BYTES,
-  COMPRESSION_GAIN_BYTES,
-  INTEGER_16,
-  INTEGER_32,
-  INTEGER_8,
-  LENGTH_14,
-  LENGTH_14_LIMIT,
-  LENGTH_32,
-  LENGTH_32_LIMIT,
-  LENGTH_64,
-  LENGTH_6_LIMIT,
-  LENGTH_KIND_SHIFT,
-  RDB_VERSION,
-} from './format';
+import * as rdb from './format';
 
 /** The maximum length of a spelled 32-bit integer. */
 const INTEGER_TEXT_MAX = 11;
@@ -48,7 +33,7 @@ export class RdbWriter {
    */
   isExact = true;
   /** The RDB version to write: RDB_VERSION_MIN to RDB_VERSION_PACKED_SETS. */
-  version = RDB_VERSION;
+  version = rdb.RDB_VERSION;
   /** The target of the fast compressor. */
   private scratch: Uint8Array | null = null;
   private readonly result = new Bytes();
@@ -68,17 +53,17 @@ export class RdbWriter {
   length(value: number): void {
     const { out } = this;
     out.reserve(1 + EIGHT_BYTES);
-    if (value < LENGTH_6_LIMIT) {
+    if (value < rdb.LENGTH_6_LIMIT) {
       out.buffer[out.position++] = value;
-    } else if (value < LENGTH_14_LIMIT) {
-      out.buffer[out.position++] = (LENGTH_14 << LENGTH_KIND_SHIFT) | (value >>> 8);
+    } else if (value < rdb.LENGTH_14_LIMIT) {
+      out.buffer[out.position++] = (rdb.LENGTH_14 << rdb.LENGTH_KIND_SHIFT) | (value >>> 8);
       out.buffer[out.position++] = value;
-    } else if (value < LENGTH_32_LIMIT) {
-      out.buffer[out.position++] = LENGTH_32;
+    } else if (value < rdb.LENGTH_32_LIMIT) {
+      out.buffer[out.position++] = rdb.LENGTH_32;
       this.bigEndian(value);
     } else {
-      out.buffer[out.position++] = LENGTH_64;
-      this.bigEndian(Math.floor(value / LENGTH_32_LIMIT));
+      out.buffer[out.position++] = rdb.LENGTH_64;
+      this.bigEndian(Math.floor(value / rdb.LENGTH_32_LIMIT));
       this.bigEndian(value >>> 0);
     }
   }
@@ -88,7 +73,7 @@ export class RdbWriter {
     if (high === 0) return this.length(low >>> 0);
     const { out } = this;
     out.reserve(1 + EIGHT_BYTES);
-    out.buffer[out.position++] = LENGTH_64;
+    out.buffer[out.position++] = rdb.LENGTH_64;
     this.bigEndian(high);
     this.bigEndian(low);
   }
@@ -101,7 +86,7 @@ export class RdbWriter {
   stringAt(buffer: Uint8Array, start: number, end: number): void {
     const length = end - start;
     if (length <= INTEGER_TEXT_MAX && this.integer(parseIntegerAt(buffer, start, end))) return;
-    const isCompressible = length >= COMPRESSED_FROM_BYTES && (this.isExact || length <= QUICK_BYTES_MAX);
+    const isCompressible = length >= rdb.COMPRESSED_FROM_BYTES && (this.isExact || length <= QUICK_BYTES_MAX);
     if (isCompressible && this.compresses && this.compressed(buffer, start, end)) return;
     this.length(length);
     this.out.bytes(buffer, start, end);
@@ -126,14 +111,14 @@ export class RdbWriter {
     out.reserve(1 + 4);
     const { buffer } = out;
     if (value === (value << 24) >> 24) {
-      buffer[out.position++] = INTEGER_8;
+      buffer[out.position++] = rdb.INTEGER_8;
       buffer[out.position++] = value;
     } else if (value === (value << 16) >> 16) {
-      buffer[out.position++] = INTEGER_16;
+      buffer[out.position++] = rdb.INTEGER_16;
       buffer[out.position++] = value;
       buffer[out.position++] = value >>> 8;
     } else {
-      buffer[out.position++] = INTEGER_32;
+      buffer[out.position++] = rdb.INTEGER_32;
       writeInt32(buffer, out.position, value);
       out.position += 4;
     }
@@ -142,7 +127,7 @@ export class RdbWriter {
 
   /** Writes a compressed string. If this does not save enough, writes nothing and returns false. */
   private compressed(buffer: Uint8Array, start: number, end: number): boolean {
-    const limit = end - start - COMPRESSION_GAIN_BYTES;
+    const limit = end - start - rdb.COMPRESSION_GAIN_BYTES;
     const { result } = this;
     if (this.isExact) {
       compressByKernel(buffer, start, end, limit, result);
@@ -152,7 +137,7 @@ export class RdbWriter {
     }
     const { length } = result;
     if (length > 0) {
-      this.byte(COMPRESSED);
+      this.byte(rdb.COMPRESSED);
       this.length(length);
       this.length(end - start);
       this.raw(result);

@@ -21,19 +21,7 @@ import {
   NO_EXPIRY,
 } from '../../storage/memory/records';
 import { DUPLICATE_NAME, type ValueDecoder } from '../../storage/rdb/decode';
-import {
-  RDB_HASH,
-  RDB_HASH_LISTPACK,
-  RDB_HASH_LISTPACK_METADATA,
-  RDB_HASH_LISTPACK_METADATA_EARLY,
-  RDB_HASH_METADATA,
-  RDB_HASH_METADATA_EARLY,
-  RDB_HASH_ZIPLIST,
-  RDB_HASH_ZIPMAP,
-  RDB_VALKEY_HASH_2,
-  RDB_VERSION,
-  RDB_VERSION_VALKEY,
-} from '../../storage/rdb/format';
+import * as rdb from '../../storage/rdb/format';
 import { asListpack, asZiplist } from '../../storage/rdb/layouts';
 import { listpackOfZiplist, listpackOfZipmap } from '../../storage/rdb/legacy';
 import { ListpackBuilder } from '../../storage/rdb/listpack-builder';
@@ -68,27 +56,27 @@ const AS_ZIPMAP = { countAt: 0, countBytes: 1, step: 1 };
 export const hashRdb: RdbCodec<Hash> = {
   module: null,
   forms: {
-    [RDB_HASH]: { layout: '(SS)', encoding: ENCODING_HASHTABLE, decode: readFields },
-    [RDB_HASH_ZIPMAP]: { layout: 'S', encoding: ENCODING_ZIPMAP, packing: AS_ZIPMAP, decode: readPacked },
-    [RDB_HASH_ZIPLIST]: { layout: 'S', encoding: ENCODING_ZIPLIST, packing: asZiplist(2), decode: readPacked },
-    [RDB_HASH_LISTPACK]: { layout: 'S', encoding: ENCODING_LISTPACK, packing: asListpack(2), decode: readPacked },
-    [RDB_HASH_METADATA_EARLY]: { layout: '(LSS)', ...EXPIRING_TABLE },
-    [RDB_HASH_METADATA]: { layout: '8(LSS)', ...EXPIRING_TABLE },
-    [RDB_VALKEY_HASH_2]: { layout: '(SS8)', ...EXPIRING_TABLE },
-    [RDB_HASH_LISTPACK_METADATA_EARLY]: { layout: 'S', ...EXPIRING_LISTPACK },
-    [RDB_HASH_LISTPACK_METADATA]: { layout: '8S', ...EXPIRING_LISTPACK },
+    [rdb.RDB_HASH]: { layout: '(SS)', encoding: ENCODING_HASHTABLE, decode: readFields },
+    [rdb.RDB_HASH_ZIPMAP]: { layout: 'S', encoding: ENCODING_ZIPMAP, packing: AS_ZIPMAP, decode: readPacked },
+    [rdb.RDB_HASH_ZIPLIST]: { layout: 'S', encoding: ENCODING_ZIPLIST, packing: asZiplist(2), decode: readPacked },
+    [rdb.RDB_HASH_LISTPACK]: { layout: 'S', encoding: ENCODING_LISTPACK, packing: asListpack(2), decode: readPacked },
+    [rdb.RDB_HASH_METADATA_EARLY]: { layout: '(LSS)', ...EXPIRING_TABLE },
+    [rdb.RDB_HASH_METADATA]: { layout: '8(LSS)', ...EXPIRING_TABLE },
+    [rdb.RDB_VALKEY_HASH_2]: { layout: '(SS8)', ...EXPIRING_TABLE },
+    [rdb.RDB_HASH_LISTPACK_METADATA_EARLY]: { layout: 'S', ...EXPIRING_LISTPACK },
+    [rdb.RDB_HASH_LISTPACK_METADATA]: { layout: '8S', ...EXPIRING_LISTPACK },
   },
   formFor(encoding, version, hasExpiringFields) {
     const isPacked = encoding === ENCODING_LISTPACK || encoding === ENCODING_LISTPACK_EX;
-    if (!hasExpiringFields) return isPacked && version >= RDB_VERSION ? RDB_HASH_LISTPACK : RDB_HASH;
-    if (version === RDB_VERSION_VALKEY) return RDB_VALKEY_HASH_2;
-    return isPacked ? RDB_HASH_LISTPACK_METADATA : RDB_HASH_METADATA;
+    if (!hasExpiringFields) return isPacked && version >= rdb.RDB_VERSION ? rdb.RDB_HASH_LISTPACK : rdb.RDB_HASH;
+    if (version === rdb.RDB_VERSION_VALKEY) return rdb.RDB_VALKEY_HASH_2;
+    return isPacked ? rdb.RDB_HASH_LISTPACK_METADATA : rdb.RDB_HASH_METADATA;
   },
   encode(hash, writer, form, stored) {
     // A plain listpack is written as it is stored. So this one has room for expiries, but none of them.
-    if (form === RDB_HASH_LISTPACK) return writer.string(withoutExpiries(stored));
+    if (form === rdb.RDB_HASH_LISTPACK) return writer.string(withoutExpiries(stored));
     const { soonestExpiry } = hash;
-    if (form === RDB_HASH_LISTPACK_METADATA) {
+    if (form === rdb.RDB_HASH_LISTPACK_METADATA) {
       writer.int64(wide.setClamped(soonestExpiry));
       return writer.string(stored);
     }
@@ -100,13 +88,13 @@ export const hashRdb: RdbCodec<Hash> = {
 
 /** Writes what precedes the fields. `soonestMs` is ∞ if no field has an expiry. */
 export function encodeHead(writer: RdbWriter, length: number, soonestMs: number): void {
-  if (soonestMs !== Infinity && writer.version !== RDB_VERSION_VALKEY) writer.int64(wide.setClamped(soonestMs));
+  if (soonestMs !== Infinity && writer.version !== rdb.RDB_VERSION_VALKEY) writer.int64(wide.setClamped(soonestMs));
   writer.length(length);
 }
 
 export function encodeField(writer: RdbWriter, field: Bytes, text: Bytes, expiryAtMs: number, soonestMs: number): void {
   const hasExpiries = soonestMs !== Infinity;
-  const isValkey = writer.version === RDB_VERSION_VALKEY;
+  const isValkey = writer.version === rdb.RDB_VERSION_VALKEY;
   if (hasExpiries && !isValkey) writer.length(expiryAtMs === NO_EXPIRY ? 0 : expiryAtMs - soonestMs + 1);
   writer.string(field);
   writer.string(text);
@@ -125,8 +113,8 @@ function readFields(into: ValueDecoder<Hash>, reader: RdbReader): void {
 
 function readPacked(into: ValueDecoder<Hash>, reader: RdbReader, form: number): void {
   const bytes = reader.string(into.text);
-  if (form === RDB_HASH_LISTPACK) takeListpack(into, reader, bytes);
-  else takeListpack(into, reader, form === RDB_HASH_ZIPLIST ? listpackOfZiplist(bytes) : listpackOfZipmap(bytes));
+  if (form === rdb.RDB_HASH_LISTPACK) takeListpack(into, reader, bytes);
+  else takeListpack(into, reader, form === rdb.RDB_HASH_ZIPLIST ? listpackOfZiplist(bytes) : listpackOfZipmap(bytes));
 }
 
 function takeListpack(into: ValueDecoder<Hash>, reader: RdbReader, bytes: Bytes | null): void {
@@ -139,7 +127,7 @@ function takeListpack(into: ValueDecoder<Hash>, reader: RdbReader, bytes: Bytes 
 }
 
 function readExpiringListpack(into: ValueDecoder<Hash>, reader: RdbReader, form: number): void {
-  if (form === RDB_HASH_LISTPACK_METADATA) reader.int64(wide);
+  if (form === rdb.RDB_HASH_LISTPACK_METADATA) reader.int64(wide);
   const bytes = reader.string(into.text);
   const count = into.countGroups(reader, bytes, EXPIRING_STEP);
   if (count === 0) return;
@@ -154,8 +142,8 @@ function readExpiringListpack(into: ValueDecoder<Hash>, reader: RdbReader, form:
 
 function readExpiringFields(into: ValueDecoder<Hash>, reader: RdbReader, form: number): void {
   const hash = into.open();
-  const isValkey = form === RDB_VALKEY_HASH_2;
-  const soonest = form === RDB_HASH_METADATA ? readTime(reader) : 1;
+  const isValkey = form === rdb.RDB_VALKEY_HASH_2;
+  const soonest = form === rdb.RDB_HASH_METADATA ? readTime(reader) : 1;
   for (let left = into.lengthOf(reader); left > 0; left--) {
     let expiry = isValkey ? NO_EXPIRY : readRelativeExpiry(reader, soonest);
     const field = reader.string(name);

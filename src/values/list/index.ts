@@ -19,7 +19,7 @@ import {
   RDB_VERSION,
 } from '../../storage/rdb/format';
 import { asListpack, asZiplist } from '../../storage/rdb/layouts';
-import { listpackOfZiplist } from '../../storage/rdb/legacy';
+import { listpackOfZiplist, ziplistOfListpack } from '../../storage/rdb/legacy';
 import { ListpackBuilder } from '../../storage/rdb/listpack-builder';
 import type { RdbReader } from '../../storage/rdb/reader';
 import type { RdbWriter } from '../../storage/rdb/writer';
@@ -31,7 +31,6 @@ import { writeBulks } from '../../storage/structures/listpack-bulks';
 import { valueType } from '../../storage/value-type';
 import { allocated } from '../redis-memory';
 import { List } from './list';
-import { ziplistOfListpack } from './ziplist';
 
 const RPUSH = fixedWord('RPUSH');
 const REDIS_NODE_BYTES = 40;

@@ -15,12 +15,7 @@ import { Int64 } from '../../storage/int64';
 import type { Stream } from './stream';
 import { UNKNOWN } from './stream-groups';
 import { STREAM_ID_BYTES, StreamId } from './stream-id';
-import {
-  RDB_STREAM_LISTPACKS,
-  RDB_STREAM_LISTPACKS_3,
-  RDB_STREAM_LISTPACKS_4,
-  RDB_STREAM_LISTPACKS_5,
-} from '../../storage/rdb/format';
+import * as rdb from '../../storage/rdb/format';
 import type { RdbReader } from '../../storage/rdb/reader';
 import { StreamCheck } from './stream-check';
 
@@ -43,7 +38,7 @@ export class StreamDecoder {
     if (reader.length() !== this.check.entries) return reader.fail();
     if (this.readId(reader).compare(this.check.lastId) < 0) return reader.fail();
     stream.setLastId(this.id);
-    if (type === RDB_STREAM_LISTPACKS) {
+    if (type === rdb.RDB_STREAM_LISTPACKS) {
       stream.entriesAdded = stream.length;
     } else {
       // The first id is already known from the nodes.
@@ -52,7 +47,7 @@ export class StreamDecoder {
       stream.entriesAdded = this.readNumber(reader);
     }
     for (let left = reader.length(); left > 0 && !reader.isFailed; left--) this.readGroup(stream, type, reader);
-    if (type >= RDB_STREAM_LISTPACKS_4) this.readProducers(reader);
+    if (type >= rdb.RDB_STREAM_LISTPACKS_4) this.readProducers(reader);
   }
 
   /** Two limits, the idempotent producers, and two counters. Limits and counters mean nothing without producers. */
@@ -83,7 +78,7 @@ export class StreamDecoder {
     const { groups } = stream;
     const name = reader.string(this.text);
     this.readId(reader);
-    const hasEntriesRead = type !== RDB_STREAM_LISTPACKS;
+    const hasEntriesRead = type !== rdb.RDB_STREAM_LISTPACKS;
     const entriesRead = hasEntriesRead ? this.readNumber(reader) : stream.countUpTo(this.id);
     if (reader.isFailed || stream.findGroup(name) !== 0) return reader.fail();
     const group = stream.createGroup(name, this.id, entriesRead);
@@ -98,7 +93,7 @@ export class StreamDecoder {
     for (let left = reader.length(); left > 0 && !reader.isFailed; left--) {
       assigned += this.readConsumer(stream, group, type, reader);
     }
-    if (type >= RDB_STREAM_LISTPACKS_5 && reader.length() > 0) {
+    if (type >= rdb.RDB_STREAM_LISTPACKS_5 && reader.length() > 0) {
       return reader.fail('a group has entries that XNACK has released, which is not supported');
     }
     if (assigned !== pending) reader.fail();
@@ -109,7 +104,7 @@ export class StreamDecoder {
     const { groups } = stream;
     const name = reader.string(this.text);
     const seenMs = this.readTime(reader);
-    const activeMs = type >= RDB_STREAM_LISTPACKS_3 ? this.readTime(reader) : seenMs;
+    const activeMs = type >= rdb.RDB_STREAM_LISTPACKS_3 ? this.readTime(reader) : seenMs;
     if (reader.isFailed || groups.findConsumer(group, name) !== 0) {
       reader.fail();
       return 0;

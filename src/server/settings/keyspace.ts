@@ -6,21 +6,17 @@ import { integer, LONG_MAX, memory } from '../../base';
 import { DEFAULT_LIMITS, type Keyspace, type PackingLimits } from '../../storage';
 import type { ServerSettings } from '.';
 
-const count = (name: keyof PackingLimits, does: string, alias?: string): ReturnType<typeof integer> =>
-  integer(DEFAULT_LIMITS[name], { max: LONG_MAX, does, ...(alias === undefined ? {} : { alias }) });
-const bytes = (name: keyof PackingLimits, does: string, alias?: string): ReturnType<typeof memory> =>
-  memory(DEFAULT_LIMITS[name], { does, ...(alias === undefined ? {} : { alias }) });
+/** Hashes and sorted sets were ziplists before Redis 7, and their settings still have those names too. */
+const aliasOf = (name: string) => (/^(hash|zset)-/.test(name) ? { alias: name.replace('listpack', 'ziplist') } : {});
+const count = (name: keyof PackingLimits, does: string) =>
+  integer(DEFAULT_LIMITS[name], { max: LONG_MAX, does, ...aliasOf(name) });
+const bytes = (name: keyof PackingLimits, does: string) => memory(DEFAULT_LIMITS[name], { does, ...aliasOf(name) });
 
 export const PACKING_SETTINGS = {
-  'hash-max-listpack-entries': count(
-    'hash-max-listpack-entries',
-    'Fields up to which a hash is stored compactly.',
-    'hash-max-ziplist-entries',
-  ),
+  'hash-max-listpack-entries': count('hash-max-listpack-entries', 'Fields up to which a hash is stored compactly.'),
   'hash-max-listpack-value': bytes(
     'hash-max-listpack-value',
     'Bytes of a field or value up to which a hash is stored compactly.',
-    'hash-max-ziplist-value',
   ),
   'list-max-listpack-size': integer(DEFAULT_LIMITS['list-max-listpack-size'], {
     min: -2147483648,
@@ -33,12 +29,10 @@ export const PACKING_SETTINGS = {
   'zset-max-listpack-entries': count(
     'zset-max-listpack-entries',
     'Members up to which a sorted set is stored compactly.',
-    'zset-max-ziplist-entries',
   ),
   'zset-max-listpack-value': bytes(
     'zset-max-listpack-value',
     'Bytes of a member up to which a sorted set is stored compactly.',
-    'zset-max-ziplist-value',
   ),
   'stream-node-max-bytes': bytes('stream-node-max-bytes', 'Bytes of a node of a stream; 0 for no limit.'),
   'stream-node-max-entries': count('stream-node-max-entries', 'Entries of a node of a stream; 0 for no limit.'),
@@ -50,4 +44,17 @@ export function bindPacking(settings: ServerSettings, { limits }: Keyspace): voi
     limits[name] = settings.values[name];
     settings.onChange(name, (value) => (limits[name] = value));
   }
+}
+
+/** Applies the settings of eviction to a keyspace, now and after each change. */
+export function bindEviction(settings: ServerSettings, { eviction }: Keyspace): void {
+  const { values } = settings;
+  eviction.choose(values['maxmemory-policy']);
+  eviction.samples = values['maxmemory-samples'];
+  eviction.lfuLogFactor = values['lfu-log-factor'];
+  eviction.lfuDecayMinutes = values['lfu-decay-time'];
+  settings.onChange('maxmemory-policy', (policy) => eviction.choose(policy));
+  settings.onChange('maxmemory-samples', (samples) => (eviction.samples = samples));
+  settings.onChange('lfu-log-factor', (factor) => (eviction.lfuLogFactor = factor));
+  settings.onChange('lfu-decay-time', (minutes) => (eviction.lfuDecayMinutes = minutes));
 }
