@@ -5,6 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { lstatSync, readdirSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { parseCLI, startVitest } from 'vitest/node';
 import { seconds, SummaryReporter } from './test-reporter.mjs';
@@ -13,7 +14,7 @@ const CHECKS = {
   types: 'node_modules/tsgo/bin/tsc -p .',
   'types of the console': 'node_modules/tsgo/bin/tsc -p console',
   lint: 'node_modules/oxlint/bin/oxlint --type-aware',
-  format: 'node_modules/prettier/bin/prettier.cjs --cache --check --log-level warn .',
+  'format of edited files': `node_modules/prettier/bin/prettier.cjs --cache --check -u ${editedFiles().join(' ')}`,
 };
 
 const { filter, options } = parseCLI(['vitest', 'run', ...process.argv.slice(2)]);
@@ -28,7 +29,7 @@ if (failedSteps.length > 0) console.log(`FAILED: ${failedSteps.join(', ')}`);
 process.stdout.write(`${reporter.countLine()}\n`, () => process.exit(failedSteps.length > 0 ? 1 : 0));
 
 async function buildAndTest() {
-  const isBuilt = await step('build', () => node(`scripts/build.mjs --if-stale${isQuick ? ' esm' : ''}`));
+  const isBuilt = await step('build', () => node(`scripts/build.mjs --if-stale${isQuick ? ' esm cjs' : ''}`));
   if (isBuilt) await step('tests', test);
 }
 
@@ -38,6 +39,20 @@ async function buildAndTest() {
  */
 async function check() {
   for (const [name, line] of Object.entries(CHECKS)) await step(name, () => node(line, { isInBackground: true }));
+}
+
+/** Checking the format of all files takes a minute, so that is left to CI. These are the files written since `npm ci`. */
+function editedFiles() {
+  const installedMs = lstatSync('node_modules/.package-lock.json').mtimeMs;
+  const inFolders = ['bench', 'bin', 'console', 'docs', 'examples', 'scripts', 'src', 'test'].flatMap((folder) =>
+    readdirSync(folder, { recursive: true }).map((name) => `${folder}/${name}`),
+  );
+  const edited = [...readdirSync('.'), ...inFolders].filter((path) => {
+    const stat = lstatSync(path);
+    return stat.isFile() && stat.mtimeMs > installedMs && !path.includes(' ');
+  });
+  // Without any file, prettier would read its standard input.
+  return ['package.json', ...edited];
 }
 
 async function test() {

@@ -40,9 +40,9 @@ function removeFolders(): void {
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true });
 }
 
-/** Builds the programs in dist/ if they are outdated. Call it in `beforeAll`. */
+/** Builds the code in dist/ if it is outdated. Call it in `beforeAll`. */
 export function build(): void {
-  execFileSync(process.execPath, ['scripts/build.mjs', '--if-stale', 'esm'], {
+  execFileSync(process.execPath, ['scripts/build.mjs', '--if-stale', 'esm', 'cjs'], {
     cwd: ROOT,
     stdio: 'inherit',
   });

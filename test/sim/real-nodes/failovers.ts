@@ -26,7 +26,7 @@ interface Fault {
   readonly promotions: 0 | 1;
   /** Whether the master cannot renew its lease during the fault. */
   readonly endsLease: boolean;
-  inject(master: Server, cluster: Cluster): void;
+  readonly inject: (master: Server, cluster: Cluster) => void;
 }
 
 /** The groups that own slots from the start. */
