@@ -16,7 +16,7 @@ const ROOT = import.meta.dirname;
 const SLOW_BY_NATURE = [
   /-drill\.test\.ts$/,
   /^test\/(installed|peers|platform)\//,
-  /^test\/bin\/(access|background|cache-config|npm-start|open-files|users)\./,
+  /^test\/bin\/(access|background|batch-threads|cache-config|cache-server|memory-return|metrics|npm-start|open-files|users)\./,
   /^test\/net\/sanitizer-fuzz\./,
 ];
 
@@ -103,7 +103,8 @@ export default defineConfig(({ mode }) => {
       setupFiles: ['test/equal-bytes.ts', 'test/property-seed.ts', 'test/transport-choice.ts'],
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
-      maxWorkers: 2,
+      // Many quick tests wait for timers or processes, so two workers would leave two cores idle for a quarter of the time.
+      maxWorkers: process.env.SLOTCACHE_ROUNDS === 'full' ? 2 : 3,
       experimental: { fsModuleCache: true },
       projects: [
         { name: 'shared', isolate: false },

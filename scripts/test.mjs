@@ -11,9 +11,8 @@ import { parseCLI, startVitest } from 'vitest/node';
 import { seconds, SummaryReporter } from './test-reporter.mjs';
 
 const CHECKS = {
-  types: 'node_modules/tsgo/bin/tsc -p .',
-  'types of the console': 'node_modules/tsgo/bin/tsc -p console',
-  lint: 'node_modules/oxlint/bin/oxlint --type-aware',
+  // The linter has the compiler of tsgo inside, so one pass does both.
+  'types and lint': 'node_modules/oxlint/bin/oxlint --type-aware --type-check',
   'format of edited files': `node_modules/prettier/bin/prettier.cjs --cache --check -u ${editedFiles().join(' ')}`,
 };
 

@@ -27,6 +27,7 @@ import { serverTls } from '../../src/net/tls-context';
 import { TlsGate } from '../../src/net/tls';
 import { serverSettings, type ServerSettings } from '../../src/server';
 import { freePort, hasProgram } from '../bin/daemon';
+import { rounds } from '../rounds';
 import {
   anyServerTls,
   Authority,
@@ -47,7 +48,9 @@ const run = promisify(execFile);
 const hasCliWithTls =
   hasProgram('redis-cli') && execFileSync('redis-cli', ['--help'], { encoding: 'utf8' }).includes('--tls');
 
-describe.skipIf(!hasOpenssl).for(TRANSPORTS)('TLS over the transport %s', (transport) => {
+const transports = rounds(TRANSPORTS.slice(-1), [...TRANSPORTS]);
+
+describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (transport) => {
   const before = currentTransport();
   let folder: string;
   let authority: Authority;

@@ -8,6 +8,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLinearizable, type RegisterOperation } from '../../src/public/sim';
 import { testData } from '../data';
+import { rounds } from '../rounds';
 
 const FOREVER = Infinity;
 
@@ -88,7 +89,7 @@ describe.skipIf(data === null)('etcd logs', () => {
 
   test('there are 102 verdicts', () => expect(verdicts).toHaveLength(102));
 
-  test.each(verdicts.map((line) => line.split(' ')))('log %s: %s', (number, verdict) => {
+  test.each(rounds(verdicts.slice(0, 2), verdicts).map((line) => line.split(' ')))('log %s: %s', (number, verdict) => {
     const text = readFileSync(join(data!, `etcd_${number.padStart(3, '0')}.log`), 'latin1');
     expect(isLinearizable(parseLog(text))).toBe(verdict === 'linearizable');
   });

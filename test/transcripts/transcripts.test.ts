@@ -1,5 +1,5 @@
 /**
- * Plays every transcript on every stage, or on four stages in the quick run. With UPDATE=1, it writes the replies of
+ * Plays every transcript on every stage, or on three stages in the quick run. With UPDATE=1, it writes the replies of
  * every transcript anew from the oracle instead.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { parseTranscript, printTranscript, type Case } from './transcript';
 import type { Stage } from './session';
 
 /** In the quick run these stages play all transcripts, and the others divide the transcripts among themselves. */
-const MAIN_STAGES = ['in-process', 'server RESP3', 'proxy sharded RESP2'];
+const MAIN_STAGES = ['in-process', 'proxy sharded RESP2'];
 
 const stages = allStages();
 /** The replies of these stages become the expected ones when transcripts are updated. */

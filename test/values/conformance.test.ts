@@ -20,6 +20,7 @@ import { replayed } from '../server/journaled';
 import { endAll, makeFolder, StoredNode } from '../server/persistence/stored-node';
 import { emptyKeyspace, loadFed } from '../storage/rdb/rdb-files';
 import { load, Walked } from '../storage/snapshot/walked';
+import { rounds } from '../rounds';
 
 vi.mock('../../src/values/types', async (original) => {
   const { VALUE_TYPES } = await original<typeof import('../../src/values/types')>();
@@ -75,7 +76,9 @@ test('the types under test are those of the list, and the toy', () => {
   expect(VALUE_TYPES.map(({ name }) => name)).toEqual(Object.keys(ADD_ELEMENT));
 });
 
-describe.each(VALUE_TYPES)('$name', ({ name, events, parts }) => {
+describe.each(VALUE_TYPES)('$name', ({ name, events, parts, tag }) => {
+  // The quick run has the most expensive cases only for the newest type and for the toy.
+  const isInDepth = rounds(tag >= VALUE_TYPES.length - 2, true);
   const add = ADD_ELEMENT[name];
   let node: Walked;
   let digest: string;
@@ -161,25 +164,30 @@ describe.each(VALUE_TYPES)('$name', ({ name, events, parts }) => {
     expect(digestOf(kind === 'an RDB' ? load(node.finish()) : replayed(node.finish(), 0).node.keyspace)).toBe(digest);
   });
 
-  test.each([
+  const restarts = [
     ['SAVE', { 'rdb-version': '9' }],
     ['SAVE', { 'rdb-version': '11' }],
     ['PING', { appendonly: 'yes' }],
     ['BGREWRITEAOF', { appendonly: 'yes', 'aof-use-rdb-preamble': 'yes' }],
     ['BGREWRITEAOF', { appendonly: 'yes', 'aof-use-rdb-preamble': 'no' }],
-  ])('is there after %s and a restart, with %j', async (command, more) => {
-    const settings = { dir: makeFolder(), ...more };
-    const first = await StoredNode.start(settings);
-    await Promise.all(linesOf(name).map((line) => first.say(line)));
-    await first.say(command);
-    await first.reaches('aof_rewrite_in_progress', '0');
-    await first.stop();
-    expect(await (await StoredNode.start(settings)).say('DEBUG DIGEST')).toBe(digest);
-  });
+  ] as const;
 
-  test('is moved by compaction', () => {
+  test.each(isInDepth ? restarts : [restarts[tag % restarts.length]])(
+    'is there after %s and a restart, with %j',
+    async (command, more) => {
+      const settings = { dir: makeFolder(), ...more };
+      const first = await StoredNode.start(settings);
+      await Promise.all(linesOf(name).map((line) => first.say(line)));
+      await first.say(command);
+      await first.reaches('aof_rewrite_in_progress', '0');
+      await first.stop();
+      expect(await (await StoredNode.start(settings)).say('DEBUG DIGEST')).toBe(digest);
+    },
+  );
+
+  test.each(isInDepth ? [300] : [])('is moved by compaction, in %i copies', (length) => {
     const { arena, compactor } = node.keyspace;
-    const copies = Array.from({ length: 300 }, (_, i) => i);
+    const copies = Array.from({ length }, (_, i) => i);
     for (const i of copies) node.say(`SETRANGE filler${i} 100000 x`, `COPY ${i % 10 ? 'small' : 'large'} copy${i}`);
     for (const i of copies) node.say(`DEL filler${i}`);
     const before = digestOf(node.keyspace);
