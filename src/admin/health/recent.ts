@@ -14,7 +14,7 @@ export class RecentMeans {
   /** Each name has three numbers for each slice: the number of the slice, a sum and a count. */
   private readonly slices = new Map<string, number[]>();
 
-  /** Adds the values, and returns the means of those names that have had a value in the window. `nowMs` is on the monotonic clock. */
+  /** Adds the values at a monotonic time, and returns the means of the names that have had a value in the window. */
   step<Name extends string>(values: Values<Name>, nowMs: number): Values<Name> {
     const slice = Math.floor(nowMs / SLICE_MS);
     const means: Partial<Record<Name, number>> = {};

@@ -1,5 +1,5 @@
 /**
- * The structure of a cluster in one round: its masters, replicas, proxies and config servers, as redundancy and caps. The functions are pure.
+ * The structure of a cluster in one round: its masters, replicas, proxies and config servers, as redundancy and caps.
  *
  * Both the data nodes and the leader of the config servers tell the roles. The nodes know of a change first, and the
  * leader also knows of nodes whose agent does not answer. A fault counts if either reports it.

@@ -10,8 +10,8 @@
  *     do themselves (COPY, ZRANGESTORE, GEOSEARCHSTORE)
  *
  * The fields of a hash cannot expire in older releases, and they lack the types that are modules. Such an entry stays as
- * it is, and the older replicas are disconnected (`disconnect`). Nothing may commit the journal between
- * a command and its translation.
+ * it is, and the older replicas are disconnected (`disconnect`). Nothing may commit the journal between a command and
+ * its translation.
  */
 import { Bytes } from '../../base';
 import { writeTime } from '../../call';

@@ -5,6 +5,7 @@ import { DEFAULT_LIMITS } from '../../storage/limits';
 import { TREE_ENTRY_BYTES, type ValueSizes } from '../../storage/memory-usage';
 import { blockBytes, type Address } from '../../storage/memory/arena';
 import { ENCODING_STREAM, TYPE_STREAM } from '../../storage/memory/records';
+import type { ValueDecoder } from '../../storage/rdb/decode';
 import {
   RDB_STREAM_LISTPACKS,
   RDB_STREAM_LISTPACKS_2,
@@ -14,6 +15,7 @@ import {
   RDB_VERSION,
   RDB_VERSION_PACKED_SETS,
 } from '../../storage/rdb/format';
+import type { RdbReader } from '../../storage/rdb/reader';
 import type { FrozenSource } from '../../storage/snapshot/frozen';
 import { FrozenNodes } from '../../storage/snapshot/frozen-nodes';
 import { valueType, type RdbForm } from '../../storage/value-type';
@@ -37,7 +39,8 @@ const RADIX_NODE_BYTES = 244;
 const view = new Bytes();
 const nodeId = new StreamId();
 const encoder = new StreamEncoder();
-const decoder = new StreamDecoder();
+/** These keep views of large buffers, so they must not outlive their load or their keyspace. */
+const decoders = new WeakMap<ValueDecoder, StreamDecoder>();
 const commandWriters = new WeakMap<Keyspace, StreamCommands>();
 
 export const streamType = valueType({
@@ -115,11 +118,12 @@ export function isStreamPayload([form]: Uint8Array): boolean {
 }
 
 function formOf(layout: string): RdbForm<Stream> {
-  return {
-    layout,
-    encoding: ENCODING_STREAM,
-    decode: (into, reader, form) => decoder.decode(into.open(), form, reader),
-  };
+  return { layout, encoding: ENCODING_STREAM, decode };
+}
+
+function decode(into: ValueDecoder<Stream>, reader: RdbReader, form: number): void {
+  if (!decoders.has(into)) decoders.set(into, new StreamDecoder());
+  decoders.get(into)!.decode(into.open(), form, reader);
 }
 
 function commandsOf(keyspace: Keyspace): StreamCommands {

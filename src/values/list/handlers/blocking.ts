@@ -1,5 +1,5 @@
 /**
- * List commands that block until there is an element: BLPOP and similar ones. blocking.ts explains how a client is
+ * List commands that block until there is an element: BLPOP and similar ones. call/blocking.ts explains how a client is
  * blocked. When one of the keys may have an element, the handler is called again and parses its arguments again.
  *
  * Commands that may not block (in an EXEC) reply at once what they would reply after a timeout. That is a null

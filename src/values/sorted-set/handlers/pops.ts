@@ -2,7 +2,7 @@
  * Commands that remove members from the low or high end of sorted sets: ZPOPMIN and similar ones, those that accept
  * several keys, and those that block.
  *
- * blocking.ts explains how a client is blocked. When one of the keys may have a member, the handler is called again
+ * call/blocking.ts explains how a client is blocked. When one of the keys may have a member, the handler is called again
  * and parses its arguments again.
  */
 import {
