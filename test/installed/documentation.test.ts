@@ -19,6 +19,8 @@ const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'docs/DUAL-WRITE.md': /^done/,
   'docs/MOVING.md': /moves done/,
   'docs/PLATFORM.md': /^OK$/,
+  'docs/reference/cachectl.md': /--help/,
+  'docs/reference/http-api.md': /"name":"orders"/,
 };
 
 const project = emptyProject();
@@ -61,23 +63,25 @@ describe.skipIf(!hasMachines)('on a machine', () => {
     onTestFinished(() => machine.stop());
     // The README uses npx in a project. The other pages assume a global installation.
     if (page !== 'README.md') await machine.run('npm install --global slotcache\ncd "$(mktemp -d)"');
-    const output = await machine.run(blocksOf(textOf(page), 'sh').join(''));
-    expect(output.split('\n').at(-1)).toMatch(LAST_LINES[page]);
+    await runPage(machine, page);
     return machine;
   }
 
-  test.each(['README.md', 'docs/REPLICATION.md', 'docs/PLATFORM.md'])(
-    'the commands of %s',
-    async (page) => void (await follow(page)),
-  );
+  async function runPage(machine: Machine, page: string): Promise<void> {
+    const output = await machine.run(blocksOf(textOf(page), 'sh').join(''));
+    expect(output.split('\n').at(-1)).toMatch(LAST_LINES[page]);
+  }
+
+  test('the commands of docs/PLATFORM.md, and then those of the HTTP API', async () => {
+    await runPage(await follow('docs/PLATFORM.md'), 'docs/reference/http-api.md');
+  });
+
+  test.each(['README.md', 'docs/REPLICATION.md'])('the commands of %s', async (page) => void (await follow(page)));
 
   test('the commands of docs/CONTROL.md, DUAL-WRITE.md and MOVING.md, and then every cachectl in the text of a page', async () => {
     const machine = await follow('docs/CONTROL.md');
     await machine.run('redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes');
-    const moved = await machine.run(blocksOf(textOf('docs/DUAL-WRITE.md'), 'sh').join(''));
-    expect(moved.split('\n').at(-1)).toMatch(LAST_LINES['docs/DUAL-WRITE.md']);
-    const drained = await machine.run(blocksOf(textOf('docs/MOVING.md'), 'sh').join(''));
-    expect(drained.split('\n').at(-1)).toMatch(LAST_LINES['docs/MOVING.md']);
+    for (const page of ['DUAL-WRITE.md', 'MOVING.md', 'reference/cachectl.md']) await runPage(machine, `docs/${page}`);
     expect(await machine.run('redis-cli -p 6380 GET moved')).toBe('yes');
     const lines = inlineCode(/^cachectl /);
     expect(lines.length).toBeGreaterThan(10);

@@ -5,7 +5,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../bin/daemon';
 
-export const PAGES = ['README.md', 'CONTRIBUTING.md', ...readdirSync(join(ROOT, 'docs')).map((name) => `docs/${name}`)];
+export const PAGES = [
+  'README.md',
+  'CONTRIBUTING.md',
+  ...readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => `docs/${name}`),
+];
 
 export function textOf(page: string): string {
   return readFileSync(join(ROOT, page), 'utf8');
@@ -18,8 +24,10 @@ export function blocksOf(text: string, language: string): string[] {
     .map((match) => match[2]);
 }
 
-/** The inline code of all pages that matches a pattern, each once. */
+/** The inline code that matches a pattern, each once. That of the references is left out, because it has placeholders. */
 export function inlineCode(pattern: RegExp): string[] {
-  const all = PAGES.flatMap((page) => [...textOf(page).matchAll(/`([^`\n]+)`/g)].map((match) => match[1]));
+  const all = PAGES.filter((page) => !page.startsWith('docs/reference/')).flatMap((page) =>
+    [...textOf(page).matchAll(/`([^`\n]+)`/g)].map((match) => match[1]),
+  );
   return [...new Set(all.filter((code) => pattern.test(code)))];
 }

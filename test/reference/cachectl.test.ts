@@ -39,7 +39,7 @@ This page lists every command of \`cachectl\` with its arguments and options. So
 \`npm run generate\` writes this page.
 
 \`\`\`sh
-cachectl --servers 127.0.0.1:6390 status
+cachectl status
 cachectl groups switch --help
 \`\`\`
 

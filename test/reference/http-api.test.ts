@@ -118,9 +118,10 @@ ${sections.map(({ title }) => `[${title}](#${title.toLowerCase().replaceAll(' ',
 
 ## Requests
 
+After \`export CACHECTL_TOKEN=$(cachectl login alice)\`, this lists the clusters:
+
 \`\`\`sh
-TOKEN=$(cachectl login alice)
-curl -H "Authorization: Bearer $TOKEN" http://127.0.0.1:6399/api/v1/clusters
+curl -s -H "Authorization: Bearer $CACHECTL_TOKEN" http://127.0.0.1:6399/api/v1/clusters
 \`\`\`
 
 - All paths begin with \`/api/v1\`. A GET has its fields in the query, and any other request as a JSON object in the body.
