@@ -141,6 +141,8 @@ export interface MonitorPart extends ControlPart {
   opinionsCame(from: NodeId, opinions: Opinions): void;
   /** An agent reports that the process with this run id has ended. Run ids that are not in the state are ignored. */
   attested?(runId: string): void;
+  /** The watchdog of a data node reports that its main thread has been in one command for so long. */
+  busy?(runId: string, busyMs: number): void;
   /** The health and last report of a member; '' and −1 for unknown values. */
   describe(memberId: string): Figures;
 }

@@ -43,6 +43,7 @@ import type {
   ServerDialer,
 } from './control-host';
 import { MembershipReconciler } from './peers/membership-reconciler';
+import { KNOWS_LEVEL, LEVEL, raiseLevel } from './peers/level';
 import { KNOWS_MOVES } from './moves/requests';
 import { Operations } from './api/operations';
 import { RequestForwarder, type ControlAnswer, type Verdict } from './api/request-forwarder';
@@ -258,6 +259,7 @@ export class ControlPlane implements ControlHost {
    */
   carryOut(request: ForwardedRequest, from: NodeId, answered: (verdict: Verdict) => void): void {
     if (request.words.join(' ') === KNOWS_MOVES) return answered({ kind: 'value', value: 1 });
+    if (request.words.join(' ') === KNOWS_LEVEL) return answered({ kind: 'value', value: LEVEL });
     if (!this.isRunning || !this.raft.isLeader) return answered({ kind: 'not-leader' });
     this.raft.read((isCurrent) => {
       if (isCurrent) this.execute(request, from, answered);
@@ -415,13 +417,15 @@ export class ControlPlane implements ControlHost {
   private setConfirmedLeader(isConfirmed: boolean): void {
     this.isConfirmedLeader = isConfirmed;
     for (const part of this.parts.all) part.leadershipChanged?.();
-    if (!isConfirmed || this.state.clusterId !== '') return;
+    if (!isConfirmed) return;
+    if (this.state.clusterId !== '') return raiseLevel(this, this.forwarder, false);
     const command = {
       does: 'name-cluster',
       clusterId: this.world.random.identifier(),
       rules: JOB_QUEUE_RULES,
     } as const;
     this.propose(command, `config server ${this.id}`, () => undefined);
+    raiseLevel(this, this.forwarder, this.state.view.groups.length === 0);
   }
 
   private fail(error: Error): void {

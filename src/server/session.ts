@@ -36,6 +36,8 @@ export class ClientState {
   subscriptions: Subscriptions | null = null;
   tracker: Tracker | null = null;
   isMonitor = false;
+  /** The version of the view by which a proxy routes, or −1 if it has not told. It is null for other clients. */
+  routedVersion: number | null = null;
   /** Gets all further bytes, because slots arrive over this connection; see Importer. */
   diverted: ConnectionHandler['received'] | null = null;
 

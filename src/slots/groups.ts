@@ -2,7 +2,7 @@
  * Groups and members of a cluster view, and the rules that each group and each member must satisfy by itself.
  *
  * A group has one master and any number of replicas, or is still empty. A member is a server at an
- * address. The address (`host:port`) is its identity, because all other parties know only that. Rules that
+ * address. The address (`host:port`) is its name, and `node` says which cache-server must answer there. Rules that
  * concern several groups (a member in two of them, the owner of each slot) are checked by `ClusterView`.
  *
  * Each type has two forms: the *parts* (plain numbers and strings, as in JSON or as a caller writes
@@ -40,6 +40,11 @@ export interface MemberParts {
   /** The location of the member, for reads from nearby replicas; '' if not set. */
   readonly zone: string;
   readonly role: Role;
+  /**
+   * The id of the cache-server that was accepted at this address. It is missing for stock servers, for cache-servers
+   * that are too old to have one, and until the config servers have seen the server.
+   */
+  readonly node?: string | undefined;
 }
 
 export interface Member extends MemberParts {
@@ -86,8 +91,13 @@ export function groupId(id: number): GroupId {
   return id as GroupId;
 }
 
+/** Whether the text can be the id of a cluster or of a node. */
+export function isIdentifier(text: string): boolean {
+  return /^[A-Za-z0-9]{1,64}$/.test(text);
+}
+
 /** Checks the values of one member. @throws CacheError BAD_VIEW */
-function makeMember({ host, port, zone, role }: MemberParts): Member {
+function makeMember({ host, port, zone, role, node }: MemberParts): Member {
   if (!/^[A-Za-z0-9._:%-]+$/.test(host) || host.length > HOST_CHARS_MAX) {
     refuse(`${JSON.stringify(host)} is neither a host name nor an IP address`);
   }
@@ -96,7 +106,8 @@ function makeMember({ host, port, zone, role }: MemberParts): Member {
     refuse(`a zone is named with at most ${ZONE_CHARS_MAX} letters, digits, '.', '_' and '-'`);
   }
   if (role !== 'master' && role !== 'replica') refuse(`a role is master or replica, not ${String(role)}`);
-  return Object.freeze({ id: `${host}:${port}`, host, port, zone, role });
+  if (node !== undefined && !isIdentifier(node)) refuse('the id of a node has 1 to 64 letters and digits');
+  return Object.freeze({ id: `${host}:${port}`, host, port, zone, role, ...(node !== undefined && { node }) });
 }
 
 /** Checks the values of one group, its members, and that it has one master or is empty. @throws CacheError BAD_VIEW */

@@ -4,6 +4,7 @@ export {
   GROUP_ID_MAX,
   GROUP_MEMBERS_MAX,
   groupId,
+  isIdentifier,
   type Engine,
   type Group,
   type GroupParts,

@@ -22,9 +22,15 @@ import {
 /** `[from, to, group]`: the group owns the slots from `from` to `to`, both included. */
 export type SlotRange = readonly [from: number, to: number, group: number];
 
+/** The settings of the cluster by name. An older control plane sends none. */
+export type ViewSettings = Readonly<Record<string, number | undefined>>;
+
 /** The JSON form of a view. Slots that are in no range have no owner. */
 export interface ViewParts {
   readonly version: number;
+  /** See `ClusterView.cluster`. */
+  readonly cluster?: string;
+  readonly settings?: ViewSettings;
   readonly groups: readonly GroupParts[];
   readonly slots: readonly SlotRange[];
   /** See SlotRules. */
@@ -52,6 +58,8 @@ export function readViewParts(source: unknown): ViewParts {
   const view = record(typeof source === 'string' ? parseJson(source) : source, 'the view');
   return {
     version: number(view['version'], 'version'),
+    cluster: text(view['cluster'] ?? '', 'cluster'),
+    settings: readSettings(record(view['settings'] ?? {}, 'settings')),
     groups: list(view['groups'], 'groups', GROUPS_MAX).map(readGroup),
     slots: list(view['slots'], 'slots', SLOT_COUNT).map(readRange),
     rules: texts(view['rules'], 'rules'),
@@ -61,6 +69,10 @@ export function readViewParts(source: unknown): ViewParts {
     moves: list(view['moves'] ?? [], 'moves', SLOT_COUNT).map(readMove),
     leftovers: list(view['leftovers'] ?? [], 'leftovers', GROUPS_MAX).map(readLeftovers),
   };
+}
+
+function readSettings(settings: Record<string, unknown>): ViewSettings {
+  return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, number(value, 'a setting')]));
 }
 
 function readGroup(value: unknown, index: number): GroupParts {
@@ -86,6 +98,7 @@ function readMember(value: unknown, path: string): MemberParts {
     zone: text(member['zone'], `${path}.zone`),
     // `makeMember` checks this word.
     role: text(member['role'], `${path}.role`) as Role,
+    ...(member['node'] !== undefined && { node: text(member['node'], `${path}.node`) }),
   };
 }
 

@@ -35,7 +35,7 @@ import type { Leftovers, SlotMove } from './moves';
 import { SlotRules } from './rules';
 import { parseSlots } from './slot-list';
 import { SLOT_COUNT, type SlotId } from './slot-of';
-import { GROUPS_MAX, readViewParts, USERS_MAX, type SlotRange, type ViewParts } from './view-text';
+import { GROUPS_MAX, readViewParts, USERS_MAX, type SlotRange, type ViewParts, type ViewSettings } from './view-text';
 
 /** Used instead of a group number for slots without an owner. */
 export const GROUP_NONE = -1;
@@ -46,6 +46,13 @@ export class ClusterView {
 
   /** Grows by one per change; 0 … 2^53 − 1. */
   readonly version: number;
+  /**
+   * The id of the cluster. Versions and epochs can be compared only within one cluster. It is '' until all config
+   * servers check identities and respect the leases of groups, so nodes rely on both only if it is set.
+   */
+  readonly cluster: string;
+  /** The settings of the cluster. They are empty while `cluster` is. */
+  readonly settings: ViewSettings;
   readonly groups: readonly Group[];
   readonly rules: SlotRules;
   /** The users of the proxies, as lines of ACL LIST. */
@@ -75,6 +82,8 @@ export class ClusterView {
     if (groups.length > GROUPS_MAX) refuse(`a view has at most ${GROUPS_MAX} groups`);
     if (users.length > USERS_MAX) refuse(`a cluster has at most ${USERS_MAX} users`);
     this.version = version;
+    this.cluster = parts.cluster ?? '';
+    this.settings = parts.settings ?? {};
     this.rules = new SlotRules(rules);
     this.users = users;
     this.groups = Object.freeze(groups.map(makeGroup).sort((a, b) => a.id - b.id));
@@ -119,12 +128,13 @@ export class ClusterView {
   private parts(): ViewParts {
     return {
       version: this.version,
+      ...(this.cluster !== '' && { cluster: this.cluster, settings: this.settings }),
       groups: this.groups.map(({ id, epoch, engine, state, members }) => ({
         id,
         epoch,
         engine,
         state,
-        members: members.map(({ host, port, zone, role }) => ({ host, port, zone, role })),
+        members: members.map(({ id: _, ...member }) => member),
       })),
       slots: this.ranges(),
       ...(this.rules.texts.length > 0 ? { rules: this.rules.texts } : {}),
@@ -210,6 +220,13 @@ export class ClusterView {
     if (group.master !== null && member.role === 'master') refuse(`group ${id} has a master, ${group.master.id}`);
     if (group.master === null && member.role === 'replica') refuse(`group ${id} has no master to replicate from`);
     return this.replaceMembers(group, [...group.members, member]);
+  }
+
+  /** Sets which cache-server must answer at the address of a member; undefined accepts any server. */
+  withNode(id: number, memberId: string, node: string | undefined): ClusterView {
+    const group = this.requireGroup(id);
+    const named = requireMember(group, memberId);
+    return this.replace(group, { members: group.members.map((each) => (each === named ? { ...each, node } : each)) });
   }
 
   /** Removes a member. The master can only be removed last, and not while the group owns slots. */

@@ -3,6 +3,7 @@
  * views over it, and renew their lease.
  */
 export { type Connect, type Words } from './config-connection';
+export { expectationOf } from './expectation';
 export { Lease } from './lease';
 export {
   dutyWord,

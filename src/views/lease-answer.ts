@@ -3,8 +3,8 @@
  *
  * It is an array, and a value means what its position says:
  *
- *     to a proxy       lease-ms  view-version  [refusal]
- *     to a data node   lease-ms  view-version  duty  group  epoch  master-host  master-port  fork-stream  fork-offset
+ *     to a proxy       lease-ms  view-version  [refusal  [cluster  busy-members]]
+ *     to a data node   lease-ms  view-version  duty  group  epoch  master-host  master-port  fork-stream  fork-offset  [cluster]
  *
  * Values that a duty does not need are '', 0 or −1. Writer and reader stand side by side here, because config servers, proxies and
  * data nodes of different versions must understand each other. A reader accepts an answer as a whole or not at all: a data node must
@@ -33,6 +33,8 @@ export interface ServerLeaseAnswer {
   /** Where the new master's data forked from the stream of the former master; '' and −1 if unknown. */
   readonly forkStream: string;
   readonly forkOffset: number;
+  /** The id of the cluster, if its view has one. */
+  readonly cluster?: string;
 }
 
 export interface ProxyLeaseAnswer {
@@ -40,6 +42,10 @@ export interface ProxyLeaseAnswer {
   readonly leaseMs: number;
   /** Why there is no lease; '' if there is one. */
   readonly refusal: string;
+  /** The id of the cluster, if its view has one. */
+  readonly cluster?: string;
+  /** The members, as `host:port`, that are alive but do not answer because a command takes long. */
+  readonly busy?: readonly string[];
 }
 
 /** The duties as they are written in the answer and in INFO. Released versions know these words. */
@@ -57,8 +63,19 @@ export function dutyWord(duty: Duty): string {
 }
 
 export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string | number)[] {
-  const { leaseMs, viewVersion, duty, group, epoch, host, port, forkStream, forkOffset } = answer;
-  return [leaseMs, viewVersion, WORDS[duty], group, epoch, host, port, forkStream, forkOffset];
+  const { leaseMs, viewVersion, duty, group, epoch, host, port, forkStream, forkOffset, cluster } = answer;
+  return [
+    leaseMs,
+    viewVersion,
+    WORDS[duty],
+    group,
+    epoch,
+    host,
+    port,
+    forkStream,
+    forkOffset,
+    ...(cluster ? [cluster] : []),
+  ];
 }
 
 /** Returns null if the values are not such an answer. */
@@ -75,6 +92,7 @@ export function readServerAnswer(values: readonly Reply[]): ServerLeaseAnswer | 
     port: wholeOf(values[6]),
     forkStream: textOf(values[7]),
     forkOffset: wholeOf(values[8]),
+    ...(values.length > 9 && { cluster: textOf(values[9]) }),
   };
   if (answer.leaseMs < 0 || answer.viewVersion < 0) return null;
   if (duty === 'follow' && (answer.host === '' || answer.port < 1 || answer.port > PORT_MAX)) return null;
@@ -83,14 +101,18 @@ export function readServerAnswer(values: readonly Reply[]): ServerLeaseAnswer | 
 
 export function writeProxyAnswer(
   viewVersion: number,
-  { leaseMs, refusal }: ProxyLeaseAnswer,
+  { leaseMs, refusal, cluster, busy = [] }: ProxyLeaseAnswer,
 ): readonly (string | number)[] {
+  if (cluster) return [leaseMs, viewVersion, refusal, cluster, busy.join(' ')];
   return refusal === '' ? [leaseMs, viewVersion] : [leaseMs, viewVersion, refusal];
 }
 
 export function readProxyAnswer(values: readonly Reply[]): ProxyLeaseAnswer {
   const leaseMs = Number(values[0]);
-  return leaseMs > 0 ? { leaseMs, refusal: '' } : { leaseMs: 0, refusal: String(values[2]) };
+  return {
+    ...(leaseMs > 0 ? { leaseMs, refusal: '' } : { leaseMs: 0, refusal: String(values[2]) }),
+    ...(values.length > 3 && { cluster: textOf(values[3]), busy: textOf(values[4]).split(' ').filter(Boolean) }),
+  };
 }
 
 /** An integer, also if it was sent as text; −1 for anything else. */

@@ -14,6 +14,8 @@ const PRINTABLE = /^[ -~]{0,255}$/;
 /** The parsed INFO. */
 export interface NodeInfo {
   readonly report: MemberReport;
+  /** The id of the node; '' if it has none. */
+  readonly node: string;
   /** The role that the node has from its lease (`slotcache_duty`); '' for stock servers. */
   readonly duty: string;
   /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
@@ -50,7 +52,13 @@ export function readInfo(text: string): NodeInfo | null {
   };
   const evicts = word('maxmemory_policy') !== 'noeviction';
   const memory = { usedBytes: number('used_memory', 0), maxBytes: number('maxmemory', 0), evicts };
-  return { report, duty: word('slotcache_duty'), replicationError: word('slotcache_replication_error'), memory };
+  return {
+    report,
+    node: word('slotcache_node'),
+    duty: word('slotcache_duty'),
+    replicationError: word('slotcache_replication_error'),
+    memory,
+  };
 }
 
 /** The values are stored, shown and logged, so only short printable text is accepted. */

@@ -111,16 +111,24 @@ export class Reconciler implements ControlPart {
   }
 
   /** Proposes to record a new run id if the process is accepted. Returns whether it did. */
-  private identify(group: Group, { id }: Member, report: MemberReport): boolean {
+  private identify(group: Group, { id, node: knownNode }: Member, report: MemberReport): boolean {
     const known = this.host.state.members.get(id)?.runId;
-    if (known === undefined || known === report.runId || report.runId === '' || report.isLoading) return false;
+    const node = (this.host.state.level > 0 && this.monitor.info(id)?.node) || undefined;
+    const isSame = known === report.runId && knownNode === node;
+    if (known === undefined || isSame || report.runId === '' || report.isLoading) return false;
     if (id === group.master?.id) {
       if (group.state !== 'serving' || isReplaced(this.host.state, this.monitor, group)) return false;
       if (!haveReportedSince(this.monitor, group)) return false;
     }
     this.orderedMs.set(id, this.nowMs);
     this.host.propose(
-      { does: 'identify-member', group: group.id, memberId: id, runId: report.runId },
+      {
+        does: 'identify-member',
+        group: group.id,
+        memberId: id,
+        runId: report.runId,
+        ...(node !== undefined && { node }),
+      },
       'reconciler',
       () => {},
     );

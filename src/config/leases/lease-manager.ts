@@ -146,10 +146,10 @@ export class LeaseManager implements LeaseManagerPart {
     );
     if (missed !== undefined) {
       const refusal = `the view ${missed.version} is not in force at this proxy`;
-      return { values: writeProxyAnswer(view.version, { leaseMs: 0, refusal }) };
+      return { values: writeProxyAnswer(view.version, { leaseMs: 0, refusal, cluster: view.cluster }) };
     }
     this.proxies.grant(runId, leaseMs, this.nowMs);
-    return { values: writeProxyAnswer(view.version, { leaseMs, refusal: '' }) };
+    return { values: writeProxyAnswer(view.version, { leaseMs, refusal: '', cluster: view.cluster }) };
   }
 
   /**
@@ -205,6 +205,7 @@ export class LeaseManager implements LeaseManagerPart {
         port: 0,
         forkStream: '',
         forkOffset: -1,
+        cluster: this.host.state.view.cluster,
         ...details,
       }),
     };

@@ -27,6 +27,24 @@ export const CLUSTER_SETTINGS = {
     most: 480_000,
     does: 'How long a lease lasts, in milliseconds from the sending of its renewal; at most 0.8 × `down-after-ms`.',
   },
+  'busy-limit-ms': {
+    initial: 30_000,
+    least: 0,
+    most: 3_600_000,
+    does: 'Milliseconds for which one command may keep a cache-server from answering before it is considered down.',
+  },
+  'unwritable-after-ms': {
+    initial: 5000,
+    least: 0,
+    most: 3_600_000,
+    does: 'Milliseconds after which a master that answers but cannot write is replaced by a healthy replica; 0: never.',
+  },
+  'strict-slots': {
+    initial: 0,
+    least: 0,
+    most: 1,
+    does: '1: a cache-server refuses keys of other groups from direct clients too, and not only from proxies.',
+  },
   'lag-limit-bytes': {
     initial: 0,
     least: 0,
@@ -97,6 +115,9 @@ export const CLUSTER_SETTING_NAMES = Object.keys(CLUSTER_SETTINGS) as ClusterSet
 export const DEFAULT_CLUSTER_SETTINGS = Object.fromEntries(
   CLUSTER_SETTING_NAMES.map((name) => [name, CLUSTER_SETTINGS[name].initial]),
 ) as ClusterSettings;
+
+/** The defaults of a cluster that this version forms, where they differ. Older clusters keep their values. */
+export const NEW_CLUSTER_SETTINGS = { 'down-after-ms': 3000, 'strict-slots': 1 } satisfies Partial<ClusterSettings>;
 
 /** As a share of `down-after-ms`: a lease must have lapsed before a replica is promoted. */
 const LEASE_SHARE_MAX = 0.8;

@@ -24,6 +24,10 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return `GROUP REMOVE ${command.group} ${command.memberId}`;
     case 'identify-member':
       return `GROUP IDENTIFY ${command.group} ${command.memberId} ${command.runId}`;
+    case 'confirm-members':
+      return `GROUP CONFIRM ${command.group} VIEW ${command.version}`;
+    case 'raise-level':
+      return `CLUSTER LEVEL ${command.level}`;
     case 'note-stream':
       return `GROUP STREAM ${command.group} ${command.era.stream} SINCE ${command.era.since}`;
     case 'assign-slots':

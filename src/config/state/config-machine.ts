@@ -43,6 +43,8 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   'add-member': true,
   'remove-member': true,
   'identify-member': true,
+  'confirm-members': true,
+  'raise-level': true,
   'note-stream': true,
   'assign-slots': true,
   'spread-slots': true,

@@ -7,7 +7,7 @@
  */
 import type { HistoryEntry } from '../../failover';
 import type { DualWrite, Engine, MemberParts } from '../../slots';
-import type { ClusterSettingName } from './cluster-settings';
+import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
 import type { MoveCommand } from '../moves/records';
 
 /** Limit for the length of a replication id; those of Redis have 40 characters. */
@@ -46,6 +46,11 @@ export interface MemberRecord {
    * data may be older.
    */
   readonly runId: string;
+  /**
+   * The version of the view that added this replica, until its master has confirmed that view. Before that, the master
+   * could hold the lease of its group without this member, so the member cannot fence it.
+   */
+  readonly unconfirmedSince?: number;
 }
 
 /**
@@ -148,7 +153,18 @@ export type ConfigCommand =
     }
   | { readonly does: 'remove-member'; readonly group: number; readonly memberId: string }
   /** Accepts a new process at a member's address. */
-  | { readonly does: 'identify-member'; readonly group: number; readonly memberId: string; readonly runId: string }
+  | {
+      readonly does: 'identify-member';
+      readonly group: number;
+      readonly memberId: string;
+      readonly runId: string;
+      /** The id of the node, if it has one. It is ignored below level 1. */
+      readonly node?: string;
+    }
+  /** The master of the group acts by the view with this version, so it knows the members of that view. Level 1. */
+  | { readonly does: 'confirm-members'; readonly group: number; readonly version: number }
+  /** All config servers know the commands of this level. A new cluster gets its defaults with `settings`. */
+  | { readonly does: 'raise-level'; readonly level: number; readonly settings?: Partial<ClusterSettings> }
   /**
    * Adds an entry to the group's replication history (`era`): the stream that its master writes now. Refused unless the
    * group is serving at `epoch`.

@@ -59,6 +59,11 @@ function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, Move
       };
     case 'identify-member':
       return identifyMember(state, command);
+    case 'confirm-members':
+      return { members: confirmedMembers(state, command.group, command.version) };
+    case 'raise-level':
+      if (command.level <= (state.level ?? 0)) refuse(`the cluster has the level ${state.level}`);
+      return { level: command.level, settings: { ...state.settings, ...command.settings } };
     case 'note-stream':
       return noteStream(state, command);
     case 'assign-slots':
@@ -131,14 +136,30 @@ function addMember(state: StateParts, { group, member, engine, runId }: Command<
   const id = `${member.host}:${member.port}`;
   const twin = runId === '' ? undefined : [...state.members.values()].find((other) => other.runId === runId);
   if (twin !== undefined) refuse(`${id} is the server that is a member as ${twin.id}`);
-  return { view, members: new Map([...state.members, [id, { id, runId }]]) };
+  const isUnconfirmed = !isFirst && engine === 'slotcache' && (state.level ?? 0) > 0;
+  const record = { id, runId, ...(isUnconfirmed && { unconfirmedSince: state.view.version + 1 }) };
+  return { view, members: new Map([...state.members, [id, record]]) };
 }
 
-function identifyMember(state: StateParts, { group, memberId, runId }: Command<'identify-member'>): Changes {
+/** The records of all members, after the master of `group` has got the view with this version. */
+function confirmedMembers(state: StateParts, group: number, version: number): StateParts['members'] {
+  const members = new Map(state.members);
+  for (const { id } of requireGroup(state.view, group).members) {
+    const record = members.get(id);
+    if (record?.unconfirmedSince !== undefined && record.unconfirmedSince <= version)
+      members.set(id, { id, runId: record.runId });
+  }
+  return members;
+}
+
+function identifyMember(state: StateParts, { group, memberId, runId, node }: Command<'identify-member'>): Changes {
   const { master, members } = requireGroup(state.view, group);
   if (!members.some(({ id }) => id === memberId)) refuse(`${memberId} is not a member of group ${group}`);
   if (master?.id === memberId) requireServing(state, group);
-  return { members: new Map([...state.members, [memberId, { id: memberId, runId }]]) };
+  return {
+    members: new Map([...state.members, [memberId, { ...state.members.get(memberId), id: memberId, runId }]]),
+    ...((state.level ?? 0) > 0 && { view: state.view.withNode(group, memberId, node) }),
+  };
 }
 
 function noteStream({ view, lineages }: StateParts, { group, epoch, era }: Command<'note-stream'>): Changes {
@@ -217,7 +238,7 @@ function endFailover(state: StateParts, command: Command<'end-failover'>, atMs: 
   };
   return {
     view: state.view.withMaster(group, newMaster),
-    members: new Map([...state.members, [newMaster, { id: newMaster, runId }]]),
+    members: new Map([...confirmedMembers(state, group, Infinity), [newMaster, { id: newMaster, runId }]]),
     failovers: without(state.failovers, group),
     partings: parting === null ? without(state.partings, group) : new Map([...state.partings, [group, parting]]),
     lineages: historiesWith(state.lineages, group, { stream: parting?.stream ?? '', since }, { stream, since }),

@@ -11,14 +11,14 @@ import { ClusterView } from '../../slots';
 import { JsonFields } from './json-fields';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings';
 import { readMoveState } from '../moves/json';
-import type { CandidateRecord, FailoverKind, FailoverReport, RunningFailover } from './records';
+import type { CandidateRecord, FailoverKind, FailoverReport, MemberRecord, RunningFailover } from './records';
 import type { ConfigEvent, StateParts } from './state-parts';
 
 /**
- * Form 2 has slot rules or users in its view, form 3 a dual write, and form 4 moves, which an older version would drop.
+ * Form 2 has slot rules or users in its view, form 3 a dual write, form 4 moves, and form 5 a level, which an older version would drop.
  * The oldest form that can hold the state is written.
  */
-const FORM = 4;
+const FORM = 5;
 const KINDS: readonly string[] = ['automatic', 'forced', 'planned'] satisfies readonly FailoverKind[];
 const OUTCOMES: readonly string[] = ['promoted', 'abandoned'];
 
@@ -29,6 +29,7 @@ export function stateJson(state: StateParts): object {
     view: state.view,
     events: state.events,
     clusterId: state.clusterId,
+    level: state.level || undefined,
     settings: state.settings,
     proxies: [...state.proxies.values()],
     members: [...state.members.values()],
@@ -53,13 +54,14 @@ export function readState(text: string, initial: StateParts): StateParts {
   const view = ClusterView.parse(fields.any('view'));
   const events = fields.items('events').map(readEvent);
   if (!fields.has('v')) return { ...initial, view, events, members: membersOf(view) };
-  if (![1, 2, 3, FORM].includes(fields.number('v'))) {
+  if (![1, 2, 3, 4, FORM].includes(fields.number('v'))) {
     throw new CacheError('BAD_MESSAGE', `the state has the form ${fields.number('v')}; this version knows ${FORM}`);
   }
   return {
     view,
     events,
     clusterId: fields.text('clusterId'),
+    level: fields.has('level') ? fields.number('level') : 0,
     settings: readSettings(fields.fields('settings'), initial.settings),
     proxies: mapBy(fields.items('proxies'), (each) => each.text('address'), readProxy),
     members: mapBy(fields.items('members'), (each) => each.text('id'), readMember),
@@ -88,8 +90,9 @@ export function readState(text: string, initial: StateParts): StateParts {
   };
 }
 
-function formOf({ moves, view: { dualWrite, rules, users } }: StateParts): number {
-  if (moves !== undefined) return FORM;
+function formOf({ level = 0, moves, view: { dualWrite, rules, users } }: StateParts): number {
+  if (level > 0) return FORM;
+  if (moves !== undefined) return 4;
   if (dualWrite !== null) return 3;
   return rules.texts.length + users.length > 0 ? 2 : 1;
 }
@@ -118,8 +121,12 @@ function readProxy(fields: JsonFields): { runId: string; address: string; zone: 
   return { runId: fields.text('runId'), address: fields.text('address'), zone: fields.text('zone') };
 }
 
-function readMember(fields: JsonFields): { id: string; runId: string } {
-  return { id: fields.text('id'), runId: fields.text('runId') };
+function readMember(fields: JsonFields): MemberRecord {
+  return {
+    id: fields.text('id'),
+    runId: fields.text('runId'),
+    ...(fields.has('unconfirmedSince') && { unconfirmedSince: fields.number('unconfirmedSince') }),
+  };
 }
 
 function readForkPoint(fields: JsonFields): { stream: string; offset: number } {

@@ -33,6 +33,8 @@ export interface StateParts {
   readonly events: readonly ConfigEvent[];
   /** Forty hexadecimal digits; '' before the cluster was named. */
   readonly clusterId: string;
+  /** Which commands and fields all config servers are known to understand; missing for level 0. See level.ts. */
+  readonly level?: number | undefined;
   readonly settings: ClusterSettings;
   /** The registered proxies, by address. */
   readonly proxies: ReadonlyMap<string, ProxyRecord>;

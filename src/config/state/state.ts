@@ -52,6 +52,7 @@ export class ConfigState implements StateParts {
   readonly view: StateParts['view'];
   readonly events: StateParts['events'];
   readonly clusterId: StateParts['clusterId'];
+  readonly level: number;
   readonly settings: StateParts['settings'];
   readonly proxies: StateParts['proxies'];
   readonly members: StateParts['members'];
@@ -68,6 +69,7 @@ export class ConfigState implements StateParts {
     this.view = parts.view;
     this.events = parts.events;
     this.clusterId = parts.clusterId;
+    this.level = parts.level ?? 0;
     this.settings = parts.settings;
     this.proxies = parts.proxies;
     this.members = parts.members;
@@ -115,7 +117,8 @@ export class ConfigState implements StateParts {
     // The change may have taken several steps, but counts as one version.
     const routing = changes.view ?? this.view;
     const version = this.view.version + 1;
-    const view = routing.version === version ? routing : new ClusterView({ ...routing.toJSON(), version });
+    const { clusterId: cluster, level, settings } = this.with(changes);
+    const view = routing.with({ version, ...(level > 0 && { cluster, settings }) });
     const strandedCount =
       changes.view === undefined || command.does === 'give-slots' ? 0 : countStranded(this.view, view);
     if (strandedCount > 0 && !('force' in command && command.force)) {

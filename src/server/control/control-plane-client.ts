@@ -17,7 +17,7 @@
  */
 import { CacheError, isFailpointOn } from '../../base';
 import { NO_KEYS, type Call } from '../../call';
-import { addressOf, networkOf } from '../../net';
+import { addressOf, networkOf, type ReplyHandler } from '../../net';
 import type { Reply } from '../../resp';
 import type { ClusterView } from '../../slots';
 import {
@@ -28,6 +28,7 @@ import {
   type Duty,
   type ServerLeaseAnswer,
   type ViewFollower,
+  type Words,
 } from '../../views';
 import type { DataNode } from '../data-node';
 import { reasonOf } from '../persistence/paths';
@@ -107,6 +108,11 @@ export class ControlPlaneClient implements ViewFollower {
   /** Address of the connected config server; null if none is connected. */
   get configServer(): string | null {
     return this.link?.connectedTo ?? null;
+  }
+
+  /** Sends a request to the config servers. `answered` is not called if none is connected. */
+  ask(words: Words, answered: ReplyHandler): void {
+    this.link?.ask(words, answered);
   }
 
   renewNow(): void {

@@ -7,12 +7,13 @@ import { dutyWord } from '../../views';
 import type { DataNode } from '../data-node';
 
 /** A node without config servers has none of these fields, so that it looks like a Redis. */
-export function controlPlaneFields({ controlPlane, world }: DataNode): Fields {
+export function controlPlaneFields({ controlPlane, runId, world }: DataNode): Fields {
   if (controlPlane === null) return {};
   const { configServer, duty, epoch, group, guard, isPending, lastDemotion, viewVersion } = controlPlane;
   const nowMs = world.clock.monotonicMs();
   return {
     slotcache_managed: 1,
+    slotcache_node: runId,
     slotcache_duty: duty === 'pending' || (isPending && duty !== 'unassigned') ? 'pending' : dutyWord(duty),
     slotcache_pending: isPending ? 1 : 0,
     slotcache_group: group,

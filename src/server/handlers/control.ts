@@ -6,7 +6,7 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  */
-import { containerHelp, type Handlers, type server } from '../../commands';
+import { containerHelp, NO_AUTH, type Handlers, type server } from '../../commands';
 import type { ControlPlaneClient } from '../control/control-plane-client';
 import { NOT_MANAGED } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
@@ -15,7 +15,13 @@ const NOT_A_MASTER = 'ERR This server is not a master.';
 const HOLD_MS_MAX = 600_000;
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
-type Names = 'SLOTCACHE EPOCH' | 'SLOTCACHE HELP' | 'SLOTCACHE HOLD' | 'SLOTCACHE RELEASE';
+type Names =
+  | 'SLOTCACHE EPOCH'
+  | 'SLOTCACHE EXPECT'
+  | 'SLOTCACHE ROUTED'
+  | 'SLOTCACHE HELP'
+  | 'SLOTCACHE HOLD'
+  | 'SLOTCACHE RELEASE';
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE EPOCH'(call) {
@@ -25,6 +31,22 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (Number.isNaN(epoch)) return;
     const { controlPlane } = call.node;
     if (controlPlane !== null && isStale(call, controlPlane, group, epoch)) return;
+    call.session.routedVersion ??= -1;
+    call.reply.ok();
+  },
+
+  'SLOTCACHE EXPECT'(call) {
+    if (!call.session.authenticated) return call.reply.error(NO_AUTH);
+    if (call.node.runId === call.text(4)) return call.reply.ok();
+    call.reply.error('WRONGNODE this is another node');
+    call.session.closing = true;
+  },
+
+  'SLOTCACHE ROUTED'(call) {
+    if (!call.session.authenticated) return call.reply.error(NO_AUTH);
+    const version = call.integer(2);
+    if (Number.isNaN(version)) return;
+    call.session.routedVersion = version;
     call.reply.ok();
   },
 
