@@ -1,3 +1,4 @@
+export { AwakeClock } from './awake-clock';
 export { byteAt, decodeUtf8, encodeUtf8, flatCopy, HEAP_STRING_MAX, stringOfBytes, writeString } from './byte-strings';
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from './bits';
 export { BufferPool, buffers, lastingBuffers } from './buffers';
