@@ -5,6 +5,7 @@
  *
  * A move is in `queue` until it ends. While it copies or is held, the view has a SlotMove with its id too.
  */
+import type { Position } from '../../failover';
 
 export interface PlannedMove {
   /** See slots/slot-list.ts. */
@@ -47,6 +48,8 @@ export interface MoveState {
   readonly isPaused: boolean;
   /** The last relay that was named. It also removes the leftovers of stock servers. */
   readonly relay: string;
+  /** See {@link floorOf}. It is missing below level 1. */
+  readonly floors?: readonly (Position & { readonly group: number })[];
 }
 
 export const WEIGHT_DEFAULT = 100;
@@ -57,6 +60,14 @@ const NO_MOVES: MoveState = { queue: [], reports: [], nextId: 1, firstId: 1, wei
 
 export function movesOf({ moves }: { readonly moves?: MoveState | undefined }): MoveState {
   return moves ?? NO_MOVES;
+}
+
+/**
+ * The position in a group's stream at which it had all keys of the last move to it; null if none is known. A member below
+ * it lacks keys that their former group has deleted. It stays after a change of master, so its stream may be a former one.
+ */
+export function floorOf(state: { readonly moves?: MoveState | undefined }, group: number): Position | null {
+  return movesOf(state).floors?.find((each) => each.group === group) ?? null;
 }
 
 export function weightOf({ weights }: MoveState, group: number): number {
