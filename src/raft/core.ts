@@ -45,6 +45,8 @@ import {
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 export class RaftCore {
+  /** @internal How much longer than the election timeout this node waits for its peers; see LocalHealth. */
+  graceMs = 0;
   private readonly limits: Limits;
   private readonly log: RaftLog;
   private readonly following: Following;
@@ -127,14 +129,17 @@ export class RaftCore {
   /** When `tick` must be called next; Infinity if this node never campaigns. */
   get wakeAtMs(): number {
     if (this.leadership !== null) return this.leadership.wakeAtMs;
-    return this.isVoter || this.currentRole !== 'follower' ? this.timer.electionAtMs : Infinity;
+    if (!this.isVoter && this.currentRole === 'follower') return Infinity;
+    // A node that has no leader to give up, and no votes to wait for, disturbs nobody with a pre-vote.
+    const isWaiting = this.currentLeader !== NOBODY || this.currentRole === 'candidate';
+    return this.timer.electionAtMs + (isWaiting ? this.graceMs : 0);
   }
 
   /** Does the work that is due at this time. */
   tick(nowMs: number): void {
     this.advanceClock(nowMs);
     if (this.leadership !== null) {
-      if (!this.leadership.tick(this.nowMs)) this.follow(this.currentTerm, NOBODY);
+      if (!this.leadership.tick(this.nowMs, this.graceMs)) this.follow(this.currentTerm, NOBODY);
     } else if (this.nowMs >= this.wakeAtMs) {
       if (this.isVoter) this.beginElection();
       else this.follow(this.currentTerm, NOBODY);

@@ -95,12 +95,12 @@ export class Leadership {
    * Does the work that is due. False if no quorum has answered for too long: the leadership ends
    * (check-quorum, dissertation §6.2).
    */
-  tick(nowMs: number): boolean {
+  tick(nowMs: number, graceMs: number): boolean {
     if (this.transferee !== null && nowMs >= this.transferee.deadlineMs) this.transferee = null;
     if (nowMs >= this.quorumCheckAtMs) {
       const heardAtMs = reachedByQuorum(this.membership, (node) => this.heardAtMs(node));
-      if (heardAtMs < this.quorumCheckedAtMs && !isFailpointOn('no-check-quorum')) return false;
-      this.quorumCheckedAtMs = nowMs;
+      if (heardAtMs >= this.quorumCheckedAtMs || isFailpointOn('no-check-quorum')) this.quorumCheckedAtMs = nowMs;
+      else if (nowMs >= this.quorumCheckedAtMs + this.limits.electionTimeoutMs + graceMs) return false;
       this.quorumCheckAtMs = nowMs + this.limits.electionTimeoutMs;
     }
     if (nowMs >= this.heartbeatAtMs) this.beginRound(nowMs);

@@ -9,8 +9,9 @@
  *
  * If the storage fails, the node stops for good, because the content of the disk is unknown (promise C6).
  */
-import { assert, isFailpointOn, type World } from '../base';
+import { assert, CacheError, isFailpointOn, type World } from '../base';
 import { RaftCore, type Role } from './core';
+import { LocalHealth } from './local-health';
 import { votersOf } from './membership';
 import { DEFAULTS, type RaftNodeOptions } from './node-options';
 import { PendingRequests, type Outcome } from './pending-requests';
@@ -45,11 +46,12 @@ const READ_GAP_MS = 1;
 export class RaftNode {
   /** Called when role, leader or term have changed. `leader` is 0 if unknown. */
   onLeader: (leader: NodeId, term: number) => void = () => {};
-  /** The storage has failed with this error. The node has stopped, and its process must end. */
+  /** The storage has failed, or a snapshot cannot be read. The node has stopped, and its process must end. */
   onFailed: (error: Error) => void = () => {};
 
   private readonly options: Required<RaftNodeOptions>;
   private readonly requests = new PendingRequests();
+  private readonly health: LocalHealth;
   private startedCore: RaftCore | null = null;
   private isRunning = false;
   /** A save or a snapshot is in progress. `saving` is the Ready that is being saved, if any. */
@@ -73,6 +75,7 @@ export class RaftNode {
     options: RaftNodeOptions,
   ) {
     this.options = { ...DEFAULTS, ...options };
+    this.health = new LocalHealth(this.options.electionTimeoutMs);
   }
 
   get id(): NodeId {
@@ -206,7 +209,9 @@ export class RaftNode {
   }
 
   private now(): number {
-    return this.world.clock.monotonicMs();
+    const monotonicMs = this.world.clock.monotonicMs();
+    // A lease ends for the others even while this process does not run.
+    return this.options.readsByLease ? monotonicMs : this.health.nowMs(monotonicMs, this.timerAtMs);
   }
 
   private proposeBy(propose: (core: RaftCore) => number | null, done: (outcome: Outcome) => void): void {
@@ -317,7 +322,12 @@ export class RaftNode {
       this.requests.answer();
     }
     if (snapshot !== null) {
-      this.restore(snapshot.index, snapshot.data);
+      try {
+        this.restore(snapshot.index, snapshot.data);
+      } catch (error) {
+        if (!(error instanceof CacheError)) throw error;
+        return this.fail(error);
+      }
       this.requests.restored(snapshot.index);
     }
     this.apply(ready.committed);
@@ -390,11 +400,15 @@ export class RaftNode {
    * every message would cost more.
    */
   private setTimer(): void {
-    const { wakeAtMs } = this.core;
+    const nowMs = this.now();
+    // Only a late timer reveals a pause, so a grace is not waited in one piece.
+    const latestMs = this.core.graceMs > 0 ? nowMs + this.options.electionTimeoutMs : Infinity;
+    const wakeAtMs = Math.max(nowMs, Math.min(this.core.wakeAtMs, latestMs));
     if (wakeAtMs >= this.timerAtMs) return;
     this.cancelTimer();
     this.timerAtMs = wakeAtMs;
-    this.cancelTimer = this.world.timers.after(Math.max(0, wakeAtMs - this.now()), () => {
+    this.cancelTimer = this.world.timers.after(wakeAtMs - nowMs, () => {
+      this.core.graceMs = this.health.nextGraceMs(this.now());
       this.timerAtMs = Infinity;
       this.core.tick(this.now());
       this.act();
