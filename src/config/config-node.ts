@@ -105,6 +105,13 @@ export class ConfigNode extends DeprecatedConfigNode {
     return this.serverSockets.addresses;
   }
 
+  /** If this server leads, lets another one lead, within `shutdown-handover-timeout`. Call it before `stop`. */
+  handOver(): Promise<void> {
+    return new Promise((resolve) =>
+      this.plane.handOver(1000 * this.settings.values['shutdown-handover-timeout'], resolve),
+    );
+  }
+
   /**
    * Stops accepting and closes everything. Changes that were answered are durable. The outcome of pending ones is
    * unknown, and their clients get an error.

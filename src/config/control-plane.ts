@@ -28,13 +28,13 @@ import {
   type NodeId,
   type Transport,
 } from '../raft';
-import { JOB_QUEUE_RULES } from '../slots';
 import { PeerDirectory, announcementOf, foundingState, type ControlIdentity } from './peers/peer-directory';
 import { perform, treatmentOf } from './api/commands';
 import { ConfigMachine, encodeCommand, type Applied } from './state/config-machine';
 import { printable } from './api/config-reply';
 import type {
   ControlHost,
+  ControlPart,
   ControlParts,
   PartsMaker,
   ForwardedRequest,
@@ -43,7 +43,10 @@ import type {
   ServerDialer,
 } from './control-host';
 import { MembershipReconciler } from './peers/membership-reconciler';
-import { KNOWS_LEVEL, LEVEL, raiseLevel } from './peers/level';
+import { handOver } from './peers/hand-over';
+import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';
+import { ProxyExpiry } from './proxy-expiry';
+import { LEVEL, levelOf } from './state/levels';
 import { KNOWS_MOVES } from './moves/requests';
 import { Operations } from './api/operations';
 import { RequestForwarder, type ControlAnswer, type Verdict } from './api/request-forwarder';
@@ -86,6 +89,8 @@ export class ControlPlane implements ControlHost {
 
   readonly raft: RaftNode;
   readonly parts: ControlParts;
+  private readonly allParts: readonly ControlPart[];
+  private readonly levelKeeper: LevelKeeper;
   private readonly machine: ConfigMachine;
   private readonly storage: BootstrapLog;
   private readonly transport: Transport;
@@ -131,9 +136,11 @@ export class ControlPlane implements ControlHost {
     );
     this.forwarder = new RequestForwarder(this);
     this.peerDirectory = new PeerDirectory(this, identity, this.forwarder);
-    this.operations = new Operations(this, this.forwarder);
-    this.membershipReconciler = new MembershipReconciler(world, this.raft, () => this.state);
+    this.levelKeeper = new LevelKeeper(this, this.forwarder);
+    this.operations = new Operations(this, this.forwarder, this.levelKeeper);
+    this.membershipReconciler = new MembershipReconciler(world, this.raft, () => this.state, this.levelKeeper);
     this.parts = ports.makeParts(this);
+    this.allParts = [...this.parts.all, this.levelKeeper, new ProxyExpiry(this, this.parts.leases)];
     this.status = this.makeStatus();
   }
 
@@ -172,9 +179,15 @@ export class ControlPlane implements ControlHost {
     this.isStopped = true;
     this.peerDirectory.stop();
     this.membershipReconciler.stop();
-    for (const part of this.parts.all) part.stop();
+    for (const part of this.allParts) part.stop();
     this.raft.stop();
     this.forwarder.stop();
+  }
+
+  /** If this node leads, lets another one lead. `done` is called once, at the latest after `limitMs`. */
+  handOver(limitMs: number, done: () => void): void {
+    if (!this.isRunning) return done();
+    handOver({ forwarder: this.forwarder, raft: this.raft, timers: this.world.timers }, limitMs, done);
   }
 
   // ── ControlHost, for the parts ──────────────────────────────────────────────────────────────────────────────────
@@ -273,6 +286,11 @@ export class ControlPlane implements ControlHost {
     requestId: string,
     done: (applied: Applied | 'not-leader' | 'lost') => void,
   ): void {
+    if (levelOf(command) > this.state.level) {
+      const reason = this.levelKeeper.obstacles.join(', ') || 'they are being asked (try again)';
+      const message = `all config servers must know this change, but ${reason}`;
+      return done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });
+    }
     const data = encodeCommand({ command, by, requestId, atMs: this.world.clock.wallMs() });
     this.raft.propose(data, (outcome) => {
       if (outcome.kind === 'applied') done(outcome.result as Applied);
@@ -331,6 +349,7 @@ export class ControlPlane implements ControlHost {
       get followers() {
         return followers();
       },
+      levelObstacles: () => this.levelKeeper.obstacles,
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),
       phase: (group) => parts.driver.phase(group),
@@ -352,7 +371,7 @@ export class ControlPlane implements ControlHost {
     this.peerDirectory.start();
     this.forwarder.start();
     this.membershipReconciler.start();
-    for (const part of this.parts.all) part.start();
+    for (const part of this.allParts) part.start();
   }
 
   private received(from: NodeId, message: PeerMessage): void {
@@ -389,7 +408,7 @@ export class ControlPlane implements ControlHost {
       this.events = [];
       this.peerDirectory.follow();
       this.onChange(events);
-      for (const part of this.parts.all) part.stateChanged?.(this.state.view);
+      for (const part of this.allParts) part.stateChanged?.(this.state.view);
     });
   }
 
@@ -416,16 +435,7 @@ export class ControlPlane implements ControlHost {
 
   private setConfirmedLeader(isConfirmed: boolean): void {
     this.isConfirmedLeader = isConfirmed;
-    for (const part of this.parts.all) part.leadershipChanged?.();
-    if (!isConfirmed) return;
-    if (this.state.clusterId !== '') return raiseLevel(this, this.forwarder, false);
-    const command = {
-      does: 'name-cluster',
-      clusterId: this.world.random.identifier(),
-      rules: JOB_QUEUE_RULES,
-    } as const;
-    this.propose(command, `config server ${this.id}`, () => undefined);
-    raiseLevel(this, this.forwarder, this.state.view.groups.length === 0);
+    for (const part of this.allParts) part.leadershipChanged?.();
   }
 
   private fail(error: Error): void {

@@ -46,6 +46,10 @@ const table = {
     immutable: true,
     does: 'Milliseconds between heartbeats of the leader; well below election-timeout-ms.',
   }),
+  'shutdown-handover-timeout': integer(2, {
+    max: 60,
+    does: 'Seconds for which a leader tries to hand the leadership over at SIGTERM; 0: it stops at once.',
+  }),
   'tls-peers': yesNo(false, { immutable: true, does: 'Speaks TLS with other config servers.' }),
   'server-username': text('', { does: 'User name for the data nodes; empty for the default user.' }),
   'server-password': text('', { sensitive: true, does: 'Password for the data nodes; empty for none.' }),

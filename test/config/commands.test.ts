@@ -227,6 +227,9 @@ describe('the commands', () => {
     };
     expect(session.play('STATUS', status)).toEqual({
       'cluster-id': '',
+      level: 0,
+      'level-waits-for': [],
+      problems: [],
       id: 2,
       leader: 1,
       term: 7,
@@ -257,7 +260,7 @@ describe('the commands', () => {
         "GROUP ADD id host port [ZONE zone] [ROLE master|replica] [ENGINE slotcache|redis] [FORCE] [NOCHECK]",
         "GROUP REMOVE id host:port",
         "GROUP LIST",
-        "GROUP SWITCH id [TO host:port] [FORCE]",
+        "GROUP SWITCH id [TO host:port] [FORCE] [EPOCH epoch]",
         "GROUP FAILOVER id [TO host:port] [FORCE]",
         "SLOTS ASSIGN from-to group [FORCE]",
         "SLOTS SPREAD group [group ...] [FORCE]",
@@ -284,6 +287,7 @@ describe('the commands', () => {
         "DUALWRITE SHOW",
         "NODE LIST",
         "NODE ENDED run-id",
+        "NODE BUSY run-id busy-ms",
         "PROXY REGISTER run-id host:port [ZONE zone]",
         "PROXY DEREGISTER host:port",
         "PROXY LIST",

@@ -33,6 +33,8 @@ export interface ClusterStatus {
   readonly lease: (runId: string) => Figures;
   /** The phase of the change of master in a group; '' if unknown. */
   readonly phase: (group: number) => string;
+  /** The config servers that keep the level from rising. */
+  readonly levelObstacles?: () => readonly string[];
   readonly mirror?: () => MirrorReport | null;
   /** The reply to MOVE LIST. */
   readonly moves?: () => ReplyValue;

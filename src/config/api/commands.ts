@@ -124,8 +124,8 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ state }) => value(describeGroups(state)),
   },
   'GROUP SWITCH': {
-    usage: 'id [TO host:port] [FORCE]',
-    does: 'Changes the master of a healthy group without losing data. Replies at the end. FORCE: even if it moves slots.',
+    usage: 'id [TO host:port] [FORCE] [EPOCH epoch]',
+    does: 'Changes the master of a healthy group without losing data. Replies at the end. FORCE: even if it moves slots. EPOCH: only at that epoch.',
     patienceMs: LONG_PATIENCE_MS,
     run: (call) => changeMaster(call, 'planned'),
   },
@@ -165,6 +165,12 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     does: 'Attests that the process of a server has ended, which shortens its failover. Send it to every config server.',
     place: 'here',
     run: ({ args }) => ({ kind: 'attest', runId: args[0] }),
+  },
+  'NODE BUSY': {
+    usage: 'run-id busy-ms',
+    does: 'Reports that a server is alive, and has been in one command for so long. Send it to every config server.',
+    place: 'here',
+    run: ({ args }) => withInteger(args[1], 0, (busyMs) => ({ kind: 'busy', runId: args[0], busyMs })),
   },
   'PROXY REGISTER': {
     usage: 'run-id host:port [ZONE zone]',
@@ -372,6 +378,7 @@ function changeMaster({ args, options }: Call, kind: 'planned' | 'forced'): Conf
       group,
       target: options.get('TO') ?? '',
       ...(kind === 'planned' && options.has('FORCE') && { isForced: true }),
+      ...(options.has('EPOCH') && { epoch: integer(options.get('EPOCH')!) }),
     }),
   );
 }

@@ -32,6 +32,8 @@ export type Operation =
       readonly target: string;
       /** Also while the group moves slots. */
       readonly isForced?: boolean;
+      /** The request is refused if the group has another epoch. */
+      readonly epoch?: number;
     }
   | {
       readonly does: 'renew';
@@ -59,6 +61,8 @@ export type ConfigReply =
   | { readonly kind: 'subscribe-events' }
   /** The client reports that the data node with this run id has ended (attestation.ts). The reply is OK. */
   | { readonly kind: 'attest'; readonly runId: string }
+  /** The watchdog of a data node reports that one command has run for so long. The reply is OK. */
+  | { readonly kind: 'busy'; readonly runId: string; readonly busyMs: number }
   /** The client routes by that version now. Has no reply. */
   | { readonly kind: 'acknowledge'; readonly version: number };
 

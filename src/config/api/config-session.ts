@@ -205,6 +205,9 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
       case 'attest':
         this.reply.ok();
         return plane.parts.monitor.attested?.(answer.runId);
+      case 'busy':
+        this.reply.ok();
+        return plane.parts.monitor.busy?.(answer.runId, answer.busyMs);
       case 'acknowledge':
         this.version = answer.version;
     }

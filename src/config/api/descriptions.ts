@@ -111,6 +111,8 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
   const groupsIn = (each: Group['state']): number => view.groups.filter((group) => group.state === each).length;
   return {
     'cluster-id': state.clusterId,
+    level: state.level,
+    'level-waits-for': status.levelObstacles?.() ?? [],
     id: status.id,
     leader: status.leader,
     term: status.term,
@@ -125,8 +127,19 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
     slots: view.ranges().reduce((count, [from, to]) => count + to - from + 1, 0),
     proxies: state.proxies.size,
     'automatic-failover': onOff(!state.isPaused(ALL_GROUPS)),
+    problems: describeProblems(state, status),
     followers: Array.from(status.followers, ({ name, version }) => [name, version]),
   };
+}
+
+/** The members that answer but cannot do their work. The state of their group does not show that. */
+function describeProblems({ view }: ConfigState, status: ClusterStatus): NonNullable<StatusReply['problems']> {
+  return view.groups.flatMap(({ id: group, members }) =>
+    members.flatMap(({ id, role }) => {
+      const { health, problem } = status.health(id);
+      return problem ? [{ group, id, role, health: String(health), problem: String(problem) }] : [];
+    }),
+  );
 }
 
 function onOff(isOn: boolean): 'on' | 'off' {

@@ -13,6 +13,8 @@ import type { ControlParts, LeaseAnswer, ServerDialer } from '../control-host';
 import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '../dual-write/commands';
 import { checkNewMember } from '../failover/new-member-check';
 import { carryOutMoveRequest } from '../moves/requests';
+import type { LevelKeeper } from '../peers/level-keeper';
+import { levelOf } from '../state/levels';
 import type { RequestForwarder, Verdict } from './request-forwarder';
 import type { ConfigCommand, ConfigMember } from '../state/records';
 import type { ConfigState } from '../state/state';
@@ -50,6 +52,7 @@ export class Operations {
   constructor(
     private readonly host: OperationsHost,
     private readonly forwarder: RequestForwarder,
+    private readonly levelKeeper: LevelKeeper,
   ) {}
 
   /** The request id for the `begin-failover` of a group; '' if no operator requested it. */
@@ -94,9 +97,15 @@ export class Operations {
 
   /** Proposes a command, and answers with the new version or the refusal. */
   propose(command: ConfigCommand, by: string, requestId: string, answered: Answered): void {
-    this.host.proposeNamed(command, by, requestId, (applied) => {
-      answered(typeof applied === 'string' ? { kind: applied } : answerOf(applied.answer));
-    });
+    // A cluster that was formed a moment ago is about to get its level, and its defaults with it.
+    const dependsOnLevel = command.does === 'set' || levelOf(command) > 0;
+    this.waitUntil(
+      () => !dependsOnLevel || this.levelKeeper.isSettled,
+      () =>
+        this.host.proposeNamed(command, by, requestId, (applied) => {
+          answered(typeof applied === 'string' ? { kind: applied } : answerOf(applied.answer));
+        }),
+    );
   }
 
   private renew(operation: Of<'renew'>, answered: Answered): void {
@@ -135,8 +144,10 @@ export class Operations {
   }
 
   private changeMaster(operation: Of<'change-master'>, by: string, requestId: string, answered: Answered): void {
-    const { kind, group, target } = operation;
+    const { kind, group, target, epoch } = operation;
     if (this.switching.get(group) === requestId) return this.awaitChangeOfMaster(operation, requestId, answered);
+    if (epoch !== undefined && epoch !== this.host.state.view.group(group)?.epoch)
+      return answered({ kind: 'error', text: `REFUSED group ${group} is not at epoch ${epoch}` });
     if (this.switching.has(group)) {
       const message = `a change of master in group ${group} is being made`;
       return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
@@ -212,10 +223,14 @@ export class Operations {
     const { id } = member;
     this.propose({ does: 'add-config', member }, by, requestId, (verdict) => {
       if (verdict.kind !== 'value') return answered(verdict);
-      const late = `TIMEOUT config server ${id} was added, but does not vote yet: is it running with 'join yes'?`;
+      const late = `TIMEOUT config server ${id} was added, but does not vote yet: is it running with 'join yes', and as new as the others?`;
+      const old = `REFUSED config server ${id} has an older version than this cluster needs; upgrade it and add it again`;
       this.waitUntil(
-        () => votersOf(this.host.raft.membership).includes(id),
-        (isVoter) => answered(isVoter ? verdict : { kind: 'error', text: late }),
+        () => votersOf(this.host.raft.membership).includes(id) || this.levelKeeper.isTooOld(id),
+        (isOver) => {
+          if (!this.levelKeeper.isTooOld(id)) return answered(isOver ? verdict : { kind: 'error', text: late });
+          this.propose({ does: 'remove-config', id }, by, '', () => answered({ kind: 'error', text: old }));
+        },
       );
     });
   }

@@ -12,6 +12,10 @@ export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'member
   Numbers<'groups' | 'serving' | 'switching' | 'failing-over'> &
   Readonly<{
     'cluster-id': string;
+    /** These three are missing from older versions. Each problem is a sentence about a member. */
+    level?: number;
+    'level-waits-for'?: readonly string[];
+    problems?: readonly (Numbers<'group'> & Texts<'id' | 'role' | 'health' | 'problem'>)[];
     voters: readonly number[];
     learners: readonly number[];
     'automatic-failover': 'on' | 'off';

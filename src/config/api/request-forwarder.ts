@@ -11,7 +11,7 @@
  * One timer serves all pending requests: it ends those whose timeout is over, and repeats those whose message may have
  * been lost.
  */
-import type { World } from '../../base';
+import { AwakeClock, type World } from '../../base';
 import { NOBODY, type NodeId } from '../../raft';
 import type { ForwardedRequest, PeerMessage } from '../control-host';
 import { JsonFields } from '../state/json-fields';
@@ -62,11 +62,13 @@ export class RequestForwarder {
   /** Requests of other config servers that are being carried out here, as `node:number`. */
   private readonly remoteRequests = new Set<string>();
   /** See `askPeer`. */
-  private readonly questions = new Map<number, (verdict: Verdict | null) => void>();
+  private readonly questions = new Map<number, { deadlineMs: number; end: (verdict: Verdict | null) => void }>();
+  private readonly clock: AwakeClock;
   private next: number;
   private cancelTick: (() => void) | null = null;
 
   constructor(private readonly node: ForwardingNode) {
+    this.clock = new AwakeClock(node.world.clock, 5 * TICK_MS);
     this.next = node.world.random.uint32();
   }
 
@@ -110,8 +112,7 @@ export class RequestForwarder {
     const { node, questions } = this;
     const number = this.next++;
     const end = (verdict: Verdict | null): void => (questions.delete(number) ? done(verdict) : undefined);
-    questions.set(number, end);
-    node.world.timers.after(QUESTION_MS_MAX, () => end(null));
+    questions.set(number, { deadlineMs: this.nowMs() + QUESTION_MS_MAX, end });
     node.send(to, { kind: 'request', number, request: { words, by: `config server ${node.id}`, requestId: '' } });
   }
 
@@ -138,7 +139,7 @@ export class RequestForwarder {
 
   /** Another config server answers a request. @throws CacheError BAD_MESSAGE */
   answered(from: NodeId, number: number, answer: string): void {
-    this.questions.get(number)?.(readVerdict(answer));
+    this.questions.get(number)?.end(readVerdict(answer));
     const pending = this.pending.get(number);
     if (pending === undefined) return;
     const verdict = readVerdict(answer);
@@ -173,6 +174,7 @@ export class RequestForwarder {
 
   private tick(): void {
     const nowMs = this.nowMs();
+    for (const { deadlineMs, end } of this.questions.values()) if (nowMs >= deadlineMs) end(null);
     for (const pending of this.pending.values()) {
       const isAway = pending.sentTo !== NOBODY && pending.sentTo !== this.node.id;
       if (nowMs >= pending.deadlineMs) {
@@ -193,7 +195,7 @@ export class RequestForwarder {
   }
 
   private nowMs(): number {
-    return this.node.world.clock.monotonicMs();
+    return this.clock.nowMs();
   }
 }
 

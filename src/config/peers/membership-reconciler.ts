@@ -3,7 +3,7 @@
  *
  * The state lists the config servers; Raft itself records which of them vote. The leader compares the two regularly,
  * and takes one step at a time:
- * - A listed server that Raft does not know becomes a learner.
+ * - A listed server that Raft does not know becomes a learner, unless its version is too old for the log.
  * - A learner becomes a voter when the state has its incarnation. A learner reports that only after it has received
  *   enough of the log to find itself in the state. So no server gets a vote before it has the log.
  * - A server that is no longer listed is removed.
@@ -13,6 +13,7 @@
 import type { World } from '../../base';
 import { isJoint, membersOf, votersOf, type MembershipStep, type RaftNode } from '../../raft';
 import type { ConfigState } from '../state/state';
+import type { LevelKeeper } from './level-keeper';
 
 const TICK_MS = 100;
 
@@ -24,6 +25,7 @@ export class MembershipReconciler {
     private readonly world: Pick<World, 'timers' | 'log'>,
     private readonly raft: RaftNode,
     private readonly state: () => ConfigState,
+    private readonly levelKeeper: Pick<LevelKeeper, 'mayJoin'>,
   ) {}
 
   start(): void {
@@ -52,6 +54,7 @@ export class MembershipReconciler {
     const members = membersOf(raft.membership);
     const voters = votersOf(raft.membership);
     for (const { id, incarnation } of configs) {
+      if (!members.includes(id) && !this.levelKeeper.mayJoin(id)) continue;
       if (!members.includes(id)) return { does: 'add-learner', node: id };
       if (!voters.includes(id) && incarnation !== '') return { does: 'add-voter', node: id };
     }

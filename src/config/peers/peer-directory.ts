@@ -16,6 +16,8 @@ import { JOB_QUEUE_RULES } from '../../slots';
 import type { PeerNetwork } from '../control-host';
 import type { RequestForwarder } from '../api/request-forwarder';
 import type { ConfigMember } from '../state/records';
+import { NEW_CLUSTER_SETTINGS } from '../state/cluster-settings';
+import { LEVEL, withDefaults } from '../state/levels';
 import type { ConfigState } from '../state/state';
 
 /** The identity of a config server. */
@@ -133,9 +135,13 @@ export function foundingState(self: ControlIdentity, initial: ConfigState, rando
   if (initialConfigs.length === 1) {
     assert(initialConfigs[0].id === id, 'a founder is among the founders');
     const clusterId = random.identifier();
-    // Several founders get the rules together with the id of the cluster.
-    const view = initial.view.version === 0 ? initial.view.with({ version: 0, rules: JOB_QUEUE_RULES }) : initial.view;
-    return initial.with({ view, clusterId, configs: [{ id, address, peerAddress, zone, incarnation }] });
+    const configs = [{ id, address, peerAddress, zone, incarnation }];
+    // Several founders get all this from their first leader (level-keeper.ts).
+    const { version } = initial.view;
+    const isNew = version === 0;
+    const settings = isNew ? withDefaults(initial, NEW_CLUSTER_SETTINGS) : initial.settings;
+    const view = initial.view.with({ version, cluster: clusterId, settings, ...(isNew && { rules: JOB_QUEUE_RULES }) });
+    return initial.with({ view, clusterId, configs, settings, level: LEVEL });
   }
   const unknown = { peerAddress: '', address: '', zone: '', incarnation: '' };
   const configs = initialConfigs.map((config) => ({ id: config.id, ...unknown }));

@@ -3,7 +3,7 @@
  *
  * An entry is JSON, `{ v, command, atMs, by, requestId }`. It has the time and the client, because applying it must not
  * read a clock. An entry with a newer format or an unknown command stops the node: if it skipped the entry, its state
- * would differ from the others for ever. So all config servers must be updated before new commands are used.
+ * would differ from the others for ever. So new commands are used only when all config servers know them (levels.ts).
  *
  * A request whose id already has an outcome gets that outcome again, and nothing is done. So a client that got no
  * answer may repeat its request (promise C2).
@@ -11,6 +11,7 @@
 import { CacheError } from '../../base';
 import type { Entry, StateMachine } from '../../raft';
 import { JsonFields } from './json-fields';
+import { knownLevel } from './levels';
 import { MOVE_COMMAND_NAMES } from '../moves/records';
 import type { ConfigCommand } from './records';
 import { ConfigState, type Acceptance, type Refusal } from './state';
@@ -134,6 +135,7 @@ function decodeCommand(data: Uint8Array): LoggedCommand {
   const does = fields.fields('command').text('does');
   if (!Object.hasOwn(KNOWN, does))
     throw new CacheError('BAD_MESSAGE', `this version does not know the command '${does}'`);
+  if (does === 'raise-level') knownLevel(fields.fields('command').number('level'));
   return {
     // Only config servers write to the log, and the command is a known one, so it has this type.
     command: fields.any('command') as ConfigCommand,

@@ -15,11 +15,13 @@ import { spread, type ClusterView } from '../../slots';
 import { checkAgainstMoves, movesChangedBy, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
+import { levelOf, withDefaults } from './levels';
 import {
   STREAM_CHARS_MAX,
   type ConfigCommand,
   type ConfigMember,
   type FailoverReport,
+  type MemberRecord,
   type RunningFailover,
 } from './records';
 import { ALL_GROUPS, refuse, REPORTS_MAX, requireGroup, type StateParts } from './state-parts';
@@ -63,7 +65,7 @@ function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, Move
       return { members: confirmedMembers(state, command.group, command.version) };
     case 'raise-level':
       if (command.level <= (state.level ?? 0)) refuse(`the cluster has the level ${state.level}`);
-      return { level: command.level, settings: { ...state.settings, ...command.settings } };
+      return { level: command.level, settings: withDefaults(state, command.settings ?? {}) };
     case 'note-stream':
       return noteStream(state, command);
     case 'assign-slots':
@@ -95,10 +97,7 @@ function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, Move
       if (command.group !== ALL_GROUPS) requireGroup(view, command.group);
       return { paused: new Set([...state.paused].filter((group) => group !== command.group)) };
     case 'set':
-      return {
-        settings: withSetting(state.settings, command.name, command.value),
-        ...(isMoveSetting(command.name) && { moves: movesOf(state) }),
-      };
+      return setSetting(state, command);
     case 'name-cluster':
       if (state.clusterId !== '') refuse(`the cluster is named ${state.clusterId}`);
       return {
@@ -110,6 +109,15 @@ function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, Move
     case 'remove-config':
       return { configs: configsWithout(state.configs, command.id) };
   }
+}
+
+function setSetting(state: StateParts, command: Command<'set'>): Changes {
+  // An older leader puts any name into the log, and then refuses it with these words.
+  if (levelOf(command) > (state.level ?? 0)) refuse(`there is no setting '${command.name}'`);
+  return {
+    settings: withSetting(state.settings, command.name, command.value),
+    ...(isMoveSetting(command.name) && { moves: movesOf(state) }),
+  };
 }
 
 function deleteGroup(state: StateParts, group: number): Changes {
@@ -152,12 +160,28 @@ function confirmedMembers(state: StateParts, group: number, version: number): St
   return members;
 }
 
+/**
+ * The records of all members with this one, so that no process is two members. A process that was known as a replica of
+ * the same group gives up that place, because two that have exchanged their addresses would else wait for each other.
+ */
+function membersWith(state: StateParts, group: number, record: MemberRecord): StateParts['members'] {
+  const members = new Map(state.members).set(record.id, record);
+  if ((state.level ?? 0) === 0 || record.runId === '' || isFailpointOn('identity-ignored')) return members;
+  for (const twin of state.members.values()) {
+    if (twin.id === record.id || twin.runId !== record.runId) continue;
+    const role = requireGroup(state.view, group).members.find(({ id }) => id === twin.id)?.role;
+    if (role !== 'replica') refuse(`${record.id} is the server that is a member as ${twin.id}`);
+    members.set(twin.id, { ...twin, runId: '' });
+  }
+  return members;
+}
+
 function identifyMember(state: StateParts, { group, memberId, runId, node }: Command<'identify-member'>): Changes {
   const { master, members } = requireGroup(state.view, group);
   if (!members.some(({ id }) => id === memberId)) refuse(`${memberId} is not a member of group ${group}`);
   if (master?.id === memberId) requireServing(state, group);
   return {
-    members: new Map([...state.members, [memberId, { ...state.members.get(memberId), id: memberId, runId }]]),
+    members: membersWith(state, group, { ...state.members.get(memberId), id: memberId, runId }),
     ...((state.level ?? 0) > 0 && { view: state.view.withNode(group, memberId, node) }),
   };
 }
@@ -236,9 +260,11 @@ function endFailover(state: StateParts, command: Command<'end-failover'>, atMs: 
     outcome: 'promoted',
     endedAtMs: atMs,
   };
+  const view = state.view.withMaster(group, newMaster);
+  const members = confirmedMembers(state, group, Infinity);
   return {
-    view: state.view.withMaster(group, newMaster),
-    members: new Map([...confirmedMembers(state, group, Infinity), [newMaster, { id: newMaster, runId }]]),
+    view,
+    members: membersWith({ ...state, view, members }, group, { id: newMaster, runId }),
     failovers: without(state.failovers, group),
     partings: parting === null ? without(state.partings, group) : new Map([...state.partings, [group, parting]]),
     lineages: historiesWith(state.lineages, group, { stream: parting?.stream ?? '', since }, { stream, since }),
@@ -263,7 +289,7 @@ function abandonFailover(state: StateParts, command: Command<'abandon-failover'>
   };
   return {
     view: state.view.withState(group, 'serving'),
-    members: new Map([...state.members, [formerMaster, { id: formerMaster, runId }]]),
+    members: membersWith(state, group, { id: formerMaster, runId }),
     failovers: without(state.failovers, group),
     reports: [...state.reports.slice(-REPORTS_MAX + 1), ended],
   };

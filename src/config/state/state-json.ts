@@ -10,6 +10,7 @@ import { CacheError } from '../../base';
 import { ClusterView } from '../../slots';
 import { JsonFields } from './json-fields';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings';
+import { knownLevel } from './levels';
 import { readMoveState } from '../moves/json';
 import type { CandidateRecord, FailoverKind, FailoverReport, MemberRecord, RunningFailover } from './records';
 import type { ConfigEvent, StateParts } from './state-parts';
@@ -51,6 +52,7 @@ export function stateJson(state: StateParts): object {
  */
 export function readState(text: string, initial: StateParts): StateParts {
   const fields = JsonFields.parse(text, 'the state');
+  const level = fields.has('level') ? knownLevel(fields.number('level')) : 0;
   const view = ClusterView.parse(fields.any('view'));
   const events = fields.items('events').map(readEvent);
   if (!fields.has('v')) return { ...initial, view, events, members: membersOf(view) };
@@ -61,7 +63,7 @@ export function readState(text: string, initial: StateParts): StateParts {
     view,
     events,
     clusterId: fields.text('clusterId'),
-    level: fields.has('level') ? fields.number('level') : 0,
+    level,
     settings: readSettings(fields.fields('settings'), initial.settings),
     proxies: mapBy(fields.items('proxies'), (each) => each.text('address'), readProxy),
     members: mapBy(fields.items('members'), (each) => each.text('id'), readMember),

@@ -33,7 +33,7 @@ export interface StateParts {
   readonly events: readonly ConfigEvent[];
   /** Forty hexadecimal digits; '' before the cluster was named. */
   readonly clusterId: string;
-  /** Which commands and fields all config servers are known to understand; missing for level 0. See level.ts. */
+  /** Which commands and fields all config servers are known to understand; missing for level 0. See levels.ts. */
   readonly level?: number | undefined;
   readonly settings: ClusterSettings;
   /** The registered proxies, by address. */
