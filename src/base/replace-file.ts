@@ -50,6 +50,12 @@ export async function replaceFileLater(
   }
 }
 
+/** The file stays removed after a crash of the machine. */
+export async function removeFileLater(files: Files, path: string): Promise<void> {
+  await later((done) => files.removeLater(path, done));
+  await later((done) => files.syncDirectoryLater(dirname(path), done));
+}
+
 async function save(pieces: Pieces, file: WritableFile): Promise<Saved> {
   const hash = createHash('sha256');
   try {

@@ -2,7 +2,7 @@
  * Handshake: the dialogue in which a replica introduces itself to its master and asks for data. It takes lines and
  * returns commands.
  *
- *   PING | AUTH [user] password | REPLCONF listening-port, ip-address, capa, version | PSYNC id offset
+ *   PING | AUTH [user] password | SLOTCACHE EXPECT | REPLCONF listening-port, ip-address, capa, version | PSYNC id offset
  *
  * One command is sent at a time. `command` is the one to send now, and `answer` takes the reply to it. After that
  * there is either another command, or `end` has the result. A master may refuse a REPLCONF that it does not know; any
@@ -27,6 +27,8 @@ export interface Introduction {
   readonly handsOver: boolean;
   /** It keeps no data, so our masters do not count it as a replica. */
   readonly isObserver?: boolean;
+  /** Commands that only the right master answers without an error. */
+  readonly expectation?: readonly (readonly string[])[];
 }
 
 /**
@@ -90,6 +92,7 @@ function stepsOf({
   place,
   handsOver,
   isObserver = false,
+  expectation = [],
 }: Introduction): Step[] {
   const steps: Step[] = [{ command: ['PING'], refusal: refusalOfPing }];
   if (password !== '') {
@@ -97,6 +100,12 @@ function stepsOf({
     steps.push({
       command,
       refusal: (line) => (isError(line) ? `Unable to AUTH to MASTER: ${line}` : unexpectedLine(line)),
+    });
+  }
+  for (const command of expectation) {
+    steps.push({
+      command,
+      refusal: (line) => (isError(line) ? `This is not the expected master: ${line}` : unexpectedLine(line)),
     });
   }
   const sendConfig = (...words: string[]): void => {

@@ -206,6 +206,7 @@ export class DataNode extends DeprecatedDataNode {
       this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
       this.users.loadAtStart();
       this.persistence.lockDirectoryAtStart();
+      this.controlPlane?.readFiles();
       this.persistence.beginLoading();
       await this.serverSockets.open(this.settings);
       this.emit('listening');

@@ -8,6 +8,8 @@ export const BAD_PAYLOAD = 'ERR DUMP payload version or checksum are wrong';
 export const READ_ONLY = "READONLY You can't write against a read only replica.";
 export const TOO_FEW_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 /** For writes of clients to a master without a lease. They were not run. */
+export const READ_WITHOUT_LEASE =
+  "CLUSTERDOWN The lease of this master has lapsed, and master-serve-stale-data is set to 'no'.";
 export const LEASE_LAPSED =
   'CLUSTERDOWN The lease of this master has lapsed, or it never had one. Nothing was written: ask the control plane who is master.';
 export const MASTER_DOWN = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";

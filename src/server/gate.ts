@@ -12,6 +12,8 @@ import {
   FLAG_ALLOW_BUSY,
   FLAG_LOADING,
   FLAG_NO_ASYNC_LOADING,
+  FLAG_READONLY,
+  FLAG_RUNS_SCRIPT,
   FLAG_STALE,
   FLAG_WRITE,
   type CommandSpec,
@@ -32,6 +34,8 @@ export class Gate {
   quorumRefusal: string | null = null;
   /** The error reply to writes while the node needs a lease and has none; else null. */
   leaseRefusal: string | null = null;
+  /** The error reply to reads while a master that has no lease must not answer them; else null. */
+  readRefusal: string | null = null;
   /** The node is a replica that refuses writes of clients. */
   isReadOnly = false;
   /** The node is a replica that has lost its master and must not serve old data. */
@@ -48,6 +52,7 @@ export class Gate {
       this.quorumRefusal !== null ||
       this.isReadOnly ||
       this.leaseRefusal !== null ||
+      this.readRefusal !== null ||
       this.isStale ||
       this.busyRefusal !== null
     );
@@ -66,7 +71,8 @@ export class Gate {
     if (this.isStale && (ofAll & FLAG_STALE) === 0) return MASTER_DOWN;
     if (this.isLoading && (ofAll & FLAG_LOADING) === 0) return LOADING;
     if (this.isAsyncLoading && (ofAny & FLAG_NO_ASYNC_LOADING) !== 0) return LOADING;
-    return this.busyRefusal;
+    const isRead = (ofAny & (FLAG_READONLY | FLAG_RUNS_SCRIPT)) !== 0;
+    return this.busyRefusal ?? (isRead && !this.isReadOnly ? this.readRefusal : null);
   }
 
   get reasonAgainstWrites(): string | null {

@@ -1,5 +1,5 @@
 /**
- * ConfigConnection: one connection to a config server, with requests and replies by callbacks.
+ * ConfigConnection: one connection to a config server, or to a member that grants leases, with requests and replies by callbacks.
  *
  * Each command leaves at once, not at the end of the turn. After `close()`, pending requests get the error CLOSED, and no
  * event follows.

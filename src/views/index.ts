@@ -2,7 +2,7 @@
  * views: how proxies and data nodes follow the control plane. They keep a connection to a config server, get new
  * views over it, and renew their lease.
  */
-export { type Connect, type Words } from './config-connection';
+export { ConfigConnection, type Connect, type Words } from './config-connection';
 export { expectationOf } from './expectation';
 export { Lease } from './lease';
 export {
@@ -35,4 +35,5 @@ export {
   serverAccessSettings,
   type ServerCredentials,
 } from './settings';
+export { StoredView } from './stored-view';
 export { ViewLink, type ViewFollower } from './view-link';

@@ -19,12 +19,16 @@
  *
  * Without a connection the follower continues with its last view, because a failure of the control plane must not
  * stop the data path. What the follower may still do then depends on its lease.
+ *
+ * Config servers of another cluster, such as those that have lost their disks, count as absent. Their versions cannot be
+ * compared with those of the follower, so it gets none of their views and answers, and reports no version to them.
  */
-import { backOffMs, jitterMs, type World } from '../base';
+import { backOffMs, isFailpointOn, jitterMs, type World } from '../base';
 import { addressText, type Address, type ReplyHandler } from '../net';
 import type { PushReply, Reply } from '../resp';
 import { ClusterView } from '../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
+import { readProxyAnswer, readServerAnswer } from './lease-answer';
 
 /**
  * The interval of `tick`, ms; the ticks between renewals; and the ticks without an answer after which a server is
@@ -42,6 +46,9 @@ const PAUSE_MIN_MS = 10;
 const PAUSE_ROTATING_MS = 50;
 const PAUSE_MAX_MS = 250;
 
+/** Stands for the id of a cluster whose config servers are too old to tell it. */
+const UNNAMED = 'unnamed';
+
 /** How long the answer to the last command is awaited, ms. */
 const FAREWELL_MS_MAX = 200;
 
@@ -53,6 +60,8 @@ export interface ViewFollower {
   readonly runId: string;
   /** The newest view that it has; −1 for none. The config server sends newer ones only. */
   knownVersion(): number;
+  /** The id of the cluster to which it belongs; '' if it accepts any. */
+  knownCluster?(): string;
   /** The password for the config servers; empty for none. */
   password(): string;
   /** What it has to say about a dual write or a move; null if it knows of none, because older config servers refuse it. */
@@ -77,6 +86,9 @@ export interface ViewFollower {
 }
 
 export class ViewLink {
+  /** The cluster of the config servers if it is not that of the follower; else ''. */
+  foreignCluster = '';
+
   private connection: ConfigConnection | null = null;
   /** Connections to silent servers, which may still answer; the oldest first, at most one per config server. */
   private silent: ConfigConnection[] = [];
@@ -169,6 +181,13 @@ export class ViewLink {
   /** Sends the introduction with the next renewal. */
   registerAgain(): void {
     this.isRegistered = false;
+  }
+
+  /** Asks for the current view, whatever its version, for a follower that has forgotten its cluster and its view. */
+  startOver(): void {
+    this.inForce = -1;
+    this.foreignCluster = '';
+    this.subscribeAgain();
   }
 
   /** Renews now, for a follower that may have missed a change. */
@@ -268,15 +287,37 @@ export class ViewLink {
     const { clock } = this.world;
     const sentMs = clock.monotonicMs();
     const report = follower.report?.() ?? null;
-    const words = ['LEASE', 'RENEW', follower.kind, follower.runId, this.inForce];
+    const ownCluster = follower.knownCluster?.() ?? '';
+    const words = ['LEASE', 'RENEW', follower.kind, follower.runId, this.foreignCluster === '' ? this.inForce : -1];
     connection.send(report === null ? words : [...words, 'REPORT', report], (answer) => {
       if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
       this.closeSilentBefore(connection);
       this.failures = 0;
       this.lastRefusal = '';
-      if (Array.isArray(answer)) follower.renewed(sentMs, clock.monotonicMs(), answer);
+      if (!Array.isArray(answer)) return;
+      const mustBeNamed = ownCluster !== '' && follower.kind !== 'MIRROR';
+      this.compareClusters(clusterOf(follower.kind, answer) ?? (mustBeNamed ? UNNAMED : ''));
+      if (this.foreignCluster === '') follower.renewed(sentMs, clock.monotonicMs(), answer);
     });
+  }
+
+  /** @param cluster that of the config servers; '' if it is not known */
+  private compareClusters(cluster: string): void {
+    const own = this.follower.knownCluster?.() ?? '';
+    const foreign = own === '' || cluster === own || isFailpointOn('identity-ignored') ? '' : cluster;
+    if (foreign === this.foreignCluster) return;
+    this.foreignCluster = foreign;
+    if (foreign === '') return this.subscribeAgain();
+    this.world.log(
+      'warning',
+      `The config servers are ignored: their cluster is ${foreign}, and that of this node is ${own}. ` +
+        "If they have lost their state, run 'cachectl recover'",
+    );
+  }
+
+  private subscribeAgain(): void {
+    this.ask(['VIEW', 'SUBSCRIBE', this.follower.knownVersion()], () => undefined);
   }
 
   /** Handles an error reply. A config server without a leader is of no use. After other errors it still sends views. */
@@ -296,9 +337,16 @@ export class ViewLink {
   private pushed({ values }: PushReply): void {
     if (values[0] !== 'view') return;
     try {
-      this.follower.view(ClusterView.parse(values[2]));
+      const view = ClusterView.parse(values[2]);
+      const own = this.follower.knownCluster?.() ?? '';
+      if (view.cluster !== '') this.compareClusters(view.cluster);
+      if (own === '' || view.cluster === own || isFailpointOn('identity-ignored')) this.follower.view(view);
     } catch (error) {
       this.world.log('warning', `A config server sent an invalid view: ${(error as Error).message}`);
     }
   }
+}
+
+function clusterOf(kind: ViewFollower['kind'], answer: readonly Reply[]): string | undefined {
+  return (kind === 'SERVER' ? readServerAnswer(answer) : readProxyAnswer(answer))?.cluster;
 }

@@ -11,17 +11,19 @@
  * requested before the last change of role. Otherwise a replica that has just been promoted could follow its former
  * master again.
  *
- * What a demoted master does with writes that the new master lacks: it saves them to a file (lost-writes.ts), and only
- * then becomes a replica, which discards them. Writes of clients run, and are acknowledged, only under a lease
+ * A node that has keys refuses a duty in another group than that of its data (identity.ts).
+ *
+ * What a demoted master does with writes that the new master lacks: it saves them to a file if it can (lost-writes.ts),
+ * and then becomes a replica, which discards them. Writes of clients run, and are acknowledged, only under a lease
  * (LeaseGuard).
  */
-import { CacheError, isFailpointOn } from '../../base';
-import { NO_KEYS, type Call } from '../../call';
+import { isFailpointOn } from '../../base';
 import { addressOf, networkOf, type ReplyHandler } from '../../net';
 import type { Reply } from '../../resp';
-import type { ClusterView } from '../../slots';
+import { GROUP_NONE, type ClusterView } from '../../slots';
 import {
   connectAsSet,
+  expectationOf,
   readServerAnswer,
   ViewLink,
   type Connect,
@@ -31,17 +33,34 @@ import {
   type Words,
 } from '../../views';
 import type { DataNode } from '../data-node';
-import { reasonOf } from '../persistence/paths';
+import type { MasterAddress } from '../replication/replication';
+import { Grants } from './grants';
+import { GroupLease, type Tenure } from './group-lease';
+import { Identity } from './identity';
 import { LeaseGuard } from './lease-guard';
 import { writeLostWrites, type Demotion } from './lost-writes';
+import { WriteFreeze } from './write-freeze';
 
 /** The lease that the node grants itself under the failpoint `pending-serves`. */
 const FAILPOINT_LEASE_MS = 3_600_000;
+/** How often the leases are checked if no client sends anything. */
+const TICK_MS = 50;
+/** After so long without an answer of the config servers, a node takes its role from its master. */
+const OUTAGE_MS = 1000;
+/** A restarted node that has no keys gives up its group after so many answers that do not know it. */
+const UNASSIGNED_ANSWERS_MAX = 20;
+
+/** A master, and where its data forked from those of its predecessor. */
+type Successor = Pick<ServerLeaseAnswer, 'epoch' | 'forkOffset' | 'forkStream'> & MasterAddress;
 
 export class ControlPlaneClient implements ViewFollower {
   readonly kind = 'SERVER';
   readonly guard: LeaseGuard;
   readonly writeFreeze: WriteFreeze;
+  readonly identity: Identity;
+  readonly grants: Grants;
+  /** When the config servers last answered a renewal (monotonic ms); null before the first time. */
+  answeredMs: number | null = null;
   /** The duty in the last answer. */
   duty: Duty | 'pending' = 'pending';
   /** The group of this node; −1 if it is in none, or not known yet. */
@@ -61,6 +80,12 @@ export class ControlPlaneClient implements ViewFollower {
   private waitsForRole = true;
   /** Answers to renewals that were sent earlier are ignored (monotonic ms). */
   private ignoreBeforeMs = -Infinity;
+  /** Why the last duty was refused; else ''. */
+  private refusedDuty = '';
+  private unassignedAnswers = 0;
+  private tenure: Tenure | null = null;
+  private readonly groupLease: GroupLease;
+  private cancelTick: (() => void) | null = null;
   private lastWarning = '';
   private link: ViewLink | null = null;
   /** Applies the newest answer that has come while a script was suspended. */
@@ -70,7 +95,16 @@ export class ControlPlaneClient implements ViewFollower {
   constructor(private readonly node: DataNode) {
     this.guard = new LeaseGuard(node);
     this.writeFreeze = new WriteFreeze(node, this.guard);
+    this.identity = new Identity(node);
+    this.grants = new Grants(node.world, this.identity);
+    this.groupLease = new GroupLease(node, this.guard);
     this.connect = connectAsSet(node.settings.values, networkOf(node.world));
+  }
+
+  /** Called before the node listens. @throws CacheError FILE_FAILED */
+  readFiles(): void {
+    this.identity.read();
+    this.grants.read();
   }
 
   /** Connects to the config servers. Called after the data were loaded from disk. */
@@ -83,7 +117,8 @@ export class ControlPlaneClient implements ViewFollower {
     }
     world.log('notice', 'Waiting for the config servers to assign a role to this node');
     if (isFailpointOn('pending-serves')) this.guard.renewed(world.clock.monotonicMs(), FAILPOINT_LEASE_MS, 0);
-    this.guard.start();
+    if (this.identity.directory === null && !this.node.moves!.hasKeys) this.identity.bind('', GROUP_NONE);
+    this.cancelTick = world.timers.every(TICK_MS, () => this.tick());
     this.link = new ViewLink(world, servers, this, this.connect);
     settings.onChange('config-servers', (addresses) => this.link?.useServers(addresses.map(addressOf)));
     this.link.start();
@@ -91,7 +126,9 @@ export class ControlPlaneClient implements ViewFollower {
   }
 
   stop(): void {
-    this.guard.stop();
+    this.cancelTick?.();
+    this.groupLease.close();
+    this.guard.closeUnacknowledged();
     this.writeFreeze.end();
     this.node.moves!.stop();
     this.link?.stop(null, () => undefined);
@@ -119,6 +156,82 @@ export class ControlPlaneClient implements ViewFollower {
     this.link?.renewNow();
   }
 
+  private tick(): void {
+    const { identity } = this;
+    const nowMs = this.node.world.clock.monotonicMs();
+    this.guard.checkLease(nowMs);
+    this.groupLease.tick(nowMs, identity.node);
+    identity.store(this.newestView);
+    // A node that has never been in a group has no reason to stay with its first config servers.
+    if (identity.cluster === '' && identity.group === GROUP_NONE && this.link!.foreignCluster !== '') this.forget();
+  }
+
+  // ── identity ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** The newest view, which may be from before a restart. */
+  get lastView(): ClusterView | null {
+    return this.newestView ?? this.identity.formerView;
+  }
+
+  /** Why this node takes no role from its config servers; else ''. */
+  get identityError(): string {
+    const foreign = this.link?.foreignCluster ?? '';
+    return foreign === '' ? this.refusedDuty : `its config servers belong to another cluster (${foreign})`;
+  }
+
+  /** The commands with which a replica checks the server at this address. */
+  expectationOf({ host, port }: MasterAddress): string[][] {
+    return this.lastView === null ? [] : expectationOf(this.lastView, `${host}:${port}`);
+  }
+
+  /** Leaves cluster and group, so that any config servers can give this node any role. The keys stay until then. */
+  forget(): void {
+    this.node.world.log('warning', 'This node has a new identity, and belongs to no cluster');
+    this.leaveGroup('');
+    this.ignoreBeforeMs = this.node.world.clock.monotonicMs();
+    this.viewVersion = -1;
+    this.newestView = null;
+    this.link?.startOver();
+  }
+
+  private leaveGroup(cluster: string): void {
+    this.guard.resign();
+    this.setTenure(null);
+    this.identity.renew(cluster);
+    this.identity.store(null);
+    this.grants.forget();
+    this.group = GROUP_NONE;
+    this.epoch = 0;
+    this.refusedDuty = '';
+  }
+
+  /** Binds the data to the cluster and group of a duty. Returns false if they belong to another group. */
+  private acceptsGroup({ cluster = this.identity.cluster, epoch, group }: ServerLeaseAnswer): boolean {
+    const { grants, identity } = this;
+    const isOther = identity.group !== GROUP_NONE && group !== identity.group;
+    // An operator has removed this process from its group, and then added it to another.
+    const isMoved = this.duty === 'unassigned' && !this.waitsForRole;
+    if (isOther && !isMoved && this.node.moves!.hasKeys && !isFailpointOn('identity-ignored')) {
+      this.refusedDuty = `it has the data of group ${identity.group} and its address is in group ${group}`;
+      this.warnOnce(`This node takes no role: ${this.refusedDuty}. After SLOTCACHE FORGET it takes any`);
+      return false;
+    }
+    if (isOther) grants.forget();
+    this.refusedDuty = '';
+    identity.bind(cluster, group);
+    identity.store(this.newestView);
+    grants.learn(epoch, true);
+    return true;
+  }
+
+  /** The config servers may take this node for a wrong one. If it has nothing to lose, it takes any role. */
+  private countUnassigned(): void {
+    const { identity, node } = this;
+    if (!this.waitsForRole || identity.group === GROUP_NONE || node.moves!.hasKeys) return;
+    this.unassignedAnswers++;
+    if (this.unassignedAnswers >= UNASSIGNED_ANSWERS_MAX) this.leaveGroup(identity.cluster);
+  }
+
   // ── ViewFollower ─────────────────────────────────────────────────────────────────────────────────────────────
 
   get runId(): string {
@@ -127,6 +240,10 @@ export class ControlPlaneClient implements ViewFollower {
 
   knownVersion(): number {
     return this.newestView?.version ?? -1;
+  }
+
+  knownCluster(): string {
+    return this.identity.cluster || (this.newestView?.cluster ?? '');
   }
 
   password(): string {
@@ -147,6 +264,9 @@ export class ControlPlaneClient implements ViewFollower {
     const state = view.group(this.group)?.state ?? 'serving';
     this.viewVersion = Math.max(this.viewVersion, version);
     if (version > this.knownVersion()) this.newestView = view;
+    this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
+    this.groupLease.follow(this.tenure, this.newestView);
+    this.identity.store(this.newestView);
     this.node.moves!.review();
     this.link?.viewInForce(version, state === 'serving');
   }
@@ -157,6 +277,7 @@ export class ControlPlaneClient implements ViewFollower {
       this.warnOnce('A config server sent an invalid answer to a lease renewal');
       return;
     }
+    this.answeredMs = arrivedMs;
     this.guard.answered(sentMs);
     this.consider(answer, sentMs, arrivedMs);
     if (answer.viewVersion <= this.node.moves!.view.version) this.node.moves!.viewConfirmed(sentMs);
@@ -177,23 +298,30 @@ export class ControlPlaneClient implements ViewFollower {
 
   private applyAnswer(answer: ServerLeaseAnswer, sentMs: number, arrivedMs: number): void {
     this.viewVersion = answer.viewVersion;
-    if (answer.epoch !== this.epoch || answer.group !== this.group) {
-      this.guard.closeUnacknowledged();
-      this.group = answer.group;
-      this.epoch = answer.epoch;
-    }
+    if (answer.duty !== 'unassigned' && !this.acceptsGroup(answer)) return this.guard.resign();
+    if (answer.group !== this.group) this.guard.closeUnacknowledged();
+    if (answer.epoch !== this.epoch || answer.group !== this.group) this.setTenure(null);
+    this.group = answer.group;
+    this.epoch = answer.epoch;
     this.setDuty(answer.duty);
     // Before the lease, under which waiting commands and the removal of leftovers go on.
     this.node.moves!.review();
     if (answer.duty === 'serve') {
       this.serve();
+      this.setTenure(this.tenure ?? answer);
       this.guard.renewed(sentMs, answer.leaseMs, arrivedMs);
     } else if (answer.duty === 'follow') {
       this.follow(answer);
     } else if (answer.duty === 'unassigned') {
       this.guard.resign();
+      this.countUnassigned();
     }
     this.guard.checkLease(arrivedMs);
+  }
+
+  private setTenure(tenure: Tenure | null): void {
+    this.tenure = tenure;
+    this.groupLease.follow(tenure, this.newestView);
   }
 
   private setDuty(duty: Duty): void {
@@ -220,8 +348,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.waitsForRole = false;
   }
 
-  private follow(answer: ServerLeaseAnswer): void {
-    const { host, port } = answer;
+  private follow({ epoch, forkOffset, forkStream, host, port }: Successor): void {
     const { replication } = this.node;
     const { master } = replication;
     if (master !== null && master.host === host && master.port === port) return;
@@ -230,24 +357,29 @@ export class ControlPlaneClient implements ViewFollower {
       return;
     }
     this.guard.resign();
-    // If saving fails, the next answer (a tenth of a second later) repeats the duty. Data are replaced only after the
-    // writes were saved.
-    if (this.saveLostWrites(answer))
-      replication.follow({ host, port }, false, this.lastDemotion?.successorPosition ?? null);
+    // A node that is new in a group has never been its master.
+    if (forkStream !== '' || !this.waitsForRole) {
+      this.lastDemotion = writeLostWrites(this.node, forkStream, forkOffset, epoch);
+      const { discardedBytes, file } = this.lastDemotion;
+      if (discardedBytes > 0 && file === '' && isFailpointOn('lost-writes-block-demotion')) return;
+    }
+    replication.follow({ host, port }, false, this.lastDemotion?.successorPosition ?? null);
   }
 
-  /** Saves the writes that the new master lacks. Returns whether the node may become a replica now. */
-  private saveLostWrites({ epoch, forkOffset, forkStream }: ServerLeaseAnswer): boolean {
-    // A node that is new in a group has never been its master.
-    if (forkStream === '' && this.waitsForRole) return true;
-    try {
-      this.lastDemotion = writeLostWrites(this.node, forkStream, forkOffset, epoch);
-      return true;
-    } catch (error) {
-      if (!(error instanceof CacheError)) throw error;
-      this.warnOnce(`The writes that this node would lose as a replica cannot be saved: ${reasonOf(error)}`);
-      return false;
-    }
+  /**
+   * This node has granted a lease to the master with this node id. If no config server can tell it to follow that master,
+   * after a restart or a failover that it has missed, it does so by itself.
+   */
+  grantedTo(masterNode: string, fork: Omit<Successor, 'host' | 'port'>): void {
+    const { identity, node } = this;
+    const isOutage = node.world.clock.monotonicMs() - (this.answeredMs ?? node.startedMs) >= OUTAGE_MS;
+    const lacksRole = this.waitsForRole || fork.epoch > this.epoch || this.duty === 'wait';
+    const master = this.lastView?.group(identity.group)?.members.find((member) => member.node === masterNode);
+    if (this.link === null || !isOutage || !lacksRole || master === undefined || fork.epoch < this.epoch) return;
+    this.group = identity.group;
+    this.epoch = fork.epoch;
+    this.setDuty('follow');
+    this.follow({ ...fork, host: master.host, port: master.port });
   }
 
   /** Called after every change of role, also by REPLICAOF or FAILOVER. */
@@ -260,6 +392,7 @@ export class ControlPlaneClient implements ViewFollower {
       return;
     }
     this.guard.resign();
+    this.setTenure(null);
     this.writeFreeze.end();
   }
 
@@ -268,10 +401,8 @@ export class ControlPlaneClient implements ViewFollower {
    * it may be.
    */
   checkEpoch(group: number, epoch: number): string | null {
-    const { leftovers, moves } = this.newestView ?? {};
-    // Without its group, a restarted node cannot hide the keys that it has of moving slots.
-    if (this.group < 0 && this.node.moves!.hasKeys && (moves?.length !== 0 || leftovers?.length !== 0))
-      return 'this server does not know its group yet';
+    // Its data may be older than those of its replicas, or include slots that have left the group.
+    if (this.isPending) return 'this server has no role yet';
     if (this.group >= 0 && group !== this.group) return `this server is in group ${this.group}, not ${group}`;
     if (epoch < this.epoch) return `the epoch of group ${this.group} is ${this.epoch}, not ${epoch}`;
     if (epoch > this.epoch) {
@@ -279,55 +410,5 @@ export class ControlPlaneClient implements ViewFollower {
       this.renewNow();
     }
     return null;
-  }
-}
-
-/**
- * A master pauses all writes so that a replica can catch up and replace it (SLOTCACHE HOLD).
- *
- * While it lasts, nothing is added to the stream: no key expires and none is evicted. So the offset in the reply stays
- * the end of the stream. The master gives up its lease at once, and gets no other one while a change of master is
- * under way. So no write runs when the freeze ends by its timeout; a control plane that forgets to end it only costs
- * the clients that time. Afterwards paused commands run under a new lease, or are refused because this node is a
- * replica.
- */
-export class WriteFreeze {
-  private cancelEnd: (() => void) | null = null;
-
-  constructor(
-    private readonly node: DataNode,
-    private readonly guard: LeaseGuard,
-  ) {}
-
-  /** Begins or extends the freeze for `durationMs`. Replies to `call` with the end of the stream: its id and offset. */
-  begin(call: Call, durationMs: number): void {
-    const { node } = this;
-    const { replication } = node;
-    const { session } = call;
-    this.cancelEnd?.();
-    this.cancelEnd = node.world.timers.after(durationMs, () => this.end());
-    node.setWritePause(this, true);
-    this.guard.lapse();
-    call.block({
-      ...NO_KEYS,
-      timeoutMs: 0,
-      replyTimeout: (reply) => {
-        reply.array(2);
-        reply.text(replication.history.id);
-        reply.integer(replication.offset);
-      },
-    });
-    node.tasks.betweenCommands(() => {
-      // The request is itself a part of the stream. It comes now, so that held replies need not wait for the next one.
-      replication.feeds.requestAcknowledgements();
-      session.unblock(null);
-    });
-  }
-
-  /** Ends the freeze, if there is one. */
-  end(): void {
-    this.cancelEnd?.();
-    this.cancelEnd = null;
-    this.node.setWritePause(this, false);
   }
 }

@@ -7,18 +7,26 @@ import { dutyWord } from '../../views';
 import type { DataNode } from '../data-node';
 
 /** A node without config servers has none of these fields, so that it looks like a Redis. */
-export function controlPlaneFields({ controlPlane, runId, world }: DataNode): Fields {
+export function controlPlaneFields({ controlPlane, states, world }: DataNode): Fields {
   if (controlPlane === null) return {};
   const { configServer, duty, epoch, group, guard, isPending, lastDemotion, viewVersion } = controlPlane;
+  const { answeredMs, grants, identity } = controlPlane;
   const nowMs = world.clock.monotonicMs();
   return {
     slotcache_managed: 1,
-    slotcache_node: runId,
+    slotcache_node: identity.node,
+    slotcache_cluster: controlPlane.knownCluster(),
+    slotcache_data_group: identity.group,
+    slotcache_identity_error: controlPlane.identityError,
     slotcache_duty: duty === 'pending' || (isPending && duty !== 'unassigned') ? 'pending' : dutyWord(duty),
     slotcache_pending: isPending ? 1 : 0,
     slotcache_group: group,
     slotcache_epoch: epoch,
     slotcache_lease_ms: guard.isHeld(nowMs) ? Math.floor(guard.lease.leftMs(nowMs)) : 0,
+    slotcache_lease_source: guard.source(nowMs),
+    slotcache_fenced_epoch: grants.fencedEpoch(nowMs),
+    slotcache_renewed_ms_ago: answeredMs === null ? -1 : Math.round(nowMs - answeredMs),
+    slotcache_write_error: states.misconfiguration ?? '',
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',
     last_demotion_discarded_bytes: lastDemotion?.discardedBytes ?? 0,

@@ -1,13 +1,15 @@
 /**
- * LeaseGuard: a managed master runs and acknowledges writes only while it holds its lease.
+ * LeaseGuard: a managed master runs and acknowledges writes only while it holds a lease: that of the config servers, or
+ * that of its group (group-lease.ts).
  *
  *   held       Writes run.
- *   lapsed     The lease has ended, or a new master waits for its first one. Writes of clients are paused, and so are
- *              replies to writes that have run. A new leader of the config servers needs longer than a lease, and
- *              clients should not notice it.
+ *   lapsed     Both leases have ended, or a new master waits for its first one. Writes of clients are paused, so that
+ *              they do not notice a short gap.
  *   refusing   After a while in `lapsed`, and before the first lease. Writes are refused with -CLUSTERDOWN, which says
- *              that they did not run. Sessions with writes that ran and were not acknowledged are closed, because those
- *              writes may be lost.
+ *              that they did not run.
+ *
+ * Replies to writes that have run wait for the next lease, however long that takes: a process that is still the master
+ * then has these writes. Their sessions are closed only when it resigns, because the writes may then be lost.
  *
  * A timer alone cannot end a lease: a process that was paused (SIGSTOP, a virtual machine that moved) does not notice
  * it. So the clock is compared with the end of the lease before the commands of a read run (`checkLease`), and again
@@ -18,21 +20,23 @@
  * If a client knows a newer epoch than this node, the lease is *suspended*: it counts as lapsed until a renewal that
  * is sent afterwards is answered.
  */
-import { isFailpointOn, type World } from '../../base';
+import { AwakeClock, isFailpointOn, type World } from '../../base';
 import type { Turn } from '../../net';
 import { Lease } from '../../views';
-import { LEASE_LAPSED } from '../error-replies';
+import { LEASE_LAPSED, READ_WITHOUT_LEASE } from '../error-replies';
 import type { Gate } from '../gate';
 import type { Session } from '../session';
+import type { ServerSettings } from '../settings';
 
-/** How long writes are paused before they are refused. Config servers need less time to elect a leader. */
-const PAUSE_MS_MAX = 1500;
-/** How often the lease is checked if no client sends anything. */
-const CHECK_EVERY_MS = 50;
+/** How long writes are paused before they are refused. It is less than the time after which a proxy gives up. */
+const PAUSE_MS_MAX = 3000;
+/** A longer gap between two checks means that this process did not run. */
+const CHECK_GAP_MS_MAX = 200;
 
 /** What the guard uses of the node. */
 export interface LeaseHost {
   readonly world: World;
+  readonly settings: ServerSettings;
   readonly turn: Turn;
   readonly states: Gate;
   readonly replication: { updateStates(): void };
@@ -41,32 +45,37 @@ export interface LeaseHost {
 }
 
 export class LeaseGuard {
+  /** The lease from the config servers. */
   readonly lease = new Lease();
+  private groupUntilMs = -Infinity;
+  /** After the lease was given up or suspended, that of the group counts only when the config servers have granted one. */
+  private isGroupTrusted = false;
+  private doubtedMs = -Infinity;
+  private hasResigned = true;
+  private readonly awake: AwakeClock;
   private state: 'held' | 'lapsed' | 'refusing' = 'refusing';
   private refusesFromMs = 0;
   /** When the lease was suspended (monotonic ms); Infinity if it is not. */
   private suspendedSinceMs = Infinity;
   /** Sessions whose replies wait for a new lease. */
   private readonly waitingSessions = new Set<Session>();
-  private cancelChecks: (() => void) | null = null;
 
   constructor(private readonly node: LeaseHost) {
+    this.awake = new AwakeClock(node.world.clock, CHECK_GAP_MS_MAX);
     this.setRefusal(LEASE_LAPSED);
-  }
-
-  start(): void {
-    const { clock, timers } = this.node.world;
-    this.cancelChecks = timers.every(CHECK_EVERY_MS, () => this.checkLease(clock.monotonicMs()));
-  }
-
-  stop(): void {
-    this.cancelChecks?.();
-    this.closeUnacknowledged();
+    node.settings.onChange('master-serve-stale-data', () => this.setRefusal(node.states.leaseRefusal));
   }
 
   /** Whether writes may be run and acknowledged at this moment (monotonic ms). */
   isHeld(nowMs: number): boolean {
-    return nowMs < this.lease.untilMs && this.suspendedSinceMs === Infinity;
+    if (this.suspendedSinceMs !== Infinity) return false;
+    return nowMs < this.lease.untilMs || (this.isGroupTrusted && nowMs < this.groupUntilMs);
+  }
+
+  /** Who has granted the lease that is held at this moment. */
+  source(nowMs: number): 'config' | 'group' | 'none' {
+    if (!this.isHeld(nowMs)) return 'none';
+    return this.lease.isHeld(nowMs) ? 'config' : 'group';
   }
 
   /**
@@ -79,7 +88,7 @@ export class LeaseGuard {
       if (!isHeld) this.enterLapsed(nowMs);
     } else if (isHeld) {
       this.enterHeld();
-    } else if (this.state === 'lapsed' && nowMs >= this.refusesFromMs) {
+    } else if (this.state === 'lapsed' && this.awake.nowMs(nowMs) >= this.refusesFromMs) {
       this.node.world.log('warning', 'This master has no new lease: writes are refused from now on');
       this.enterRefusing();
     }
@@ -93,7 +102,7 @@ export class LeaseGuard {
     const nowMs = this.node.world.clock.monotonicMs();
     if (this.isHeld(nowMs) || isFailpointOn('reply-flush-without-lease-check')) return true;
     this.checkLease(nowMs);
-    if (this.state === 'refusing') {
+    if (this.hasResigned) {
       session.kill();
     } else {
       this.waitingSessions.add(session);
@@ -112,7 +121,14 @@ export class LeaseGuard {
   /** A lease was granted; see Lease. */
   renewed(sentMs: number, leaseMs: number, arrivedMs: number): void {
     this.lease.renewed(sentMs, leaseMs, arrivedMs);
+    this.isGroupTrusted ||= sentMs >= this.doubtedMs && leaseMs > 0;
     this.checkLease(arrivedMs);
+  }
+
+  /** The lease of the group ends at this time, which may be earlier than before. */
+  grantedByGroup(untilMs: number): void {
+    this.groupUntilMs = untilMs;
+    this.checkLease(this.node.world.clock.monotonicMs());
   }
 
   /**
@@ -122,6 +138,7 @@ export class LeaseGuard {
   suspend(): void {
     const nowMs = this.node.world.clock.monotonicMs();
     this.suspendedSinceMs = Math.min(this.suspendedSinceMs, nowMs);
+    this.doubtGroup(this.suspendedSinceMs);
     this.checkLease(nowMs);
   }
 
@@ -134,20 +151,27 @@ export class LeaseGuard {
   lapse(): void {
     const nowMs = this.node.world.clock.monotonicMs();
     this.lease.lapse(nowMs);
+    this.doubtGroup(nowMs);
     this.checkLease(nowMs);
   }
 
   /** Gives up the lease because this node is no longer the master. Nothing waits for a new one: writes are refused. */
   resign(): void {
-    this.lease.lapse(this.node.world.clock.monotonicMs());
+    const nowMs = this.node.world.clock.monotonicMs();
+    this.lease.lapse(nowMs);
+    this.doubtGroup(nowMs);
     this.suspendedSinceMs = Infinity;
+    this.hasResigned = true;
+    this.closeUnacknowledged();
     if (this.state !== 'refusing') this.enterRefusing();
   }
 
-  /**
-   * Closes the sessions with writes that ran and were not acknowledged. After a new epoch has begun, those writes may
-   * be lost.
-   */
+  private doubtGroup(sinceMs: number): void {
+    this.isGroupTrusted = false;
+    this.doubtedMs = Math.max(this.doubtedMs, sinceMs);
+  }
+
+  /** Closes the sessions with writes that ran and were not acknowledged. */
   closeUnacknowledged(): void {
     const sessions = [...this.waitingSessions];
     this.waitingSessions.clear();
@@ -159,6 +183,7 @@ export class LeaseGuard {
   private enterHeld(): void {
     const { node } = this;
     this.state = 'held';
+    this.hasResigned = false;
     this.setRefusal(null);
     node.setWritePause(this, false);
     for (const session of this.waitingSessions) node.turn.join(session);
@@ -169,7 +194,7 @@ export class LeaseGuard {
     const { node } = this;
     const wasHeld = this.state === 'held';
     this.state = 'lapsed';
-    this.refusesFromMs = nowMs + PAUSE_MS_MAX;
+    this.refusesFromMs = this.awake.nowMs(nowMs) + PAUSE_MS_MAX;
     this.setRefusal(null);
     node.setWritePause(this, true);
     if (!wasHeld) {
@@ -184,12 +209,14 @@ export class LeaseGuard {
   private enterRefusing(): void {
     this.state = 'refusing';
     this.setRefusal(LEASE_LAPSED);
-    this.closeUnacknowledged();
     this.node.setWritePause(this, false);
   }
 
   private setRefusal(refusal: string | null): void {
-    this.node.states.leaseRefusal = refusal;
+    const { settings, states } = this.node;
+    const refusesReads = this.state !== 'held' && !settings.values['master-serve-stale-data'];
+    states.leaseRefusal = refusal;
+    states.readRefusal = refusesReads ? READ_WITHOUT_LEASE : null;
     this.node.replication.updateStates();
   }
 }

@@ -4,7 +4,8 @@
  * A master that was cut off or frozen may have written what no replica received. When it becomes a replica, its data
  * are replaced and those writes are gone. Before that, they are written to `lost-<epoch>.aof` in the directory `dir`,
  * as commands that redis-cli can replay, and counted. The file is synced and has its final name before any data are
- * replaced.
+ * replaced. If it cannot be written, the writes are only counted: a full disk may be the cause of the failover, and the
+ * group needs its replica.
  *
  * The commands come from the replication backlog. If the backlog does not reach back far enough, as after a restart,
  * they come from the append-only file. If that does not have them either, the available rest is saved, and the log
@@ -12,7 +13,7 @@
  * append-only file may begin with a few commands that the new master has, because stream offsets are recorded there
  * once per batch.
  */
-import { asBuffer, replaceFile, type Files, type World } from '../../base';
+import { asBuffer, CacheError, replaceFile, type Files, type World } from '../../base';
 import type { Feeds, History } from '../../replication';
 import {
   COMMAND,
@@ -24,7 +25,7 @@ import {
   type ReceivedCommand,
 } from '../../resp';
 import { readAofTail, type AofDirectory, type Journal, type StreamPosition } from '../../storage';
-import { pathIn } from '../persistence/paths';
+import { pathIn, reasonOf } from '../persistence/paths';
 import type { ServerSettings } from '../settings';
 
 /** What this needs of the node. */
@@ -89,14 +90,27 @@ class StreamTail {
  * replaced.
  * @param replicationId id of the stream that the successor forked from; '' if unknown
  * @param offset where the successor forked; −1 if unknown
- * @throws CacheError FILE_FAILED: the writes cannot be saved
  */
 export function writeLostWrites(node: DemotedMaster, replicationId: string, offset: number, epoch: number): Demotion {
-  const { journal, replication, world } = node;
+  const { replication, world } = node;
   const { history } = replication;
   if ((replicationId !== history.id && replicationId !== history.formerId) || offset < 0) return UNKNOWN;
   const end = replication.offset;
   if (end <= offset) return NOTHING;
+  try {
+    return saveTail(node, replicationId, offset, epoch);
+  } catch (error) {
+    if (!(error instanceof CacheError)) throw error;
+    const loss = `${end - offset} bytes that the new master does not have are discarded`;
+    world.log('warning', `${loss}, and cannot be saved: ${reasonOf(error)}`);
+    return { ...UNKNOWN, discardedBytes: end - offset };
+  }
+}
+
+/** @throws CacheError FILE_FAILED */
+function saveTail(node: DemotedMaster, replicationId: string, offset: number, epoch: number): Demotion {
+  const { journal, replication, world } = node;
+  const { history, offset: end } = replication;
   const start = Math.max(offset, Math.min(replication.feeds.backlog?.start ?? end, end));
   const bytes = bytesFrom(node, start);
   const tail =

@@ -5,23 +5,23 @@
  * On each connection a proxy reports the epoch of the group by which it routes. So a proxy or a master that missed
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
+ *
+ * EXPECT, GRANT and ROUTED are exempt from ACL rules, so that users with a short list of commands need no new ones.
+ * Their handlers check the login.
  */
-import { containerHelp, NO_AUTH, type Handlers, type server } from '../../commands';
+import { commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../commands';
 import type { ControlPlaneClient } from '../control/control-plane-client';
+import { GRANT_MS_MAX } from '../control/grants';
 import { NOT_MANAGED } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
 
 const NOT_A_MASTER = 'ERR This server is not a master.';
+const NOT_A_MEMBER = 'NOPERM Only a user that may run PSYNC can get a lease.';
+const PSYNC = commands.all.find(({ name }) => name === 'PSYNC')!;
 const HOLD_MS_MAX = 600_000;
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
-type Names =
-  | 'SLOTCACHE EPOCH'
-  | 'SLOTCACHE EXPECT'
-  | 'SLOTCACHE ROUTED'
-  | 'SLOTCACHE HELP'
-  | 'SLOTCACHE HOLD'
-  | 'SLOTCACHE RELEASE';
+type Names = `SLOTCACHE ${'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'RELEASE' | 'ROUTED' | 'VIEW'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE EPOCH'(call) {
@@ -37,9 +37,44 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
 
   'SLOTCACHE EXPECT'(call) {
     if (!call.session.authenticated) return call.reply.error(NO_AUTH);
-    if (call.node.runId === call.text(4)) return call.reply.ok();
-    call.reply.error('WRONGNODE this is another node');
+    const identity = call.node.controlPlane?.identity;
+    const mismatch = identity?.mismatch(call.text(2), Number(call.text(3)), call.text(4));
+    if (mismatch === null) return call.reply.ok();
+    call.reply.error(`WRONGNODE ${mismatch ?? 'this server has no config servers'}`);
     call.session.closing = true;
+  },
+
+  'SLOTCACHE FORGET'({ node, reply }) {
+    if (node.controlPlane === null) return reply.error(NOT_MANAGED);
+    node.controlPlane.forget();
+    reply.ok();
+  },
+
+  'SLOTCACHE GRANT'(call) {
+    const { node, reply, session } = call;
+    const { controlPlane } = node;
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (!session.user.allows(PSYNC, call.args)) return reply.error(NOT_A_MEMBER);
+    if (controlPlane === null) return reply.error(NOT_MANAGED);
+    const epoch = call.integer(2);
+    if (Number.isNaN(epoch)) return;
+    const durationMs = Math.min(call.integer(3), GRANT_MS_MAX);
+    if (Number.isNaN(durationMs)) return;
+    const forkOffset = call.integer(6);
+    if (Number.isNaN(forkOffset)) return;
+    const refusal = controlPlane.grants.grant(epoch, durationMs);
+    if (refusal !== null) return reply.error(`STALEEPOCH ${refusal}`);
+    const masterNode = call.text(4);
+    const fork = { epoch, forkOffset, forkStream: call.text(5) };
+    node.tasks.betweenCommands(() => controlPlane.grantedTo(masterNode, fork));
+    reply.integer(durationMs);
+  },
+
+  'SLOTCACHE VIEW'({ node, reply }) {
+    if (node.controlPlane === null) return reply.error(NOT_MANAGED);
+    const view = node.controlPlane.lastView;
+    if (view === null) reply.null();
+    else reply.text(JSON.stringify(view));
   },
 
   'SLOTCACHE ROUTED'(call) {

@@ -41,7 +41,7 @@ export class Persistence {
   lastBeginMicroseconds = 0;
   snapshots = 0;
 
-  private readonly directoryLock: DirectoryLock;
+  /** @internal */ readonly directoryLock: DirectoryLock;
   private cancelTick: (() => void) | null = null;
   /** Whether the data from disk were loaded. Only then the node may write files by itself. */
   hasStarted = false;

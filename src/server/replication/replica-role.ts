@@ -15,6 +15,7 @@
  *
  * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
+import { CacheError } from '../../base';
 import { addressText, clientTls, networkOf, type Flushable } from '../../net';
 import {
   ANNOUNCED_VERSION,
@@ -63,6 +64,8 @@ export class ReplicaRole implements Flushable {
   private snapshotPosition = { id: '', offset: 0 };
   private hasPosition = false;
   /** PSYNC asks the other node to become the master; see ManualFailover. */
+  /** The file of the last full sync could not be written, so the next one does without a file. */
+  private hasFileFailed = false;
   private isFailover = false;
   /** Nothing is read from the master, because the append-only file cannot be written. */
   private waitsForDisk = false;
@@ -261,6 +264,7 @@ export class ReplicaRole implements Flushable {
       version: ANNOUNCED_VERSION,
       place: position,
       handsOver: isFailover,
+      expectation: this.node.controlPlane?.expectationOf(this.replication.master!) ?? [],
     };
   }
 
@@ -359,7 +363,7 @@ export class ReplicaRole implements Flushable {
   private loadMode(): FullSyncMode {
     const { keyspace, settings } = this.node;
     const setting = settings.values['repl-diskless-load'];
-    if (setting === 'swapdb') return 'shadow';
+    if (setting === 'swapdb' || this.hasFileFailed) return 'shadow';
     const isEmpty = keyspace.usedDatabases().every((database) => database.size === 0);
     return setting === 'on-empty-db' && isEmpty ? 'direct' : 'file';
   }
@@ -372,6 +376,7 @@ export class ReplicaRole implements Flushable {
   private snapshotLoaded(error: Error | null, database: number): void {
     const { applier, link, node, snapshotPosition } = this;
     this.loader = null;
+    this.hasFileFailed = error instanceof CacheError && error.code === 'FILE_FAILED';
     if (error !== null) {
       this.failWith(`it cannot load the snapshot: ${error.message}`);
       return;

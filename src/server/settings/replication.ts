@@ -36,6 +36,9 @@ export const REPLICATION_SETTINGS = {
     alias: 'slave-serve-stale-data',
     does: 'Lets a replica answer while the link to its master is down.',
   }),
+  'master-serve-stale-data': yesNo(true, {
+    does: 'Lets a managed master answer reads while it has no lease, although another server may have replaced it.',
+  }),
   'replica-read-only': yesNo(true, {
     alias: 'slave-read-only',
     does: 'Refuses writes of clients on a replica.',
