@@ -7,7 +7,7 @@ import { setFailpoint } from '../../src/base/failpoints';
 import { LEASE_MS, ManagedNode, textOf } from './managed';
 
 const REFUSED = /^CLUSTERDOWN The lease of this master has lapsed/;
-const HELD_BACK_MS = 1500;
+const HELD_BACK_MS = 3000;
 
 const nodes: ManagedNode[] = [];
 afterEach(async () => {
@@ -118,6 +118,28 @@ describe('without a lease', () => {
     expect(await node.field('slotcache_lease_ms')).toBe('0');
   });
 
+  test('reads are refused if master-serve-stale-data is off', async () => {
+    const node = await beginMaster({ 'master-serve-stale-data': 'no' });
+    expect(await node.ask('GET key')).toBe('null');
+    node.config.stopAnswering();
+    await node.pass(LEASE_MS + 100);
+    expect(await node.ask('GET key')).toMatch(/^CLUSTERDOWN.*master-serve-stale-data/);
+    expect(await node.ask('CONFIG SET master-serve-stale-data yes')).toBe('OK');
+    expect(await node.ask('GET key')).toBe('null');
+  });
+
+  test('a pause of the process does not count as waiting', async () => {
+    const node = await beginMaster();
+    node.config.stopAnswering();
+    await node.pass(LEASE_MS + 100);
+    const write = node.client()('SET key value');
+    node.time.freeze(10 * HELD_BACK_MS);
+    await node.pass(100);
+    node.config.answerAgain();
+    await node.pass(600);
+    expect(textOf(write)).toBe('OK');
+  });
+
   test('no key expires by itself', async () => {
     const node = await beginMaster();
     await node.ask('SET key value PX 1200');
@@ -143,14 +165,16 @@ describe('without a lease', () => {
 });
 
 describe('a process that is paused between a write and its reply', () => {
-  test('sends no reply without a new lease, and closes the connection', async () => {
+  test('sends no reply without a new lease, and closes the connection when it is deposed', async () => {
     const node = await beginMaster();
     freezeInNextWrite(node, 2000);
     node.config.stopAnswering();
     const write = node.client()('SET key value');
-    await node.pass(HELD_BACK_MS);
+    await node.pass(10 * HELD_BACK_MS);
     expect(textOf(write)).toBe('nothing');
-    await node.pass(200);
+    node.config.follow(7000, 5, 2);
+    node.config.answerAgain();
+    await node.pass(600);
     expect(textOf(write)).toMatch(/closed/);
   });
 
@@ -164,14 +188,16 @@ describe('a process that is paused between a write and its reply', () => {
     expect(textOf(write)).toBe('OK');
   });
 
-  test('sends no reply under the lease of another epoch', async () => {
+  test('replies after a long time and an abandoned failover, because it still has the write', async () => {
     const node = await beginMaster();
     freezeInNextWrite(node, 2000);
     const write = node.client()('SET key value');
-    node.config.serve(5, 3);
-    await node.pass(600);
-    expect(textOf(write)).toMatch(/closed/);
-    expect(await node.ask('SET key again')).toBe('OK');
+    node.config.say({ duty: 'wait', leaseMs: 0, view: 4, epoch: 2 });
+    await node.pass(10 * HELD_BACK_MS);
+    expect(textOf(write)).toBe('nothing');
+    node.config.serve(5, 2);
+    await node.pass(200);
+    expect(textOf(write)).toBe('OK');
   });
 
   test('also drops replies that waited for replicas', async () => {
@@ -191,7 +217,9 @@ describe('a process that is paused between a write and its reply', () => {
     feeds.onAcknowledged();
     await node.pass(10);
     expect(textOf(write)).toBe('nothing');
-    await node.pass(HELD_BACK_MS + 100);
+    node.config.follow(7000, 5, 2);
+    node.config.answerAgain();
+    await node.pass(600);
     expect(textOf(write)).toMatch(/closed/);
   });
 
@@ -266,7 +294,7 @@ describe('late answers to renewals', () => {
     node.config.say({ duty: 'wait', view: 2, epoch: 2 });
     await node.pass(59);
     expect(await node.field('role')).toBe('master');
-    await node.pass(2000);
+    await node.pass(HELD_BACK_MS + 500);
     expect(await node.field('role')).toBe('master');
     expect(await node.ask('SET key value')).toMatch(REFUSED);
   });

@@ -130,25 +130,20 @@ describe('writes that a demotion discards', () => {
     expect(await node.field('role')).toBe('slave');
   });
 
-  test('stay in the node until they can be saved', async () => {
+  test('are only counted if the disk is full, and the node rejoins', async () => {
     const [node, dir] = await beginMaster();
     const { stream, offset } = positionOf(node);
     await node.ask('SET lost 1');
     const { files } = node.world;
-    let isFull = true;
-    const create: Files['create'] = (path) => {
-      if (isFull) throw new CacheError('FILE_FAILED', 'no space left');
-      return realFiles.create(path);
+    const create: Files['create'] = () => {
+      throw new CacheError('FILE_FAILED', 'no space left');
     };
     Object.assign(node.world, { files: Object.assign(Object.create(files) as Files, { create }) });
     await demote(node, stream, offset);
-    expect(await node.field('role')).toBe('master');
-    expect(await node.ask('SET key value')).toMatch(/^CLUSTERDOWN/);
-    expect(node.time.log.filter(([, line]) => line.includes('cannot be saved'))).toHaveLength(1);
-    isFull = false;
-    await node.pass(200);
     expect(await node.field('role')).toBe('slave');
-    expect(readdirSync(dir)).toEqual(['lost-2.aof']);
+    expect(Number(await node.field('last_demotion_discarded_bytes'))).toBeGreaterThan(0);
+    expect(node.time.log.filter(([, line]) => line.includes('cannot be saved'))).toHaveLength(1);
+    expect(readdirSync(dir)).toEqual([]);
   });
 });
 

@@ -2,11 +2,13 @@
  * A data node that is managed by fake config servers, on a virtual clock. The test sets the duty in their answers, and
  * advances the time.
  */
-import type { World } from '../../src/base';
+import { Random, type World } from '../../src/base';
+import type { SimulatedDisk } from '../../src/disk';
 import { Client, type Connection } from '../../src/net';
 import type { Reply } from '../../src/resp';
 import { DataNode } from '../../src/server/data-node';
 import { serverSettings } from '../../src/server/settings';
+import { SLOT_COUNT } from '../../src/slots';
 import { fakeConfigServers, VirtualTime, type FakeServer } from '../views/virtual';
 
 export const LEASE_MS = 800;
@@ -22,6 +24,7 @@ export interface LeaseReply {
   port: number;
   stream: string;
   offset: number;
+  cluster?: string;
 }
 
 const DEFAULT_REPLY: LeaseReply = {
@@ -46,11 +49,30 @@ export class FakeControlPlane {
 
   say(orders: Partial<LeaseReply>): void {
     this.orders = { ...this.orders, ...orders };
-    const { leaseMs, view, duty, group, epoch, host, port, stream, offset } = this.orders;
+    const { leaseMs, view, duty, group, epoch, host, port, stream, offset, cluster } = this.orders;
     const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
     const whole = (value: number): string => `:${value}\r\n`;
     const parts = [whole(leaseMs), whole(view), bulk(duty), whole(group), whole(epoch), bulk(host), whole(port)];
-    for (const server of this.servers) server.renewal = `*9\r\n${parts.join('')}${bulk(stream)}${whole(offset)}`;
+    parts.push(bulk(stream), whole(offset), ...(cluster === undefined ? [] : [bulk(cluster)]));
+    for (const server of this.servers) server.renewal = `*${parts.length}\r\n${parts.join('')}`;
+  }
+
+  /** Sends a view with the group of the answers. Its members have these node ids and ports from 7000; the first is master. */
+  publish(nodes: readonly (string | undefined)[], state = 'serving'): void {
+    const { cluster, epoch, group, view } = this.orders;
+    const members = nodes.map((node, at) => ({
+      host: '127.0.0.1',
+      port: 7000 + at,
+      zone: '',
+      role: at === 0 ? 'master' : 'replica',
+      node,
+    }));
+    const parts = {
+      cluster,
+      groups: [{ id: group, epoch, state, engine: 'slotcache', members }],
+      slots: [[0, SLOT_COUNT - 1, group]],
+    };
+    for (const session of this.servers.flatMap(({ sessions }) => sessions)) session.push(view, parts);
   }
 
   serve(view = 1, epoch = 1): void {
@@ -80,26 +102,34 @@ export interface Outcome {
 export const MANAGED = { save: '', port: '0', 'config-servers': 'config1:6390 config2:6390 config3:6390' };
 
 export class ManagedNode {
+  private static runs = 0;
   readonly time = new VirtualTime();
   readonly world: World;
   readonly node: DataNode;
   readonly config: FakeControlPlane;
 
-  private constructor(settings: Readonly<Record<string, string>>) {
+  private constructor(settings: Readonly<Record<string, string>>, disk?: SimulatedDisk) {
     const table = serverSettings();
     table.assign({ ...MANAGED, ...settings });
     const { connect, servers } = fakeConfigServers(this.time);
     this.config = new FakeControlPlane(servers);
-    this.world = this.time.world;
+    this.world = Object.assign(this.time.world, disk && { files: disk, random: new Random(++ManagedNode.runs) });
+    if (disk !== undefined) disk.onPending = () => queueMicrotask(() => void disk.runPending(1));
     this.node = new DataNode(this.world, table);
     this.node.controlPlane!.connect = connect;
     // The master does not exist: only the role matters here.
     this.node.replication.replicaRole.connect = () => undefined;
   }
 
-  static async start(settings: Readonly<Record<string, string>> = {}): Promise<ManagedNode> {
-    const managed = new ManagedNode(settings);
+  static async start(
+    settings: Readonly<Record<string, string>> = {},
+    disk?: SimulatedDisk,
+    isCutOff = false,
+  ): Promise<ManagedNode> {
+    const managed = new ManagedNode(settings, disk);
+    if (isCutOff) managed.config.stopAnswering();
     const started = managed.node.start();
+    started.catch(() => undefined);
     for (let i = 0; i < 20; i++) {
       await settled();
       managed.time.pass(1);

@@ -3,6 +3,7 @@
  */
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
+import { CacheError } from '../../src/base';
 import { rdbFile } from '../storage/rdb/rdb-files';
 import { follow, infoOf, stopLater, OwnPeer, stopAll, until } from './replicas';
 
@@ -60,4 +61,20 @@ it('keeps its data if it cannot load the snapshot, and does not ask for one each
   } finally {
     master.close();
   }
+});
+
+it('loads the snapshot without a file if its disk is full', async () => {
+  const master = stopLater(await OwnPeer.start());
+  const replica = stopLater(await OwnPeer.start());
+  await master.say('SET', 'new', '1');
+  await replica.say('SET', 'old', '1');
+  const { world } = replica.node;
+  let refused = 0;
+  const create = (): never => {
+    refused++;
+    throw new CacheError('FILE_FAILED', 'no space left');
+  };
+  Object.assign(world, { files: Object.assign(Object.create(world.files) as object, { create }) });
+  await follow(replica, master);
+  expect([await replica.say('KEYS', '*'), refused]).toEqual([['new'], 1]);
 });

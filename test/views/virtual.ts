@@ -73,8 +73,8 @@ export class FakeSession {
     });
   }
 
-  push(version: number): void {
-    const json = JSON.stringify({ version, groups: [], slots: [] });
+  push(version: number, parts: object = {}): void {
+    const json = JSON.stringify({ version, groups: [], slots: [], ...parts });
     this.send(`>3\r\n$4\r\nview\r\n:${version}\r\n$${json.length}\r\n${json}\r\n`);
   }
 

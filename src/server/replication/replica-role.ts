@@ -376,7 +376,8 @@ export class ReplicaRole implements Flushable {
   private snapshotLoaded(error: Error | null, database: number): void {
     const { applier, link, node, snapshotPosition } = this;
     this.loader = null;
-    this.hasFileFailed = error instanceof CacheError && error.code === 'FILE_FAILED';
+    this.hasFileFailed = !this.hasFileFailed && error instanceof CacheError && error.code === 'FILE_FAILED';
+    if (this.hasFileFailed) return link.fail(`The snapshot will be loaded without a file: ${error!.message}`, 0);
     if (error !== null) {
       this.failWith(`it cannot load the snapshot: ${error.message}`);
       return;

@@ -21,6 +21,7 @@
  * between two commands. A write without a reply (CLIENT REPLY OFF) holds nothing.
  */
 import Denque from 'denque';
+import { AwakeClock } from '../../base';
 import type { World } from '../../base';
 import type { Feeds } from '../../replication';
 import type { Flushable, Turn } from '../../net';
@@ -29,6 +30,9 @@ import { notAcknowledged, tooFewOnline } from '../error-replies';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
 import type { Statistics } from '../statistics';
+
+/** How often the clock is read while replies wait, so that a pause of this process is not blamed on the replicas. */
+const CHECK_MS = 100;
 
 /** The writes of one turn: the stream offset at its end. */
 interface WrittenTurn {
@@ -72,12 +76,14 @@ export class WriteQuorum implements Flushable {
   private requestedOffset = 0;
   private isRequestPending = false;
   private failure: Failure | null = null;
+  private readonly clock: AwakeClock;
   private cancelTimer: (() => void) | null = null;
 
   constructor(
     private readonly node: QuorumHost,
     private readonly feeds: Feeds,
   ) {
+    this.clock = new AwakeClock(node.world.clock, 2 * CHECK_MS);
     node.settings.onChange('write-quorum-timeout', () => this.restartTimer());
   }
 
@@ -179,7 +185,7 @@ export class WriteQuorum implements Flushable {
 
   private recordTurn(): void {
     this.recordedOffset = this.heldOffset;
-    this.turns.push({ offset: this.heldOffset, endedMs: this.node.world.clock.monotonicMs() });
+    this.turns.push({ offset: this.heldOffset, endedMs: this.clock.nowMs() });
     if (this.cancelTimer === null) this.startTimer();
   }
 
@@ -221,9 +227,9 @@ export class WriteQuorum implements Flushable {
   private startTimer(): void {
     const turn = this.turns.peekFront();
     if (turn === undefined) return;
-    const { clock, timers } = this.node.world;
-    const restMs = turn.endedMs + this.node.settings.values['write-quorum-timeout'] - clock.monotonicMs();
-    this.cancelTimer = timers.after(Math.max(0, restMs), () => this.timedOut());
+    const { timers } = this.node.world;
+    const restMs = turn.endedMs + this.node.settings.values['write-quorum-timeout'] - this.clock.nowMs();
+    this.cancelTimer = timers.after(Math.min(Math.max(0, Math.ceil(restMs)), CHECK_MS), () => this.timedOut());
   }
 
   private restartTimer(): void {
@@ -245,12 +251,12 @@ export class WriteQuorum implements Flushable {
   /** The timer was for the first turn at that time. If that turn is acknowledged, a timer for the next one starts. */
   private timedOut(): void {
     this.cancelTimer = null;
-    const { clock } = this.node.world;
-    const endedBefore = clock.monotonicMs() - this.node.settings.values['write-quorum-timeout'];
+    const timeoutMs = this.node.settings.values['write-quorum-timeout'];
+    const nowMs = this.clock.nowMs();
     let failsTo = 0;
     for (let i = 0; i < this.turns.length; i++) {
       const { endedMs, offset } = this.turns.peekAt(i)!;
-      if (endedMs > endedBefore) break;
+      if (endedMs + timeoutMs > nowMs) break;
       failsTo = offset;
     }
     if (failsTo > 0) this.failLater(failsTo);
