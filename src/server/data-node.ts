@@ -28,6 +28,7 @@ import { StandardKeyspace } from '../values';
 import { BackgroundTasks } from './background-tasks';
 import { Broker } from './broker';
 import { ControlPlaneClient } from './control/control-plane-client';
+import { ProxySessions } from './control/proxy-sessions';
 import { DeprecatedDataNode } from './deprecated';
 import { Dispatch } from './dispatch';
 import { Gate } from './gate';
@@ -117,6 +118,7 @@ export class DataNode extends DeprecatedDataNode {
   readonly sessions = new Map<number, Session>();
   readonly users: Users;
   /** @internal */ readonly access: AccessControl = new AccessControl(this);
+  /** @internal */ readonly proxySessions: ProxySessions = new ProxySessions(this);
   /** @internal */ readonly pushes: Pushes = new Pushes(this);
   /** @internal */ readonly broker: Broker = new Broker(this.pushes);
   /** @internal */ readonly keyEvents: KeyEvents;

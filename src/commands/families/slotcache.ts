@@ -6,6 +6,15 @@
 import type { Declaration } from '../declaration';
 
 export const SLOTCACHE_COMMANDS = {
+  'SLOTCACHE ABANDON': {
+    usage: 'id address',
+    flags: 'noscript no_multi loading stale fast no_auth allow_busy',
+    reply: 'OK',
+    does: 'Closes a connection that a proxy has given up, so that none of its commands runs late.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(1)',
+  },
   'SLOTCACHE EPOCH': {
     usage: 'group epoch',
     flags: 'admin noscript stale fast',

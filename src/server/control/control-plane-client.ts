@@ -267,6 +267,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
     this.groupLease.follow(this.tenure, this.newestView);
     this.identity.store(this.newestView);
+    this.node.proxySessions.follow(this.newestView!, this.group);
     this.node.moves!.review();
     this.link?.viewInForce(version, state === 'serving');
   }
@@ -299,7 +300,10 @@ export class ControlPlaneClient implements ViewFollower {
   private applyAnswer(answer: ServerLeaseAnswer, sentMs: number, arrivedMs: number): void {
     this.viewVersion = answer.viewVersion;
     if (answer.duty !== 'unassigned' && !this.acceptsGroup(answer)) return this.guard.resign();
-    if (answer.group !== this.group) this.guard.closeUnacknowledged();
+    if (answer.group !== this.group) {
+      this.guard.closeUnacknowledged();
+      if (this.newestView !== null) this.node.proxySessions.follow(this.newestView, answer.group);
+    }
     if (answer.epoch !== this.epoch || answer.group !== this.group) this.setTenure(null);
     this.group = answer.group;
     this.epoch = answer.epoch;

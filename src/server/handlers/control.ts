@@ -6,7 +6,7 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * EXPECT, GRANT and ROUTED are exempt from ACL rules, so that users with a short list of commands need no new ones.
+ * ABANDON, EXPECT, GRANT and ROUTED are exempt from ACL rules, so that users with a short list of commands need no new ones.
  * Their handlers check the login.
  */
 import { commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../commands';
@@ -21,9 +21,18 @@ const PSYNC = commands.all.find(({ name }) => name === 'PSYNC')!;
 const HOLD_MS_MAX = 600_000;
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
-type Names = `SLOTCACHE ${'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'RELEASE' | 'ROUTED' | 'VIEW'}`;
+type Names =
+  `SLOTCACHE ${'ABANDON' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'RELEASE' | 'ROUTED' | 'VIEW'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
+  'SLOTCACHE ABANDON'(call) {
+    if (!call.session.authenticated) return call.reply.error(NO_AUTH);
+    const id = call.integer(2);
+    if (Number.isNaN(id)) return;
+    call.node.proxySessions.abandon(call.session, id, call.text(3));
+    call.reply.ok();
+  },
+
   'SLOTCACHE EPOCH'(call) {
     const group = call.integer(2);
     if (Number.isNaN(group)) return;
