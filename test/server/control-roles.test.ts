@@ -6,7 +6,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { CacheError, realFiles, realTimers, realWorld, type Files } from '../../src/base';
+import { CacheError, realTimers, realWorld, type Files } from '../../src/base';
 import { commands } from '../../src/commands';
 import { Client } from '../../src/net';
 import { encodeCommand } from '../../src/resp';

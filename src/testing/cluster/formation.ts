@@ -32,7 +32,7 @@ const COUNT_MAX = 32;
 const POLL_MS = 2;
 const WAIT_MS_MAX = 15_000;
 /** The limits on failovers protect a production cluster from flapping. A test causes them on purpose. */
-const SETTINGS = { 'failover-interval-ms': 0, 'failovers-at-once-percent': 100 };
+const SETTINGS = { 'down-after-ms': 1000, 'failover-interval-ms': 0, 'failovers-at-once-percent': 100 };
 
 export class Formation {
   readonly configs: ClusterNode<ConfigNode>[] = [];
