@@ -12,6 +12,8 @@
 import { dirname, resolve } from 'node:path';
 import type { Transport } from '../../src/net';
 import { failUsage, readArguments } from '../program-arguments';
+import { drillAvailability, SCENARIOS } from './availability/availability';
+import { drillUpgrade, ORDER_NAMES } from './availability/upgrade';
 import { CONTROL_VARIANTS, drillControl } from './control/control';
 import { monitorLinks, LINK_MONITOR } from './control/link-monitors';
 import { workAsClient, ZONE_CLIENT } from './control/zone-client';
@@ -23,7 +25,7 @@ import { drillMoves, MOVE_VARIANTS } from './moves/moves';
 import { drillPower } from './power';
 import { drillQuorum, QUORUMS, type Quorum } from './quorum';
 import { drillReplicas, FORMATION_NAMES } from './replicas';
-import type { Report } from './report';
+import { skipped, type Report } from './report';
 import { ourTarget, PEER, POLICIES, type Policy, type Target } from './server-process';
 import { drillSoak } from './soak';
 import { drillSync, SYNC_FAULTS, type SyncFault } from './sync';
@@ -33,7 +35,7 @@ const FAILURES_SHOWN_MAX = 5;
 
 await serveInZone(process.argv.slice(2), { [ZONE_CLIENT]: workAsClient, [LINK_MONITOR]: monitorLinks });
 
-const USAGE = `npm run drill -- [drill …] [options]
+const USAGE = `npm run drill -- [drill [policy …] …] [options]
 
 Drills (default: all), each with its policies
   kill      kill -9 under load: ${[...POLICIES, 'rdb'].join(', ')}
@@ -47,25 +49,38 @@ Drills (default: all), each with its policies
   moves     faults at each step of a move of slots (root on Linux): ${MOVE_VARIANTS.join(', ')}
   soak      clients come and go, a minute for each round (Linux): native, node
   transport the contract of the transports: native, node
+  upgrade   a cluster of the version in --from is upgraded under traffic (Linux): ${ORDER_NAMES.join(', ')}
+  availability  faults of a cluster with default settings, under writers and blocked consumers (Linux):
+${Object.entries(SCENARIOS)
+  .map(([name, { does }]) => `    ${name.padEnd(18)}${does}`)
+  .join('\n')}
 
 Options
   --rounds N       how often each fault is tried
+  --seconds N      availability: how long the fault lasts
+  --loops N        availability: the number of busy loops
+  --from DIR       upgrade: a built checkout of the older version
   --seed S         the first seed (1)
   --policy P,…     only these policies
   --peer           the same with redis-server, only to measure it
   --server SCRIPT  the cache-server to drill (dist/bin/cache-server.js)
   --help           this text`;
 
-const { values, positionals } = readArguments(USAGE, ['rounds', 'seed'], {
+const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loops', 'seed'], {
   allowPositionals: true,
   options: {
     rounds: { type: 'string' },
+    seconds: { type: 'string' },
+    loops: { type: 'string' },
+    from: { type: 'string' },
     seed: { type: 'string', default: '1' },
     policy: { type: 'string', multiple: true },
     peer: { type: 'boolean', default: false },
     server: { type: 'string', default: 'dist/bin/cache-server.js' },
   },
 });
+
+const programs = resolve(dirname(values.server));
 
 interface Drill {
   /** The default of `--rounds`. */
@@ -114,38 +129,68 @@ const DRILLS: Readonly<Record<string, Drill>> = {
   control: {
     rounds: 50,
     variants: CONTROL_VARIANTS,
-    run: (_target, kind, rounds, seed) => drillControl(resolve(dirname(values.server)), kind, { rounds, seed }),
+    run: (_target, kind, rounds, seed) => drillControl(programs, kind, { rounds, seed }),
   },
   moves: {
     rounds: 50,
     variants: MOVE_VARIANTS,
-    run: (_target, kind, rounds) => drillMoves(resolve(dirname(values.server)), kind, rounds),
+    run: (_target, kind, rounds) => drillMoves(programs, kind, rounds),
   },
   soak: {
     rounds: 15,
     variants: ['native', 'node'],
-    run: (_target, transport, minutes) => drillSoak(resolve(dirname(values.server)), transport, minutes),
+    run: (_target, transport, minutes) => drillSoak(programs, transport, minutes),
   },
   transport: {
     rounds: 1,
     variants: ['native', 'node'],
     run: (_target, transport, rounds) => drillTransport(transport as Transport, rounds),
   },
+  upgrade: {
+    rounds: 3,
+    variants: ORDER_NAMES,
+    run: async (_target, order, rounds, seed) =>
+      values.from === undefined
+        ? skipped('it needs --from')
+        : drillUpgrade(resolve(values.from, 'dist/bin'), programs, order, { rounds, seed }),
+  },
+  availability: {
+    // Each scenario has defaults of its own.
+    rounds: 0,
+    variants: Object.keys(SCENARIOS),
+    run: (_target, scenario, _rounds, seed) =>
+      drillAvailability(programs, scenario, {
+        seed,
+        checksTimes: true,
+        rounds: numberOf(values.rounds),
+        seconds: numberOf(values.seconds),
+        loops: numberOf(values.loops),
+      }),
+  },
 };
 
+function numberOf(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : Number(text);
+}
+
+/** A word after the first that names no drill is a policy. */
+const isPolicy = (word: string, i: number): boolean => i > 0 && !(word in DRILLS);
+const policies = [...(values.policy ?? []), ...positionals.filter(isPolicy)].flatMap((each) => each.split(','));
+
 async function main(): Promise<void> {
-  const names = positionals.length > 0 ? positionals : Object.keys(DRILLS);
+  const names = positionals.length > 0 ? positionals.filter((word, i) => !isPolicy(word, i)) : Object.keys(DRILLS);
   const unknown = names.find((name) => !(name in DRILLS));
   if (unknown !== undefined) failUsage(USAGE, `no such drill: ${unknown}`);
   const variants = names.flatMap((name) => DRILLS[name].variants);
-  const missing = values.policy?.flatMap((each) => each.split(',')).find((policy) => !variants.includes(policy));
+  const missing = policies.find((policy) => !variants.includes(policy));
   if (missing !== undefined) failUsage(USAGE, `none of these drills has the policy ${missing}`);
+  if (positionals.includes('upgrade') && values.from === undefined) failUsage(USAGE, 'upgrade needs --from');
   const target = values.peer ? PEER : ourTarget(values.server);
   for (const name of names) await drill(target, name, DRILLS[name]);
 }
 
 function isWanted(variant: string): boolean {
-  return values.policy?.some((each) => each.split(',').includes(variant)) ?? true;
+  return policies.length === 0 || policies.includes(variant);
 }
 
 async function drill(target: Target, name: string, { rounds, run, variants }: Drill): Promise<void> {

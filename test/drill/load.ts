@@ -174,3 +174,8 @@ export async function judge(client: Client, load: Load, atMs: number): Promise<O
 export function sleep(delayMs: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, delayMs));
 }
+
+export function shuffled<T>(values: readonly T[], random: Random): T[] {
+  const left = [...values];
+  return values.map(() => left.splice(random.below(left.length), 1)[0]);
+}

@@ -4,7 +4,7 @@
  * and changes must still be possible.
  */
 import type { Random } from '../../../src/base';
-import { sleep } from '../load';
+import { shuffled, sleep } from '../load';
 import { ConfigHistory } from './config-history';
 import type { Formation } from './formation';
 import { flap, NOTICED_SHARE_MIN } from './link-rounds';
@@ -139,9 +139,4 @@ async function broken(
     ],
     aside: new Map([['changes and reads of a setting', history.length]]),
   });
-}
-
-function shuffled<T>(values: readonly T[], random: Random): T[] {
-  const left = [...values];
-  return values.map(() => left.splice(random.below(left.length), 1)[0]);
 }

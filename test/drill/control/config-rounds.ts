@@ -1,19 +1,19 @@
 /**
  * Rounds in which config servers are killed: the leader; the leader while a history of changes is recorded; all
- * at once. No group may change its master because of that. Data traffic needs the config servers only to renew
- * leases, so it may stop only if all of them are down.
+ * at once. No group may change its master because of that. Data traffic may stop only if all of them are down and the
+ * servers are stock ones, which cannot hold the lease of their group.
  */
 import { sleep } from '../load';
 import { ConfigHistory } from './config-history';
 import { askOf } from './formation';
 import { longestGap } from './prober';
 import { finishRound, type Round } from './round';
-import { addTo, Traffic } from './round-traffic';
+import { Traffic } from './round-traffic';
 
 const LOOK_MS = 5;
 /** The maximum time until the next successful change. */
 const CHANGE_WITHIN_MS = 15_000;
-/** How long a killed leader stays down. */
+/** How long a killed leader stays down. It is longer than a lease. */
 const AWAY_MS = 1000;
 
 /** The config leader is killed. Data traffic must not notice it. */
@@ -68,8 +68,8 @@ export const leaders: Round = async (formation, random, number) => {
 };
 
 /**
- * All config servers are killed at once and restarted. The configuration must be the same, including the last
- * acknowledged change (C4).
+ * All config servers are killed at once, and restarted when all leases have lapsed.
+ * The configuration must be the same, including the last acknowledged change (C4).
  */
 export const allConfigs: Round = async (formation, random, number) => {
   const [traffic, history] = await Promise.all([
@@ -80,6 +80,8 @@ export const allConfigs: Round = async (formation, random, number) => {
   const before = await formation.configuration();
   await Promise.all(formation.configs.map((config) => config.kill()));
   const killedMs = performance.now();
+  await sleep(2 * AWAY_MS);
+  const restartedMs = performance.now();
   await Promise.all(formation.configs.map((config) => config.start()));
   await formation.until('changes are committed again', async () => history.changedAfter(killedMs) !== null);
   const written = await traffic.end(killedMs);
@@ -89,15 +91,19 @@ export const allConfigs: Round = async (formation, random, number) => {
   const after = await formation.configuration();
   if (after !== before) problems.push(`the configuration has changed:\n${before}\n${after}`);
   const { all } = written;
-  const aside = new Map([['unknown', all.unknown]]);
-  addTo(aside, all.errors);
+  const isStock = formation.engine === 'redis';
+  if (!isStock && all.unknown > 0) problems.push(`${all.unknown} writes have an unknown outcome`);
+  if (!isStock && !all.acknowledged.some(({ sentMs, ackedMs }) => sentMs > killedMs + AWAY_MS && ackedMs < restartedMs))
+    problems.push('no write was acknowledged without config servers');
   return finishRound(formation, written, epoch, 0, {
     measured: {
-      'time until the next change': history.changedAfter(killedMs)! - killedMs,
+      'time until the next change': history.changedAfter(killedMs)! - restartedMs,
       'longest silence': longestGap(all, killedMs).ms,
     },
     problems,
-    aside,
-    served: { ...all, errors: new Map(), unknown: 0 },
+    ...(isStock && {
+      aside: new Map([['unknown', all.unknown], ...all.errors]),
+      served: { ...all, errors: new Map(), unknown: 0 },
+    }),
   });
 };

@@ -14,8 +14,8 @@ import { configFlapping, configOneWay, configRing } from './config-link-rounds';
 import { allConfigs, leader, leaders } from './config-rounds';
 import { badDisk, slowDisk } from './disk-rounds';
 import { figuresOf, judge, type Bounds } from './figures';
-import { Formation, type EngineName, type Layout } from './formation';
-import { flapping, oneWay } from './link-rounds';
+import { DOWN_AFTER_MS, Formation, type EngineName, type Layout } from './formation';
+import { cutGroup, flapping, oneWay } from './link-rounds';
 import { both, cut, freeze, kill, planned } from './master-rounds';
 import type { Round, RoundResult } from './round';
 import { Zones } from './zones';
@@ -23,7 +23,7 @@ import { Zones } from './zones';
 interface Kind {
   readonly round: Round;
   readonly bounds: Bounds;
-  /** `apart`: runs only with our data nodes, because the fault does not involve data. */
+  /** `apart`: runs only with our data nodes. */
   readonly layout?: Layout;
 }
 
@@ -38,7 +38,7 @@ const AMONG_CONFIGS: Bounds = {
 
 const KINDS: Readonly<Record<string, Kind>> = {
   kill: { round: kill, bounds: { measured: { 'time until writes succeed': { p99: 2500 } } } },
-  freeze: { round: freeze, bounds: { measured: { 'time until writes succeed': { p99: 3000 } } } },
+  freeze: { round: freeze, bounds: { measured: { 'time until writes succeed': { p99: DOWN_AFTER_MS + 1000 } } } },
   cut: { round: cut, bounds: { measured: { 'last acknowledgement in the isolated zone': { most: 1000 } } } },
   leader: {
     round: leader,
@@ -48,13 +48,14 @@ const KINDS: Readonly<Record<string, Kind>> = {
     round: leaders,
     bounds: { none: NOTHING, measured: { ...UNHARMED, 'longest time without a change': { p99: 1000 } } },
   },
-  'all-configs': { round: allConfigs, bounds: { none: ['lost'] } },
+  'all-configs': { round: allConfigs, bounds: { none: NOTHING } },
   both: { round: both, bounds: { measured: { 'time until writes succeed': { p99: 5000 } } } },
   switch: { round: planned, bounds: { none: NOTHING, measured: { 'longest stall': { p99: 200 } } } },
   'one-way': { round: oneWay, bounds: { none: NOTHING, measured: UNHARMED } },
   flapping: { round: flapping, bounds: { none: NOTHING, measured: UNHARMED } },
   'slow-disk': { round: slowDisk, bounds: { none: NOTHING, measured: UNHARMED } },
   'bad-disk': { round: badDisk, bounds: { none: NOTHING, measured: UNHARMED } },
+  'cut-group': { round: cutGroup, bounds: { none: NOTHING, measured: UNHARMED }, layout: 'apart' },
   'config-one-way': { round: configOneWay, bounds: AMONG_CONFIGS, layout: 'apart' },
   'config-ring': { round: configRing, bounds: AMONG_CONFIGS, layout: 'apart' },
   'config-flapping': { round: configFlapping, bounds: AMONG_CONFIGS, layout: 'apart' },

@@ -9,23 +9,27 @@ import { Client } from '../../../src/net';
 import { sleep } from '../load';
 import type { Zone } from './zones';
 
-const START_MS_MAX = 20_000;
+const START_MS_MAX = 60_000;
 const POLL_MS = 20;
 const LOG_CHARS_MAX = 1_000_000;
 
 const running = new Set<ChildProcess>();
 process.on('exit', () => running.forEach((child) => child.kill('SIGKILL')));
 
-export class Daemon {
+/** Where a process runs: in a zone, or on the network of the drill itself. */
+export type Place = Pick<Zone, 'host' | 'enter'>;
+
+export class Daemon<Where extends Place = Zone> {
   /** The end of its output. */
   log = '';
   private child: ChildProcess | null = null;
 
   constructor(
     readonly name: string,
-    readonly zone: Zone,
+    readonly zone: Where,
     readonly port: number,
-    private readonly command: readonly string[],
+    /** The command line of its next start. */
+    public command: readonly string[],
     readonly dir: string,
   ) {
     mkdirSync(dir, { recursive: true });
@@ -42,6 +46,11 @@ export class Daemon {
   get isAlive(): boolean {
     const { child } = this;
     return child !== null && child.exitCode === null && child.signalCode === null;
+  }
+
+  /** The exit status; null while the process runs, and if a signal has killed it. */
+  get exitCode(): number | null {
+    return this.child!.exitCode;
   }
 
   /** Resolves when the process replies to PING, even with an error. */
@@ -92,7 +101,7 @@ export class Daemon {
   }
 
   /** Resolves when the process has ended. */
-  async kill(signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const { child } = this;
     if (child === null || !this.isAlive) return;
     const ended = new Promise((settle) => child.once('exit', settle));

@@ -10,13 +10,18 @@
  * servers, or stock redis-servers. The drill itself runs outside of the zones and can reach all processes.
  */
 import { writeFileSync } from 'node:fs';
+import { realTimers, within as withinOn } from '../../../src/base';
+import { NEW_CLUSTER_SETTINGS } from '../../../src/config/state/cluster-settings';
 import type { Client } from '../../../src/net';
 import type { CommandArgument, Reply } from '../../../src/resp';
 import { ClusterView } from '../../../src/slots';
 import type { Folder } from '../folder';
 import { sleep } from '../load';
-import { Daemon } from './daemon';
+import { Daemon, type Place } from './daemon';
 import { Zones, type Zone } from './zones';
+
+/** A fault must last longer than this to be taken for the loss of a node. */
+export const DOWN_AFTER_MS = NEW_CLUSTER_SETTINGS['down-after-ms'];
 
 export const ENGINES = ['slotcache', 'redis'] as const;
 export type EngineName = (typeof ENGINES)[number];
@@ -267,7 +272,7 @@ const SHORT_TIMEOUT_MS = 1000;
 
 /** Sends one command over a new RESP3 connection. Rejects after a timeout. */
 export async function askOf(
-  daemon: Daemon,
+  daemon: Daemon<Place>,
   words: readonly CommandArgument[],
   withinMs = REPLY_TIMEOUT_MS,
 ): Promise<Reply> {
@@ -280,7 +285,7 @@ export async function askOf(
 }
 
 /** Opens a RESP3 connection. Rejects after a timeout. */
-export async function connectResp3(daemon: Daemon, ms: number): Promise<Client> {
+export async function connectResp3(daemon: Daemon<Place>, ms: number): Promise<Client> {
   const connecting = daemon.connect().then(async (client) => {
     await client.command('HELLO', 3);
     return client;
@@ -294,11 +299,11 @@ export async function connectResp3(daemon: Daemon, ms: number): Promise<Client> 
 
 /** Rejects if the promise takes longer than `ms`. */
 export function within<T>(promise: Promise<T>, ms: number): Promise<T> {
-  return Promise.race([promise, sleep(ms).then(() => Promise.reject(new Error(`no reply within ${ms} ms`)))]);
+  return withinOn(realTimers, ms, { message: `no reply within ${ms} ms` }, promise);
 }
 
 /** Returns the fields of INFO, or null if the process does not reply. */
-export async function infoOf(daemon: Daemon): Promise<Readonly<Record<string, string>> | null> {
+export async function infoOf(daemon: Daemon<Place>): Promise<Readonly<Record<string, string>> | null> {
   const text = await askOf(daemon, ['INFO']).catch(() => null);
   if (text === null) return null;
   return Object.fromEntries([...String(text).matchAll(/^(\w+):(.*)\r$/gm)].map(([, name, value]) => [name, value]));

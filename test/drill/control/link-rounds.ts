@@ -2,16 +2,18 @@
  * Rounds in which links between zones fail in one direction, or go down and up repeatedly. The majority sees
  * the master all the time, so no replica may be promoted. Clients of proxies that can reach the master must not
  * notice anything. The proxy behind the broken link is only reported separately.
+ *
+ * In one more kind of round no config server sees the master, but it reaches all of its replicas.
  */
 import { sleep } from '../load';
-import type { Formation } from './formation';
+import { DOWN_AFTER_MS, type Formation } from './formation';
 import { longestGap } from './prober';
 import { finishRound, type Round, type RoundResult } from './round';
 import { Traffic, type Written } from './round-traffic';
 import { between, LinkMonitors } from './link-monitors';
 import type { Zone } from './zones';
 
-const BROKEN_MS = 2500;
+const BROKEN_MS = DOWN_AFTER_MS + 1500;
 /** A flapping link is down for this time, then up for this time. */
 const FLAP_MS = 100;
 /**
@@ -63,6 +65,35 @@ export const flapping: Round = async (formation, random, number) => {
   if (noticed < flaps * NOTICED_SHARE_MIN)
     problems.push(`only ${noticed} of ${flaps} interruptions of a link were noticed`);
   return judged(formation, written, epoch, brokenZone, { brokenMs, mendedMs, problems });
+};
+
+/**
+ * The whole group and its proxies are cut off from the config servers. The master goes on with the lease of its group. The
+ * config servers may begin a failover, but can fence nobody, so no acknowledged write may be lost.
+ */
+export const cutGroup: Round = async (formation, random, number) => {
+  const { configZones, dataZones, proxies } = formation;
+  const ways = dataZones.flatMap((zone) => configZones.flatMap((other) => between(zone, other)));
+  const watched = [(await formation.master()).zone, (await formation.leader()).zone];
+  const [monitors, traffic] = await Promise.all([
+    LinkMonitors.begin(watched),
+    Traffic.begin(proxies, `cut-group:${number}`, random),
+  ]);
+  const epoch = await formation.epoch();
+  const beforeMs = performance.now();
+  for (const [from, to] of ways) from.blockTo(to);
+  const brokenMs = performance.now();
+  await sleep(BROKEN_MS);
+  const mendedMs = performance.now();
+  for (const [from, to] of ways) from.unblockTo(to);
+  await formation.untilHealthy();
+  const [written] = await Promise.all([traffic.end(beforeMs), monitors.end()]);
+  return finishRound(formation, written, epoch, null, {
+    measured: {
+      'longest silence': Math.max(...proxies.map((proxy) => longestGap(written.through(proxy), brokenMs).ms)),
+    },
+    problems: monitors.notBlocked(between(watched[0], watched[1]), brokenMs, mendedMs),
+  });
 };
 
 /** Disconnects and reconnects a zone repeatedly for some time. Returns how often. */

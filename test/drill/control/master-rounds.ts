@@ -5,7 +5,7 @@
 import type { Random } from '../../../src/base';
 import { sleep } from '../load';
 import type { Daemon } from './daemon';
-import { infoOf, type Formation } from './formation';
+import { DOWN_AFTER_MS, infoOf, type Formation } from './formation';
 import { longestGap, Prober, type ProbeResult } from './prober';
 import { finishRound, type Findings, type Round, type RoundResult } from './round';
 import { ACKNOWLEDGED_MIN, Traffic } from './round-traffic';
@@ -16,8 +16,8 @@ import { ZoneClient } from './zone-client';
  * The minimum time for which a master is frozen or cut off. It is well above the time of detection and
  * promotion, and above the limit for stale acknowledgements.
  */
-const FROZEN_MS = 2500;
-const CUT_MS = 3000;
+const FROZEN_MS = DOWN_AFTER_MS + 1500;
+const CUT_MS = DOWN_AFTER_MS + 2000;
 /** The maximum time until the first write after a promotion succeeds. */
 const BACK_WITHIN_MS = 15_000;
 const LOOK_MS = 5;

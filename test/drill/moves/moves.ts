@@ -6,7 +6,7 @@
 import type { Reply } from '../../../src/resp';
 import { parseSlots, slotOf } from '../../../src/slots';
 import type { Daemon } from '../control/daemon';
-import { askOf, connectResp3, within } from '../control/formation';
+import { askOf, connectResp3, DOWN_AFTER_MS, within } from '../control/formation';
 import { Zones } from '../control/zones';
 import { Client } from '../../../src/net';
 import { realTimers } from '../../../src/base';
@@ -23,7 +23,8 @@ const VICTIMS = ['source', 'target', 'leader', 'proxy', 'both masters'] as const
 const STEPS = ['MOVE BEGIN', 'MOVE HOLD', 'MOVE GIVE'] as const;
 const SLOTS = '0-15';
 const COLD_KEYS = 20_000;
-const FAULT_MS = 2000;
+/** A frozen or isolated master is replaced within this time. */
+const FAULT_MS = DOWN_AFTER_MS + 1000;
 const WRITERS = 4;
 const TAGS = Array.from({ length: 5000 }, (_, i) => `{${i}}`).filter((tag) => slotOf(tag) < 20);
 
@@ -93,9 +94,11 @@ class MoveDrill {
     }[victim];
     const fail = (what: string): void => void this.failures.push(`${this.fault} of ${victim} at ${step}: ${what}`);
     this.isWriting = true;
-    // A config server that is lost may take longer than a lease, so only the loss of the other proxy must go unnoticed.
+    // The loss of the other proxy must go unnoticed. That of the leader must too, unless stock servers need its leases.
+    const isUnharmed = (i: number): boolean =>
+      victim === 'proxy' ? i % 2 === 0 : victim === 'leader' && rig.engine === 'slotcache';
     const writers = Array.from({ length: WRITERS }, (_, i) =>
-      this.write(rig.proxies[i % 2], victim === 'proxy' && i % 2 === 0 ? fail : null),
+      this.write(rig.proxies[i % 2], isUnharmed(i) ? fail : null),
     );
     const { reached } = await this.watchFor(leader, step);
     await rig.ask('SLOTS', 'MOVE', SLOTS, to, ...(rig.relay === null ? [] : ['VIA', rig.relay.address]));

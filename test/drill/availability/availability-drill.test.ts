@@ -1,0 +1,38 @@
+/**
+ * The scenarios of `npm run drill -- availability` in a short form, without limits on times and without busy loops.
+ * They mostly wait, so two run at a time.
+ */
+import { join } from 'node:path';
+import { beforeAll, test, vi } from 'vitest';
+import { build, ROOT } from '../../bin/daemon';
+import { drillAvailability } from './availability';
+import type { Sizes } from './trial';
+
+/** The faults last longer than `down-after-ms`, and that of the config servers longer than a proxy holds a command. */
+const SHORT_FORMS: Readonly<Record<string, Sizes>> = {
+  'configs-down': { seconds: 7 },
+  'long-command': { seconds: 4 },
+  paused: { rounds: 1, seconds: 4 },
+  sigterm: { rounds: 1 },
+  'crash-attested': { rounds: 1 },
+  silent: { rounds: 1, seconds: 0 },
+  'swapped-groups': {},
+  'swapped-clusters': {},
+  recover: { seconds: 2 },
+  'move-then-crash': {},
+};
+
+vi.setConfig({ maxConcurrency: 2 });
+beforeAll(build);
+
+test.concurrent.for(Object.entries(SHORT_FORMS))(
+  'a cluster keeps its promises: %s',
+  async ([name, sizes], { expect }) => {
+    const { figures, failures } = await drillAvailability(join(ROOT, 'dist/bin'), name, {
+      ...sizes,
+      seed: 1,
+      checksTimes: false,
+    });
+    expect(failures, figures).toEqual([]);
+  },
+);
