@@ -8,6 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 import { benchAnalysis } from './analysis';
+import { benchBuilds } from './builds';
 import { benchCache } from './cache';
 import { benchCollections } from './collections';
 import { benchCommands } from './commands';
@@ -58,10 +59,12 @@ Questions
   console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   testing      the test kit: time and memory to start servers and clusters
-  all          all of them (default)
+  builds       CPU per operation of managed servers and of the proxy, and idle memory: this build and that of --against
+  all          all of them except builds (default)
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
+  --against D  for builds: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
   --write      put the tables into ${PAGE}; without --quick also their rows of its summary
   --help       this text
@@ -93,6 +96,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['platform', benchPlatform],
   ['console', benchConsole],
   ['analysis', benchAnalysis],
+  ['builds', benchBuilds],
 ]);
 
 function readArguments() {
@@ -102,6 +106,7 @@ function readArguments() {
       options: {
         quick: { type: 'boolean', default: false },
         calibrate: { type: 'boolean', default: false },
+        against: { type: 'string' },
         write: { type: 'boolean', default: false },
         help: { type: 'boolean', default: false },
       },
@@ -120,7 +125,8 @@ async function main(): Promise<void> {
   if (process.platform !== 'linux') throw new BenchError('the benches read /proc: they run on Linux only');
   if (values.write && values.calibrate)
     throw new BenchError('--calibrate measures the peer; there is nothing to write');
-  const asked = positionals.length === 0 || positionals.includes('all') ? [...QUESTIONS.keys()] : positionals;
+  const all = [...QUESTIONS.keys()].filter((name) => name !== 'builds');
+  const asked = positionals.length === 0 || positionals.includes('all') ? all : positionals;
   for (const name of asked) {
     if (!QUESTIONS.has(name)) throw new BenchError(`there is no bench "${name}"\n\n${USAGE}`);
   }

@@ -204,7 +204,7 @@ class Stage {
   }
 
   private async addServer(group: number): Promise<ServerProcess> {
-    const own = ['--save', '', '--dbfilename', `${this.started.length}.rdb`, '--repl-diskless-sync-delay', '0'];
+    const own = ['--save', '', '--repl-diskless-sync-delay', '0'];
     const server = await this.run(daemon('cache-server', '--port', ...own, ...this.follows));
     await this.operator.command('GROUP', 'ADD', group, HOST, server.port);
     return server;

@@ -47,7 +47,7 @@ export async function benchPlatform(options: Options): Promise<Report> {
         const gaps = await kills(platform, masterKills, ({ role }) => role === 'master');
         rows.push(
           row(`master killed: longest gap, median of ${masterKills}, ms`, median(gaps), null),
-          row('… p99, which is the longest, ms', Math.max(...gaps), { must: 500, aim: 250 }),
+          row('… p99, which is the longest, ms', Math.max(...gaps), { must: 300, aim: 250 }),
         );
       }
       const gaps = await kills(platform, proxyKills, ({ kind }) => kind === 'proxy');

@@ -5,7 +5,7 @@
  * it, one listener, a temporary directory of the bench, so that no existing file is loaded or overwritten, and
  * defaults otherwise. Neither side is tuned. If you tune the peer, do it here and say so beside the table.
  */
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { BenchError, type Program, scratchDirectory, ServerProcess } from './processes';
 import type { Options } from './table';
@@ -54,13 +54,13 @@ export const REDIS_SERVER: Program = {
   remedy: 'install Redis (Debian package redis-server)',
 };
 
-/** Any of our daemons, with its files in the scratch directory. */
+/** Any of our daemons, with a directory of its own, because a node stores its identity there. */
 export function daemon(name: string, portSetting: string, ...args: string[]): Program {
   return {
     ...CACHE_SERVER,
     name,
     script: resolve(`dist/bin/${name}.js`),
-    serve: (port) => [portSetting, String(port), '--dir', scratchDirectory(), ...args],
+    serve: (port) => [portSetting, String(port), '--dir', mkdtempSync(join(scratchDirectory(), `${name}-`)), ...args],
   };
 }
 

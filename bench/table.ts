@@ -34,6 +34,8 @@ export interface Options {
   readonly quick: boolean;
   /** Compares the peer with itself, which shows the noise. */
   readonly calibrate: boolean;
+  /** A built checkout of another version, for the bench that compares two builds. */
+  readonly against?: string | undefined;
 }
 
 /** The limits of a figure. They are upper limits, or lower limits if `aim` is higher than `must`. */
