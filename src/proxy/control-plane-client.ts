@@ -1,25 +1,27 @@
 /**
  * ControlPlaneClient: lets a proxy follow the config servers: which view it uses, and whether it may send commands.
  *
- * A proxy that follows config servers acts only while it holds a *lease*, which it renews ten times a second. Shortly
- * before the lease ends, new commands are parked, so that those in flight can still be answered. After the lease has
- * ended no reply of a server may pass any more, because another server may be the master by then. The clock is
- * checked at the beginning of each turn and again before anything is sent. So a process that was stopped in between
- * acknowledges nothing. (Promises F1 and F2 of docs/CONTROL.md.)
+ * The proxy renews a *lease* ten times a second; lease-fence.ts says which servers rely on it. Shortly before the lease
+ * ends, new commands for those are parked, so that the ones in flight can still be answered. The clock is checked at
+ * the beginning of each turn and again before anything is sent. So a process that was stopped in between acknowledges
+ * nothing that it must not. (Promises F1 and F2 of docs/CONTROL.md.)
  *
  * A view is *in force* when no command is in flight any more to a server that the view replaces or is going to
  * replace, and the replies that had come have been sent. The proxy reports this to the config servers. Stock Redis
  * servers have no leases, so a change of their master waits until all proxies have reported it.
  */
+import { isAbsolute, join } from 'node:path';
 import { isFailpointOn, type World } from '../base';
 import { addressOf, addressText, networkOf, type Address } from '../net';
 import type { Reply } from '../resp';
 import type { ClusterView } from '../slots';
-import { connectAsSet, Lease, readProxyAnswer, ViewLink, type Connect, type ViewFollower, type Words } from '../views';
+import { connectAsSet, Lease, readProxyAnswer, StoredView, ViewLink, type Connect, type ViewFollower, type Words } from '../views';
 import type { ProxySettings } from './settings';
 
 /** The last part of a lease, in which no commands are sent: 50 of 800 ms. */
 const RESERVED_FRACTION = 1 / 16;
+/** For so long an answer of the leader tells which servers are busy. */
+const BUSY_KNOWN_MS = 500;
 
 /** What the client needs of its proxy. */
 export interface ControlPlaneHost {
@@ -43,7 +45,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly kind = 'PROXY';
   readonly runId: string;
   readonly lease = new Lease();
-  /** Whether commands may be sent to servers. */
+  /** Whether commands may be sent to the servers that rely on the lease. */
   mayServe = false;
 
   private readonly link: ViewLink;
@@ -53,6 +55,10 @@ export class ControlPlaneClient implements ViewFollower {
   /** The address by which the config servers know the proxy; '' before it has registered. */
   private address = '';
   private refusalReason = '';
+  private cluster = '';
+  private storedView: StoredView | null = null;
+  private busy: readonly string[] = [];
+  private answeredMs = -Infinity;
   /** When the leader last confirmed that there is no newer view, monotonic ms; null before that. */
   viewConfirmedMs: number | null = null;
 
@@ -78,8 +84,30 @@ export class ControlPlaneClient implements ViewFollower {
     return this.link.versionInForce;
   }
 
+  /** The cluster of the config servers if it is not that of the view; else ''. */
+  get foreignCluster(): string {
+    return this.link.foreignCluster;
+  }
+
+  /** The members that are busy with a long command; null while no config server answers. */
+  get busyMembers(): readonly string[] | null {
+    return this.host.world.clock.monotonicMs() - this.answeredMs < BUSY_KNOWN_MS ? this.busy : null;
+  }
+
   start(): void {
+    const { dir, 'view-file': file } = this.host.settings.values;
+    if (file !== '') this.storedView = new StoredView(this.host.world, isAbsolute(file) ? file : join(dir, file));
     this.link.start();
+  }
+
+  /** Routes by the view of `view-file`, if there is one. */
+  useStoredView(): void {
+    const view = this.storedView?.read() ?? null;
+    // Without the id of its cluster, its version could hide the views of other config servers for ever.
+    if (view === null || view.cluster === '') return;
+    this.host.world.log('warning', `No config server has sent a view yet: the stored view ${view.version} is used`);
+    this.cluster = view.cluster;
+    this.host.acceptView(view);
   }
 
   /** Deregisters the proxy if a config server is connected, and then calls `done`. */
@@ -104,7 +132,9 @@ export class ControlPlaneClient implements ViewFollower {
   }
 
   renewed(sentMs: number, arrivedMs: number, answer: readonly Reply[]): void {
-    const { leaseMs, refusal } = readProxyAnswer(answer);
+    const { busy = [], leaseMs, refusal } = readProxyAnswer(answer);
+    this.busy = busy;
+    this.answeredMs = arrivedMs;
     if (Number(answer[1]) <= this.host.knownVersion) this.viewConfirmedMs = sentMs;
     if (leaseMs > 0) this.granted(sentMs, arrivedMs, leaseMs);
     if (refusal !== '' && refusal !== this.refusalReason)
@@ -130,8 +160,14 @@ export class ControlPlaneClient implements ViewFollower {
     return this.host.knownVersion;
   }
 
+  knownCluster(): string {
+    return this.cluster;
+  }
+
   view(view: ClusterView): void {
-    this.host.acceptView(view);
+    if (!this.host.acceptView(view)) return;
+    this.cluster = view.cluster;
+    this.storedView?.write(view);
   }
 
   /** @param isSettled whether `version` is in force (see `Backends.isSettled`) */

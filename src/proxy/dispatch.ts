@@ -112,6 +112,8 @@ export class Dispatch {
 
   private performInFull(session: Session, decision: number): void {
     const { clientPause, route, statistics, tracing } = this.node;
+    if (session.needsBarrier && !session.passesBarrier()) return;
+    session.needsBarrier = false;
     const hookError =
       decision < WRONG_ARITY && session.authenticated ? this.hooks?.before(session, route.spec) : undefined;
     if (hookError === null) decision = route.plan(session.command);

@@ -28,6 +28,8 @@ export class ExternalServer {
   /** The external server as a group; null without a dual write. */
   group: Group | null = null;
   isHolding = false;
+  /** The version of the view in which the dual write last changed. */
+  version: number | undefined;
   /** The result of the last probe, which is sent to the config servers. */
   report: string | null = null;
   private probe: Link | null = null;
@@ -42,6 +44,7 @@ export class ExternalServer {
   follow({ dualWrite, external }: ClusterView): void {
     const isSame = external?.master!.id === this.group?.master!.id;
     this.group = external;
+    this.version = dualWrite?.version;
     this.isHolding = holdsCommands(dualWrite);
     if (isSame) return;
     this.stop();

@@ -23,6 +23,15 @@ export function unreachable(server: string): string {
   return `CLUSTERDOWN server ${server} is unreachable`;
 }
 
+/** The command was not sent. @param reason the WRONGNODE error of the server */
+export function wrongNode(server: string, group: number, reason: string): string {
+  return `CLUSTERDOWN the server at ${server} is not the master of group ${group} but another node: ${reason}`;
+}
+
+/** The reply to WAIT and WAITAOF, after which the connection is closed. */
+export const WRITES_MAY_BE_LOST =
+  'UNKNOWNOUTCOME a master was lost since this connection wrote to it; its earlier writes cannot be confirmed';
+
 /** The command was not sent: without a lease the proxy must assume that the config servers have replaced the master. */
 export const NO_LEASE = 'CLUSTERDOWN the proxy has no lease of the config servers';
 /** The command was not sent: parked commands already take the bytes that `hold-bytes` allows. */
@@ -33,7 +42,7 @@ export function masterChanging(group: number): string {
   return `CLUSTERDOWN a change of master is under way in group ${group}`;
 }
 
-/** The command was sent, but its reply may not pass, because the proxy's lease ended first. */
+/** The command was sent, but its reply may not pass: the keys have changed their server while the proxy had no lease. */
 export function lapsedBeforeAnswer(server: string): string {
   return `UNKNOWNOUTCOME the lease of the proxy lapsed before server ${server} answered; whether the command was carried out is unknown`;
 }

@@ -32,13 +32,14 @@ import { Pause } from './clients/pause';
 import { Session } from './clients/session';
 import { HANDLING_BY_NAME } from './commands/handlers';
 import { ScriptCache } from './commands/script-cache';
-import { copyFunctions } from './commands/scripts';
 import { ControlPlaneClient } from './control-plane-client';
 import { DeprecatedProxyNode } from './deprecated';
 import { Dispatch } from './dispatch';
 import { ExternalServer, routingViewOf } from './dual-write';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
+import { followView } from './follow-view';
 import { HeldSlots } from './held-slots';
+import { LeaseFence } from './lease-fence';
 import { Broker } from './pushes/broker';
 import { Monitors } from './pushes/monitors';
 import { Tracking } from './pushes/tracking';
@@ -49,9 +50,11 @@ import { SlowLog } from './reports/slow-log';
 import { ProxyStatistics } from './reports/statistics';
 import { Route } from './routing/route';
 import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
-import { groupBitOf, type Backend } from './servers/backend';
+import { AbandonedConnections } from './servers/abandoned';
+import type { Backend } from './servers/backend';
 import { Backends } from './servers/backends';
 import { dialAsSet, type Dial } from './servers/link';
+import { CHECK_EVERY_MS } from './servers/patience';
 import { PinnedPool } from './servers/pinned-pool';
 import { Retries } from './servers/retries';
 import { SideLinks } from './servers/side-link';
@@ -70,7 +73,6 @@ export interface ProxyNodeEvents {
 }
 
 const BATCH_MAX = 16;
-const CHECK_EVERY_MS = 250;
 /** How long `start` waits for the first view before it opens the listeners. */
 const FIRST_VIEW_TIMEOUT_MS = 2000;
 
@@ -85,6 +87,8 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly dispatch: Dispatch = new Dispatch(this);
   /** @internal */ readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
   /** @internal */ readonly retries: Retries = new Retries(this);
+  /** @internal */ readonly fence: LeaseFence = new LeaseFence(this);
+  /** @internal */ readonly abandoned: AbandonedConnections = new AbandonedConnections(this);
   /** @internal */ readonly heldSlots: HeldSlots = new HeldSlots(this);
   /** @internal */ readonly sideLinks: SideLinks = new SideLinks(this);
   /** @internal */ readonly pinned: PinnedPool = new PinnedPool(this);
@@ -168,6 +172,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     ] as const)
       settings.onChange(name, () => this.configure());
     for (const name of ['zone', 'announce'] as const) settings.onChange(name, () => this.controlPlane?.registerAgain());
+    settings.onChange('serve-without-lease', () => this.leaseChanged());
     this.configure();
   }
 
@@ -218,6 +223,15 @@ export class ProxyNode extends DeprecatedProxyNode {
     return this.serverSockets.connectInMemory();
   }
 
+  /** Lets the commands in flight finish, and then emits `shutdown`. @internal */
+  prepareToStop(): void {
+    this.drain.finish();
+  }
+
+  /** @internal */ get isShuttingDown(): boolean {
+    return this.drain.isFinishing;
+  }
+
   /** Stops accepting clients, sends what is written, closes everything, and deregisters from the config servers. */
   async stop(): Promise<void> {
     if (this.isStopping) return;
@@ -231,7 +245,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.replicas.stop();
     this.external.stop();
     this.backends.close();
-    for (const link of this.sideLinks.all) link.close();
+    for (const link of [...this.pinned.all, ...this.sideLinks.all]) link.close();
     const { controlPlane } = this;
     if (controlPlane !== null) closed.push(new Promise((resolve) => controlPlane.stop(resolve)));
     await Promise.all(closed);
@@ -249,9 +263,8 @@ export class ProxyNode extends DeprecatedProxyNode {
     const before = this.router.view;
     this.hasView = true;
     if (!this.router.accept(routingViewOf(view)) && !isFirst) return false;
-    this.external.follow(view);
     this.beginTurn();
-    followView(this, before, isFirst);
+    followView(this, view, before, isFirst);
     this.resumeParked();
     this.emit('view', this.router.view);
     return true;
@@ -276,6 +289,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     const timeout = new Promise<void>((resolve) => (cancel = this.world.timers.after(waitMs, resolve, true)));
     await Promise.race([this.viewKnown(), timeout]);
     cancel();
+    if (!this.hasView) this.controlPlane!.useStoredView();
     if (!this.hasView)
       this.world.log('warning', 'No config server has sent a view yet: clients get -CLUSTERDOWN until then');
   }
@@ -295,19 +309,17 @@ export class ProxyNode extends DeprecatedProxyNode {
     return this.controlPlane === null || this.controlPlane.mayServe;
   }
 
-  /** Whether commands may be sent has changed. @internal */
+  /** The proxy has got a lease, or its lease is about to end. @internal */
   leaseChanged(): void {
-    this.backends.updateReadiness(this.mayServe);
+    this.backends.leaseChanged();
+    this.fence.release();
     this.pinned.review();
     this.localCache.clear();
   }
 
-  /** No reply of a server may pass any more, not even one that waits to be sent. @internal */
-  leaseLapsed(): void {
-    this.world.log('warning', 'The lease of the config servers has lapsed: no command is sent and no reply passed on');
-    for (const session of this.sessions.values()) session.leaseLapsed();
-    this.backends.sever();
-    for (const link of this.pinned.all) link.close();
+  /** @internal */ leaseLapsed(): void {
+    this.world.log('warning', 'The lease of the config servers has lapsed: groups that rely on it wait for a new one');
+    this.fence.lapse();
   }
 
   /** @internal */ resumeParked(): void {
@@ -369,6 +381,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   }
 
   private checkTimeouts(nowMs: number): void {
+    this.controlPlane?.checkLease(nowMs);
     const timeoutMs = this.settings.values['timeout'] * 1000;
     for (const session of this.sessions.values()) {
       session.checkOutput();
@@ -378,7 +391,6 @@ export class ProxyNode extends DeprecatedProxyNode {
     for (const link of this.sideLinks.all) link.checkTimeout(nowMs);
     this.pinned.closeIdle(nowMs);
     this.backends.checkTimeouts(nowMs);
-    this.controlPlane?.checkLease(nowMs);
   }
 
   // ── turns ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -394,7 +406,7 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   /**
    * Called when everything is read and nothing is sent yet. If the process was stopped during the turn, the lease may
-   * have ended, and the replies that were read must not be passed on. @internal
+   * have ended, and the replies that were read may have to wait. @internal
    */
   beforeSending(): void {
     this.controlPlane?.checkLease(this.world.clock.monotonicMs());
@@ -432,50 +444,5 @@ class EndOfTurn {
     } else {
       this.node.endTurn();
     }
-  }
-}
-
-/** Applies a new view to all parts of a proxy. The router must already have it. */
-function followView(node: ProxyNode, before: ClusterView, isFirst: boolean): void {
-  const { backends, router } = node;
-  const { view } = router;
-  const formerOwners = backends.owners(2).map(({ group }) => group.id);
-  const { layout } = backends;
-  noteFailovers(node, view);
-  node.route.rules = view.rules;
-  backends.follow(router, before);
-  node.heldSlots.follow(view);
-  node.replicas.follow(view);
-  node.pinned.review(String(view.rules.texts) !== String(before.rules.texts));
-  node.sideLinks.follow(view);
-  node.broker.upstream.follow();
-  node.tracing.tracking.broadcastLinks.follow();
-  node.localCache.clear();
-  if (String(view.users) !== String(before.users)) node.users.adopt(view.users, isFirst);
-  if (layout === backends.layout) return;
-  node.tracing.tracking.invalidateAll();
-  node.replicas.layoutChanged();
-  noteMoves(node, before, view);
-  const source = formerOwners.map((id) => view.group(id)?.master).find(Boolean);
-  for (const { group, member } of backends.owners(2))
-    if (source && !formerOwners.includes(group.id) && !before.moves.some(({ target }) => target === group.id))
-      copyFunctions(node, source, member);
-}
-
-/** Notes for WAIT whose writes a failover may have lost. A planned change loses none. */
-function noteFailovers({ backends, sessions }: ProxyNode, view: ClusterView): void {
-  for (const { group, groupBit } of backends.owners(2)) {
-    const now = view.group(group.id);
-    if (now === null || now.epoch <= group.epoch + Number(now.state === 'switching')) continue;
-    for (const session of sessions.values()) session.lostGroups |= session.writtenGroups & groupBit;
-  }
-}
-
-/** Notes for WAIT that a client's writes have moved with their slots. */
-function noteMoves({ backends, sessions }: ProxyNode, before: ClusterView, view: ClusterView): void {
-  for (const { id, source, target } of before.moves) {
-    if (view.moves.some((move) => move.id === id)) continue;
-    const [from, to] = [groupBitOf(source), backends.ofGroup(target, 2)?.groupBit ?? 0];
-    for (const session of sessions.values()) if ((session.writtenGroups & from) !== 0) session.writtenGroups |= to;
   }
 }

@@ -80,6 +80,10 @@ const FEATURE_SETTINGS = {
     min: 1,
     does: 'Milliseconds over which a proxy or a worker that ends closes its clients.',
   }),
+  'shutdown-timeout': integer(10, {
+    max: 86_400,
+    does: 'Seconds that commands in flight may take after SIGTERM; 0 closes all clients at once.',
+  }),
   'slowlog-log-slower-than': integer(10_000, {
     min: -1,
     max: LONG_MAX,
@@ -146,6 +150,13 @@ export const PROXY_SETTINGS = {
   }),
   'hold-when-broken': yesNo(true, {
     does: 'Whether commands for an unreachable server wait for a new view. Applies only with `config-servers`.',
+  }),
+  'serve-without-lease': yesNo(false, {
+    does: 'Uses stock servers and a dual write without a lease too. A proxy that is cut off may then lose writes.',
+  }),
+  'view-file': text('', {
+    immutable: true,
+    does: 'File that keeps the last view, for a start at which no config server answers; empty for none.',
   }),
   ...daemonSettings(),
   dir: text('.', { immutable: true, does: 'Directory that files are relative to.' }),

@@ -9,7 +9,7 @@ import { FakeServer, VirtualTime } from '../views/virtual';
 import { RawClient } from './cluster';
 
 /** The commands that the proxy sends by itself. */
-const OWN_COMMANDS = /^(SLOTCACHE|SELECT|HELLO)/;
+const OWN_COMMANDS = /^(SLOTCACHE|SELECT|HELLO|CLIENT (INFO|KILL))/;
 
 /** A server that answers each command with its own name, at once or after `release`. */
 export class FakeMaster extends FakeServer {
@@ -22,14 +22,14 @@ export class FakeMaster extends FakeServer {
   override answer(words: readonly string[]): string | null {
     const reply = this.replyTo(words);
     if (!this.isHeld) return reply;
-    if (OWN_COMMANDS.test(words[0]) && this.waiting === '') return reply;
+    if (OWN_COMMANDS.test(words.join(' ')) && this.waiting === '') return reply;
     this.waiting += reply;
     return null;
   }
 
   private replyTo(words: readonly string[]): string {
     if (words[0] === 'SLOTCACHE' && Number(words[3]) < this.epochMin) return '-STALEEPOCH a higher epoch is known\r\n';
-    return OWN_COMMANDS.test(words[0]) ? '+OK\r\n' : `+${this.address.host}\r\n`;
+    return OWN_COMMANDS.test(words.join(' ')) ? '+OK\r\n' : `+${this.address.host}\r\n`;
   }
 
   /** Sends the replies that were held back over the newest connection, if that is open. */

@@ -78,7 +78,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   renewProxy(runId: string, version: number, report: string | null): LeaseAnswer {
     if (report === null && (routesOutside(this.present) || holdsCommands(this.present))) {
       const refusal = 'this proxy does not follow the dual write; upgrade it if that lasts';
-      return { values: writeProxyAnswer(this.host.state.view.version, { leaseMs: 0, refusal }) };
+      return { values: writeProxyAnswer(this.host.state.view.version, { leaseMs: 0, refusal, cluster: this.host.state.view.cluster }) };
     }
     const answer = this.proxies.renewProxy(runId, version);
     if (report !== null && 'values' in answer && this.present !== null && version >= this.present.version)

@@ -32,11 +32,13 @@ export abstract class ClientState extends ReplyQueue {
   /** It is null unless the local cache is on. */
   cacheReader: CacheReader | null = null;
   /**
-   * For WAIT, as masks of `Backend.groupBit`: the groups that it has written to, and those of them that have failed
-   * over since.
+   * For WAIT, as masks of `Backend.groupBit`: the groups that it has written to, and those of them whose master
+   * was lost since.
    */
   writtenGroups = 0;
   lostGroups = 0;
+  /** Commands in flight may have to be repeated, so the next one must wait for their replies. */
+  needsBarrier = false;
 
   get isSubscriber(): boolean {
     return this.subscriptions !== null;
@@ -46,6 +48,7 @@ export abstract class ClientState extends ReplyQueue {
   get isPlain(): boolean {
     return (
       this.authenticated &&
+      !this.needsBarrier &&
       this.transaction === null &&
       this.subscriptions === null &&
       this.tracker === null &&

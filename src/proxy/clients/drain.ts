@@ -3,6 +3,8 @@
  *
  * A client gets the replies to all commands that were sent to servers, and no later command of it runs. So it may send
  * the unanswered ones again. A client in a transaction is left alone until the time is over.
+ *
+ * After SIGTERM the process should end soon. So each client is closed as soon as it has its replies (`finish`).
  */
 import type { ProxyNode } from '../proxy-node';
 import type { Session } from './session';
@@ -15,6 +17,7 @@ export class Drain {
   isActive = false;
   /** The whole proxy ends, not only this worker, so clients should go to a sibling. */
   isLeaving = false;
+  isFinishing = false;
 
   constructor(private readonly node: ProxyNode) {}
 
@@ -40,16 +43,37 @@ export class Drain {
     world.timers.after(STEP_MS, step, true);
   }
 
+  /** The node emits `shutdown` when all clients are closed, or after `shutdown-timeout`. */
+  finish(): void {
+    const { serverSockets, sessions, settings, workers, world } = this.node;
+    const limitMs = settings.values['shutdown-timeout'] * 1000;
+    // A worker may get the signal both from its supervisor and from the system.
+    if (this.isFinishing && workers.channel !== null) return;
+    if (this.isFinishing || limitMs === 0) return void this.node.emit('shutdown');
+    this.isFinishing = true;
+    void serverSockets.close();
+    const step = (waitedMs: number): void => {
+      if (sessions.size === 0 || waitedMs >= limitMs) return void this.node.emit('shutdown');
+      for (const session of sessions.values()) if (mayClose(session) || waitedMs >= GRACE_MS) close(session);
+      world.timers.after(STEP_MS, () => step(waitedMs + STEP_MS), true);
+    };
+    step(0);
+  }
+
   private shed(keptCount: number): void {
     const open = [...this.node.sessions.values()].filter(({ closing }) => !closing);
-    for (const session of open.filter(mayClose).slice(0, Math.max(0, open.length - keptCount))) {
-      session.closing = true;
-      if (session.blocked === null) session.wake();
-      else session.kill();
-    }
+    const closable = open.filter((session) => session.lastSpec !== null && mayClose(session));
+    for (const session of closable.slice(0, Math.max(0, open.length - keptCount))) close(session);
   }
 }
 
-function mayClose({ lastSpec, parkedCommand, transaction, watch }: Session): boolean {
-  return lastSpec !== null && parkedCommand === null && transaction === null && watch === null;
+function mayClose({ parkedCommand, transaction, watch }: Session): boolean {
+  return parkedCommand === null && transaction === null && watch === null;
+}
+
+/** A blocked client still gets an element that is on its way. */
+function close(session: Session): void {
+  if (session.closing || session.parkedCommand !== null) return;
+  session.closing = true;
+  if (!session.unblock(null)) session.wake();
 }

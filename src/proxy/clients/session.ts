@@ -56,6 +56,8 @@ export class Session extends ClientState implements ConnectionHandler {
   /** No more commands are read: after QUIT, a protocol error or CLIENT KILL. */
   closing = false;
   isClosed = false;
+  /** Its output waits for a lease (lease-fence.ts). */
+  isWithheld = false;
   lastSpec: CommandSpec | null = null;
   readonly createdMs: number;
   /** When the last bytes arrived, monotonic ms. If it began as undefined, V8 would allocate each later value. */
@@ -326,6 +328,7 @@ export class Session extends ClientState implements ConnectionHandler {
   flush(): void {
     const { connection, node, wire } = this;
     if (this.isClosed) return wire.clear();
+    if (this.isWithheld) return this.checkOutput();
     if (this.isWoken || (this.isAtBarrier && this.head === null)) this.resume();
     node.statistics.outputBytes += wire.length;
     node.statistics.writes++;
@@ -336,9 +339,9 @@ export class Session extends ClientState implements ConnectionHandler {
     this.regulateReading();
   }
 
-  /** No reply of a server may pass any more. If some wait to be sent, the client is closed. */
-  leaseLapsed(): void {
-    if (this.wire.length > 0 || this.keptBytes > 0) this.kill();
+  /** Whether replies were read that have not been sent. */
+  get hasReplies(): boolean {
+    return this.wire.length > 0 || this.keptBytes > 0;
   }
 
   /** Bytes of replies that the client has not taken. */

@@ -15,6 +15,7 @@
  * Tickets are pooled.
  */
 import { copyBytes, EMPTY_BUFFER, type ByteSink } from '../../base';
+import type { Transaction } from '../commands/transaction';
 import type { Session } from './session';
 
 /** Tickets kept for reuse. */
@@ -27,6 +28,10 @@ const KEPT_BYTES_MIN = 64;
 export interface ReplyReceiver {
   /** The client for which the command was sent; null if there is none, or if it does not wait any more. */
   readonly session: Session | null;
+  /** The transaction whose reply to EXEC it takes. */
+  readonly transaction?: Transaction | undefined;
+  /** It takes the replies to MULTI and to the queued commands, which the client has got already. */
+  readonly isBeforeExec?: boolean;
   /** The bytes are valid until this returns. */
   take(part: number, buffer: Uint8Array, start: number, end: number): void;
 }

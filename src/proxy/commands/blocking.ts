@@ -1,11 +1,11 @@
 /**
  * Blocking commands. Each waits on a pinned connection.
  *
- * If the master changes, the command is sent to the next one with the time that is left. If the connection broke, an
- * element that was on its way is lost, as between a client and a Redis; none is delivered twice. An element that
- * arrives for a client that has just disconnected is put back.
+ * If the server has certainly unblocked or refused the command, it is sent again with the time that is left. If the
+ * connection is lost, only a read is: a write may have taken an element, and its client must learn of that. An element
+ * that arrives for a client that has just disconnected is put back.
  */
-import { ascii, Bytes, stringOfBytes } from '../../base';
+import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn, stringOfBytes } from '../../base';
 import { timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';
 import { BatchedCommand, replyTypes, type CommandArgument, type ReceivedCommand } from '../../resp';
 import type { SlotId } from '../../slots';
@@ -14,9 +14,12 @@ import { argumentsOf } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import { blockTimeoutAt } from '../routing/argument-checks';
 import { keyNamesOf } from '../routing/command-facts';
+import { FORWARD } from '../routing/route';
+import { groupBitOf } from '../servers/backend';
+import { afterAwake } from '../servers/patience';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
-import { NOT_RUN, RETRY_AFTER_MS } from '../servers/retries';
+import { mayPass, NOT_RUN, RETRY_AFTER_MS } from '../servers/retries';
 import type { LocalCall } from './local-call';
 
 /** How long the reply for a client that has disconnected is awaited. */
@@ -36,7 +39,6 @@ export function block(call: LocalCall): void {
   const timeoutMs =
     Number((isStream ? timeoutMsOf : timeoutMsOfSeconds)(call.arg(timeoutAt), node.world.clock.wallMs())) || Infinity;
   const command = new BlockedCommand(call, slot, timeoutAt, node.beginTurn() + timeoutMs);
-  if (spec.isWrite) session.writtenGroups |= call.masterOf(slot)?.groupBit ?? 0;
   session.beginTask(command);
   command.attempt();
 }
@@ -56,7 +58,7 @@ class BlockedCommand implements BlockingTask {
 
   constructor(
     call: LocalCall,
-    private readonly slot: SlotId,
+    private slot: SlotId,
     private readonly timeoutAt: number,
     private readonly untilMs: number,
   ) {
@@ -71,6 +73,8 @@ class BlockedCommand implements BlockingTask {
 
   attempt(): void {
     const { node, session } = this;
+    // The slot rules may have changed.
+    if (this.attempts > 0 && node.route.planKeys(this.spec, this.args) === FORWARD) this.slot = node.route.slot;
     node.pinned.acquire(session, this.slot, (link) => {
       if (session.blocked !== this) return typeof link === 'string' || node.pinned.release(link);
       return typeof link === 'string' ? session.endTask(errorLine(link)) : this.send(link);
@@ -86,7 +90,7 @@ class BlockedCommand implements BlockingTask {
   abandon(): void {
     const { link } = this;
     link?.finish();
-    this.node.world.timers.after(ABANDONED_MS_MAX, () => link?.close());
+    afterAwake(this.node.world.timers, ABANDONED_MS_MAX, () => link?.close());
   }
 
   private send(link: PinnedLink): void {
@@ -118,12 +122,11 @@ class BlockedCommand implements BlockingTask {
   private answered(link: PinnedLink, reply: Buffer): void {
     const { node, session } = this;
     const error = errorTextOf(reply);
-    const isRefused = node.isFollower && (NOT_RUN.test(error) || error.startsWith('UNBLOCKED force'));
-    this.refusals = isRefused && !link.isClosed ? this.refusals + 1 : 0;
+    this.refusals = error !== '' && !link.isClosed ? this.refusals + 1 : 0;
     const mayRepeat =
-      link.isClosed ||
+      (link.isClosed && (!this.spec.isWrite || NOT_RUN.test(error) || isFailpointOn('blocked-write-repeated'))) ||
       (link.isRetired && isNull(reply)) ||
-      (isRefused && this.refusals * RETRY_AFTER_MS < node.settings.values['hold-timeout']);
+      mayPass(node, error, this.refusals);
     this.link = null;
     if (session.isClosed) {
       link.close();
@@ -131,6 +134,7 @@ class BlockedCommand implements BlockingTask {
     }
     node.pinned.release(link);
     if (!mayRepeat) {
+      if (this.spec.isWrite && !isNull(reply)) session.writtenGroups |= groupBitOf(link.group.id);
       session.endTask(reply);
       node.tracing.tracking.afterPinned(session, this.spec, this.args);
     } else if (this.unblocked !== null || node.beginTurn() >= this.untilMs) {
@@ -142,6 +146,8 @@ class BlockedCommand implements BlockingTask {
 
   private endWithoutData(): void {
     const error = this.unblocked?.error ?? null;
+    // A client that is drained has not timed out. It sends the command again over its next connection.
+    if (this.session.closing) return this.session.endTask(EMPTY_BUFFER);
     this.session.endTask((reply) => (error === null ? reply.nullArray() : reply.error(error)));
   }
 }

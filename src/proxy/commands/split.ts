@@ -15,6 +15,7 @@ import type { Session } from '../clients/session';
 import type { Backend } from '../servers/backend';
 import { RETRIES_MAX } from '../servers/retries';
 import { mergeReplies, type PartReplies } from './merge';
+import type { Transaction } from './transaction';
 import type { Route } from '../routing/route';
 import { releaseTicket, type ReplyReceiver, type Ticket } from '../clients/ticket';
 
@@ -35,6 +36,7 @@ export class Split implements ReplyReceiver {
   keptBytes = 0;
   /** The client has its reply. Replies to parts that still come are dropped. */
   isOver = false;
+  transaction: Transaction | undefined;
 
   constructor(
     /** The ticket in the client's queue, which gets the merged reply. */

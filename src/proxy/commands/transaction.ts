@@ -3,7 +3,7 @@
  * piece. So a transaction needs no connection of its own, unless it follows a WATCH. All its keys must be in one slot.
  *
  * The proxy has already answered QUEUED if the server refuses a command (OOM, READONLY). Its reason is added to
- * EXECABORT.
+ * EXECABORT, unless the whole transaction can be repeated (servers/refusals.ts).
  */
 import { parseIntegerAt } from '../../base';
 import { FLAG_NO_MULTI, type CommandArguments, type CommandSpec } from '../../commands';
@@ -28,6 +28,7 @@ import { CROSS_SLOTS, FORWARD } from '../routing/route';
 import type { Backend } from '../servers/backend';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { errorLine, errorTextOf, isError, isNull } from '../servers/replies';
+import { NOT_RUN } from '../servers/retries';
 import type { LocalCall, LocalCommands } from './local-call';
 import { Split } from './split';
 
@@ -48,7 +49,7 @@ export class Transaction {
     readonly args: ReceivedCommand;
     readonly message: Uint8Array;
   }[] = [];
-  private slot: SlotId | null;
+  slot: SlotId | null;
   /** The last database that it selects; null if it has no SELECT. */
   private database: number | null = null;
   /** The first error of the server before EXEC. */
@@ -107,7 +108,8 @@ export class Transaction {
     if (session.tracker !== null)
       for (const { spec, args } of queued) if (!spec.isWrite) tracking.afterRead(session, spec, args);
     session.writtenGroups |= master?.groupBit ?? 0;
-    if (watch !== null) this.sendPinned(watch.takeLink());
+    if (watch !== null && master !== null && !node.fence.allows(master.id)) session.admits(master);
+    else if (watch !== null) this.sendPinned(watch.takeLink());
     else if (session.admits(master)) this.sendShared(master);
     if (session.parkedCommand === null) session.endTransaction();
   }
@@ -137,27 +139,34 @@ export class Transaction {
     for (const body of bodies) if (body !== undefined) server.request(['SCRIPT', 'LOAD', body]);
   }
 
+  /** Whether this reply to EXEC says that nothing ran, for a reason that is likely to pass. */
+  isRefusal(result: Uint8Array): boolean {
+    const error = errorTextOf(result);
+    return NOT_RUN.test(error === EXEC_ABORTED ? this.cause : error.replace(execAborted(''), ''));
+  }
+
   private sendShared(master: Backend): void {
-    const { queued, session } = this;
+    const { session } = this;
+    if (this.database !== null) return this.sendTo(master, session.database, this.asTask());
+    const split = new Split(session.openParent(master), ([part], reply) => this.writeResult(part, reply), 1);
+    split.transaction = this;
+    this.sendTo(master, session.database, split);
+  }
+
+  /** @param receiver gets the reply to EXEC */
+  sendTo(master: Backend, database: number, receiver: ReplyReceiver): void {
+    const { node, queued, session } = this;
+    const take: ReplyReceiver['take'] = (_part, buffer, start, end) => this.noteCause(buffer.subarray(start, end));
+    this.cause = '';
     this.loadScripts(master);
-    master.beginFor(session);
-    master.expectFor(
-      { session, take: (_part, buffer, start, end) => this.noteCause(buffer.subarray(start, end)) },
-      0,
-      0,
-      1 + queued.length,
-    );
-    master.expectFor(
-      this.database === null
-        ? new Split(session.openParent(master), ([part], reply) => this.writeResult(part, reply), 1)
-        : this.asTask(),
-      0,
-      0,
-    );
+    master.begin(database);
+    if (session.tracker !== null) node.tracing.tracking.prepare(session, master);
+    master.expectFor({ session, take, isBeforeExec: true }, 0, 0, 1 + queued.length);
+    master.expectFor(receiver, 0, 0);
     master.out.constant(MULTI);
     for (const { message } of queued) master.out.constant(message);
     master.out.constant(EXEC);
-    if (this.database !== null) master.select(session.database);
+    if (this.database !== null) master.select(database);
   }
 
   /** Only the reply shows in which database the next commands must run. */
@@ -166,6 +175,7 @@ export class Transaction {
     session.beginTask();
     return {
       session,
+      transaction: this,
       take: (_part, buffer, start, end) =>
         session.endTask((reply) => this.writeResult(buffer.subarray(start, end), reply)),
     };
@@ -176,12 +186,13 @@ export class Transaction {
     const { node, queued, session } = this;
     if (link === null) return session.reply.nullArray();
     session.beginTask();
-    link.select(session.database);
+    link.begin(session.database);
     this.loadScripts(link);
     for (const { message } of [{ message: MULTI }, ...queued]) link.request(message, (reply) => this.noteCause(reply));
     link.request(EXEC, (result) => {
       node.pinned.release(link);
-      session.endTask((reply) => this.writeResult(result, reply));
+      const isWatchLost = node.isFollower && this.isRefusal(result);
+      session.endTask((reply) => (isWatchLost ? reply.nullArray() : this.writeResult(result, reply)));
       for (const { spec, args } of queued) node.tracing.tracking.afterPinned(session, spec, args);
     });
     link.select(session.database, this.database !== null);
@@ -243,9 +254,10 @@ export class Watch {
     this.link = link;
     if (link === null) return session.endTask((reply) => reply.ok());
     link.isAtRest = true;
-    link.select(session.database);
+    link.begin(session.database);
     link.request(message, (reply) => {
-      session.endTask(link.isClosed ? (writer) => writer.ok() : reply);
+      const isLost = link.isClosed || (this.node.isFollower && NOT_RUN.test(errorTextOf(reply)));
+      session.endTask(isLost ? (writer) => writer.ok() : reply);
       if (isError(reply)) link.close();
     });
   }

@@ -3,18 +3,33 @@
  *
  * A server waits for the last write of the connection that asks. The client's writes took the shared connection, which
  * must not block. So a pinned connection first makes a write of its own, which is later in the stream and leaves no
- * key. If a group has failed over since the client wrote, the write may be lost, and the result is 0.
+ * key.
+ *
+ * If a master was lost since the client wrote, its writes may be lost, and no later WAIT could tell. So the client gets
+ * an error, and its connection ends, as that to a Redis would have.
  */
+import { isFailpointOn } from '../../base';
+import type { Group } from '../../slots';
 import { WAIT_KEY } from '../../views';
 import type { BlockingTask, Session } from '../clients/session';
 import { reencode } from '../clients/well-formed';
+import { WRITES_MAY_BE_LOST } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import type { PinnedLink } from '../servers/pinned-pool';
-import { elementsOf, errorLine, integerOf, isError } from '../servers/replies';
+import { elementsOf, errorLine, errorTextOf, integerOf, isError } from '../servers/replies';
+import { mayPass, RETRY_AFTER_MS } from '../servers/retries';
 import type { LocalCall } from './local-call';
 
 const EMPTY_WRITE = [['MULTI'], ['SET', WAIT_KEY, ''], ['DEL', WAIT_KEY], ['EXEC']];
+
+export function noteLostWrites({ sessions }: ProxyNode, { groupBit }: Backend): void {
+  for (const session of sessions.values()) session.lostGroups |= session.writtenGroups & groupBit;
+}
+
+function mustEnd({ lostGroups }: Session): boolean {
+  return lostGroups !== 0 && !isFailpointOn('wait-confirms-lost-write');
+}
 
 export function wait(call: LocalCall): void {
   const { node, reply, session } = call;
@@ -29,6 +44,7 @@ class Wait implements BlockingTask {
   private readonly links = new Set<PinnedLink>();
   private readonly replies: Uint8Array[] = [];
   private isUnblocked = false;
+  private refusals = 0;
   private error: Uint8Array | undefined;
 
   constructor(
@@ -43,13 +59,20 @@ class Wait implements BlockingTask {
   }
 
   begin(message: Uint8Array): void {
-    const { pinned } = this.node;
     this.session.beginTask(this);
-    for (const { group } of this.masters) {
-      pinned.acquire(this.session, group, (link) =>
-        typeof link === 'string' ? this.answered(errorLine(link)) : this.send(link, message),
-      );
-    }
+    if (mustEnd(this.session)) return this.endConnection();
+    for (const { group } of this.masters) this.ask(group, message);
+  }
+
+  private ask(group: Group, message: Uint8Array): void {
+    this.node.pinned.acquire(this.session, group, (link) =>
+      typeof link === 'string' ? this.answered(errorLine(link)) : this.send(link, message),
+    );
+  }
+
+  private endConnection(): void {
+    this.session.closing = true;
+    this.session.endTask(errorLine(WRITES_MAY_BE_LOST));
   }
 
   unblock(error: string | null): void {
@@ -63,14 +86,17 @@ class Wait implements BlockingTask {
   }
 
   private send(link: PinnedLink, message: Uint8Array): void {
-    const noteError = (reply: Buffer): unknown => isError(reply) && (this.error ??= reply);
+    const { node } = this;
+    let error: Buffer | undefined;
+    const noteError = (reply: Buffer): unknown => isError(reply) && (error ??= reply);
     if (this.session.writtenGroups !== 0) for (const words of EMPTY_WRITE) link.request(words, noteError);
     this.links.add(link);
     link.isBlocked = true;
     link.request(message, (reply) => {
       this.links.delete(link);
-      this.node.pinned.release(link);
-      this.answered(reply);
+      node.pinned.release(link);
+      if (!mayPass(node, errorTextOf(error ?? reply), ++this.refusals)) this.answered(error ?? reply);
+      else node.world.timers.after(RETRY_AFTER_MS, () => this.ask(link.group, message));
     });
     if (this.isUnblocked) this.node.pinned.retire(link);
   }
@@ -78,13 +104,12 @@ class Wait implements BlockingTask {
   private answered(part: Uint8Array): void {
     const { resultCount, replies, session } = this;
     if (replies.push(part) < this.masters.length) return;
+    if (mustEnd(session)) return this.endConnection();
     const error = this.error ?? replies.find(isError);
     if (error !== undefined) return session.endTask(error);
-    const isLost = session.lostGroups !== 0;
     const counts = Array.from({ length: resultCount }, (_, i) =>
-      isLost ? 0 : Math.min(...replies.map((reply) => integerOf(elementsOf(reply)[i] ?? reply) ?? 0)),
+      Math.min(...replies.map((reply) => integerOf(elementsOf(reply)[i] ?? reply) ?? 0)),
     );
-    session.lostGroups = 0;
     session.endTask((reply) => {
       if (counts.length > 1) reply.array(counts.length);
       for (const count of counts) reply.integer(count);

@@ -205,7 +205,8 @@ export class LocalCache {
   private linkFor({ reply }: Session): CacheLink | null {
     const { backends, route } = this.node;
     const master = backends.of(route.slot, reply.protocol);
-    if (master === null || !master.isAllowed) return null;
+    // Without a lease the keys may change at another server, which sends no invalidations.
+    if (master === null || !master.isAllowed || !this.node.mayServe) return null;
     if (!this.links.has(master.id)) this.links.set(master.id, new CacheLink(this.node, this, master.group));
     const found = this.links.get(master.id)!;
     return found.link.isClosed ? null : found;

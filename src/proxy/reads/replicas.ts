@@ -24,8 +24,6 @@ export class Replicas {
   isForAllClients = false;
   private readonly groups = new Map<number, ReplicaGroup>();
   private patterns: readonly Uint8Array[] = [];
-  /** A replica that is not current since then may lack keys that have moved to its group. */
-  private layoutMs = -Infinity;
   /** Offsets are not measured until a read could have used a replica. */
   private cancelMeasuring: (() => void) | null = null;
 
@@ -62,14 +60,16 @@ export class Replicas {
     const { backends, settings, statistics, world } = this.node;
     const master = backends.of(slot, reply.protocol);
     if (reader === null || !reader.mayUseReplica || master === null || master.group.members.length === 1) return master;
-    if (master === backends.held(reply.protocol)) return master;
+    // Without a lease the proxy may miss a move, and only the master is certain to know of it.
+    if (master === backends.held(reply.protocol) || !this.node.mayServe) return master;
     const { near, remote } = this.groups.get(master.group.id) ?? this.add(master.group);
     const writtenMs = reader.writtenByMs(slot, world.clock);
     const needsWrites = writtenMs === Infinity || (reader.readsOwnWrites ?? settings.values['read-your-writes']);
     const sinceMs = Math.max(
       this.node.beginTurn() - settings.values['read-lag-max'],
       needsWrites ? writtenMs : -Infinity,
-      this.layoutMs,
+      // A replica that is not current since then may lack keys that have moved to its group.
+      backends.layoutMs,
     );
 
     const replica =
@@ -84,6 +84,7 @@ export class Replicas {
   /** Forgets the groups whose members or roles have changed, or all if the proxy's zone has. */
   follow(view: ClusterView): void {
     for (const [id, { backends, group, zone }] of this.groups) {
+      for (const backend of backends) backend.isPreambleDue = true;
       if (
         zone === this.node.settings.values['zone'] &&
         JSON.stringify(view.group(id)?.members) === JSON.stringify(group.members)
@@ -92,10 +93,6 @@ export class Replicas {
       this.groups.delete(id);
       for (const backend of backends) backend.close();
     }
-  }
-
-  layoutChanged(): void {
-    this.layoutMs = this.node.world.clock.monotonicMs();
   }
 
   stop(): void {

@@ -144,6 +144,8 @@ function slotcacheFields(node: ProxyNode): Fields {
     slotcache_view_version: view.version,
     slotcache_view_in_force: controlPlane?.versionInForce ?? view.version,
     slotcache_config_server: controlPlane?.connectedTo ?? '',
+    slotcache_cluster: view.cluster,
+    slotcache_foreign_cluster: controlPlane?.foreignCluster ?? '',
     slotcache_lease_ms: Math.floor(controlPlane?.lease.leftMs(node.world.clock.monotonicMs()) ?? 0),
     slotcache_held_sessions: parkedSessions.sessionCount,
     slotcache_held_bytes: parkedSessions.bytesKept,

@@ -25,7 +25,7 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
     ...durationSamples(durations),
   ];
   return {
-    isReady: () => node.mayServe && node.router.view.groups.length > 0,
+    isReady: () => node.mayServe ? node.router.view.groups.length > 0 : node.backends.masters.some(({ id }) => node.fence.allows(id)),
     isDraining: () => node.drain.isLeaving,
     samples: () => all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels]),
     latency: {

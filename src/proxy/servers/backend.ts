@@ -1,9 +1,9 @@
 /**
  * Backend: one connection to one server in one version of RESP, shared by all clients and pipelined.
  *
- * A backend takes commands only while it is connected, its group is serving, the proxy has a lease, and the server
+ * A backend takes commands only while it is connected, its group is serving, the lease allows it, and the server
  * keeps up. Otherwise commands are parked in their sessions (`isParking`, see parked-sessions.ts), for `hold-timeout`
- * at most. After that they are refused until the server is ready again.
+ * at most in each state of the group, and while the server is busy. After that they are refused until it is ready again.
  *
  * What always holds:
  * - Each command gets exactly one answer. After a lost connection, retries.ts decides which.
@@ -16,10 +16,15 @@
 import { assert, backOffMs, isFailpointOn, jitterMs } from '../../base';
 import type { ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
-import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, SLOT_MOVING, unreachable } from '../error-replies';
+import { expectationOf } from '../../views';
+import type { Ticket } from '../clients/ticket';
+import { noteLostWrites } from '../commands/wait';
+import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, SLOT_MOVING, unreachable, wrongNode } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { epochOf, errorOf, greetingOf, Link, silenceOf, type LinkOwner } from './link';
+import { epochOf, errorOf, greetingOf, IDENTIFY, Link, routedOf, type LinkOwner } from './link';
+import { afterAwake, mayBeBusy, Silence } from './patience';
 import { Pipeline } from './pipeline';
+import { repeatIfRefused } from './refusals';
 import { NOT_RUN, type LossErrors } from './retries';
 
 export type BackendState = 'idle' | 'connecting' | 'open' | 'broken' | 'closed';
@@ -30,12 +35,19 @@ const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 1000;
 /** How long commands in flight may take after the view has replaced their server or is going to. */
 const DRAIN_MS = 1000;
+/** After these replies a server runs no further command of the connection. */
+const TURNED_AWAY = /^(?:WRONGNODE|STALEEPOCH) /;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
 /** Masks of groups must be small integers. Groups may share a bit. */
 const GROUP_BITS = 30;
 
 export function groupBitOf(group: number): number {
   return 1 << (group % GROUP_BITS);
+}
+
+/** A planned change is no failover. It raises the epoch by one when it begins, and lets commands in flight finish. */
+export function mayHaveFailedOver(before: Group, now: Group | null): boolean {
+  return now !== null && now.epoch > before.epoch + Number(now.state === 'switching');
 }
 
 export class Backend extends Pipeline implements LinkOwner {
@@ -67,6 +79,13 @@ export class Backend extends Pipeline implements LinkOwner {
   private isRetiring = false;
   /** The epoch that the server was last sent over this connection. */
   private announcedEpoch = 0;
+  /** The version of the view and the node id that it was last sent. */
+  private announcedVersion = -1;
+  private announcedNode: string | undefined;
+  /** Why the last connection or attempt failed; '' while one is open. */
+  private failure = '';
+  private wasAway = false;
+  private readonly silence: Silence;
   private cancelTimer: (() => void) | null = null;
   private cancelDrain: (() => void) | null = null;
   private cancelWaitTimeout: (() => void) | null = null;
@@ -74,12 +93,13 @@ export class Backend extends Pipeline implements LinkOwner {
   /** @param group from the view, with `member` in it */
   constructor(
     node: ProxyNode,
-    readonly member: Member,
+    public member: Member,
     public group: Group,
     readonly protocol: 2 | 3,
   ) {
     super(node, member.id);
     this.groupBit = groupBitOf(group.id);
+    this.silence = new Silence(node, member.id);
   }
 
   // ── commands and replies ─────────────────────────────────────────────────────────────────────────────────────
@@ -90,13 +110,14 @@ export class Backend extends Pipeline implements LinkOwner {
   }
 
   private whyNotReady(): string {
-    if (!this.node.mayServe) return NO_LEASE;
+    if (!this.node.fence.allows(this.id)) return NO_LEASE;
+    if (this.failure.startsWith('WRONGNODE')) return wrongNode(this.id, this.group.id, this.failure);
     if (this === this.node.backends.held(this.protocol)) return SLOT_MOVING;
     return this.group.state === 'serving' ? unreachable(this.id) : masterChanging(this.group.id);
   }
 
   flush(): void {
-    if (this.state !== 'open' || this.link?.connection == null) return;
+    if (this.state !== 'open' || this.link?.connection == null || this.isWithheld) return;
     this.writeTo(this.link.connection);
     if (this.log.bytes > IN_FLIGHT_BYTES_MAX) this.updateReadiness();
   }
@@ -107,8 +128,7 @@ export class Backend extends Pipeline implements LinkOwner {
 
   received(buffer: Uint8Array, start: number, end: number): void {
     this.lastHeardMs = this.node.beginTurn();
-    // `beginTurn` checks the lease. If that has just lapsed, this connection was severed.
-    if (this.link === null) return;
+    if (this.link === null || this.isWithheld) return this.link?.withhold(buffer, start, end);
     const fault = this.read(buffer, start, end);
     this.isStalled = false;
     if (fault !== null) this.giveUp(fault);
@@ -120,6 +140,21 @@ export class Backend extends Pipeline implements LinkOwner {
     return this.member.role === 'replica' && NOT_RUN.test(errorOf(parser));
   }
 
+  protected override isRepeated(ticket: Ticket, parser: ReplyParser): boolean {
+    return repeatIfRefused(this.node, this, ticket, parser);
+  }
+
+  protected override sendPreamble(): void {
+    const { member, node } = this;
+    const isNewNode = this.announcedNode !== member.node;
+    this.isPreambleDue = false;
+    if (isNewNode) for (const words of expectationOf(node.router.view, this.id)) this.sendOwn(words);
+    if (this.announcedVersion !== node.knownVersion) for (const words of routedOf(node, member)) this.sendOwn(words);
+    this.announcedNode = member.node;
+    this.announcedVersion = node.knownVersion;
+    node.abandoned.closeOver(this);
+  }
+
   // ── the connection ───────────────────────────────────────────────────────────────────────────────────────────
 
   /** Connects, unless it is connected already or the group is not serving: its epoch is not valid before that. */
@@ -128,12 +163,24 @@ export class Backend extends Pipeline implements LinkOwner {
     if (this.link !== null || this.state === 'closed' || group.state !== 'serving') return;
     this.endTimer();
     if (this.state !== 'broken') this.state = 'connecting';
-    this.link = new Link(this, greetingOf(node, this.protocol, group));
+    this.link = new Link(this, [...greetingOf(node, this.protocol, group, this.member), IDENTIFY]);
     this.announcedEpoch = group.epoch;
-    this.cancelTimer = node.world.timers.after(CONNECT_TIMEOUT_MS, () =>
-      this.giveUp(`no answer within ${CONNECT_TIMEOUT_MS} ms`),
-    );
+    this.announcedNode = this.member.node;
+    this.announcedVersion = node.knownVersion;
+    this.isPreambleDue = true;
+    this.cancelTimer = this.unlessBusy(CONNECT_TIMEOUT_MS, () => this.giveUp(`no answer within ${CONNECT_TIMEOUT_MS} ms`));
     this.link.open(node.dial, this.member);
+  }
+
+  /** Starts a timer that does not run while the server is busy. Returns its cancellation. */
+  private unlessBusy(delayMs: number, expired: () => void): () => void {
+    return afterAwake(this.node.world.timers, delayMs, expired, (waitedMs) => this.mayBeBusy(waitedMs));
+  }
+
+  /** The system accepts connections for a busy server, so one that is not connected is not busy. */
+  mayBeBusy(waitedMs: number): boolean {
+    const isSilent = this.state === 'open' ? this.isStalled : this.link?.connection != null;
+    return isSilent && this.node.fence.allows(this.id) && mayBeBusy(this.node, this.id, waitedMs);
   }
 
   /** The connection is open, and all replies to the greeting have come. */
@@ -142,6 +189,7 @@ export class Backend extends Pipeline implements LinkOwner {
     this.endTimer();
     if (this.failures > 0) this.node.world.log('notice', `Server ${this.id} is reachable again`);
     this.failures = 0;
+    this.failure = '';
     this.state = 'open';
     this.timer = this.node.statistics.timerFor(this.group.id);
     this.announceEpoch();
@@ -160,6 +208,9 @@ export class Backend extends Pipeline implements LinkOwner {
     if (this.link === null) return;
     const wasOpen = this.state === 'open';
     this.endTimer();
+    this.failure = reason;
+    // The server may have restarted without its last writes.
+    if (wasOpen && this.isServingMaster && !TURNED_AWAY.test(reason)) noteLostWrites(this.node, this);
     if (wasOpen) this.losses++;
     else this.failedConnects++;
     // A server that has only closed the connection gets another attempt before commands are refused.
@@ -169,7 +220,7 @@ export class Backend extends Pipeline implements LinkOwner {
       this.failures++;
       this.retryLater();
     }
-    this.drop({ unknown: outcomeUnknown(this.id), unsent: unreachable(this.id) }, mayRetry);
+    this.drop({ unknown: outcomeUnknown(this.id), unsent: this.whyNotReady() }, mayRetry);
   }
 
   private retryLater(): void {
@@ -180,11 +231,14 @@ export class Backend extends Pipeline implements LinkOwner {
 
   /** Drops the connection. The commands in flight are retried, or get one of the errors. */
   private drop(errors: LossErrors, mayRetry = true): void {
-    const { retries } = this.node;
+    const { abandoned, retries } = this.node;
+    const mayHaveRun = !TURNED_AWAY.test(this.failure);
+    if (this.owed > 0 && mayHaveRun && this.member.role === 'master') abandoned.add(this.id, this.link?.identity ?? null);
     this.link?.close();
     this.link = null;
     this.isStalled = this.isReady = this.takesCommands = false;
-    retries.add(this, this.reset(), errors, mayRetry && !this.isRetiring);
+    const orphans = this.reset().map((orphan) => ({ ...orphan, isWritten: orphan.isWritten && mayHaveRun }));
+    retries.add(this, orphans, errors, mayRetry && (!this.isRetiring || this.node.isFollower));
     if (this.isRetiring) this.close();
     this.updateReadiness();
     retries.review();
@@ -198,8 +252,8 @@ export class Backend extends Pipeline implements LinkOwner {
   /** Must be called regularly. */
   checkTimeout(nowMs: number): void {
     const { values } = this.node.settings;
-    if (this.state !== 'open') return;
-    const silence = silenceOf(this.node, nowMs - this.lastHeardMs, this.owed);
+    if (this.state !== 'open' || this.isWithheld) return;
+    const silence = this.silence.check(nowMs, this.lastHeardMs, this.owed);
     if (silence === 'idle') {
       // Without a heartbeat, invalidations could stop unnoticed.
       if (this.isTracking && this.takesCommands) this.request(['PING']);
@@ -216,7 +270,11 @@ export class Backend extends Pipeline implements LinkOwner {
 
   /** Whether the lease and the view allow commands. */
   get isAllowed(): boolean {
-    return this.node.mayServe && this.group.state === 'serving';
+    return this.node.fence.allows(this.id) && this.group.state === 'serving';
+  }
+
+  private get isServingMaster(): boolean {
+    return this.member.role === 'master' && this.group.state === 'serving' && !this.isRetiring;
   }
 
   /** Whether a command for it would have to wait for an unknown time. */
@@ -236,7 +294,9 @@ export class Backend extends Pipeline implements LinkOwner {
     if (this.takesCommands) this.endWaitTimeout();
     const mayRecover = state !== 'broken' || !isAllowed || (node.isFollower && values['hold-when-broken']);
     this.isParking = !this.takesCommands && !this.hasWaitTimedOut && mayRecover && state !== 'closed';
-    if ((wasParking && !this.isParking) || (!wasReady && this.isReady)) node.resumeParked();
+    const hasLeft = this.isAway && !this.wasAway;
+    this.wasAway = this.isAway;
+    if (hasLeft || (wasParking && !this.isParking) || (!wasReady && this.isReady)) node.resumeParked();
     const isAwaited = this.cancelWaitTimeout !== null || this.hasWaitTimedOut;
     if (isAwaited && isAllowed && state === 'idle') this.open();
   }
@@ -244,7 +304,7 @@ export class Backend extends Pipeline implements LinkOwner {
   /** A command waits for this server. */
   commandWaits(): void {
     const { node } = this;
-    this.cancelWaitTimeout ??= node.world.timers.after(node.settings.values['hold-timeout'], () => {
+    this.cancelWaitTimeout ??= this.unlessBusy(node.settings.values['hold-timeout'], () => {
       this.cancelWaitTimeout = null;
       this.hasWaitTimedOut = true;
       this.updateReadiness();
@@ -264,13 +324,13 @@ export class Backend extends Pipeline implements LinkOwner {
   follow(group: Group): void {
     const before = this.group;
     this.group = group;
+    this.member = group.master!;
+    this.isPreambleDue = true;
     this.isRetiring = false;
     // No retry may be sent before the new epoch.
     if (group.epoch !== before.epoch) this.isReady = false;
-    if (group.state !== before.state) this.hasWaitTimedOut = false;
-    // A planned change raises the epoch when it begins, and lets commands in flight finish.
-    const knownEpoch = group.state === 'switching' ? before.epoch + 1 : before.epoch;
-    const mayHaveBeenReplaced = group.id !== before.id || group.epoch > knownEpoch;
+    if (group.state !== before.state) this.endWaitTimeout();
+    const mayHaveBeenReplaced = group.id !== before.id || mayHaveFailedOver(before, group);
     if (mayHaveBeenReplaced && this.owed > 0 && !isFailpointOn('stale-epoch-reply-accepted')) this.sever();
     if (group.state === 'failing-over') this.sever();
     if (group.state === 'serving') this.endDrain();
@@ -293,6 +353,17 @@ export class Backend extends Pipeline implements LinkOwner {
     this.drop({ unknown, unsent });
   }
 
+  /** Whether commands and replies wait for a lease. Those of a replica acknowledge nothing. */
+  get isWithheld(): boolean {
+    return this.node.fence.withholds(this.id) && this.member.role === 'master';
+  }
+
+  /** Passes on what has waited for a lease, if it may. */
+  release(): void {
+    this.link?.release();
+    if (this.out.length > 0) this.node.turn.join(this);
+  }
+
   /** The proxy has a lease again. */
   resume(): void {
     this.hasWaitTimedOut = false;
@@ -307,10 +378,10 @@ export class Backend extends Pipeline implements LinkOwner {
     else this.drain();
   }
 
-  /** Lets commands in flight finish, for `DRAIN_MS` at most. */
+  /** Lets commands in flight finish. There is a limit only if the change of master must wait for this proxy. */
   private drain(): void {
-    if (this.owed === 0) return;
-    this.cancelDrain ??= this.node.world.timers.after(DRAIN_MS, () => {
+    if (this.owed === 0 || this.node.fence.fencesItself(this.id)) return;
+    this.cancelDrain ??= afterAwake(this.node.world.timers, DRAIN_MS, () => {
       if (this.isRetiring) this.close();
       else this.sever();
     });

@@ -10,14 +10,16 @@ import { isFailpointOn } from '../../base';
 import { SLOT_COUNT, type ClusterView, type Group, type Member, type SlotId, type SlotRouter } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { Backend } from './backend';
-import { lapsedBeforeAnswer, NO_LEASE } from '../error-replies';
 
 export class Backends {
   /** Grows when keys change their group. */
   layout = 0;
+  /** When that last happened, monotonic ms. */
+  layoutMs = -Infinity;
   /** Commands without keys that should stay together go there. */
   firstSlot = 0 as SlotId;
   private layoutText = '';
+  private version = -1;
   private readonly bySlot2: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
   private readonly bySlot3: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
   /** All backends by server and protocol, including retired ones until they are closed. */
@@ -45,6 +47,11 @@ export class Backends {
   /** The stand-in for the held slots; null if there are none. */
   held(protocol: 2 | 3): Backend | null {
     return this.standIns.get(protocol) ?? null;
+  }
+
+  /** It is false while a new view is being applied. Nothing may be sent then. */
+  get isCurrent(): boolean {
+    return this.version === this.node.router.view.version;
   }
 
   /** Whether the group still has all keys that it had in that layout. */
@@ -90,6 +97,7 @@ export class Backends {
     this.owners2 = this.assignSlots(router, 2, this.bySlot2, unused);
     this.owners3 = this.assignSlots(router, 3, this.bySlot3, unused);
     this.holdSlots(router.view);
+    this.version = router.view.version;
     for (const backend of unused) {
       if (isReplaced(backend, router.view) && !isFailpointOn('stale-epoch-reply-accepted')) backend.close();
       else backend.retire();
@@ -101,6 +109,7 @@ export class Backends {
   private changeLayout(before: ClusterView, view: ClusterView): void {
     const hasNewRules = String(before.rules.texts) !== String(view.rules.texts);
     this.layout++;
+    this.layoutMs = this.node.world.clock.monotonicMs();
     for (const { id } of before.groups)
       if (hasNewRules || before.slotsOf(id).some((slot) => view.ownerOf(slot)?.id !== id))
         this.losses.set(id, this.layout);
@@ -162,13 +171,8 @@ export class Backends {
     return true;
   }
 
-  /** The lease has lapsed: no reply may pass any more. */
-  sever(): void {
-    for (const backend of this.all) backend.sever(lapsedBeforeAnswer(backend.id), NO_LEASE);
-  }
-
-  /** Must be called when `mayServe` has changed. */
-  updateReadiness(mayServe: boolean): void {
+  leaseChanged(): void {
+    const { mayServe } = this.node;
     for (const backend of this.all) {
       if (mayServe) backend.resume();
       else backend.updateReadiness();

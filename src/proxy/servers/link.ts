@@ -4,6 +4,8 @@
  * An attempt cannot be cancelled. So an owner that gives one up, or loses the connection, closes its link, and
  * later events of that link are ignored. The owner learns of the connection when all commands of the greeting are
  * answered without an error. No client's command is sent before that.
+ *
+ * The link keeps replies that wait for a lease, and the end of the connection behind them (lease-fence.ts).
  */
 import { asBuffer } from '../../base';
 import {
@@ -17,11 +19,10 @@ import {
 } from '../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
-import { credentialsOf } from '../../views';
+import { credentialsOf, expectationOf } from '../../views';
 import type { ProxyNode } from '../proxy-node';
 
 const ERROR_BYTES_MAX = 1024;
-const HEARTBEAT_MS = 1000;
 /**
  * A TLS context takes milliseconds to make. After this time the files are read again, so that renewed certificates are
  * used.
@@ -34,6 +35,16 @@ export type Dial = (address: Address, handler: ConnectionHandler, opened: (conne
 /** Commands, each of which must be answered without an error. */
 export type Greeting = readonly (readonly CommandArgument[])[];
 
+/** In a greeting, this asks how the server knows the connection. The server need not support it. */
+export const IDENTIFY = ['CLIENT', 'INFO'];
+export const UNSUPPORTED = /^(?:ERR|NOPERM) /;
+
+/** A connection as CLIENT LIST of its server shows it. */
+export interface ClientIdentity {
+  readonly id: string;
+  readonly address: string;
+}
+
 export interface LinkOwner {
   opened(): void;
   received(buffer: Uint8Array, start: number, end: number): void;
@@ -42,6 +53,11 @@ export interface LinkOwner {
 }
 
 export class Link extends Requests<Greeting[number]> implements ConnectionHandler {
+  /** The answer to `IDENTIFY`; null if there is none. */
+  identity: ClientIdentity | null = null;
+  private readonly withheld: Buffer[] = [];
+  private lossReason: string | null = null;
+
   constructor(
     private readonly owner: LinkOwner,
     private readonly greeting: Greeting,
@@ -63,15 +79,25 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
     else if (!this.isClosed) this.owner.received(buffer, start, end);
   }
 
+  /** The owner hands back bytes that it may not read yet. */
+  withhold(buffer: Uint8Array, start: number, end: number): void {
+    this.withheld.push(Buffer.from(buffer.subarray(start, end)));
+  }
+
+  release(): void {
+    for (const bytes of this.withheld.splice(0)) this.received(bytes, 0, bytes.length);
+    this.reportLoss();
+  }
+
   protected override take(reply: ReplyParser): void {
     if (reply.kind === replyTypes.PUSH || this.owed === 0) return;
-    if (reply.kind === replyTypes.ERROR) {
+    if (reply.kind === replyTypes.ERROR && !(this.oldest === IDENTIFY && UNSUPPORTED.test(errorOf(reply)))) {
       const text = errorOf(reply);
       return this.owner.giveUp(
         text.includes('DB index') ? "it has fewer databases than the setting 'databases' says" : text,
       );
     }
-    this.removeOldest();
+    if (this.removeOldest() === IDENTIFY) this.identity = identityOf(reply);
     if (this.owed === 0) this.owner.opened();
   }
 
@@ -80,31 +106,36 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
   }
 
   closed(error: Error | null): void {
-    if (!this.isClosed) this.owner.giveUp(error?.message ?? 'it closed the connection');
+    this.lossReason = error?.message ?? 'it closed the connection';
+    this.reportLoss();
+  }
+
+  private reportLoss(): void {
+    if (this.lossReason !== null && !this.isClosed && this.withheld.length === 0) this.owner.giveUp(this.lossReason);
   }
 }
 
-/**
- * What the silence of a server means; null while it is normal. A `dead` server is given up, a `stalled` one gets no more
- * commands from the shared connection, and an `idle` one is due for a heartbeat.
- */
-export function silenceOf({ settings }: ProxyNode, silentMs: number, owed: number): 'dead' | 'stalled' | 'idle' | null {
-  if (owed === 0) return silentMs > HEARTBEAT_MS ? 'idle' : null;
-  if (silentMs > (settings.values['server-timeout'] || Infinity)) return 'dead';
-  return silentMs > (settings.values['breaker-timeout'] || Infinity) ? 'stalled' : null;
+function identityOf({ buffer, start, end }: ReplyParser): ClientIdentity | null {
+  const found = /\bid=(\d+) addr=(\S+)/.exec(asBuffer(buffer).toString('utf8', start, end));
+  return found && { id: found[1], address: found[2] };
 }
 
 /** The first commands on each connection to a server. */
-export function loginOf({ external, settings }: ProxyNode, protocol: 2 | 3, server: Member): Greeting {
+export function loginOf({ external, router, settings }: ProxyNode, protocol: 2 | 3, server: Member): Greeting {
   const { login } = credentialsOf(settings.values, external.isAt(server));
-  return protocol === 3 ? [...login, ['HELLO', 3]] : login;
+  return [...login, ...expectationOf(router.view, server.id), ...(protocol === 3 ? [['HELLO', 3]] : [])];
 }
 
 /** The first commands on a shared connection. */
-export function greetingOf(node: ProxyNode, protocol: 2 | 3, group: Group): Greeting {
+export function greetingOf(node: ProxyNode, protocol: 2 | 3, group: Group, server = group.master!): Greeting {
   const { databases } = node.settings.values;
   const selects = databases > 1 ? [databases - 1, 0].map((index) => ['SELECT', index]) : [];
-  return [...loginOf(node, protocol, group.master!), ...epochOf(group), ...selects];
+  return [...loginOf(node, protocol, server), ...epochOf(group), ...routedOf(node, server), ...selects];
+}
+
+/** Tells a server that fences itself by which view the next commands are routed. */
+export function routedOf({ knownVersion }: ProxyNode, server: Member): Greeting {
+  return server.node === undefined ? [] : [['SLOTCACHE', 'ROUTED', knownVersion]];
 }
 
 /** Tells a cache-server the epoch by which commands are sent to it. It answers STALEEPOCH if it knows a higher one. */

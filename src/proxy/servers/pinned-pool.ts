@@ -1,17 +1,17 @@
 /**
  * PinnedPool: connections that one client uses alone for a while: for WATCH, blocking commands and WAIT.
  *
- * They are fenced like shared connections. If a master is lost or the lease has lapsed, they are closed at once. Before
- * a planned change, before their slot moves, and shortly before the lease ends, they are *retired*: a command in flight
- * may finish, and a blocked one is interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an
- * element.
+ * They are fenced like shared connections. If a master is lost, they are closed at once. Before a planned change, before
+ * their slot moves, and before a lease that they rely on ends, they are *retired*: a command in flight may finish, and a
+ * blocked one is interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an element.
  */
 import type { Group, Member, SlotId } from '../../slots';
 import type { Session } from '../clients/session';
 import { tooManyPinned, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import type { Backend } from './backend';
-import { epochOf, loginOf } from './link';
+import { mayHaveFailedOver, type Backend } from './backend';
+import { epochOf, IDENTIFY, loginOf, routedOf } from './link';
+import { afterAwake } from './patience';
 import { integerOf } from './replies';
 import { RETRY_AFTER_MS } from './retries';
 import { SideLink } from './side-link';
@@ -21,6 +21,7 @@ const IDLE_COUNT_MAX = 16;
 const IDLE_MS_MAX = 60_000;
 /** Connections beyond IDLE_COUNT_MAX stay this long, because busy clients will soon need them again. */
 const SURPLUS_MS_MAX = 1000;
+/** The limit for a command in flight, if a change of the view must wait for this proxy. */
 const RETIRE_MS_MAX = 1000;
 
 export class PinnedLink extends SideLink {
@@ -28,19 +29,62 @@ export class PinnedLink extends SideLink {
   clientId: number | null = null;
   /** It is closed when it is released. */
   isRetired = false;
+  /** The view is not in force until it is closed. */
+  isOutdated = false;
+  /** The server may be silent for any time, unless the link is retired. */
+  isBlocked = false;
   idleSinceMs = 0;
   /** It only holds a WATCH, or is in the pool. */
   isAtRest = false;
   /** The slot for which it is in use; null in the pool, and for WAIT. */
   slot: SlotId | null = null;
+  private announcedVersion = -1;
 
   constructor(
     node: ProxyNode,
-    readonly group: Group,
+    public group: Group,
     readonly protocol: 2 | 3,
     closed: () => void,
   ) {
-    super(node, group.master!, { greeting: [...loginOf(node, protocol, group.master!), ...epochOf(group)], closed });
+    super(node, group.master!, { greeting: [...loginOf(node, protocol, group.master!), ...epochOf(group), IDENTIFY], closed });
+  }
+
+  /** Must be called before commands of a client are sent. */
+  begin(database: number): void {
+    const { node } = this;
+    if (this.announcedVersion !== node.knownVersion) this.require(routedOf(node, this.member));
+    this.announcedVersion = node.knownVersion;
+    node.abandoned.closeOver(this);
+    this.select(database);
+  }
+
+  private get isWithheld(): boolean {
+    return this.node.fence.withholds(this.member.id);
+  }
+
+  override received(buffer: Uint8Array, start: number, end: number): void {
+    this.node.beginTurn();
+    if (this.isWithheld) this.link.withhold(buffer, start, end);
+    else super.received(buffer, start, end);
+  }
+
+  override flush(): void {
+    if (!this.isWithheld) super.flush();
+  }
+
+  /** Passes on what has waited for a lease, if it may. */
+  release(): void {
+    this.link.release();
+    this.node.turn.join(this);
+  }
+
+  override checkTimeout(nowMs: number): void {
+    if (!this.isWithheld && (this.isRetired || !this.isBlocked)) super.checkTimeout(nowMs);
+  }
+
+  override close(): void {
+    if (!this.isClosed && !this.isAtRest && this.owed > 0) this.node.abandoned.add(this.member.id, this.link.identity);
+    super.close();
   }
 }
 
@@ -60,7 +104,7 @@ export class PinnedPool {
 
   /** Whether no command is in flight to a server that the view is going to replace. */
   get isSettled(): boolean {
-    return !this.all.some(({ isRetired }) => isRetired);
+    return !this.all.some(({ isOutdated }) => isOutdated);
   }
 
   /**
@@ -75,21 +119,27 @@ export class PinnedPool {
       typeof where === 'number'
         ? backends.of(where, protocol)
         : (backends.ofGroup(where.id, protocol) ?? backends.any(protocol));
-    const untilMs = world.clock.monotonicMs() + settings.values['hold-timeout'];
+    // Pauses between attempts are counted, and not the time, in which this process may not have run.
+    let waitedMs = 0;
+    let state = serverNow()?.group.state;
     const found = (link: PinnedLink | string): void => {
+      const backend = serverNow();
       if (typeof link === 'string') {
-        if (world.clock.monotonicMs() < untilMs) world.timers.after(RETRY_AFTER_MS, attempt);
+        waitedMs = backend?.group.state === state ? waitedMs + RETRY_AFTER_MS : 0;
+        state = backend?.group.state;
+        const mayWait = waitedMs <= settings.values['hold-timeout'] || backend?.mayBeBusy(waitedMs) === true;
+        if (mayWait) world.timers.after(RETRY_AFTER_MS, attempt);
         else done(link);
       } else if (session.isClosed) {
         this.release(link);
-      } else if (serverNow()?.id !== link.member.id || serverNow() === backends.held(protocol)) {
-        // The slot has begun to move while the link was being opened.
+      } else if (backend?.id !== link.member.id || !backend.isAllowed) {
+        // The view or the lease has changed while the link was being opened.
         this.release(link);
         attempt();
       } else {
         link.isAtRest = false;
         link.slot = slot;
-        link.select(session.database);
+        link.begin(session.database);
         done(link);
       }
     };
@@ -120,7 +170,6 @@ export class PinnedPool {
     if (link.isAtRest) link.close();
     if (link.isRetired || link.isClosed) return;
     link.isRetired = true;
-    world.timers.after(RETIRE_MS_MAX, () => link.close());
     // It is repeated, because it may arrive before the command.
     const unblock = (): void => {
       if (link.isClosed || !link.isBlocked) return;
@@ -134,21 +183,30 @@ export class PinnedPool {
 
   /** Must be called when the view or the lease has changed. */
   review(hasNewRules = false): void {
-    const { mayServe, router } = this.node;
+    const { fence, router, world } = this.node;
     const { heldSlots } = router.view;
     const isLeaving = ({ group, slot }: PinnedLink): boolean =>
       slot !== null && (hasNewRules || heldSlots.includes(slot) || router.groupOf(slot)?.id !== group.id);
     for (const link of this.all) {
       const now = router.view.group(link.group.id);
-      const isSwitching = now?.state === 'switching';
-      if (now === null || now.master?.id !== link.member.id || now.epoch > link.group.epoch + Number(isSwitching))
+      const { id } = link.member;
+      const isMaster = now?.master?.id === id;
+      if (now === null || mayHaveFailedOver(link.group, now) || (!isMaster && !fence.fencesItself(id))) {
         link.close();
-      else if (now.state !== 'serving' || !mayServe || isLeaving(link)) this.retire(link);
+      } else if (now.state !== 'serving' || !isMaster || isLeaving(link)) {
+        if (!link.isOutdated && !fence.fencesItself(id)) afterAwake(world.timers, RETIRE_MS_MAX, () => link.close());
+        link.isOutdated = true;
+        link.group = now;
+        this.retire(link);
+      } else if (link.isBlocked && link.slot !== null && !fence.allows(id)) {
+        // Consumers of other proxies can take the next element at once.
+        this.retire(link);
+      }
     }
   }
 
-  closeAllTo({ id }: Member): void {
-    for (const link of this.servers.get(id)?.all ?? []) link.close();
+  retireAllTo({ id }: Member): void {
+    for (const link of this.servers.get(id)?.all ?? []) this.retire(link);
   }
 
   closeIdle(nowMs: number): void {

@@ -17,6 +17,7 @@ import {
   replyTypes,
   writeCommand,
   type CommandArgument,
+  type ReceivedCommand,
 } from '../../resp';
 import type { Session } from '../clients/session';
 import { deliver, takeTicket, Ticket, type ReplyReceiver } from '../clients/ticket';
@@ -47,6 +48,8 @@ export abstract class Pipeline implements Flushable {
   readonly scripts = new Set<string>();
   /** CLIENT TRACKING is on. */
   isTracking = false;
+  /** The server must be told something before the next command. */
+  isPreambleDue = false;
 
   protected owedMax = 0;
   protected lastHeardMs = 0;
@@ -76,6 +79,9 @@ export abstract class Pipeline implements Flushable {
   abstract updateReadiness(): void;
   /** Whether this error reply means that the server cannot be used at present. */
   protected abstract isFault(parser: ReplyParser): boolean;
+  /** Whether this error reply goes to a receiver that may repeat the command. The ticket may have been diverted then. */
+  protected abstract isRepeated(ticket: Ticket, parser: ReplyParser): boolean;
+  protected abstract sendPreamble(): void;
 
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -85,6 +91,7 @@ export abstract class Pipeline implements Flushable {
     if (this.owed === 0) this.lastHeardMs = nowMs;
     if (this.unwritten === 0) this.queuedMs = nowMs;
     this.node.turn.join(this);
+    if (this.isPreambleDue) this.sendPreamble();
     if (this.database !== database) this.select(database);
   }
 
@@ -168,6 +175,37 @@ export abstract class Pipeline implements Flushable {
 
   // ── replies ──────────────────────────────────────────────────────────────────────────────────────────────────
 
+  /** The clients that have commands in flight. */
+  get clients(): Session[] {
+    return this.inFlight.toArray().flatMap(({ client }) => client ?? []);
+  }
+
+  /** Lets the outstanding replies of some tickets go to receivers, which must `deliver` a reply for each later. */
+  divert(
+    isChosen: (ticket: Ticket) => boolean,
+    receiverOf: (ticket: Ticket, command: ReceivedCommand) => ReplyReceiver,
+  ): void {
+    const { inFlight, log } = this;
+    // The log has only the commands that were written.
+    this.flush();
+    const tickets = inFlight.toArray();
+    let number = this.answered;
+    inFlight.clear();
+    for (const ticket of tickets) {
+      const first = number;
+      number += ticket === OWN ? 1 : ticket.owed;
+      if (!isChosen(ticket)) {
+        inFlight.push(ticket);
+        continue;
+      }
+      const { database, receivedMs, retriesLeft } = ticket;
+      for (let each = first; each < number; each++) {
+        const receiver = receiverOf(ticket, log.commandAt(each));
+        inFlight.push(Object.assign(takeTicket(null), { database, owed: 1, receivedMs, receiver, retriesLeft }));
+      }
+    }
+  }
+
   /** Returns why the connection must be given up; else null. */
   protected read(buffer: Uint8Array, start: number, end: number): string | null {
     const { parser, inFlight } = this;
@@ -186,14 +224,16 @@ export abstract class Pipeline implements Flushable {
         tracking.pushed(parser);
         continue;
       }
-      const ticket = inFlight.peekFront()!;
+      let ticket = inFlight.peekFront()!;
       if (this.owed === this.unwritten) fault = 'it sent a reply without a command';
       else if (parser.kind === ERROR && (ticket === OWN || this.isFault(parser))) fault = errorOf(parser);
       if (fault !== null) break;
+      const isRepeated = parser.kind === ERROR && this.isRepeated(ticket, parser);
+      if (isRepeated) ticket = inFlight.peekFront()!;
       if (ticket.receivedMs <= slowUntilMs) slowLog.record(ticket, this, this.lastHeardMs);
       if (this.answered === this.nextSample) this.endSample(parser.end - parser.start);
       else if (ticket.owed > 2 && ticket.receivedMs > slowUntilMs) running = ticket;
-      const isRetried = parser.kind === ERROR && retryAfterError(this.node, this, ticket, parser);
+      const isRetried = parser.kind === ERROR && !isRepeated && retryAfterError(this.node, this, ticket, parser);
       this.owed--;
       this.answered++;
       if (ticket === OWN || isRetried) inFlight.shift();

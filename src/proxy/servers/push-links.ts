@@ -6,6 +6,7 @@ import type { ReplyParser } from '../../resp';
 import type { Member } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { loginOf } from './link';
+import { afterAwake } from './patience';
 import { SideLink } from './side-link';
 
 const RECONNECT_MS = 100;
@@ -65,7 +66,7 @@ export class PushLinks {
       cancel();
       done();
     };
-    const cancel = this.node.world.timers.after(SYNC_MS_MAX, end);
+    const cancel = afterAwake(this.node.world.timers, SYNC_MS_MAX, end);
     for (const link of links) link.request(['PING'], () => --missing === 0 && end());
   }
 

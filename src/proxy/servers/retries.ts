@@ -26,6 +26,12 @@ export const RETRY_AFTER_MS = 25;
 /** A master that is being replaced, or a new one that is not ready. */
 export const NOT_RUN = /^(?:READONLY|LOADING|CLUSTERDOWN|MASTERDOWN) /;
 
+/** Whether a command of a pinned connection that has got this error so many times should be sent again. */
+export function mayPass({ isFollower, settings }: ProxyNode, error: string, count: number): boolean {
+  const isRefusal = NOT_RUN.test(error) || error.startsWith('UNBLOCKED force');
+  return isFollower && isRefusal && count * RETRY_AFTER_MS < settings.values['hold-timeout'];
+}
+
 /** A command without a connection. */
 export interface Orphan {
   readonly ticket: Ticket;
@@ -115,6 +121,7 @@ export class Retries {
   /** Must be called when a server has become ready or has stopped parking commands, before clients send to it. */
   review(): void {
     const { backends } = this.node;
+    if (!backends.isCurrent) return;
     for (const loss of this.waiting) {
       const { from, layout, retries } = loss;
       const master = backends.hasKept(from.group.id, layout) ? backends.ofGroup(from.group.id, from.protocol) : null;
@@ -156,11 +163,10 @@ function keysOf(spec: CommandSpec, command: ReceivedCommand): (string | null)[] 
 const scriptRetryMs = new WeakMap<Session, number>();
 
 /**
- * Is called for each error reply. Returns true if the command is repeated; then its ticket is released.
+ * Is called for each error reply that is no refusal. If it returns true, the ticket is released.
  *
- * Some errors say that the server has not run the command, and are likely to pass. If the client waits for nothing
- * else, the command is parked again and repeated, until `hold-timeout`. Otherwise the error is passed on, because later
- * commands of the client may have run.
+ * A script that the server has lost is loaded again, if the client waits for nothing else. Otherwise the error is passed
+ * on, because later commands of the client may have run.
  */
 export function retryAfterError(node: ProxyNode, server: Pipeline, ticket: Ticket, reply: ReplyParser): boolean {
   if (ticket.client === null) return false;
@@ -169,26 +175,21 @@ export function retryAfterError(node: ProxyNode, server: Pipeline, ticket: Ticke
   const error = errorOf(reply);
   const lacksScript = error.startsWith('NOSCRIPT No matching') && server.scripts.delete(digestIn(command, 1));
   const { receivedMs, session } = ticket;
-  const mayPass =
-    node.isFollower &&
-    spec.family !== 'scripting' &&
-    NOT_RUN.test(error) &&
-    node.beginTurn() - receivedMs < node.settings.values['hold-timeout'];
   if (
     session === null ||
     !hasOnlyOneCommand(session) ||
-    !(lacksScript ? scriptRetryMs.get(session) !== receivedMs : mayPass)
+    !lacksScript || scriptRetryMs.get(session) === receivedMs
   ) {
     node.statistics.failedCalls[spec.id]++;
     return false;
   }
-  if (lacksScript) scriptRetryMs.set(session, receivedMs);
-  node.statistics.retries[lacksScript ? 'noscript' : 'refused']++;
+  scriptRetryMs.set(session, receivedMs);
+  node.statistics.retries.noscript++;
   session.owed--;
   session.advance();
   session.park(command);
   node.turn.join(session);
-  node.world.timers.after(lacksScript ? 0 : RETRY_AFTER_MS, () => session.wake());
+  node.world.timers.after(0, () => session.wake());
   return true;
 }
 

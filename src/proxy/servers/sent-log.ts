@@ -76,14 +76,14 @@ export class SentLog implements ByteSink {
 
   writeOf(number: number): Write {
     const known = this.cursor?.write;
-    if (known !== undefined && number < known.end) return known;
+    if (known !== undefined && number >= known.first && number < known.end) return known;
     for (let i = 0; ; i++) if (number < this.writes.peekAt(i)!.end) return this.writes.peekAt(i)!;
   }
 
-  /** The result is valid until the next call. Numbers must not decrease. */
+  /** The result is valid until the next call. It is fast if the numbers do not decrease. */
   commandAt(number: number): ReceivedCommand {
     const write = this.writeOf(number);
-    if (this.cursor?.write !== write) {
+    if (this.cursor?.write !== write || number < this.cursor.number) {
       this.cursor = { write, parser: new CommandParser(NO_LIMITS), number: write.first - 1 };
       this.cursor.parser.feed(write.buffer, 0, write.length);
     }

@@ -6,9 +6,11 @@
 import { Requests, type Flushable } from '../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
 import type { ClusterView, Member } from '../../slots';
+import { expectationOf } from '../../views';
 import { outcomeUnknown, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { Link, loginOf, silenceOf, type Greeting, type LinkOwner } from './link';
+import { Link, loginOf, type Greeting, type LinkOwner } from './link';
+import { Silence } from './patience';
 import { errorLine, errorTextOf, isError } from './replies';
 
 export type Answered = (reply: Buffer) => void;
@@ -24,19 +26,19 @@ export interface SideLinkOptions {
 
 export class SideLink extends Requests<Answered> implements LinkOwner, Flushable {
   inTurn = false;
-  /** The server may be silent for any time. */
-  isBlocked = false;
-  private readonly link: Link;
+  protected readonly link: Link;
+  private readonly silence: Silence;
   private lastHeardMs: number;
   private database = 0;
 
   constructor(
-    private readonly node: ProxyNode,
-    readonly member: Member,
+    protected readonly node: ProxyNode,
+    public member: Member,
     private readonly options: SideLinkOptions,
   ) {
     super();
     this.link = new Link(this, options.greeting);
+    this.silence = new Silence(node, member.id);
     this.lastHeardMs = node.world.clock.monotonicMs();
     node.sideLinks.all.add(this);
     // No callback may run before the constructor has returned.
@@ -60,7 +62,12 @@ export class SideLink extends Requests<Answered> implements LinkOwner, Flushable
   /** @param isNeeded whether a command may have changed the database */
   select(database: number, isNeeded = database !== this.database): void {
     this.database = database;
-    if (isNeeded) this.request(['SELECT', database], (reply) => isError(reply) && this.giveUp(errorTextOf(reply)));
+    if (isNeeded) this.require([['SELECT', database]]);
+  }
+
+  /** Sends commands whose failure closes the link. */
+  require(commands: Greeting): void {
+    for (const words of commands) this.request(words, (reply) => isError(reply) && this.giveUp(errorTextOf(reply)));
   }
 
   opened(): void {
@@ -86,8 +93,7 @@ export class SideLink extends Requests<Answered> implements LinkOwner, Flushable
 
   /** Must be called regularly. */
   checkTimeout(nowMs: number): void {
-    if (this.isBlocked) return;
-    const silence = silenceOf(this.node, nowMs - this.lastHeardMs, this.owed);
+    const silence = this.silence.check(nowMs, this.lastHeardMs, this.owed);
     if (silence === 'dead') this.giveUp(`no answer for ${this.node.settings.values['server-timeout']} ms`);
     else if (silence === 'idle' && this.options.hasHeartbeat === true) this.request(['PING']);
   }
@@ -133,7 +139,7 @@ export class SideLinks {
     const closed = (): void => {
       controls.delete(member.id);
       // A blocked connection cannot notice by itself that its server is gone.
-      node.pinned.closeAllTo(member);
+      node.pinned.retireAllTo(member);
     };
     if (!controls.has(member.id))
       controls.set(
@@ -151,8 +157,13 @@ export class SideLinks {
       this.controlOf(member).request(message, (reply) => replies.push(reply) === members.length && done(replies));
   }
 
-  follow({ groups }: ClusterView): void {
-    const ids = new Set(groups.flatMap(({ members }) => members.map(({ id }) => id)));
-    for (const [id, link] of this.controls) if (!ids.has(id)) link.close();
+  follow(view: ClusterView): void {
+    const known = new Map(view.groups.flatMap(({ members }) => members.map((member) => [member.id, member] as const)));
+    for (const [id, link] of this.controls) if (!known.has(id)) link.close();
+    for (const link of this.all) {
+      const member = known.get(link.member.id) ?? link.member;
+      if (member.node !== link.member.node) link.require(expectationOf(view, member.id));
+      link.member = member;
+    }
   }
 }

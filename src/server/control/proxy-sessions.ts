@@ -4,15 +4,14 @@
  *
  * A proxy without a lease goes on with its last view, and tells the version of that (SLOTCACHE ROUTED). The slot gate
  * refuses its commands for keys of other groups. This class refuses what is wrong although the slots are right: any
- * command of a proxy that has missed a dual write or a change of master, and a command for all keys of one that has
- * missed a move. The proxy repeats a refused command, so a proxy that is only late causes no error.
+ * command of a proxy that has missed a dual write or a change of master. The proxy repeats a refused command,
+ * so a proxy that is only late causes no error.
  */
 import {
   FLAG_MAY_REPLICATE,
   FLAG_READONLY,
   FLAG_RUNS_SCRIPT,
   FLAG_WRITE,
-  needsAllSlots,
   type CommandSpec,
 } from '../../commands';
 import { routesOutside, type ClusterView } from '../../slots';
@@ -27,7 +26,6 @@ export class ProxySessions {
   versionMin = -1;
   private readonly dualWrite = new LastChange();
   private readonly master = new LastChange();
-  private readonly slots = new LastChange();
 
   constructor(private readonly node: Pick<DataNode, 'isReplica' | 'sessions'>) {}
 
@@ -36,8 +34,7 @@ export class ProxySessions {
     const { dualWrite, version } = view;
     this.dualWrite.note([dualWrite?.id, routesOutside(dualWrite)], dualWrite?.version ?? -1);
     this.master.note([view.cluster, view.group(group)?.master?.id], version);
-    this.slots.note([view.cluster, view.ranges().filter(([, , owner]) => owner === group)], version);
-    this.versionMin = Math.max(this.dualWrite.version, this.master.version, this.slots.version);
+    this.versionMin = Math.max(this.dualWrite.version, this.master.version);
     if (dualWrite === null) return;
     for (const session of this.node.sessions.values())
       if (session.parked !== null && this.reasonAgainst(session, session.parked.spec) !== null)
@@ -50,8 +47,7 @@ export class ProxySessions {
     if (routedVersion === null || routedVersion < 0 || (spec.flags & USES_DATA) === 0) return null;
     const isTooOld =
       routedVersion < this.dualWrite.version ||
-      (routedVersion < this.master.version && this.node.isReplica) ||
-      (routedVersion < this.slots.version && needsAllSlots(spec));
+      (routedVersion < this.master.version && this.node.isReplica);
     return isTooOld ? OLD_VIEW : null;
   }
 
