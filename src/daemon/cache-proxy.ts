@@ -18,7 +18,9 @@ export const proxyDaemon: Daemon<ProxyNode> = {
   check: (log) => fitClientsToOpenFiles(settings, log, true) ?? chooseTransport(values.transport, log),
   worker: workerLink,
   supervisor: (log, { directory, stdin }) =>
-    values.workers > 0 && workerLink === null ? new Supervisor(values.workers, log, directory, stdin) : null,
+    values.workers > 0 && workerLink === null
+      ? new Supervisor(values.workers, log, directory, stdin, values['shutdown-timeout'] * 1000)
+      : null,
   make(world, configFile) {
     const node = new ProxyNode(world, settings);
     node.configFile = configFile;

@@ -46,7 +46,7 @@ export class Copier {
       files: world.files,
       directory: spoolDirectory,
       memoryBytesMax: settings.values['mirror-queue-bytes'],
-      diskBytesMax: settings.values['mirror-spool-bytes'],
+      diskBytesMax: mirror.node.spoolBytesMax,
       dropped: (count, reason) => {
         this.counts.dropped += count;
         mirror.copyAll(reason);

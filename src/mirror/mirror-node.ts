@@ -5,8 +5,8 @@
  * because each new Mirror begins by comparing all keys.
  */
 import { join } from 'node:path';
-import { CacheError, type World } from '../base';
-import { addressOf } from '../net';
+import { CacheError, sleep, type World } from '../base';
+import { addressOf, networkOf } from '../net';
 import type { Reply } from '../resp';
 import type { ClusterView } from '../slots';
 import { connectAsSet, Lease, ViewLink, type ViewFollower } from '../views';
@@ -17,6 +17,7 @@ import type { MirrorSettings } from './settings';
 /** No write begins in the last part of a lease. */
 const RESERVED_FRACTION = 1 / 8;
 const FIRST_ANSWER_MS_MAX = 2000;
+const FINISH_CHECK_MS = 20;
 
 export class MirrorNode implements ViewFollower {
   /** @internal */ readonly kind = 'MIRROR';
@@ -29,6 +30,7 @@ export class MirrorNode implements ViewFollower {
   private readonly link: ViewLink;
   private readonly lease = new Lease();
   private version = -1;
+  private cluster = '';
   private onAnswer: (() => void) | null = null;
   private unlock: (() => void) | null = null;
 
@@ -39,17 +41,19 @@ export class MirrorNode implements ViewFollower {
     const { values } = settings;
     this.runId = world.random.identifier();
     this.spoolDirectory = join(values.dir, 'spool');
-    this.link = new ViewLink(world, values['config-servers'].map(addressOf), this, connectAsSet(values));
+    this.link = new ViewLink(
+      world,
+      values['config-servers'].map(addressOf),
+      this,
+      connectAsSet(values, networkOf(world)),
+    );
   }
 
-  /** @throws CacheError BAD_SETTING, FILE_FAILED (rejects) */
+  /** @throws CacheError BAD_SETTING (rejects) */
   async start(): Promise<void> {
-    const { files } = this.world;
     if (this.settings.values['config-servers'].length === 0)
       throw new CacheError('BAD_SETTING', 'a mirror needs the setting config-servers');
-    files.makeDirectory(this.spoolDirectory);
-    this.unlock = files.lock(this.spoolDirectory);
-    removeSegments(files, this.spoolDirectory);
+    this.openSpool();
     this.link.start();
     // A script may start a dual write as soon as this has resolved.
     await new Promise<void>((resolve) => {
@@ -58,7 +62,29 @@ export class MirrorNode implements ViewFollower {
     });
   }
 
+  /** The spool only saves comparisons of all keys, so the mirror can work without it. */
+  private openSpool(): void {
+    const { files, log } = this.world;
+    try {
+      files.makeDirectory(this.spoolDirectory);
+      this.unlock = files.lock(this.spoolDirectory);
+      removeSegments(files, this.spoolDirectory);
+    } catch (error) {
+      log('warning', `The mirror works without a spool: ${(error as Error).message}`);
+    }
+  }
+
+  /** @internal */ get spoolBytesMax(): number {
+    return this.unlock === null ? 0 : this.settings.values['mirror-spool-bytes'];
+  }
+
+  /** Copies the changes so far and ends a switch that has begun, within `shutdown-timeout`, and then stops. */
   async stop(): Promise<void> {
+    const { clock, timers } = this.world;
+    const beganMs = clock.monotonicMs();
+    const untilMs = beganMs + this.settings.values['shutdown-timeout'] * 1000;
+    while (this.hasLease && this.mirror?.hasWorkFrom(beganMs) === true && clock.monotonicMs() < untilMs)
+      await sleep(timers, FINISH_CHECK_MS);
     await new Promise<void>((done) => this.link.stop(null, done));
     this.endMirror();
     this.unlock?.();
@@ -88,6 +114,10 @@ export class MirrorNode implements ViewFollower {
     return this.version;
   }
 
+  /** @internal */ knownCluster(): string {
+    return this.cluster;
+  }
+
   /** @internal */ password(): string {
     return this.settings.values['config-password'];
   }
@@ -103,6 +133,7 @@ export class MirrorNode implements ViewFollower {
   /** @internal */ view(view: ClusterView): void {
     if (view.version <= this.version) return;
     this.version = view.version;
+    this.cluster = view.cluster;
     const assigned = view.dualWrite?.mirror === this.runId ? view.dualWrite : null;
     const running = this.mirror?.dualWrite;
     if (assigned?.id !== running?.id || assigned?.epoch !== running?.epoch) this.endMirror();

@@ -118,6 +118,12 @@ export class Mirror {
     };
   }
 
+  /** Whether a switch is under way, or changes up to this time are not copied yet, and nothing is in the way. */
+  hasWorkFrom(timeMs: number): boolean {
+    const { copier, dualWrite, problem } = this;
+    return problem === '' && copier.problem === '' && (dualWrite.phase === 'switching' || copier.oldestMs <= timeMs);
+  }
+
   pause(delayMs: number): Promise<void> {
     return pause(this.node.world.timers, delayMs);
   }

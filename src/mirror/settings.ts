@@ -22,6 +22,10 @@ const table = {
     max: 1024 * MIB,
     does: 'Memory for the names of changed keys. As much again may be used for changes of large values.',
   }),
+  'shutdown-timeout': integer(5, {
+    max: 86_400,
+    does: 'Seconds for which a mirror that stops still copies the changes so far; 0 stops at once.',
+  }),
   'mirror-spool-bytes': memory(1024 * MIB, {
     does: 'Disk space for names that exceed `mirror-queue-bytes`. Beyond it they are dropped, and all keys are compared.',
   }),

@@ -15,7 +15,16 @@ import { isFailpointOn, type World } from '../base';
 import { addressOf, addressText, networkOf, type Address } from '../net';
 import type { Reply } from '../resp';
 import type { ClusterView } from '../slots';
-import { connectAsSet, Lease, readProxyAnswer, StoredView, ViewLink, type Connect, type ViewFollower, type Words } from '../views';
+import {
+  connectAsSet,
+  Lease,
+  readProxyAnswer,
+  StoredView,
+  ViewLink,
+  type Connect,
+  type ViewFollower,
+  type Words,
+} from '../views';
 import type { ProxySettings } from './settings';
 
 /** The last part of a lease, in which no commands are sent: 50 of 800 ms. */
@@ -96,7 +105,10 @@ export class ControlPlaneClient implements ViewFollower {
 
   start(): void {
     const { dir, 'view-file': file } = this.host.settings.values;
-    if (file !== '') this.storedView = new StoredView(this.host.world, isAbsolute(file) ? file : join(dir, file));
+    const { number } = this.host.workers;
+    // Two processes must not write one file.
+    const path = (isAbsolute(file) ? file : join(dir, file)) + (number > 1 ? `.${number}` : '');
+    if (file !== '') this.storedView = new StoredView(this.host.world, path);
     this.link.start();
   }
 

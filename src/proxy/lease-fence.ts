@@ -52,6 +52,8 @@ export class LeaseFence {
       session.isWithheld = true;
       this.sessions.add(session);
     }
+    // The same fault of the network may have stopped an attempt to connect. The next lease begins another.
+    for (const master of masters) if (master.state !== 'open') master.sever();
     // Invalidations wait with the replies.
     if (masters.some(({ isTracking }) => isTracking)) tracing.tracking.invalidateAll();
     if (!isFailpointOn('lapse-destroys-replies')) return;

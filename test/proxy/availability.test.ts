@@ -177,7 +177,7 @@ test.each([
     a.replies = { INCR: null, EXEC: null };
     expect(cluster.ask(client, first, 900)).toContain('UNKNOWNOUTCOME');
     cluster.ask(client, next);
-    return a.heard.slice(-2);
+    return a.heard.filter((line) => !line.includes('EXPECT')).slice(-2);
   };
   expect(heard()).toEqual([kill, next.trim()]);
   withFailpoint('late-write-runs', () => expect(heard()).not.toContain(kill));

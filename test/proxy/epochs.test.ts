@@ -19,7 +19,13 @@ test('a connection begins with the epoch, and a higher one is sent over it if th
   cluster.push({ epoch: 4, master: 'a', state: 'switching' });
   cluster.push({ epoch: 4, master: 'a' });
   expect(cluster.ask(client, GET)).toBe('+a\r\n');
-  expect(cluster.a.heard).toEqual(['SLOTCACHE EPOCH 1 3', `GET ${LOWER}`, 'SLOTCACHE EPOCH 1 4', `GET ${LOWER}`]);
+  expect(cluster.a.heard).toEqual([
+    'SLOTCACHE EPOCH 1 3',
+    'CLIENT INFO',
+    `GET ${LOWER}`,
+    'SLOTCACHE EPOCH 1 4',
+    `GET ${LOWER}`,
+  ]);
 });
 
 test('a stock Redis is not told the epoch', () => {
@@ -27,7 +33,7 @@ test('a stock Redis is not told the epoch', () => {
   cluster.push({ epoch: 3, master: 'a' });
   expect(cluster.ask(cluster.client(), GET)).toBe('+a\r\n');
   cluster.push({ epoch: 4, master: 'a', state: 'switching' });
-  expect(cluster.a.heard).toEqual([`GET ${LOWER}`]);
+  expect(cluster.a.heard).toEqual(['CLIENT INFO', `GET ${LOWER}`]);
 });
 
 test('a server that knows a higher epoch is given up until a newer view comes', () => {

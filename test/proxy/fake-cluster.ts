@@ -17,17 +17,24 @@ export class FakeMaster extends FakeServer {
   isHeld = false;
   /** Lower epochs are refused. */
   epochMin = 0;
+  /** Other replies, without their last CR LF, by the beginning of the command. Null blocks the command. */
+  replies: Record<string, string | null> = {};
   private waiting = '';
 
   override answer(words: readonly string[]): string | null {
     const reply = this.replyTo(words);
-    if (!this.isHeld) return reply;
+    if (!this.isHeld) return reply || null;
     if (OWN_COMMANDS.test(words.join(' ')) && this.waiting === '') return reply;
     this.waiting += reply;
     return null;
   }
 
   private replyTo(words: readonly string[]): string {
+    const line = words.join(' ');
+    const chosen = Object.entries(this.replies).find(([start]) => line.startsWith(start))?.[1];
+    if (chosen !== undefined) return chosen === null ? '' : `${chosen}\r\n`;
+    if (line === 'CLIENT ID') return `:${this.sessions.length}\r\n`;
+    if (line === 'CLIENT INFO') return `+id=${this.sessions.length} addr=proxy:1\r\n`;
     if (words[0] === 'SLOTCACHE' && Number(words[3]) < this.epochMin) return '-STALEEPOCH a higher epoch is known\r\n';
     return OWN_COMMANDS.test(words.join(' ')) ? '+OK\r\n' : `+${this.address.host}\r\n`;
   }
@@ -50,6 +57,9 @@ export interface FakeGroup {
   readonly state?: GroupState;
   /** The name of the master. */
   readonly master: string;
+  /** The cluster and all members have ids, so the servers fence themselves. */
+  readonly hasIds?: boolean;
+  readonly lastSlot?: number;
 }
 
 /** Group 1 owns the lower half of the slots and has the members a and b. Group 2 has c. */
@@ -80,22 +90,40 @@ export class FakeCluster {
     this.pass(5);
   }
 
-  /** Pushes a view with this state of group 1 and returns its version. Group 2 is always serving, with c. */
-  push({ epoch, state = 'serving', master }: FakeGroup): number {
+  /** The next view, with this state of group 1. Group 2 is always serving, with c. */
+  viewOf({ epoch, state = 'serving', master, hasIds = false, lastSlot = 511 }: FakeGroup): ClusterView {
     const role = (name: string): 'master' | 'replica' => (name === master ? 'master' : 'replica');
-    const member = (host: string) => ({ host, port: 6379, zone: '', role: role(host) });
+    const member = (host: string) => ({
+      host,
+      port: 6379,
+      zone: '',
+      role: role(host),
+      node: hasIds ? host : undefined,
+    });
     const { engine } = this;
-    const view = new ClusterView({
+    return new ClusterView({
+      ...(hasIds && { cluster: 'ours', settings: { 'busy-limit-ms': 30_000 } }),
       version: ++this.version,
       groups: [
         { id: 1, epoch, engine, state, members: [member('a'), member('b')] },
         { id: 2, epoch: 1, engine, members: [{ ...member('c'), role: 'master' }] },
       ],
       slots: [
-        [0, 511, 1],
-        [512, 1023, 2],
+        [0, lastSlot, 1],
+        [lastSlot + 1, 1023, 2],
       ],
     });
+  }
+
+  /** Lets the config server grant leases as that of a cluster with an id does. */
+  grant(busy = '', cluster = 'ours'): void {
+    this.config.renewal = `*5\r\n:800\r\n:1\r\n+\r\n+${cluster}\r\n+${busy}\r\n`;
+  }
+
+  /** Pushes the next view and returns its version. */
+  push(group: FakeGroup): number {
+    const view = this.viewOf(group);
+    if (group.hasIds === true) this.grant();
     const json = JSON.stringify(view);
     this.config.sessions.at(-1)!.send(`>3\r\n$4\r\nview\r\n:${view.version}\r\n$${json.length}\r\n${json}\r\n`);
     this.pass(10);

@@ -1,9 +1,9 @@
 /**
- * Tests that a proxy acts only while it holds a lease, and that a process that was stopped acknowledges nothing
+ * Tests that servers without a node id are used only under a lease, and that their replies wait for the next one
  * (promises F1 and F2).
  */
 import { expect, test } from 'vitest';
-import { LOWER, FakeCluster, withFailpoint } from './fake-cluster';
+import { LOWER, FakeCluster, withFailpoint, type FakeGroup } from './fake-cluster';
 
 /** Unlike a read, it is not sent again. */
 const WRITE = `INCR ${LOWER}\r\n`;
@@ -62,7 +62,7 @@ test('shortly before the lease ends commands are parked; a new lease resumes the
   expect(cluster.ask(client, GET)).toBe('+a\r\n');
 });
 
-test('no reply passes that comes after the lease has ended', () => {
+test('a reply that comes after the lease has ended waits for the next one', () => {
   const cluster = new FakeCluster();
   cluster.push({ epoch: 1, master: 'a' });
   const client = cluster.client();
@@ -72,10 +72,11 @@ test('no reply passes that comes after the lease has ended', () => {
   cluster.config.state = 'silent';
   cluster.pass(1200);
   cluster.a.release();
-  cluster.pass(20);
-  expect(client.text).toBe(`+a\r\n${LAPSED}`);
+  cluster.pass(10_000);
+  expect(client.text).toBe('+a\r\n');
   cluster.config.state = 'up';
   cluster.pass(600);
+  expect(client.text).toBe('+a\r\n+a\r\n');
   expect(cluster.ask(client, GET)).toBe('+a\r\n');
 });
 
@@ -93,39 +94,39 @@ test('a connection attempt that a lapse interrupted is repeated with the next le
   expect(cluster.ask(client, GET)).toBe('+a\r\n');
 });
 
-/**
- * Returns what a client gets if the process is stopped for two seconds after it has read a reply and before it passes
- * it on.
- */
-function freezeBeforeSending(): string {
-  const cluster = new FakeCluster();
+/** Returns what a client gets if the process is stopped around the reading of a reply, and then gets this view. */
+function freeze(when: 'before' | 'after', next: FakeGroup): string {
+  const cluster = new FakeCluster({}, 'redis');
   cluster.push({ epoch: 1, master: 'a' });
   const client = cluster.client();
   cluster.ask(client, GET);
   cluster.a.isHeld = true;
-  cluster.ask(client, GET);
+  cluster.ask(client, WRITE);
   cluster.a.release();
-  cluster.time.timers.after(1, () => cluster.time.freeze(2000));
+  cluster.config.renewal = '*3\r\n:0\r\n:1\r\n+not yet\r\n';
+  cluster.time.timers.after(when === 'before' ? 0 : 1, () => cluster.time.freeze(6000));
   cluster.pass(20);
-  return `${client.text}${client.isClosed ? 'closed' : ''}`;
+  cluster.pass(20);
+  cluster.push(next);
+  cluster.config.renewal = '*2\r\n:800\r\n:1\r\n';
+  cluster.pass(200);
+  return `${client.text.slice(4)}${client.isClosed ? 'closed' : ''}`;
 }
 
-test('a process that was stopped after reading replies acknowledges none of them', () => {
-  expect(freezeBeforeSending()).toBe('+a\r\nclosed');
-  withFailpoint('proxy-ignores-lapsed-lease', () => expect(freezeBeforeSending()).toBe('+a\r\n+a\r\n'));
+test.each([
+  ['before', LAPSED],
+  ['after', 'closed'],
+] as const)('a process that was stopped %s reading a reply passes it on if the keys have stayed', (when, loss) => {
+  expect(freeze(when, { epoch: 1, master: 'a' })).toBe('+a\r\n');
+  expect(freeze(when, { epoch: 2, master: 'b' })).toBe(loss);
+  expect(freeze(when, { epoch: 1, master: 'a', lastSlot: 0 })).toBe(loss);
+  withFailpoint('lapse-destroys-replies', () => expect(freeze(when, { epoch: 1, master: 'a' })).toBe(loss));
+  withFailpoint('proxy-ignores-lapsed-lease', () => expect(freeze(when, { epoch: 2, master: 'b' })).toBe('+a\r\n'));
 });
 
-test('after a process was stopped with commands in flight, clients get UNKNOWNOUTCOME', () => {
+test('INFO shows the lease', () => {
   const cluster = new FakeCluster();
-  cluster.push({ epoch: 1, master: 'a' });
-  const client = cluster.client();
-  cluster.ask(client, GET);
-  client.send(WRITE);
-  cluster.time.timers.after(0, () => cluster.time.timers.after(1, () => cluster.time.freeze(2000)));
-  cluster.pass(300);
-  expect(client.text).toBe(`+a\r\n${LAPSED}`);
-  expect(cluster.ask(client, GET, 600)).toBe('+a\r\n');
-  expect(cluster.ask(client, 'INFO slotcache\r\n')).toMatch(
+  expect(cluster.ask(cluster.client(), 'INFO slotcache\r\n')).toMatch(
     /slotcache_lease_ms:[78]\d\d\r\nslotcache_held_sessions:0\r/,
   );
 });

@@ -78,14 +78,14 @@ test.each(['switching', 'failing-over'] as const)(
     node.acceptView(viewOver([[next]], 2));
     expect([await say('PUBLISH news hello'), await say('RPUSH list x')]).toEqual([1, 1]);
     await Promise.all([
-      popper.until('list x'),
+      popper.until(state === 'switching' ? 'list x' : '-UNKNOWNOUTCOME'),
       reader.until('between'),
       subscriber.until('hello'),
       watcher.ask('MULTI; SET w 1; EXEC', '*-1'),
     ]);
-    expect(await say('WAIT 1 0')).toBe(state === 'switching' ? 1 : 0);
     const [, rest] = (await say(`SCAN ${cursor} MATCH {k}* COUNT 1000`)) as [string, string[]];
     expect(new Set([...first, ...rest]).size).toBe(300);
+    expect(String(await say('WAIT 1 0').catch(String))).toMatch(state === 'switching' ? /^1$/ : /UNKNOWNOUTCOME/);
   },
 );
 
@@ -145,5 +145,11 @@ test.each(['lease', 'view'])('no reply passes a pinned connection after the %s h
   if (fence === 'lease') cluster.config.state = 'silent';
   else expect(cluster.push({ epoch: 2, master: 'a', state: 'switching' })).toBeGreaterThan(cluster.inForce);
   cluster.pass(1100);
+  if (fence === 'lease') {
+    cluster.a.release();
+    cluster.pass(20);
+    cluster.proxy.acceptView(cluster.viewOf({ epoch: 2, master: 'b' }));
+    cluster.pass(20);
+  }
   expect([pinned.isClosed, client.text]).toEqual([true, expect.stringMatching(/QUEUED\r\n-UNKNOWNOUTCOME/)]);
 });

@@ -78,7 +78,13 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   renewProxy(runId: string, version: number, report: string | null): LeaseAnswer {
     if (report === null && (routesOutside(this.present) || holdsCommands(this.present))) {
       const refusal = 'this proxy does not follow the dual write; upgrade it if that lasts';
-      return { values: writeProxyAnswer(this.host.state.view.version, { leaseMs: 0, refusal, cluster: this.host.state.view.cluster }) };
+      return {
+        values: writeProxyAnswer(this.host.state.view.version, {
+          leaseMs: 0,
+          refusal,
+          cluster: this.host.state.view.cluster,
+        }),
+      };
     }
     const answer = this.proxies.renewProxy(runId, version);
     if (report !== null && 'values' in answer && this.present !== null && version >= this.present.version)
@@ -91,7 +97,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     const { host, nowMs, present } = this;
     if (!host.isLeader) return { error: 'NOQUORUM this config server does not lead' };
     if (!/^\w{1,64}$/.test(runId)) return { error: 'ERR a run id has at most 64 letters and digits' };
-    const none = { values: [0, host.state.view.version, -1] };
+    const none = this.mirrorAnswer(0, -1);
     this.anyMirrorMs = nowMs;
     if (present === null || present.phase === 'forcing' || present.phase === 'stopping') return none;
     if (present.mirror !== runId) {
@@ -103,7 +109,12 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     this.leases.grant('mirror', leaseMs, nowMs);
     this.lastReport = { report: readMirrorReport(report ?? ''), atMs: nowMs };
     this.advance();
-    return { values: [leaseMs, host.state.view.version, this.isHeld(present) ? present.version : -1] };
+    return this.mirrorAnswer(leaseMs, this.isHeld(present) ? present.version : -1);
+  }
+
+  private mirrorAnswer(leaseMs: number, heldVersion: number): LeaseAnswer {
+    const { cluster, version } = this.host.state.view;
+    return { values: [leaseMs, version, heldVersion, ...(cluster === '' ? [] : [cluster])] };
   }
 
   startBlocker(): string {
@@ -167,9 +178,22 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private advanceStart(present: DualWrite, elapsedMs: number): void {
     const report = this.report?.version === present.version ? this.report : null;
     const obstacle =
-      report?.state === 'checked' ? this.holdBlocker() : (report?.problem ?? NO_MIRROR) || 'a server does not answer';
+      report?.state === 'checked'
+        ? this.holdBlocker() || this.fenceBlocker(present)
+        : (report?.problem ?? NO_MIRROR) || 'a server does not answer';
     if (obstacle === '') this.propose({ ...present, phase: 'running' }, `MODE ${present.mode}`);
     else if (report?.state === 'refused' || elapsedMs > START_MS_MAX) this.propose(null, `ABANDON (${obstacle})`);
+  }
+
+  /** A proxy that has missed the start goes on without a lease. Only a master that knows of the start refuses it. */
+  private fenceBlocker({ version }: DualWrite): string {
+    const { members, view } = this.host.state;
+    for (const { id, master } of view.groups) {
+      if (master?.node === undefined || view.slotsOf(id).length === 0) continue;
+      if (Number(this.proxies.describe(members.get(master.id)?.runId ?? '')['version']) < version)
+        return `${master.id} has not confirmed the view`;
+    }
+    return '';
   }
 
   private advanceHold(present: DualWrite, elapsedMs: number): void {

@@ -38,6 +38,8 @@ export class Supervisor extends EventEmitter {
     private readonly log: Log,
     directory: string,
     private readonly stdin: string,
+    /** How long a worker may drain its clients after SIGTERM. */
+    private readonly drainMs: number,
   ) {
     super();
     cluster.setupPrimary({ cwd: directory, execArgv: [...nodeFlags(), ...process.execArgv] });
@@ -51,7 +53,7 @@ export class Supervisor extends EventEmitter {
 
   async stop(): Promise<void> {
     this.isEnding = true;
-    await Promise.all(this.children.map(end));
+    await Promise.all(this.children.map((child) => end(child, this.drainMs)));
   }
 
   private get serving(): Child[] {
@@ -165,8 +167,8 @@ function send({ worker }: Child, message: WorkerMessage): void {
   worker.send(message, () => undefined);
 }
 
-async function end({ worker }: Child): Promise<void> {
+async function end({ worker }: Child, drainMs: number): Promise<void> {
   worker.process.kill('SIGTERM');
-  setTimeout(() => worker.process.kill('SIGKILL'), WORKER_MS_MAX).unref();
+  setTimeout(() => worker.process.kill('SIGKILL'), drainMs + WORKER_MS_MAX).unref();
   await once(worker.process, 'close');
 }

@@ -42,7 +42,7 @@ export class WorkerLink implements WorkerChannel {
 
   /** Resolves when the node has the changes that clients have made before its start. */
   join(node: ProxyNode): Promise<void> {
-    node.on('shutdown', () => send({ kind: 'drain' }));
+    node.on('shutdown', () => node.drain.isLeaving && send({ kind: 'drain' }));
     node.settings.onChange('workers', (count) => send({ kind: 'resize', count }));
     send({ kind: 'join' });
     return new Promise((settle) => {

@@ -32,6 +32,7 @@ export class MirroredServer {
     readonly mirror: Mirror,
     readonly side: Side,
     member: Member,
+    expectation: readonly string[][],
   ) {
     const { values } = mirror.node.settings;
     const isExternal = side === mirror.external;
@@ -39,6 +40,7 @@ export class MirroredServer {
       mirror.node,
       member,
       credentialsOf(values, isExternal),
+      expectation,
       `slotcache-mirror-${mirror.dualWrite.id}`,
     );
     this.feed = isExternal && values['mirror-feed'] === 'tracking' ? new TrackingFeed(this) : new ReplicationFeed(this);

@@ -16,7 +16,7 @@ import {
   type CommandArguments,
   type CommandSpec,
 } from '../../commands';
-import { connect } from '../../net';
+import { networkOf } from '../../net';
 import { ANNOUNCED_VERSION, MasterLink, STREAM_LIMITS, type Introduction, type LinkUser } from '../../replication';
 import { COMMAND, CommandParser, NEED_MORE } from '../../resp';
 import { keyNameOf } from '../key-name';
@@ -42,7 +42,7 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
     this.link = new MasterLink(
       { ...world, log },
       this,
-      () => (address, handler, opened) => connect(address, handler, opened, client.tls),
+      () => (address, handler, opened) => networkOf(world).connect(address, handler, opened, client.tls),
     );
   }
 
@@ -88,6 +88,7 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
       place: this.place,
       handsOver: false,
       isObserver: true,
+      expectation: this.server.client.expectation,
     };
   }
 

@@ -6,7 +6,7 @@
  */
 import { assert, CacheError } from '../../base';
 import { parseInfo } from '../../metrics';
-import { Client, clientTls, type ClientEvents, type TlsContext } from '../../net';
+import { Client, clientTls, networkOf, type ClientEvents, type TlsContext } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
 import type { Member } from '../../slots';
 import type { ServerCredentials } from '../../views';
@@ -31,6 +31,8 @@ export class ServerClient {
     private readonly node: MirrorNode,
     readonly member: Member,
     readonly credentials: ServerCredentials,
+    /** The commands that check the identity of the server. */
+    readonly expectation: readonly string[][],
     readonly name: string,
     private readonly events: ClientEvents | null = null,
   ) {}
@@ -106,9 +108,10 @@ export class ServerClient {
 
   private async connect(aborted: Promise<never>): Promise<void> {
     this.requireLease();
+    const { world } = this.node;
     let client: Client | undefined;
     const events = { ...this.events, closed: () => this.client === client && this.disconnect() };
-    const connecting = Client.connect(this.member, this.node.world.timers, events, { binary: true }, this.tls);
+    const connecting = Client.connect(this.member, world.timers, events, { binary: true }, this.tls, networkOf(world));
     aborted.catch(async () => (await connecting).close()).catch(() => undefined);
     this.client = client = await Promise.race([aborted, connecting]);
     this.database = 0;
@@ -116,7 +119,7 @@ export class ServerClient {
   }
 
   private async greet(client: Client): Promise<void> {
-    for (const words of this.credentials.login) await client.command(...words);
+    for (const words of [...this.credentials.login, ...this.expectation]) await client.command(...words);
     if (this.events !== null) await client.command('HELLO', 3);
     // A managed service may refuse any of these. READWRITE keeps a proxy from reading replicas.
     const [list] = await client.pipeline([['CLIENT', 'LIST'], ['CLIENT', 'SETNAME', this.name], ['READWRITE']]);

@@ -3,6 +3,7 @@
  */
 import { CacheError, groupBy } from '../../base';
 import { SLOT_COUNT, SlotRules, type ClusterView } from '../../slots';
+import { expectationOf } from '../../views';
 import { databaseOf, keyOf, type KeyName } from '../key-name';
 import type { Mirror } from '../mirror';
 import { MirroredServer } from './mirrored-server';
@@ -29,7 +30,8 @@ export class Side {
     const known = new Map(this.servers.map((server) => [server.client.member.id, server]));
     const bySlot = Array.from<MirroredServer | undefined>({ length: SLOT_COUNT });
     for (const { from, to, master } of ranges) {
-      if (!known.has(master.id)) known.set(master.id, new MirroredServer(this.mirror, this, master));
+      if (!known.has(master.id) || known.get(master.id)!.client.member.node !== master.node)
+        known.set(master.id, new MirroredServer(this.mirror, this, master, expectationOf(view, master.id)));
       bySlot.fill(known.get(master.id), from, to + 1);
     }
     for (const server of this.servers) if (!bySlot.includes(server)) server.close();

@@ -15,8 +15,8 @@ export class TrackingFeed implements ChangeFeed {
   private readonly client: ServerClient;
 
   constructor(private readonly server: MirroredServer) {
-    const { credentials, member, name } = server.client;
-    this.client = new ServerClient(server.mirror.node, member, credentials, `${name}-feed`, {
+    const { credentials, expectation, member, name } = server.client;
+    this.client = new ServerClient(server.mirror.node, member, credentials, expectation, `${name}-feed`, {
       push: ({ values: [type, keys] }) => String(type) === 'invalidate' && this.invalidated(keys),
       closed: () => (this.isConnected = false),
     });

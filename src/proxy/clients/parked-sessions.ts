@@ -41,8 +41,7 @@ export class ParkedSessions implements Flushable {
   add(session: Session, server: Backend): void {
     const { commandEnd, commandStart } = session.command;
     const mayWait =
-      !server.isAway ||
-      this.bytesKept + commandEnd - commandStart <= this.node.settings.values['hold-bytes'];
+      !server.isAway || this.bytesKept + commandEnd - commandStart <= this.node.settings.values['hold-bytes'];
     if (!mayWait) return session.refuse(HELD_TOO_MUCH);
     session.park();
     this.sessions.set(session, { server, version: this.node.knownVersion, bytes: 0 });

@@ -25,7 +25,10 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
     ...durationSamples(durations),
   ];
   return {
-    isReady: () => node.mayServe ? node.router.view.groups.length > 0 : node.backends.masters.some(({ id }) => node.fence.allows(id)),
+    isReady: () =>
+      node.mayServe
+        ? node.router.view.groups.length > 0
+        : node.backends.masters.some(({ id }) => node.fence.allows(id)),
     isDraining: () => node.drain.isLeaving,
     samples: () => all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels]),
     latency: {

@@ -19,7 +19,15 @@ import type { Group, Member } from '../../slots';
 import { expectationOf } from '../../views';
 import type { Ticket } from '../clients/ticket';
 import { noteLostWrites } from '../commands/wait';
-import { masterChanging, NO_LEASE, outcomeUnknown, serverBusy, SLOT_MOVING, unreachable, wrongNode } from '../error-replies';
+import {
+  masterChanging,
+  NO_LEASE,
+  outcomeUnknown,
+  serverBusy,
+  SLOT_MOVING,
+  unreachable,
+  wrongNode,
+} from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { epochOf, errorOf, greetingOf, IDENTIFY, Link, routedOf, type LinkOwner } from './link';
 import { afterAwake, mayBeBusy, Silence } from './patience';
@@ -168,7 +176,9 @@ export class Backend extends Pipeline implements LinkOwner {
     this.announcedNode = this.member.node;
     this.announcedVersion = node.knownVersion;
     this.isPreambleDue = true;
-    this.cancelTimer = this.unlessBusy(CONNECT_TIMEOUT_MS, () => this.giveUp(`no answer within ${CONNECT_TIMEOUT_MS} ms`));
+    this.cancelTimer = this.unlessBusy(CONNECT_TIMEOUT_MS, () =>
+      this.giveUp(`no answer within ${CONNECT_TIMEOUT_MS} ms`),
+    );
     this.link.open(node.dial, this.member);
   }
 
@@ -233,7 +243,8 @@ export class Backend extends Pipeline implements LinkOwner {
   private drop(errors: LossErrors, mayRetry = true): void {
     const { abandoned, retries } = this.node;
     const mayHaveRun = !TURNED_AWAY.test(this.failure);
-    if (this.owed > 0 && mayHaveRun && this.member.role === 'master') abandoned.add(this.id, this.link?.identity ?? null);
+    if (this.owed > 0 && mayHaveRun && this.member.role === 'master')
+      abandoned.add(this.id, this.link?.identity ?? null);
     this.link?.close();
     this.link = null;
     this.isStalled = this.isReady = this.takesCommands = false;

@@ -46,7 +46,10 @@ export class PinnedLink extends SideLink {
     readonly protocol: 2 | 3,
     closed: () => void,
   ) {
-    super(node, group.master!, { greeting: [...loginOf(node, protocol, group.master!), ...epochOf(group), IDENTIFY], closed });
+    super(node, group.master!, {
+      greeting: [...loginOf(node, protocol, group.master!), ...epochOf(group), IDENTIFY],
+      closed,
+    });
   }
 
   /** Must be called before commands of a client are sent. */

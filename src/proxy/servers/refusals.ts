@@ -128,7 +128,9 @@ class Repetition {
   /** Decides which replies are final. */
   private judge(): void {
     const { node, open } = this;
-    const refused = new Set(open.filter(({ command, isDivided, reply, ticket }) => !isDivided && isRefusal(node, ticket, command, reply!)));
+    const refused = new Set(
+      open.filter(({ command, isDivided, reply, ticket }) => !isDivided && isRefusal(node, ticket, command, reply!)),
+    );
     const written = new SlotSet();
     for (const attempt of [...open].reverse()) {
       const slots = this.slotsOf(attempt);

@@ -175,11 +175,7 @@ export function retryAfterError(node: ProxyNode, server: Pipeline, ticket: Ticke
   const error = errorOf(reply);
   const lacksScript = error.startsWith('NOSCRIPT No matching') && server.scripts.delete(digestIn(command, 1));
   const { receivedMs, session } = ticket;
-  if (
-    session === null ||
-    !hasOnlyOneCommand(session) ||
-    !lacksScript || scriptRetryMs.get(session) === receivedMs
-  ) {
+  if (session === null || !hasOnlyOneCommand(session) || !lacksScript || scriptRetryMs.get(session) === receivedMs) {
     node.statistics.failedCalls[spec.id]++;
     return false;
   }

@@ -7,13 +7,7 @@
  * command of a proxy that has missed a dual write or a change of master. The proxy repeats a refused command,
  * so a proxy that is only late causes no error.
  */
-import {
-  FLAG_MAY_REPLICATE,
-  FLAG_READONLY,
-  FLAG_RUNS_SCRIPT,
-  FLAG_WRITE,
-  type CommandSpec,
-} from '../../commands';
+import { FLAG_MAY_REPLICATE, FLAG_READONLY, FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandSpec } from '../../commands';
 import { routesOutside, type ClusterView } from '../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
@@ -46,8 +40,7 @@ export class ProxySessions {
     // A proxy that tells no version stops when its lease ends.
     if (routedVersion === null || routedVersion < 0 || (spec.flags & USES_DATA) === 0) return null;
     const isTooOld =
-      routedVersion < this.dualWrite.version ||
-      (routedVersion < this.master.version && this.node.isReplica);
+      routedVersion < this.dualWrite.version || (routedVersion < this.master.version && this.node.isReplica);
     return isTooOld ? OLD_VIEW : null;
   }
 
