@@ -15,7 +15,7 @@ import { Reconciler } from './failover/reconciler';
 /** Creates the parts; the host starts them later. */
 export function controlParts(host: ControlHost): ControlParts {
   const monitor = new Monitor(host);
-  const leases = new LeaseManager(host);
+  const leases = new LeaseManager(host, monitor);
   const driver = new FailoverDriver(host, monitor, leases);
   const reconciler = new Reconciler(host, monitor);
   const dualWrite = new DualWriteDriver(host, leases);

@@ -13,6 +13,9 @@
  * stream is unknown, all eligible replicas count. Streams in the group's replication history are excluded in both
  * cases, because the group has left them.
  *
+ * A replica that could not take writes gives way to any other that has as much data. If it has more, it keeps its rank,
+ * because a planned switch can replace it later without a loss.
+ *
  * A priority outranks an offset, as in Redis. So promise F5 (writes that k replicas have survive a failover) requires
  * that all replicas of a group have the same priority.
  */
@@ -23,6 +26,8 @@ import { OFFSET_OF_NOTHING } from './report';
 export interface Candidate {
   readonly memberId: string;
   readonly isHealthy: boolean;
+  /** It gets no lease or its disk fails. */
+  readonly isImpaired?: boolean;
   readonly priority: number;
   readonly stream: string;
   /** Bytes of the stream. */
@@ -56,7 +61,9 @@ export function chooseReplica(candidates: readonly Candidate[], rules: ChoiceRul
       ? rules.stream
       : mostCommonStream(eligible.filter((one) => mayBeInLaterStream(one, rules)));
   const chosen = eligible.filter((one) => one.stream === stream && isWithinLagLimit(one, rules)).sort(byRank);
-  return chosen.at(0) ?? null;
+  const givesWay = ({ isImpaired, offset }: Candidate): boolean =>
+    isImpaired === true && chosen.some((other) => !other.isImpaired && other.offset >= offset);
+  return chosen.find((one) => !givesWay(one)) ?? null;
 }
 
 function isWithinLagLimit({ offset }: Candidate, { masterOffset, lagLimitBytes, isForced }: ChoiceRules): boolean {

@@ -43,6 +43,8 @@ export interface DetectorRules {
   readonly downAfterMs: number;
   /** How long an opinion of another observer counts after its arrival. */
   readonly freshMs: number;
+  /** This observer waits so much longer than `downAfterMs`, because its machine is starved. */
+  readonly extraSilenceMs?: number;
 }
 
 interface Observation {
@@ -152,7 +154,8 @@ export class Detector {
     if (node === undefined) return null;
     const forMs = nowMs - node.answeredMs;
     if (node.isRefused) return { memberId, forMs, why: 'refused' };
-    if (forMs < this.rules.downAfterMs || nowMs < node.graceUntilMs) return null;
+    const { downAfterMs, extraSilenceMs = 0 } = this.rules;
+    if (forMs < downAfterMs + extraSilenceMs || nowMs < node.graceUntilMs) return null;
     return { memberId, forMs, why: 'silent' };
   }
 

@@ -5,9 +5,24 @@
  */
 export { chooseReplica } from './choose';
 export { Detector, type DownReason } from './detector';
-export { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from './replication-history';
+export { isBelowFloor } from './floor';
+export { LocalHealth } from './local-health';
+export {
+  isComplete,
+  isRecorded,
+  withHistoryEntry,
+  type HistoryEntry,
+  type ReplicationHistory,
+} from './replication-history';
 export { CLOCK_RATE_MARGIN, LeaseTable } from './lease-table';
-export { FailoverMachine, type FailoverWork } from './machine';
-export { whyNotNow } from './policy';
+export { FailoverMachine, type FailoverInput, type FailoverWork } from './machine';
+export { whyNotNow, type FailoverOccasion } from './policy';
 export { mayReturn } from './returning';
-export { positionOf, type LastSeenPosition, type MemberReport, type MemberStatus, type Position } from './report';
+export {
+  OFFSET_OF_NOTHING,
+  positionOf,
+  type LastSeenPosition,
+  type MemberReport,
+  type MemberStatus,
+  type Position,
+} from './report';

@@ -7,7 +7,8 @@
  * machine, which reaches the same point by itself. The phases, and what each waits for:
  *
  *     fencing      until the former master cannot acknowledge writes any more:
- *                  engine slotcache: its lease has expired, or it has confirmed that it pauses writes;
+ *                  engine slotcache: its leases from the config servers and from its group have ended, or it has
+ *                  confirmed that it pauses writes;
  *                  engine redis, and planned changes: all proxies act by the view in which this master gets
  *                  no new commands, or have lost their leases
  *     holding      planned changes only: until the master has paused writes and reported its position
@@ -21,14 +22,16 @@
  * If no replica can be chosen, the former master may remain master. If it is still the same process, being healthy
  * again is enough, because no replica was promoted. If it was restarted, it must not lack data that any member has
  * (returning.ts). A restarted master that has more data than the best replica is restored as well, because less is
- * lost that way.
+ * lost that way. Restoring it does not need the end of its group's lease. No other process below the floor of the group
+ * becomes master (floor.ts), unless an operator forces that or all members have answered and none has the keys.
  *
- * What always holds: no member is asked for its offset before fencing is complete, and none is promoted before it has
+ * What always holds: no offset counts that was asked before fencing was complete, and no member is promoted before it
  * answered. All acknowledged writes happened before the end of fencing, so these answers cover them. The effect of an
  * operation is only read from answers to questions that were asked after it. Times are monotonic ms.
  */
 import { assert, isFailpointOn } from '../base';
 import { chooseReplica, type Candidate } from './choose';
+import { isBelowFloor } from './floor';
 import { isBefore, type ReplicationHistory } from './replication-history';
 import {
   candidateOf,
@@ -53,6 +56,8 @@ export interface FailoverPlan {
   readonly others: readonly string[];
   /** The replication history of the group (replication-history.ts), as far as it was recorded. */
   readonly lineage: ReplicationHistory;
+  /** A member below this position lacks keys that were moved to the group. */
+  readonly floor?: Position | null;
   readonly lagLimitBytes: number;
   /** A planned change that takes longer is abandoned. */
   readonly switchTimeoutMs: number;
@@ -64,6 +69,10 @@ export interface FailoverInput {
   readonly nowMs: number;
   /** When the lease of the former master has certainly expired. */
   readonly leaseEndsMs: number;
+  /** Whether the other members may still grant the former master a lease. */
+  readonly mayHaveGroupLease?: boolean;
+  /** For how long the caller itself did not run since the machine was created. Limits on waiting leave that out. */
+  readonly stalledMs?: number;
   /** Number of proxies that may still send commands to the former master. */
   readonly proxiesBehind: number;
   /** Whether a majority of the config servers considers the member down. */
@@ -116,6 +125,11 @@ export class FailoverMachine {
   private phaseSinceMs: number;
   /** When fencing was complete: the former master has acknowledged nothing since. */
   private fencedAtMs = Infinity;
+  /** Since when fencing waits for nothing but the end of the group's lease. */
+  private groupAwaitedMs = Infinity;
+  /** `stalledMs` of the last input, and its value when the phase began. */
+  private stalledMs = 0;
+  private stalledBeforePhaseMs = 0;
   private heldPosition: (Position & { readonly atMs: number }) | null = null;
   private chosen: Candidate | null = null;
   /** Members that were to be promoted and did not become master. */
@@ -142,26 +156,32 @@ export class FailoverMachine {
     this.requestedAtMs.clear();
   }
 
-  /** Whether no member could be chosen for 3 s: operators should be informed. */
+  /** Whether no member could be chosen, or could fence the former master, for 3 s: operators should be informed. */
   isInVain(nowMs: number): boolean {
+    if (this.phase === 'fencing') return nowMs - this.groupAwaitedMs >= STUCK_AFTER_MS;
     return this.phase === 'asking' && nowMs - this.phaseSinceMs >= STUCK_AFTER_MS;
   }
 
   /** Returns the work to do now, given the current status. */
   next(input: FailoverInput): FailoverWork[] {
-    const { kind, switchTimeoutMs } = this.plan;
-    if (kind === 'planned' && this.phase !== 'ending' && input.nowMs - this.beganMs >= switchTimeoutMs) {
-      return this.throttled('abandon', this.plan.formerMaster, input.nowMs, {
-        does: 'abandon',
-        reason: `not finished within ${switchTimeoutMs} ms; it was ${this.phase}`,
-        runId: this.plan.formerRunId,
-      });
-    }
+    const { kind, formerMaster, formerRunId: runId } = this.plan;
+    this.stalledMs = input.stalledMs ?? 0;
+    const reason = kind === 'planned' && this.phase !== 'ending' ? this.whySwitchFails(input) : null;
+    if (reason !== null)
+      return this.throttled('abandon', formerMaster, input.nowMs, { does: 'abandon', reason, runId });
     for (;;) {
       const { phase } = this;
       const work = this.workOf(phase, input);
       if (this.phase === phase) return work;
     }
+  }
+
+  private whySwitchFails({ nowMs, isObjectivelyDown }: FailoverInput): string | null {
+    const { formerMaster, switchTimeoutMs } = this.plan;
+    if (this.heldPosition === null && isObjectivelyDown(formerMaster)) return `${formerMaster} is down`;
+    // Stalls are excused only in part, because the pause of the master and the patience of the proxies run on.
+    const limitMs = switchTimeoutMs + Math.min(this.stalledMs, switchTimeoutMs / 2);
+    return nowMs - this.beganMs >= limitMs ? `not finished within ${switchTimeoutMs} ms; it was ${this.phase}` : null;
   }
 
   private workOf(phase: FailoverPhase, input: FailoverInput): FailoverWork[] {
@@ -189,13 +209,30 @@ export class FailoverMachine {
     }
     if (this.isFenced(engine, input)) return this.enter('asking', input.nowMs);
     // A healthy master that is replaced by force pauses writes too: less is lost, and fencing ends sooner.
-    return kind === 'forced' ? this.requestHold(input) : [];
+    const hold = kind === 'forced' ? this.requestHold(input) : [];
+    return input.mayHaveGroupLease ? [...hold, ...this.awaitGroup(input)] : hold;
+  }
+
+  /** Asks the members whether they still grant leases. If none stops, only the former master can end the change. */
+  private awaitGroup(input: FailoverInput): FailoverWork[] {
+    const { nowMs, leaseEndsMs, member } = input;
+    const { others, holdMs } = this.plan;
+    if (nowMs >= leaseEndsMs) this.groupAwaitedMs = Math.min(this.groupAwaitedMs, nowMs);
+    const waitedMs = nowMs - this.groupAwaitedMs;
+    const reachable = others.filter((id) => member(id).isReachable);
+    if (waitedMs >= (reachable.length === 0 ? 0 : holdMs)) {
+      const restoration = this.restoreFormer(null, input);
+      if (restoration !== null && restoration !== 'wait') return restoration;
+    }
+    const pace = waitedMs >= 0 && waitedMs < ANSWER_TIMEOUT_MS ? 'watch' : 'ask';
+    return reachable.flatMap((memberId) => this.throttled(pace, memberId, nowMs, { does: 'ask', memberId }));
   }
 
   private isFenced(engine: FailoverPlan['engine'], input: FailoverInput): boolean {
     if (engine === 'redis') return input.proxiesBehind === 0 || isFailpointOn('proxies-not-waited');
+    if (this.heldPosition !== null) return true;
     return (
-      this.heldPosition !== null || input.nowMs >= input.leaseEndsMs || isFailpointOn('promote-before-lease-expiry')
+      !input.mayHaveGroupLease && (input.nowMs >= input.leaseEndsMs || isFailpointOn('promote-before-lease-expiry'))
     );
   }
 
@@ -205,8 +242,11 @@ export class FailoverMachine {
   }
 
   private requestHold({ nowMs, member }: FailoverInput): FailoverWork[] {
-    const { formerMaster, holdMs } = this.plan;
-    if (this.heldPosition !== null || !member(formerMaster).isReachable) return [];
+    const { formerMaster, formerRunId, holdMs } = this.plan;
+    const { isReachable, report } = member(formerMaster);
+    // The pause of another process at that address would prove nothing about the former master.
+    const isOther = formerRunId !== '' && report !== null && report.runId !== formerRunId;
+    if (this.heldPosition !== null || !isReachable || isOther) return [];
     const work: FailoverWork = { does: 'hold', memberId: formerMaster, holdMs };
     return this.throttled('hold', formerMaster, nowMs, work);
   }
@@ -227,7 +267,7 @@ export class FailoverMachine {
 
   private askAll(input: FailoverInput): FailoverWork[] {
     const { nowMs } = input;
-    const waitedMs = nowMs - this.phaseSinceMs;
+    const waitedMs = this.waitedInPhaseMs(nowMs);
     const targets = this.possibleTargets(waitedMs);
     const answered = targets.filter((id) => isNewerThan(input.member(id), this.phaseSinceMs));
     const silent = targets.filter((id) => !answered.includes(id));
@@ -269,12 +309,29 @@ export class FailoverMachine {
     const named =
       kind === 'forced' ? untried.find(({ memberId, isHealthy }) => memberId === target && isHealthy) : undefined;
     if (named !== undefined) return named;
-    return chooseReplica(untried, {
+    const rules = {
       stream: this.formerStream(input),
       lineage,
       masterOffset: input.lastSeen?.offset ?? -1,
       lagLimitBytes,
       isForced: kind === 'forced',
+    };
+    // A barred member stays in the list, because it still shows which stream was the last one.
+    const allowed = untried.map((one) =>
+      this.isBarred(input.member(one.memberId).report!, input) ? { ...one, isHealthy: false } : one,
+    );
+    return chooseReplica(allowed, rules) ?? (rules.isForced ? chooseReplica(untried, rules) : null);
+  }
+
+  /** Whether the member lacks moved keys that another member has, or may have. */
+  private isBarred(report: MemberReport, { member, lastSeen }: FailoverInput): boolean {
+    const { plan } = this;
+    if (!isBelowFloor(report, plan, lastSeen)) return false;
+    return [plan.formerMaster, ...plan.others].map(member).some((status) => {
+      if (!isNewerThan(status, this.phaseSinceMs)) return true;
+      const other = status.report!;
+      if (other.isLoading || other.runId === plan.formerRunId) return true;
+      return positionOf(other).offset >= plan.floor!.offset && !isBelowFloor(other, plan, lastSeen);
     });
   }
 
@@ -290,7 +347,7 @@ export class FailoverMachine {
     const former = input.member(formerMaster);
     const isFormerKnown = isNewerThan(former, this.phaseSinceMs) && !former.report!.isLoading;
     if (!isFormerKnown || answered.length < others.length) return null;
-    const untried = answered.filter((id) => !this.failed.has(id));
+    const untried = answered.filter((id) => !this.failed.has(id) && !this.isBarred(input.member(id).report!, input));
     const candidates = untried.map((id) => this.candidate(id, input));
     const newestFirst = [...lineage].reverse();
     const entry = newestFirst.find(({ stream }) => candidates.some((one) => one.stream === stream));
@@ -362,6 +419,7 @@ export class FailoverMachine {
     const { others, lineage } = this.plan;
     const reached = others.map((id) => input.member(id)).filter(({ isReachable }) => isReachable);
     if (!reached.every((status) => isNewerThan(status, this.phaseSinceMs))) return 'later';
+    if (this.isBarred(report, input)) return 'never';
     const reports = reached.map((status) => status.report!);
     const areAll = reached.length === others.length;
     if (!mayReturn(report, reports, areAll, lineage)) return 'never';
@@ -394,7 +452,7 @@ export class FailoverMachine {
       }
       return this.chooseAgain(nowMs);
     }
-    if (status.isDown || nowMs - this.phaseSinceMs >= PROMOTION_TIMEOUT_MS) return this.chooseAgain(nowMs);
+    if (status.isDown || this.waitedInPhaseMs(nowMs) >= PROMOTION_TIMEOUT_MS) return this.chooseAgain(nowMs);
     if (!status.isReachable) return [];
     return [
       ...this.throttled('promote', memberId, nowMs, { does: 'promote', memberId }),
@@ -435,12 +493,17 @@ export class FailoverMachine {
     return { bytesLostAtLeast, bytesLostAtMost: isFinal ? bytesLostAtLeast : -1 };
   }
 
+  private waitedInPhaseMs(nowMs: number): number {
+    return nowMs - this.phaseSinceMs - (this.stalledMs - this.stalledBeforePhaseMs);
+  }
+
   private enter(phase: FailoverPhase, nowMs: number): FailoverWork[] {
     assert(phase !== 'ending' || this.phase === 'promoting', 'a new master is promoted before it is recorded');
     if (this.phase === 'fencing') this.fencedAtMs = nowMs;
     this.phases.push({ phase: this.phase, ms: Math.round(nowMs - this.phaseSinceMs) });
     this.phase = phase;
     this.phaseSinceMs = nowMs;
+    this.stalledBeforePhaseMs = this.stalledMs;
     this.requestedAtMs.clear();
     return [];
   }

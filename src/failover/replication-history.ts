@@ -32,6 +32,11 @@ export function withHistoryEntry(history: ReplicationHistory, { stream, since }:
   return [...others, { stream, since: Math.max(since, last?.since ?? 0) }].slice(-ENTRIES_MAX);
 }
 
+/** Whether the history has begun, and none of its entries was removed. */
+export function isComplete(history: ReplicationHistory): boolean {
+  return history.length > 0 && history.length < ENTRIES_MAX;
+}
+
 /** Whether the stream is in the history. */
 export function isRecorded(history: ReplicationHistory, stream: string): boolean {
   return history.some((entry) => entry.stream === stream);

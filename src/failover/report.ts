@@ -69,6 +69,8 @@ export interface MemberStatus {
   /** It is not subjectively down, and there is a connection to it. */
   readonly isReachable: boolean;
   readonly isDown: boolean;
+  /** It gets no lease or its disk fails, so it could not take writes as a master. */
+  readonly isImpaired?: boolean;
   /** Its newest report and when that was requested; null and −Infinity for none. */
   readonly report: MemberReport | null;
   readonly askedMs: number;
@@ -91,7 +93,7 @@ export function isNewerThan({ report, askedMs }: MemberStatus, sinceMs: number):
  */
 export function candidateOf(
   memberId: string,
-  { report, isReachable, askedMs }: MemberStatus,
+  { report, isReachable, isImpaired = false, askedMs }: MemberStatus,
   formerMaster: string,
   lastSeen: LastSeenPosition | null,
 ): Candidate {
@@ -100,6 +102,7 @@ export function candidateOf(
   return {
     memberId,
     isHealthy: isReachable && !isLoading && !isSyncing,
+    isImpaired,
     priority,
     ...positionOf(report!),
     runId,

@@ -6,6 +6,7 @@
  *
  * - The death is confirmed by a check that began after the attestation (`isDeathConfirmed`).
  * - The fence for stock servers is complete: every proxy acts by the view without a master, or has lost its lease.
+ *   From level 1 on a proxy goes on without a lease, so every registered proxy must have reported that view.
  *
  * The second condition alone keeps promise F1, even if the attestation is wrong and a firewall rejects the connections
  * of the config servers. The first one protects clients that are connected to the master directly.

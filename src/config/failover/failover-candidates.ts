@@ -2,11 +2,13 @@
  * CandidateNotes: what the members had when a new master was chosen, and why each of the others lost. It is only for the
  * report. The choice itself is made in failover/choose.ts, whose order the verdicts follow.
  */
-import { positionOf, type FailoverMachine, type MemberStatus } from '../../failover';
+import { isBelowFloor, positionOf, type FailoverInput, type FailoverMachine } from '../../failover';
 import type { CandidateRecord, CandidateVerdict } from '../state/records';
 
 interface Seen {
   readonly isHealthy: boolean;
+  readonly isImpaired: boolean;
+  readonly lacksMovedKeys: boolean;
   readonly priority: number;
   readonly stream: string;
   readonly offset: number;
@@ -20,17 +22,24 @@ export class CandidateNotes {
   constructor(private readonly machine: FailoverMachine) {}
 
   /** Must be called after each step of the machine, because later answers may differ from those that it has compared. */
-  afterStep(statusOf: (memberId: string) => MemberStatus): void {
+  afterStep({ member: statusOf, lastSeen }: FailoverInput): void {
     const { offsets, phases, plan } = this.machine;
     const hasChosen = phases.slice(this.phaseCount).some(({ phase }) => phase === 'asking' || phase === 'catching-up');
     this.phaseCount = phases.length;
     if (!hasChosen) return;
     this.seen.clear();
     for (const member of plan.kind === 'planned' ? [plan.target] : offsets.map((text) => text.split(' ')[0])) {
-      const { isReachable, report } = statusOf(member);
+      const { isReachable, isImpaired = false, report } = statusOf(member);
       if (report === null) continue;
       const isHealthy = isReachable && !report.isLoading && !report.isSyncing;
-      this.seen.set(member, { isHealthy, priority: report.priority, ...positionOf(report) });
+      const lacksMovedKeys = isBelowFloor(report, plan, lastSeen);
+      this.seen.set(member, {
+        isHealthy,
+        isImpaired,
+        lacksMovedKeys,
+        priority: report.priority,
+        ...positionOf(report),
+      });
     }
   }
 
@@ -50,6 +59,8 @@ function whyLost(own: Seen | undefined, winner: Seen | undefined): CandidateVerd
   if (!own.isHealthy) return 'unhealthy';
   if (own.priority === 0) return 'priority-zero';
   if (own.stream !== winner.stream) return 'other-stream';
+  if (own.lacksMovedKeys && !winner.lacksMovedKeys) return 'below-floor';
+  if (own.isImpaired && !winner.isImpaired) return 'cannot-write';
   if (own.priority !== winner.priority) return own.priority > winner.priority ? 'priority' : 'passed-over';
   if (own.offset !== winner.offset) return own.offset < winner.offset ? 'offset' : 'passed-over';
   return 'tie';

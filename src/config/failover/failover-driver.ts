@@ -4,12 +4,13 @@
  * How a failover goes:
  * - The leader finds that the master is objectively down (monitor.ts), or that its process was restarted and lacks data
  *   (restarted-master.ts). The policy must allow a failover now (failover/policy.ts). An operator can also request one.
+ *   A master that answers but cannot write is replaced too (unwritable-masters.ts).
  * - The driver stops leases for the group (lease-manager.ts) and proposes `begin-failover`, the first decision in the
  *   Raft log.
  * - When that is in the state, a `FailoverMachine` (failover/machine.ts) returns what to do next: wait until the former
  *   master cannot acknowledge writes any more, ask the replicas for their offsets, promote the best one
  *   (failover/choose.ts). The driver does it and passes the results back. The wait is shorter if the end of the
- *   master's process was attested (attestation.ts).
+ *   master's process was attested (attestation.ts). It includes the end of the group's own lease (group-fence.ts).
  * - The driver proposes `end-failover`, the second decision. The new view then goes to proxies and data nodes.
  *
  * If the leader changes in between, the new leader finds the first decision in its state and creates its own machine.
@@ -18,23 +19,38 @@
  * A master whose process was restarted has lost what was not on its disk. It remains master if it lacks nothing that
  * any replica has, or if it has no replicas. Otherwise it is treated as down at once, although it answers.
  *
- * Conditions are checked when a member or a proxy reports something new, and 20 times per `down-after-ms`. A running
+ * Conditions are checked when a member or a proxy reports something new, and at least every 50 ms. A running
  * change is checked every 5 ms.
  */
-import { CacheError, isFailpointOn } from '../../base';
-import { FailoverMachine, whyNotNow, type FailoverWork, type Position } from '../../failover';
+import { AwakeClock, CacheError, isFailpointOn } from '../../base';
+import {
+  FailoverMachine,
+  whyNotNow,
+  type FailoverInput,
+  type FailoverOccasion,
+  type FailoverWork,
+  type Position,
+} from '../../failover';
 import type { Engine, Group } from '../../slots';
 import type { ControlHost, FailoverDriverPart, LinkReply, SwitchOutcome } from '../control-host';
 import type { LeaseManager } from '../leases/lease-manager';
+import { floorOf } from '../moves/records';
 import type { FailoverKind, RunningFailover } from '../state/records';
 import type { Acceptance, Refusal } from '../state/state';
 import { CandidateNotes } from './failover-candidates';
 import { FailoverRequests } from './failover-requests';
+import { isConfirmed, isGroupFenced } from './group-fence';
 import type { Monitor } from './monitor';
 import { isReplaced } from './restarted-master';
+import { UnwritableMasters, type Replacement } from './unwritable-masters';
 
 /** Checks of all masters per `down-after-ms`. */
 const CHECKS_PER_DOWN_AFTER = 20;
+const CHECK_INTERVAL_MS_MAX = 50;
+/** For so long, a change in another group can delay the replacement of a lost master. */
+const TURN_MS = 300;
+/** A longer time between two steps is a stall of this process. */
+const STEP_GAP_MS_MAX = 50;
 /** Time between two steps of a running change. */
 const STEP_MS = 5;
 /**
@@ -49,6 +65,10 @@ const WITHOUT_MODE = /^ERR (syntax error|wrong number|unknown subcommand)/i;
 
 interface Running {
   readonly epoch: number;
+  readonly change: RunningFailover;
+  /** When this leader took up the change, monotonic ms. */
+  readonly sinceMs: number;
+  readonly awake: AwakeClock;
   readonly machine: FailoverMachine;
   readonly notes: CandidateNotes;
   /**
@@ -65,6 +85,7 @@ interface Running {
 export class FailoverDriver implements FailoverDriverPart {
   private readonly running = new Map<number, Running>();
   private readonly requests: FailoverRequests;
+  private readonly unwritable: UnwritableMasters;
   /** Groups whose change of master is proposed, but not yet in the state. */
   private readonly proposed = new Set<number>();
   /** When the last automatic change of each group ended, monotonic ms of this process. */
@@ -82,6 +103,7 @@ export class FailoverDriver implements FailoverDriverPart {
     private readonly leases: LeaseManager,
   ) {
     this.requests = new FailoverRequests(host, monitor);
+    this.unwritable = new UnwritableMasters(host, monitor);
     monitor.listeners.push((memberId) => this.memberChanged(memberId));
     leases.onCaughtUp = () => this.stepAll();
   }
@@ -102,6 +124,7 @@ export class FailoverDriver implements FailoverDriverPart {
     this.cancelCheck?.();
     this.cancelCheck = null;
     this.proposed.clear();
+    this.unwritable.leadershipChanged();
     this.running.clear();
     if (!this.host.isLeader) {
       this.requests.failAll(
@@ -112,7 +135,7 @@ export class FailoverDriver implements FailoverDriverPart {
       return;
     }
     const intervalMs = this.host.state.settings['down-after-ms'] / CHECKS_PER_DOWN_AFTER;
-    this.cancelCheck = this.host.world.timers.every(intervalMs, () => this.checkAll());
+    this.cancelCheck = this.host.world.timers.every(Math.min(intervalMs, CHECK_INTERVAL_MS_MAX), () => this.checkAll());
     this.stateChanged();
   }
 
@@ -213,32 +236,65 @@ export class FailoverDriver implements FailoverDriverPart {
       : this.monitor.isObjectivelyDown(master.id)
         ? 'down'
         : null;
+    const replacement = this.unwritable.check(group);
     if (why === null) {
-      this.lastLogged.delete(id);
+      if (replacement === null) this.lastLogged.delete(id);
+      else this.replaceUnwritable(group, replacement);
       return;
     }
     if (members.length < 2) {
       this.logOnce(id, `${master.id} is ${why}, and there is no replica to promote`);
       return;
     }
-    const { settings, failovers, view } = this.host.state;
-    const votes = this.monitor.votes(master.id);
-    const obstacle = whyNotNow(
-      { intervalMs: settings['failover-interval-ms'], atOncePercent: settings['failovers-at-once-percent'] },
-      {
-        sinceLastMs: this.nowMs - (this.endedAtMs.get(id) ?? -Infinity),
-        isProcessGone: why === 'restarted' || votes.some((vote) => vote.why === 'refused'),
-        isPaused: this.host.state.isPaused(id),
-        running: failovers.size + this.proposed.size,
-        groups: view.groups.filter((one) => one.master !== null).length,
-      },
-    );
+    const isProcessGone = why === 'restarted' || this.monitor.votes(master.id).some((vote) => vote.why === 'refused');
+    const sinceLastMs = this.nowMs - (this.endedAtMs.get(id) ?? -Infinity);
+    const obstacle =
+      !isProcessGone && this.isCutOff(group)
+        ? 'no replica that could replace it answers either'
+        : this.policyObstacle(id, { sinceLastMs, isProcessGone, isLost: this.monitor.isLost(master.id) });
     if (obstacle !== null) {
       this.logOnce(id, `${master.id} is ${why}, and no failover begins: ${obstacle}`);
       return;
     }
     const reason = why === 'restarted' ? `${master.id} was restarted and lacks data` : `${master.id} is down`;
     this.begin(group, 'automatic', '', reason, 'failover');
+  }
+
+  private replaceUnwritable(group: Group, replacement: Replacement): void {
+    const { kind, target, reason } = replacement;
+    const obstacle = this.policyObstacle(group.id, { sinceLastMs: Infinity, isProcessGone: false });
+    if (obstacle !== null) return this.logOnce(group.id, `${reason}, and is not replaced: ${obstacle}`);
+    this.unwritable.attempted(group.master!.id, replacement);
+    this.begin(group, kind, target, reason, 'failover');
+  }
+
+  /** Whether the group may be healthy behind a partition. A failover could not end, and would stop the proxies. */
+  private isCutOff({ master, members }: Group): boolean {
+    const { state } = this.host;
+    const replicas = members.filter(({ id }) => id !== master!.id && isConfirmed(state, id));
+    return state.level > 0 && !replicas.some(({ id }) => this.monitor.answersWithout(id, master!.id));
+  }
+
+  private policyObstacle(
+    group: number,
+    loss: Omit<FailoverOccasion, 'isPaused' | 'running' | 'groups'>,
+  ): string | null {
+    const { nowMs } = this;
+    const { state } = this.host;
+    const { settings, view } = state;
+    const counted = [...this.running.values()].filter(({ machine, sinceMs }) => {
+      if (isFailpointOn('stuck-failover-counts')) return true;
+      return loss.isLost ? nowMs - sinceMs < TURN_MS : !machine.isInVain(nowMs);
+    });
+    return whyNotNow(
+      { intervalMs: settings['failover-interval-ms'], atOncePercent: settings['failovers-at-once-percent'] },
+      {
+        ...loss,
+        isPaused: state.isPaused(group),
+        running: counted.length + this.proposed.size,
+        groups: view.groups.filter((one) => one.master !== null).length,
+      },
+    );
   }
 
   /** Logs why a group has no working master, once per reason. */
@@ -294,6 +350,7 @@ export class FailoverDriver implements FailoverDriverPart {
         target: change.target,
         others: members.map(({ id }) => id).filter((id) => id !== change.formerMaster),
         lineage: state.lineages.get(change.group) ?? [],
+        floor: floorOf(state, change.group),
         lagLimitBytes: settings['lag-limit-bytes'],
         switchTimeoutMs: settings['switch-timeout-ms'],
         holdMs: Math.max(PAUSE_FACTOR * settings['lease-ms'], PAUSE_FACTOR * settings['switch-timeout-ms']),
@@ -304,8 +361,18 @@ export class FailoverDriver implements FailoverDriverPart {
       'notice',
       `Group ${change.group}: ${change.kind} change of master at epoch ${change.epoch}; ${change.reason}`,
     );
-    const [{ epoch }, notes] = [change, new CandidateNotes(machine)];
-    return { epoch, machine, notes, version, proposedAtMs: -Infinity, wasPaused: false, isAttested: false };
+    return {
+      epoch: change.epoch,
+      change,
+      sinceMs: this.nowMs,
+      awake: new AwakeClock(world.clock, STEP_GAP_MS_MAX),
+      machine,
+      notes: new CandidateNotes(machine),
+      version,
+      proposedAtMs: -Infinity,
+      wasPaused: false,
+      isAttested: false,
+    };
   }
 
   private stepAll(): void {
@@ -313,34 +380,55 @@ export class FailoverDriver implements FailoverDriverPart {
   }
 
   private step(group: number, running: Running): void {
-    const { machine, version } = running;
-    const { formerMaster, formerRunId } = machine.plan;
-    const { nowMs, monitor, leases } = this;
+    const { machine } = running;
+    const { formerMaster } = machine.plan;
     // While `end-failover` is proposed, no step runs until the outcome is known or PROPOSE_AGAIN_MS have passed.
-    if (nowMs - running.proposedAtMs < PROPOSE_AGAIN_MS) return;
-    const proxiesBehind = leases.proxiesBehind(version);
+    if (this.nowMs - running.proposedAtMs < PROPOSE_AGAIN_MS) return;
+    const input = this.inputOf(running);
+    const work = machine.next(input);
+    running.notes.afterStep(input);
+    for (const one of work) this.carryOut(group, running, one);
+    if (!machine.isInVain(input.nowMs)) return;
+    const seen = machine.offsets.length === 0 ? 'no replica answers' : `seen: ${machine.offsets.join(', ')}`;
+    const isUnfenced = machine.phase === 'fencing' && machine.plan.others.some((id) => input.member(id).isReachable);
+    const detail = isUnfenced ? 'no replica confirms that it has lost the lease of its group' : seen;
+    this.logOnce(
+      group,
+      `no member can become master without losing data of ${formerMaster} (${detail}). The failover continues when a ` +
+        `member with the data returns. To accept the loss: GROUP FAILOVER ${group} TO host:port FORCE`,
+    );
+  }
+
+  private inputOf(running: Running): FailoverInput {
+    const { machine, version, change, sinceMs, awake } = running;
+    const { formerMaster, formerRunId, others } = machine.plan;
+    const { nowMs, monitor, leases } = this;
+    const { state } = this.host;
+    const proxiesBehind = this.maySkipProxies(running) ? 0 : leases.proxiesBehind(version);
     const hasEnded = monitor.hasEnded(formerMaster, formerRunId);
     running.isAttested ||= hasEnded;
     const skipsProxies = isFailpointOn('attestation-trusted') || isFailpointOn('attestation-skips-proxies');
-    const isLeaseVoid = hasEnded && (proxiesBehind === 0 || skipsProxies);
-    const work = machine.next({
+    const isUnused = proxiesBehind === 0 && (state.level === 0 || leases.haveAllProxies(version));
+    const isLeaseVoid = hasEnded && (isUnused || skipsProxies);
+    return {
       nowMs,
+      stalledMs: nowMs - awake.nowMs(nowMs),
       leaseEndsMs: leases.serverFenceEndsMs(formerMaster, isLeaseVoid ? formerRunId : null) - leases.nowMs + nowMs,
+      mayHaveGroupLease: !isGroupFenced(state, monitor, change, sinceMs),
       proxiesBehind,
       isObjectivelyDown: (memberId) => monitor.isObjectivelyDown(memberId),
-      lastSeen: monitor.lastSeenAsMaster(formerMaster, formerRunId, machine.plan.others),
+      lastSeen: monitor.lastSeenAsMaster(formerMaster, formerRunId, others),
       member: (memberId) => monitor.status(memberId),
-    });
-    running.notes.afterStep((memberId) => monitor.status(memberId));
-    for (const one of work) this.carryOut(group, running, one);
-    if (machine.isInVain(nowMs)) {
-      const seen = machine.offsets.length === 0 ? 'no replica answers' : `seen: ${machine.offsets.join(', ')}`;
-      this.logOnce(
-        group,
-        `no member can become master without losing data of ${formerMaster} (${seen}). The failover continues when a ` +
-          `member with the data returns. To accept the loss: GROUP FAILOVER ${group} TO host:port FORCE`,
-      );
-    }
+    };
+  }
+
+  /**
+   * The fence of a planned switch of cache-servers is the pause of the master. Proxies are waited for only so that their
+   * commands can finish. So unknown proxies of a former leader do not matter, and a slow one gets half of the time.
+   */
+  private maySkipProxies({ change, machine, sinceMs, version }: Running): boolean {
+    if (change.kind !== 'planned' || this.host.state.view.group(change.group)?.master?.node === undefined) return false;
+    return this.leases.haveAllProxies(version) || this.nowMs - sinceMs >= machine.plan.switchTimeoutMs / 2;
   }
 
   private carryOut(group: number, running: Running, work: FailoverWork): void {

@@ -40,7 +40,8 @@ export class FailoverRequests {
     if (!this.monitor.status(master.id).isReachable) {
       return { refusal: `${master.id} does not answer; GROUP FAILOVER does not need its answer` };
     }
-    const chosen = this.best(group, target);
+    const choices = target === '' ? members.map((member) => member.id) : [target];
+    const chosen = switchTarget(this.monitor, group, choices, target !== '');
     if (chosen === null) {
       const refusal =
         target === ''
@@ -82,20 +83,27 @@ export class FailoverRequests {
   failAll(code: string, message: string): void {
     for (const group of this.waiting.keys()) this.settle(group, { isDone: false, code, message });
   }
+}
 
-  private best({ master, members }: Group, target: string): string | null {
-    const stream = this.monitor.info(master!.id)?.report.stream ?? '';
-    const candidates = members.flatMap(({ id }) => {
-      const { report, isReachable } = this.monitor.status(id);
-      if (id === master!.id || report === null || report.role === 'master') return [];
-      if (target !== '' && id !== target) return [];
-      const isHealthy = isReachable && report.isLinkUp && !report.isLoading && !report.isSyncing;
-      // Priority 0 excludes a replica from automatic choice only; an operator may name it.
-      const priority = target === '' ? report.priority : 1;
-      const { runId } = report;
-      return [{ memberId: id, isHealthy, priority, ...positionOf(report), runId, isFollower: true, isPromoted: false }];
-    });
-    const rules = { stream, lineage: [], masterOffset: -1, lagLimitBytes: 0, isForced: false };
-    return chooseReplica(candidates, rules)?.memberId ?? null;
-  }
+/**
+ * The best of these members for a planned switch; null if none follows the master.
+ * @param isNamed whether an operator has chosen, who may name a replica that has priority 0 or cannot write
+ */
+export function switchTarget(
+  monitor: Monitor,
+  { master }: Group,
+  memberIds: readonly string[],
+  isNamed: boolean,
+): string | null {
+  const stream = monitor.info(master!.id)?.report.stream ?? '';
+  const candidates = memberIds.flatMap((id) => {
+    const { report, isReachable, isImpaired } = monitor.status(id);
+    if (id === master!.id || report === null || report.role === 'master' || (isImpaired && !isNamed)) return [];
+    const isHealthy = isReachable && report.isLinkUp && !report.isLoading && !report.isSyncing;
+    const priority = isNamed ? 1 : report.priority;
+    const { runId } = report;
+    return [{ memberId: id, isHealthy, priority, ...positionOf(report), runId, isFollower: true, isPromoted: false }];
+  });
+  const rules = { stream, lineage: [], masterOffset: -1, lagLimitBytes: 0, isForced: false };
+  return chooseReplica(candidates, rules)?.memberId ?? null;
 }

@@ -16,6 +16,17 @@ export interface NodeInfo {
   readonly report: MemberReport;
   /** The id of the node; '' if it has none. */
   readonly node: string;
+  /** The cluster and the group to which its data belong; '' and −1 if it does not say. */
+  readonly cluster: string;
+  readonly dataGroup: number;
+  /** Why it takes no role; '' if nothing keeps it from that. */
+  readonly identityError: string;
+  /** No master of a lower epoch has or gets a grant of this node. It is Infinity for a server that never grants. */
+  readonly fencedEpoch: number;
+  /** Who gives it its lease: `config`, `group` or `none`; '' if it does not say. */
+  readonly leaseSource: string;
+  /** Milliseconds since the config servers answered it: Infinity if they never did, and 0 if it does not say. */
+  readonly renewedMsAgo: number;
   /** The role that the node has from its lease (`slotcache_duty`); '' for stock servers. */
   readonly duty: string;
   /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
@@ -52,9 +63,16 @@ export function readInfo(text: string): NodeInfo | null {
   };
   const evicts = word('maxmemory_policy') !== 'noeviction';
   const memory = { usedBytes: number('used_memory', 0), maxBytes: number('maxmemory', 0), evicts };
+  const renewedMsAgo = number('slotcache_renewed_ms_ago', 0);
   return {
     report,
     node: word('slotcache_node'),
+    cluster: word('slotcache_cluster'),
+    dataGroup: number('slotcache_data_group', -1),
+    identityError: word('slotcache_identity_error'),
+    fencedEpoch: infoField(text, 'slotcache_fenced_epoch') === null ? Infinity : number('slotcache_fenced_epoch', -1),
+    leaseSource: word('slotcache_lease_source') || (word('slotcache_lease_ms') === '0' ? 'none' : ''),
+    renewedMsAgo: renewedMsAgo < 0 ? Infinity : renewedMsAgo,
     duty: word('slotcache_duty'),
     replicationError: word('slotcache_replication_error'),
     memory,
@@ -62,7 +80,7 @@ export function readInfo(text: string): NodeInfo | null {
 }
 
 /** The values are stored, shown and logged, so only short printable text is accepted. */
-function printable(text: string): string {
+export function printable(text: string): string {
   return PRINTABLE.test(text) ? text : '';
 }
 

@@ -7,20 +7,27 @@
  * interval of the pings. A connection that stays silent is closed and dialled again too, because it may be half-open.
  *
  * Every reply is a sign of life, errors too: a server that is loading, busy, or wants a password is not down.
+ *
+ * Callers can send commands only after INFO has shown who answers on this connection. Nothing that a wrong node says is
+ * kept or counts as a sign of life. Its connection is closed and dialled again, so that the name is resolved anew.
  */
 import { CacheError } from '../../base';
 import type { MemberReport } from '../../failover';
 import type { Attestation } from './attestation';
 import type { ControlHost, LinkReply, ServerLink } from '../control-host';
-import { readInfo, type NodeInfo } from './info-reader';
+import { printable, readInfo, type NodeInfo } from './info-reader';
 
 const INFO_INTERVAL_MS = 250;
+const REDIAL_MS = 5000;
+const ERROR_CHARS_MAX = 120;
 
 export interface MemberConnectionEvents {
   /** A reply has arrived. */
   alive(): void;
-  /** The machine refused the connection. */
-  refused(): void;
+  /** The machine refused the connection, or a wrong node answers. */
+  gone(): void;
+  /** Returns why the sender of this INFO is not the member; null if it may be. */
+  whyWrong(info: NodeInfo): string | null;
   informed(): void;
 }
 
@@ -41,10 +48,21 @@ export class MemberConnection {
   attestation: Attestation | null = null;
   /** When the last connection that was refused was dialled, monotonic ms. */
   refusedDialMs = -Infinity;
-  /** Commands can be sent now. */
   isOpen = false;
-  /** The last reply was -BUSY: the node runs a long script. */
+  /** `info` has come over the present connection, so commands can be sent. */
+  isVerified = false;
+  /** Why the process that answered last is not the member; null if it may be. */
+  wrongNode: string | null = null;
+  /** The last reply was -BUSY, or the node's watchdog has reported a long command since. */
   isBusy = false;
+  /** The MISCONF error with which the node answered the last PING, as it answers writes; null if it did not. */
+  diskError: string | null = null;
+  /** Since when all reports say that the config servers give the node no lease, monotonic ms; else Infinity. */
+  noLeaseSinceMs = Infinity;
+  /** When the node last renewed its lease here, or its watchdog reported, monotonic ms. */
+  calledMs = -Infinity;
+  /** When the node last answered after a long silence, monotonic ms. */
+  returnedMs = -Infinity;
   private link: ServerLink | null = null;
   private dialledMs = -Infinity;
   private pingedMs = -Infinity;
@@ -55,6 +73,7 @@ export class MemberConnection {
   private isAsking = false;
   /** `check` waits for the end of a request or a dial that began before it. */
   private isCheckDue = false;
+  private isAddressInDoubt = false;
   private isEnded = false;
 
   constructor(
@@ -71,11 +90,12 @@ export class MemberConnection {
    */
   tick(nowMs: number, pingIntervalMs: number, silenceMsMax: number): void {
     if (this.link === null) {
-      if (nowMs - this.dialledMs >= pingIntervalMs) this.dial();
+      if (nowMs - this.dialledMs >= (this.wrongNode === null ? pingIntervalMs : INFO_INTERVAL_MS)) this.dial();
       return;
     }
     const silentSinceMs = this.isOpen ? this.waitingSinceMs : this.dialledMs;
-    if (silentSinceMs !== null && nowMs - silentSinceMs >= silenceMsMax) {
+    const isRedialDue = this.isAddressInDoubt && this.unanswered === 0 && nowMs - this.dialledMs >= REDIAL_MS;
+    if (isRedialDue || (silentSinceMs !== null && nowMs - silentSinceMs >= silenceMsMax)) {
       this.disconnect();
       this.dial();
       return;
@@ -85,8 +105,21 @@ export class MemberConnection {
     // A node that does not answer gets no more pings.
     if (nowMs - this.pingedMs >= pingIntervalMs && this.unanswered < 2) {
       this.pingedMs = nowMs;
-      this.command(['PING'], () => {});
+      this.send(['PING'], (reply) => {
+        const isRefused = reply instanceof Error && reply.message.startsWith('MISCONF ');
+        this.diskError = isRefused ? printable(reply.message.split('. ')[0].slice(0, ERROR_CHARS_MAX)) : null;
+      });
     }
+  }
+
+  /** The silence so far has a known cause, and is no reason to close the connection. */
+  excuseSilence(nowMs: number): void {
+    if (this.waitingSinceMs !== null) this.waitingSinceMs = nowMs;
+  }
+
+  /** Has the connection replaced soon, because its address may lead elsewhere by now. */
+  doubtAddress(): void {
+    this.isAddressInDoubt = true;
   }
 
   /** Asks for INFO now, unless a request for it is unanswered. */
@@ -94,13 +127,14 @@ export class MemberConnection {
     if (!this.isOpen || this.isAsking) return;
     this.isAsking = true;
     this.isCheckDue = false;
-    const askedMs = this.host.world.clock.monotonicMs();
+    const askedMs = this.nowMs;
     this.infoAskedMs = askedMs;
     // INFO replaces the next ping.
     this.pingedMs = askedMs;
     const { link } = this;
-    this.command(['INFO'], (reply) => {
-      if (link === this.link) this.isAsking = false;
+    this.send(['INFO'], (reply) => {
+      if (link !== this.link) return;
+      this.isAsking = false;
       if (typeof reply === 'string') this.informed(reply, askedMs);
       if (this.isCheckDue) this.ask();
     });
@@ -115,13 +149,14 @@ export class MemberConnection {
 
   /** Sends a command. `done` gets an error CLOSED if no reply can arrive. */
   command(words: readonly string[], done: (reply: LinkReply | Error) => void): void {
-    const { link } = this;
-    if (link === null || !this.isOpen) {
-      done(new CacheError('CLOSED', `there is no connection to ${this.memberId}`));
-      return;
-    }
+    if (this.isVerified) this.send(words, done);
+    else done(new CacheError('CLOSED', `there is no connection to ${this.memberId}`));
+  }
+
+  private send(words: readonly string[], done: (reply: LinkReply | Error) => void): void {
+    const link = this.link!;
     this.unanswered++;
-    this.waitingSinceMs ??= this.host.world.clock.monotonicMs();
+    this.waitingSinceMs ??= this.nowMs;
     link.command(words, (reply) => {
       if (link === this.link) this.answered(reply);
       done(reply);
@@ -137,13 +172,19 @@ export class MemberConnection {
     if (reply instanceof CacheError && reply.code !== 'REPLY') return;
     this.isBusy = reply instanceof Error && reply.message.startsWith('BUSY ');
     this.unanswered--;
-    this.waitingSinceMs = this.unanswered === 0 ? null : this.host.world.clock.monotonicMs();
-    this.events.alive();
+    this.waitingSinceMs = this.unanswered === 0 ? null : this.nowMs;
+    // The first INFO of a connection counts only when it has been judged.
+    if (this.isVerified || (this.wrongNode === null && !this.isAsking)) this.events.alive();
   }
 
   private informed(text: string, askedMs: number): void {
     const info = readInfo(text);
     if (info === null || askedMs < this.askedMs) return;
+    const wrongNode = this.events.whyWrong(info);
+    if (wrongNode !== null) return this.reject(wrongNode);
+    this.wrongNode = null;
+    this.isVerified = true;
+    this.noLeaseSinceMs = this.lacksLease(info) ? Math.min(this.noLeaseSinceMs, this.nowMs) : Infinity;
     if (this.info !== null && this.info.report.runId !== info.report.runId) {
       this.formerReport = this.info.report;
       this.formerAskedMs = this.askedMs;
@@ -153,12 +194,31 @@ export class MemberConnection {
     if (report.role === 'replica' && report.isLinkUp && !report.isSyncing) this.attached = { report, askedMs };
     this.info = info;
     this.askedMs = askedMs;
+    this.events.alive();
     this.events.informed();
   }
 
+  private lacksLease({ duty, leaseSource, renewedMsAgo, report }: NodeInfo): boolean {
+    if (report.isLoading) return false;
+    if (duty === 'serve' && (leaseSource === 'group' || leaseSource === 'none')) return true;
+    return renewedMsAgo > Math.max(this.host.state.settings['lease-ms'], INFO_INTERVAL_MS);
+  }
+
+  private reject(wrongNode: string): void {
+    if (wrongNode !== this.wrongNode) this.host.world.log('warning', `${wrongNode} It gets no role.`);
+    this.wrongNode = wrongNode;
+    this.disconnect();
+    this.events.gone();
+  }
+
+  private get nowMs(): number {
+    return this.host.world.clock.monotonicMs();
+  }
+
   private dial(): void {
+    this.isAddressInDoubt = false;
     this.isCheckDue = false;
-    this.dialledMs = this.host.world.clock.monotonicMs();
+    this.dialledMs = this.nowMs;
     // The events come later, never during this call.
     const link = this.host.dial(this.address, {
       opened: () => {
@@ -182,7 +242,8 @@ export class MemberConnection {
     if (this.isEnded) return;
     if (isRefused) {
       this.refusedDialMs = this.dialledMs;
-      this.events.refused();
+      this.wrongNode = null;
+      this.events.gone();
     }
     if (this.link === null && (wasOpen || this.isCheckDue)) this.dial();
   }
@@ -191,6 +252,8 @@ export class MemberConnection {
     const { link } = this;
     this.link = null;
     this.isOpen = false;
+    this.isVerified = false;
+    this.diskError = null;
     this.isAsking = false;
     this.unanswered = 0;
     this.waitingSinceMs = null;

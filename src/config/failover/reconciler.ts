@@ -10,6 +10,7 @@
  *
  * The state records the run id of each member's process. A restarted process has a new run id, and gets no role until
  * the state accepts it: replicas are accepted at once, masters only if they lack no data (restarted-master.ts).
+ * The node id in the view follows the accepted process. A wrong node is unreachable for all this (wrong-node.ts).
  *
  * The state also records the replication streams of the masters (failover/replication-history.ts), as soon as they are
  * seen.
@@ -156,6 +157,11 @@ export class Reconciler implements ControlPart {
     const orders = this.ordersFor(found.group, found.member, report);
     if (orders === null) return;
     this.host.world.log('notice', `${memberId}: ${orders[0].join(' ')}`);
+    if (report.role === 'master' && report.hasKeys)
+      this.host.world.log(
+        'warning',
+        `${memberId} is a master with keys; they give way to those of group ${found.group.id}`,
+      );
     for (const words of orders) {
       this.monitor.command(memberId, words, (reply) => {
         if (words[0] !== 'REPLICAOF') return;

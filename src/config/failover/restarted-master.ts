@@ -7,8 +7,9 @@
  * its RDB file: the former replication stream and the offset where it left it, as a promoted replica does.
  */
 import { isFailpointOn } from '../../base';
-import { mayReturn, positionOf } from '../../failover';
+import { isBelowFloor, mayReturn, positionOf } from '../../failover';
 import type { Group } from '../../slots';
+import { floorOf } from '../moves/records';
 import type { Monitor } from './monitor';
 import type { ConfigState } from '../state/state';
 
@@ -52,7 +53,9 @@ function hasAllData(state: ConfigState, monitor: Monitor, { id: group, master, m
   const { stream, offset } = positionOf(report);
   const lastSeen = monitor.lastSeenAsMaster(masterId, state.members.get(masterId)!.runId, others);
   if (lastSeen !== null && (lastSeen.stream !== stream || lastSeen.offset > offset)) return false;
+  const lineage = state.lineages.get(group) ?? [];
+  if (isBelowFloor(report, { floor: floorOf(state, group), lineage }, lastSeen)) return false;
   const reports = others.flatMap((id) => monitor.info(id)?.report ?? []);
   const areAll = reports.length === others.length;
-  return areAll && mayReturn(report, reports, areAll, state.lineages.get(group) ?? []);
+  return areAll && mayReturn(report, reports, areAll, lineage);
 }

@@ -15,6 +15,7 @@
  * master began, it can still renew an existing lease, but only for one lease duration after the beginning of the
  * change. After that, or if it has no lease, it gets none until it has that view. So a proxy that is alive but stuck
  * cannot delay a group for ever, and a proxy that fencing did not wait for cannot act by the old view.
+ * From level 1 on, a proxy without a lease still uses the masters that have a node id. They are their own fence.
  *
  * Times are monotonic ms of this process, because the wall clock may jump.
  */
@@ -23,6 +24,7 @@ import { CLOCK_RATE_MARGIN, LeaseTable } from '../../failover';
 import type { Group } from '../../slots';
 import { writeProxyAnswer, writeServerAnswer, type Duty, type ServerLeaseAnswer } from '../../views';
 import type { ControlHost, Figures, LeaseAnswer, LeaseManagerPart } from '../control-host';
+import type { Monitor } from '../failover/monitor';
 import { MemberIndex } from './member-index';
 
 /** Key in `begun`, in place of a group number, for changes of master that arrived as part of a whole state. */
@@ -44,6 +46,8 @@ export class LeaseManager implements LeaseManagerPart {
   private readonly proxies = new LeaseTable();
   private readonly memberIndex = new MemberIndex();
   private readonly suspendedGroups = new Set<number>();
+  /** Groups with a proposed, undecided `confirm-members`. */
+  private readonly confirming = new Set<number>();
   /**
    * The view in which each group's last change of master began, and when this node saw it. {@link FROM_SNAPSHOT} stands
    * for changes that it did not see one by one.
@@ -56,7 +60,10 @@ export class LeaseManager implements LeaseManagerPart {
   /** The longest `lease-ms` that was ever set, because a former leader may have granted it. */
   longestLeaseMs = 0;
 
-  constructor(private readonly host: ControlHost) {}
+  constructor(
+    private readonly host: ControlHost,
+    private readonly monitor: Pick<Monitor, 'renewed' | 'busyMembers'>,
+  ) {}
 
   start(): void {
     this.stateChanged();
@@ -70,6 +77,7 @@ export class LeaseManager implements LeaseManagerPart {
 
   leadershipChanged(): void {
     this.suspendedGroups.clear();
+    this.confirming.clear();
     if (!this.host.isLeader) return;
     const sinceMs = isFailpointOn('wall-clock-lease') ? this.nowMs : this.host.leaderSinceMs;
     this.lastHolders.clear();
@@ -112,6 +120,8 @@ export class LeaseManager implements LeaseManagerPart {
     if (member === null) return this.answer('unassigned', null);
     const { group } = member;
     this.servers.acknowledge(member.id, version);
+    this.monitor.renewed(member.id);
+    if (group.master!.id === member.id) this.confirmMembers(group, version);
     if (group.state !== 'serving' || this.suspendedGroups.has(group.id)) return this.answer('wait', group);
     const { master, id } = group;
     if (master!.id === member.id) {
@@ -129,6 +139,15 @@ export class LeaseManager implements LeaseManagerPart {
     });
   }
 
+  /** Records that the master knows the members of the view with this version, so that they can fence it. */
+  private confirmMembers({ id: group, members }: Group, version: number): void {
+    const { state } = this.host;
+    const isNews = members.some(({ id }) => (state.members.get(id)?.unconfirmedSince ?? Infinity) <= version);
+    if (!isNews || version > state.view.version || this.confirming.has(group)) return;
+    this.confirming.add(group);
+    this.host.propose({ does: 'confirm-members', group, version }, 'reconciler', () => this.confirming.delete(group));
+  }
+
   renewProxy(runId: string, version: number): LeaseAnswer {
     if (!this.host.isLeader) return { error: 'NOQUORUM this config server does not lead' };
     // The state may have changed in this turn, and the parts are notified only at its end.
@@ -144,12 +163,13 @@ export class LeaseManager implements LeaseManagerPart {
     const missed = [...this.begun.values()].find(
       (change) => change.version > version && this.nowMs - change.atMs >= graceMs,
     );
+    const news = { cluster: view.cluster, busy: this.monitor.busyMembers() };
     if (missed !== undefined) {
       const refusal = `the view ${missed.version} is not in force at this proxy`;
-      return { values: writeProxyAnswer(view.version, { leaseMs: 0, refusal, cluster: view.cluster }) };
+      return { values: writeProxyAnswer(view.version, { leaseMs: 0, refusal, ...news }) };
     }
     this.proxies.grant(runId, leaseMs, this.nowMs);
-    return { values: writeProxyAnswer(view.version, { leaseMs, refusal: '', cluster: view.cluster }) };
+    return { values: writeProxyAnswer(view.version, { leaseMs, refusal: '', ...news }) };
   }
 
   /**
@@ -173,6 +193,11 @@ export class LeaseManager implements LeaseManagerPart {
       (run) => this.proxies.versionOf(run) < version && this.nowMs < this.proxies.mayHoldUntilMs(run),
     );
     return behind.length > 0 ? behind.length : this.nowMs < this.proxies.formerUntilMs ? 1 : 0;
+  }
+
+  /** Whether every registered proxy has reported this view or a newer one, with or without a lease. */
+  haveAllProxies(version: number): boolean {
+    return [...this.host.state.proxies.values()].every(({ runId }) => this.proxies.versionOf(runId) >= version);
   }
 
   get nowMs(): number {
