@@ -44,6 +44,9 @@ export class FakeServer {
   health: 'well' | 'gone' | 'frozen' = 'well';
   /** The reply to CLIENT PAUSE. */
   pauseReply: string | Error = 'OK';
+  pingReply: string | Error = 'PONG';
+  /** More fields of INFO, without the prefix `slotcache_`. */
+  fields: Record<string, string | number> = {};
   readonly orders: string[] = [];
 
   constructor(readonly id: string) {
@@ -52,7 +55,7 @@ export class FakeServer {
 
   answer(words: readonly string[]): LinkReply | Error {
     const text = words.join(' ');
-    if (text === 'PING') return 'PONG';
+    if (text === 'PING') return this.pingReply;
     if (words[0] === 'INFO') return this.info();
     this.orders.push(text);
     if (text === 'REPLICAOF NO ONE' && this.role === 'slave') {
@@ -86,6 +89,7 @@ export class FakeServer {
       'loading:0',
       `slotcache_pending:${this.isPending ? 1 : 0}`,
       ...link,
+      ...Object.entries(this.fields).map(([name, value]) => `slotcache_${name}:${value}`),
       ...(this.keys > 0 ? [`db0:keys=${this.keys},expires=0`] : []),
     ].join('\r\n');
   }
@@ -96,7 +100,7 @@ export class FakeHost implements ControlHost {
   readonly time = new VirtualTime();
   readonly world: World;
   readonly id = 1;
-  readonly voters = [1, 2, 3];
+  voters = [1, 2, 3];
   state = ConfigState.empty;
   isLeader = false;
   leaderSinceMs = NaN;

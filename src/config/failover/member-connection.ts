@@ -25,9 +25,9 @@ export interface MemberConnectionEvents {
   /** A reply has arrived. */
   alive(): void;
   /** The machine refused the connection, or a wrong node answers. */
-  gone(): void;
-  /** Returns why the sender of this INFO is not the member; null if it may be. */
-  whyWrong(info: NodeInfo): string | null;
+  refused(): void;
+  /** Returns why the sender of this INFO is not the member; null if it may be. Without it, any server may. */
+  whyWrong?(info: NodeInfo): string | null;
   informed(): void;
 }
 
@@ -49,7 +49,7 @@ export class MemberConnection {
   /** When the last connection that was refused was dialled, monotonic ms. */
   refusedDialMs = -Infinity;
   isOpen = false;
-  /** `info` has come over the present connection, so commands can be sent. */
+  /** The server on the present connection is accepted, so commands can be sent. */
   isVerified = false;
   /** Why the process that answered last is not the member; null if it may be. */
   wrongNode: string | null = null;
@@ -180,7 +180,7 @@ export class MemberConnection {
   private informed(text: string, askedMs: number): void {
     const info = readInfo(text);
     if (info === null || askedMs < this.askedMs) return;
-    const wrongNode = this.events.whyWrong(info);
+    const wrongNode = this.events.whyWrong?.(info) ?? null;
     if (wrongNode !== null) return this.reject(wrongNode);
     this.wrongNode = null;
     this.isVerified = true;
@@ -208,7 +208,7 @@ export class MemberConnection {
     if (wrongNode !== this.wrongNode) this.host.world.log('warning', `${wrongNode} It gets no role.`);
     this.wrongNode = wrongNode;
     this.disconnect();
-    this.events.gone();
+    this.events.refused();
   }
 
   private get nowMs(): number {
@@ -233,6 +233,7 @@ export class MemberConnection {
 
   private opened(): void {
     this.isOpen = true;
+    this.isVerified = this.events.whyWrong === undefined;
     this.ask();
   }
 
@@ -243,7 +244,7 @@ export class MemberConnection {
     if (isRefused) {
       this.refusedDialMs = this.dialledMs;
       this.wrongNode = null;
-      this.events.gone();
+      this.events.refused();
     }
     if (this.link === null && (wasOpen || this.isCheckDue)) this.dial();
   }

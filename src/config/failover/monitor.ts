@@ -358,7 +358,7 @@ export class Monitor implements MonitorPart {
     const connection: MemberConnection = new MemberConnection(this.host, memberId, address, {
       alive: () => this.alive(connection),
       whyWrong: (info) => this.whyWrong(connection, info),
-      gone: () => {
+      refused: () => {
         this.detector.refused(memberId, this.observe());
         this.sendIfChanged();
       },

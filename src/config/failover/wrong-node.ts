@@ -37,14 +37,14 @@ function reasonOf(state: ConfigState, member: IndexedMember, found: FoundNode): 
   const hasNode = ({ members }: Group): boolean => members.some((each) => each.node === node);
   const home = node === '' || hasNode(group) ? undefined : state.view.groups.find(hasNode);
   if (home !== undefined) return `is a node of group ${home.id}, not of group ${group.id}`;
+  if (state.members.get(member.id)?.runId === report.runId) return null;
   if (group.engine === 'redis') return foreignDataOf(state, member, found);
   return duty === '' ? 'is not a cache-server that follows config servers' : null;
 }
 
 function foreignDataOf(state: ConfigState, { id, group }: IndexedMember, found: FoundNode): string | null {
   const { report } = found.info;
-  const knownRunId = state.members.get(id)?.runId ?? '';
-  if (knownRunId === '' || knownRunId === report.runId || !report.hasKeys) return null;
+  if (state.members.get(id)?.runId === '' || !report.hasKeys) return null;
   const streams = [report.stream, report.formerStream];
   const hasStream = (each: Group): boolean =>
     streams.some((stream) => isRecorded(state.lineages.get(each.id) ?? [], stream));

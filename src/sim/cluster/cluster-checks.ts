@@ -364,7 +364,9 @@ export class ClusterChecks {
     // A config server that started after the last change does not know that it should wait.
     if (isGone || isOther || bootedAtMs >= last.atMs) return;
     const sinceMs = nowMs - last.atMs;
-    const intervalMs = last.kind === 'automatic' ? state.settings['failover-interval-ms'] : 0;
+    // The interval protects a master that is slow, and not one that has answered no config server.
+    const isSlow = state.failovers.get(group)!.detectedAfterMs < this.swarm.downAfterMs / 2;
+    const intervalMs = last.kind === 'automatic' && isSlow ? state.settings['failover-interval-ms'] : 0;
     const patienceMs = 0.9 * Math.max(intervalMs, 2 * this.swarm.downAfterMs);
     demand(sinceMs >= patienceMs, 'F3', () => `group ${group} changes its master again after ${sinceMs.toFixed(0)} ms`);
   }
