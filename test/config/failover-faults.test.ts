@@ -41,11 +41,12 @@ function cluster(sizes: number[], engine: 'slotcache' | 'redis' = 'slotcache', i
 
 describe('the fence', () => {
   test('waits until a member has stopped granting', () => {
-    const { master, replica, after } = cluster([2]);
-    replica.fields['fenced_epoch'] = 1;
+    const { host, master, replica, after } = cluster([2]);
+    const { epoch } = host.state.view.group(1)!;
+    replica.fields['fenced_epoch'] = epoch;
     master.health = 'gone';
     expect(after(1100)).toBe('failing-over');
-    replica.fields['fenced_epoch'] = 2;
+    replica.fields['fenced_epoch'] = epoch + 1;
     expect(after(20)).toBe(replica.id);
   });
 

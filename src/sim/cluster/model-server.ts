@@ -139,6 +139,8 @@ export class ModelServer implements SocketHost, LinkFollower {
     this.notBeforeMs = -Infinity;
     this.pausedWrites.length = 0;
     this.clients.clear();
+    // A stock master that has written nothing in its stream still has the file of the stream before.
+    if (!this.isManaged && this.isMaster && data.offset <= data.formerOffset) data.stream = data.formerStream;
     if (!isFirst) data.fork(this.newStream());
     this.replication = this.newReplication();
     this.isLoading = !isFirst;
