@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-import { adminDaemon } from '../src/daemon/cache-admin';
-import { runDaemon } from '../src/daemon/daemon';
+import { fitThreadCount } from '../src/daemon/thread-count';
 
+fitThreadCount(import.meta.url);
+const { adminDaemon } = await import('../src/daemon/cache-admin');
+const { runDaemon } = await import('../src/daemon/daemon');
 await runDaemon(adminDaemon);

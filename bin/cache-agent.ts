@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-import { agentDaemon } from '../src/daemon/cache-agent';
-import { runDaemon } from '../src/daemon/daemon';
+import { fitThreadCount } from '../src/daemon/thread-count';
 
+fitThreadCount(import.meta.url);
+const { agentDaemon } = await import('../src/daemon/cache-agent');
+const { runDaemon } = await import('../src/daemon/daemon');
 await runDaemon(agentDaemon);

@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-import { configDaemon } from '../src/daemon/cache-config';
-import { runDaemon } from '../src/daemon/daemon';
+import { fitThreadCount } from '../src/daemon/thread-count';
 
+fitThreadCount(import.meta.url);
+const { configDaemon } = await import('../src/daemon/cache-config');
+const { runDaemon } = await import('../src/daemon/daemon');
 await runDaemon(configDaemon);

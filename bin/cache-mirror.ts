@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-import { mirrorDaemon } from '../src/daemon/cache-mirror';
-import { runDaemon } from '../src/daemon/daemon';
+import { fitThreadCount } from '../src/daemon/thread-count';
 
+fitThreadCount(import.meta.url);
+const { mirrorDaemon } = await import('../src/daemon/cache-mirror');
+const { runDaemon } = await import('../src/daemon/daemon');
 await runDaemon(mirrorDaemon);

@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-import { proxyDaemon } from '../src/daemon/cache-proxy';
-import { runDaemon } from '../src/daemon/daemon';
+import { fitThreadCount } from '../src/daemon/thread-count';
 
+fitThreadCount(import.meta.url);
+const { proxyDaemon } = await import('../src/daemon/cache-proxy');
+const { runDaemon } = await import('../src/daemon/daemon');
 await runDaemon(proxyDaemon);

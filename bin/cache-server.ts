@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-import { serverDaemon } from '../src/daemon/cache-server';
-import { runDaemon } from '../src/daemon/daemon';
+import { fitThreadCount } from '../src/daemon/thread-count';
 
+fitThreadCount(import.meta.url);
+const { serverDaemon } = await import('../src/daemon/cache-server');
+const { runDaemon } = await import('../src/daemon/daemon');
 await runDaemon(serverDaemon);

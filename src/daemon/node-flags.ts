@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 const NODE_DEFAULT_THREADS = 4;
 
 /**
- * Flags of Node for the daemons and workers that this package starts. A running process cannot change them.
+ * Flags of Node for daemons and workers. A running process cannot change them: see thread-count.ts.
  *
  * Node starts four threads for V8, whatever the machine. They all compile when the first load arrives. If several daemons
  * share few cores, an event loop then waits more than a second for a core: leases end, and a master is replaced.
