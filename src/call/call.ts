@@ -8,7 +8,17 @@
  * handler propagates another command that gives the same result everywhere (`propagate`).
  */
 import type { User } from '../acl';
-import { assert, Bytes, copyBytes, EMPTY_BUFFER, parseInt64, parseInteger, widen, type World } from '../base';
+import {
+  assert,
+  Bytes,
+  copyBytes,
+  EMPTY_BUFFER,
+  isFailpointOn,
+  parseInt64,
+  parseInteger,
+  widen,
+  type World,
+} from '../base';
 import {
   CommandCall,
   timeoutMsOf,
@@ -17,6 +27,7 @@ import {
   type CallSession,
   type CommandSpec,
 } from '../commands';
+import { STREAM_LIMITS } from '../replication';
 import type { ProtocolLimits, ReceivedCommand } from '../resp';
 import {
   Draft,
@@ -49,7 +60,6 @@ const KEPT_BYTES_MAX = 1024 * 1024;
 
 interface DataSettings {
   readonly 'hll-sparse-max-bytes': number;
-  readonly 'proto-max-bulk-len': number;
   readonly 'rdb-version': number;
   readonly rdbcompression: boolean;
 }
@@ -301,6 +311,11 @@ export class Call extends CommandCall {
   /** Whether the journal is in use. If not, a handler need not say what its command propagates. */
   get isPropagating(): boolean {
     return this.node.journal.isActive;
+  }
+
+  /** The longest string that the command may make. A replayed one has passed the limit of the server that first ran it. */
+  get stringBytesMax(): number {
+    return (this.isReplay && !isFailpointOn('replay-checks-limits') ? STREAM_LIMITS : this.node.limits).bulkBytesMax;
   }
 
   /** The command does not propagate itself. The handler may still call `propagate`. */

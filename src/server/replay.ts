@@ -4,7 +4,7 @@
  *
  * They take the same path through Dispatch as the commands of a client, in a session without a connection. SELECT,
  * MULTI and EXEC have their usual meaning. But these commands have already run once, on the node that wrote the
- * journal, and must have the same effect here. So they are not checked again (password, memory), never block and get
+ * journal, and must have the same effect here. So they are not checked again (password, memory, sizes), never block and get
  * no reply, and keys do not expire by the clock: the journal contains the deletions. Commands from a file are not
  * written to this node's own journal. Commands from a master are, for the append-only file.
  *

@@ -17,8 +17,6 @@ const BAD_FREQUENCY = 'ERR Invalid FREQ value, must be >= 0 and <= 255';
 const BAD_DATA = 'ERR Bad data format';
 
 const FREQUENCY_MAX = 255;
-/** A payload from a file or a master was accepted under the limit of the server that first restored it. */
-const REPLAYED_BYTES_MAX = 2 ** 32 - 1;
 const ABSTTL = fixedWord('ABSTTL');
 
 /** The options of RESTORE. One object serves all commands. */
@@ -50,10 +48,9 @@ export const dumpHandlers = {
     if (expiryMs === WRONG) return;
     if (call.arg(3).length > BRIEF_BYTES_MAX) call.timeAlone();
     if (!dumps.openExclusively(call.arg(3))) return call.reply.error(BAD_PAYLOAD);
-    const stringBytesMax = call.isReplay ? REPLAYED_BYTES_MAX : call.node.settings.values['proto-max-bulk-len'];
     try {
       call.node.statistics.checkedPayloads++;
-      if (!dumps.restore(stringBytesMax)) return call.reply.error(BAD_DATA);
+      if (!dumps.restore(call.stringBytesMax)) return call.reply.error(BAD_DATA);
       if (expiryMs !== NO_EXPIRY && call.expiresAtOnce(expiryMs)) {
         if (options.mayReplace && database.delete(key)) {
           propagateDeletion(call, 1);

@@ -90,7 +90,7 @@ class Operation {
     const end = ends[at + 1];
     const inFields = start < end && buffer[start] === HASH;
     const offset = parseIntegerAt(buffer, inFields ? start + 1 : start, end) * (inFields ? this.bits : 1);
-    if (!(offset >= 0 && offset < call.node.limits.bulkBytesMax * 8)) return fail(call, BIT_OFFSET_OUT_OF_RANGE);
+    if (!(offset >= 0 && offset < call.stringBytesMax * 8)) return fail(call, BIT_OFFSET_OUT_OF_RANGE);
     this.offset = offset;
     if (this.kind === GET) return true;
     this.operandAt = at + 2;

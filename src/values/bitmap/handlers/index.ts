@@ -170,7 +170,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
 /** Argument i as a bit offset that a string can have; NaN after the error reply. */
 function bitOffset(call: Call, i: number): number {
   const offset = parseInteger(call.arg(i));
-  if (offset >= 0 && offset < call.node.limits.bulkBytesMax * 8) return offset;
+  if (offset >= 0 && offset < call.stringBytesMax * 8) return offset;
   call.reply.error(BIT_OFFSET_OUT_OF_RANGE);
   return NaN;
 }

@@ -65,7 +65,7 @@ export const lcsHandlers = {
     }
     const a = valueOf(call, first);
     const b = valueOf(call, second);
-    if ((a.length + 1) * (b.length + 1) * REDIS_CELL_BYTES > call.node.limits.bulkBytesMax) {
+    if ((a.length + 1) * (b.length + 1) * REDIS_CELL_BYTES > call.stringBytesMax) {
       call.reply.error(LCS_TOO_LARGE);
       return;
     }
