@@ -3,9 +3,16 @@
  * server.ts adds them to its handlers.
  *
  * REPLICAOF also changes the setting `replicaof`. CONFIG SET cannot change that setting, and CONFIG REWRITE writes
- * it.
+ * it. Sentinel sends both in one transaction, so the later commands of a transaction must see the new role.
  */
-import { NOT_AN_INTEGER, type Handlers, type server } from '../../commands';
+import {
+  FLAG_MAY_REPLICATE,
+  FLAG_RUNS_SCRIPT,
+  FLAG_WRITE,
+  NOT_AN_INTEGER,
+  type Handlers,
+  type server,
+} from '../../commands';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { isAt, type ManualFailoverRequest } from '../replication/manual-failover';
 import type { MasterAddress } from '../replication/replication';
@@ -33,7 +40,7 @@ export const rolesHandlers: Pick<ServerHandlers, 'FAILOVER' | 'REPLICAOF' | 'SLA
     const { manualFailover } = call.node.replication;
     if (call.argc === 2 && call.is(1, 'abort')) {
       if (!manualFailover.isUnderWay) return call.reply.error(NO_FAILOVER);
-      changeRole(call, () => manualFailover.abort('Failover manually aborted'));
+      outsideWrites(call, () => manualFailover.abort('Failover manually aborted'));
       return call.reply.ok();
     }
     const request = parseFailover(call);
@@ -51,9 +58,10 @@ function changeMaster(call: NodeCall): void {
   const { node, reply, session } = call;
   const { replication } = node;
   if (replication.manualFailover.isUnderWay) return reply.error(NOT_DURING_FAILOVER);
+  const { master } = replication.requestedRole ?? replication;
   if (call.is(1, 'no') && call.is(2, 'one')) {
-    if (replication.isReplica) {
-      changeRole(call, () => replication.promote());
+    if (master !== null) {
+      changeRole(call, null);
       node.world.log('notice', `MASTER MODE enabled (user request from '${session.describe()}')`);
     }
     return reply.ok();
@@ -63,25 +71,42 @@ function changeMaster(call: NodeCall): void {
   if (Number.isNaN(port)) return;
   if (port < 0 || port > PORT_MAX) return reply.error(INVALID_PORT);
   const host = call.text(1);
-  const { master, replicaRole } = replication;
   const isSame = master !== null && master.host.toLowerCase() === host.toLowerCase() && master.port === port;
   // After an error the operator's command is a request to try again now.
-  if (isSame && replicaRole.error === '') {
+  if (isSame && replication.replicaRole.error === '') {
     node.world.log(
       'notice',
       'REPLICAOF would result into synchronization with the master we are already connected with. No operation performed.',
     );
     return reply.simple(ALREADY_CONNECTED);
   }
-  changeRole(call, () => replication.follow({ host, port }));
+  changeRole(call, { host, port });
   node.world.log('notice', `REPLICAOF ${host}:${port} enabled (user request from '${session.describe()}')`);
   reply.ok();
 }
 
-/** Changes the role now, or after the transaction if EXEC runs the command. */
-function changeRole({ mayBlock, node }: NodeCall, change: () => void): void {
-  if (mayBlock) change();
-  else node.tasks.betweenCommands(change);
+/** The settings, ROLE and INFO show the new role at once, even if the change has to wait. */
+function changeRole(call: NodeCall, master: MasterAddress | null): void {
+  const { replication, settings } = call.node;
+  const request = { master };
+  replication.requestedRole = request;
+  settings.set('replicaof', master === null ? ['no', 'one'] : [master.host, String(master.port)], 'client');
+  outsideWrites(call, () => {
+    if (replication.requestedRole !== request) return;
+    replication.requestedRole = null;
+    if (master === null) replication.promote();
+    else replication.follow(master);
+  });
+}
+
+/** Changes the role now, or after the transaction if that writes: its writes are one unit of one stream. */
+function outsideWrites({ isReplay, node, session }: NodeCall, change: () => void): void {
+  const { transaction } = session;
+  const mayWrite = ((transaction?.flags ?? 0) & (FLAG_WRITE | FLAG_MAY_REPLICATE | FLAG_RUNS_SCRIPT)) !== 0;
+  if (mayWrite || isReplay || node.journal.hasPartialUnit) return node.tasks.betweenCommands(change);
+  change();
+  // The change has committed the journal. If a later read deletes an expired key, its SELECT begins the unit anew.
+  if (transaction !== null) node.journal.forgetDatabase();
 }
 
 /** The options of FAILOVER; null after the error reply. */

@@ -8,6 +8,7 @@ import type { Fields } from '../../metrics';
 import { NO_OFFSET, type FeedState, type ReplicaFeed } from '../../replication';
 import type { ReplyWriter } from '../../resp';
 import type { DataNode } from '../data-node';
+import type { Replication } from './replication';
 
 /** States of replicas in INFO. */
 const STATE_WORDS: Readonly<Record<FeedState, string>> = {
@@ -26,7 +27,8 @@ const ERROR_CHARS_MAX = 250;
 
 export function replicationFields(node: DataNode): Fields {
   const { replication, settings } = node;
-  const { feeds, history, isReplica, offset } = replication;
+  const { feeds, history, offset } = replication;
+  const isReplica = shownLink(replication).master !== null;
   const { values } = settings;
   const { backlog } = feeds;
   const fields: Fields = { role: isReplica ? 'slave' : 'master', ...(isReplica ? linkFields(node) : {}) };
@@ -60,19 +62,26 @@ function replicaText(feed: ReplicaFeed, lagSeconds: number): string {
   );
 }
 
+/** The master and the link to it. A role that a transaction has asked for is shown before the node takes it. */
+function shownLink({ master, replicaRole: { isConnected, linkState }, requestedRole }: Replication) {
+  if (requestedRole === null) return { master, linkState, isConnected };
+  return { master: requestedRole.master, linkState: 'connect', isConnected: false };
+}
+
 /** Fields that only a replica has, about its master. */
 function linkFields(node: DataNode): Fields {
   const { replication, settings } = node;
   const { values } = settings;
-  const { replicaRole, master, offset } = replication;
+  const { replicaRole, offset } = replication;
+  const { master, linkState, isConnected } = shownLink(replication);
   const { lastIoAtMs, syncedBytes, totalBytes } = replicaRole;
-  const isSyncing = replicaRole.linkState === 'sync';
+  const isSyncing = linkState === 'sync';
   const lastIoSeconds = lastIoAtMs === null ? -1 : secondsSince(node, lastIoAtMs);
   const fields: Fields = {
     master_host: master!.host,
     master_port: master!.port,
-    master_link_status: replicaRole.isConnected ? 'up' : 'down',
-    master_last_io_seconds_ago: replicaRole.isConnected ? lastIoSeconds : -1,
+    master_link_status: isConnected ? 'up' : 'down',
+    master_last_io_seconds_ago: isConnected ? lastIoSeconds : -1,
     master_sync_in_progress: isSyncing ? 1 : 0,
     slave_read_repl_offset: replicaRole.readOffset,
     slave_repl_offset: offset,
@@ -86,9 +95,9 @@ function linkFields(node: DataNode): Fields {
       master_sync_last_io_seconds_ago: Math.max(0, lastIoSeconds),
     });
   }
-  if (!replicaRole.isConnected) fields.master_link_down_since_seconds = secondsSince(node, replicaRole.downSinceMs);
+  if (!isConnected) fields.master_link_down_since_seconds = secondsSince(node, replicaRole.downSinceMs);
   // Priority 0 tells config servers and sentinels not to promote this replica by themselves.
-  fields.slave_priority = replicaRole.error === '' ? values['replica-priority'] : 0;
+  fields.slave_priority = replicaRole.error === '' && !node.isShuttingDown ? values['replica-priority'] : 0;
   if (replicaRole.error !== '') fields.slotcache_replication_error = oneLine(replicaRole.error);
   fields.slave_read_only = values['replica-read-only'] ? 1 : 0;
   fields.replica_announced = values['replica-announced'] ? 1 : 0;
@@ -110,14 +119,15 @@ export function replicationMemoryFields({ replication, settings }: DataNode): Fi
 
 /** ROLE. */
 export function replyRole({ replication }: DataNode, reply: ReplyWriter): void {
-  const { feeds, replicaRole, master, offset } = replication;
+  const { feeds, offset } = replication;
+  const { master, linkState, isConnected } = shownLink(replication);
   if (master !== null) {
     reply.array(5);
     reply.text('slave');
     reply.text(master.host);
     reply.integer(master.port);
-    reply.text(replicaRole.linkState);
-    reply.integer(replicaRole.isConnected ? offset : -1);
+    reply.text(linkState);
+    reply.integer(isConnected ? offset : -1);
     return;
   }
   const served = feeds.all.filter(({ isServed }) => isServed);

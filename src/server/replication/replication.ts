@@ -57,6 +57,8 @@ export class Replication {
   private readonly quorum: WriteQuorum;
   /** The master of this node; null if this node is a master. */
   master: MasterAddress | null = null;
+  /** @internal The role that the node takes after the transaction that has asked for it; else null. */
+  requestedRole: { readonly master: MasterAddress | null } | null = null;
   /** The PUBLISH commands of this turn. */
   private readonly messages = new ReplyWriter(new Output());
   private cancelTick: (() => void) | null = null;
@@ -201,7 +203,7 @@ export class Replication {
       feeds.stopReading();
       this.quorum.failAll();
       for (const session of node.sessions.values()) {
-        session.unblock(ROLE_CHANGED);
+        if (!node.gracefulShutdown.sessions.has(session)) session.unblock(ROLE_CHANGED);
         // The new master may lack this write, and its offsets are not ours. So WAIT must not count it as acknowledged.
         if (session.lastWriteOffset > 0) session.lastWriteOffset = Infinity;
       }
