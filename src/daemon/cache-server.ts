@@ -1,6 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { currentTransport, fitClientsToOpenFiles, makeBatchThreads, REDIS_VERSION } from '../net';
-import { DataNode, IGNORED_SETTINGS, SERVER_DIRECTIVES, serverMetrics, serverSettings, warmUp } from '../server';
+import {
+  attachWatchdog,
+  DataNode,
+  IGNORED_SETTINGS,
+  SERVER_DIRECTIVES,
+  serverMetrics,
+  serverSettings,
+  warmUp,
+} from '../server';
 import { chooseTransport, type Daemon } from './daemon';
 import { inlineMore } from './node-flags';
 
@@ -23,7 +31,9 @@ export const serverDaemon: Daemon<DataNode> = {
     await warmUp(world);
     const reason = currentTransport() === 'native' ? useBatchThreads() : null;
     if (reason !== null) world.log('verbose', `Background threads keep their scheduling policy: ${reason}`);
-    return new DataNode(world, settings, configFile);
+    const node = new DataNode(world, settings, configFile);
+    attachWatchdog(node);
+    return node;
   },
 };
 

@@ -4,7 +4,7 @@
  *
  * Tools that start servers rely on the following. The started process is the daemon itself, unless `daemonize` is set.
  * It prints `Ready to accept connections` on standard output as soon as it does. SIGTERM and SIGINT end it cleanly with
- * exit code 0; a second signal ends it at once.
+ * exit code 0, after it has handed its work over; a further SIGINT ends it at once.
  *
  * `dir` becomes the working directory before anything else is opened. Relative paths of all other settings are
  * therefore relative to it.
@@ -179,7 +179,8 @@ class DaemonProcess {
       const { 'metrics-bind': host, 'metrics-port': port } = metrics.at;
       const { serveMetrics } = await import('./metrics-server');
       const source = metrics.of(node);
-      const isReady = (): boolean => this.isListening && !this.isStopping && source.isReady();
+      const isReady = (): boolean =>
+        this.isListening && !this.isStopping && node.isShuttingDown !== true && source.isReady();
       serve = () => serveMetrics(host, port, { ...source, isReady }, this.log, worker);
     }
     // A worker that is starting must not answer /ready for the others.

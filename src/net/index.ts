@@ -17,7 +17,7 @@ export { connect, listen, networkOf, systemNetwork, type Network } from './trans
 export { makeBatchThreads } from './native/addon';
 export { currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, TlsGate } from './tls';
-export { clientTls, serverTls, type TlsContext } from './tls-context';
+export { clientTls, clientTlsOptions, serverTls, type TlsContext } from './tls-context';
 export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';

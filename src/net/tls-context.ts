@@ -91,11 +91,16 @@ export function serverTls(settings: TlsSettings): ServerTls {
  * @throws CacheError BAD_SETTING if a file is unusable or no authority is configured
  */
 export function clientTls(settings: TlsSettings): TlsContext {
+  return { secureContext: createSecureContext(clientTlsOptions(settings)) };
+}
+
+/** The options of {@link clientTls} as plain data, which can be sent to another thread. */
+export function clientTlsOptions(settings: TlsSettings): SecureContextOptions {
   const names = settings['tls-client-cert-file'] === '' ? SERVER_IDENTITY : CLIENT_IDENTITY;
   const identity = settings[names.cert] === '' ? {} : readIdentity(names, settings);
   const ca = authoritiesOf(settings);
   if (ca === null) throw missingAuthorities('connections to other nodes are under TLS');
-  return { secureContext: createSecureContext(checked({ ...identity, ...commonOptions(settings), ca })) };
+  return checked({ ...identity, ...commonOptions(settings), ca });
 }
 
 /**

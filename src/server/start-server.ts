@@ -1,7 +1,8 @@
-import { disposable, realWorld, type SettingsInput, type World } from '../base';
-import { addressText } from '../net';
+import { disposable, realTimers, realWorld, type SettingsInput, type World } from '../base';
+import { addressText, networkOf, systemNetwork } from '../net';
 import { DataNode } from './data-node';
 import { serverSettings, type ServerSettings } from './settings';
+import { attachWatchdog } from './watchdog/watchdog';
 
 /** A running server. */
 export interface RunningServer {
@@ -29,6 +30,7 @@ export async function startServer(
   const isPortOpen = settings.port === undefined;
   all.assign({ bind: ['127.0.0.1'], save: [], ...(isPortOpen ? { port: 0 } : {}), ...settings });
   const node = new DataNode(world, all);
+  if (world.timers === realTimers && networkOf(world) === systemNetwork) attachWatchdog(node);
   await node.start();
   const where =
     isPortOpen || node.addresses.length === 0 ? await node.listen({ host: '127.0.0.1', port: 0 }) : node.addresses[0];

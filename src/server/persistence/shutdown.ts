@@ -1,16 +1,19 @@
 /**
  * Shutdown: prepares the end of a data node, for SHUTDOWN and for signals.
  *
- *   1. Waits for replicas that lag, up to `shutdown-timeout`. Writes are paused meanwhile, so that the lag does not
+ *   1. A managed master hands its role to a replica, within `shutdown-handover-timeout` (control/hand-over.ts).
+ *   2. Waits for replicas that lag, up to `shutdown-timeout`. Writes are paused meanwhile, so that the lag does not
  *      grow, and the replicas are asked to acknowledge.
- *   2. Abandons unfinished saves and rewrites, and writes and syncs the append-only file. If there are save points, or
+ *   3. Abandons unfinished saves and rewrites, and writes and syncs the append-only file. If there are save points, or
  *      the caller asks for it, all data are saved while the event loop is blocked.
- *   3. Pauses writes for good, so that no client gets OK for a write that no file has, and emits `shutdown`.
+ *   4. Pauses writes for good, so that no client gets OK for a write that no file has, and emits `shutdown`.
  *
- * If step 2 fails, the node continues to run, unless the shutdown is forced: the operator should decide whether to
+ * If step 3 fails, the node continues to run, unless the shutdown is forced: the operator should decide whether to
  * lose data. A second request waits together with the first one, unless it is SHUTDOWN NOW. Log lines are Redis'.
  */
+import { isFailpointOn } from '../../base';
 import type { ReplicaFeed } from '../../replication';
+import { HandOver } from '../control/hand-over';
 import type { DataNode } from '../data-node';
 import { CANNOT_SHUT_DOWN } from '../error-replies';
 import { stateWord } from '../replication/info';
@@ -22,7 +25,7 @@ export interface ShutdownOptions {
   readonly saves?: boolean;
   /** Ends even if the data cannot be stored. */
   readonly isForced?: boolean;
-  /** Does not wait for replicas. */
+  /** Neither hands the role of master over, nor waits for replicas. */
   readonly isHurried?: boolean;
 }
 
@@ -43,16 +46,21 @@ export function optionsOfWords(words: readonly string[]): ShutdownOptions {
 export class Shutdown {
   /** Clients that wait for the reply to SHUTDOWN. */
   readonly sessions = new Set<Session>();
+  /** Is called before the data are stored. */
+  onFinishing: (() => void) | null = null;
+  private handOver: HandOver | null = null;
   /** The options of the shutdown that waits for replicas; null if none does. */
   private waiting: ShutdownOptions | null = null;
   /** The stream offset that replicas must reach. */
   private offset = 0;
   private endMs = 0;
 
-  constructor(private readonly node: DataNode) {}
+  constructor(private readonly node: DataNode) {
+    node.once('stopped', () => this.endHandOver());
+  }
 
   get isWaiting(): boolean {
-    return this.waiting !== null;
+    return this.waiting !== null || this.handOver !== null;
   }
 
   /** Milliseconds until the wait for replicas ends. */
@@ -62,6 +70,32 @@ export class Shutdown {
 
   /** Begins a shutdown. The node emits `shutdown` when the process may end, now or later. */
   begin(options: ShutdownOptions): ShutdownAnswer {
+    if (options.isHurried === true) this.endHandOver();
+    else if (!this.isWaiting) this.beginHandOver(options);
+    return this.handOver === null ? this.awaitReplicas(options) : 'waiting';
+  }
+
+  private beginHandOver(options: ShutdownOptions): void {
+    const { controlPlane, settings, states, world } = this.node;
+    const limitMs = settings.values['shutdown-handover-timeout'] * 1000;
+    if (controlPlane === null || limitMs === 0 || isFailpointOn('stop-without-hand-over')) return;
+    // The role cannot change during a script, and this one may never end.
+    if (states.busyRefusal !== null) return;
+    const handOver = new HandOver(this.node, controlPlane, limitMs);
+    const hasBegun = handOver.begin(() => {
+      this.handOver = null;
+      this.awaitReplicas(options);
+    });
+    if (hasBegun) this.handOver = handOver;
+    this.endMs = world.clock.monotonicMs() + limitMs;
+  }
+
+  private endHandOver(): void {
+    this.handOver?.cancel();
+    this.handOver = null;
+  }
+
+  private awaitReplicas(options: ShutdownOptions): ShutdownAnswer {
     const { node } = this;
     const { isHurried = false } = options;
     if (node.suspension.isActive) return this.beginDuringScript(options);
@@ -85,7 +119,7 @@ export class Shutdown {
     if (!this.hasToSave(options)) return this.finish(options);
     world.log('warning', 'The data can be saved only after the running script. SHUTDOWN NOSAVE does not wait.');
     if (!scripting.runner.bridge.hasWritten) scripting.runner.kill();
-    tasks.betweenCommands(() => this.begin(options));
+    tasks.betweenCommands(() => this.awaitReplicas(options));
     return 'waiting';
   }
 
@@ -106,7 +140,7 @@ export class Shutdown {
 
   /** Called when a replica has acknowledged more or disconnected, and periodically. */
   check(): void {
-    if (!this.isWaiting || (this.remainingMs > 0 && this.isAnyBehind)) return;
+    if (this.waiting === null || (this.remainingMs > 0 && this.isAnyBehind)) return;
     // The node must not end in the middle of a command.
     this.node.tasks.betweenCommands(() => {
       if (this.waiting !== null) this.finish(this.waiting);
@@ -127,6 +161,7 @@ export class Shutdown {
 
   private finish(options: ShutdownOptions): ShutdownAnswer {
     const { node } = this;
+    this.onFinishing?.();
     this.logReplicas();
     if (!this.saveAll(options)) {
       this.resume();
@@ -142,6 +177,7 @@ export class Shutdown {
 
   /** The node continues. Clients that wait for its end get an error. */
   private resume(): void {
+    this.endHandOver();
     this.waiting = null;
     this.node.setWritePause(this, false);
     for (const session of this.sessions) session.unblock(CANNOT_SHUT_DOWN);
@@ -164,7 +200,7 @@ export class Shutdown {
     world.log('notice', `${all.length - behind.length} of ${all.length} replicas are in sync when shutting down.`);
   }
 
-  /** Stores the data as step 2 says. Returns whether the process may end. The log has the reasons of failures. */
+  /** Stores the data as step 3 says. Returns whether the process may end. The log has the reasons of failures. */
   private saveAll(options: ShutdownOptions): boolean {
     const { isForced = false } = options;
     const { persistence, world } = this.node;

@@ -43,9 +43,12 @@ export function processTitle(value: string): string | null {
   return /[{}]/.test(rest) ? 'template format is invalid or contains unknown variables' : null;
 }
 
+/** `failover` is Valkey's word for what a managed master does by default. */
+const SHUTDOWN_WORDS = ['default', 'save', 'nosave', 'now', 'force', 'failover'] as const;
+
 /** Options of `shutdown-on-sigint` and `shutdown-on-sigterm`. */
-export function shutdownOptions(traits: Traits): Setting<readonly ('default' | 'save' | 'nosave' | 'now' | 'force')[]> {
-  return someOf(['default', 'save', 'nosave', 'now', 'force'], {
+export function shutdownOptions(traits: Traits): Setting<readonly (typeof SHUTDOWN_WORDS)[number][]> {
+  return someOf(SHUTDOWN_WORDS, {
     ...traits,
     check: (value) =>
       value.includes('save') && value.includes('nosave')

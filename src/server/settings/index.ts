@@ -76,6 +76,12 @@ const WORKING_SETTINGS = {
   ...PERSISTENCE_SETTINGS,
   ...REPLICATION_SETTINGS,
   ...followerSettings(),
+  'report-busy': yesNo(true, {
+    does: 'A second thread tells the config servers that this node is alive while a long command runs.',
+  }),
+  'shutdown-handover-timeout': integer(5, {
+    does: 'Seconds that a shutdown waits for the config servers to make a replica the master; 0 for not at all.',
+  }),
   'hll-sparse-max-bytes': memory(3000, { does: 'Bytes up to which a HyperLogLog is sparse.' }),
   'busy-reply-threshold': integer(5000, {
     max: LONG_MAX,
