@@ -8,7 +8,7 @@
  * That is enough, because a proxy gets no lease until it has each view for which the config servers did not wait.
  */
 import { isFailpointOn } from '../base';
-import type { ClusterView } from '../slots';
+import type { ClusterView, Group } from '../slots';
 import type { Session } from './clients/session';
 import { lapsedBeforeAnswer, NO_LEASE } from './error-replies';
 import type { ProxyNode } from './proxy-node';
@@ -24,6 +24,14 @@ export class LeaseFence {
 
   fencesItself(server: string): boolean {
     return this.selfFencing.has(server);
+  }
+
+  /**
+   * Whether replies of this server stay valid although its group may have failed over. The proxy may only have missed a
+   * planned change. A failover that is still under way may rely on the proxy instead of the server's lease.
+   */
+  trustsAfterChange(server: string, group: Group | null): boolean {
+    return this.fencesItself(server) && group?.state === 'serving';
   }
 
   /** Whether commands may be sent to this master. */

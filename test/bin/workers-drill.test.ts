@@ -97,6 +97,19 @@ test('a new port and a MONITOR also reach a worker that starts later', async () 
   await expect(connectTo(port)).rejects.toThrow('ECONNREFUSED');
 });
 
+test('SIGTERM of a worker replaces it, and SIGTERM of the supervisor lets a transaction finish', async () => {
+  const { port, proxy, say } = await start();
+  process.kill(Number(/process_id:(\d+)/.exec(await say('INFO server'))![1]), 'SIGTERM');
+  await proxy.says(/is replaced[^]*Workers: \d \d/);
+  const [idle, busy] = [new TextClient(port), new TextClient(port)];
+  await idle.ask('PING', 'PONG');
+  await busy.ask('MULTI; INCR n', 'QUEUED');
+  proxy.child.kill('SIGTERM');
+  await idle.closed;
+  await busy.ask('EXEC', ':1');
+  expect((await proxy.ended).code).toBe(0);
+});
+
 test('workers are replaced and added without a refused connection, and drain at the end', async () => {
   const { cachectl, get, proxy, say } = await start();
   await say('CONFIG SET timeout 77');

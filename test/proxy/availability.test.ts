@@ -154,6 +154,40 @@ test.each([
   expect(replies()).toBe(expected);
 });
 
+test.each(['a', 'b'])('replies on their way pass if the proxy has missed a change of master to %s', (master) => {
+  const { a, client, cluster, replies } = start();
+  const popper = cluster.client();
+  a.replies = { BLPOP: null, INCR: null };
+  cluster.ask(client, WRITE);
+  cluster.ask(popper, POP);
+  a.sessions[0].send(':1\r\n', 50);
+  a.sessions[1].send('+job\r\n', 50);
+  cluster.push({ ...FIRST, epoch: 2, master });
+  cluster.pass(100);
+  expect([replies(), popper.text]).toEqual([':1', '+job\r\n']);
+});
+
+test.each([WRITE, POP])('a reply that waits for a lease outlasts a switch that is abandoned: %j', (command) => {
+  const { a, client, cluster, replies } = start({}, false);
+  a.replies = { BLPOP: null, INCR: null };
+  cluster.ask(client, command);
+  cluster.config.renewal = '*3\r\n:0\r\n:1\r\n+not yet\r\n';
+  cluster.pass(1100);
+  a.sessions[command === POP ? 1 : 0].send('+done\r\n');
+  cluster.push({ epoch: 2, master: 'a', state: 'switching' });
+  cluster.pass(1500);
+  expect([cluster.push({ epoch: 2, master: 'a' }), replies()]).toEqual([cluster.inForce, '']);
+  cluster.grant();
+  cluster.pass(200);
+  expect(replies()).toBe('+done');
+});
+
+test('a script that may have written before it was refused is not repeated', () => {
+  const { a, client, cluster } = start();
+  a.replies['EVAL'] = `-CLUSTERDOWN Slot ${slotOf(LOWER)} is moving to another group script: 1f, on @user_script:2.`;
+  expect(cluster.ask(client, `EVAL x 1 ${LOWER}\r\n`)).toMatch(/^-CLUSTERDOWN/);
+});
+
 test.each(['failover', 'restart'])('WAIT confirms no write from before a %s', (loss) => {
   const outcome = (): string => {
     const { a, client, cluster } = start();

@@ -15,7 +15,7 @@ import type { ProxyNode } from '../proxy-node';
 import { blockTimeoutAt } from '../routing/argument-checks';
 import { keyNamesOf } from '../routing/command-facts';
 import { FORWARD } from '../routing/route';
-import { groupBitOf } from '../servers/backend';
+import { groupBitOf, mayHaveFailedOver } from '../servers/backend';
 import { afterAwake } from '../servers/patience';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
@@ -134,7 +134,7 @@ class BlockedCommand implements BlockingTask {
     }
     node.pinned.release(link);
     if (!mayRepeat) {
-      if (this.spec.isWrite && !isNull(reply)) session.writtenGroups |= groupBitOf(link.group.id);
+      if (this.spec.isWrite && !isNull(reply)) this.noteWrite(link);
       session.endTask(reply);
       node.tracing.tracking.afterPinned(session, this.spec, this.args);
     } else if (this.unblocked !== null || node.beginTurn() >= this.untilMs) {
@@ -142,6 +142,12 @@ class BlockedCommand implements BlockingTask {
     } else {
       node.world.timers.after(RETRY_AFTER_MS, () => this.attempt());
     }
+  }
+
+  private noteWrite({ group }: PinnedLink): void {
+    const { node, session } = this;
+    session.writtenGroups |= groupBitOf(group.id);
+    if (mayHaveFailedOver(group, node.router.view.group(group.id))) session.lostGroups |= groupBitOf(group.id);
   }
 
   private endWithoutData(): void {

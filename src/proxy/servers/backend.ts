@@ -9,7 +9,7 @@
  * - Each command gets exactly one answer. After a lost connection, retries.ts decides which.
  * - No reply passes from a connection whose epoch is lower than the view's, except those that a planned change of
  *   master waits for. If another server may have been master meanwhile, the connection is severed before the view is
- *   used.
+ *   used. A server that fences itself is exempt once its group serves again.
  * - A slow or unreachable server affects only commands for its slots. The proxy reconnects in the background, at growing
  *   random intervals, so that many proxies do not connect at the same moment.
  */
@@ -341,7 +341,9 @@ export class Backend extends Pipeline implements LinkOwner {
     // No retry may be sent before the new epoch.
     if (group.epoch !== before.epoch) this.isReady = false;
     if (group.state !== before.state) this.endWaitTimeout();
-    const mayHaveBeenReplaced = group.id !== before.id || mayHaveFailedOver(before, group);
+    const mayHaveBeenReplaced =
+      group.id !== before.id ||
+      (mayHaveFailedOver(before, group) && !this.node.fence.trustsAfterChange(this.id, group));
     if (mayHaveBeenReplaced && this.owed > 0 && !isFailpointOn('stale-epoch-reply-accepted')) this.sever();
     if (group.state === 'failing-over') this.sever();
     if (group.state === 'serving') this.endDrain();
@@ -382,20 +384,25 @@ export class Backend extends Pipeline implements LinkOwner {
   }
 
   /** The server is not a master in the newest view. */
-  retire(): void {
-    if (this.isRetiring) return;
+  retire(mayBeDead = false): void {
     this.isRetiring = true;
     if (this.owed === 0) this.close();
-    else this.drain();
+    else this.drain(mayBeDead);
   }
 
-  /** Lets commands in flight finish. There is a limit only if the change of master must wait for this proxy. */
-  private drain(): void {
-    if (this.owed === 0 || this.node.fence.fencesItself(this.id)) return;
-    this.cancelDrain ??= afterAwake(this.node.world.timers, DRAIN_MS, () => {
-      if (this.isRetiring) this.close();
-      else this.sever();
-    });
+  /**
+   * Lets commands in flight finish. There is a limit if the change of master must wait for this proxy. Without a lease it
+   * does not, and the end of the change decides about the replies.
+   */
+  private drain(mayBeDead = false): void {
+    if (this.owed === 0 || (this.node.fence.fencesItself(this.id) && !mayBeDead)) return;
+    const expired = (): void => (this.isRetiring ? this.close() : this.sever());
+    this.cancelDrain ??= afterAwake(
+      this.node.world.timers,
+      DRAIN_MS,
+      expired,
+      () => this.isWithheld && !this.isRetiring,
+    );
   }
 
   private endDrain(): void {

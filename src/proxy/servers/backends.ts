@@ -4,7 +4,7 @@
  * The table is rebuilt for each new view, so that routing a command is one array access. Connections are kept if the
  * new view still has their server as a master, with all commands in flight. Other connections are retired: their
  * commands may finish. But if a group has replaced its master, the connection to the former one is closed at once,
- * because its replies are not valid any more. Held slots have a stand-in, which never connects (held-slots.ts).
+ * unless that server fences itself. Held slots have a stand-in, which never connects (held-slots.ts).
  */
 import { isFailpointOn } from '../../base';
 import { SLOT_COUNT, type ClusterView, type Group, type Member, type SlotId, type SlotRouter } from '../../slots';
@@ -99,8 +99,9 @@ export class Backends {
     this.holdSlots(router.view);
     this.version = router.view.version;
     for (const backend of unused) {
-      if (isReplaced(backend, router.view) && !isFailpointOn('stale-epoch-reply-accepted')) backend.close();
-      else backend.retire();
+      if (!isReplaced(backend, router.view) || isFailpointOn('stale-epoch-reply-accepted')) backend.retire();
+      else if (this.node.fence.trustsAfterChange(backend.id, router.view.group(backend.group.id))) backend.retire(true);
+      else backend.close();
     }
     if (isUsed2) for (const backend of this.owners2) backend.open();
     if (isUsed3) for (const backend of this.owners3) backend.open();

@@ -85,6 +85,11 @@ export class PinnedLink extends SideLink {
     if (!this.isWithheld && (this.isRetired || !this.isBlocked)) super.checkTimeout(nowMs);
   }
 
+  closeSoon(): void {
+    const awaitsLease = (): boolean => this.isWithheld && !this.isClosed;
+    afterAwake(this.node.world.timers, RETIRE_MS_MAX, () => this.close(), awaitsLease);
+  }
+
   override close(): void {
     if (!this.isClosed && !this.isAtRest && this.owed > 0) this.node.abandoned.add(this.member.id, this.link.identity);
     super.close();
@@ -186,7 +191,7 @@ export class PinnedPool {
 
   /** Must be called when the view or the lease has changed. */
   review(hasNewRules = false): void {
-    const { fence, router, world } = this.node;
+    const { fence, router } = this.node;
     const { heldSlots } = router.view;
     const isLeaving = ({ group, slot }: PinnedLink): boolean =>
       slot !== null && (hasNewRules || heldSlots.includes(slot) || router.groupOf(slot)?.id !== group.id);
@@ -194,13 +199,22 @@ export class PinnedPool {
       const now = router.view.group(link.group.id);
       const { id } = link.member;
       const isMaster = now?.master?.id === id;
-      if (now === null || mayHaveFailedOver(link.group, now) || (!isMaster && !fence.fencesItself(id))) {
+      const mayBeDead = mayHaveFailedOver(link.group, now);
+      const isMisrouted = hasNewRules && fence.withholds(id);
+      if (
+        now === null ||
+        isMisrouted ||
+        (mayBeDead ? !fence.trustsAfterChange(id, now) : !isMaster && !fence.fencesItself(id))
+      ) {
         link.close();
-      } else if (now.state !== 'serving' || !isMaster || isLeaving(link)) {
-        if (!link.isOutdated && !fence.fencesItself(id)) afterAwake(world.timers, RETIRE_MS_MAX, () => link.close());
+      } else if (mayBeDead || now.state !== 'serving' || !isMaster || isLeaving(link)) {
+        if (mayBeDead || !fence.fencesItself(id)) link.closeSoon();
+        if (!mayBeDead) link.group = now;
         link.isOutdated = true;
-        link.group = now;
         this.retire(link);
+      } else if (link.isOutdated) {
+        // The change was abandoned. A reply that waits for a lease must not prevent that lease.
+        link.isOutdated = false;
       } else if (link.isBlocked && link.slot !== null && !fence.allows(id)) {
         // Consumers of other proxies can take the next element at once.
         this.retire(link);

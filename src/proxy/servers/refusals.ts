@@ -26,6 +26,8 @@ import { NOT_RUN, RETRIES_MAX, RETRY_AFTER_MS } from './retries';
 
 /** Servers give these errors only before the first write of a script. Any other may be the script's own. */
 const SCRIPT_NOT_RUN = /^(?:READONLY (?:You can't write|Can not run)|CLUSTERDOWN The (?:lease|view) of this )/;
+/** Within a script, this error has the place in the script behind it. */
+const SLOT_REFUSED = /^CLUSTERDOWN Slot (\d+) (?:belongs|is moving) to another group$/;
 const positions = new KeyPositions();
 
 /** Is called for each error reply, before it is passed to its ticket. Returns whether a Repetition gets it. */
@@ -50,7 +52,7 @@ function isRefusal(node: ProxyNode, { receiver }: Ticket, command: ReceivedComma
   if (!NOT_RUN.test(error)) return false;
   const spec = resolve(commands, command)!;
   if (spec.family !== 'scripting' || !spec.movableKeys) return true;
-  return SCRIPT_NOT_RUN.test(error) || error.startsWith(`CLUSTERDOWN Slot ${slotsOf(node, spec, command)[0]} `);
+  return SCRIPT_NOT_RUN.test(error) || Number(SLOT_REFUSED.exec(error)?.[1]) === slotsOf(node, spec, command)[0];
 }
 
 /** The slot of each key. */
