@@ -175,6 +175,8 @@ export class Reconciler implements ControlPart {
   private ordersFor(group: Group, member: Member, report: MemberReport): readonly (readonly string[])[] | null {
     const { master } = group;
     if (group.engine !== 'redis' || master === null) return null;
+    // A new process shows whose data it has only when it has loaded them.
+    if (report.isLoading && report.runId !== this.host.state.members.get(member.id)?.runId) return null;
     if (isReplaced(this.host.state, this.monitor, group)) return this.detach(group, member, report);
     if (group.state !== 'serving') return null;
     if (member.id === master.id) {

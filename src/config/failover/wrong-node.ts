@@ -31,7 +31,7 @@ function reasonOf(state: ConfigState, member: IndexedMember, found: FoundNode): 
   const { group } = member;
   const { cluster, dataGroup, duty, node, report } = found.info;
   if (cluster !== '' && cluster !== state.clusterId) return `belongs to another cluster, ${cluster}`;
-  if (report.hasKeys && dataGroup >= 0 && dataGroup !== group.id)
+  if ((report.hasKeys || report.isLoading) && dataGroup >= 0 && dataGroup !== group.id)
     return `has the data of group ${dataGroup}, not of group ${group.id}`;
   if (found.twin !== null) return `is the same process as the member ${found.twin}`;
   const hasNode = ({ members }: Group): boolean => members.some((each) => each.node === node);
