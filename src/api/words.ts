@@ -70,6 +70,8 @@ export const CONTROL_WORDS = {
   'moves pause': command('MOVE PAUSE', 'now'),
   'moves resume': command('MOVE RESUME'),
   'moves cancel': command('MOVE CANCEL'),
+  'strays list': command('STRAYS LIST'),
+  'strays move': command('STRAYS MOVE', 'keep'),
   import: command('DUALWRITE START FROM', 'force'),
   raw: (words) => [...words],
 } satisfies Record<string, Words>;

@@ -3,10 +3,11 @@
  * cachectl does not stop them.
  */
 import { rebalanceStart } from '../api';
-import { realTimers, sleep } from '../base';
+import { realTimers, sleep, sum } from '../base';
 import type { MoveListReply, RebalancePlanReply } from '../config';
 import { EXIT, Failure } from './failure';
 import { movesText, planText, progressLine } from './move-texts';
+import { textOf } from './present';
 import { change, long, progressOf, read, type Verb, type VerbContext, type VerbOptions } from './verb';
 
 const POLL_MS = 100;
@@ -50,6 +51,11 @@ export const MOVE_VERBS: readonly Verb[] = [
   }),
   change('moves resume', '', 'go on after a pause'),
   change('moves cancel', '<move>', 'end a move, or all; its slots stay where they are'),
+  read('strays list', '', 'keys that groups have in slots of other groups'),
+  long('strays move', '', 'bring these keys to the groups that own their slots', {
+    options: [['--keep <which>', 'if the owner has a key of that name: both (default), owner or stray']],
+    steps: moveStrays,
+  }),
 ];
 
 async function listMoves(context: VerbContext): Promise<MoveListReply> {
@@ -68,6 +74,23 @@ async function rebalance(context: VerbContext, words: readonly string[], options
   context.say(planText(plan));
   await context.confirm(options, { question: 'Move them?', yesDoes: 'moves them', declined: 'nothing was moved' });
   await queueMoves(context, rebalanceStart([plan.basis, plan.plan], options), options);
+}
+
+async function moveStrays(context: VerbContext, words: readonly string[]): Promise<void> {
+  type Rows = { group: number; keys: number; state: string; problem: string }[];
+  const sayProgress = progressOf(context);
+  let rows = (await context.ask(words, 'always')) as Rows;
+  while (rows.some(({ state }) => state === 'moving')) {
+    sayProgress(`${sum(rows, ({ keys }) => Math.max(0, keys))} keys are left`);
+    await sleep(realTimers, POLL_MS);
+    rows = (await context.ask(['STRAYS', 'LIST'], 'always')) as Rows;
+  }
+  context.show(rows, textOf(rows));
+  const conflict = 'keys stay, because their owner has keys of these names; choose with --keep owner or --keep stray';
+  const reasons = rows
+    .filter(({ keys }) => keys !== 0)
+    .map(({ group, keys, problem }) => `group ${group}: ${problem || `${keys} ${conflict}`}`);
+  if (reasons.length > 0) throw new Failure(EXIT.refused, reasons.join('\n'));
 }
 
 async function awaitMoves(context: VerbContext): Promise<void> {

@@ -51,6 +51,7 @@ const PARENTS: Readonly<Record<string, string>> = {
   groups: 'groups of servers: one master, its replicas',
   slots: 'slots, and which group owns them',
   moves: 'slots on their way to another group',
+  strays: 'keys in slots of other groups',
   nodes: 'data nodes, and their health',
   proxies: 'proxies that follow the view',
   users: 'users of the proxies',

@@ -55,10 +55,7 @@ export interface SlotFeedSource {
 /** `copying`: sends the keys as they were at the start. `following`: sends the changes since then. */
 export type SlotFeedPhase = 'copying' | 'following' | 'closed';
 
-/**
- * Commands cannot transfer every detail of a stream, so only very large streams are sent as commands. 256 nodes
- * usually take 1 MiB or less.
- */
+/** One RESTORE is much cheaper than a command for each entry of a stream. 256 nodes usually take 1 MiB or less. */
 const FEED_LIMITS: LargeLimits = { ...LARGE_LIMITS, streamNodes: 256 };
 /** The slots of a walk to which single keys are added. */
 const NO_SLOTS = new Uint8Array(SLOT_COUNT);

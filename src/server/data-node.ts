@@ -347,8 +347,7 @@ export class DataNode extends DeprecatedDataNode {
 
   /** @internal */ isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
     if (this.suspension.isActive) return this.suspension.holds(session, spec);
-    if (this.slotGate !== null && args !== undefined && this.slotGate.holds(spec, args, session.transaction))
-      return true;
+    if (this.slotGate !== null && args !== undefined && this.slotGate.holds(session, spec, args)) return true;
     if (this.pauses.mode === 'none') return false;
     const runsScript = (spec.flags & FLAG_RUNS_SCRIPT) !== 0 && args !== undefined;
     return this.pauses.holds(session, spec, runsScript ? this.scripting.flagsOf(spec, args) : spec.flags);

@@ -41,6 +41,7 @@ import { MONITOR_CLIENT_NAME } from '../views';
 import type { DataNode } from './data-node';
 import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';
+import { takeNote } from './moves/notes';
 import { NodeCall, type NodeHandler } from './node-call';
 import { REPLY_OFF, TURN_OUTPUT_BYTES_UNCHECKED, type Session } from './session';
 import type { Transaction } from './transaction';
@@ -48,6 +49,7 @@ import type { Transaction } from './transaction';
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
 /** The keys that these commands find expired are unrelated, so their DELs need no MULTI. */
 const FINDS_ANY_KEYS = commands.all.map(({ name }) => name === 'SCAN' || name === 'RANDOMKEY');
+const LISTS_KEYS: ReadonlySet<string> = new Set(['DBSIZE', 'KEYS', 'RANDOMKEY', 'SCAN']);
 /** In place of the position of a reply: `write-quorum` was 0 when the command began. */
 const NO_QUORUM = -1;
 
@@ -63,7 +65,7 @@ export class Dispatch {
   constructor(private readonly node: DataNode) {
     this.call = new NodeCall(node);
     this.nowMs = node.world.clock.monotonicMs;
-    this.handlerOf = commands.all.map((spec) => handlers[spec.name] ?? null);
+    this.handlerOf = commands.all.map((spec) => handlerFor(spec));
   }
 
   /** The client whose command is running, or ran last. */
@@ -141,7 +143,11 @@ export class Dispatch {
         return;
       }
     }
-    if (node.slotGate !== null && this.isMisplaced(session, spec, args)) return;
+    if (session.routedVersion !== null && session.routedVersion < node.proxySessions.versionMin) {
+      const refusal = node.proxySessions.reasonAgainst(session, spec);
+      if (refusal !== null) return this.reject(session, spec, refusal);
+    }
+    if (node.slotGate !== null && !node.slotGate.hasPassed && this.isMisplaced(session, spec, args)) return;
     const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
     if (needsMemory && node.isOutOfMemory()) {
       this.reject(session, spec, OUT_OF_MEMORY);
@@ -176,9 +182,9 @@ export class Dispatch {
     return reason !== null;
   }
 
-  /** Refuses a command for a slot that is moving, or has moved. */
+  /** Refuses a command for a slot that is moving, or is not of this group. */
   private isMisplaced(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
-    const reason = this.node.slotGate?.reasonAgainst(spec, args, session.transaction) ?? null;
+    const reason = this.node.slotGate?.reasonAgainst(session, spec, args) ?? null;
     if (reason !== null) this.reject(session, spec, reason);
     return reason !== null;
   }
@@ -374,6 +380,19 @@ export class Dispatch {
     session.reply.error(error);
     this.node.statistics.errors.count(error);
   }
+}
+
+/** The few commands that moves concern get their extra step here, so that the others pay nothing for it. */
+function handlerFor({ name }: CommandSpec): NodeHandler | null {
+  const handler = handlers[name] ?? null;
+  if (handler === null) return null;
+  if (name === 'ECHO') return (call) => (call.isReplay ? takeNote(call) : handler(call));
+  if (!LISTS_KEYS.has(name)) return handler;
+  return (call) => {
+    const { slotGate } = call.node;
+    if (slotGate === null || call.isInScript) handler(call);
+    else slotGate.withoutStrays(handler, call);
+  };
 }
 
 /** An argument can be a few bytes longer than the longest string of V8. */

@@ -18,7 +18,7 @@ export { SlotRouter } from './router';
 export { spread, type Move } from './plan';
 export { batchesOf, planByCount, planBySize, type GroupShare } from './plan';
 export { parseSlots, slotsText } from './slot-list';
-export type { Leftovers, SlotMove } from './moves';
+export { holdMsMax, type Departure, type Leftovers, type SlotMove } from './moves';
 export { JOB_QUEUE_RULES, SlotRules } from './rules';
 export {
   DUAL_WRITE_MODES,

@@ -11,7 +11,7 @@ export interface SlotMove {
   readonly attempt: number;
   /** While it is not 0, proxies hold commands for the slots back. */
   readonly hold: number;
-  /** False until a target of stock servers was found empty. Before that, keys that it has in the slots are its own. */
+  /** False until the target was found empty. Before that, keys that it has in the slots are its own. */
   readonly mayCopy: boolean;
   /** See slot-list.ts. */
   readonly slots: string;
@@ -30,4 +30,21 @@ export interface SlotMove {
 export interface Leftovers {
   readonly group: number;
   readonly slots: string;
+}
+
+/**
+ * Slots whose keys became leftovers of a group in the view with this version. It stays in the view after their removal,
+ * also if the slots come back, because older data may reappear. A group has only the last departure of each slot.
+ */
+export interface Departure extends Leftovers {
+  readonly version: number;
+}
+
+const HOLD_GROWTH_MAX = 16;
+/** A hold does not grow beyond this, because proxies give up on a command after 5 s by default. */
+const GROWN_HOLD_MS_MAX = 3000;
+
+/** How long a hold may last after others have failed, if `move-hold-ms` has this value. */
+export function holdMsMax(firstMs: number): number {
+  return Math.max(firstMs, Math.min(HOLD_GROWTH_MAX * firstMs, GROWN_HOLD_MS_MAX));
 }

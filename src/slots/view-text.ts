@@ -7,7 +7,8 @@
  * control plane. Any fault raises a CacheError BAD_VIEW that names the path of the value.
  */
 import { DUAL_WRITE_MODES, DUAL_WRITE_PHASES, type DualWrite } from './dual-write';
-import type { Leftovers, SlotMove } from './moves';
+import type { Departure, Leftovers, SlotMove } from './moves';
+import { parseSlots, slotsText } from './slot-list';
 import { SLOT_COUNT } from './slot-of';
 import {
   GROUP_MEMBERS_MAX,
@@ -45,6 +46,7 @@ export interface ViewParts {
   readonly held?: readonly SlotRange[];
   readonly moves?: readonly SlotMove[];
   readonly leftovers?: readonly Leftovers[];
+  readonly departures?: readonly Departure[];
 }
 
 /** An owner needs at least one slot, so more groups than slots make no sense. */
@@ -68,6 +70,7 @@ export function readViewParts(source: unknown): ViewParts {
     held: list(view['held'] ?? [], 'held', SLOT_COUNT).map(readRange),
     moves: list(view['moves'] ?? [], 'moves', SLOT_COUNT).map(readMove),
     leftovers: list(view['leftovers'] ?? [], 'leftovers', GROUPS_MAX).map(readLeftovers),
+    departures: list(view['departures'] ?? [], 'departures', GROUPS_MAX * SLOT_COUNT).map(readDeparture),
   };
 }
 
@@ -144,6 +147,16 @@ function readLeftovers(value: unknown, index: number): Leftovers {
   const path = `leftovers[${index}]`;
   const { group, slots } = record(value, path);
   return { group: number(group, `${path}.group`), slots: text(slots, `${path}.slots`) };
+}
+
+function readDeparture(value: unknown, index: number): Departure {
+  const path = `departures[${index}]`;
+  const fields = record(value, path);
+  return {
+    group: number(fields['group'], `${path}.group`),
+    slots: slotsText(parseSlots(text(fields['slots'], `${path}.slots`))),
+    version: number(fields['version'], `${path}.version`),
+  };
 }
 
 function readRange(value: unknown, index: number): SlotRange {

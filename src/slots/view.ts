@@ -31,7 +31,7 @@ import {
   type Member,
   type MemberParts,
 } from './groups';
-import type { Leftovers, SlotMove } from './moves';
+import type { Departure, Leftovers, SlotMove } from './moves';
 import { SlotRules } from './rules';
 import { parseSlots } from './slot-list';
 import { SLOT_COUNT, type SlotId } from './slot-of';
@@ -62,6 +62,7 @@ export class ClusterView {
   readonly external: Group | null;
   readonly moves: readonly SlotMove[];
   readonly leftovers: readonly Leftovers[];
+  readonly departures: readonly Departure[];
   private readonly groupsById = new Map<number, Group>();
   private readonly owners = new Int16Array(SLOT_COUNT).fill(GROUP_NONE);
 
@@ -101,6 +102,7 @@ export class ClusterView {
     for (const range of [...slots, ...held]) this.assign(range);
     this.moves = moves;
     this.leftovers = leftovers;
+    this.departures = (parts.departures ?? []).filter(({ group }) => this.group(group)?.master != null);
     this.checkMoves();
     this.dualWrite = dualWrite;
     this.external = dualWrite === null ? null : externalGroupOf(dualWrite, slots);
@@ -134,7 +136,7 @@ export class ClusterView {
         epoch,
         engine,
         state,
-        members: members.map(({ id: _, ...member }) => member),
+        members: members.map(({ id: _id, ...member }) => member),
       })),
       slots: this.ranges(),
       ...(this.rules.texts.length > 0 ? { rules: this.rules.texts } : {}),
@@ -142,6 +144,7 @@ export class ClusterView {
       ...(this.dualWrite === null ? {} : { dualWrite: this.dualWrite }),
       ...(this.moves.length > 0 ? { moves: this.moves } : {}),
       ...(this.leftovers.length > 0 ? { leftovers: this.leftovers } : {}),
+      ...(this.departures.length > 0 ? { departures: this.departures } : {}),
     };
   }
 

@@ -84,3 +84,4 @@ export { compareBytes } from './structures/members';
 export { LOOKAHEAD_MAX } from './tables/lookahead';
 export type { Packing, ValueType } from './value-type';
 export { forEachKey, scan } from './walk';
+export { CONSUMER_ACTIVE, noteOf, SWEEP_MARK } from './notes';

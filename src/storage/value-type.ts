@@ -34,6 +34,8 @@ export interface ValueType<Cursor extends Collection = Collection, Name extends 
   readonly rdb: RdbCodec<Cursor>;
   /** Writes the commands that create the value under `value.keyView`, for append-only files. */
   writeCommands(value: Cursor, out: Output, keyspace: Keyspace): void;
+  /** Writes notes (notes.ts) with what a DUMP payload lacks. */
+  writeNotes?(value: Cursor, out: Output, keyspace: Keyspace): void;
   /** How snapshots write a large value in parts. It is null if values are always written in one piece. */
   readonly parts: PartCodec<Cursor> | null;
   /** Estimates the memory of a value with a root, without its record, from at most `samples` elements or nodes. */
@@ -86,6 +88,8 @@ export interface PartCodec<Cursor extends Collection> {
   readonly rest: {
     encode(value: Cursor, writer: RdbWriter): void;
     writeCommands(value: Cursor, out: Output, key: Bytes, keyspace: Keyspace): void;
+    /** Writes the commands that must come before those of the parts. */
+    writeHead?(value: Cursor, out: Output, key: Bytes, keyspace: Keyspace): void;
   } | null;
 }
 

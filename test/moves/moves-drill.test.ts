@@ -320,7 +320,8 @@ test('a master removes no leftovers by a view that it knows to be old, because t
   await fill(proxies[0], 10, '{t}');
   const moves = source.node.moves!;
   const removal = new LeftoverRemoval(source.node, moves);
-  removal.follow([SLOT]);
+  moves.view = moves.view.withSlots(SLOT, SLOT, 2).with({ leftovers: [{ group: 1, slots: String(SLOT) }] });
+  removal.follow();
   const keysAfterRun = (isBehind: boolean): number => {
     moves.isBehind = isBehind;
     removal.run(() => false);

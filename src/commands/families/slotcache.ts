@@ -97,7 +97,7 @@ export const SLOTCACHE_COMMANDS = {
     cost: 'O(N) where N is the number of slots',
   },
   'SLOTCACHE LEFTOVERS': {
-    usage: 'group version',
+    usage: 'group version [run-id]',
     flags: 'admin noscript no_multi loading stale',
     reply: 'bulk',
     does: 'Reports which slots that have left a group have no keys there any more.',
@@ -149,5 +149,14 @@ export const SLOTCACHE_COMMANDS = {
     since: '7.2.0',
     notInRedis: true,
     cost: 'O(1)',
+  },
+  'SLOTCACHE STRAYS': {
+    usage: '[BOTH | OWNER | STRAY]',
+    flags: 'admin noscript no_multi',
+    reply: 'bulk',
+    does: 'Reports the keys in slots of other groups. With a choice of what to keep, it brings them to their owners.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) where N is the number of slots',
   },
 } as const satisfies Readonly<Record<string, Declaration>>;

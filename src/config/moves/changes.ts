@@ -4,11 +4,19 @@
  * An attempt relies on the two masters with which it began. Any command that replaces one of them also ends the attempt,
  * in the same entry (`withoutStaleAttempts`). So of a failover and a change of owner, the first in the log wins. When an
  * attempt ends, the group that does not get the slots has leftovers in them, and nothing is copied there before it has
- * removed them.
+ * removed them. A departure records that for good, so that nodes recognise the leftovers in older data.
  */
 import { createHash } from 'node:crypto';
 import { isFailpointOn } from '../../base';
-import { parseSlots, slotsText, type ClusterView, type Group, type Leftovers, type SlotMove } from '../../slots';
+import {
+  parseSlots,
+  slotsText,
+  type ClusterView,
+  type Departure,
+  type Group,
+  type Leftovers,
+  type SlotMove,
+} from '../../slots';
 import type { ConfigCommand } from '../state/records';
 import { refuse, requireGroup, type StateParts } from '../state/state-parts';
 import {
@@ -38,6 +46,7 @@ export function movesChangedBy(state: StateParts, command: MoveCommand, atMs: nu
   const { view } = state;
   const moves = movesOf(state);
   const now = { view, moves };
+  const version = view.version + 1;
   switch (command.does) {
     case 'queue-moves':
       return queueMoves(state, command);
@@ -47,7 +56,7 @@ export function movesChangedBy(state: StateParts, command: MoveCommand, atMs: nu
       return { moves, view: withMove(view, attemptOf(view, command.attempt), { mayCopy: true }) };
     case 'requeue-move': {
       const move = attemptOf(view, command.attempt);
-      const requeued = requeue(now, move, command.reason);
+      const requeued = requeue(now, move, command.reason, version);
       return command.halves ? halve(requeued, move.id) : requeued;
     }
     case 'hold-slots':
@@ -64,10 +73,13 @@ export function movesChangedBy(state: StateParts, command: MoveCommand, atMs: nu
     case 'clear-leftovers':
       return { moves, view: clearLeftovers(view, command) };
     case 'pause-moves':
-      return (command.isAtOnce ? view.moves : []).reduce<Moving>((each, move) => requeue(each, move, 'paused'), {
-        view,
-        moves: { ...moves, isPaused: true },
-      });
+      return (command.isAtOnce ? view.moves : []).reduce<Moving>(
+        (each, move) => requeue(each, move, 'paused', version),
+        {
+          view,
+          moves: { ...moves, isPaused: true },
+        },
+      );
     case 'resume-moves':
       return { view, moves: { ...moves, isPaused: false } };
     case 'set-weight':
@@ -100,24 +112,50 @@ export function checkAgainstMoves(state: StateParts, command: ConfigCommand): vo
 
 /** The changes of moves that follow from another command. */
 export function withoutStaleAttempts(before: StateParts, after: StateParts): Partial<Moving> {
-  if (after.moves === undefined) return {};
-  const { view } = after;
   const hasChanged = (id: number): boolean => {
-    const [was, is] = [before.view.group(id)!, view.group(id)!];
+    const [was, is] = [before.view.group(id)!, after.view.group(id)!];
     return was.epoch !== is.epoch || runIdOf(before, was) !== runIdOf(after, is);
   };
+  const departures = after.view.departures.filter(
+    ({ group }) =>
+      keepsDepartures(before.view, after.view, group) &&
+      !(isFailpointOn('leftovers-forgotten-by-new-master') && hasChanged(group)),
+  );
+  const view = departures.length === after.view.departures.length ? after.view : after.view.with({ departures });
+  if (after.moves === undefined) return view === after.view ? {} : { view };
+  const floors = after.moves.floors?.filter(({ group }) => view.group(group)?.master != null);
   let now: Moving = {
     view,
-    moves: { ...after.moves, weights: after.moves.weights.filter(({ group }) => view.group(group)) },
+    moves: {
+      ...after.moves,
+      ...(floors && { floors }),
+      weights: after.moves.weights.filter(({ group }) => view.group(group)),
+    },
   };
   for (const move of isFailpointOn('give-ignores-epochs') ? [] : view.moves) {
     const group = [move.source, move.target].find(hasChanged);
-    if (group !== undefined) now = requeue(now, move, `group ${group} changes its master`);
+    if (group !== undefined) now = requeue(now, move, `group ${group} changes its master`, before.view.version + 1);
   }
   const isForgotten = ({ group }: Leftovers): boolean =>
     view.group(group)!.master === null || (isFailpointOn('leftovers-forgotten-by-new-master') && hasChanged(group));
   const leftovers = now.view.leftovers.filter((each) => !isForgotten(each));
   return leftovers.length === now.view.leftovers.length ? now : { ...now, view: now.view.with({ leftovers }) };
+}
+
+/**
+ * Departures prove that keys are leftovers only while the slots have the same keys, and the sweep marks of the group
+ * advance. A server of an older version does not advance them.
+ */
+function keepsDepartures(before: ClusterView, after: ClusterView, group: number): boolean {
+  const formerMembers = before.group(group)?.members;
+  if (formerMembers === undefined) return true;
+  const hadNode = (id: string): boolean => formerMembers.some((each) => each.id === id && each.node !== undefined);
+  return (
+    String(before.rules.texts) === String(after.rules.texts) &&
+    after
+      .group(group)!
+      .members.every(({ id, node, role }) => node !== undefined || (role === 'replica' && !hadNode(id)))
+  );
 }
 
 /** Returns the run id of the group's master; '' if it is unknown. */
@@ -149,7 +187,7 @@ function queueMoves(state: StateParts, command: Command<'queue-moves'>): Moving 
       moving.set(slot, move);
     }
     queue.push(move);
-    if (clears) view = view.with({ leftovers: leftoversWith(view, target, slots) });
+    if (clears) view = withLeftovers(view, target, slots, state.view.version + 1);
   }
   if (state.members.has(via)) refuse(`${via} is in a group, so it cannot be a relay`);
   const firstId = moves.queue.length === 0 ? moves.nextId : moves.firstId;
@@ -170,7 +208,8 @@ function beginMove(state: StateParts, { exporter, id, importer }: Command<'begin
     id,
     attempt,
     hold: 0,
-    mayCopy: to.engine === 'slotcache',
+    // An older cache-server does not look whether it has keys in the slots.
+    mayCopy: to.engine === 'slotcache' && to.master!.node === undefined,
     slots,
     source,
     target,
@@ -182,12 +221,28 @@ function beginMove(state: StateParts, { exporter, id, importer }: Command<'begin
   return { view: view.with({ moves: [...view.moves, move] }), moves: changed(moves, id, { attempts: attempts + 1 }) };
 }
 
-function giveSlots({ moves, view }: Moving, { hold, holdMs, keys }: Command<'give-slots'>, atMs: number): Moving {
+function giveSlots(
+  { moves, view }: Moving,
+  { floor, hold, holdMs, keys }: Command<'give-slots'>,
+  atMs: number,
+): Moving {
   const move = holdOf(view, hold);
   const given = withoutAttempt(view, move).withRanges(parseSlots(move.slots).map((slot) => [slot, slot, move.target]));
+  // Other targets have not saved the keys, so a copy that reappears at the source may be the only one.
+  const isSaved = view.group(move.target)!.master!.node !== undefined;
+  const floors = floor && [
+    ...(moves.floors ?? []).filter(({ group }) => group !== move.target),
+    { group: move.target, stream: floor.stream, offset: floor.offset },
+  ];
   return {
-    view: given.with({ leftovers: leftoversWith(given, move.source, move.slots) }),
-    moves: ended(moves, move.id, { outcome: 'done', reason: '', keys, holdMs, endedAtMs: atMs }),
+    view: withLeftovers(given, move.source, move.slots, isSaved ? view.version + 1 : null),
+    moves: ended({ ...moves, ...(floors && { floors }) }, move.id, {
+      outcome: 'done',
+      reason: '',
+      keys,
+      holdMs,
+      endedAtMs: atMs,
+    }),
   };
 }
 
@@ -195,7 +250,7 @@ function cancelMoves(before: Moving, { ids, outcome, reason }: Command<'cancel-m
   let now = before;
   for (const id of ids ?? before.moves.queue.map((move) => move.id)) {
     const begun = now.view.moves.find((move) => move.id === id);
-    if (begun !== undefined) now = requeue(now, begun, reason);
+    if (begun !== undefined) now = requeue(now, begun, reason, before.view.version + 1);
     now = { ...now, moves: ended(now.moves, id, { outcome, reason, keys: 0, holdMs: 0, endedAtMs: atMs }) };
   }
   return now;
@@ -209,12 +264,14 @@ function clearLeftovers(view: ClusterView, { epoch, group, slots }: Command<'cle
   return view.with({ leftovers: rest === '' ? others : [...others, { group, slots: rest }] });
 }
 
-function requeue({ moves, view }: Moving, move: SlotMove, reason: string): Moving {
-  const leftovers =
-    !move.mayCopy || isFailpointOn('abandoned-copy-forgotten')
-      ? view.leftovers
-      : leftoversWith(view, move.target, move.slots);
-  return { view: withoutAttempt(view, move).with({ leftovers }), moves: changed(moves, move.id, { reason }) };
+/** @param version that of the view which the command makes */
+function requeue({ moves, view }: Moving, move: SlotMove, reason: string, version: number): Moving {
+  const rest = withoutAttempt(view, move);
+  const hasCopy = move.mayCopy && !isFailpointOn('abandoned-copy-forgotten');
+  return {
+    view: hasCopy ? withLeftovers(rest, move.target, move.slots, version) : rest,
+    moves: changed(moves, move.id, { reason }),
+  };
 }
 
 function halve({ moves, view }: Moving, id: number): Moving {
@@ -242,9 +299,19 @@ function withoutAttempt(view: ClusterView, { id }: SlotMove): ClusterView {
   return view.with({ moves: view.moves.filter((each) => each.id !== id) });
 }
 
-function leftoversWith(view: ClusterView, group: number, slots: string): Leftovers[] {
+/** @param version that of the departure; null for none */
+function withLeftovers(view: ClusterView, group: number, slots: string, version: number | null): ClusterView {
   const all = slotsText([...view.leftoversOf(group), ...parseSlots(slots)]);
-  return [...view.leftovers.filter((each) => each.group !== group), { group, slots: all }];
+  const leftovers = [...view.leftovers.filter((each) => each.group !== group), { group, slots: all }];
+  const isRecorded = version !== null && view.group(group)!.members.every(({ node }) => node !== undefined);
+  return view.with({ leftovers, ...(isRecorded && { departures: departuresWith(view, { group, slots, version }) }) });
+}
+
+function departuresWith({ departures }: ClusterView, added: Departure): Departure[] {
+  const gone = new Set(parseSlots(added.slots));
+  const restOf = ({ slots }: Departure): string => slotsText(parseSlots(slots).filter((slot) => !gone.has(slot)));
+  const earlier = departures.map((each) => (each.group === added.group ? { ...each, slots: restOf(each) } : each));
+  return [...earlier.filter(({ slots }) => slots !== ''), { ...added, slots: slotsText(gone) }];
 }
 
 function changed(moves: MoveState, id: number, changes: Partial<QueuedMove>): MoveState {

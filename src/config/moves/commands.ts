@@ -17,6 +17,8 @@ export interface MoveRoute {
 
 export type MoveRequest =
   | { readonly verb: 'change'; readonly command: ConfigCommand }
+  /** @param keep which key stays if the owner has one too; null only asks */
+  | { readonly verb: 'strays'; readonly keep: string | null }
   | { readonly verb: 'plan'; readonly by: Measure; readonly groups: readonly number[] | null }
   | ({ readonly verb: 'move'; readonly slots: string; readonly target: number } & MoveRoute)
   | ({ readonly verb: 'drain'; readonly group: number } & MoveRoute)
@@ -119,6 +121,24 @@ export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
     usage: '',
     does: 'Ends MOVE PAUSE.',
     run: () => changeMoves({ does: 'resume-moves' }),
+  },
+  'STRAYS LIST': {
+    usage: '',
+    does: 'The keys that each group of cache-servers has in slots of other groups, without the leftovers of moves.',
+    isRead: true,
+    patienceMs: PATIENCE_MS,
+    run: () => request({ verb: 'strays', keep: null }),
+  },
+  'STRAYS MOVE': {
+    usage: '[KEEP both|owner|stray]',
+    does: 'Begins to bring these keys to their owners. KEEP: which key stays if the owner has one of that name (both).',
+    patienceMs: PATIENCE_MS,
+    run({ options }) {
+      const keep = (options.get('KEEP') ?? 'both').toLowerCase();
+      return /^(?:both|owner|stray)$/.test(keep)
+        ? request({ verb: 'strays', keep })
+        : error('ERR keep both, owner or stray');
+    },
   },
 };
 

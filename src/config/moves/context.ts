@@ -16,6 +16,8 @@ const RELAY_PING_MS = 100;
 export class MoveContext {
   /** The run ids of the proxies that can hold slots back. */
   readonly capableProxies = new Set<string>();
+  /** How often the limit of a hold has been doubled. The next move inherits it, because the machines are as slow. */
+  holdDoublings = 0;
   /** The connections to relays, by address. A relay is in no group, so the monitor does not watch it. */
   private readonly relays = new Map<string, MemberConnection>();
 

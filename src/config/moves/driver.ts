@@ -50,6 +50,7 @@ export class MoveDriver implements ControlPart {
     for (const attempt of this.attempts.values()) attempt.stop();
     for (const each of [this.attempts, this.removals, this.begunMs, this.context.capableProxies]) each.clear();
     this.context.keepRelaysConnected([]);
+    this.context.holdDoublings = 0;
     this.progress.reset();
   }
 
@@ -152,19 +153,29 @@ export class Removal {
       this.why = 'no cache-server is there to remove the keys; start the relay again';
       return;
     }
+    const runId = runIdOf(context.host.state, group);
+    if (group.engine === 'redis' && context.monitor.info(group.master!.id)?.report.runId !== runId) {
+      this.why = `the master of group ${groupId} has not been identified yet`;
+      return;
+    }
+    const checksRunId = group.engine === 'redis' && (context.relayInfo(remover) ?? context.monitor.info(remover))?.node;
     this.isBusy = true;
-    context.ask(remover, ['SLOTCACHE', 'LEFTOVERS', groupId, view.version], (reply) => {
-      const report = readLeftoversReport(reply);
-      const isValid = typeof report !== 'string';
-      this.keys = isValid ? report.keys : -1;
-      this.why = isValid ? report.problem : `${remover}: ${report}`;
-      const isDue = this.keys === 0 || context.nowMs - this.recordedMs >= PARTIAL_EVERY_MS;
-      this.isBusy = isValid && report.cleared !== '' && isDue;
-      if (!isValid || !this.isBusy) return;
-      this.recordedMs = context.nowMs;
-      const command = { does: 'clear-leftovers', group: groupId, epoch: group.epoch, slots: report.cleared } as const;
-      context.propose(command, () => (this.isBusy = false));
-    });
+    context.ask(
+      remover,
+      ['SLOTCACHE', 'LEFTOVERS', groupId, view.version, ...(checksRunId ? [runId] : [])],
+      (reply) => {
+        const report = readLeftoversReport(reply);
+        const isValid = typeof report !== 'string';
+        this.keys = isValid ? report.keys : -1;
+        this.why = isValid ? report.problem : `${remover}: ${report}`;
+        const isDue = this.keys === 0 || context.nowMs - this.recordedMs >= PARTIAL_EVERY_MS;
+        this.isBusy = isValid && report.cleared !== '' && isDue;
+        if (!isValid || !this.isBusy) return;
+        this.recordedMs = context.nowMs;
+        const command = { does: 'clear-leftovers', group: groupId, epoch: group.epoch, slots: report.cleared } as const;
+        context.propose(command, () => (this.isBusy = false));
+      },
+    );
   }
 
   private removerOf({ engine, master }: Group): string | undefined {
@@ -223,10 +234,15 @@ function relayBlocker(context: MoveContext, via: string): string {
 
 function sizeBlocker({ host, monitor }: MoveContext, { bytes, target }: QueuedMove): string {
   const memory = monitor.info(host.state.view.group(target)!.master!.id)?.memory;
-  if (memory === undefined || memory.maxBytes === 0 || memory.evicts) return '';
+  if (memory === undefined || memory.maxBytes === 0) return '';
+  // Below level 1 the setting cannot be changed.
+  if (memory.evicts && (host.state.settings['move-may-evict'] === 1 || host.state.level === 0)) return '';
+  const wayOn = memory.evicts
+    ? "; raise its maxmemory, or let it evict with 'cachectl settings set move-may-evict 1'"
+    : '';
   const room = Math.max(0, FULL_SHARE * memory.maxBytes - memory.usedBytes);
   const megabytes = (count: number): string => `${(count / MIB).toFixed(1)} MB`;
   return room > 0 && bytes <= room
     ? ''
-    : `group ${target} has room for ${megabytes(room)} and the batch has ${megabytes(bytes)}`;
+    : `group ${target} has room for ${megabytes(room)} and the batch has ${megabytes(bytes)}${wayOn}`;
 }

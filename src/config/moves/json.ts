@@ -25,6 +25,11 @@ export function readMoveState(fields: JsonFields): MoveState {
     weights: fields.items('weights').map((each) => ({ group: each.number('group'), weight: each.number('weight') })),
     isPaused: fields.any('isPaused') === true,
     relay: fields.text('relay'),
+    ...(fields.has('floors') && {
+      floors: fields
+        .items('floors')
+        .map((each) => ({ group: each.number('group'), stream: each.text('stream'), offset: each.number('offset') })),
+    }),
   };
 }
 
@@ -47,6 +52,22 @@ export function readLeftoversReport(reply: LinkReply | Error): LeftoversReport |
     if (cleared !== '') parseSlots(cleared);
     return { cleared, keys: countIn(fields, 'keys'), problem: printable(fields.text('problem')) };
   });
+}
+
+/** The stray keys of a group, and what the last request to move them has done. */
+export type StraysReport = Readonly<
+  Record<'keys' | 'moved' | 'conflicts', number> & Record<'slots' | 'state' | 'problem', string>
+>;
+
+export function readStraysReport(reply: LinkReply | Error): StraysReport | string {
+  return readReport(reply, (fields) => ({
+    keys: countIn(fields, 'keys'),
+    slots: printable(fields.text('slots')),
+    state: fields.word('state', ['idle', 'moving']),
+    moved: countIn(fields, 'moved'),
+    conflicts: countIn(fields, 'conflicts'),
+    problem: printable(fields.text('problem')),
+  }));
 }
 
 function readReport<Report>(reply: LinkReply | Error, read: (fields: JsonFields) => Report): Report | string {

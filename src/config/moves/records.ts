@@ -95,7 +95,14 @@ export type MoveCommand =
   | { readonly does: 'hold-slots'; readonly attempt: number }
   | { readonly does: 'release-slots'; readonly hold: number; readonly reason: string }
   /** The only change of owner. Refused unless that hold is in force. */
-  | { readonly does: 'give-slots'; readonly hold: number; readonly keys: number; readonly holdMs: number }
+  | {
+      readonly does: 'give-slots';
+      readonly hold: number;
+      readonly keys: number;
+      readonly holdMs: number;
+      /** The new floor of the target. Level 1. */
+      readonly floor?: Position;
+    }
   /** @param ids null for all */
   | {
       readonly does: 'cancel-moves';

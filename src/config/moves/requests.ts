@@ -12,6 +12,7 @@ import type { ConfigCommand } from '../state/records';
 import { basisOf } from './changes';
 import type { MoveRequest } from './commands';
 import type { MoveContext } from './context';
+import { readStraysReport, type StraysReport } from './json';
 import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';
 
 /** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
@@ -30,6 +31,7 @@ export function carryOutMoveRequest(context: MoveContext, request: MoveRequest, 
   const propose = (command: ConfigCommand): void =>
     checkPeers(context, ports, (obstacle) => (obstacle === '' ? ports.propose(command) : refuse(obstacle)));
   if (request.verb === 'change') return propose(request.command);
+  if (request.verb === 'strays') return askForStrays(context, request.keep, ports);
   if (request.verb === 'start') {
     const { basis, clears, moves, via } = request;
     return propose({ does: 'queue-moves', basis, moves, via, clears, drained: null });
@@ -61,8 +63,30 @@ export function carryOutMoveRequest(context: MoveContext, request: MoveRequest, 
   });
 }
 
+function askForStrays(context: MoveContext, keep: string | null, ports: MoveRequestPorts): void {
+  const groups = context.host.state.view.groups.filter(
+    ({ engine, master }) => engine === 'slotcache' && master !== null,
+  );
+  const unknown = { keys: -1, slots: '', state: 'unknown', moved: 0, conflicts: 0 };
+  const rows: (StraysReport & { readonly group: number })[] = [];
+  const answerIfComplete = (): void => {
+    if (rows.length === groups.length) ports.answered({ kind: 'value', value: rows.sort((a, b) => a.group - b.group) });
+  };
+  answerIfComplete();
+  for (const { id, master } of groups) {
+    context.ask(master!.id, ['SLOTCACHE', 'STRAYS', ...(keep === null ? [] : [keep])], (reply) => {
+      const report = readStraysReport(reply);
+      rows.push({ group: id, ...(typeof report === 'string' ? { ...unknown, problem: report } : report) });
+      answerIfComplete();
+    });
+  }
+}
+
 function checkPeers({ host }: MoveContext, ports: MoveRequestPorts, done: (obstacle: string) => void): void {
-  const others = host.state.moves === undefined ? host.state.configs.filter(({ id }) => id !== host.id) : [];
+  const others =
+    host.state.moves === undefined && host.state.level === 0
+      ? host.state.configs.filter(({ id }) => id !== host.id)
+      : [];
   const obstacles: string[] = [];
   if (others.length === 0) return done('');
   for (const { id } of others) {

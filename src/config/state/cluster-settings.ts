@@ -91,7 +91,13 @@ export const CLUSTER_SETTINGS = {
     initial: 200,
     least: 10,
     most: 5000,
-    does: 'Milliseconds after which a hand-over is put off; commands for its slots are held back for as long.',
+    does: 'Milliseconds after which a hand-over is put off at first; commands for its slots are held back for as long.',
+  },
+  'move-may-evict': {
+    initial: 0,
+    least: 0,
+    most: 1,
+    does: '1: slots also move to a group that must evict keys to take them.',
   },
   'move-latency-percent': {
     initial: 150,

@@ -26,6 +26,7 @@ const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['busy-limit-ms', 1],
   ['unwritable-after-ms', 1],
   ['strict-slots', 1],
+  ['move-may-evict', 1],
 ]);
 
 /** The level that a cluster needs for this command. */

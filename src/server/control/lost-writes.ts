@@ -59,7 +59,7 @@ const LIMITS: ProtocolLimits = { ...defaultProtocolLimits(), bulkBytesMax: 2 ** 
 const LF = 10;
 const STAR = 42;
 /** Commands in a stream that change no data. */
-const NOT_CHANGES: ReadonlySet<string> = new Set(['PING', 'PUBLISH', 'REPLCONF', 'SELECT', 'SPUBLISH']);
+const NOT_CHANGES: ReadonlySet<string> = new Set(['ECHO', 'PING', 'PUBLISH', 'REPLCONF', 'SELECT', 'SPUBLISH']);
 
 /** The last commands of a stream, and how many of their bytes are writes. */
 class StreamTail {

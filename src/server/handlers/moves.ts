@@ -9,6 +9,7 @@ import { memoryUsage } from '../../storage';
 import type { ExportReport, LeftoversReport } from '../../views';
 import { NOT_MANAGED } from '../error-replies';
 import type { SlotMoves } from '../moves/slot-moves';
+import { KEEP_CHOICES } from '../moves/strays';
 import type { NodeCall, NodeHandler } from '../node-call';
 
 const KEYS_SAMPLED = 32;
@@ -44,7 +45,9 @@ export const moveHandlers = {
   'SLOTCACHE LEFTOVERS': managed(2, (call, moves, [group, version]) => {
     replyJson(
       call,
-      moves.view.version >= version ? moves.reportLeftovers(group) : { cleared: '', keys: -1, problem: '' },
+      moves.view.version >= version
+        ? moves.reportLeftovers(group, call.argc > 4 ? call.text(4) : '')
+        : { cleared: '', keys: -1, problem: '' },
     );
   }),
 
@@ -73,6 +76,15 @@ export const moveHandlers = {
       call.reply.integer(bytesOf(call, slot));
       call.reply.integer(meter.loadOf(slot));
     }
+  }),
+
+  'SLOTCACHE STRAYS': managed(0, (call, { strays }) => {
+    if (call.argc > 2) {
+      const keep = KEEP_CHOICES.find((word) => call.is(2, word));
+      if (keep === undefined) return call.syntaxError();
+      strays.bringHome(keep);
+    }
+    call.reply.text(JSON.stringify(strays.report()));
   }),
 } satisfies Partial<Handlers<typeof server, NodeHandler>>;
 

@@ -184,7 +184,9 @@ export class Exporter implements PacedJob {
     const connection = new TargetConnection(node, moves.view.group(move.target)!, (reason, isFinal) =>
       this.lose(reason, isFinal),
     );
-    const target = connection.isStock ? new StockTarget(connection, moves, slots) : ownTarget(connection, move);
+    const target = connection.isStock
+      ? new StockTarget(connection, moves, slots, move.importer)
+      : ownTarget(connection, move);
     const copy = (this.copy = new Copy(connection, target));
     const prepared = (): void => {
       copy.isPrepared = true;
@@ -234,12 +236,13 @@ export class Exporter implements PacedJob {
     const deadlineMs = copy.feed!.expiries?.takeDeadlineMs() ?? Infinity;
     copy.isConfirming = true;
     copy.askedMs = nowMs;
-    copy.target.confirm(hold, (isReplicated) => {
+    copy.target.confirm(hold, (isSafe, isSaving) => {
       if (this.node.world.clock.wallMs() + CLOCK_DIFFERENCE_MS_MAX > deadlineMs)
         return this.lose('a key may have expired at the target before its change arrived', false);
       copy.isConfirming &&= copy.askedMs !== nowMs;
-      this.problem = isReplicated ? '' : `no replica of group ${this.move.target} confirms`;
-      if (isReplicated || isFailpointOn('seal-without-replica'))
+      const { target } = this.move;
+      this.problem = isSaving ? `group ${target} has not saved the keys yet` : `no replica of group ${target} confirms`;
+      if (isSafe || isFailpointOn('seal-without-replica'))
         [copy.confirmedMs, copy.sealed, this.problem] = [nowMs, hold || copy.sealed, ''];
       this.acknowledged(copy, bytes);
     });

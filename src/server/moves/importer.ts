@@ -6,14 +6,14 @@
  *   the reply to IMPORT     +READY, when the slots are empty
  *   commands of the feed    run as those of a master do, without a reply, and go into this node's journal
  *   SLOTCACHE MARK urgent   +OK, when all before it has run
- *   SLOTCACHE SYNC hold     :1 when replicas have that too, else :0. A hold other than 0 is the seal
+ *   SLOTCACHE SYNC hold     :1 when that is safe; :0 if replicas lack it, :2 if files do. A hold other than 0 is the seal
  *   -AGAIN reason           the exporter must connect again
  *   -IMPORTFAILED reason    that would not help
  *
  * After a seal, this node may be the owner without knowing it. So it takes no new copy until its view says otherwise.
  */
 import Denque from 'denque';
-import { ascii, isFailpointOn, parseIntegerAt } from '../../base';
+import { ascii, backOffMs, isFailpointOn, parseIntegerAt } from '../../base';
 import { SlotSweep, STREAM_LIMITS } from '../../replication';
 import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../resp';
 import { parseSlots, type SlotId, type SlotMove } from '../../slots';
@@ -26,8 +26,22 @@ import type { SlotMoves } from './slot-moves';
 
 /** This limit is above the exporter's window, which one large value may exceed. */
 const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
-const SYNC_MS_MAX = 100;
+const SYNC_MS_MIN = 100;
+const SYNC_MS_MAX = 3200;
 const UPPER_S = 83;
+
+/** How long replicas may take to confirm, after they were late so many times. */
+export function syncLimitMs(lateSyncs: number): number {
+  return backOffMs(SYNC_MS_MIN, SYNC_MS_MAX, isFailpointOn('move-limits-fixed') ? 0 : lateSyncs);
+}
+
+interface Request {
+  /** The offset of the journal that replicas must have; null for a MARK. */
+  readonly offset: number | null;
+  /** The offset that must be on disk. */
+  readonly savedOffset: number;
+  readonly untilMs: number;
+}
 
 /** One connection, and what has come over it. */
 class Copy {
@@ -38,8 +52,10 @@ class Copy {
   chunkBytes = 0;
   isPaused = false;
   readonly parser = new CommandParser(STREAM_LIMITS);
-  /** The requests that are not answered yet; `offset` is null for a MARK. */
-  readonly requests = new Denque<{ readonly offset: number | null; readonly untilMs: number }>();
+  /** The requests that are not answered yet. */
+  readonly requests = new Denque<Request>();
+  /** The offset of the first SYNC, or of the seal. So most data are on disk before the hold, without a sync per request. */
+  savedOffset: number | null = null;
 
   constructor(
     readonly session: Session,
@@ -54,10 +70,15 @@ class Copy {
 export class Importer implements PacedJob, KeyspaceObserver {
   /** The hold that was sealed, while its end is unknown; else 0. */
   sealedHold = 0;
+  /** `<hold> <stream> <offset>` of the last seal; '' if there was none, or no replica could follow the stream. */
+  floor = '';
   readonly slots: readonly SlotId[];
   inTurn = false;
   private copy: Copy | null = null;
   private isExporterUrgent = false;
+  private lateSyncs = 0;
+  /** The slots were found empty, so all keys in them are from this attempt. */
+  private wasEmpty = false;
 
   constructor(
     private readonly node: DataNode,
@@ -76,6 +97,10 @@ export class Importer implements PacedJob, KeyspaceObserver {
     const { moves, node } = this;
     const obstacle = this.sealedHold === 0 ? this.obstacle : 'the slots are being handed over';
     if (obstacle !== null) return `AGAIN ${obstacle}`;
+    const strays = this.wasEmpty || this.move.mayCopy ? 0 : moves.countKeys(this.slots);
+    if (strays > 0)
+      return `IMPORTFAILED it has ${strays} stray keys in these slots; 'cachectl strays move' brings them to their owner, --clear removes them`;
+    this.wasEmpty = true;
     this.stop();
     const copy = (this.copy = new Copy(session, new Replayer(node, true)));
     copy.sweep = new SlotSweep(node.keyspace, isFailpointOn('copy-not-emptied-first') ? [] : this.slots);
@@ -121,12 +146,11 @@ export class Importer implements PacedJob, KeyspaceObserver {
 
   /** Sends the replies that are due. Called at the end of a turn, and when a replica has acknowledged. */
   flush(): void {
-    const { copy, node } = this;
+    const { copy } = this;
     for (let request; (request = copy?.requests.peekFront()) !== undefined; copy!.requests.shift()) {
-      if (request.offset === null) copy!.reply('+OK');
-      else if (this.isSafe(request.offset)) copy!.reply(':1');
-      else if (node.world.clock.monotonicMs() >= request.untilMs) copy!.reply(':0');
-      else return;
+      const reply = this.replyTo(request);
+      if (reply === null) return;
+      copy!.reply(reply);
     }
   }
 
@@ -157,6 +181,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
   private get obstacle(): string | null {
     const { moves, node } = this;
     if (!node.keyspace.slots.follows(moves.rules)) return 'it is applying new slot rules';
+    if (moves.leftovers.areIn(this.slots)) return 'it is removing former keys';
     return node.isReplica ? 'it is a replica' : (node.gate?.reasonAgainstWrites ?? null);
   }
 
@@ -198,27 +223,42 @@ export class Importer implements PacedJob, KeyspaceObserver {
     if (!(number >= 0)) return this.stop('IMPORTFAILED the request is invalid');
     const isSync = buffer[starts[1]] === UPPER_S;
     this.isExporterUrgent = isSync || number === 1;
-    if (isSync && number !== 0 && !moves.isHoldOver(this.move, number)) {
+    const { offset } = node.journal;
+    if (isSync) copy.savedOffset ??= offset;
+    if (isSync && number > this.sealedHold && !moves.isHoldOver(this.move, number)) {
+      const { feeds, history } = node.replication;
       this.sealedHold = number;
+      this.floor = feeds.hasBacklog ? `${number} ${history.id} ${offset}` : '';
+      copy.savedOffset = offset;
       moves.updateGate();
     }
     copy.requests.push({
-      offset: isSync ? node.journal.offset : null,
-      untilMs: node.world.clock.monotonicMs() + SYNC_MS_MAX,
+      offset: isSync ? offset : null,
+      savedOffset: copy.savedOffset ?? 0,
+      untilMs: node.world.clock.monotonicMs() + syncLimitMs(this.lateSyncs),
     });
-    if (isSync && !this.isSafe(node.journal.offset)) node.replication.waits.needsRequest = true;
+    if (isSync && !this.isReplicated(offset)) node.replication.waits.needsRequest = true;
     node.turn.join(this);
   }
 
-  /** Whether the data up to this offset would survive the loss of this process. */
-  private isSafe(offset: number): boolean {
-    const { journal, persistence, replication, settings } = this.node;
+  /** Returns null if the request must wait. */
+  private replyTo({ offset, savedOffset, untilMs }: Request): string | null {
+    const { persistence, world } = this.node;
+    if (offset === null) return '+OK';
+    const isSaved = isFailpointOn('move-not-saved') || persistence.secure(savedOffset);
+    const isReplicated = this.isReplicated(offset);
+    if (isSaved && isReplicated) return ':1';
+    if (world.clock.monotonicMs() < untilMs) return null;
+    this.lateSyncs++;
+    return isReplicated ? ':2' : ':0';
+  }
+
+  private isReplicated(offset: number): boolean {
+    const { journal, replication, settings } = this.node;
     const { values } = settings;
     const hasReplicas = this.moves.view.group(this.move.target)!.members.length > 1;
-    const isAlwaysSynced = values['appendonly'] && values['appendfsync'] === 'always';
     return (
       journal.offset - journal.pendingBytes >= offset &&
-      (!isAlwaysSynced || persistence.appendOnly.syncedOffset >= offset) &&
       replication.feeds.countAcknowledged(offset) >= Math.max(Number(hasReplicas), values['write-quorum'])
     );
   }

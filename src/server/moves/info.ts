@@ -9,7 +9,7 @@ export function moveFields(moves: SlotMoves): Fields {
   const { exporter, group, importer, pacer, totals, view } = moves;
   const report = exporter?.report(exporter.closedHold);
   const arriving = view.moves.flatMap(({ slots, target }) => (target === group ? parseSlots(slots) : []));
-  const leftoverKeys = moves.countKeys(view.leftoversOf(group));
+  const leftoverKeys = moves.countKeys(moves.leftovers.slots);
   return {
     slotcache_moves_out: Number(exporter !== null),
     slotcache_moves_in: Number(importer !== null),
@@ -23,6 +23,8 @@ export function moveFields(moves: SlotMoves): Fields {
     slotcache_move_latency_ratio: fixed(pacer.baselineMs === 0 ? 0 : pacer.latencyMs / pacer.baselineMs),
     slotcache_hidden_keys: moves.countKeys(arriving) + leftoverKeys,
     slotcache_leftover_keys: leftoverKeys,
+    slotcache_stray_keys: moves.strays.count,
+    slotcache_move_floor: importer?.floor ?? '',
     slotcache_moved_keys_out: totals.keysOut,
     slotcache_moved_keys_in: totals.keysIn,
     slotcache_moves_failed: totals.failed,

@@ -1,11 +1,16 @@
 /**
- * SlotGate: decides whether a command may run while slots move. A node has one only then, and a minute longer.
+ * SlotGate: decides by the slots of a command whether it runs, waits or is refused. Proxies go on without a lease, so this
+ * is the fence of a move. GateKeeper sets the state of each slot. A state stops more clients than the one before it:
  *
- *   open     The command runs.
- *   closed   The owner is about to change. The command waits for the view that says who it is.
- *   away     The slot belongs to another group. The command is refused, even if keys of the slot are here.
+ *   open       The slot belongs to this group.
+ *   unowned    It belongs to no group. Proxies are refused.
+ *   foreign    It belongs to another group. With `strict-slots`, direct clients are refused too.
+ *   departed   It has left in the last minute. All direct clients are refused, and so are undeclared keys of scripts.
+ *   away       Its keys are arriving, or are leftovers. Even a proxy with a newer view than this node's is not served.
+ *   arrived    It is about to become ours. Commands wait for the view that says who the owner is.
+ *   closed     It is about to leave, or its keys are not valid yet. Commands wait.
  *
- * Proxies send no commands for such slots, so this concerns direct clients, and bytes that were long on their way.
+ * A proxy that routes by the present owners sends only keys of this group. So its keys are not looked at, unless slots move.
  */
 import { ascii, isFailpointOn, sameBytes } from '../../base';
 import {
@@ -16,79 +21,174 @@ import {
   type CommandArguments,
   type CommandSpec,
 } from '../../commands';
-import { parseSlots, SLOT_COUNT, type SlotId, type SlotRules } from '../../slots';
+import { ClusterView, SLOT_COUNT } from '../../slots';
+import type { Keyspace } from '../../storage';
 import { WAIT_KEY } from '../../views';
-import type { DataNode } from '../data-node';
-import type { Transaction } from '../transaction';
-import type { SlotMoves } from './slot-moves';
+import type { Session } from '../session';
 
 export const OPEN = 0;
-export const CLOSED = 1;
-export const AWAY = 2;
-/** Commands for closed slots are refused after this time. */
-const WAIT_MS_MAX = 1500;
-/** Slots that have left are refused so much longer, until no bytes for them can be on their way any more. */
-const DEPARTED_MS = 60_000;
-const SLOT_MOVED = 'UNBLOCKED force unblock from blocking operation, the slot has moved';
+export const UNOWNED = 1;
+export const FOREIGN = 2;
+export const DEPARTED = 3;
+export const AWAY = 4;
+export const ARRIVED = 5;
+export const CLOSED = 6;
 
 /** A channel has a slot, but no data. */
 const HAS_KEYS = commands.all.map(
   ({ family, firstKey, movableKeys }) => family !== 'pubsub' && (firstKey > 0 || movableKeys),
 );
+const HAS_ONE_KEY = Uint8Array.from(commands.all, ({ firstKey, id, lastKey, movableKeys }) =>
+  Number(HAS_KEYS[id] && firstKey === 1 && lastKey === 1 && !movableKeys),
+);
+const NEEDS_ALL_SLOTS = commands.all.map(needsAllSlots);
 const OWN_KEY = ascii(WAIT_KEY);
 const NO_SLOT = -1;
 
+/** Decides whether a command that cannot run waits. It may open the slot instead. */
+export interface Patience {
+  waits(session: Session, state: number, isForKey: boolean): boolean;
+}
+
 export class SlotGate {
-  /** The state of each slot. */
-  readonly states = new Uint8Array(SLOT_COUNT);
-  /** False after commands have waited too long. Those for closed slots are then refused. */
-  isPatient = true;
-  /** A closed slot, for commands that concern all slots. */
-  private closedSlot = NO_SLOT;
+  /** The command that `holds` has seen last may run, so Dispatch need not look at it again. */
+  hasPassed = false;
+  /** The version of the view since which this group has the same slots under the same rules. */
+  ownersVersion = 0;
+  /** The last loss of slots. A proxy with an older view may not know all groups that have keys. */
+  loss = { version: 0, slot: 0 };
+  private readonly states = new Uint8Array(SLOT_COUNT);
+  private view = ClusterView.empty;
+  private highestState = OPEN;
+  /** The lowest state that stops a direct client. */
+  private directLimit = DEPARTED;
+  /** The tables of the keyspace follow the rules of the view, so its lookahead knows the right slots. */
+  private sharesRules = false;
+  private notOpen: Pick<Keyspace, 'hidden' | 'hiddenSlots'> = { hidden: null, hiddenSlots: [] };
   private readonly positions = new KeyPositions();
 
-  constructor(private readonly rules: SlotRules) {}
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly patience: Patience,
+  ) {}
 
   get hasClosedSlots(): boolean {
-    return this.closedSlot !== NO_SLOT;
+    return this.highestState >= ARRIVED;
   }
 
-  set(slots: readonly number[], state: typeof CLOSED | typeof AWAY): void {
-    for (const slot of slots) this.states[slot] = state;
-    this.closedSlot = this.states.indexOf(CLOSED);
+  get isAllOpen(): boolean {
+    return this.highestState === OPEN;
   }
 
-  /** Whether the command must wait. EXEC is judged by its queue. */
-  holds(spec: CommandSpec, args: CommandArguments, transaction: Transaction | null): boolean {
-    return this.hasClosedSlots && this.isPatient && this.states[this.obstacleOf(spec, args, transaction)] === CLOSED;
+  set(view: ClusterView, states: Uint8Array): void {
+    this.view = view;
+    this.states.set(states);
+    this.highestState = Math.max(...states);
+    this.directLimit = view.settings['strict-slots'] === 1 ? FOREIGN : DEPARTED;
+    this.sharesRules = this.keyspace.slots.follows(view.rules);
+    const hidden = states.map((state) => Number(state >= FOREIGN));
+    this.notOpen = { hidden, hiddenSlots: [...hidden.keys()].filter((slot) => hidden[slot] === 1) };
   }
 
-  /** The error reply for a command that does not wait; null if it may run. */
-  reasonAgainst(spec: CommandSpec, args: CommandArguments, transaction: Transaction | null = null): string | null {
-    const slot = this.obstacleOf(spec, args, transaction);
-    if (slot === NO_SLOT) return null;
-    return `CLUSTERDOWN Slot ${slot} ${this.states[slot] === AWAY ? 'belongs' : 'is moving'} to another group`;
+  /** Whether the command must wait. Must be called before each command of a client. */
+  holds(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
+    const limit = this.limitOf(session);
+    this.hasPassed = limit > this.highestState || (HAS_ONE_KEY[spec.id] === 1 && this.stateOfFirst(args) < limit);
+    return !this.hasPassed && this.waits(session, spec, args);
   }
 
-  /** Whether a key of the command is in a slot that is not open. */
-  concerns(spec: CommandSpec, args: CommandArguments): boolean {
-    return this.obstacleOf(spec, args, null) !== NO_SLOT;
+  /** The error reply for a command that does not wait; null if it may run. EXEC is judged by its queue. */
+  reasonAgainst(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
+    return this.refusalOf(this.obstacleOf(session, spec, args));
   }
 
-  /** A slot of the command that is not open. */
-  private obstacleOf(spec: CommandSpec, args: CommandArguments, transaction: Transaction | null): number {
-    if (transaction !== null && spec.name === 'EXEC' && !isFailpointOn('queued-exec-not-judged')) {
-      let slot = NO_SLOT;
-      transaction.queue.some((queued, queuedArgs) => (slot = this.obstacleOf(queued, queuedArgs, null)) !== NO_SLOT);
-      return slot;
+  /** The same for a command within a script, which may use keys of other groups that it has not declared. */
+  reasonInScript(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
+    const limit = this.isAhead(session) ? AWAY : DEPARTED;
+    return limit > this.highestState ? null : this.refusalOf(this.slotFrom(limit, spec, args, false));
+  }
+
+  /** Whether a key of the command is in a slot that this client cannot expect to open. */
+  isGone(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
+    const slot = this.slotFrom(this.isAhead(session) ? AWAY : this.checkedLimitOf(session), spec, args, false);
+    return slot !== NO_SLOT && this.states[slot] < ARRIVED;
+  }
+
+  /** Whether the client is a proxy with a newer view than this node has. */
+  isAhead({ routedVersion }: Session): boolean {
+    return routedVersion !== null && routedVersion > this.view.version;
+  }
+
+  /** Runs a command that lists or counts keys, without those that the client could not read. */
+  withoutStrays<Call extends { readonly session: Session }>(handler: (call: Call) => void, call: Call): void {
+    const { keyspace, notOpen } = this;
+    const { hidden, hiddenSlots } = keyspace;
+    const seesAll = this.isAhead(call.session) || this.checkedLimitOf(call.session) > FOREIGN;
+    if (seesAll || !this.sharesRules || isFailpointOn('moving-keys-counted')) return handler(call);
+    keyspace.hidden = notOpen.hidden;
+    keyspace.hiddenSlots = notOpen.hiddenSlots;
+    try {
+      handler(call);
+    } finally {
+      keyspace.hidden = hidden;
+      keyspace.hiddenSlots = hiddenSlots;
     }
-    if (!HAS_KEYS[spec.id]) return needsAllSlots(spec) ? this.closedSlot : NO_SLOT;
+  }
+
+  /** The lowest state for which the keys of this client must be looked at. */
+  private limitOf({ routedVersion }: Session): number {
+    if (routedVersion === null) return this.directLimit;
+    return routedVersion >= this.ownersVersion ? AWAY : UNOWNED;
+  }
+
+  private checkedLimitOf({ routedVersion }: Session): number {
+    return routedVersion === null ? this.directLimit : UNOWNED;
+  }
+
+  private stateOfFirst(args: CommandArguments): number {
+    const slot = this.sharesRules ? this.keyspace.lookahead.slotOfNext(args) : NO_SLOT;
+    return this.states[slot === NO_SLOT ? this.view.rules.slotOf(args.buffer, args.starts[1], args.ends[1]) : slot];
+  }
+
+  private waits(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
+    const slot = this.obstacleOf(session, spec, args);
+    this.hasPassed = slot === NO_SLOT;
+    return (
+      !this.hasPassed && session.authenticated && this.patience.waits(session, this.states[slot], HAS_KEYS[spec.id])
+    );
+  }
+
+  private refusalOf(slot: number): string | null {
+    if (slot === NO_SLOT) return null;
+    return `CLUSTERDOWN Slot ${slot} ${this.states[slot] < ARRIVED ? 'belongs' : 'is moving'} to another group`;
+  }
+
+  private obstacleOf(session: Session, spec: CommandSpec, args: CommandArguments): number {
+    const { routedVersion, transaction } = session;
+    if (transaction !== null && spec.name === 'EXEC') return this.obstacleInQueue(session);
+    const missesOwners = routedVersion !== null && routedVersion >= 0 && routedVersion < this.loss.version;
+    return this.slotFrom(this.limitOf(session), spec, args, missesOwners);
+  }
+
+  private obstacleInQueue(session: Session): number {
+    let slot = NO_SLOT;
+    if (!isFailpointOn('queued-exec-not-judged'))
+      session.transaction!.queue.some((spec, args) => (slot = this.obstacleOf(session, spec, args)) !== NO_SLOT);
+    return slot;
+  }
+
+  /** A slot of the command whose state is at least `limit`. */
+  private slotFrom(limit: number, spec: CommandSpec, args: CommandArguments, missesOwners: boolean): number {
+    if (NEEDS_ALL_SLOTS[spec.id]) {
+      if (missesOwners) return this.loss.slot;
+      return this.hasClosedSlots ? this.states.indexOf(this.highestState) : NO_SLOT;
+    }
     const { buffer, ends, starts } = args;
-    const count = findKeys(spec, args, this.positions);
+    const count = HAS_KEYS[spec.id] ? findKeys(spec, args, this.positions) : 0;
     for (let i = 0; i < count; i++) {
       const at = this.positions.positions[i];
-      const slot = this.rules.slotOf(buffer, starts[at], ends[at]);
-      if (this.states[slot] !== OPEN && !isOwnKey(buffer, starts[at], ends[at])) return slot;
+      const slot = this.view.rules.slotOf(buffer, starts[at], ends[at]);
+      if (this.states[slot] >= limit && !isOwnKey(buffer, starts[at], ends[at])) return slot;
     }
     return NO_SLOT;
   }
@@ -97,71 +197,4 @@ export class SlotGate {
 function isOwnKey(buffer: Uint8Array, start: number, end: number): boolean {
   const { length } = OWN_KEY;
   return end - start === length && sameBytes(OWN_KEY, 0, buffer, start, length);
-}
-
-/**
- * Derives from the view which slots of this node are closed, away or hidden, and ends the waits of clients
- * when that changes. Replicas do the same as their masters.
- */
-export class GateKeeper {
-  /** Until when each slot that has left is refused. */
-  private readonly departed = new Map<SlotId, number>();
-  private closedSinceMs = Infinity;
-
-  constructor(
-    private readonly node: DataNode,
-    private readonly moves: SlotMoves,
-  ) {}
-
-  /** Whether time has changed anything since the last `update`. */
-  isDue(nowMs: number): boolean {
-    const hasWaitedEnough = this.node.slotGate?.isPatient === true && nowMs - this.closedSinceMs >= WAIT_MS_MAX;
-    return hasWaitedEnough || [...this.departed.values()].some((untilMs) => untilMs < nowMs);
-  }
-
-  update(): void {
-    const { departed, moves, node } = this;
-    const { group, view } = moves;
-    const nowMs = node.world.clock.monotonicMs();
-    const leftovers = view.leftoversOf(group);
-    const arriving = view.moves.filter(({ target }) => target === group).flatMap(({ slots }) => parseSlots(slots));
-    for (const [slot, untilMs] of departed)
-      if (untilMs < nowMs || view.ownerOf(slot)?.id === group) departed.delete(slot);
-    for (const slot of leftovers) departed.set(slot, nowMs + DEPARTED_MS);
-    const gate = new SlotGate(view.rules);
-    gate.set([...departed.keys(), ...arriving], AWAY);
-    // A newer view, which is on its way, may give them to this group.
-    gate.set([...this.closedSlots(), ...(moves.isBehind ? arriving : [])], CLOSED);
-    this.closedSinceMs = gate.hasClosedSlots ? Math.min(this.closedSinceMs, nowMs) : Infinity;
-    gate.isPatient = nowMs - this.closedSinceMs < WAIT_MS_MAX;
-    const hadClosedSlots = node.slotGate?.hasClosedSlots === true;
-    node.slotGate = departed.size + arriving.length > 0 || gate.hasClosedSlots ? gate : null;
-    this.hide([...leftovers, ...arriving], gate);
-    if (hadClosedSlots) node.pauses.resumeAll();
-  }
-
-  private closedSlots(): SlotId[] {
-    const { exporter, group, importer, view } = this.moves;
-    const { isReplica } = this.node;
-    return view.moves.flatMap(({ attempt, hold, slots, source, target }) => {
-      const isArriving =
-        target === group && (hold !== 0 || (importer?.move.attempt === attempt && importer.sealedHold !== 0));
-      // A master that is not the exporter has an old view, and the former one may have sealed the slots.
-      const isLeaving =
-        source === group && !isReplica && (exporter?.move.attempt !== attempt || exporter.closedHold !== 0);
-      return isArriving || (isLeaving && !isFailpointOn('source-stays-open')) ? parseSlots(slots) : [];
-    });
-  }
-
-  private hide(slots: readonly SlotId[], gate: SlotGate): void {
-    const { keyspace, sessions, watches } = this.node;
-    const isNew = slots.some((slot) => !keyspace.isHidden(slot));
-    keyspace.hide(isFailpointOn('moving-keys-counted') ? [] : slots);
-    keyspace.arriving = isFailpointOn('arriving-expires-by-itself') ? null : keyspace.hidden;
-    if (!isNew) return;
-    watches.touchWhere((key) => keyspace.isHidden(this.moves.rules.slotOf(key, 0, key.length)));
-    for (const session of sessions.values())
-      if (session.parked !== null && gate.concerns(session.parked.spec, session.parked.args))
-        session.unblock(SLOT_MOVED);
-  }
 }

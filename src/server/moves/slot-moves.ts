@@ -10,13 +10,14 @@ import { ClusterView, JOB_QUEUE_RULES, SlotRules, type SlotMove } from '../../sl
 import type { LeftoversReport } from '../../views';
 import type { DataNode } from '../data-node';
 import { Exporter } from './exporter';
+import { GateKeeper } from './gate-keeper';
 import { Importer } from './importer';
 import { LeftoverRemoval } from './leftovers';
 import { LoadMeter, Pacer, type PacedJob } from './pacer';
 import { Relay } from './relay';
-import { GateKeeper } from './slot-gate';
 import { StockSweep } from './stock-server';
 import type { StockTargetHost, Survey } from './stock-target';
+import { Strays } from './strays';
 
 const SLOW_TICK_MS = 250;
 /** While this node exports or imports. */
@@ -30,17 +31,23 @@ export class SlotMoves implements StockTargetHost {
   group = NO_GROUP;
   /** The config servers have told this node of a newer view than it has. */
   isBehind = false;
+  /** This node has become a master by a view that it lacks, so it cannot tell which of its keys are leftovers. */
+  awaitsView = false;
   exporter: Exporter | null = null;
   importer: Importer | null = null;
   readonly clock: Clock;
   readonly meter = new LoadMeter();
   readonly pacer: Pacer;
+  readonly leftovers: LeftoverRemoval;
+  readonly strays: Strays;
   readonly surveys = new Map<number, Survey>();
   /** INFO shows these totals since the start. */
   readonly totals = { keysOut: 0, keysIn: 0, failed: 0 };
 
   private readonly keeper: GateKeeper;
-  private readonly leftovers: LeftoverRemoval;
+  /** Everything that `follow` has last acted on. */
+  private followed: readonly unknown[] = [];
+  private wasServing = false;
   private readonly relay: Relay;
   /** The key is the id of a group. */
   private readonly stockSweeps = new Map<number, StockSweep>();
@@ -57,6 +64,7 @@ export class SlotMoves implements StockTargetHost {
     this.pacer = new Pacer(node, this.meter, () => this.jobs);
     this.keeper = new GateKeeper(node, this);
     this.leftovers = new LeftoverRemoval(node, this);
+    this.strays = new Strays(node, this);
     this.relay = new Relay(node);
     node.keyspace.slots.adopt(this.rules, () => false);
   }
@@ -64,13 +72,14 @@ export class SlotMoves implements StockTargetHost {
   start(): void {
     const { tasks, world } = this.node;
     this.cancelSlowTick = world.timers.every(SLOW_TICK_MS, () => tasks.outsideScripts(this.runSlowTick));
+    this.review();
   }
 
   stop(): void {
     this.cancelSlowTick?.();
     this.cancelSlowTick = null;
     this.cancelFastTick?.();
-    for (const each of [this.exporter, this.importer, ...this.stockSweeps.values()]) each?.stop();
+    for (const each of [this.exporter, this.importer, this.strays, ...this.stockSweeps.values()]) each?.stop();
     this.exporter = this.importer = null;
   }
 
@@ -110,14 +119,15 @@ export class SlotMoves implements StockTargetHost {
     return count;
   }
 
-  /** For a group of stock servers, this begins the removal. */
-  reportLeftovers(groupId: number): LeftoversReport {
+  /** For a group of stock servers, this begins the removal. @param runId that of its master; '' if it is unknown */
+  reportLeftovers(groupId: number, runId: string): LeftoversReport {
     const { node, stockSweeps, view } = this;
     const group = view.group(groupId);
     if (groupId === this.group) return this.leftovers.report();
     if (group?.engine !== 'redis' || view.leftoversOf(groupId).length === 0)
       return { cleared: '', keys: -1, problem: '' };
-    if (stockSweeps.get(groupId)?.isOver !== false) stockSweeps.set(groupId, new StockSweep(node, this, view, group));
+    if (stockSweeps.get(groupId)?.isOver !== false)
+      stockSweeps.set(groupId, new StockSweep(node, this, view, group, runId));
     return stockSweeps.get(groupId)!.report;
   }
 
@@ -135,19 +145,46 @@ export class SlotMoves implements StockTargetHost {
 
   private follow(): void {
     const { node, stockSweeps } = this;
-    const { group, newestView: view, viewVersion } = node.controlPlane!;
-    if (view === null || this.cancelSlowTick === null) return;
-    const wasIdle = node.slotGate === null && this.view.moves.length === 0;
-    [this.view, this.rules, this.group, this.isBehind] = [view, view.rules, group, viewVersion > view.version];
-    for (const [id, sweep] of stockSweeps) if (!sweep.fits(view) && stockSweeps.delete(id)) sweep.stop();
-    if (wasIdle && view.moves.length + view.leftovers.length === 0) return;
+    const { duty, group: toldGroup, identity, lastView, newestView, viewVersion } = node.controlPlane!;
+    if (this.cancelSlowTick === null) return;
+    // A view from before a restart is good enough to refuse and hide, but it counts as behind, so nothing is removed.
+    const group = duty === 'pending' ? identity.group : toldGroup;
+    const view = lastView ?? ClusterView.empty;
+    const { sweepMark } = node.persistence;
+    this.view = view;
+    this.rules = lastView?.rules ?? this.rules;
+    this.group = group;
+    this.isBehind = viewVersion > view.version || lastView !== newestView;
+    this.awaitsView = duty === 'serve' && this.isBehind && sweepMark !== null && (this.awaitsView || !this.wasServing);
+    this.wasServing = duty === 'serve';
+    const inputs = [
+      view,
+      group,
+      duty,
+      this.isBehind,
+      sweepMark,
+      node.isReplica,
+      node.keyspace.slots.follows(this.rules),
+    ];
+    if (inputs.some((input, i) => input !== this.followed[i])) {
+      this.followed = inputs;
+      for (const [id, sweep] of stockSweeps) if (!sweep.fits(view) && stockSweeps.delete(id)) sweep.stop();
+      this.followView(view);
+    }
+    this.leftovers.tendMark();
+    if (this.leftovers.hasWork) this.pacer.wake();
+  }
+
+  private followView(view: ClusterView): void {
+    const { group, node } = this;
+    node.persistence.tail.want(view.moves.some(({ target }) => target === group));
+    if (view.cluster !== '' && view.moves.some(({ source }) => source === group)) node.persistence.saveWithMark();
     this.followExport(view.moves.find(({ exporter }) => exporter === node.runId));
     this.followImport(view.moves.find(({ importer }) => importer === node.runId));
-    this.leftovers.follow(view.leftoversOf(group));
+    this.leftovers.follow();
     this.keeper.update();
     this.setFastTick(this.exporter !== null || this.importer !== null);
     this.fastTick();
-    if (this.leftovers.hasWork) this.pacer.wake();
   }
 
   private followExport(move: SlotMove | undefined): void {
@@ -199,6 +236,7 @@ export class SlotMoves implements StockTargetHost {
     const { group, node, relay, rules, view } = this;
     const source = view.group(exporter.move.source)!;
     if (!node.keyspace.slots.follows(rules)) return 'the source is applying new slot rules';
+    if (this.leftovers.areIn(exporter.slots)) return 'the source is removing former keys';
     if (group === source.id) return node.isReplica || node.controlPlane!.isPending ? 'the source is not a master' : '';
     if (source.engine !== 'redis' || node.controlPlane!.duty !== 'unassigned')
       return 'the exporter is not in its group, or is a relay in a group';
@@ -213,7 +251,9 @@ export class SlotMoves implements StockTargetHost {
     this.meter.age(nowMs);
     this.pacer.adjust();
     this.relay.age(nowMs, this.group !== NO_GROUP);
-    if (this.keeper.isDue(nowMs)) this.keeper.update();
+    this.follow();
+    this.keeper.tick();
+    this.strays.tick();
     if (isFailpointOn('source-reopens-by-timer') && this.exporter !== null) {
       this.exporter.closedHold = 0;
       this.keeper.update();

@@ -22,7 +22,11 @@ export interface ViewSource {
   confirmView(done: () => void): void;
 }
 
-export function claim(connection: TargetConnection, views: ViewSource, done: () => void): void {
+/** @param runId that of the member, because another server may have its address; '' if it is unknown */
+export function claim(connection: TargetConnection, views: ViewSource, runId: string, done: () => void): void {
+  connection.request(['INFO', 'server'], (info) => {
+    if (runId !== '' && fieldOf(info, 'run_id') !== runId) connection.fail('another process answers at its address');
+  });
   const closeOthers = (ownId: Reply, list: Reply): void => {
     for (const [, id] of textOf(list).matchAll(new RegExp(`^id=(\\d+) .* name=${CLIENT_NAME} `, 'gm')))
       if (Number(id) !== ownId) connection.request(['CLIENT', 'KILL', 'ID', id], () => undefined);
@@ -86,6 +90,7 @@ export class StockSweep {
     views: ViewSource,
     view: ClusterView,
     private readonly group: Group,
+    runId: string,
   ) {
     const { clock } = node.world;
     const slots = (this.slots = new Set<number>(view.leftoversOf(group.id)));
@@ -103,7 +108,7 @@ export class StockSweep {
         this.isDone = true;
         connection.close();
       });
-    connection.open(() => claim(connection, views, () => scanAll(connection, view.rules, remove, finish)));
+    connection.open(() => claim(connection, views, runId, () => scanAll(connection, view.rules, remove, finish)));
   }
 
   /** Whether a new pass must replace it. */

@@ -7,12 +7,12 @@
 import { isFailpointOn, type Clock } from '../../base';
 import type { Reply } from '../../resp';
 import type { ClusterView, SlotId } from '../../slots';
+import { syncLimitMs } from './importer';
 import { claim, fieldOf, scanAll, textOf, type ViewSource } from './stock-server';
 import type { Target, TargetConnection } from './target-connection';
 
 export const CLOCK_DIFFERENCE_MS_MAX = 500;
 const VERSION_MIN = 7;
-const WAIT_MS = 100;
 const INFO = ['INFO', 'server', 'replication', 'stats', 'commandstats'];
 const FLUSHES = ['flushall', 'flushdb', 'swapdb'];
 /** A plan has many moves, and the search for keys reads the whole server. So its result is used for a while. */
@@ -35,16 +35,18 @@ export interface StockTargetHost extends ViewSource {
 export class StockTarget implements Target {
   private before: Reply = null;
   private latest: Reply = null;
+  private lateSyncs = 0;
 
   constructor(
     private readonly connection: TargetConnection,
     private readonly host: StockTargetHost,
     private readonly slots: readonly SlotId[],
+    private readonly runId: string,
   ) {}
 
   prepare(ready: () => void): void {
     const { connection } = this;
-    claim(connection, this.host, () =>
+    claim(connection, this.host, this.runId, () =>
       connection.request(['INFO', 'server'], (server) => {
         const version = fieldOf(server, 'redis_version');
         if (!(Number.parseInt(version) >= VERSION_MIN))
@@ -68,11 +70,12 @@ export class StockTarget implements Target {
     // WAIT also counts a relay, which can never become master.
     const needed = members === 0 ? 0 : 1 + Math.max(0, Number(fieldOf(this.latest, 'connected_slaves')) - members);
     let count: Reply = 0;
-    connection.request(['WAIT', needed, WAIT_MS], (reply) => (count = reply));
+    connection.request(['WAIT', needed, syncLimitMs(this.lateSyncs)], (reply) => (count = reply));
     connection.request(INFO, (info) => {
       const differs = (name: string): boolean =>
         fieldOf(info, name).split(',')[0] !== fieldOf(this.before, name).split(',')[0];
       this.latest = info;
+      if (Number(count) < needed) this.lateSyncs++;
       if (differs('evicted_keys'))
         connection.fail('it evicts keys, and may evict those that arrive; raise its maxmemory', true);
       else if (FLUSHES.some((name) => differs(`cmdstat_${name}`)) && !isFailpointOn('flush-reaches-arriving'))

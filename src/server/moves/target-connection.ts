@@ -5,16 +5,18 @@
  * A stock server replies to each, and their number is unknown; so a request follows an ECHO of a random word, which shows
  * where its reply is. Any error reply ends the connection: no command is ever passed over.
  */
-import { ascii, sameBytes, type ByteSink } from '../../base';
+import { ascii, AwakeClock, sameBytes, type ByteSink } from '../../base';
 import { addressText, Requests, type Connection, type ConnectionHandler } from '../../net';
 import { decodeReply, ReplyError, replyTypes, type CommandArgument, type Reply, type ReplyParser } from '../../resp';
 import type { Group, SlotMove } from '../../slots';
+import { expectationOf } from '../../views';
 import type { DataNode } from '../data-node';
 
 /** Errors that may pass. `AGAIN` is that of our own nodes. */
 const PASSING =
-  /^(?:AGAIN|BUSY|CLUSTERDOWN|LOADING|MASTERDOWN|MISCONF|NOAUTH|NOREPLICAS|READONLY|WRONGPASS|ERR max number)/;
+  /^(?:AGAIN|BUSY|CLUSTERDOWN|LOADING|MASTERDOWN|MISCONF|NOAUTH|NOREPLICAS|READONLY|WRONGNODE|WRONGPASS|ERR max number)/;
 const SILENCE_MS_MAX = 10_000;
+const CHECK_GAP_MS_MAX = 1000;
 
 /** @param isFinal another attempt would end the same way */
 export type Failed = (reason: string, isFinal: boolean) => void;
@@ -29,27 +31,33 @@ export class TargetConnection extends Requests<Request> implements ConnectionHan
   private readonly word: string;
   private readonly echoed: Uint8Array;
   private owesReplies = false;
+  private readonly clock: AwakeClock;
   private heardMs: number;
 
+  /** @param expected errors that are replies to requests, and do not end the connection */
   constructor(
     private readonly node: DataNode,
     readonly group: Group,
     private readonly failed: Failed,
+    private readonly expected: RegExp | null = null,
   ) {
     super();
     this.isStock = group.engine === 'redis';
     this.word = node.world.random.identifier();
     this.echoed = ascii(`$${this.word.length}\r\n${this.word}\r\n`);
-    this.heardMs = node.world.clock.monotonicMs();
+    this.clock = new AwakeClock(node.world.clock, CHECK_GAP_MS_MAX);
+    this.heardMs = this.clock.nowMs();
   }
 
   open(opened: () => void): void {
     const { masterauth, masteruser } = this.node.settings.values;
-    const { host, port } = this.group.master!;
+    const { host, id, port } = this.group.master!;
+    const expectation = expectationOf(this.node.moves!.view, id).at(0);
+    const identify = (): void => (expectation === undefined ? opened() : this.request(expectation, opened));
     const logIn = (connection: Connection): void => {
       if (!this.attach(connection)) return;
-      if (masterauth === '') opened();
-      else this.request(masteruser === '' ? ['AUTH', masterauth] : ['AUTH', masteruser, masterauth], opened);
+      if (masterauth === '') identify();
+      else this.request(masteruser === '' ? ['AUTH', masterauth] : ['AUTH', masteruser, masterauth], identify);
     };
     try {
       this.node.replication.replicaRole.connect({ host, port }, this, logIn);
@@ -61,7 +69,7 @@ export class TargetConnection extends Requests<Request> implements ConnectionHan
   /** Bulk strings of the reply are Buffers. `done` is not called if the connection ends first. */
   request(words: readonly CommandArgument[], done: (reply: Reply) => void): void {
     if (this.isClosed) return;
-    if (this.owed === 0) this.heardMs = this.node.world.clock.monotonicMs();
+    if (this.owed === 0) this.heardMs = this.clock.nowMs();
     if (this.owesReplies) this.append(['ECHO', this.word]);
     this.append(words, { isAfterEcho: this.owesReplies, done });
     this.flush();
@@ -77,7 +85,8 @@ export class TargetConnection extends Requests<Request> implements ConnectionHan
   /** Must be called regularly. */
   checkSilence(nowMs: number): void {
     const isWaiting = this.connection === null || this.owed > 0;
-    if (isWaiting && nowMs - this.heardMs > SILENCE_MS_MAX) this.fail(`no answer for ${SILENCE_MS_MAX} ms`);
+    const silentMs = this.clock.nowMs(nowMs) - this.heardMs;
+    if (isWaiting && silentMs > SILENCE_MS_MAX) this.fail(`no answer for ${SILENCE_MS_MAX} ms`);
   }
 
   fail(reason: string, isFinal = false): void {
@@ -87,7 +96,7 @@ export class TargetConnection extends Requests<Request> implements ConnectionHan
   }
 
   override received(buffer: Uint8Array, start: number, end: number): void {
-    this.heardMs = this.node.world.clock.monotonicMs();
+    this.heardMs = this.clock.nowMs();
     super.received(buffer, start, end);
   }
 
@@ -106,7 +115,7 @@ export class TargetConnection extends Requests<Request> implements ConnectionHan
       const reply = decodeReply(buffer, start, end, { binary: true });
       // The reply to EXEC has those of its commands.
       const error = [reply].flat().find((each) => each instanceof ReplyError);
-      if (error !== undefined)
+      if (error !== undefined && this.expected?.test(error.message) !== true)
         this.fail(error.message.replace(/^(?:AGAIN|IMPORTFAILED) /, ''), !PASSING.test(error.message));
       else if (isForRequest) this.removeOldest()!.done(reply);
     } else if (
@@ -125,8 +134,8 @@ export interface Target {
   prepare(ready: () => void): void;
   /** Calls `done` when the target has run everything that was sent. */
   mark(isUrgent: boolean, done: () => void): void;
-  /** Like `mark`, and tells whether its replicas have it too. @param hold 0, or the hold after which nothing follows */
-  confirm(hold: number, done: (isReplicated: boolean) => void): void;
+  /** Like `mark`, and tells whether its replicas and files have it too. @param hold 0, or the hold after which nothing follows */
+  confirm(hold: number, done: (isSafe: boolean, isSaving?: boolean) => void): void;
 }
 
 /** Returns the requests for a cache-server; importer.ts is the other side. */
@@ -134,6 +143,6 @@ export function ownTarget(connection: TargetConnection, { attempt }: SlotMove): 
   return {
     prepare: (ready) => connection.request(['SLOTCACHE', 'IMPORT', attempt], ready),
     mark: (isUrgent, done) => connection.request(['SLOTCACHE', 'MARK', Number(isUrgent)], done),
-    confirm: (hold, done) => connection.request(['SLOTCACHE', 'SYNC', hold], (reply) => done(reply === 1)),
+    confirm: (hold, done) => connection.request(['SLOTCACHE', 'SYNC', hold], (reply) => done(reply === 1, reply === 2)),
   };
 }

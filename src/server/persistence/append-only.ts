@@ -107,6 +107,18 @@ export class AppendOnly implements JournalSink {
     return node.journal.isPending ? current.writtenOffset : node.journal.offset;
   }
 
+  /** Whether the files would give this offset of the stream after a loss of power. If not, a sync begins, under any policy. */
+  secure(offset: number): boolean {
+    const { current, node } = this;
+    if (current === null || this.syncedOffset < 0 || this.isSwitching) return false;
+    if (node.replication.streamPosition !== null && this.writtenStreamOffset < offset) {
+      this.writePosition();
+      if (this.writtenStreamOffset < offset) return false;
+    }
+    if (this.syncedOffset < offset) current.syncLater();
+    return this.syncedOffset >= offset;
+  }
+
   get isSyncUnderWay(): boolean {
     return this.current?.isSyncUnderWay === true;
   }

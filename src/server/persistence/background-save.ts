@@ -72,6 +72,7 @@ export class BackgroundSave {
       return reason;
     }
     node.world.log('notice', 'DB saved on disk');
+    node.persistence.tail.saved(false);
     this.succeeded(changes);
     return null;
   }
@@ -91,7 +92,8 @@ export class BackgroundSave {
       beganMs = node.world.clock.monotonicMs();
       const path = this.temporaryPath();
       this.runningChanges = node.changes;
-      const options = rdbOptions(node, 'rdb', false);
+      const general = rdbOptions(node, 'rdb', false);
+      const options = { ...general, aux: [...general.aux, ...node.persistence.tail.saveBegins()] };
       const run = new SnapshotRun(
         node,
         (done) => new SnapshotFile(node.keyspace, node.world.files, path, options, done),
@@ -99,6 +101,7 @@ export class BackgroundSave {
       );
       this.running = run;
     } catch (error) {
+      node.persistence.tail.saveFailed(false);
       this.failed(error);
       return false;
     }
@@ -120,7 +123,7 @@ export class BackgroundSave {
       if (this.running !== run) return;
       this.pathBeingRenamed = null;
       if (cannotRename === null) {
-        world.files.syncDirectoryLater(dir, (failure) => this.finish(run, failure));
+        world.files.syncDirectoryLater(dir, (failure) => this.finish(run, failure, true));
       } else {
         world.files.removeLater(path, ignore);
         this.finish(run, cannotRename);
@@ -128,7 +131,7 @@ export class BackgroundSave {
     });
   }
 
-  private finish(run: SnapshotRun, error: Error | null): void {
+  private finish(run: SnapshotRun, error: Error | null, isRenamed = false): void {
     const { node } = this;
     if (this.running !== run) return;
     this.running = null;
@@ -137,8 +140,10 @@ export class BackgroundSave {
     node.tasks.timed(() => {
       if (error === null) {
         node.world.log('notice', 'Background saving terminated with success');
+        node.persistence.tail.saved(true);
         this.succeeded(this.runningChanges);
       } else {
+        node.persistence.tail.saveFailed(isRenamed);
         this.failed(error);
       }
       this.ended();
@@ -152,6 +157,7 @@ export class BackgroundSave {
     this.running = null;
     this.pathBeingRenamed = null;
     running.abandon();
+    this.node.persistence.tail.saveFailed(true);
     if (pathBeingRenamed !== null) this.undoRename(pathBeingRenamed);
     this.node.world.log('notice', 'Background saving abandoned');
     this.ended();

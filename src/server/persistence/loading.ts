@@ -1,5 +1,5 @@
 /**
- * Loading: reads the data from disk when a node starts: an RDB file, or the parts of an append-only file.
+ * Loading: reads the data from disk when a node starts: an RDB file with its tail, or the parts of an append-only file.
  *
  * Expired keys of an RDB file are skipped. Those in the base of an append-only file are kept, because the commands
  * after the base were written by a server that still had these keys: they stay until the file deletes them.
@@ -9,13 +9,13 @@
  * lines are Redis'.
  */
 import { CacheError, type ReadableFile } from '../../base';
-import { isStreamId } from '../../replication';
-import { AofLoader, RdbLoader, type AofPart, type Keyspace, type StreamPosition } from '../../storage';
+import { isStreamId, STREAM_LIMITS } from '../../replication';
+import { AofLoader, RdbLoader, SWEEP_MARK, type AofPart, type Keyspace, type StreamPosition } from '../../storage';
 import type { ReceivedCommand } from '../../resp';
 import { libraryName, type Libraries } from '../scripts/library-codes';
 import { isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import type { ServerSettings } from '../settings';
-import { fileNameOf } from './paths';
+import { fileNameOf, TAIL_FIELD, tailIdsOf, tailPath } from './paths';
 
 interface Step {
   step(isTimeUp: () => boolean): boolean;
@@ -23,8 +23,6 @@ interface Step {
 }
 
 const BYTES_PER_MEGABYTE = 1024 * 1024;
-/** Data that were written under larger limits are loaded too. */
-const BULK_BYTES_MAX = 2 ** 32 - 1;
 
 /** Progress of loading, for INFO. */
 export interface LoadingProgress {
@@ -41,12 +39,12 @@ export interface LoadingProgress {
 /** What loading uses of the node. */
 export interface LoadingHost extends ReplayHost {
   readonly settings: ServerSettings;
-  readonly persistence: { functions: Libraries };
+  readonly persistence: { functions: Libraries; sweepMark?: string | null };
 }
 
 export class Loading implements LoadingProgress {
   readonly startedAt: number;
-  readonly totalBytes: number;
+  totalBytes: number;
   /** Memory that the data used on the server that wrote the RDB file. */
   rdbUsedBytes = 0;
   keysLoaded = 0;
@@ -58,7 +56,9 @@ export class Loading implements LoadingProgress {
   /** Where the seal at its end begins; null if there is none. */
   sealStart: number | null = null;
 
-  private readonly parts: readonly AofPart[];
+  private readonly parts: AofPart[];
+  /** The tails beside an RDB file, of which it may name one. */
+  private readonly tailIds: readonly string[];
   private partIndex = 0;
   private isOriginLogged = false;
   private file: ReadableFile | null = null;
@@ -88,6 +88,7 @@ export class Loading implements LoadingProgress {
   ) {
     const { clock, files } = node.world;
     this.parts = [...parts];
+    this.tailIds = isAppendOnly ? [] : tailIdsOf(files, node.settings.values);
     this.startedAt = Math.floor(clock.wallMs() / 1000);
     this.beganMs = clock.monotonicMs();
     this.partBeganMs = this.beganMs;
@@ -162,7 +163,12 @@ export class Loading implements LoadingProgress {
     this.file = this.node.world.files.open(part.path);
     if (!part.isRdb) return this.commandsOf(part, 0);
     if (this.isAppendOnly) this.log('Reading RDB base file on AOF loading...');
-    return new RdbLoader(this.node.keyspace, this.file, { keepsExpired: this.isAppendOnly, replaces: this.replaces });
+    const keepsExpired = this.isAppendOnly || this.tailIds.length > 0;
+    return new RdbLoader(this.node.keyspace, this.file, {
+      keepsExpired,
+      replaces: this.replaces,
+      stringBytesMax: STREAM_LIMITS.bulkBytesMax,
+    });
   }
 
   private commandsOf(part: AofPart, from: number): AofLoader {
@@ -173,8 +179,8 @@ export class Loading implements LoadingProgress {
       {
         path: part.path,
         from,
-        mayBeCut: isLast && node.settings.values['aof-load-truncated'],
-        limits: { ...node.limits, bulkBytesMax: BULK_BYTES_MAX },
+        mayBeCut: isLast && (node.settings.values['aof-load-truncated'] || !this.isAppendOnly),
+        limits: STREAM_LIMITS,
       },
       (command) => this.execute(part, command),
       this.streamPosition,
@@ -248,6 +254,13 @@ export class Loading implements LoadingProgress {
     this.keysExpired += loader.keysExpired;
     this.addLibraries(loader.functions);
     this.streamPosition = positionOf(loader.aux);
+    this.node.persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
+    const tailId = loader.aux.get(TAIL_FIELD) ?? '';
+    if (this.tailIds.includes(tailId)) {
+      const path = tailPath(this.parts[0].path, tailId);
+      this.parts.push({ path, kind: 'incremental', isRdb: false });
+      this.totalBytes += this.node.world.files.size(path) ?? 0;
+    }
     this.log(`Done loading RDB, keys loaded: ${loader.keysLoaded}, keys expired: ${loader.keysExpired}.`);
   }
 

@@ -1,7 +1,7 @@
 /**
  * Paths of data files, and reasons of failures in the words of the system.
  */
-import { CacheError, systemReason } from '../../base';
+import { CacheError, systemReason, type World } from '../../base';
 
 /** Joins a directory and a name. Every system that Node runs on understands "/". */
 export function pathIn(directory: string, name: string): string {
@@ -17,4 +17,23 @@ export function reasonOf(error: unknown): string {
 /** The last part of a path. */
 export function fileNameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
+}
+
+/** The field in which an RDB file names its tail; see save-tail.ts. */
+export const TAIL_FIELD = 'slotcache:tail';
+
+export function tailPath(savePath: string, id: string): string {
+  return `${savePath}.${id}.tail`;
+}
+
+/** The ids of the tails beside the RDB file. There are none in a directory that cannot be listed. */
+export function tailIdsOf(files: World['files'], names: Readonly<Record<'dir' | 'dbfilename', string>>): string[] {
+  try {
+    return files.list(names.dir).flatMap((name) => {
+      const [, saveName, id] = /^(.*)\.([0-9a-f]{40})\.tail$/.exec(name) ?? [];
+      return saveName === names.dbfilename ? [id] : [];
+    });
+  } catch {
+    return [];
+  }
 }

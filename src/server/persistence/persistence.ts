@@ -17,6 +17,7 @@ import { DirectoryLock } from './directory-lock';
 import { Loading, type LoadingProgress } from './loading';
 import { pathIn, reasonOf } from './paths';
 import { Rewrite } from './rewrite';
+import { SaveTail } from './save-tail';
 
 /** How often save points, the growth of the append-only file, failures and the age of unsynced bytes are checked. */
 const TICK_MS = 100;
@@ -30,6 +31,7 @@ export class Persistence {
   readonly appendOnly: AppendOnly;
   readonly saves: BackgroundSave;
   readonly rewrites: Rewrite;
+  readonly tail: SaveTail;
   /** Progress of loading; null if nothing is being loaded. */
   loading: LoadingProgress | null = null;
   /** Numbers of the last RDB that was loaded. */
@@ -48,6 +50,9 @@ export class Persistence {
   /** A full sync is replacing the data, or has failed to. The files on disk are complete and the data are not. */
   isSuspended = false;
   private isStopped = false;
+  private mark: string | null = null;
+  /** The RDB file that was loaded has no sweep mark. */
+  private isSaveUnmarked = false;
   /** Called when the rewrite that `adoptSave` waits for has ended. */
   private onFirstRewrite: (() => void) | null = null;
   private sliceEndMs = 0;
@@ -59,6 +64,7 @@ export class Persistence {
     const ended = (): void => this.snapshotEnded();
     this.directoryLock = new DirectoryLock(world.files);
     this.appendOnly = new AppendOnly(node);
+    this.tail = new SaveTail(node);
     this.saves = new BackgroundSave(node, lockDirectory, ended);
     this.rewrites = new Rewrite(node, this.appendOnly, lockDirectory, ended);
     this.appendOnly.health.onChange = () => this.updateGate();
@@ -74,6 +80,31 @@ export class Persistence {
   /** Whether a save or a rewrite is under way. */
   get isSnapshotRunning(): boolean {
     return this.saves.running !== null || this.rewrites.isBusy;
+  }
+
+  /** The sweep mark of the data (moves/leftovers.ts); null if they have none. */
+  get sweepMark(): string | null {
+    return this.mark;
+  }
+
+  set sweepMark(mark: string | null) {
+    const { moves, world } = this.node;
+    if (mark !== this.mark && moves !== null) world.timers.endOfTurn(() => moves.review());
+    this.mark = mark;
+  }
+
+  /** Replaces an RDB file without a sweep mark, whose leftovers a restart could not tell from strays. */
+  saveWithMark(): void {
+    const { appendonly, save } = this.node.settings.values;
+    if (!this.isSaveUnmarked || this.mark === null) return;
+    this.isSaveUnmarked = false;
+    if (save.length > 0 && !appendonly) this.schedule(this.saves);
+  }
+
+  /** Whether the journal up to this offset would survive a loss of power, or the node keeps no files. Works towards it. */
+  secure(offset: number): boolean {
+    const { appendonly, save } = this.node.settings.values;
+    return appendonly ? this.appendOnly.secure(offset) : save.length === 0 || this.tail.secure(offset);
   }
 
   // ── start and stop ───────────────────────────────────────────────────────────────────────────────────────────
@@ -127,6 +158,7 @@ export class Persistence {
     const { node } = this;
     const path = this.savePath;
     if (node.world.files.size(path) !== null) this.resumeStream(await this.load(Loading.ofRdb(node, path)));
+    this.isSaveUnmarked = this.lastKeysLoaded > 0 && this.mark === null;
     this.saves.noteLoaded();
   }
 
@@ -227,6 +259,7 @@ export class Persistence {
     if (this.isStopped) return;
     this.isStopped = true;
     this.cancelTick?.();
+    this.tail.end();
     this.saves.abandon();
     this.rewrites.abandon();
     this.closeAppendOnly();
@@ -245,13 +278,14 @@ export class Persistence {
 
   private tick(): void {
     this.appendOnly.tick();
+    this.tail.tick();
     this.node.tasks.outsideScripts(this.beginDueSnapshot);
   }
 
   private readonly beginDueSnapshot = (): void => {
     if (this.isSnapshotRunning || this.isIncomplete || this.isStopped) return;
     if (this.rewrites.isScheduled) this.rewrites.begin();
-    else if (this.saves.isScheduled) this.saves.begin();
+    else if (this.saves.isScheduled || this.tail.needsSave) this.saves.begin();
     else this.rewrites.tick();
     if (!this.isSnapshotRunning && this.directoryLock.isHeld) this.saves.tick();
   };
@@ -300,6 +334,7 @@ export class Persistence {
    */
   suspend(): void {
     this.isSuspended = true;
+    this.tail.end();
     this.saves.abandon();
     this.rewrites.abandon();
     this.closeAppendOnly();
@@ -325,6 +360,7 @@ export class Persistence {
 
   /** Loads the RDB file. Empties the keyspace first unless `keepsKeys`. @throws CacheError */
   reload(keepsKeys: boolean, replaces: boolean): void {
+    this.tail.end();
     if (!keepsKeys) this.dropData();
     this.loadNow(Loading.ofRdb(this.node, this.savePath, replaces));
     this.saves.noteLoaded();
@@ -374,6 +410,7 @@ export class Persistence {
       return reason;
     });
     settings.onChange('dir', () => this.appendOnly.forgetDirectory());
+    for (const name of ['dir', 'dbfilename'] as const) settings.onChange(name, () => this.tail.end());
     settings.onChange('appendonly', (isOn) => this.node.tasks.betweenCommands(() => this.switchAppendOnly(isOn)));
     settings.onChange('save', () => {
       this.updateGate();

@@ -2,7 +2,7 @@
  * Options for a snapshot of this node, from its settings, and the fields that an RDB file says about itself.
  */
 import type { ProcessGauge, World } from '../../base';
-import { RDB_VERSION, type SnapshotOptions, type StreamPosition } from '../../storage';
+import { RDB_VERSION, SWEEP_MARK, type SnapshotOptions, type StreamPosition } from '../../storage';
 import type { MemoryGauge } from '../memory-gauge';
 import type { ServerSettings } from '../settings';
 
@@ -13,7 +13,7 @@ export interface SnapshotOrigin {
   readonly memory: MemoryGauge;
   readonly processGauge: ProcessGauge;
   readonly replication: { readonly streamPosition: StreamPosition | null };
-  readonly persistence: { readonly functions: readonly Uint8Array[] };
+  readonly persistence: { readonly functions: readonly Uint8Array[]; readonly sweepMark?: string | null };
 }
 
 /** The position of the data in the replication stream, by Redis' names. A replica can continue from there. */
@@ -33,6 +33,7 @@ function positionAux({ replication }: SnapshotOrigin): readonly (readonly [strin
  */
 export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBase: boolean): SnapshotOptions {
   const { values } = node.settings;
+  const { sweepMark } = node.persistence;
   return {
     kind,
     compresses: values['rdbcompression'],
@@ -45,6 +46,7 @@ export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBas
       ['ctime', String(Math.floor(node.world.clock.wallMs() / 1000))],
       ['used-mem', String(node.memory.usedBytes())],
       ...positionAux(node),
+      ...(sweepMark == null ? [] : [[SWEEP_MARK, sweepMark] as const]),
       ['aof-base', isBase ? '1' : '0'],
     ],
     functions: node.persistence.functions,

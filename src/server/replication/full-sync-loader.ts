@@ -16,7 +16,7 @@
  * complete (Persistence.suspend).
  */
 import { CacheError, type ReadableFile, type WritableFile } from '../../base';
-import { RdbFeed, RdbLoader, ShadowDatabases } from '../../storage';
+import { RdbFeed, RdbLoader, ShadowDatabases, SWEEP_MARK } from '../../storage';
 import type { DataNode } from '../data-node';
 import type { LoadingProgress } from '../persistence/loading';
 import { pathIn } from '../persistence/paths';
@@ -245,6 +245,7 @@ export class FullSyncLoader implements LoadingProgress {
     persistence.lastKeysLoaded = loader.keysLoaded;
     persistence.lastKeysExpired = loader.keysExpired;
     persistence.functions = loader.functions;
+    persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
     node.changes += loader.keysLoaded;
     world.log('notice', `Done loading RDB, keys loaded: ${loader.keysLoaded}, keys expired: ${loader.keysExpired}.`);
     this.listener.done(null, databaseOf(loader.aux.get('repl-stream-db'), node));

@@ -139,7 +139,9 @@ export class CommandBridge {
     const denial = this.node.access.reasonAgainst(this.session, spec, this.encoder.command, true);
     if (denial !== null) return `ERR ACL failure in script: ${denial}`;
     // A script may use keys that it has not declared.
-    const misplaced = this.isReplay ? null : this.node.slotGate?.reasonAgainst(spec, this.encoder.command);
+    const misplaced = this.isReplay
+      ? null
+      : this.node.slotGate?.reasonInScript(this.session, spec, this.encoder.command);
     if (misplaced != null) return misplaced;
     if ((flags & (FLAG_WRITE | FLAG_MAY_REPLICATE)) === 0) return null;
     if (this.isReadOnly) return 'ERR Write commands are not allowed from read-only scripts.';

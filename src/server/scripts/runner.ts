@@ -68,6 +68,8 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
   }
 
   get memoryBytesMax(): number {
+    // A replayed script has already run under the limit of its master.
+    if (this.script !== null && this.replayEndMs !== null) return Infinity;
     return this.node.settings.values['lua-memory-limit'] || Infinity;
   }
 

@@ -2,17 +2,19 @@
  * CommandFormat: writes a snapshot as the RESP commands that recreate it. This is the base of an append-only
  * file if `aof-use-rdb-preamble` is no.
  *
- * The commands are the same as those of Redis. The type of a value writes them, and PEXPIREAT follows for a key that
- * has an expiry. Each part of a large value is a command of its own, because the parts come in any order.
+ * The commands are those of Redis, except for the groups of streams. The type of a value writes them, and PEXPIREAT
+ * follows for a key that has an expiry. Each part of a large value is a command of its own,
+ * because the parts come in any order.
  */
 import { Bytes, type Output } from '../../base';
-import { writeBulk } from '../../resp';
+import { writeBulk, writeCommand } from '../../resp';
 import type { Collection } from '../collection';
 import type { Database } from '../database';
 import { fixedWord } from '../journal';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
 import { NO_EXPIRY, TYPE_STRING } from '../memory/records';
+import { noteOf, SWEEP_MARK } from '../notes';
 import { beginCommand, beginPart, writeNumber, writeSet } from './command-words';
 import { PartFormat, type LargeValue, type SnapshotFormat } from './format';
 
@@ -25,15 +27,17 @@ export class CommandFormat extends PartFormat implements SnapshotFormat {
   private readonly key = new Bytes();
   private readonly text = new Bytes();
 
-  /** `functions`: the code of the function libraries. */
+  /** `functions`: the code of the function libraries. `aux`: the fields that an RDB file would have. */
   constructor(
     private readonly keyspace: Keyspace,
     private readonly functions: readonly Uint8Array[],
+    private readonly aux: readonly (readonly [string, string])[] = [],
   ) {
     super();
   }
 
   begin(out: Output): void {
+    for (const [name, text] of this.aux) if (name === SWEEP_MARK) writeCommand(out, noteOf(name, text));
     for (const library of this.functions) {
       beginCommand(out, 3, FUNCTION);
       out.constant(LOAD);
@@ -58,6 +62,10 @@ export class CommandFormat extends PartFormat implements SnapshotFormat {
 
   part(out: Output, value: LargeValue, name: Bytes, text: Bytes, number: number): void {
     this.keyspace.types.all[value.type].parts!.writeCommands(out, value.key, name, text, number, this.keyspace);
+  }
+
+  streamHead(out: Output, value: LargeValue, stream: Collection): void {
+    this.keyspace.types.all[value.type].parts!.rest!.writeHead?.(stream, out, value.key, this.keyspace);
   }
 
   streamRest(out: Output, value: LargeValue, stream: Collection): void {

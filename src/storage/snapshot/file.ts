@@ -48,7 +48,9 @@ export class SnapshotFile implements Snapshot {
   ) {
     this.file = new BlockFile(files, path, (error) => this.end(error));
     const format =
-      options.kind === 'rdb' ? new RdbFormat(keyspace, options) : new CommandFormat(keyspace, options.functions);
+      options.kind === 'rdb'
+        ? new RdbFormat(keyspace, options)
+        : new CommandFormat(keyspace, options.functions, options.aux);
     this.walk = new SnapshotWalk(keyspace, format);
   }
 

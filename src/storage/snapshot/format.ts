@@ -55,6 +55,8 @@ export interface SnapshotFormat {
   listNode(out: Output, value: LargeValue, listpack: Bytes): void;
   /** Writes a node of a stream: a listpack and the id of its first entry. */
   streamNode(out: Output, value: LargeValue, id: StreamId, listpack: Bytes): void;
+  /** Writes what must come before the nodes of a stream. The cursor points at the stream. */
+  streamHead?(out: Output, value: LargeValue, stream: Stream): void;
   /** Writes everything of a stream except its nodes, which come before it. The cursor points at the stream. */
   streamRest(out: Output, value: LargeValue, stream: Stream): void;
   /** Writes a part of a module's value. A format without this method gets such values in one piece. */

@@ -6,10 +6,8 @@
  * entries of streams, the expiry and the usage, and it is what users of MIGRATE expect. But sender and
  * receiver process it in one piece: a hash of five million fields would block both for seconds.
  *
- * Therefore large values are sent in parts, as the commands that add their elements (command-format.ts). For
- * hashes, sets, sorted sets and lists this is just as exact, except that the time of their last use is lost.
- * For large streams, everything is lost that commands cannot express (command-streams.ts). Callers that need
- * it can set a higher limit for large streams.
+ * Therefore large values are sent in parts, as the commands that add their elements (command-format.ts). This
+ * is just as exact, except that the time of their last use is lost.
  *
  * A string is sent as SET if the eviction policy does not use its access data. The result is the same, in a
  * fraction of the time. Long strings are always sent as SET, because a payload would be another copy of them.
@@ -63,7 +61,7 @@ export class TransferFormat extends PartFormat implements SnapshotFormat {
   }
 
   whole(out: Output, database: Database, record: Address): void {
-    const { eviction, records } = this.keyspace;
+    const { eviction, records, types } = this.keyspace;
     const includesUsage = eviction.countsUses || eviction.timesUses;
     if (records.type(record) === TYPE_STRING) {
       const { length } = records.value(record, this.text);
@@ -78,10 +76,13 @@ export class TransferFormat extends PartFormat implements SnapshotFormat {
     writeBulk(out, payload, 0, payload.length);
     out.constant(REPLACE);
     out.constant(ABSTTL);
-    if (!includesUsage) return;
-    const access = records.access(record);
-    out.constant(eviction.countsUses ? FREQ : IDLETIME);
-    writeNumber(out, eviction.countsUses ? eviction.frequency(access) : this.keyspace.secondsSince(access));
+    if (includesUsage) {
+      const access = records.access(record);
+      out.constant(eviction.countsUses ? FREQ : IDLETIME);
+      writeNumber(out, eviction.countsUses ? eviction.frequency(access) : this.keyspace.secondsSince(access));
+    }
+    if (records.type(record) !== TYPE_STRING)
+      types.of(record).writeNotes?.(types.open(database, record), out, this.keyspace);
   }
 
   /** Writes a DEL for a key that does not exist. */
@@ -109,6 +110,10 @@ export class TransferFormat extends PartFormat implements SnapshotFormat {
     beginCommand(out, 3, ZREM);
     writeText(out, value.key);
     writeText(out, filler);
+  }
+
+  streamHead(out: Output, value: LargeValue, stream: Collection): void {
+    this.commands.streamHead(out, value, stream);
   }
 
   streamRest(out: Output, value: LargeValue, stream: Collection): void {

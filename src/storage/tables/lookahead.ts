@@ -154,6 +154,14 @@ export class Lookahead {
     return at < this.count && key.start === KEY_STARTS[at] && key.end === KEY_ENDS[at] && key.buffer === this.buffer;
   }
 
+  /** @internal The slot of the first argument of a command, if that is the next one of the batch; else −1. */
+  slotOfNext(command: { readonly starts: ArrayLike<number> }): number {
+    const { at } = this;
+    return at < this.count && this.commands[at] === command && command.starts[1] === KEY_STARTS[at]
+      ? KEY_SLOTS[at]
+      : -1;
+  }
+
   get nextSlot(): number {
     return KEY_SLOTS[this.at];
   }

@@ -1,48 +1,38 @@
 /**
- * StreamCommands: writes streams as commands, in the same way as Redis rewrites its append-only file.
+ * StreamCommands: writes streams as commands that every Redis 7 can run.
  *
- * Each entry is an XADD, followed by one XSETID. Each group is an XGROUP CREATE, with an XCLAIM for each
- * pending entry and an XGROUP CREATECONSUMER for each consumer without pending entries. An empty stream is
- * created by an XADD that keeps no entry.
+ * Each entry is an XADD, followed by one XSETID. An empty stream is created by an XADD that keeps no entry.
  *
- * As with Redis, commands cannot express everything. Lost are the times when consumers were last seen, and
- * pending entries that the stream no longer contains. An RDB file has all of this, and a rewrite writes an
- * RDB file unless `aof-use-rdb-preamble` is no.
+ * XCLAIM, which Redis writes for pending entries, cannot express those that the stream no longer contains, nor when
+ * consumers were seen. So a stream with groups begins as the RESTORE of a stream that has these groups and no entries.
+ * Redis 7.0 refuses a payload with the times at which consumers were last active, so these follow as notes.
  */
-import { Bytes, type Output } from '../../base';
-import type { Address, Arena } from '../../storage/memory/arena';
+import { Bytes, isFailpointOn, Output } from '../../base';
+import { writeCommand } from '../../resp';
+import { CONSUMER_ACTIVE, noteOf } from '../../storage/notes';
+import { RDB_STREAM_LISTPACKS_2, RDB_VERSION } from '../../storage/rdb/format';
+import { sealPayload } from '../../storage/rdb/payload';
+import { RdbWriter } from '../../storage/rdb/writer';
+import type { Arena } from '../../storage/memory/arena';
 import { fixedWord } from '../../storage/journal';
 import type { Stream } from './stream';
-import type { StreamGroups } from './stream-groups';
+import { StreamEncoder } from './encode-stream';
 import { StreamId } from './stream-id';
 import { StreamNode } from './stream-node';
 import { beginCommand, writeText, writeNumber } from '../../storage/snapshot/command-words';
 
 const XADD = fixedWord('XADD');
 const XSETID = fixedWord('XSETID');
-const XGROUP = fixedWord('XGROUP');
-const XCLAIM = fixedWord('XCLAIM');
-const CREATE = fixedWord('CREATE');
-const CREATECONSUMER = fixedWord('CREATECONSUMER');
 const ENTRIESADDED = fixedWord('ENTRIESADDED');
-const ENTRIESREAD = fixedWord('ENTRIESREAD');
 const MAXDELETEDID = fixedWord('MAXDELETEDID');
-const TIME = fixedWord('TIME');
-const RETRYCOUNT = fixedWord('RETRYCOUNT');
-const JUSTID = fixedWord('JUSTID');
-const FORCE = fixedWord('FORCE');
-/** The minimum idle time of XCLAIM: claims every entry. */
-const NO_IDLE = fixedWord('0');
 /** Arguments of an XADD that creates the stream but keeps no entry. */
 const DISCARDED_ENTRY = ['MAXLEN', '0', '0-1', 'x', 'y'].map(fixedWord);
-
-const SMALLEST = new StreamId();
 
 export class StreamCommands {
   private readonly node: StreamNode;
   private readonly id = new StreamId();
-  private readonly group = new Bytes();
-  private readonly consumer = new Bytes();
+  private readonly encoder = new StreamEncoder();
+  private readonly writer = new RdbWriter(new Output());
   private readonly text = new Bytes();
 
   constructor(arena: Arena) {
@@ -51,13 +41,38 @@ export class StreamCommands {
 
   /** Writes the stream that the cursor points at. */
   whole(out: Output, key: Bytes, stream: Stream): void {
+    this.head(out, key, stream);
     stream.eachNode((id, listpack) => this.entries(out, key, id, listpack));
-    if (stream.length === 0) {
+    if (stream.length === 0 && stream.groupCount === 0) {
       beginCommand(out, 2 + DISCARDED_ENTRY.length, XADD);
       writeText(out, key);
       for (const word of DISCARDED_ENTRY) out.constant(word);
     }
     this.rest(out, key, stream);
+  }
+
+  /** Writes the groups, which come before the entries. */
+  head(out: Output, key: Bytes, stream: Stream): void {
+    const { writer } = this;
+    if (stream.groupCount === 0) return;
+    writer.byte(RDB_STREAM_LISTPACKS_2);
+    this.encoder.encodeWithoutEntries(stream, writer);
+    writeCommand(out, ['RESTORE', key.copy(), 0, sealPayload(writer.out, RDB_STREAM_LISTPACKS_2, RDB_VERSION)]);
+    this.notes(out, key, stream);
+    if (isFailpointOn('stream-pending-dropped')) this.dropDeleted(out, key, stream);
+  }
+
+  /** Writes when consumers were last active. Without a note, that is when they were last seen. */
+  notes(out: Output, key: Bytes, stream: Stream): void {
+    const { groups } = stream;
+    const hex = (bytes: Bytes): string => Buffer.from(bytes.copy()).toString('hex');
+    for (const group of stream.allGroups()) {
+      for (const consumer of groups.consumersOf(group)) {
+        if (groups.active(consumer) === groups.seen(consumer)) continue;
+        const names = [hex(key), hex(groups.name(group, this.text)), hex(groups.consumerName(consumer, this.text))];
+        writeCommand(out, noteOf(CONSUMER_ACTIVE, `${names.join(' ')} ${groups.active(consumer)}`));
+      }
+    }
   }
 
   /** Writes the entries of a node. */
@@ -77,7 +92,7 @@ export class StreamCommands {
     }
   }
 
-  /** Writes everything except the entries. */
+  /** Writes the ids and counts, which come after the entries. */
   rest(out: Output, key: Bytes, stream: Stream): void {
     const { id } = this;
     beginCommand(out, 7, XSETID);
@@ -87,49 +102,14 @@ export class StreamCommands {
     writeNumber(out, stream.entriesAdded);
     out.constant(MAXDELETEDID);
     this.writeId(out, stream.maxDeletedId(id));
-    for (const group of stream.allGroups()) this.writeGroup(out, key, stream.groups, group);
   }
 
-  private writeGroup(out: Output, key: Bytes, groups: StreamGroups, group: Address): void {
-    groups.name(group, this.group);
-    beginCommand(out, 7, XGROUP);
-    out.constant(CREATE);
-    writeText(out, key);
-    writeText(out, this.group);
-    this.writeId(out, groups.lastId(group, this.id));
-    out.constant(ENTRIESREAD);
-    writeNumber(out, groups.entriesRead(group));
-    for (const consumer of groups.consumersOf(group)) this.writeConsumer(out, key, groups, consumer);
-  }
-
-  /** Writes a consumer of the group whose name is in `this.group`. */
-  private writeConsumer(out: Output, key: Bytes, groups: StreamGroups, consumer: Address): void {
-    const { pending } = groups;
-    groups.consumerName(consumer, this.consumer);
-    if (groups.pendingOfConsumer(consumer) === 0) {
-      beginCommand(out, 5, XGROUP);
-      out.constant(CREATECONSUMER);
-      this.writeNames(out, key);
-      return;
-    }
-    for (const walk = groups.pendingOfConsumerFrom(consumer, SMALLEST); walk.next();) {
-      beginCommand(out, 12, XCLAIM);
-      this.writeNames(out, key);
-      out.constant(NO_IDLE);
-      this.writeId(out, walk.id);
-      out.constant(TIME);
-      writeNumber(out, pending.delivered(walk.entry));
-      out.constant(RETRYCOUNT);
-      writeNumber(out, pending.deliveries(walk.entry));
-      out.constant(JUSTID);
-      out.constant(FORCE);
-    }
-  }
-
-  private writeNames(out: Output, key: Bytes): void {
-    writeText(out, key);
-    writeText(out, this.group);
-    writeText(out, this.consumer);
+  private dropDeleted(out: Output, key: Bytes, stream: Stream): void {
+    const { groups } = stream;
+    for (const group of stream.allGroups())
+      for (const walk = groups.pendingFrom(group, new StreamId()); walk.next();)
+        if (!stream.has(walk.id))
+          writeCommand(out, ['XACK', key.copy(), groups.name(group, this.text).copy(), String(walk.id)]);
   }
 
   private writeId(out: Output, id: StreamId): void {

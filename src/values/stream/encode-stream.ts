@@ -50,6 +50,20 @@ export class StreamEncoder {
       this.writeId(stream.maxDeletedId(id), writer);
       this.writeNumber(stream.entriesAdded, writer);
     }
+    this.writeGroups(stream, writer);
+  }
+
+  /** Writes a stream that has these groups, and to which all entries can still be added. Needs version 10 or later. */
+  encodeWithoutEntries(stream: Stream, writer: RdbWriter): void {
+    // There are no nodes and no entries. The last, the first and the largest deleted id follow.
+    writer.length(0);
+    writer.length(0);
+    for (let i = 0; i < 3; i++) this.writeId(SMALLEST, writer);
+    this.writeNumber(stream.entriesAdded, writer);
+    this.writeGroups(stream, writer);
+  }
+
+  private writeGroups(stream: Stream, writer: RdbWriter): void {
     const groups = stream.allGroups();
     writer.length(groups.length);
     for (const group of groups) this.writeGroup(stream.groups, group, writer);

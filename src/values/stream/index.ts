@@ -78,6 +78,7 @@ export const streamType = valueType({
     encode: (stream, writer) => encoder.encode(stream, writer),
   },
   writeCommands: (stream, out, keyspace) => commandsOf(keyspace).whole(out, stream.keyView, stream),
+  writeNotes: (stream, out, keyspace) => commandsOf(keyspace).notes(out, stream.keyView, stream),
   parts: {
     freeze: (stream, { nodes, streamNodes = nodes }, source) =>
       stream.nodeCount > streamNodes ? new FrozenStream(source, stream) : null,
@@ -86,6 +87,7 @@ export const streamType = valueType({
     writeCommands: (out, key, id, listpack, _number, keyspace) =>
       commandsOf(keyspace).entries(out, key, nodeId.readName(id.buffer, id.start), listpack),
     rest: {
+      writeHead: (stream, out, key, keyspace) => commandsOf(keyspace).head(out, key, stream),
       encode: (stream, writer) => encoder.writeRest(stream, writer),
       writeCommands: (stream, out, key, keyspace) => commandsOf(keyspace).rest(out, key, stream),
     },
@@ -187,11 +189,12 @@ class FrozenStream extends FrozenNodes {
   constructor(source: FrozenSource, stream: Stream) {
     super(source, stream.nodeAddresses());
     this.streamNodes = new StreamNodes(this.keyspace.arena);
+    this.format.streamHead?.(this.aside, this, stream);
     this.format.streamRest(this.rest, this, stream);
   }
 
   override get asideBytes(): number {
-    return super.asideBytes + this.rest.length;
+    return super.asideBytes + this.aside.length + this.rest.length;
   }
 
   protected override writeRest(out: Output, isTimeUp: () => boolean): boolean {
