@@ -9,23 +9,24 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from '../src/base';
 import { connectTo } from './config-trio';
+import { KEYS, Lockstep, onOneCore } from './lockstep';
 import { BenchError, freePort, ServerProcess } from './processes';
 import { CACHE_SERVER, daemon } from './programs';
-import { CLIENTS, type Load, RANDOM, redisBenchmark, redisBenchmarkInSlices } from './redis-benchmark';
-import { SLICE_MS } from './slices';
+import { CLIENTS } from './redis-benchmark';
 import { circumstances, figure, judge, median, NONE, type Options, type Report } from './table';
 
 const HOST = '127.0.0.1';
-const KEYS = 20_000;
-const VALUE = 'x'.repeat(32);
 const PIPELINES = [1, 16];
 const PARTS = ['server, direct clients', 'server behind the proxy', 'proxy'];
 /** The slot of this hash tag belongs to group 1, so its master accepts such keys from direct clients. */
 const TAG = '{10}';
 /** No further start begins after this time. */
-const BUDGET_MS = 200_000;
-const ROUNDS = 3;
-const LOAD_MS = 150;
+const BUDGET_MS = 190_000;
+/** These rounds are not counted, because V8 still compiles. */
+const WARM_UPS = 60;
+/** Rounds are short and many, so that most of them are not disturbed. */
+const ROUNDS = 100;
+const BATCHES_PER_TURN = 4;
 const IDLE_MS = 1000;
 const READY_MS_MAX = 20_000;
 const CPU_TARGET = { must: 1.02, aim: 1 };
@@ -51,12 +52,9 @@ export async function benchBuilds(options: Options): Promise<Report> {
   const roots = [calibrate ? against : '.', against];
   const endMs = performance.now() + (quick ? 0 : BUDGET_MS);
   const starts: Sample[][] = [];
-  const rates = new Map<string, number>();
   while (starts.length < 2 || performance.now() < endMs) {
     console.error(`start ${starts.length + 1}`);
-    // The builds take turns in being the first.
-    const inTurn = <T>(pair: T[]): T[] => (starts.length % 2 === 0 ? pair : [pair[1], pair[0]]);
-    starts.push(inTurn(await measureStart(inTurn(roots), quick ? 1 : ROUNDS, rates)));
+    starts.push(inTurn(await measureStart(inTurn(roots, starts.length)), starts.length));
   }
   const idleMb = [0, 1].map((side) => median(starts.map((samples) => samples[side].idleMb)));
   const growthMb = idleMb[0] - idleMb[1];
@@ -77,8 +75,9 @@ export async function benchBuilds(options: Options): Promise<Report> {
     name: 'builds',
     title: 'This build and another one, as managed clusters: CPU per operation in µs',
     method: [
-      `redis-benchmark: SET and GET, ${CLIENTS} clients, ${figure(KEYS)} keys; P is the pipeline. The two groups have no replicas.`,
-      `Both builds run in turns of ${SLICE_MS} ms. A ratio is the mean over ${starts.length} starts of all processes; ± is twice its standard error.`,
+      `SET and GET of ${CLIENTS} clients in lockstep, ${figure(KEYS)} keys; P is the pipeline. The two groups have no replicas.`,
+      `Both builds take turns of ${BATCHES_PER_TURN} batches on one core. A ratio is the median of ${ROUNDS} turns, averaged over ${starts.length} starts of all processes; ± is twice its standard error.`,
+      'The µs are means of all turns. They have more noise, but include rare costs such as timers and garbage collection.',
       ...(await circumstances([CACHE_SERVER], options)),
     ],
     columns: ['case', 'this', 'other', 'ratio', '±', 'must', 'aim', ''],
@@ -89,12 +88,12 @@ export async function benchBuilds(options: Options): Promise<Report> {
 /** @param cells the places in a round whose figures are averaged */
 function cpuRow(name: string, starts: readonly Sample[][], cells: readonly number[]): string[] {
   const ratios = starts.map(([ours, other]) =>
-    mean(cells.map((cell) => median(ours.rounds.map((micros, round) => micros[cell] / other.rounds[round][cell])))),
+    mean(cells.map((cell) => middleOf(ours.rounds.map((micros, round) => micros[cell] / other.rounds[round][cell])))),
   );
   const ratio = mean(ratios);
   const error = Math.sqrt(mean(ratios.map((each) => (each - ratio) ** 2)) / (ratios.length - 1));
   const microsOf = (side: number): number =>
-    median(starts.flatMap((samples) => samples[side].rounds.map((micros) => mean(cells.map((cell) => micros[cell])))));
+    mean(starts.flatMap((samples) => samples[side].rounds.map((micros) => mean(cells.map((cell) => micros[cell])))));
   return [
     name,
     figure(microsOf(0), 2),
@@ -105,72 +104,65 @@ function cpuRow(name: string, starts: readonly Sample[][], cells: readonly numbe
   ];
 }
 
+/** The builds take turns in being the first. */
+function inTurn<T>([a, b]: readonly T[], turn: number): T[] {
+  return turn % 2 === 0 ? [a, b] : [b, a];
+}
+
+/** The second build of a round finds warmer caches. So each order has its own median, and the effect cancels. */
+function middleOf(ratios: readonly number[]): number {
+  const [even, odd] = [0, 1].map((order) => median(ratios.filter((_, round) => round % 2 === order)));
+  return Math.sqrt(even * odd);
+}
+
 function mean(values: readonly number[]): number {
   return sum(values) / values.length;
 }
 
-/** @param rates operations per second by case, which say how many requests fill the time of a load */
-async function measureStart(roots: readonly string[], rounds: number, rates: Map<string, number>): Promise<Sample[]> {
+async function measureStart(roots: readonly string[]): Promise<Sample[]> {
   const sides = await Promise.all(roots.map(startSide));
   await sleep(IDLE_MS);
   const samples = sides.map(({ masters }): Sample => ({ idleMb: masters[0].residentBytes() / 1e6, rounds: [] }));
-  await Promise.all(sides.map(warmUp));
-  // The first round is not counted, because V8 still compiles.
-  for (let round = -1; round < rounds; round++) {
-    const micros = sides.map((): number[] => []);
-    for (const pipeline of PIPELINES) {
-      const direct = await measureCase(sides, true, pipeline, rates);
-      const proxied = await measureCase(sides, false, pipeline, rates);
-      for (const i of sides.keys()) micros[i].push(direct[i].server, proxied[i].server, proxied[i].proxy);
-    }
-    if (round >= 0) for (const i of sides.keys()) samples[i].rounds.push(micros[i]);
-  }
-  await Promise.all(
-    sides.flatMap(({ config, masters, proxy }) => [config, ...masters, proxy]).map((each) => each.kill()),
+  const cases = await Promise.all(
+    PIPELINES.map(async (pipeline) => ({
+      pipeline,
+      direct: await Promise.all(sides.map(({ masters }) => Lockstep.open(masters[0].port, TAG, pipeline))),
+      proxied: await Promise.all(sides.map(({ proxy }) => Lockstep.open(proxy.port, 'key', pipeline))),
+    })),
   );
+  const measured = sides.flatMap(({ masters, proxy }) => [...masters, proxy]);
+  await onOneCore(
+    measured.map(({ pid }) => pid),
+    async () => {
+      for (let round = -WARM_UPS; round < ROUNDS; round++) {
+        const micros = sides.map((): number[] => []);
+        for (const each of cases) {
+          const direct = await measureCase(sides, each.direct, each.pipeline, round);
+          const proxied = await measureCase(sides, each.proxied, each.pipeline, round);
+          for (const [i, [first, second, proxy]] of proxied.entries())
+            micros[i].push(direct[i][0], first + second, proxy);
+        }
+        if (round >= 0) for (const i of sides.keys()) samples[i].rounds.push(micros[i]);
+      }
+    },
+  );
+  for (const load of cases.flatMap(({ direct, proxied }) => [...direct, ...proxied])) load.close();
+  await Promise.all([...measured, ...sides.map(({ config }) => config)].map((each) => each.kill()));
   return samples;
 }
 
-/** Sends the same numbers of SET and GET to both sides. Returns their CPU per operation in µs. */
+/** Returns for each side the CPU per operation of both masters and of the proxy, in µs. */
 async function measureCase(
   sides: readonly Side[],
-  isDirect: boolean,
+  loads: readonly Lockstep[],
   pipeline: number,
-  rates: Map<string, number>,
-): Promise<Record<'server' | 'proxy', number>[]> {
-  const name = `${isDirect} ${pipeline}`;
-  const batch = CLIENTS * pipeline;
-  const requests = batch * Math.max(50, Math.round(((rates.get(name) ?? 0) * LOAD_MS) / 1000 / batch));
-  const loads = loadsOf(isDirect, pipeline, requests);
-  const cpuOf = ({ masters, proxy }: Side) => ({
-    server: sum(isDirect ? [masters[0]] : masters, (master) => master.cpuMicros()),
-    proxy: proxy.cpuMicros(),
-  });
+  round: number,
+): Promise<number[][]> {
+  const cpuOf = ({ masters, proxy }: Side): number[] => [...masters, proxy].map((each) => each.cpuMicros());
   const before = sides.map(cpuOf);
-  for (const load of loads)
-    rates.set(name, mean(await Promise.all(sides.map((side) => redisBenchmarkInSlices(portOf(side, isDirect), load)))));
-  const count = loads.length * requests;
-  return sides.map(cpuOf).map(({ server, proxy }, i) => ({
-    server: (server - before[i].server) / count,
-    proxy: (proxy - before[i].proxy) / count,
-  }));
-}
-
-function loadsOf(isDirect: boolean, pipeline: number, requests: number): Load[] {
-  const key = `${isDirect ? TAG : 'key'}:${RANDOM}`;
-  return [
-    ['SET', key, VALUE],
-    ['GET', key],
-  ].map((words) => ({ words, pipeline, requests, range: KEYS }));
-}
-
-function portOf({ masters, proxy }: Side, isDirect: boolean): number {
-  return isDirect ? masters[0].port : proxy.port;
-}
-
-async function warmUp(side: Side): Promise<void> {
-  for (const isDirect of [true, false])
-    for (const load of loadsOf(isDirect, 16, 5 * KEYS)) await redisBenchmark(portOf(side, isDirect), load);
+  for (const load of inTurn(loads, round)) await load.send(BATCHES_PER_TURN);
+  const count = BATCHES_PER_TURN * CLIENTS * pipeline;
+  return sides.map((side, i) => cpuOf(side).map((micros, j) => (micros - before[i][j]) / count));
 }
 
 async function startSide(root: string): Promise<Side> {
@@ -188,7 +180,7 @@ async function startSide(root: string): Promise<Side> {
   }
   await insist(config, 'SLOTS', 'SPREAD', 1, 2);
   const proxy = await start('cache-proxy', ...follows);
-  await insist(proxy, 'SET', TAG, VALUE);
+  await insist(proxy, 'SET', TAG, 'ready');
   return { config, masters, proxy };
 }
 

@@ -64,7 +64,7 @@ export async function benchConsole(options: Options): Promise<Report> {
   const model = await recordModel();
   const fleet = new Fleet(model);
   await fleet.seed(scratchDirectory());
-  const program = daemon('cache-admin', '--port');
+  const program = daemon('cache-admin', '--port', '--dir', scratchDirectory());
   const admin = await ServerProcess.start(program);
   const url = `http://127.0.0.1:${admin.port}`;
   const call = adminClient({ url: new URL(url), token: model.token, ca: undefined, timeoutMs: READY_MS_MAX });

@@ -13,6 +13,7 @@
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { NEW_CLUSTER_SETTINGS } from '../src/config/state/cluster-settings';
 import type { Client } from '../src/net';
 import type { CommandArgument, Reply } from '../src/resp';
 import { CACHE_CONFIG, ConfigTrio, connectTo } from './config-trio';
@@ -332,7 +333,13 @@ async function monitor(sentinel: ServerProcess, masters: readonly ServerProcess[
   const client = await connectTo(sentinel.port);
   for (const [i, { port }] of masters.entries()) {
     await client.command('SENTINEL', 'MONITOR', `group${i + 1}`, '127.0.0.1', port, 1);
-    await client.command('SENTINEL', 'SET', `group${i + 1}`, 'down-after-milliseconds', 1000);
+    await client.command(
+      'SENTINEL',
+      'SET',
+      `group${i + 1}`,
+      'down-after-milliseconds',
+      NEW_CLUSTER_SETTINGS['down-after-ms'],
+    );
   }
   await client.close();
 }

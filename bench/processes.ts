@@ -92,6 +92,10 @@ export class ServerProcess {
     return new ServerProcess(program.name, port, child);
   }
 
+  get pid(): number {
+    return this.child.pid!;
+  }
+
   /** User + system time of all threads since the start, in microseconds. The scheduler counts it in nanoseconds. */
   cpuMicros(): number {
     if (!HAS_SCHEDSTAT) return this.cpuMicrosByTicks();

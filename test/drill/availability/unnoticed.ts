@@ -72,7 +72,7 @@ export const recover: Scenario = async (trial, { seconds = 3 }) => {
 
 /**
  * A script would not do, because a server answers others while a script runs. The command is a match of a pattern, and its
- * string grows until it takes long enough on this machine.
+ * string grows until it takes long enough on this machine. A run of a quarter of that time measures the speed first.
  */
 export const longCommand: Scenario = async (trial, { seconds = 10 }) => {
   const { cluster, workload } = await trial.startWithTraffic();
@@ -82,7 +82,7 @@ export const longCommand: Scenario = async (trial, { seconds = 10 }) => {
   const wantedMs = 1000 * seconds;
   const startMs = performance.now();
   let tookMs = 0;
-  for (let length = 20_000; tookMs < wantedMs; length *= tookMs < wantedMs / 15 ? 3 : (1.2 * wantedMs) / tookMs) {
+  for (let length = 20_000; tookMs < wantedMs; length *= ((tookMs < wantedMs / 6 ? 0.25 : 1.2) * wantedMs) / tookMs) {
     await askOf(proxy, ['DEL', key]);
     await askOf(proxy, ['SADD', key, 'a'.repeat(length)]);
     trial.note(`SSCAN over ${Math.floor(length)} bytes`);
