@@ -2,7 +2,8 @@
  * The code of the watchdog thread (watchdog.ts).
  *
  * The thread gets the source text of `watch`. So it loads none of this package, which saves memory, and needs no file
- * that a bundler could lose. Therefore `watch` must use nothing of this module but types.
+ * that a bundler could lose. Therefore `watch` must use nothing of this module but types, and neither `??`
+ * nor `?.`, which the CommonJS build turns into calls of its own functions.
  *
  * The thread counts its own ticks, and not time. After a pause of the whole process it has missed one beat at most.
  */
@@ -62,7 +63,7 @@ export function watch(load: (name: string) => unknown): void {
     }
     if (missedBeats < missedBeatsMin || recipients === null) return;
     for (const server of recipients.servers) {
-      const link = links.get(server) ?? open(server, recipients);
+      const link = links.get(server) || open(server, recipients);
       link.unanswered++;
       link.socket.write(`NODE BUSY ${runId} ${missedBeats * tickMs}\r\n`);
     }
