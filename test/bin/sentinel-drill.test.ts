@@ -3,11 +3,11 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { build, connectTo, endAll, freePort, hasProgram, startServer } from './daemon';
+import { build, connectTo, Daemon, endAll, freePort, hasProgram, startServer } from './daemon';
 
 const PATIENTLY = { timeout: 60_000, interval: 200 };
 
@@ -38,7 +38,11 @@ async function infoOf(port: number): Promise<string> {
 test.skipIf(!hasProgram('redis-server'))('sentinels promote the replica of a killed master', async () => {
   const [masterPort, replicaPort] = [await freePort(), await freePort()];
   const master = await startServer(masterPort, '--repl-diskless-sync-delay', '0');
-  await startServer(replicaPort, '--replicaof', '127.0.0.1', `${masterPort}`);
+  const folder = mkdtempSync(join(tmpdir(), 'slotcache-sentinel-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'redis.conf');
+  writeFileSync(file, `port ${replicaPort}\nbind 127.0.0.1\nreplicaof 127.0.0.1 ${masterPort}\n`);
+  await new Daemon('dist/bin/cache-server.js', [file]).says(/Ready to accept connections/);
   await expect.poll(() => infoOf(replicaPort), PATIENTLY).toContain('master_link_status:up');
   const sentinels = await Promise.all([1, 2, 3].map(() => startSentinel(masterPort)));
   for (const port of sentinels) await expect.poll(() => infoOf(port), PATIENTLY).toContain('slaves=1,sentinels=3');
@@ -47,4 +51,5 @@ test.skipIf(!hasProgram('redis-server'))('sentinels promote the replica of a kil
   for (const port of sentinels)
     await expect.poll(() => infoOf(port), PATIENTLY).toContain(`address=127.0.0.1:${replicaPort}`);
   expect(await infoOf(replicaPort)).toContain('role:master');
+  expect(readFileSync(file, 'utf8')).not.toContain('replicaof');
 });
