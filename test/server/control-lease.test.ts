@@ -314,6 +314,22 @@ describe('late answers to renewals', () => {
     expect(write.reply).toBe('OK');
   });
 
+  test.each([
+    [1, /^OK/],
+    [0, /^NOREPLICAS/],
+  ])('a new master waits a while for the replicas that its writes need: %i come', async (count, outcome) => {
+    const node = await begin({ 'min-replicas-to-write': '1' });
+    node.config.follow(7000, 1, 1);
+    await node.pass(200);
+    node.config.serve(2, 2);
+    await node.pass(300);
+    const write = node.client()('SET key value');
+    await node.pass(200);
+    node.node.replication.feeds.countGood = () => count;
+    await node.pass(1000);
+    expect(textOf(write)).toMatch(outcome);
+  });
+
   test('that are invalid change nothing', async () => {
     const node = await beginMaster();
     for (const server of node.config.servers) server.renewal = '*3\r\n:800\r\n:2\r\n$6\r\nfollow\r\n';

@@ -83,6 +83,8 @@ export class ControlPlaneClient implements ViewFollower {
   /** Why the last duty was refused; else ''. */
   private refusedDuty = '';
   private unassignedAnswers = 0;
+  /** How much longer a new master pauses writes for which it lacks replicas. */
+  private replicasAwaitedMs = 0;
   private tenure: Tenure | null = null;
   private readonly groupLease: GroupLease;
   private cancelTick: (() => void) | null = null;
@@ -160,6 +162,7 @@ export class ControlPlaneClient implements ViewFollower {
     const { identity } = this;
     const nowMs = this.node.world.clock.monotonicMs();
     this.guard.checkLease(nowMs);
+    if (this.replicasAwaitedMs > 0) this.awaitReplicas(this.replicasAwaitedMs - TICK_MS);
     this.groupLease.tick(nowMs, identity.node);
     identity.store(this.newestView);
     // A node that has never been in a group has no reason to stay with its first config servers.
@@ -393,11 +396,19 @@ export class ControlPlaneClient implements ViewFollower {
     this.node.tasks.betweenCommands(() => this.node.moves!.review());
     if (!this.node.replication.isReplica) {
       this.guard.awaitFirstLease();
+      this.awaitReplicas(this.node.settings.values['write-quorum-timeout']);
       return;
     }
     this.guard.resign();
     this.setTenure(null);
     this.writeFreeze.end();
+  }
+
+  /** The replicas of a new master are about to connect, so writes that need them wait instead of being refused. */
+  private awaitReplicas(leftMs: number): void {
+    const { lacksReplicas, quorumRefusal } = this.node.states;
+    this.replicasAwaitedMs = lacksReplicas || quorumRefusal !== null ? leftMs : 0;
+    this.node.setWritePause(this, this.replicasAwaitedMs > 0);
   }
 
   /**
