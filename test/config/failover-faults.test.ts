@@ -91,7 +91,7 @@ describe('a wrong node', () => {
     ['another cluster', 'second', { cluster: 'other' }],
     ['data of group 2', 'second', { data_group: 2 }],
     ['node of group 2', 'second', { node: 'node2' }],
-    ['same process', 'run of 10.0.0.1:7020', {}],
+    ['also answers', 'run of 10.0.0.1:7020', {}],
     ['not a cache-server', 'second', { duty: '', node: '' }],
   ])('is not identified or promoted, until the name is corrected: %s', (problem, runId, fields) => {
     const { host, master, replica, after } = cluster([2, 1]);

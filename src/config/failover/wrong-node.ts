@@ -33,7 +33,7 @@ function reasonOf(state: ConfigState, member: IndexedMember, found: FoundNode): 
   if (cluster !== '' && cluster !== state.clusterId) return `belongs to another cluster, ${cluster}`;
   if ((report.hasKeys || report.isLoading) && dataGroup >= 0 && dataGroup !== group.id)
     return `has the data of group ${dataGroup}, not of group ${group.id}`;
-  if (found.twin !== null) return `is the same process as the member ${found.twin}`;
+  if (found.twin !== null) return `also answers as the member ${found.twin}`;
   const hasNode = ({ members }: Group): boolean => members.some((each) => each.node === node);
   const home = node === '' || hasNode(group) ? undefined : state.view.groups.find(hasNode);
   if (home !== undefined) return `is a node of group ${home.id}, not of group ${group.id}`;
