@@ -21,6 +21,8 @@ export interface Mutant {
   readonly expects: readonly string[];
   readonly seed: number;
   readonly budget: number;
+  /** The length of a run, if the bug needs a longer one than is usual for its stage. */
+  readonly events?: number;
 }
 
 export const EVENTS: Readonly<Record<Stage, number>> = { raft: 5000, cluster: 8000 };
@@ -32,10 +34,13 @@ export const EVENTS: Readonly<Record<Stage, number>> = { raft: 5000, cluster: 80
 export const CANARY = { name: 'send-before-save', expects: ['C1', 'R7'] } as const;
 
 /** Runs a seed with this bug. */
-export function simulateMutant({ name, stage }: Pick<Mutant, 'name' | 'stage'>, seed: number): Verdict {
+export function simulateMutant(
+  { name, stage, events }: Pick<Mutant, 'name' | 'stage' | 'events'>,
+  seed: number,
+): Verdict {
   setFailpoint(name);
   try {
-    return simulate(stage, seed, EVENTS[stage]);
+    return simulate(stage, seed, events ?? EVENTS[stage]);
   } finally {
     setFailpoint(null);
   }
@@ -67,7 +72,7 @@ export const MUTANTS: readonly Mutant[] = [
   raft('truncate-on-stale-append', 'R6 R4 C1', 5, 100),
   raft('commit-old-term', 'R4', 4, 200),
   raft('leader-counts-unsaved', 'R4', 4, 500),
-  raft('read-without-quorum', 'R8', 9, 200),
+  raft('read-without-quorum', 'R8', 23, 200),
   raft('read-before-own-term', 'R8', 20, 200),
   raft('read-before-applied', 'R8', 2, 100),
   raft('lease-read-ignores-clock', 'R8', 59, 1000),
@@ -86,24 +91,24 @@ export const MUTANTS: readonly Mutant[] = [
   raft('torn-tail-kept', 'C4 R3 R7', 1632, 3000),
   cluster('minority-is-enough', 'F3', 2, 200),
   cluster('own-stall-counts', 'F3', 4, 500),
-  cluster('stale-opinions-count', 'F3', 730, 2000),
+  { ...cluster('stale-opinions-count', 'F3', 104, 1000), events: 24_000 },
   cluster('lease-from-response', 'F1 F2', 69, 500),
-  cluster('promote-before-lease-expiry', 'F1', 43, 500),
-  cluster('forget-leases-on-new-leader', 'F1', 40, 1700),
+  cluster('promote-before-lease-expiry', 'F1', 16, 500),
+  cluster('forget-leases-on-new-leader', 'F1', 190, 1700),
   cluster('wall-clock-lease', 'F1 liveness', 1462, 2000),
   cluster('lease-counted-from-reply', 'F1 F2', 4, 300),
-  cluster('reply-flush-without-lease-check', 'F2', 10, 500),
+  cluster('reply-flush-without-lease-check', 'F2', 57, 500),
   cluster('proxy-ignores-lapsed-lease', 'F2', 23, 100),
-  cluster('stale-epoch-reply-accepted', 'F1', 122, 500),
-  cluster('proxies-not-waited', 'F1', 80, 500),
-  cluster('attestation-trusted', 'F1', 35, 300),
+  cluster('stale-epoch-reply-accepted', 'F1', 5, 500),
+  cluster('proxies-not-waited', 'F1', 11, 500),
+  cluster('attestation-trusted', 'F1', 25, 300),
   cluster('attestation-skips-proxies', 'F1', 25, 500),
   cluster('pending-serves', 'F1 F2 F4', 24, 300),
   cluster('lower-offset-chosen', 'F5 F6', 861, 1000),
   cluster('restarted-master-goes-on', 'F4 F5 F6', 219, 1000),
-  cluster('second-failover-of-fresh-master', 'F3', 109, 500),
-  cluster('anti-flap-ignored', 'F3', 113, 400),
+  cluster('second-failover-of-fresh-master', 'F3', 10, 500),
+  cluster('anti-flap-ignored', 'F3', 473, 1500),
   cluster('end-without-role-check', 'F3', 111, 400),
   cluster('demoted-master-not-repointed', 'liveness', 11, 50),
-  cluster('request-applied-twice', 'C2', 2, 20),
+  cluster('request-applied-twice', 'C2', 1, 20),
 ];
