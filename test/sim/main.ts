@@ -1,19 +1,28 @@
 /**
  * The command `npm run sim`; `--help` prints its options.
  *
- * Simulates clusters, one seed after the other. For each seed that breaks a promise, it prints the seed, the
- * event, the reason, and the command that repeats it. Every hundredth seed runs twice and must have the same hash.
+ * Simulates clusters, with one process for each core. For each seed that breaks a promise, it prints the seed, the
+ * event, the reason, and the command that repeats it, and at the end those seeds by rule. Every hundredth seed runs twice
+ * and must have the same hash.
  *
  * Exit status: 128 if a pending request did not finish, 129 if a result was wrong, 130 if a seed had two different
  * hashes, 131 if a required rare event never occurred in a long run.
  */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { availableParallelism } from 'node:os';
+import { appendTo } from '../../src/base';
+import { setFailpoint } from '../../src/base/failpoints';
 import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/public/sim';
 import { failUsage, readArguments } from '../program-arguments';
-import { REAL_PROBES, simulateRealNodes, type RealVerdict } from './real-nodes/simulation';
+import type { RealVerdict } from './real-nodes/cluster';
+import { MOVES_PROBES, simulateMoves } from './real-nodes/moves/simulation';
+import { simulateSystem, SYSTEM_PROBES } from './real-nodes/system/system';
 
-/** The stage `moves` runs moves and failovers on real nodes. It is a hundred times slower, so it runs only on request. */
-type Stage = ModelStage | 'moves';
-const PROBES = { ...MODEL_PROBES, moves: REAL_PROBES };
+/** The stages `system` and `moves` have real nodes. They are much slower, so they run only on request. */
+type Stage = ModelStage | 'system' | 'moves';
+type Run = (stage: Stage, seed: number) => Promise<RealVerdict>;
+const PROBES = { ...MODEL_PROBES, system: SYSTEM_PROBES, moves: MOVES_PROBES };
 
 const EXIT = { liveness: 128, correctness: 129, repetition: 130, rarity: 131 } as const;
 const REPORT_EVERY_MS = 10_000;
@@ -21,6 +30,8 @@ const SEEDS_PER_REPETITION = 100;
 /** After this many seeds, every required event must have occurred. */
 const SEEDS_FOR_PROBES = 2000;
 const DEFAULT_MINUTES = 1;
+/** No core is left for the threads of the garbage collector. */
+const CHILD_FLAGS = ['--single-threaded-gc', '--max-semi-space-size=64'];
 
 const USAGE = `npm run sim -- [options]
 
@@ -28,18 +39,22 @@ Options
   --minutes N   how long it runs (${DEFAULT_MINUTES})
   --seeds N     how many seeds it runs, instead of --minutes
   --seed S      the first seed (default: from the clock); alone: only this one
-  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or moves
+  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system or moves
   --events N    how many events a seed has (5000)
-  --log         print the log of all nodes, for moves
+  --jobs N      how many seeds run at once (default: one for each core)
+  --bug NAME    switch on this failpoint
+  --log         print the trace of a stage with real nodes: faults, logs, views and replies
   --help        this text`;
 
-const { values } = readArguments(USAGE, ['seed', 'seeds', 'minutes', 'events'], {
+const { values } = readArguments(USAGE, ['seed', 'seeds', 'minutes', 'events', 'jobs'], {
   options: {
     seed: { type: 'string' },
     seeds: { type: 'string' },
     minutes: { type: 'string' },
     stage: { type: 'string', multiple: true },
     events: { type: 'string', default: '5000' },
+    jobs: { type: 'string' },
+    bug: { type: 'string' },
     log: { type: 'boolean', default: false },
   },
 });
@@ -57,23 +72,54 @@ const deadlineMs = startMs + Number(minutes) * 60_000;
 const totals = { seeds: 0, events: 0, virtualMs: 0, faults: 0 };
 /** Counts by stage and name. */
 const probes = new Map<string, number>();
+/** The seeds that broke a promise, by stage and rule. */
+const failures = new Map<string, number[]>();
 let reportMs = startMs;
+let nextSeed = firstSeed;
 
-for (let seed = firstSeed; totals.seeds < seedsMax && Date.now() < deadlineMs; seed++) {
-  for (const stage of stages) await look(stage, await run(stage, seed));
-  totals.seeds++;
-  if (Date.now() - reportMs >= REPORT_EVERY_MS) report();
+setFailpoint(values.bug ?? null);
+if (process.send === undefined) await main();
+else process.on('message', (job: Parameters<Run>) => void runHere(...job).then((verdict) => process.send!(verdict)));
+
+async function main(): Promise<void> {
+  const jobs = values.log ? 1 : Math.min(seedsMax, Number(values.jobs ?? availableParallelism()));
+  await (jobs > 1 ? Promise.all(Array.from({ length: jobs }, workInChild)) : work(runHere));
+  report();
+  if (isOne) return;
+  reportProbes();
+  for (const [rule, seeds] of failures) console.log(`${rule} is broken by: ${seeds.sort((a, b) => a - b).join(' ')}`);
 }
-report();
-if (!isOne) reportProbes();
 
-async function run(stage: Stage, seed: number): Promise<RealVerdict> {
-  return stage === 'moves'
-    ? simulateRealNodes(seed, values.log ? { print: console.log } : {})
-    : simulate(stage, seed, events);
+async function work(run: Run): Promise<void> {
+  while (nextSeed - firstSeed < seedsMax && Date.now() < deadlineMs) {
+    const seed = nextSeed++;
+    for (const stage of stages) await look(stage, await run(stage, seed), run);
+    totals.seeds++;
+    if (Date.now() - reportMs >= REPORT_EVERY_MS) report();
+  }
 }
 
-async function look(stage: Stage, verdict: RealVerdict): Promise<void> {
+async function workInChild(): Promise<void> {
+  const child = fork(process.argv[1], process.argv.slice(2), { serialization: 'advanced', execArgv: CHILD_FLAGS });
+  let job: Parameters<Run> | null = null;
+  child.on('exit', (code) => {
+    if (code !== 0) throw new Error(`the process that ran ${job?.join(' ')} has failed`);
+  });
+  await work(async (stage, seed) => {
+    job = [stage, seed];
+    child.send(job);
+    return (await once(child, 'message'))[0] as RealVerdict;
+  });
+  child.disconnect();
+}
+
+async function runHere(stage: Stage, seed: number): Promise<RealVerdict> {
+  if (stage === 'system') return simulateSystem(seed, {}, values.log ? console.log : null);
+  if (stage === 'moves') return simulateMoves(seed, values.log ? { print: console.log } : {});
+  return simulate(stage, seed, events);
+}
+
+async function look(stage: Stage, verdict: RealVerdict, run: Run): Promise<void> {
   const { seed, fault } = verdict;
   totals.events += verdict.events;
   totals.virtualMs += verdict.virtualMs;
@@ -83,6 +129,7 @@ async function look(stage: Stage, verdict: RealVerdict): Promise<void> {
   if (isOne) console.log(`seed ${seed}, ${stage}: ${verdict.events} events, hash ${verdict.hash}`);
   if (fault !== null) {
     totals.faults++;
+    appendTo(failures, `${stage}: ${fault.rule}`, seed);
     process.exitCode = EXIT[fault.kind];
     console.log(`seed ${seed}, ${stage}, event ${verdict.events}: ${fault.message}`);
     console.log(`  repeat with: npm run sim -- --seed ${seed} --stage ${stage} --events ${events}`);

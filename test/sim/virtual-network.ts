@@ -36,8 +36,8 @@ export class VirtualNetwork extends SimulatedNetwork {
   }
 
   /** Starts a process. Cuts and delays belong to the index, so they also apply after a restart. */
-  newHost(index: number, name = '127.0.0.1'): Host {
-    return new Host(this, new SimulatedMachine(this.time, index, this.chance, 1), name);
+  newHost(index: number, name = '127.0.0.1', clockRate = 1): Host {
+    return new Host(this, new SimulatedMachine(this.time, index, this.chance, clockRate), name);
   }
 
   /** Cuts both directions. */

@@ -1,156 +1,106 @@
 /**
- * A cluster of real config servers, data nodes and proxies on virtual time, with simulated disks and network.
+ * A cluster of real config servers, data nodes, proxies and a mirror on virtual time, with simulated disks and network.
  */
-import { Random, type Timers, type World } from '../../../src/base';
-import { ConfigNode, configSettings, type ConfigState, type ControlAnswer } from '../../../src/config';
-import { SimulatedDisk } from '../../../src/disk';
+import { promiseHooks } from 'node:v8';
+import type { Random } from '../../../src/base';
+import { ConfigNode, configSettings, ConfigState, type ControlAnswer } from '../../../src/config';
+import { MirrorNode, mirrorSettings } from '../../../src/mirror';
 import { ProxyNode, proxySettings } from '../../../src/proxy';
-import { SimulatedTime, Violation, type SimulatedMachine } from '../../../src/public/sim';
-import { DataNode, serverSettings } from '../../../src/server';
+import { SimulatedTime, Violation, type Verdict } from '../../../src/public/sim';
+import { faultOf } from '../../../src/sim/simulation';
 import { Probes } from '../../../src/sim/violation';
-import type { ClusterView } from '../../../src/slots';
+import { slotOf, type ClusterView } from '../../../src/slots';
 import { VirtualNetwork, type Host } from '../virtual-network';
+import { EXTERNAL, HOST, Process, Server, type GroupLayout } from './process';
+import type { Words } from './script';
 
 /** What a seed decides before the start. */
-export interface Swarm {
+export interface Layout {
   readonly latencyMs: number;
-  /** With `write-quorum 1` no failover may lose a write. Without it, one may lose those of the clients. */
-  readonly hasQuorum: boolean;
-  /** Only faults that clients must not notice. */
-  readonly isCalm: boolean;
-  readonly hasOldProxy: boolean;
+  /** The fraction by which the rates of two clocks may differ. */
+  readonly clockSpread: number;
+  readonly groups: readonly GroupLayout[];
+  /** The groups that get the slots. */
+  readonly owners: readonly number[];
+  readonly settings: Partial<ConfigState['settings']>;
+  /** Whether a mirror and an external server run. */
+  readonly hasMirror: boolean;
 }
 
-export const HOST = '127.0.0.1';
+export type RealVerdict = Omit<Verdict, 'stage'>;
+export type Print = (line: string) => void;
+
 export const GROUPS = [1, 2, 3];
-/** The wall clocks of this group are ahead, so that it would expire arriving keys too early. */
-export const EARLY_GROUP = 3;
-const AHEAD_MS = 5000;
 const CONFIGS = [1, 2, 3];
 const CONFIG_PORT = 6390;
-/** Real timers always let time pass. Otherwise a node that waits for a remainder of rounding would wait without end. */
-const TIMER_MS_MIN = 0.001;
+const PROXY_PORT = 6380;
+/** The mirror does not listen, but the network knows each machine by a port. */
+const MIRROR_PORT = 6400;
+const POLL_MS = 20;
 
-export function groupOf(serverPort: number): number {
-  return Math.floor(serverPort / 10) % 10;
-}
-
-export class Process<Node extends ConfigNode | DataNode | ProxyNode> {
-  node!: Node;
-  host!: Host;
-  private disk = new SimulatedDisk(new Random(1));
-
-  constructor(
-    private readonly cluster: Cluster,
-    readonly name: string,
-    readonly port: number,
-    private readonly make: (world: World) => Node,
-    private readonly aheadMs = 0,
-  ) {}
-
-  get machine(): SimulatedMachine {
-    return this.host.machine;
-  }
-
-  start(): void {
-    const { cluster, disk, name } = this;
-    const { network, random, time } = cluster;
-    this.host = network.newHost(this.port);
-    const { machine } = this;
-    const { clock, timers } = machine;
-    machine.jumpWall(this.aheadMs + 1_700_000_000_000 + Math.floor(time.nowMs) - clock.wallMs());
-    disk.onPending = () => void timers.after(0.1 + random.fraction(), () => disk.runPending(1));
-    const log: World['log'] = (_level, message) => cluster.trace(`${name}: ${message}`);
-    const after: Timers['after'] = (delayMs, task) => timers.after(Math.max(delayMs, TIMER_MS_MIN), task);
-    const world = {
-      clock,
-      timers: { ...timers, after },
-      random: new Random(random.uint32()),
-      files: disk,
-      log,
-      network: this.host,
-    };
-    this.node = this.make(world);
-    cluster.starting++;
-    const started = this.node.start().finally(() => cluster.starting--);
-    started.catch((error: Error) => (cluster.failure = error));
-  }
-
-  kill(): void {
-    this.host.kill('process');
-    this.disk = this.disk.crash(this.cluster.random, 'process');
-  }
-
-  loseDisk(): void {
-    this.disk = new SimulatedDisk(new Random(1));
-  }
-
-  cutFrom(others: readonly { readonly port: number }[]): void {
-    for (const { port } of others) this.cluster.network.separate(this.port, port);
-  }
-}
-
-export class Cluster {
+export class Cluster<Swarm extends Layout = Layout> {
   readonly time = new SimulatedTime();
   readonly probes = new Probes();
   readonly network: VirtualNetwork;
   readonly configs: Process<ConfigNode>[];
-  readonly servers: Process<DataNode>[];
+  /** The data nodes that are meant to be members. */
+  servers: Server[];
   readonly proxies: Process<ProxyNode>[];
+  readonly mirror: Process<MirrorNode>;
+  readonly external: Server;
   /** Runs the clients. */
   readonly outside: Host;
-  /** The newest state that any config server has applied. */
-  state!: ConfigState;
+  /** The newest state of this cluster that any config server has applied. */
+  state = ConfigState.empty;
   /** The second proxy does not know held slots, as one of an older version. */
-  isProxyOld: boolean;
-  starting = 0;
+  isProxyOld = false;
   failure: Error | null = null;
   afterEvent: () => void = () => undefined;
+  onState: (before: ConfigState) => void = () => undefined;
+  private readonly applied: ConfigState[] = [];
+  private hasPromiseWork = true;
 
   constructor(
     readonly random: Random,
-    readonly swarm: Swarm,
-    private readonly print: ((line: string) => void) | null,
+    readonly layout: Swarm,
+    readonly print: Print | null,
   ) {
-    const follower = { bind: [HOST], 'config-servers': CONFIGS.map((id) => `${HOST}:${CONFIG_PORT + id}`) };
     const peers = CONFIGS.map((id) => `${id}@${HOST}:${id}`);
-    this.isProxyOld = swarm.hasOldProxy;
-    this.network = new VirtualNetwork(this.time, random, swarm.latencyMs);
+    this.network = new VirtualNetwork(this.time, random, layout.latencyMs);
     this.outside = this.network.newHost(0);
-    this.configs = CONFIGS.map((id) => {
-      const settings = configSettings();
-      settings.assign({ id, peers, bind: [HOST], port: CONFIG_PORT + id });
-      return new Process(this, `config ${id}`, CONFIG_PORT + id, (world) => new ConfigNode(world, settings));
-    });
-    this.servers = GROUPS.flatMap((group) =>
-      [1, 2].map((number) => {
-        const port = 7000 + 10 * group + number;
-        const make = (world: World): DataNode => {
-          const settings = serverSettings();
-          settings.assign({
-            ...follower,
-            port,
-            save: [],
-            appendonly: true,
-            'repl-diskless-sync-delay': 0,
-            'write-quorum': Number(swarm.hasQuorum),
-          });
-          return new DataNode(world, settings);
-        };
-        return new Process(this, `server ${group}.${number}`, port, make, group === EARLY_GROUP ? AHEAD_MS : 0);
-      }),
+    this.configs = CONFIGS.map(
+      (id) =>
+        new Process(this, `config ${id}`, CONFIG_PORT + id, (world, port) => {
+          const settings = configSettings();
+          settings.assign({ id, peers, bind: [HOST], port });
+          const node = new ConfigNode(world, settings);
+          node.on('view', () => this.applied.push(node.plane.state));
+          return node;
+        }),
     );
-    this.proxies = [1, 2].map((number) => {
-      const settings = proxySettings();
-      settings.assign({ ...follower, port: 6380 + number });
-      return new Process(this, `proxy ${number}`, 6380 + number, (world) =>
-        number === 2 ? this.aged(new ProxyNode(world, settings)) : new ProxyNode(world, settings),
-      );
+    const follower = { 'config-servers': this.configs.map(({ address }) => address) };
+    this.servers = layout.groups.flatMap((group, i) =>
+      group.priorities.map((_, k) => new Server(this, i + 1, k + 1, group)),
+    );
+    this.proxies = [1, 2].map(
+      (number) =>
+        new Process(this, `proxy ${number}`, PROXY_PORT + number, (world, port) => {
+          const settings = proxySettings();
+          settings.assign({ ...follower, bind: [HOST], port, 'drain-timeout': 1000 });
+          return number === 2 ? this.aged(new ProxyNode(world, settings)) : new ProxyNode(world, settings);
+        }),
+    );
+    this.external = new Server(this, EXTERNAL, 1, { priorities: [], files: 'none', hasQuorum: false });
+    this.mirror = new Process(this, 'mirror', MIRROR_PORT, (world) => {
+      const settings = mirrorSettings();
+      settings.assign(follower);
+      return new MirrorNode(world, settings);
     });
   }
 
-  get all(): Process<ConfigNode | DataNode | ProxyNode>[] {
-    return [...this.configs, ...this.servers, ...this.proxies];
+  get all(): Process[] {
+    const dualWriters = this.layout.hasMirror ? [this.mirror, this.external] : [];
+    return [...this.configs, ...this.servers, ...this.proxies, ...dualWriters];
   }
 
   get view(): ClusterView {
@@ -158,114 +108,149 @@ export class Cluster {
   }
 
   get leader(): Process<ConfigNode> | undefined {
-    return this.configs.find(({ machine, node }) => machine.isWell && node.plane.isLeader);
+    return this.configs.find(({ isReady, machine, node }) => isReady && machine.isWell && node.plane.isLeader);
   }
 
-  membersOf(group: number, role: 'master' | 'replica'): Process<DataNode>[] {
+  /** The processes at the addresses of these members. */
+  membersOf(group: number, role: 'master' | 'replica'): Server[] {
     const { members } = this.view.group(group)!;
     return this.servers.filter(({ port }) => members.some((member) => member.port === port && member.role === role));
   }
 
-  masterOf(group: number): Process<DataNode> {
+  masterOf(group: number): Server {
     return this.membersOf(group, 'master')[0];
+  }
+
+  ownerOf(key: string): number {
+    return this.view.ownerOf(slotOf(key))!.id;
   }
 
   trace(line: string): void {
     this.print?.(`${this.time.nowMs.toFixed(1).padStart(9)} ${line}`);
   }
 
-  /** Groups 1 and 2 get the slots. */
-  async start(): Promise<void> {
-    for (const each of [...this.configs, ...this.servers]) each.start();
-    await this.runUntil(
-      () => this.starting === 0 && this.leader !== undefined,
-      5000,
-      () => 'no leader',
-    );
-    const change = async (...words: (string | number)[]): Promise<void> => {
-      let answer: ControlAnswer | undefined;
-      this.request(words, (each) => (answer = each));
-      await this.runUntil(
-        () => answer?.kind === 'value',
-        5000,
-        () => `${words.join(' ')}: ${JSON.stringify(answer)}`,
-      );
-    };
-    await change('SET', 'failover-interval-ms', 0);
-    for (const group of GROUPS) await change('GROUP', 'CREATE', group);
-    for (const { port } of this.servers) await change('GROUP', 'ADD', groupOf(port), HOST, port);
-    await change('SLOTS', 'SPREAD', 1, 2);
-    for (const proxy of this.proxies) proxy.start();
-    await this.runUntil(
-      () => this.isWell,
-      10_000,
-      () => 'the cluster does not start',
-    );
+  /** Forms the cluster, and runs a scenario until its end or its first violation. */
+  async simulate(seed: number, scenario: () => Promise<void>): Promise<RealVerdict> {
+    const { probes, time } = this;
+    const notePromise = (): void => void (this.hasPromiseWork = true);
+    const stopHooks = promiseHooks.createHook({ init: notePromise, settled: notePromise }) as () => void;
+    let fault: Verdict['fault'] = null;
+    try {
+      // `runUntil` relies on running in a microtask.
+      await Promise.resolve();
+      await this.form();
+      await scenario();
+    } catch (error) {
+      fault = faultOf(error);
+    } finally {
+      stopHooks();
+    }
+    probes.saw('moves done', this.state.moves?.reports.filter(({ outcome }) => outcome === 'done').length ?? 0);
+    return { seed, fault, events: time.events, virtualMs: time.nowMs, hash: time.hash, probes: probes.counts };
   }
 
-  /** All processes run, and each group has a master with a lease and a replica. */
-  get isWell(): boolean {
-    const serves = (group: number): boolean => {
-      const [master, [replica]] = [this.masterOf(group), this.membersOf(group, 'replica')];
-      const isKnown = [master, replica].every(
-        ({ node, port }) => this.state.members.get(`${HOST}:${port}`)!.runId === node.runId,
-      );
-      const isInSync =
-        replica.node.replication.replicaRole.isConnected && master.node.replication.feeds.countAcknowledged(0) > 0;
-      return this.view.group(group)!.state === 'serving' && master.node.gate === null && isKnown && isInSync;
-    };
-    const areUp = this.all.every(({ machine }) => machine.isWell);
-    return (
-      areUp &&
-      this.starting === 0 &&
-      this.leader !== undefined &&
-      GROUPS.every(serves) &&
-      this.proxies.every(({ node }) => node.mayServe)
-    );
+  /** What keeps the cluster from being well; null if all processes run and all groups serve. */
+  get ailment(): string | null {
+    const stopped = this.all.find(({ isReady, machine }) => !isReady || !machine.isWell);
+    if (stopped !== undefined) return `${stopped.name} does not run`;
+    if (this.leader?.node.plane.state.view.version !== this.view.version) return 'no leader has the newest state';
+    const behind = this.proxies.find(({ node }) => !node.mayServe || node.knownVersion !== this.view.version);
+    if (behind !== undefined) return `${behind.name} lacks its lease or the newest view`;
+    return GROUPS.map((group) => this.ailmentOf(group)).find((each) => each !== null) ?? null;
+  }
+
+  /** Null if the group has a master that takes writes, and all its replicas follow it. */
+  ailmentOf(group: number): string | null {
+    const { state } = this.view.group(group)!;
+    if (state !== 'serving') return `group ${group} is ${state}`;
+    const master = this.masterOf(group);
+    const replicas = this.membersOf(group, 'replica');
+    for (const { address, name, node } of [master, ...replicas]) {
+      const { runId, unconfirmedSince } = this.state.members.get(address)!;
+      if (runId !== node.runId || unconfirmedSince !== undefined) return `${name} is not accepted`;
+      if (node !== master.node && !node.replication.replicaRole.isConnected) return `${name} does not replicate`;
+    }
+    if (master.node.gate !== null || master.node.areWritesPaused) return `${master.name} takes no writes`;
+    return master.node.replication.feeds.countAcknowledged(0) < replicas.length
+      ? `${master.name} lacks a replica`
+      : null;
   }
 
   /** `done` is not called if there is no leader. */
-  request(words: readonly (string | number)[], done: (answer: ControlAnswer) => void = () => undefined): void {
+  request(words: Words, done: (answer: ControlAnswer) => void = () => undefined): void {
     const { leader } = this;
-    leader?.machine.run(() => leader.node.plane.request(words.map(String), 'operator', done));
+    const answered = (answer: ControlAnswer): void => {
+      this.trace(`operator: ${words.join(' ')}: ${JSON.stringify(answer)}`);
+      done(answer);
+    };
+    leader?.machine.run(() => leader.node.plane.request(words.map(String), 'operator', answered));
+  }
+
+  /** Makes a request that must succeed, and returns the reply. */
+  async ask(...words: Words): Promise<unknown> {
+    let answer = null as ControlAnswer | null;
+    this.request(words, (each) => (answer = each));
+    await this.runUntil(() => answer !== null, 15_000, `${words.join(' ')} gets no answer`);
+    if (answer!.kind === 'error') throw new Violation('liveness', `${words.join(' ')}: ${answer!.text}`);
+    return answer!.value;
   }
 
   /** Ends all cuts, starts the killed processes, and waits until all is well. */
-  async recover(fault: string): Promise<void> {
+  async recover(): Promise<void> {
     this.network.healAll();
     for (const each of this.all) if (!each.machine.isUp) each.start();
-    await this.runUntil(
-      () => this.isWell,
-      20_000,
-      () => `the cluster does not recover from ${fault}`,
-    );
+    await this.waitOut(() => this.ailment, 20_000);
+  }
+
+  /** Lets time pass until there is no obstacle. */
+  async waitOut(obstacle: () => string | null, limitMs: number, rule = 'liveness'): Promise<void> {
+    const untilMs = this.time.nowMs + limitMs;
+    for (let present = obstacle(); present !== null; present = obstacle()) {
+      if (this.time.nowMs > untilMs) throw new Violation(rule, present);
+      await this.runFor(POLL_MS);
+    }
   }
 
   async runFor(durationMs: number): Promise<void> {
-    const untilMs = this.time.nowMs + durationMs;
-    await this.runUntil(
-      () => this.time.nowMs >= untilMs,
-      Infinity,
-      () => '',
-    );
+    let isOver = false;
+    this.time.after(durationMs, () => (isOver = true));
+    await this.runUntil(() => isOver);
   }
 
-  async runUntil(isDone: () => boolean, limitMs: number, obstacle: () => string, rule = 'liveness'): Promise<void> {
+  /** Checks the condition after each event. */
+  async runUntil(isDone: () => boolean, limitMs = Infinity, complaint = ''): Promise<void> {
     const { time } = this;
     const untilMs = time.nowMs + limitMs;
     do {
       if (this.failure !== null) throw this.failure;
-      if (time.nowMs > untilMs) throw new Violation(rule, obstacle());
+      if (time.nowMs > untilMs) throw new Violation('liveness', complaint);
       time.step();
-      // All promises that the event has settled continue now, so their order is fixed too.
-      await new Promise((resolve) => queueMicrotask(() => process.nextTick(resolve)));
-      for (const { node } of this.configs) {
-        if (node.addresses.length === 0 || node.plane.state.view.version <= (this.state?.view.version ?? -1)) continue;
-        this.state = node.plane.state;
-        this.trace(`version ${this.view.version}: ${this.state.events.at(-1)?.text}`);
-      }
+      // All promises that the event has settled continue now, so their order is fixed too. Most events touch none.
+      if (this.hasPromiseWork) await new Promise((resolve) => process.nextTick(resolve));
+      this.hasPromiseWork = false;
+      while (this.applied.length > 0) this.follow(this.applied.shift()!);
       this.afterEvent();
     } while (!isDone());
+  }
+
+  private follow(state: ConfigState): void {
+    const before = this.state;
+    if (state.view.version <= before.view.version || !['', state.clusterId].includes(before.clusterId)) return;
+    this.state = state;
+    this.trace(`version ${state.view.version}: ${state.events.at(-1)?.text}`);
+    this.onState(before);
+  }
+
+  private async form(): Promise<void> {
+    const { configs, layout, servers } = this;
+    for (const each of [...configs, ...servers]) each.start();
+    await this.waitOut(() => (this.leader !== undefined && this.state.level > 0 ? null : 'no leader'), 5000);
+    for (const [name, value] of Object.entries(layout.settings)) await this.ask('SET', name, value);
+    for (const group of GROUPS) await this.ask('GROUP', 'CREATE', group);
+    for (const { group, port } of servers) await this.ask('GROUP', 'ADD', group, HOST, port);
+    await this.ask('SLOTS', 'SPREAD', ...layout.owners);
+    for (const each of this.all.slice(configs.length + servers.length)) each.start();
+    await this.recover();
   }
 
   private aged(proxy: ProxyNode): ProxyNode {
@@ -274,4 +259,8 @@ export class Cluster {
       accept(this.isProxyOld ? view.with({ ...view.toJSON(), held: [], moves: [], leftovers: [] }) : view);
     return proxy;
   }
+}
+
+export function anyOf<Item>(random: Random, items: readonly Item[]): Item {
+  return items[random.below(items.length)];
 }

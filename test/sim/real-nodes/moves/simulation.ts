@@ -1,25 +1,24 @@
 /**
- * Simulates a cluster of real nodes, for one seed. First slots move while faults occur, and the promises M1 to M8 of
- * docs/MOVING.md are checked. Then masters fail (failovers.ts).
+ * The stage `moves`: one fault at a time, aimed at a step of a move, under clients that send enough to hit a gap of a few
+ * milliseconds. It checks the promises M1 to M8 of docs/MOVING.md. Then masters fail (failovers.ts).
  */
-import { Random } from '../../../src/base';
-import { Violation, type Verdict } from '../../../src/public/sim';
-import { faultOf } from '../../../src/sim/simulation';
-import { GROUP_NONE, SLOT_COUNT, type SlotId } from '../../../src/slots';
-import { Clients } from './clients';
-import { Cluster, GROUPS } from './cluster';
-import { Failovers, MASTER_FAULTS, type MasterFault } from './failovers';
+import { Random } from '../../../../src/base';
+import { Violation } from '../../../../src/public/sim';
+import { GROUP_NONE, holdMsMax, SLOT_COUNT, type SlotId } from '../../../../src/slots';
+import { Clients, EARLY_GROUP, type Swarm } from './clients';
+import { Cluster, GROUPS, type RealVerdict } from '../cluster';
+import { Failovers, MASTER_FAULTS, OWNERS, type MasterFault } from './failovers';
 import { FAULT_PROBES, isHarmless, Nemesis, type Aim } from './nemesis';
 
 const MOVES = 8;
 const FAILOVERS = 3;
-/** `move-hold-ms` and a margin, and the same with an election. */
-const HOLD_MS_MAX = 200 + 100;
+const HOLD_MARGIN_MS = 100;
+/** This includes an election. */
 const DISTURBED_HOLD_MS_MAX = 5000;
+const AHEAD_MS = 5000;
 const END_MS_MAX = 40_000;
 
-export type RealVerdict = Omit<Verdict, 'stage'>;
-export const REAL_PROBES = [...FAULT_PROBES, ...MASTER_FAULTS, 'moves done', 'failovers done', 'writes'];
+export const MOVES_PROBES = [...FAULT_PROBES, ...MASTER_FAULTS, 'moves done', 'failovers done', 'writes'];
 
 /** What a test decides instead of the seed. */
 export interface Plan {
@@ -32,41 +31,37 @@ export interface Plan {
   readonly print?: (line: string) => void;
 }
 
-export async function simulateRealNodes(seed: number, plan: Plan = {}): Promise<RealVerdict> {
+export async function simulateMoves(seed: number, plan: Plan = {}): Promise<RealVerdict> {
   const { aim, moves = MOVES, print = null } = plan;
   const random = new Random(seed);
   const isCalm = seed % 3 === 0 && (aim === undefined || isHarmless(aim.fault)) && !plan.failovers?.length;
-  const swarm = {
+  const hasQuorum = plan.hasQuorum ?? random.below(3) > 0;
+  const group = { priorities: [100, 100], files: 'everysec', hasQuorum } as const;
+  const layout: Swarm = {
     isCalm,
-    hasOldProxy: seed % 12 === 0,
-    hasQuorum: plan.hasQuorum ?? random.below(3) > 0,
+    hasQuorum,
     latencyMs: [0.5, 3, 10][random.below(3)],
+    clockSpread: 0,
+    groups: GROUPS.map((id) => ({ ...group, aheadMs: id === EARLY_GROUP ? AHEAD_MS : 0 })),
+    owners: OWNERS,
+    // The last two are the values of a cluster that an older version has formed.
+    settings: { 'failover-interval-ms': 0, 'down-after-ms': 1000, 'strict-slots': 0 },
+    hasMirror: false,
   };
-  const cluster = new Cluster(random, swarm, print);
+  const cluster = new Cluster(random, layout, print);
+  cluster.isProxyOld = seed % 12 === 0;
   const clients = new Clients(cluster);
   const anyFault = (): MasterFault => MASTER_FAULTS[random.below(MASTER_FAULTS.length)];
-  let fault: Verdict['fault'] = null;
-  try {
-    await cluster.start();
+  return cluster.simulate(seed, async () => {
     const failovers = new Failovers(cluster);
     if (moves > 0) await runMoves(cluster, clients, new Nemesis(cluster, clients, aim), moves);
     await failovers.run(plan.failovers ?? Array.from({ length: isCalm ? 0 : FAILOVERS }, anyFault));
-  } catch (error) {
-    fault = faultOf(error);
-  }
-  const { probes, state, time } = cluster;
-  probes.saw('moves done', state.moves?.reports.filter(({ outcome }) => outcome === 'done').length ?? 0);
-  probes.saw('writes', clients.acknowledged);
-  return { seed, fault, events: time.events, virtualMs: time.nowMs, hash: time.hash, probes: probes.counts };
+  });
 }
 
-async function runMoves(cluster: Cluster, clients: Clients, nemesis: Nemesis, moves: number): Promise<void> {
+async function runMoves(cluster: Cluster<Swarm>, clients: Clients, nemesis: Nemesis, moves: number): Promise<void> {
   clients.seed();
-  await cluster.runUntil(
-    () => clients.running === 0,
-    10_000,
-    () => 'the first writes do not end',
-  );
+  await cluster.runUntil(() => clients.running === 0, 10_000, 'the first writes do not end');
   await cluster.runFor(100);
   watchHolds(cluster, nemesis);
   clients.start();
@@ -76,32 +71,35 @@ async function runMoves(cluster: Cluster, clients: Clients, nemesis: Nemesis, mo
   }
   await cluster.runFor(100);
   cluster.request(['MOVE', 'RESUME']);
-  const isOver = (): boolean =>
-    (cluster.state.moves?.queue.length ?? 0) + cluster.view.leftovers.length === 0 && cluster.isWell;
-  await cluster.runUntil(isOver, END_MS_MAX, () => JSON.stringify(cluster.leader?.node.plane.status.moves?.()), 'M6');
+  const obstacle = (): string | null =>
+    (cluster.state.moves?.queue.length ?? 0) + cluster.view.leftovers.length === 0
+      ? cluster.ailment
+      : JSON.stringify(cluster.leader?.node.plane.status.moves?.());
+  await cluster.waitOut(obstacle, END_MS_MAX, 'M6');
   clients.isStopping = true;
-  await cluster.runUntil(
-    () => clients.running === 0,
-    10_000,
-    () => 'a client gets no reply',
-  );
+  await cluster.runUntil(() => clients.running === 0, 10_000, 'a client gets no reply');
   await cluster.runFor(500);
   checkData(cluster, clients);
 }
 
-function watchHolds(cluster: Cluster, nemesis: Nemesis): void {
+function watchHolds(cluster: Cluster<Swarm>, nemesis: Nemesis): void {
+  const firstLimitMs = cluster.state.settings['move-hold-ms'];
+  let limitMs = firstLimitMs;
   let held = { hold: 0, sinceMs: 0 };
   cluster.afterEvent = () => {
     const { nowMs } = cluster.time;
     const hold = cluster.view.moves.find((move) => move.hold !== 0)?.hold ?? 0;
+    // The limit doubles after each hold that has not given the slots away.
+    if (hold !== held.hold && held.hold !== 0 && !/TO \d$/.test(cluster.state.events.at(-1)!.text))
+      limitMs = Math.min(2 * limitMs, holdMsMax(firstLimitMs));
     if (hold !== held.hold) held = { hold, sinceMs: nowMs };
     const isSteady = nemesis.calmSinceMs + 1000 < held.sinceMs;
-    if (hold !== 0 && nowMs - held.sinceMs > (isSteady ? HOLD_MS_MAX : DISTURBED_HOLD_MS_MAX))
+    if (hold !== 0 && nowMs - held.sinceMs > (isSteady ? limitMs + HOLD_MARGIN_MS : DISTURBED_HOLD_MS_MAX))
       throw new Violation('M6', `hold ${hold} has lasted ${Math.round(nowMs - held.sinceMs)} ms`);
   };
 }
 
-function checkData(cluster: Cluster, clients: Clients): void {
+function checkData(cluster: Cluster<Swarm>, clients: Clients): void {
   for (const [name, value] of clients.known) {
     if ((value === 'cold' || !clients.mayHaveLostWrites) && clients.valueOf(name) !== value)
       throw new Violation('M2', `${name} is ${clients.valueOf(name)} at its owner, not ${value}`);

@@ -1,15 +1,12 @@
 /**
  * Moves and failovers keep their promises, and the simulator finds each deliberate bug by a promise that it breaks.
  */
-import { afterEach, expect, test } from 'vitest';
-import { setFailpoint } from '../../../src/base/failpoints';
-import { rounds } from '../../rounds';
+import { expect, test } from 'vitest';
+import { rounds } from '../../../rounds';
+import { expectFound, SEEDS } from '../expect-found';
 import { MASTER_FAULTS, type MasterFault } from './failovers';
 import type { Aim } from './nemesis';
-import { simulateRealNodes, type Plan } from './simulation';
-
-/** Any change of the nodes changes what a seed does. So a bug is searched for in several seeds. */
-const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
+import { simulateMoves, type Plan } from './simulation';
 
 const MUTANTS: readonly { name: string; breaks: RegExp; aim?: Aim; seeds?: number[] }[] = [
   { name: 'slots-not-held', breaks: /M[2348]/ },
@@ -46,38 +43,26 @@ const FAILOVER_MUTANTS: readonly { name: string; breaks: RegExp; fault: MasterFa
 
 const PLAN = rounds<Plan>({ moves: 1, failovers: ['kill master'] }, {});
 
-afterEach(() => setFailpoint(null));
-
 test.each(rounds([1], SEEDS))('seed %i breaks no promise', async (seed) => {
-  const { fault, probes } = await simulateRealNodes(seed, PLAN);
+  const { fault, probes } = await simulateMoves(seed, PLAN);
   expect(fault).toBeNull();
   expect(probes.get('writes')).toBeGreaterThan(100);
 });
 
 test.each(rounds([], [3]))('seed %i always does the same', async (seed) => {
-  expect(await simulateRealNodes(seed)).toEqual(await simulateRealNodes(seed));
+  expect(await simulateMoves(seed)).toEqual(await simulateMoves(seed));
 });
 
 test.each(rounds([], [true, false]))('no fault of a master breaks a promise (write-quorum: %s)', async (hasQuorum) => {
-  expect((await simulateRealNodes(1, { moves: 0, failovers: MASTER_FAULTS, hasQuorum })).fault).toBeNull();
+  expect((await simulateMoves(1, { moves: 0, failovers: MASTER_FAULTS, hasQuorum })).fault).toBeNull();
 });
 
 test.each(rounds([], MUTANTS))('$name breaks $breaks', ({ aim, breaks, name, seeds }) =>
-  expectFound(name, breaks, { aim, failovers: [] }, seeds),
+  expectFound(name, breaks, (seed) => simulateMoves(seed, { aim, failovers: [] }), seeds),
 );
 
 test.each(rounds(FAILOVER_MUTANTS.slice(0, 1), FAILOVER_MUTANTS))('$name breaks $breaks', (mutant) =>
-  expectFound(mutant.name, mutant.breaks, { moves: 0, failovers: [mutant.fault], hasQuorum: mutant.hasQuorum }),
+  expectFound(mutant.name, mutant.breaks, (seed) =>
+    simulateMoves(seed, { moves: 0, failovers: [mutant.fault], hasQuorum: mutant.hasQuorum }),
+  ),
 );
-
-async function expectFound(name: string, breaks: RegExp, plan: Plan, seeds = SEEDS): Promise<void> {
-  for (const seed of seeds) {
-    setFailpoint(name);
-    const { fault } = await simulateRealNodes(seed, plan);
-    if (fault === null || !breaks.test(fault.rule)) continue;
-    setFailpoint(null);
-    expect((await simulateRealNodes(seed, plan)).fault, `seed ${seed} without the bug`).toBeNull();
-    return;
-  }
-  expect.unreachable('no seed has found it');
-}

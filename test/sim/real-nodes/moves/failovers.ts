@@ -11,26 +11,24 @@
  * - F4: acknowledged writes that the replica had before the fault are not lost.
  * - F5: with `write-quorum`, no acknowledged write is lost.
  *
- * F6 needs several replicas in a group, and is left to the models of src/sim/cluster.
+ * F6 needs several replicas in a group, and is left to the stage `system`.
  */
-import type { DataNode } from '../../../src/server';
-import { demand } from '../../../src/sim/violation';
-import { slotOf } from '../../../src/slots';
-import { Clients, SLOTS, valueAt, type Script } from './clients';
-import { groupOf, type Cluster, type Process } from './cluster';
-
-type Server = Process<DataNode>;
+import { demand } from '../../../../src/sim/violation';
+import { slotOf } from '../../../../src/slots';
+import type { Cluster } from '../cluster';
+import { groupOf, valueAt, type Server } from '../process';
+import { Clients, SLOTS, type Script, type Swarm } from './clients';
 
 interface Fault {
   /** The number of promotions that must follow. */
   readonly promotions: 0 | 1;
   /** Whether the master cannot renew its lease during the fault. */
   readonly endsLease: boolean;
-  readonly inject: (master: Server, cluster: Cluster) => void;
+  readonly inject: (master: Server, cluster: Cluster<Swarm>) => void;
 }
 
 /** The groups that own slots from the start. */
-const OWNERS = [1, 2];
+export const OWNERS = [1, 2];
 /** A fault outlasts the failover, so that the former master has the chance to do harm. */
 const FAULT_MS = 2500;
 const LEASE_MARGIN_MS = 100;
@@ -54,14 +52,18 @@ const FAULTS = {
     node.keyspace.observe(observer);
   }),
   'isolate master': loss((master, { all }) => master.cutFrom(all)),
-  'cut master from configs': loss((master, { configs }) => master.cutFrom(configs)),
+  // The master has the lease of its group until the replica learns of the failover.
+  'cut master from configs': {
+    promotions: 1,
+    endsLease: false,
+    inject: (master, { configs }) => master.cutFrom(configs),
+  },
   'force out master': loss((master, cluster) => {
     master.cutFrom(cluster.all);
     cluster.request(['GROUP', 'FAILOVER', groupOf(master.port)]);
   }),
   'empty master': loss((master) => {
-    master.kill();
-    master.loseDisk();
+    master.kill('disk');
     master.start();
   }),
   'hide master from leader': {
@@ -90,7 +92,7 @@ export class Failovers {
   /** The servers that have acknowledged a write since the start of the current fault. */
   private readonly acknowledgers = new Set<Server>();
 
-  constructor(private readonly cluster: Cluster) {
+  constructor(private readonly cluster: Cluster<Swarm>) {
     const { network, servers } = cluster;
     const host = network.newHost(1);
     this.clients = new Clients(cluster);
@@ -129,17 +131,13 @@ export class Failovers {
     await cluster.runFor(downAfterMs + PROMOTION_MS_MAX);
     const successor = promotions === 0 ? master : replica;
     // With a quorum, the new master cannot acknowledge before the former one has returned as its replica.
-    const isServing = cluster.swarm.hasQuorum
+    const isServing = cluster.layout.hasQuorum
       ? cluster.masterOf(group) === successor
       : this.acknowledgers.has(successor);
     demand(isServing, 'F3', () => `${successor.name} does not serve in time after "${name}"`);
     await cluster.runFor(startMs + FAULT_MS - cluster.time.nowMs);
-    await cluster.recover(name);
-    await cluster.runUntil(
-      () => this.acknowledgers.has(successor),
-      FAULT_MS,
-      () => `no write succeeds after "${name}"`,
-    );
+    await cluster.recover();
+    await cluster.runUntil(() => this.acknowledgers.has(successor), FAULT_MS, `no write succeeds after "${name}"`);
     this.fencesMs.clear();
 
     for (const counter of counters) this.checkKept(counter, countAt(cluster.masterOf(group), counter));
@@ -159,7 +157,7 @@ export class Failovers {
 
   /** `count` is a value that a master has had since the last acknowledgement. */
   private checkKept({ acknowledged, key, replicated }: Counter, count: number): void {
-    if (this.cluster.swarm.hasQuorum)
+    if (this.cluster.layout.hasQuorum)
       demand(count >= acknowledged, 'F5', () => `${key} is ${count}, but ${acknowledged} was acknowledged`);
     demand(count >= replicated, 'F4', () => `${key} is ${count}, but the replica had ${replicated}`);
   }

@@ -2,10 +2,10 @@
  * The operator and the faults of a simulation of moves. One fault happens at a time, mostly at a step of a move and to a
  * process that takes part in it.
  */
-import { Violation } from '../../../src/public/sim';
-import { slotsText, type SlotMove } from '../../../src/slots';
-import { SLOTS, type Clients } from './clients';
-import { GROUPS, type Cluster } from './cluster';
+import { Violation } from '../../../../src/public/sim';
+import { slotsText, type SlotMove } from '../../../../src/slots';
+import { SLOTS, type Clients, type Swarm } from './clients';
+import { anyOf, GROUPS, type Cluster } from '../cluster';
 
 const MOMENTS = ['copy', 'hold', 'seal', 'give', 'removal'] as const;
 const VICTIMS = ['source', 'target', 'replica of target', 'replica of source', 'leader', 'follower', 'proxy'] as const;
@@ -44,7 +44,7 @@ export class Nemesis {
   private readonly favourite: Aim;
 
   constructor(
-    private readonly cluster: Cluster,
+    private readonly cluster: Cluster<Swarm>,
     private readonly clients: Clients,
     private readonly aim?: Aim,
   ) {
@@ -64,11 +64,7 @@ export class Nemesis {
     const moment = isFavourite ? this.favourite.moment : this.any(MOMENTS);
     const untilMs = time.nowMs + MOMENT_MS_MAX;
     let move: SlotMove | undefined;
-    await cluster.runUntil(
-      () => this.isAt(moment, (move = cluster.view.moves[0] ?? move)) || time.nowMs > untilMs,
-      Infinity,
-      () => '',
-    );
+    await cluster.runUntil(() => this.isAt(moment, (move = cluster.view.moves[0] ?? move)) || time.nowMs > untilMs);
     if (move === undefined) return;
     const fault = isFavourite ? this.favourite.fault : this.anyFault();
     const victim = this.aim?.victim ?? this.any(VICTIMS);
@@ -76,19 +72,19 @@ export class Nemesis {
     cluster.trace(`FAULT ${fault}, ${victim}, at ${moment}`);
     this.calmSinceMs = Infinity;
     await this.inflict(fault, victim, move);
-    await cluster.recover(fault);
+    await cluster.recover();
     cluster.request(['MOVE', 'RESUME']);
     this.calmSinceMs = time.nowMs;
     await cluster.runFor(random.below(400));
   }
 
   private any<Item>(items: readonly Item[]): Item {
-    return items[this.cluster.random.below(items.length)];
+    return anyOf(this.cluster.random, items);
   }
 
   private anyFault(): Fault {
-    const { random, swarm } = this.cluster;
-    return this.any(swarm.isCalm || random.below(4) === 0 ? HARMLESS : HARMFUL);
+    const { random, layout } = this.cluster;
+    return this.any(layout.isCalm || random.below(4) === 0 ? HARMLESS : HARMFUL);
   }
 
   private isAt(moment: (typeof MOMENTS)[number], move: SlotMove | undefined): boolean {
@@ -104,7 +100,7 @@ export class Nemesis {
 
   private async inflict(fault: Fault, victim: (typeof VICTIMS)[number], move: SlotMove): Promise<void> {
     const { cluster } = this;
-    const { configs, network, proxies, random, swarm } = cluster;
+    const { configs, network, proxies, random, layout } = cluster;
     const [source, target] = [cluster.masterOf(move.source), cluster.masterOf(move.target)];
     const leader = cluster.leader ?? configs[0];
     const [replica] = cluster.membersOf(move.target, 'replica');
@@ -139,7 +135,7 @@ export class Nemesis {
       case 'old plan':
         return this.startOldPlan();
       case 'slow':
-        network.extraDelaysMs.set(chosen.port, swarm.isCalm ? 40 : this.any([40, 120, 400]));
+        network.extraDelaysMs.set(chosen.port, layout.isCalm ? 40 : this.any([40, 120, 400]));
         break;
       case 'kill':
         chosen.kill();

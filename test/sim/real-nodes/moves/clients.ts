@@ -4,15 +4,23 @@
  * Each key has one client, which sends one command at a time, so the client knows its value. After an error it does not,
  * and the key is not used again.
  */
-import { Bytes, CacheError } from '../../../src/base';
-import type { Connection } from '../../../src/net';
-import { decodeReply, encodeCommand, REPLY, ReplyParser, type Reply } from '../../../src/resp';
-import type { DataNode } from '../../../src/server';
-import { Violation } from '../../../src/public/sim';
-import { slotOf } from '../../../src/slots';
-import { EARLY_GROUP, groupOf, GROUPS, HOST, type Cluster } from './cluster';
+import type { Reply } from '../../../../src/resp';
+import { Violation } from '../../../../src/public/sim';
+import { slotOf } from '../../../../src/slots';
+import { GROUPS, type Cluster, type Layout } from '../cluster';
+import { groupOf, valueAt } from '../process';
+import { runScript, type Script as PipelinedScript, type Words } from '../script';
 
-type Words = readonly (string | number)[];
+export interface Swarm extends Layout {
+  /** With `write-quorum 1` no failover may lose a write. Without it, one may lose those of the clients. */
+  readonly hasQuorum: boolean;
+  /** Only faults that clients must not notice. */
+  readonly isCalm: boolean;
+}
+
+/** The wall clocks of this group are ahead, so that it would expire arriving keys too early. */
+export const EARLY_GROUP = 3;
+
 /** Yields commands, or a time to wait, and gets the replies. An error reply ends it. */
 export type Script = Generator<Words | number, void, Reply>;
 
@@ -28,18 +36,17 @@ const REPLY_MS_MAX = 7000;
 export class Clients {
   isStopping = false;
   running = 0;
-  acknowledged = 0;
   /** What the keys must hold, by `database key`; null for a deleted one. */
   readonly known = new Map<string, string | null>();
   private next = 0;
   private flushes = 0;
 
-  constructor(private readonly cluster: Cluster) {}
+  constructor(private readonly cluster: Cluster<Swarm>) {}
 
   /** Without a quorum, a failover may have lost the last writes of any client. */
   get mayHaveLostWrites(): boolean {
-    const { state, swarm } = this.cluster;
-    return !swarm.hasQuorum && state.reports.length + state.failovers.size > 0;
+    const { state, layout } = this.cluster;
+    return !layout.hasQuorum && state.reports.length + state.failovers.size > 0;
   }
 
   seed(): void {
@@ -140,7 +147,7 @@ export class Clients {
         known.delete(name);
         const isAppend = chance < 7 && before !== undefined;
         yield chance === 9 ? ['DEL', key] : [isAppend ? 'APPEND' : 'SET', key, word];
-        this.acknowledged++;
+        cluster.probes.saw('writes');
         if (database !== FLUSHED || flushes === this.flushes)
           known.set(name, chance === 9 ? null : isAppend ? (before ?? '') + word : word);
       }
@@ -223,51 +230,29 @@ export class Clients {
     begin: (this: Clients, port: number) => Script,
     host = this.cluster.outside,
   ): void {
-    const { proxies, swarm } = this.cluster;
+    const { proxies, layout } = this.cluster;
     const { timers } = host.machine;
     const port = choose();
     const isDirect = !proxies.some((proxy) => proxy.port === port);
-    const script = begin.call(this, port);
-    const parser = new ReplyParser();
-    let connection: Connection | null = null;
-    let isOver = false;
-    let cancel = (): void => undefined;
-    const end = (): void => {
-      if (isOver) return;
-      isOver = true;
-      cancel();
-      connection?.destroy();
+    const failed = (reason: string): void => {
+      if (layout.isCalm && !isDirect) throw new Violation('M8', `a client of a proxy has got: ${reason}`);
+    };
+    const ended = (reason: string | null): void => {
+      if (reason !== null) failed(reason);
       this.running--;
       if (repeats) timers.after(20, () => this.isStopping || this.connect(choose, repeats, begin, host));
     };
-    const fail = (reason: string): void => {
-      if (!isOver && swarm.isCalm && !isDirect) throw new Violation('M8', `a client of a proxy has got: ${reason}`);
-      end();
-    };
-    const advance = (reply: Reply): void => {
-      cancel();
-      if (reply instanceof CacheError) return fail(reply.message);
-      const { done, value } = script.next(reply);
-      if (done === true || (this.isStopping && typeof value === 'number')) return end();
-      cancel =
-        typeof value === 'number'
-          ? timers.after(value, () => advance(null))
-          : timers.after(REPLY_MS_MAX, () => fail('no reply'));
-      if (typeof value !== 'number') connection!.write(encodeCommand(value));
-    };
-    const received = (buffer: Uint8Array, start: number, stop: number): void => {
-      parser.feed(buffer, start, stop);
-      while (!isOver && parser.next() === REPLY) advance(decodeReply(parser.buffer, parser.start, parser.end));
-    };
     this.running++;
-    host.connect({ host: HOST, port }, { received, closed: () => fail('a closed connection') }, (opened) => {
-      connection = opened;
-      advance(null);
-    });
+    runScript(host, port, this.untilError(begin.call(this, port), failed), { patienceMs: REPLY_MS_MAX, ended });
   }
-}
 
-export function valueAt({ keyspace }: DataNode, database: number, key: string): string | null {
-  const record = keyspace.database(database).peek(Bytes.of(key));
-  return record === 0 ? null : keyspace.records.value(record, new Bytes()).toLatin1();
+  private *untilError(script: Script, failed: (reason: string) => void): PipelinedScript {
+    for (let step = script.next(); step.done !== true;) {
+      const { value } = step;
+      if (this.isStopping && typeof value === 'number') return;
+      const [reply] = yield typeof value === 'number' ? value : [value];
+      if (reply instanceof Error) return failed(reply.message);
+      step = script.next(reply);
+    }
+  }
 }

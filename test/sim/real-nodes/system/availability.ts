@@ -1,0 +1,141 @@
+/**
+ * Availability: which errors, delays and failovers the faults of the current episode excuse.
+ *
+ * Each fault says whom it harms. That counts from its start until the cluster is well again, and only for that group or
+ * proxy. Harm to config servers alone excuses nothing, and neither does harm to a replica alone, a pause of everything, a
+ * busy master, a slow machine or an operation. The rules:
+ *
+ * - available: a client of an unharmed proxy gets no error and no long delay for a key of a healthy group.
+ * - needless: no failover begins in a healthy group.
+ * - F3: a lost master is replaced in time, if nothing else has happened to its group or to the config servers.
+ */
+import type { ConfigState } from '../../../../src/config';
+import { demand } from '../../../../src/sim/violation';
+import { GROUPS, type Cluster } from '../cluster';
+import { Server, type Process } from '../process';
+
+/** A switch, or the hold of a move, may keep a command back for this long. */
+const HELD_MS_MAX = 4000;
+const REPLY_MS_MAX = 1000;
+const PROMOTION_MS_MAX = 1000;
+
+/** `stop` is SIGTERM of a master that has a replica, and `change` a switch or a change of the members. */
+type Trouble = 'master' | 'replica' | 'stop' | 'change' | 'delay';
+
+export class Availability {
+  /** The groups in which the operator has accepted a loss of data. */
+  readonly forcedGroups = new Set<number>();
+  private readonly troubles = new Map<number, Trouble[]>(GROUPS.map((group) => [group, []]));
+  private readonly harmed = new Set<Process>();
+  /** By tag, the groups between which it may be moving. */
+  private readonly routes = new Map<string, number[]>();
+  /** By process, the sum of the harmless pauses. */
+  private readonly delaysMs = new Map<Process, number>();
+  private hasDualWrite = false;
+
+  constructor(private readonly cluster: Cluster) {}
+
+  /** The cluster is well, and all commands of the time before have their replies. */
+  clear(): void {
+    for (const group of GROUPS) this.troubles.set(group, []);
+    for (const each of [this.forcedGroups, this.harmed, this.routes, this.delaysMs]) each.clear();
+    this.hasDualWrite = this.cluster.view.dualWrite !== null;
+  }
+
+  harm(victim: Process): void {
+    this.harmed.add(victim);
+    if (victim instanceof Server && victim !== this.cluster.external)
+      this.note(victim.group, victim === this.cluster.masterOf(victim.group) ? 'master' : 'replica');
+  }
+
+  stop(master: Server): void {
+    this.harmed.add(master);
+    this.note(master.group, 'stop');
+  }
+
+  delay(victim: Process, durationMs: number): void {
+    this.delaysMs.set(victim, (this.delaysMs.get(victim) ?? 0) + durationMs);
+    if (victim instanceof Server && victim !== this.cluster.external) this.note(victim.group, 'delay');
+  }
+
+  note(group: number, trouble: Trouble): void {
+    this.troubles.get(group)!.push(trouble);
+  }
+
+  move(tag: string, target: number): void {
+    this.routes.set(tag, [...this.groupsOf(tag), target]);
+  }
+
+  /** Whether the leader could ask this server at any time. */
+  isUndisturbed(server: Server): boolean {
+    return !this.harmed.has(server) && !this.delaysMs.has(server) && !this.isControlHarmed;
+  }
+
+  /** @param error null for a reply that is not an error */
+  checkReply(proxy: Process, tag: string, error: string | null, waitedMs: number): void {
+    const { cluster } = this;
+    if ((error === null && waitedMs <= REPLY_MS_MAX) || this.excuses(proxy, tag)) return;
+    const client = `a client of ${proxy.name} for {${tag}} in group ${cluster.ownerOf(tag)}`;
+    demand(error === null, 'available', () => `${client} gets ${error}`);
+    const groups = this.hasDualWrite ? GROUPS : this.groupsOf(tag);
+    const isHeld = groups.length > 1 || this.countOf(groups[0], 'change', 'stop') > 0;
+    const delays = [...this.delaysMs].filter(([each]) => !(each instanceof Server) || groups.includes(each.group));
+    const limitMs = (isHeld ? HELD_MS_MAX : REPLY_MS_MAX) + Math.max(0, ...delays.map(([, delayMs]) => delayMs));
+    demand(waitedMs <= limitMs, 'available', () => `${client} waits ${Math.round(waitedMs)} ms`);
+  }
+
+  stateChanged(before: ConfigState): void {
+    const { state } = this.cluster;
+    this.hasDualWrite ||= state.view.dualWrite !== null;
+    for (const { epoch, group, kind, reason } of state.failovers.values()) {
+      if (before.failovers.get(group)?.epoch === epoch) continue;
+      const isAsked = kind === 'planned' && this.countOf(group, 'change', 'stop') > 0;
+      demand(isAsked || !this.isHealthy(group), 'needless', () => `group ${group} fails over: ${reason}`);
+    }
+  }
+
+  /** The victim has just been harmed for `durationMs`, in a way that must be noticed within `detectionMs`. */
+  expectFailover(victim: Process, detectionMs: number, durationMs: number): void {
+    const { cluster } = this;
+    const limitMs = detectionMs * (1 + cluster.layout.clockSpread) + PROMOTION_MS_MAX;
+    const group = GROUPS.find((each) => cluster.masterOf(each) === victim);
+    if (group === undefined || durationMs < limitMs || cluster.membersOf(group, 'replica').length === 0) return;
+    cluster.time.after(limitMs, () => {
+      const isControlLate = this.isControlHarmed || cluster.configs.some((each) => this.delaysMs.has(each));
+      if (isControlLate || this.troubles.get(group)!.length > 1) return;
+      demand(cluster.masterOf(group) !== victim, 'F3', () => `${victim.name} is not replaced within ${limitMs} ms`);
+      cluster.probes.saw('failover in time');
+    });
+  }
+
+  private get isControlHarmed(): boolean {
+    return this.cluster.configs.some((each) => this.harmed.has(each));
+  }
+
+  excuses(proxy: Process, tag: string): boolean {
+    const groups = this.groupsOf(tag);
+    if (this.harmed.has(proxy) || !groups.every((group) => this.isHealthy(group))) return true;
+    // Only the config servers can end a hold, and a proxy needs its lease during a dual write.
+    if (this.isControlHarmed && (groups.length > 1 || this.hasDualWrite)) return true;
+    return this.hasDualWrite && this.harmed.has(this.cluster.external);
+  }
+
+  private isHealthy(group: number): boolean {
+    const absences = this.countOf(group, 'replica', 'stop');
+    const changes = this.countOf(group, 'change');
+    if (this.countOf(group, 'master') > 0) return false;
+    // The lease of a group needs all its members, and a change needs the config servers.
+    if (this.isControlHarmed && absences + changes > 0) return false;
+    if (absences > 0 && this.cluster.layout.groups[group - 1].hasQuorum) return false;
+    // The absent replica may be the one that is to take over.
+    return absences === 0 || absences + changes === 1 || this.countOf(group, 'change', 'stop') === 0;
+  }
+
+  private countOf(group: number, ...kinds: Trouble[]): number {
+    return this.troubles.get(group)!.filter((each) => kinds.includes(each)).length;
+  }
+
+  private groupsOf(tag: string): number[] {
+    return this.routes.get(tag) ?? [this.cluster.ownerOf(tag)];
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * The deliberate bugs that the stage `system` must find, each by a certain rule.
+ *
+ * Any change of the nodes changes what a seed does. So each bug has a plan that is aimed at it, and the seed decides only
+ * the timing. Without the bug, the same plan must break no promise.
+ */
+import type { GroupLayout } from '../process';
+import type { Plan, Step } from './plan';
+
+export interface Mutant {
+  readonly breaks: RegExp;
+  readonly plan: Partial<Plan>;
+}
+
+const PAIR: GroupLayout = { priorities: [100, 100], files: 'everysec', hasQuorum: false };
+/** Long enough for the failover of a silent master. */
+const SILENT_MS = 4500;
+const MOVE: Step = { action: 'move' };
+
+/** One episode with default settings. `group` says how groups 1 and 2 differ from a master with one replica. */
+export function aimed(steps: readonly Step[], group: Partial<GroupLayout> = {}): Partial<Plan> {
+  const groups = [
+    { ...PAIR, ...group },
+    { ...PAIR, ...group },
+    { ...PAIR, priorities: [100] },
+  ];
+  return { groups, episodes: [steps], settings: {}, hasMirror: false, latencyMs: 3 };
+}
+
+const OUTAGE = aimed([{ action: 'kill configs', forMs: 2500 }]);
+const SILENCE: Step = { action: 'power loss', forMs: SILENT_MS };
+
+export const MUTANTS: Readonly<Record<string, Mutant>> = {
+  'no-group-lease': { breaks: /available/, plan: OUTAGE },
+  'proxy-stops-without-lease': { breaks: /available/, plan: OUTAGE },
+  'lapse-destroys-replies': { breaks: /available/, plan: aimed([{ action: 'pause all', forMs: 5000 }]) },
+  'stop-without-hand-over': { breaks: /available/, plan: aimed([{ action: 'SIGTERM', forMs: 1500 }]) },
+  'busy-taken-for-down': { breaks: /needless/, plan: aimed([{ action: 'busy', forMs: 7000 }]) },
+  'stuck-failover-counts': {
+    breaks: /F3/,
+    plan: aimed([
+      { action: 'kill group', forMs: 3000 },
+      { action: 'kill', group: 2, afterMs: 500, forMs: 2000 },
+    ]),
+  },
+  'interval-blocks-silent-master': { breaks: /F3/, plan: { ...aimed([]), episodes: [[SILENCE], [SILENCE]] } },
+  'unwritable-master-kept': { breaks: /F3/, plan: aimed([{ action: 'full disk', forMs: 7500 }]) },
+  'grants-not-waited': { breaks: /F1/, plan: aimed([{ action: 'cut from configs', forMs: SILENT_MS }]) },
+  'unconfirmed-member-fences': {
+    breaks: /F1/,
+    plan: aimed([
+      { action: 'cut from configs', forMs: 5500 },
+      { action: 'cut from configs', victim: 'replica', forMs: 5500 },
+      { action: 'add member' },
+    ]),
+  },
+  'grant-forgets-epoch': {
+    breaks: /F1/,
+    plan: aimed([
+      { action: 'cut from configs', forMs: 6000 },
+      { action: 'cut from configs', moment: 'promotion', afterMs: 300, forMs: 2000 },
+      { action: 'kill' },
+    ]),
+  },
+  'lost-writes-block-demotion': {
+    breaks: /liveness/,
+    plan: aimed([{ action: 'isolate with proxy', forMs: SILENT_MS }], { files: 'none' }),
+  },
+  'identity-ignored': {
+    breaks: /identity/,
+    plan: aimed([{ action: 'swap addresses', victim: 'replica', forMs: 2000 }]),
+  },
+  'recovery-keeps-low-version': {
+    breaks: /liveness|available/,
+    plan: { ...aimed([]), episodes: [[{ action: 'switch' }], [{ action: 'lose control plane' }]] },
+  },
+  'blocked-write-repeated': {
+    breaks: /job/,
+    plan: aimed([{ action: 'break connections', victim: 'proxy', forMs: 3000 }]),
+  },
+  'wait-confirms-lost-write': {
+    breaks: /F5/,
+    plan: aimed(
+      [
+        { action: 'cut from master', victim: 'replica', forMs: 3000 },
+        { action: 'cut from master', victim: 'last replica', forMs: 3000 },
+        { action: 'kill', afterMs: 1000, forMs: 2000 },
+      ],
+      { priorities: [100, 100, 100] },
+    ),
+  },
+  'late-write-runs': { breaks: /order/, plan: aimed([{ action: 'delay bytes', victim: 'proxy', forMs: 7000 }]) },
+  'replay-checks-limits': { breaks: /liveness|equal/, plan: aimed([{ action: 'lower limits' }]) },
+  'floor-ignored': {
+    breaks: /M2/,
+    plan: aimed(
+      [
+        { action: 'cut from master', victim: 'last replica', group: 2, forMs: 3000 },
+        MOVE,
+        { action: 'kill', group: 2, moment: 'give', afterMs: 100, forMs: 2000 },
+      ],
+      { priorities: [100, 100, 10] },
+    ),
+  },
+  'move-not-saved': {
+    breaks: /M2/,
+    plan: aimed([MOVE, { action: 'power loss of all', moment: 'give', afterMs: 500 }], { files: 'rdb' }),
+  },
+  'leftovers-forgotten': {
+    breaks: /M[45]/,
+    plan: aimed([
+      { action: 'kill', victim: 'replica', forMs: 2000 },
+      MOVE,
+      { action: 'kill', afterMs: 1800, forMs: 2000 },
+    ]),
+  },
+  'foreign-slots-served': {
+    breaks: /M1|lost/,
+    plan: aimed([{ action: 'cut from configs', victim: 'proxy', forMs: 4000 }, MOVE]),
+  },
+  'stream-pending-dropped': { breaks: /pending/, plan: aimed([MOVE]) },
+  'move-limits-fixed': {
+    breaks: /liveness/,
+    plan: { ...aimed([MOVE]), latencyMs: 20, settings: { 'move-hold-ms': 10 } },
+  },
+};

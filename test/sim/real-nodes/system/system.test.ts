@@ -1,0 +1,30 @@
+/**
+ * The whole system keeps its promises when faults overlap, and the simulation finds each deliberate bug.
+ */
+import { expect, test } from 'vitest';
+import { rounds } from '../../../rounds';
+import { expectFound } from '../expect-found';
+import { aimed, MUTANTS } from './mutants';
+import { simulateSystem } from './system';
+
+test('a failover in a move, and a dual write, break no promise', async () => {
+  const episodes = [
+    [{ action: 'move' }, { action: 'attested kill', moment: 'give', forMs: 1000 }],
+    [{ action: 'dual write' }],
+  ] as const;
+  const { fault, probes } = await simulateSystem(1, { ...aimed([]), episodes, hasMirror: true });
+  expect(fault).toBeNull();
+  expect(['moves done', 'failovers done', 'sides compared', 'jobs'].filter((name) => !probes.has(name))).toEqual([]);
+});
+
+test.each(rounds([], [1, 2, 3, 4, 5, 6, 7, 8]))('seed %i breaks no promise', async (seed) => {
+  expect((await simulateSystem(seed)).fault).toBeNull();
+});
+
+test.each(rounds([], [9]))('seed %i always does the same', async (seed) => {
+  expect(await simulateSystem(seed)).toEqual(await simulateSystem(seed));
+});
+
+test.each(rounds([], Object.entries(MUTANTS)))('%s is found', (name, { breaks, plan }) =>
+  expectFound(name, breaks, (seed) => simulateSystem(seed, plan)),
+);
