@@ -41,14 +41,16 @@ export interface ConfigNodeEvents {
   view: (view: ClusterView, events: readonly ConfigEvent[]) => void;
   /** The server cannot continue (promise C6) and has stopped serving. Its process should end. */
   failed: (error: Error) => void;
+  /** `prepareToStop` has finished. */
+  shutdown?: () => void;
   stopped: () => void;
 }
 
 /** For a server that is alone: it has no other voters to wait for, and no followers that need heartbeats. */
 const ALONE = { electionTimeoutMs: 20, heartbeatMs: 19 };
 
-/** A request is a few words. A client that sends a whole view here is mistaken. */
-const REQUEST_BYTES_MAX = 64 * 1024;
+/** The longest request is a recovery with the view of a backup. */
+const REQUEST_BYTES_MAX = 1024 * 1024;
 const REQUEST_WORDS_MAX = 2048;
 
 export class ConfigNode extends DeprecatedConfigNode {
@@ -61,6 +63,7 @@ export class ConfigNode extends DeprecatedConfigNode {
   };
   /** @internal */ readonly sessions = new Set<ConfigSession>();
   /** @internal */ readonly refusals: RefusalLog;
+  /** @internal */ isShuttingDown = false;
   plane!: ControlPlane;
   private mesh: PeerMesh | null = null;
   private hasViewFile = false;
@@ -110,6 +113,14 @@ export class ConfigNode extends DeprecatedConfigNode {
     return new Promise((resolve) =>
       this.plane.handOver(1000 * this.settings.values['shutdown-handover-timeout'], resolve),
     );
+  }
+
+  /** Emits `shutdown` when the process may end. @internal */
+  prepareToStop(signal: 'SIGTERM' | 'SIGINT'): void {
+    const isGentle = signal === 'SIGTERM' && !this.isShuttingDown && this.addresses.length > 0;
+    this.isShuttingDown = true;
+    if (isGentle) void this.handOver().then(() => this.emit('shutdown'));
+    else this.emit('shutdown');
   }
 
   /**

@@ -45,7 +45,7 @@ import type {
 import { MembershipReconciler } from './peers/membership-reconciler';
 import { handOver } from './peers/hand-over';
 import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';
-import { ProxyExpiry } from './proxy-expiry';
+import { ProxyWatch } from './proxy-watch';
 import { LEVEL, levelOf } from './state/levels';
 import { KNOWS_MOVES } from './moves/requests';
 import { Operations } from './api/operations';
@@ -89,6 +89,7 @@ export class ControlPlane implements ControlHost {
 
   readonly raft: RaftNode;
   readonly parts: ControlParts;
+  /** @internal */ readonly proxyWatch: ProxyWatch;
   private readonly allParts: readonly ControlPart[];
   private readonly levelKeeper: LevelKeeper;
   private readonly machine: ConfigMachine;
@@ -140,7 +141,8 @@ export class ControlPlane implements ControlHost {
     this.operations = new Operations(this, this.forwarder, this.levelKeeper);
     this.membershipReconciler = new MembershipReconciler(world, this.raft, () => this.state, this.levelKeeper);
     this.parts = ports.makeParts(this);
-    this.allParts = [...this.parts.all, this.levelKeeper, new ProxyExpiry(this, this.parts.leases)];
+    this.proxyWatch = new ProxyWatch(this, this.parts.leases);
+    this.allParts = [...this.parts.all, this.levelKeeper, this.proxyWatch];
     this.status = this.makeStatus();
   }
 
@@ -350,6 +352,7 @@ export class ControlPlane implements ControlHost {
         return followers();
       },
       levelObstacles: () => this.levelKeeper.obstacles,
+      proxyProblem: (runId) => this.proxyWatch.problemOf(runId),
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),
       phase: (group) => parts.driver.phase(group),

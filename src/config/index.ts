@@ -8,6 +8,7 @@
  * - which data nodes are down: monitor.ts
  * - who may serve: lease-manager.ts
  * - how a master is replaced: failover-driver.ts; the replica is selected in failover/choose.ts
+ * - how lost config servers are replaced: recovery/request.ts
  * - how slots move: moves/attempt.ts and moves/changes.ts
  * - how data nodes learn their roles: lease-manager.ts for our own, reconciler.ts for stock servers
  */

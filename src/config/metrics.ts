@@ -8,6 +8,9 @@ import type { ConfigNode } from './config-node';
 import type { ControlPlane } from './control-plane';
 import { PeerMesh } from './peers/peer-mesh';
 
+/** A server with such a health answers, but its group cannot rely on it. */
+const UNFIT = ['wrong-node', 'no-lease', 'disk-error'];
+
 export function configMetrics(node: ConfigNode): MetricsSource {
   const hasStarted = (): boolean => node.addresses.length > 0;
   return {
@@ -34,9 +37,9 @@ function* samplesOf(plane: ControlPlane): Iterable<Sample> {
   for (const { id: group, epoch, members } of view.groups) {
     const seen = members.map(({ id, role }) => {
       const { health, link } = status.health(id);
-      return { id, role, link, state: stateOf(health) };
+      return { id, role, link, state: stateOf(String(health)) };
     });
-    const alive = seen.filter(({ state }) => state !== 'odown');
+    const alive = seen.filter(({ state }) => state !== 'odown' && !UNFIT.includes(state));
     yield ['slotcache_config_group_epoch', epoch, { group }];
     yield ['slotcache_config_group_members', members.length, { group }];
     yield ['slotcache_config_group_masters', alive.filter(({ role }) => role === 'master').length, { group }];
@@ -73,7 +76,7 @@ function* failoverSamples({ state: { reports, view } }: ControlPlane): Iterable<
   }
 }
 
-function stateOf(health: unknown): string {
-  if (health === 'up' || health === 'busy') return health;
+function stateOf(health: string): string {
+  if (health === 'up' || health === 'busy' || UNFIT.includes(health)) return health;
   return health === 'down' ? 'odown' : 'sdown';
 }

@@ -4,6 +4,7 @@
  */
 import { IMPORT_VERB, verify } from './import';
 import { MOVE_VERBS } from './move-verbs';
+import { RECOVER_VERB } from './recover';
 import { change, long, read, type Verb } from './verb';
 
 const FORCE = ['--force', 'even if data may be lost'] as const;
@@ -19,7 +20,7 @@ export const VERBS: readonly Verb[] = [
       ['--zone <zone>', 'zone of the server'],
       ['--role <role>', 'master or replica'],
       ['--engine <engine>', 'slotcache or redis (default: detected)'],
-      ['--force', 'even if the server has data, which will be replaced'],
+      ['--force', 'even if the server has data, which will be replaced, or is of another cluster'],
       ['--no-check', 'do not connect to the server to check it'],
     ],
   }),
@@ -60,6 +61,7 @@ export const VERBS: readonly Verb[] = [
   }),
   long('dualwrite stop', '', 'end the dual write; the proxies then use this cluster', { options: [FORCE] }),
   read('nodes list', '', 'all servers and their health'),
+  change('nodes accept', '<address>', 'give a wrong node the role of the member at its address', { options: [FORCE] }),
   read('proxies list', '', 'all proxies and their leases'),
   change('proxies remove', '<address>', 'remove a proxy that will not return'),
   read('failover list', '', 'changes of master that are under way'),
@@ -77,5 +79,6 @@ export const VERBS: readonly Verb[] = [
   }),
   change('configs remove', '<id>', 'remove a config server'),
   change('configs leader', '<id>', 'make that config server the leader'),
+  RECOVER_VERB,
   read('view', '', 'the view that proxies route by, as JSON'),
 ];

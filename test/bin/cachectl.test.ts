@@ -135,6 +135,7 @@ describe('the command sent', () => {
     const samples: Readonly<Record<string, string>> = {
       address,
       'peer-address': address,
+      nodes: address,
       range: '0-511',
       name: 'lease-ms',
     };

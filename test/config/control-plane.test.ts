@@ -144,3 +144,108 @@ test('with the failpoint request-applied-twice, a repeated request is carried ou
   cluster.ask(1, 'ONCE one SET lag-limit-bytes 5');
   expect(cluster.ask(1, 'ONCE one SET lag-limit-bytes 5')).toBe(2);
 });
+
+describe('the level', () => {
+  /** The servers in the returned set answer the question for the level as an older version does. */
+  function withOldServers(cluster: PlaneCluster, ...ids: number[]): Set<number> {
+    const old = new Set(ids);
+    const deliver = cluster.deliver.bind(cluster);
+    cluster.deliver = (from, to, message) => {
+      if (message.kind !== 'request' || message.request.words[1] !== 'KNOWS' || !old.has(to))
+        deliver(from, to, message);
+      else deliver(to, from, { kind: 'answer', number: message.number, answer: '{"kind":"not-leader"}' });
+    };
+    return old;
+  }
+
+  test('does not wait for a founder that has not started', () => {
+    const cluster = new PlaneCluster([1, 2, 3]);
+    cluster.kill(3);
+    expect(cluster.ask(cluster.leader().id, 'SET busy-limit-ms 5')).toBeTypeOf('number');
+    expect(cluster.leader().state).toMatchObject({ level: 1, settings: { 'down-after-ms': 3000, 'lease-ms': 800 } });
+  });
+
+  test('waits for older servers and for one that is down, and keeps what an operator has set', () => {
+    const cluster = new PlaneCluster([1, 2, 3]);
+    const old = withOldServers(cluster, 1, 2, 3);
+    const { id, raft } = cluster.leader();
+    cluster.time.run(1000);
+    const { commit } = raft;
+    expect(cluster.ask(id, 'SET strict-slots 1')).toMatch(/^-REFUSED.*older version \(upgrade it\)/);
+    expect(raft.commit).toBe(commit);
+    cluster.ask(id, 'SET down-after-ms 1000');
+    cluster.kill(id);
+    old.clear();
+    cluster.time.run(2000);
+    expect(statusOf(cluster, cluster.leader().id)).toMatchObject({
+      level: 0,
+      'level-waits-for': [expect.stringContaining(`${id} does not answer`)],
+    });
+    cluster.start(id);
+    cluster.time.run(1000);
+    expect(cluster.plane(id).state).toMatchObject({ level: 1, settings: { 'down-after-ms': 1000, 'strict-slots': 1 } });
+  });
+
+  test('keeps an older server out', () => {
+    const cluster = new PlaneCluster([1], [2]);
+    withOldServers(cluster, 2);
+    expect(cluster.ask(1, 'CONFIG ADD 2 10.0.0.2:16390 10.0.0.2:6390')).toMatch(/^-REFUSED.*older version/);
+    expect(cluster.ask(1, 'CONFIG LIST')).toHaveLength(1);
+    expect(cluster.plane(2).raft.applied).toBe(0);
+  });
+
+  test('stops a server that does not know it', () => {
+    const cluster = new PlaneCluster([1]);
+    const plane = cluster.leader();
+    expect(() => ConfigState.parse(JSON.stringify(plane.state.with({ level: 2 })))).toThrow(
+      'upgrade this config server',
+    );
+    let failure = '';
+    plane.onFailed = ({ message }) => (failure = message);
+    plane.propose({ does: 'raise-level', level: 2 }, '', () => undefined);
+    cluster.time.run(100);
+    expect(failure).toContain('upgrade this config server');
+  });
+});
+
+test('a leader hands over to a server that is up', () => {
+  const cluster = new PlaneCluster([1, 2, 3]);
+  const leader = cluster.leader();
+  const [down, up] = [1, 2, 3].filter((id) => id !== leader.id);
+  cluster.kill(down);
+  const successors: number[] = [];
+  leader.handOver(2000, () => successors.push(leader.leader));
+  cluster.time.run(3000);
+  expect(successors).toEqual([up]);
+});
+
+test('pauses of the whole machine cause no election, but the loss of the leader still does', () => {
+  const cluster = new PlaneCluster([1, 2, 3]);
+  const { id, raft } = cluster.leader();
+  const { term } = raft;
+  for (let i = 0; i < 60; i++) {
+    cluster.time.freeze(i % 2 === 0 ? 5000 : 300);
+    // The leader is the last to run again.
+    cluster.cut.add(id);
+    cluster.time.run(350);
+    cluster.cut.clear();
+    cluster.time.run(100 + i);
+  }
+  expect([raft.isLeader, raft.term]).toEqual([true, term]);
+  cluster.cut.add(id);
+  expect(cluster.leader().id).not.toBe(id);
+});
+
+test('a proxy without a lease is removed, and one of another cluster is shown', () => {
+  const cluster = new PlaneCluster([1]);
+  cluster.ask(1, 'PROXY REGISTER dead p:1');
+  const version = Number(cluster.ask(1, 'PROXY REGISTER alive p:2'));
+  for (let minute = 0; minute < 11; minute++) {
+    if (minute < 10) expect(cluster.ask(1, 'PROXY LIST')).toHaveLength(2);
+    cluster.ask(1, `LEASE RENEW PROXY alive ${version}`);
+    cluster.time.run(60_000);
+  }
+  expect(cluster.ask(1, 'PROXY LIST')).toMatchObject([{ id: 'p:2', problem: '' }]);
+  for (let i = 0; i < 10; i++) cluster.ask(1, 'LEASE RENEW PROXY alive -1');
+  expect(statusOf(cluster, 1)['problems']).toMatchObject([{ id: 'p:2', role: 'proxy' }]);
+});

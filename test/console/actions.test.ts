@@ -29,6 +29,9 @@ const WITHOUT_ACTION = {
   'groups delete': 'nothing: the admin refuses it',
   'groups add': 'nothing: the admin refuses it',
   'groups remove': 'nothing: the admin refuses it',
+  'strays move': 'Send command, with STRAYS MOVE',
+  recover: 'Send command, with CLUSTER RECOVER',
+  'nodes accept': 'Replace node, or Send command',
   'configs add': 'nothing: the admin refuses it',
   'configs remove': 'nothing: the admin refuses it',
 };

@@ -39,7 +39,7 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
       <>
         <Refused refusal={refusal} />
         <p>
-          Without a majority of the config servers, writes stop. Look at{' '}
+          Without a majority of the config servers, no group can fail over. Look at{' '}
           {nodes
             .filter(({ kind }) => kind === 'config')
             .map(({ host, id, state }) => (
@@ -119,7 +119,7 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
 
 function Proxies({ cluster }: { cluster: string }) {
   return (
-    <Block title="Proxies" note="a proxy forwards commands only while it has a lease">
+    <Block title="Proxies" note="one that has had no lease for ten minutes is removed">
       <Reply cluster={cluster} words="PROXY LIST">
         {(rows) => (
           <Table
@@ -133,7 +133,12 @@ function Proxies({ cluster }: { cluster: string }) {
               {
                 title: 'Lease',
                 value: (row) => row['lease-left-ms'],
-                show: (row) => (row['lease-left-ms'] > 0 ? 'valid' : <Status tone="warning">none</Status>),
+                show: (row) =>
+                  row['lease-left-ms'] > 0 && !row.problem ? (
+                    'valid'
+                  ) : (
+                    <Status tone="warning">{row.problem || 'none'}</Status>
+                  ),
               },
               {
                 title: 'Actions',

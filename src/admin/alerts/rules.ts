@@ -165,6 +165,13 @@ const FAILURES = {
       'Group {group} of {cluster} has no master.',
     ),
   ),
+  SlotcacheServerUnfit: causedByTasks(
+    critical(
+      '15s',
+      'max by (business, cluster, group, node, state) (slotcache_config_node_state{state=~"wrong-node|no-lease|disk-error"}) > 0',
+      'The server at {node} in group {group} of {cluster} answers, but cannot do its work: {state}.',
+    ),
+  ),
   SlotcachePersistenceFailing: critical(
     '1m',
     'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0',

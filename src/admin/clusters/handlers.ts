@@ -2,7 +2,7 @@
  * The handlers that show clusters, and those that pass commands on to their config servers.
  */
 import { randomUUID } from 'node:crypto';
-import { treatmentOf } from '../../config';
+import { treatmentOf, type ProxyListRow } from '../../config';
 import type { Handlers } from '../api/routes';
 import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
@@ -13,9 +13,9 @@ import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
 const WITHHELD =
-  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE)|LEASE|PROXY REGISTER|NODE ENDED|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
+  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE)|LEASE|PROXY REGISTER|NODE (ENDED|BUSY)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
 /** What an operator may need to let a task or a drill end. */
-const DURING_TASKS = /^(MOVE|SET|FAILOVER|GROUP FAILOVER|USER)\b/;
+const DURING_TASKS = /^(MOVE|SET|FAILOVER|GROUP FAILOVER|NODE ACCEPT|CLUSTER RECOVER|USER)\b/;
 
 /** `taskOf` and `drillOf` return the id of what blocks a cluster. */
 export function clusterHandlers(
@@ -57,7 +57,9 @@ export function clusterHandlers(
       return { reply: await new Control(world.timers, call.cluster(params.cluster)).read(...words) };
     },
     'POST /clusters/{cluster}/control': {
-      audited: ({ words }) => ({ words: words[0].toUpperCase() === 'USER' ? words.slice(0, 3) : words }),
+      audited: ({ words }) => ({
+        words: ['USER', 'CLUSTER'].includes(words[0].toUpperCase()) ? words.slice(0, 3) : words,
+      }),
       async run({ input: { words }, params, ...call }) {
         const cluster = call.cluster(params.cluster);
         const control = new Control(world.timers, cluster);
@@ -95,14 +97,16 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
   const control = new Control(platform.world.timers, cluster);
   const { risks, violations } = auditPlacement(platform, cluster.spec, cluster.nodes);
   const problems = violations.map(({ detail, rule }) => `${rule}: ${detail}`);
-  const [members, configs, groups] = await Promise.all([
+  const [members, configs, groups, proxies] = await Promise.all([
     control.read<MemberRow[]>('NODE', 'LIST'),
     control.read<ConfigRow[]>('CONFIG', 'LIST'),
     control.read<{ id: number; slots: number }[]>('GROUP', 'LIST'),
+    control.read<ProxyListRow[]>('PROXY', 'LIST'),
   ]).catch((error: Error) => {
     problems.push(error.message);
-    return [[], [], []];
+    return [[], [], [], []];
   });
+  for (const { id, problem } of [...members, ...proxies]) if (problem) problems.push(`${id}: ${problem}`);
   for (const { id } of members.filter((member) => !cluster.nodes.some((node) => endpointOf(node) === member.id)))
     problems.push(`the config servers have a member ${id} that the platform does not know`);
   const nodes = cluster.nodes.map((node) => {

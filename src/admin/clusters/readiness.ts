@@ -15,6 +15,8 @@ export interface MemberRow {
   readonly role: string;
   readonly health: string;
   readonly link: string;
+  /** It is missing from older versions. */
+  readonly problem?: string;
 }
 
 /** A row of CONFIG LIST. */
@@ -51,6 +53,7 @@ export async function whyNotReady(
       return refusing === undefined ? null : `gets no clients from ${refusing.id}`;
     }
     const member = members.find(({ id }) => id === endpointOf(node));
+    if (member?.problem) return `is not fit (${member.health}): ${member.problem}`;
     if (member?.health !== 'up') return `is ${member?.health ?? 'in no group'}`;
     return member.role === 'master' || member.link === 'up' ? null : 'is not in sync with its master';
   };

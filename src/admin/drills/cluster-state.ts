@@ -34,7 +34,7 @@ export interface ClusterState {
 export type Member = Record<'id' | 'role' | 'reported-role' | 'health' | 'link' | 'stream', string> &
   Record<'group' | 'priority', number>;
 
-/** PING would succeed at a config server without a leader, and at a proxy without a lease. */
+/** PING would succeed at a config server without a leader, and at a proxy that cannot serve. */
 const CHECKS = {
   config: ['STATUS'],
   server: ['INFO', 'persistence', 'stats'],

@@ -119,12 +119,12 @@ function warningsOf(state: ClusterState, fault: Fault['kind'], targets: readonly
   return targets.flatMap(({ role, group }) => {
     if (role !== 'master') return [];
     if (fault === 'disk-full')
-      return [`Group ${group} will not fail over. With appendonly or save points it refuses writes during the fault.`];
+      return [`Group ${group} refuses writes during the fault if it has appendonly or save points.`];
     if (paused.includes(group)) return [`Group ${group} will not fail over: automatic failover is paused.`];
     const last = failovers.find((one) => one.group === group && one.kind === 'automatic' && one.outcome === 'promoted');
     const leftMs = (last?.endedAtMs ?? -Infinity) + failoverIntervalMs - nowMs;
-    // The interval does not apply if the process of the master is gone.
-    if (fault === 'kill' || leftMs <= 0) return [];
+    // The interval does not apply if the process of the master is gone, or from level 1 on if it is silent.
+    if (fault === 'kill' || state.view.cluster !== '' || leftMs <= 0) return [];
     return [
       `Group ${group} has just failed over, and will not again for ${Math.ceil(leftMs / 1000)} s (failover-interval-ms).`,
     ];

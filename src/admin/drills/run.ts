@@ -85,7 +85,7 @@ export class DrillRun {
     this.findings.faultEndedAfterMs = this.elapsedMs;
     const notWhole = await this.awaitWhole(prober);
     const probed = await prober.stop();
-    // A master with a full disk refuses writes and is not replaced, so its recovery begins at the end of the fault.
+    // A full disk has room again before `unwritable-after-ms`, so its recovery begins at the end of the fault.
     const excusedMs = this.plan.fault === 'disk-full' ? this.findings.faultEndedAfterMs : 0;
     const gaps = probed.groups.map(({ gapMs }) => gapMs - excusedMs);
     const recoveryMs = Math.max(this.findings.newLeaderAfterMs ?? 0, ...gaps);

@@ -45,7 +45,7 @@ export class Structure {
         scraped.sum('haproxy_server_status', { server: node.id, state: 'UP' }),
       );
     const states = this.leader.all('slotcache_config_node_state', { node: endpointOf(node) });
-    return states.some(({ labels }) => ['up', 'busy'].includes(labels['state']));
+    return states.some(({ labels }) => ['up', 'busy', 'no-lease', 'disk-error'].includes(labels['state']));
   }
 
   /** Returns the wall time of the last failover of the group, or 0 if it had none. */
@@ -67,7 +67,8 @@ export class Structure {
     const unassigned = this.leader.sum('slotcache_config_slots', { state: 'unassigned' }) ?? 0;
     if (unassigned > 0) yield CAPS.slotsUnserved(`${unassigned} slots belong to no group`);
     const masterless = this.groups.filter((group) => !this.hasMaster(group)).map(({ id }) => id);
-    if (masterless.length > 0) yield CAPS.noMaster(`${groupsText(masterless)} no master that answers`);
+    if (masterless.length > 0)
+      yield CAPS.noMaster(`${groupsText(masterless)} no master that ${this.lackOf(masterless)}`);
     const alone = this.groups.filter((group) => this.hasMaster(group) && !this.hasReplica(group)).map(({ id }) => id);
     if (alone.length > 0) yield CAPS.noReplica(`${groupsText(alone)} no replica that could take over`);
     yield* this.entranceCaps();
@@ -76,8 +77,17 @@ export class Structure {
       tolerance === undefined &&
       this.ofKind('config').every(({ presence }) => presence === 'up' || presence === 'down')
     )
-      yield CAPS.noLeader('the config servers have no leader, so writes stop and no group can fail over');
+      yield CAPS.noLeader('the config servers have no leader, so no group can fail over');
     else if ((tolerance ?? 1) < 1) yield CAPS.noTolerance('if one more config server fails, no group can fail over');
+  }
+
+  /** What the masters of these groups fail to do, with the reasons that the config servers know. */
+  private lackOf(groups: readonly number[]): string {
+    const reasons = groups
+      .flatMap((group) => this.leader.all('slotcache_config_node_state', { group: String(group) }))
+      .filter(({ labels }) => !['up', 'busy', 'sdown', 'odown'].includes(labels['state']))
+      .map(({ labels }) => `${labels['node']}: ${labels['state']}`);
+    return reasons.length === 0 ? 'answers' : `can write (${reasons.join(', ')})`;
   }
 
   private *entranceCaps(): Iterable<Cap> {

@@ -66,6 +66,6 @@ export function warningsOf({ spec, steps }: Pick<Plan, 'spec' | 'steps'>, leavin
     ...leaving.filter(isEntrance).map(({ address, port }) => `clients must stop using ${address}:${port}`),
     ...(restarts && spec.replicas === 0 ? ['a group without a replica is unavailable while it restarts'] : []),
     ...(restarts && spec.proxies === 1 ? ['the cluster is unavailable while its only proxy restarts'] : []),
-    ...(restarts && spec.configs === 1 ? ['writes stop while the only config server restarts'] : []),
+    ...(restarts && spec.configs === 1 ? ['no group can fail over while the only config server restarts'] : []),
   ];
 }

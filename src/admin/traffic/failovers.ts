@@ -39,6 +39,8 @@ const VERDICTS: Readonly<Record<Exclude<CandidateVerdict, 'chosen'>, string>> = 
   priority: 'Its replica-priority is a higher number.',
   offset: 'It had less data.',
   tie: 'It had the same priority and data, and lost the tie.',
+  'below-floor': 'It lacked keys that were moved to its group.',
+  'cannot-write': 'It got no lease, or could not write to its disk.',
   'passed-over': 'Its promotion failed, or it exceeded lag-limit-bytes.',
 };
 

@@ -35,6 +35,7 @@ export interface ClusterStatus {
   readonly phase: (group: number) => string;
   /** The config servers that keep the level from rising. */
   readonly levelObstacles?: () => readonly string[];
+  readonly proxyProblem?: (runId: string) => string;
   readonly mirror?: () => MirrorReport | null;
   /** The reply to MOVE LIST. */
   readonly moves?: () => ReplyValue;

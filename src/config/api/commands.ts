@@ -33,6 +33,7 @@ import { isMoveSetting, type ClusterSettingName } from '../state/cluster-setting
 import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status';
 import { DUAL_WRITE_COMMANDS } from '../dual-write/commands';
 import { changeMoves, MOVE_COMMANDS } from '../moves/commands';
+import { RECOVER_COMMAND } from '../recovery/request';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
 import type { EventRow } from './reply-types';
 import type { ConfigState } from '../state/state';
@@ -109,7 +110,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     usage: 'id host port [ZONE zone] [ROLE master|replica] [ENGINE slotcache|redis] [FORCE] [NOCHECK]',
     does:
       'Adds a server, after a check of its INFO. The first server of a group is its master by default, others are ' +
-      'replicas. FORCE: even if its data will be overwritten. NOCHECK: without the check.',
+      'replicas. FORCE: even if its data will be overwritten, or it is of another cluster. NOCHECK: without the check.',
     run: addMember,
   },
   'GROUP REMOVE': {
@@ -159,6 +160,11 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     does: 'All servers, and their health as the leader sees it.',
     isRead: true,
     run: ({ state, status }) => value(describeNodes(state, status)),
+  },
+  'NODE ACCEPT': {
+    usage: 'host:port [FORCE]',
+    does: 'Gives a wrong node the role of the member at whose address it answers. FORCE: even if it has data.',
+    run: ({ args, options }) => operate({ does: 'accept-node', memberId: args[0], isForced: options.has('FORCE') }),
   },
   'NODE ENDED': {
     usage: 'run-id',
@@ -276,6 +282,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     does: 'Makes that config server the leader.',
     run: ({ args }) => withInteger(args[0], 1, (id) => operate({ does: 'lead', id })),
   },
+  'CLUSTER RECOVER': RECOVER_COMMAND,
   ONCE: {
     usage: 'request-id command [argument ...]',
     does: 'Carries out a command once, however often it is sent with that request id (at most 64 characters).',

@@ -8,6 +8,7 @@
 import type { Engine, MemberParts } from '../../slots';
 import type { DualWriteRequest } from '../dual-write/commands';
 import type { MoveRequest } from '../moves/commands';
+import type { RecoveryRequest } from '../recovery/request';
 import type { ConfigCommand, ConfigMember, FailoverKind } from '../state/records';
 import type { ReplyValue } from './cluster-status';
 import type { Refusal } from '../state/state';
@@ -44,6 +45,8 @@ export type Operation =
     }
   | { readonly does: 'dual-write'; readonly request: DualWriteRequest }
   | { readonly does: 'moves'; readonly request: MoveRequest }
+  | { readonly does: 'recover'; readonly request: RecoveryRequest }
+  | { readonly does: 'accept-node'; readonly memberId: string; readonly isForced: boolean }
   | { readonly does: 'add-config'; readonly member: ConfigMember }
   | { readonly does: 'remove-config'; readonly id: number }
   | { readonly does: 'lead'; readonly id: number };

@@ -57,6 +57,7 @@ export function describeProxies(state: ConfigState, status: ClusterStatus): Repl
     zone,
     'run-id': runId,
     ...status.lease(runId),
+    ...(status.proxyProblem && { problem: status.proxyProblem(runId) }),
   }));
 }
 
@@ -132,14 +133,19 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
   };
 }
 
-/** The members that answer but cannot do their work. The state of their group does not show that. */
-function describeProblems({ view }: ConfigState, status: ClusterStatus): NonNullable<StatusReply['problems']> {
-  return view.groups.flatMap(({ id: group, members }) =>
+/** The members and proxies that answer but cannot do their work. The states of the groups do not show that. */
+function describeProblems({ proxies, view }: ConfigState, status: ClusterStatus): NonNullable<StatusReply['problems']> {
+  const ofProxies = [...proxies.values()].flatMap(({ address: id, runId }) => {
+    const problem = status.proxyProblem?.(runId);
+    return problem ? [{ group: null, id, role: 'proxy', health: 'wrong-node', problem }] : [];
+  });
+  const ofMembers = view.groups.flatMap(({ id: group, members }) =>
     members.flatMap(({ id, role }) => {
       const { health, problem } = status.health(id);
       return problem ? [{ group, id, role, health: String(health), problem: String(problem) }] : [];
     }),
   );
+  return [...ofMembers, ...ofProxies];
 }
 
 function onOff(isOn: boolean): 'on' | 'off' {

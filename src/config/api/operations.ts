@@ -14,6 +14,8 @@ import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '
 import { checkNewMember } from '../failover/new-member-check';
 import { carryOutMoveRequest } from '../moves/requests';
 import type { LevelKeeper } from '../peers/level-keeper';
+import type { ProxyWatch } from '../proxy-watch';
+import { describeRecovery, recover } from '../recovery/request';
 import { levelOf } from '../state/levels';
 import type { RequestForwarder, Verdict } from './request-forwarder';
 import type { ConfigCommand, ConfigMember } from '../state/records';
@@ -26,6 +28,7 @@ export interface OperationsHost {
   readonly state: ConfigState;
   readonly raft: RaftNode;
   readonly parts: ControlParts;
+  readonly proxyWatch: ProxyWatch;
   readonly dial: ServerDialer;
   /** Like `ControlHost.propose`, with a request id. */
   proposeNamed(
@@ -77,6 +80,13 @@ export class Operations {
         );
       case 'moves':
         return this.changeMoves(operation, by, requestId, answered);
+      case 'recover':
+        return recover(this.host, operation.request, {
+          propose: (command, done) => this.propose(command, by, requestId, done),
+          answered,
+        });
+      case 'accept-node':
+        return this.acceptNode(operation, by, requestId, answered);
       case 'add-config':
         return this.addConfig(operation.member, by, requestId, answered);
       case 'remove-config':
@@ -92,6 +102,7 @@ export class Operations {
     if (operation.does === 'dual-write') this.awaitDualWrite(operation.request, verdict, answered);
     else if (operation.does === 'change-master' && verdict.kind === 'value')
       this.awaitChangeOfMaster(operation, requestId, answered);
+    else if (operation.does === 'recover' && verdict.kind === 'value') answered(describeRecovery(this.host.state, []));
     else answered(verdict);
   }
 
@@ -117,6 +128,7 @@ export class Operations {
     const { dualWrite, leases, moves } = this.host.parts;
     if (holder === 'SERVER') return leases.renewServer(runId, version);
     if (holder === 'MIRROR') return dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
+    this.host.proxyWatch.renewing(runId, version);
     const answer = dualWrite?.renewProxy(runId, version, report ?? null) ?? leases.renewProxy(runId, version);
     if ('values' in answer) moves?.proxyRenewed(runId, report ?? null);
     return answer;
@@ -137,9 +149,38 @@ export class Operations {
     if (!trial.accepted) return answered({ kind: 'error', text: refusalText(trial) });
     if (!isChecked) return add(engine ?? present?.engine ?? null, '');
     const master = member.role === 'master' ? null : (present?.master ?? null);
-    checkNewMember(this.host.world, this.host.dial, { ...member, master, isForced }, (finding) => {
+    checkNewMember(this.host, { ...member, group, master, isForced }, (finding) => {
       if (finding.isFit) add(engine ?? finding.engine, finding.runId);
       else answered({ kind: 'error', text: refusalText(finding) });
+    });
+  }
+
+  private acceptNode(
+    { isForced, memberId }: Of<'accept-node'>,
+    by: string,
+    requestId: string,
+    answered: Answered,
+  ): void {
+    const refuse = (message: string): void =>
+      answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+    const group = this.host.state.view.groups.find(({ members }) => members.some(({ id }) => id === memberId));
+    if (group === undefined) return refuse(`${memberId} is in no group`);
+    const member = group.members.find(({ id }) => id === memberId)!;
+    const { health } = this.host.parts.monitor.describe(memberId);
+    if (health !== 'wrong-node') return refuse(`${memberId} is not a wrong node; it is ${health}`);
+    if (member === group.master && group.members.length > 1)
+      return refuse(
+        `as the master, ${memberId} would overwrite the data of its replicas; fail group ${group.id} over first`,
+      );
+    const candidate = { ...member, group: group.id, master: member === group.master ? null : group.master, isForced };
+    checkNewMember(this.host, candidate, (finding) => {
+      if (!finding.isFit) return answered({ kind: 'error', text: refusalText(finding) });
+      if (finding.engine !== group.engine)
+        return refuse(`group ${group.id} needs a server of the engine ${group.engine}`);
+      // The former node id keeps clients away until the reconciler has seen the new one.
+      const { node } = member;
+      const command = { does: 'identify-member', group: group.id, memberId, runId: finding.runId } as const;
+      this.propose({ ...command, ...(node !== undefined && { node }) }, by, requestId, answered);
     });
   }
 

@@ -12,10 +12,10 @@ export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'member
   Numbers<'groups' | 'serving' | 'switching' | 'failing-over'> &
   Readonly<{
     'cluster-id': string;
-    /** These three are missing from older versions. Each problem is a sentence about a member. */
+    /** These three are missing from older versions. A proxy has no group. */
     level?: number;
     'level-waits-for'?: readonly string[];
-    problems?: readonly (Numbers<'group'> & Texts<'id' | 'role' | 'health' | 'problem'>)[];
+    problems?: readonly (Readonly<{ group: number | null }> & Texts<'id' | 'role' | 'health' | 'problem'>)[];
     voters: readonly number[];
     learners: readonly number[];
     'automatic-failover': 'on' | 'off';
@@ -27,7 +27,9 @@ export type ConfigListRow = Texts<'address' | 'peer-address' | 'zone'> &
   Readonly<{ id: number; role: 'leader' | 'voter' | 'learner' | 'outsider' }>;
 
 /** A row of PROXY LIST. `id` is `host:port`, and `host:port/number` for a worker. `renewed-ms-ago` is -1 for never. */
-export type ProxyListRow = Texts<'id' | 'zone' | 'run-id'> & Numbers<'lease-left-ms' | 'version' | 'renewed-ms-ago'>;
+export type ProxyListRow = Texts<'id' | 'zone' | 'run-id'> &
+  Numbers<'lease-left-ms' | 'version' | 'renewed-ms-ago'> &
+  Partial<Texts<'problem'>>;
 
 /** A row of EVENTS. */
 export type EventRow = Numbers<'version' | 'at-ms'> & Texts<'by' | 'text'>;

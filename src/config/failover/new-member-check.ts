@@ -4,11 +4,14 @@
  * The leader asks once, on a separate connection. The check is necessary because a new replica loses its own data, and
  * because some servers cannot be members: a node of a Redis Cluster answers MOVED, and a server that is loading does
  * not know its data yet. A server that already replicates from the group's master has nothing to lose.
+ *
+ * A cache-server takes no role outside the cluster and group of its data. Here an operator moves it on purpose, so it is
+ * told to forget them, after all checks.
  */
-import type { World } from '../../base';
 import { parseInfo } from '../../metrics';
 import type { Engine } from '../../slots';
-import type { ServerDialer, ServerLink } from '../control-host';
+import { askServer, type ServerAsker } from '../ask-server';
+import type { StateParts } from '../state/state-parts';
 
 export type Finding =
   | { readonly isFit: true; readonly engine: Engine; readonly runId: string }
@@ -18,47 +21,48 @@ export type Finding =
 export interface NewMember {
   readonly host: string;
   readonly port: number;
+  readonly group: number;
   /** The master of the group that it joins as a replica; null if it is to be the master. */
   readonly master: { readonly host: string; readonly port: number } | null;
-  /** Its data may be overwritten. */
+  /** Its data may be overwritten, and it may be taken from another cluster. */
   readonly isForced: boolean;
 }
 
-const TIMEOUT_MS = 2000;
+type Info = ReadonlyMap<string, string>;
 
-/** Checks a server. `done` is called once, within two seconds. */
+/** Checks a server, and frees it from its former cluster or group if it is fit. `done` is called once. */
 export function checkNewMember(
-  world: Pick<World, 'timers'>,
-  dial: ServerDialer,
+  host: ServerAsker & { readonly state: StateParts },
   candidate: NewMember,
   done: (finding: Finding) => void,
 ): void {
-  const { host, port } = candidate;
-  let link: ServerLink | null = null;
-  let isOver = false;
-  const end = (finding: Finding): void => {
-    if (isOver) return;
-    isOver = true;
-    cancel();
-    link?.close();
-    done(finding);
-  };
-  const refuse = (reason: string): void => end({ isFit: false, code: 'REFUSED', message: `${host}:${port} ${reason}` });
-  const cancel = world.timers.after(TIMEOUT_MS, () => refuse(`does not answer within ${TIMEOUT_MS} ms`));
-  link = dial(
-    { host, port },
-    {
-      opened: () =>
-        link?.command(['INFO'], (reply) => {
-          if (reply instanceof Error) refuse(`does not answer INFO: ${reply.message}`);
-          else end(judge(parseInfo(typeof reply === 'string' ? reply : ''), candidate));
-        }),
-      closed: (_, reason) => refuse(`cannot be reached: ${reason}`),
-    },
-  );
+  const refuse = (reason: string): void =>
+    done({ isFit: false, code: 'REFUSED', message: `${candidate.host}:${candidate.port} ${reason}` });
+  askServer(host, candidate, [['INFO']], (replies) => {
+    if (typeof replies === 'string') return refuse(replies);
+    const { state } = host;
+    const info = parseInfo(typeof replies[0] === 'string' ? replies[0] : '');
+    const finding = judge(info, candidate, state);
+    const isOfOtherGroup = ![-1, candidate.group].includes(Number(info.get('slotcache_data_group') ?? -1));
+    const isBound = isOfOtherGroup || isOfOtherCluster(info, state) || formerPlaceOf(info, candidate, state) !== null;
+    if (!finding.isFit || !isBound) return done(finding);
+    askServer(host, candidate, [['SLOTCACHE', 'FORGET']], (result) =>
+      typeof result === 'string' ? refuse(result) : done(finding),
+    );
+  });
 }
 
-function judge(info: ReadonlyMap<string, string>, candidate: NewMember): Finding {
+function isOfOtherCluster(info: Info, { clusterId }: StateParts): boolean {
+  return !['', clusterId].includes(info.get('slotcache_cluster') ?? '');
+}
+
+/** The member of another group whose directory this server has; null if there is none. */
+function formerPlaceOf(info: Info, { group }: NewMember, { view }: StateParts): string | null {
+  const others = view.groups.flatMap(({ id, members }) => (id === group ? [] : members));
+  return others.find(({ node }) => node !== undefined && node === info.get('slotcache_node'))?.id ?? null;
+}
+
+function judge(info: Info, candidate: NewMember, state: StateParts): Finding {
   const id = `${candidate.host}:${candidate.port}`;
   const unfit = (code: 'REFUSED' | 'UNSAFE', reason: string): Finding => ({
     isFit: false,
@@ -70,6 +74,15 @@ function judge(info: ReadonlyMap<string, string>, candidate: NewMember): Finding
   if (info.get('cluster_enabled') === '1') return unfit('REFUSED', 'is a node of a Redis Cluster');
   if (info.get('loading') === '1') return unfit('REFUSED', 'is loading its data; try again when it has');
   const { master, isForced } = candidate;
+  const twin = [...state.members.values()].find((other) => other.runId === runId && other.id !== id);
+  if (twin !== undefined) return unfit('REFUSED', `is the server that is a member as ${twin.id}`);
+  if (isOfOtherCluster(info, state) && !isForced) {
+    const remedy = "if that has lost its config servers, run 'cachectl recover'; else check its config-servers";
+    return unfit('UNSAFE', `belongs to the cluster ${info.get('slotcache_cluster')}: ${remedy}; FORCE takes it anyway`);
+  }
+  const place = formerPlaceOf(info, candidate, state);
+  if (place !== null && !isForced)
+    return unfit('UNSAFE', `has the directory of the member ${place}; remove that first; FORCE does it anyway`);
   const isFollowing =
     info.get('role') === 'slave' &&
     info.get('master_host') === master?.host &&

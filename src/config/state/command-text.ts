@@ -28,6 +28,8 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return `GROUP CONFIRM ${command.group} VIEW ${command.version}`;
     case 'raise-level':
       return `CLUSTER LEVEL ${command.level}`;
+    case 'recover':
+      return `CLUSTER RECOVER ${command.view.cluster}`;
     case 'note-stream':
       return `GROUP STREAM ${command.group} ${command.era.stream} SINCE ${command.era.since}`;
     case 'assign-slots':

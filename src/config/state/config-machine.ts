@@ -57,6 +57,7 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   'pause-failover': true,
   'resume-failover': true,
   set: true,
+  recover: true,
   'set-slot-rules': true,
   'set-user': true,
   'set-dual-write': true,

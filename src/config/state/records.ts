@@ -5,8 +5,8 @@
  * them are older than the terms in their comments (`lineages`, `partings`, `era`, `does`). Live status (health,
  * offsets, leases) is not here: config servers exchange it, and do not store it.
  */
-import type { HistoryEntry } from '../../failover';
-import type { DualWrite, Engine, MemberParts } from '../../slots';
+import type { HistoryEntry, ReplicationHistory } from '../../failover';
+import type { ClusterView, DualWrite, Engine, MemberParts } from '../../slots';
 import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
 import type { MoveCommand } from '../moves/records';
 
@@ -106,6 +106,8 @@ export type CandidateVerdict =
   | 'silent'
   | 'unhealthy'
   | 'priority-zero'
+  | 'below-floor'
+  | 'cannot-write'
   | 'other-stream'
   | 'priority'
   | 'offset'
@@ -137,6 +139,14 @@ export interface FailoverReport extends RunningFailover {
   readonly candidates?: readonly CandidateRecord[];
   readonly outcome: 'promoted' | 'abandoned';
   readonly endedAtMs: number;
+}
+
+/** What a recovery has found out about a group, besides the view. */
+export interface RecoveredGroup {
+  readonly group: number;
+  readonly members: readonly MemberRecord[];
+  readonly history: ReplicationHistory;
+  readonly fork: ForkPoint | null;
 }
 
 /** The commands that change the state. The Raft log has them as JSON. */
@@ -234,6 +244,12 @@ export type ConfigCommand =
     }
   /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
   | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }
+  /** Takes the id, settings, version and groups of a lost control plane. Refused if there are groups. Level 1. */
+  | {
+      readonly does: 'recover';
+      readonly view: ReturnType<ClusterView['toJSON']>;
+      readonly groups: readonly RecoveredGroup[];
+    }
   /** Adds a config server, or updates its data. Raft's membership decides who votes. */
   | { readonly does: 'add-config'; readonly member: ConfigMember }
   | { readonly does: 'remove-config'; readonly id: number };

@@ -11,7 +11,7 @@
  */
 import { isFailpointOn } from '../../base';
 import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../../failover';
-import { spread, type ClusterView } from '../../slots';
+import { ClusterView, spread } from '../../slots';
 import { checkAgainstMoves, movesChangedBy, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
@@ -66,6 +66,8 @@ function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, Move
     case 'raise-level':
       if (command.level <= (state.level ?? 0)) refuse(`the cluster has the level ${state.level}`);
       return { level: command.level, settings: withDefaults(state, command.settings ?? {}) };
+    case 'recover':
+      return recover(state, command, atMs);
     case 'note-stream':
       return noteStream(state, command);
     case 'assign-slots':
@@ -109,6 +111,26 @@ function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, Move
     case 'remove-config':
       return { configs: configsWithout(state.configs, command.id) };
   }
+}
+
+function recover(state: StateParts, { groups, view: parts }: Command<'recover'>, atMs: number): Changes {
+  if (state.view.groups.length > 0) refuse('these config servers have groups already');
+  const view = ClusterView.parse(parts);
+  const reason = 'it was under way when the config servers were lost';
+  const begun = { kind: 'automatic', target: '', reason, votes: [], beganAtMs: atMs, detectedAfterMs: 0 } as const;
+  const changing = view.groups.filter((group) => group.state !== 'serving');
+  return {
+    view,
+    clusterId: view.cluster,
+    settings: { ...state.settings, ...view.settings },
+    members: new Map(groups.flatMap(({ members }) => members.map((member) => [member.id, member] as const))),
+    lineages: new Map(groups.map(({ group, history }) => [group, history])),
+    partings: new Map(groups.flatMap(({ fork, group }) => (fork === null ? [] : [[group, fork] as const]))),
+    failovers: new Map(
+      changing.map(({ epoch, id, master }) => [id, { ...begun, group: id, epoch, formerMaster: master!.id }]),
+    ),
+    moves: movesOf(state),
+  };
 }
 
 function setSetting(state: StateParts, command: Command<'set'>): Changes {
@@ -180,8 +202,11 @@ function identifyMember(state: StateParts, { group, memberId, runId, node }: Com
   const { master, members } = requireGroup(state.view, group);
   if (!members.some(({ id }) => id === memberId)) refuse(`${memberId} is not a member of group ${group}`);
   if (master?.id === memberId) requireServing(state, group);
+  // The master may get grants from the former node until it has the next view.
+  const isOtherNode = members.some((each) => each.id === memberId && each !== master && (each.node ?? node) !== node);
+  const record = { id: memberId, runId, ...(isOtherNode && { unconfirmedSince: state.view.version + 1 }) };
   return {
-    members: membersWith(state, group, { ...state.members.get(memberId), id: memberId, runId }),
+    members: membersWith(state, group, { ...state.members.get(memberId), ...record }),
     ...((state.level ?? 0) > 0 && { view: state.view.withNode(group, memberId, node) }),
   };
 }
@@ -336,7 +361,7 @@ function requireRunning({ failovers }: StateParts, group: number, epoch: number)
   return running;
 }
 
-function requireAddress(address: string): void {
+export function requireAddress(address: string): void {
   const parts = /^([A-Za-z0-9._:%-]{1,253}|\[[0-9A-Fa-f:.%]{2,64}\]):([0-9]{1,5})$/.exec(address);
   if (parts === null || Number(parts[2]) < 1 || Number(parts[2]) > 65535) {
     refuse(`${JSON.stringify(address.slice(0, 300))} is no address: host:port`);

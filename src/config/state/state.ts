@@ -7,7 +7,7 @@
  *
  * What always holds:
  * - Each accepted command creates exactly one view and one event, both with the next version, even if routing did not
- *   change. So a client that follows versions misses nothing.
+ *   change. So a client that follows versions misses nothing. Only a recovery skips versions.
  * - The events are the last {@link EVENTS_MAX} changes, oldest first, as text in the syntax of the commands.
  * - Requests with a request id are remembered with their outcomes, accepted or refused. A repeated request gets the
  *   former outcome, and is not carried out again (promise C2).
@@ -116,7 +116,7 @@ export class ConfigState implements StateParts {
     }
     // The change may have taken several steps, but counts as one version.
     const routing = changes.view ?? this.view;
-    const version = this.view.version + 1;
+    const version = Math.max(this.view.version + 1, command.does === 'recover' ? routing.version : 0);
     const { clusterId: cluster, level, settings } = this.with(changes);
     const view = routing.with({ version, ...(level > 0 && { cluster, settings }) });
     const strandedCount =

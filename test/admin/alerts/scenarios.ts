@@ -115,6 +115,7 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
   BalancerDown: down('balancer'),
   NodeCrashed: [['slotcache_node_restarts_total', counter(0, 0.01)]],
   GroupNoMaster: [['slotcache_config_group_masters', gauge(1, 0)]],
+  ServerUnfit: [['slotcache_config_node_state', gauge(0, 1), { node: 'a:7001', state: 'no-lease' }]],
   PersistenceFailing: [
     ['redis_rdb_last_bgsave_status', gauge(1)],
     ['redis_aof_last_write_status', gauge(1, 0)],
