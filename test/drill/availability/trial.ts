@@ -107,7 +107,8 @@ export class Trial {
 
   private async countChanges(): Promise<Trial['changes']> {
     const [cluster] = this.clusters;
-    const count = (await epochsOf(cluster)) - this.epochs;
+    // Config servers that have lost their disks know no epochs.
+    const count = Math.max(0, (await epochsOf(cluster)) - this.epochs);
     const reports = count > 0 ? ((await cluster.ask('FAILOVER', 'REPORTS', count)) as Fields[]) : [];
     const planned = reports.filter((report) => report.get('kind') === 'planned').length;
     this.epochs += count;

@@ -52,6 +52,8 @@ export async function drillUpgrade(
 
 async function upgrade(trial: Trial, programs: string, order: Order): Promise<void> {
   const { cluster, workload } = await trial.startWithTraffic();
+  // Old config servers never lengthen this limit, so their moves do not end on a loaded machine.
+  await cluster.ask('SET', 'move-hold-ms', 1000);
   const settings = await cluster.settings();
   const nodes = order(cluster, trial.random);
   const startMs = performance.now();
