@@ -26,6 +26,8 @@ async function twoGroups(ofTarget: Record<string, string> = {}, proxy: Record<st
 /** The target has all keys of SLOT, but the hand-over waits for its replica, until `finish`. */
 async function copying(prepare: (stage: Awaited<ReturnType<typeof twoGroups>>) => Promise<unknown>, ofTarget = {}) {
   const stage = await twoGroups(ofTarget);
+  // Some tests use the target directly, although it has no slots.
+  await stage.must('settings set strict-slots 0');
   await prepare(stage);
   await stage.must('groups add 2 127.0.0.1:1 --no-check');
   await stage.must(`slots move ${SLOT} 2 --no-wait`);
@@ -260,7 +262,8 @@ describe('a target that cannot take the slots harms no client', () => {
     [{ maxmemory: '1mb', 'maxmemory-policy': 'allkeys-lru' }, /reached its maxmemory/],
     [{ databases: '2' }, /DB index is out of range/],
   ])('with %o the move fails with the reason', async (settings, reason) => {
-    const { ctl, ownerOf, proxies, target } = await twoGroups(settings);
+    const { ctl, must, ownerOf, proxies, target } = await twoGroups(settings);
+    await must('settings set move-may-evict 1');
     await proxies[0].say('SELECT', '5');
     await fill(proxies[0], 2000, '{t}', 'v'.repeat(1000));
     const said = await ctl(`slots move ${SLOT},${SLOT + 1} 2`);

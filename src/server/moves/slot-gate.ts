@@ -105,7 +105,9 @@ export class SlotGate {
   /** The same for a command within a script, which may use keys of other groups that it has not declared. */
   reasonInScript(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
     const limit = this.isAhead(session) ? AWAY : DEPARTED;
-    return limit > this.highestState ? null : this.refusalOf(this.slotFrom(limit, spec, args, false));
+    const refusal = limit > this.highestState ? null : this.refusalOf(this.slotFrom(limit, spec, args, false));
+    // A proxy repeats a command that gets the plain refusal, but the script may have written already.
+    return refusal === null ? null : `${refusal}, and the script has not declared this key`;
   }
 
   /** Whether a key of the command is in a slot that this client cannot expect to open. */

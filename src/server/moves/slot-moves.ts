@@ -148,8 +148,10 @@ export class SlotMoves implements StockTargetHost {
     const { duty, group: toldGroup, identity, lastView, newestView, viewVersion } = node.controlPlane!;
     if (this.cancelSlowTick === null) return;
     // A view from before a restart is good enough to refuse and hide, but it counts as behind, so nothing is removed.
-    const group = duty === 'pending' ? identity.group : toldGroup;
     const view = lastView ?? ClusterView.empty;
+    // The config servers tell a restarted node its group only when they have found the new process.
+    const isMember = view.group(identity.group)?.members.some((member) => member.node === identity.node) === true;
+    const group = toldGroup === NO_GROUP && isMember ? identity.group : toldGroup;
     const { sweepMark } = node.persistence;
     this.view = view;
     this.rules = lastView?.rules ?? this.rules;
