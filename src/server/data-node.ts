@@ -347,7 +347,9 @@ export class DataNode extends DeprecatedDataNode {
 
   /** @internal */ isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
     if (this.suspension.isActive) return this.suspension.holds(session, spec);
-    if (this.slotGate !== null && args !== undefined && this.slotGate.holds(session, spec, args)) return true;
+    const { slotGate } = this;
+    const isChecked = slotGate !== null && (session.routedVersion ?? -1) < slotGate.trustedVersion;
+    if (isChecked && args !== undefined && slotGate.holds(session, spec, args)) return true;
     if (this.pauses.mode === 'none') return false;
     const runsScript = (spec.flags & FLAG_RUNS_SCRIPT) !== 0 && args !== undefined;
     return this.pauses.holds(session, spec, runsScript ? this.scripting.flagsOf(spec, args) : spec.flags);

@@ -147,7 +147,7 @@ export class Dispatch {
       const refusal = node.proxySessions.reasonAgainst(session, spec);
       if (refusal !== null) return this.reject(session, spec, refusal);
     }
-    if (node.slotGate !== null && !node.slotGate.hasPassed && this.isMisplaced(session, spec, args)) return;
+    if (node.slotGate !== null && node.slotGate.hasObstacle && this.isMisplaced(session, spec, args)) return;
     const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
     if (needsMemory && node.isOutOfMemory()) {
       this.reject(session, spec, OUT_OF_MEMORY);

@@ -201,7 +201,8 @@ describe('while slots arrive', () => {
   test('the target evicts only its own keys', async () => {
     const settings = { maxmemory: '1mb', 'maxmemory-policy': 'allkeys-lru' };
     const { finish, proxies, target } = await copying(
-      ({ proxies: [proxy] }) => fill(proxy, 500, '{t}', 'v'.repeat(1000)),
+      ({ must, proxies: [proxy] }) =>
+        Promise.all([must('settings set move-may-evict 1'), fill(proxy, 500, '{t}', 'v'.repeat(1000))]),
       settings,
     );
     await fill(target, 3000, '{own}', 'v'.repeat(1000));

@@ -51,8 +51,10 @@ export interface Patience {
 }
 
 export class SlotGate {
-  /** The command that `holds` has seen last may run, so Dispatch need not look at it again. */
-  hasPassed = false;
+  /** `holds` has found an obstacle for its last command, so Dispatch must ask `reasonAgainst`. */
+  hasObstacle = false;
+  /** `holds` need not be called for a client whose `routedVersion` is at least this. A direct client counts as −1. */
+  trustedVersion = Infinity;
   /** The version of the view since which this group has the same slots under the same rules. */
   ownersVersion = 0;
   /** The last loss of slots. A proxy with an older view may not know all groups that have keys. */
@@ -84,6 +86,7 @@ export class SlotGate {
     this.view = view;
     this.states.set(states);
     this.highestState = Math.max(...states);
+    this.trustedVersion = this.highestState < AWAY ? this.ownersVersion : Infinity;
     this.directLimit = view.settings['strict-slots'] === 1 ? FOREIGN : DEPARTED;
     this.sharesRules = this.keyspace.slots.follows(view.rules);
     const hidden = states.map((state) => Number(state >= FOREIGN));
@@ -92,13 +95,17 @@ export class SlotGate {
 
   /** Whether the command must wait. Must be called before each command of a client. */
   holds(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
-    const limit = this.limitOf(session);
-    this.hasPassed = limit > this.highestState || (HAS_ONE_KEY[spec.id] === 1 && this.stateOfFirst(args) < limit);
-    return !this.hasPassed && this.waits(session, spec, args);
+    // The usual case comes first: a command of a pipeline, whose slot the lookahead has computed.
+    if (HAS_ONE_KEY[spec.id] === 1 && this.sharesRules) {
+      const slot = this.keyspace.lookahead.slotOfNext(args);
+      if (slot !== NO_SLOT && this.states[slot] === OPEN) return false;
+    }
+    return this.limitOf(session) <= this.highestState && this.waits(session, spec, args);
   }
 
   /** The error reply for a command that does not wait; null if it may run. EXEC is judged by its queue. */
   reasonAgainst(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
+    this.hasObstacle = false;
     return this.refusalOf(this.obstacleOf(session, spec, args));
   }
 
@@ -147,16 +154,11 @@ export class SlotGate {
     return routedVersion === null ? this.directLimit : UNOWNED;
   }
 
-  private stateOfFirst(args: CommandArguments): number {
-    const slot = this.sharesRules ? this.keyspace.lookahead.slotOfNext(args) : NO_SLOT;
-    return this.states[slot === NO_SLOT ? this.view.rules.slotOf(args.buffer, args.starts[1], args.ends[1]) : slot];
-  }
-
   private waits(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
     const slot = this.obstacleOf(session, spec, args);
-    this.hasPassed = slot === NO_SLOT;
+    this.hasObstacle = slot !== NO_SLOT;
     return (
-      !this.hasPassed && session.authenticated && this.patience.waits(session, this.states[slot], HAS_KEYS[spec.id])
+      this.hasObstacle && session.authenticated && this.patience.waits(session, this.states[slot], HAS_KEYS[spec.id])
     );
   }
 
