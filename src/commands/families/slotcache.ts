@@ -132,6 +132,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE SECURE': {
+    usage: '',
+    flags: 'admin noscript no_multi',
+    reply: 'integer',
+    does: 'Begins to put the writes of this connection on disk. Returns 1 if they are there, or the node keeps no files.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(1)',
+  },
   'SLOTCACHE SLOTS': {
     usage: 'slots',
     flags: 'admin noscript no_multi',

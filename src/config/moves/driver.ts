@@ -235,8 +235,7 @@ function relayBlocker(context: MoveContext, via: string): string {
 function sizeBlocker({ host, monitor }: MoveContext, { bytes, target }: QueuedMove): string {
   const memory = monitor.info(host.state.view.group(target)!.master!.id)?.memory;
   if (memory === undefined || memory.maxBytes === 0) return '';
-  // Below level 1 the setting cannot be changed.
-  if (memory.evicts && (host.state.settings['move-may-evict'] === 1 || host.state.level === 0)) return '';
+  if (memory.evicts && host.state.settings['move-may-evict'] === 1) return '';
   const wayOn = memory.evicts
     ? "; raise its maxmemory, or let it evict with 'cachectl settings set move-may-evict 1'"
     : '';

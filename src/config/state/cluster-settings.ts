@@ -94,7 +94,7 @@ export const CLUSTER_SETTINGS = {
     does: 'Milliseconds after which a hand-over is put off at first; commands for its slots are held back for as long.',
   },
   'move-may-evict': {
-    initial: 0,
+    initial: 1,
     least: 0,
     most: 1,
     does: '1: slots also move to a group that must evict keys to take them.',
@@ -123,7 +123,11 @@ export const DEFAULT_CLUSTER_SETTINGS = Object.fromEntries(
 ) as ClusterSettings;
 
 /** The defaults of a cluster that this version forms, where they differ. Older clusters keep their values. */
-export const NEW_CLUSTER_SETTINGS = { 'down-after-ms': 3000, 'strict-slots': 1 } satisfies Partial<ClusterSettings>;
+export const NEW_CLUSTER_SETTINGS = {
+  'down-after-ms': 3000,
+  'strict-slots': 1,
+  'move-may-evict': 0,
+} satisfies Partial<ClusterSettings>;
 
 /** As a share of `down-after-ms`: a lease must have lapsed before a replica is promoted. */
 const LEASE_SHARE_MAX = 0.8;

@@ -63,6 +63,10 @@ export const moveHandlers = {
     replyJson(call, exporter.report(hold));
   }),
 
+  'SLOTCACHE SECURE': managed(0, ({ node, reply, session }) => {
+    reply.integer(Number(!node.isReplica && node.persistence.secure(session.lastWriteOffset)));
+  }),
+
   'SLOTCACHE SLOTS': managed(0, (call, { meter }) => {
     let slots: SlotId[];
     try {

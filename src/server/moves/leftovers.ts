@@ -71,6 +71,7 @@ export class LeftoverRemoval implements PacedJob {
     if (!this.hasWork) return false;
     if (this.isNoteDue) this.writeMark();
     if (this.sweep === null) return false;
+    if (this.sweep.keysDone === 0) this.logReappeared();
     if (!this.sweep.run(isTimeUp)) return true;
     this.sweep = null;
     if (this.unswept.length > 0) {
@@ -110,6 +111,18 @@ export class LeftoverRemoval implements PacedJob {
     const { group, view } = this.moves;
     const [cluster, id, version] = this.node.persistence.sweepMark?.split(' ') ?? [];
     return cluster === view.cluster && Number(id) === group && Number(version) >= 0 ? Number(version) : null;
+  }
+
+  private logReappeared(): void {
+    const { moves, node } = this;
+    const recent = new Set(moves.view.leftoversOf(moves.group));
+    const slots = this.unswept.filter((slot) => !recent.has(slot));
+    const keys = moves.countKeys(slots);
+    if (keys > 0)
+      node.world.log(
+        'warning',
+        `The data are from before slots ${slotsText(slots)} moved. Removing ${keys} leftover keys`,
+      );
   }
 
   private advanceMark(): void {

@@ -2,9 +2,9 @@
  * Strays: keys in slots of other groups that no move has left behind. Direct clients and scripts write them, files contain
  * them, and SLOTS ASSIGN FORCE or new slot rules leave them. They may be the only copy, so they are counted and logged.
  *
- * On request, a master brings them to their owners with RESTORE. It deletes a key only when the owner and one of its
- * replicas have it, and it has not changed meanwhile. If the owner has a key of that name, both stay, unless the
- * operator has said which one to keep.
+ * On request, a master brings them to their owners with RESTORE. It deletes a key only when the owner, its files and one
+ * of its replicas have it, and it has not changed meanwhile. If the owner has a key of that name, both stay, unless
+ * the operator has said which one to keep.
  */
 import { Bytes, MIB } from '../../base';
 import { ReplyError } from '../../resp';
@@ -23,6 +23,7 @@ const KEYS_AT_ONCE = 64;
 const BYTES_AT_ONCE = MIB;
 const HASH_LIMIT = 2 ** 32;
 const WAIT_MS = 5000;
+const SECURE_POLL_MS = 5;
 
 /** A key as it was sent. */
 interface Sent {
@@ -104,10 +105,10 @@ export class Strays {
   private readonly proceed = (): void => {
     const { node, steps } = this;
     const step = (): void => {
-      if (steps !== this.steps) return;
+      if (steps === null || steps !== this.steps) return;
       node.beginBatch();
       if (this.obstacle !== '') this.stop(this.obstacle);
-      else if (steps!.next().done === true) this.stop(this.outcome.problem);
+      else if (steps.next().done === true) this.stop(this.outcome.problem);
       node.endBatch();
     };
     node.world.timers.endOfTurn(() => node.tasks.outsideScripts(step));
@@ -155,14 +156,24 @@ export class Strays {
         if (!(reply instanceof ReplyError) || keep === 'owner') taken.push(sent);
       });
     }
+    if (connection.group.master!.node !== undefined) yield this.secure(connection);
     const needed = Math.min(1, members.length - 1);
     yield connection.request(['WAIT', needed, WAIT_MS], (count) => {
       if (Number(count) < needed) connection.fail('no replica confirms');
-      else moves.confirmView(this.proceed);
+      else moves.confirmView(() => connection === this.connection && this.proceed());
     });
     const owner = moves.view.ownerOf(slot);
     if (owner?.id !== id || owner.epoch !== epoch) outcome.problem = `the owner of slot ${slot} has changed`;
     else for (const sent of taken) this.removeIfUnchanged(database, sent);
+  }
+
+  /** The PING ends the wait if the disk fails, because it is then answered with MISCONF. */
+  private secure(connection: TargetConnection): void {
+    connection.request(['PING'], () => undefined);
+    connection.request(['SLOTCACHE', 'SECURE'], (isSecure) => {
+      if (isSecure === 1) this.proceed();
+      else this.node.world.timers.after(SECURE_POLL_MS, () => this.secure(connection));
+    });
   }
 
   private read(database: Database, name: Uint8Array): Sent | null {

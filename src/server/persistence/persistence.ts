@@ -89,7 +89,9 @@ export class Persistence {
 
   set sweepMark(mark: string | null) {
     const { moves, world } = this.node;
-    if (mark !== this.mark && moves !== null) world.timers.endOfTurn(() => moves.review());
+    // A node without config servers takes writes to all slots, so a mark would not stay true.
+    if (moves === null) return;
+    if (mark !== this.mark) world.timers.endOfTurn(() => moves.review());
     this.mark = mark;
   }
 

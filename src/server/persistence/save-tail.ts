@@ -49,8 +49,9 @@ export class SaveTail implements JournalSink {
     this.wantedUntilMs = isWanted ? Infinity : Math.min(this.wantedUntilMs, this.nowMs + LINGER_MS);
   }
 
-  /** Whether the journal is durable up to this offset. If not, a sync begins. */
+  /** Whether the journal is durable up to this offset. If not, a save or a sync begins. */
   secure(offset: number): boolean {
+    this.wantedUntilMs = Math.max(this.wantedUntilMs, this.nowMs + LINGER_MS);
     if (this.current === null) return false;
     if (this.tails.every(({ file }) => file.syncedOffset >= offset)) return true;
     this.sync();
