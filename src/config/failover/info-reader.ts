@@ -61,8 +61,10 @@ export function readInfo(text: string): NodeInfo | null {
     isPending: word('slotcache_pending') === '1',
     hasKeys: /^db\d+:keys=[1-9]/m.test(text),
   };
+  // A cache-server counts only its data against maxmemory, and not the heap of V8.
+  const usedField = word('slotcache_duty') === '' ? 'used_memory' : 'used_memory_dataset';
   const evicts = word('maxmemory_policy') !== 'noeviction';
-  const memory = { usedBytes: number('used_memory', 0), maxBytes: number('maxmemory', 0), evicts };
+  const memory = { usedBytes: number(usedField, 0), maxBytes: number('maxmemory', 0), evicts };
   const renewedMsAgo = number('slotcache_renewed_ms_ago', 0);
   return {
     report,
