@@ -30,6 +30,7 @@ export class MirrorNode implements ViewFollower {
   private readonly link: ViewLink;
   private readonly lease = new Lease();
   private version = -1;
+  /** A view without groups does not set it, because empty config servers may still be given a former id. */
   private cluster = '';
   private onAnswer: (() => void) | null = null;
   private unlock: (() => void) | null = null;
@@ -133,7 +134,7 @@ export class MirrorNode implements ViewFollower {
   /** @internal */ view(view: ClusterView): void {
     if (view.version <= this.version) return;
     this.version = view.version;
-    this.cluster = view.cluster;
+    if (view.groups.length > 0) this.cluster = view.cluster;
     const assigned = view.dualWrite?.mirror === this.runId ? view.dualWrite : null;
     const running = this.mirror?.dualWrite;
     if (assigned?.id !== running?.id || assigned?.epoch !== running?.epoch) this.endMirror();

@@ -64,6 +64,7 @@ export class ControlPlaneClient implements ViewFollower {
   /** The address by which the config servers know the proxy; '' before it has registered. */
   private address = '';
   private refusalReason = '';
+  /** A view without groups does not set it, because empty config servers may still be given a former id. */
   private cluster = '';
   private storedView: StoredView | null = null;
   private busy: readonly string[] = [];
@@ -118,7 +119,7 @@ export class ControlPlaneClient implements ViewFollower {
     // Without the id of its cluster, its version could hide the views of other config servers for ever.
     if (view === null || view.cluster === '') return;
     this.host.world.log('warning', `No config server has sent a view yet: the stored view ${view.version} is used`);
-    this.cluster = view.cluster;
+    if (view.groups.length > 0) this.cluster = view.cluster;
     this.host.acceptView(view);
   }
 
@@ -178,7 +179,7 @@ export class ControlPlaneClient implements ViewFollower {
 
   view(view: ClusterView): void {
     if (!this.host.acceptView(view)) return;
-    this.cluster = view.cluster;
+    if (view.groups.length > 0) this.cluster = view.cluster;
     this.storedView?.write(view);
   }
 
