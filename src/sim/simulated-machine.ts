@@ -59,6 +59,11 @@ export class SimulatedMachine {
     return this.pausedUntilMs > this.time.nowMs || this.overdue.length > 0;
   }
 
+  /** @internal Whether the process has been paused since its start. */
+  get wasPaused(): boolean {
+    return this.pausedUntilMs >= 0;
+  }
+
   /** Whether the process is running and not paused. */
   get isWell(): boolean {
     return this.isUp && !this.isPaused;

@@ -29,6 +29,8 @@ const SEARCH_STEPS_MAX = 10_000;
 const SWEEP_EVERY_MS = 50;
 /** A leader without a quorum notices this after at most two election timeouts of 150 ms on its own clock. */
 const LEADERLESS_MS_MAX = 500;
+/** A leader whose timers have come late waits up to eight election timeouts longer (raft/local-health.ts). */
+const GRACE_MS_MAX = 1300;
 
 export class RaftSimulation implements RaftEnvironment {
   readonly time = new SimulatedTime();
@@ -117,7 +119,7 @@ export class RaftSimulation implements RaftEnvironment {
     const heard = reachedByQuorum(node.membership, (id) => (id === node.id ? Infinity : (heardAtMs.get(id) ?? 0)));
     const sinceMs = this.time.nowMs - Math.max(heard, member.leadsSinceMs);
     demand(
-      !(sinceMs > LEADERLESS_MS_MAX),
+      !(sinceMs > LEADERLESS_MS_MAX + (machine.wasPaused ? GRACE_MS_MAX : 0)),
       'check-quorum',
       () => `node ${node.id} leads without messages from a quorum for ${sinceMs} ms`,
     );
