@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { format } from 'prettier';
 import { expect, test } from 'vitest';
 import type { Setting } from '../../src/base';
-import { CLUSTER_SETTINGS } from '../../src/config/state/cluster-settings';
+import { CLUSTER_SETTINGS, NEW_CLUSTER_SETTINGS } from '../../src/config/state/cluster-settings';
 import { adminDaemon } from '../../src/daemon/cache-admin';
 import { agentDaemon } from '../../src/daemon/cache-agent';
 import { configDaemon } from '../../src/daemon/cache-config';
@@ -93,7 +93,9 @@ These are accepted only with the value shown: ${harmless.join(', ')}.
 function clusterTable(): string {
   const rows = Object.entries(CLUSTER_SETTINGS).map(([name, { initial, least, most, does }]) => {
     const range = most === Number.MAX_SAFE_INTEGER ? `${least} or more` : `${least} – ${most}`;
-    return [code(name), String(initial), range, does];
+    const ofNew = (NEW_CLUSTER_SETTINGS as Record<string, number | undefined>)[name];
+    const shown = ofNew === undefined ? String(initial) : `${ofNew}; ${initial} if an older version formed the cluster`;
+    return [code(name), shown, range, does];
   });
   return markdownTable(['setting', 'default', 'allowed', 'what it does'], rows);
 }
