@@ -218,3 +218,9 @@ test('no process becomes two members, but a replica can change its address', () 
   const outcome = identify('rung1:3');
   expect(outcome.accepted && outcome.state.members.get('g1:3')!.runId).toBe('');
 });
+
+test('a target keeps its own keys if the copy had not begun', () => {
+  const { plane, recover } = lost(HELD.with({ moves: [{ ...HELD.moves[0], hold: 0, mayCopy: false }] }));
+  expect(recover()).toMatchObject({ groups: 2 });
+  expect(plane.state.view).toMatchObject({ moves: [], leftovers: [] });
+});

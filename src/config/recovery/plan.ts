@@ -140,7 +140,9 @@ function withoutAttempts(
   const isKnown = (group: number): boolean => isCertain || informed.includes(group);
   const copied = view.moves.filter(({ target }) => informed.includes(target));
   const leftovers = view.groups.flatMap(({ id: group }) => {
-    const copies = copied.flatMap(({ slots, target }) => (target === group ? parseSlots(slots) : []));
+    const copies = copied.flatMap(({ mayCopy, slots, target }) =>
+      mayCopy && target === group ? parseSlots(slots) : [],
+    );
     const slots = slotsText([...view.leftoversOf(group), ...copies]);
     return slots !== '' && isKnown(group) ? [{ group, slots }] : [];
   });
