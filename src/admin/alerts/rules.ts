@@ -168,7 +168,7 @@ const FAILURES = {
   SlotcacheServerUnfit: causedByTasks(
     critical(
       '15s',
-      'max by (business, cluster, group, node, state) (slotcache_config_node_state{state=~"wrong-node|no-lease|disk-error"}) > 0',
+      'max by (business, cluster, group, node, state) (slotcache_config_node_state{state!~"up|busy|sdown|odown"}) > 0',
       'The server at {node} in group {group} of {cluster} answers, but cannot do its work: {state}.',
     ),
   ),
