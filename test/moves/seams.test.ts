@@ -80,6 +80,9 @@ slowTest('a preferred replica that lacks the moved keys is not promoted', () =>
   play({ priorities: [100, 10, 100] }, async (stage) => {
     const master = stage.masterOf(2);
     await stage.viaProxy('SET {t}a 1');
+    // A replica with an empty stream would not be chosen anyway.
+    await stage.move(0, 2);
+    await stage.runFor(1000);
     master.cutFrom(stage.membersOf(2, 'replica').filter(({ priority }) => priority === 10));
     await stage.move(SLOT, 2);
     expect(floorOf(stage.state, 2)?.stream).toBe(master.node.replication.history.id);
@@ -148,5 +151,16 @@ slowTest('a move to a full cache waits until it may evict', () =>
     expect(JSON.stringify(await stage.ask('MOVE', 'LIST'))).toContain('move-may-evict');
     await stage.ask('SET', 'move-may-evict', 1);
     await stage.awaitMoves();
+  }),
+);
+
+slowTest('the source sends nothing to a node that is not the one of its view', () =>
+  play({}, async (stage) => {
+    await stage.viaProxy('SET {t}a 1');
+    await stage.ask('SLOTS', 'MOVE', SLOT, 2);
+    stage.masterOf(2).node.controlPlane!.identity.node = 'f'.repeat(40);
+    const problem = (): string => stage.masterOf(1).node.moves!.exporter?.report().problem ?? '';
+    await stage.runUntil(() => problem().includes('WRONGNODE'), 1000, 'the node is not refused');
+    expect(keysAt(stage, 2)).toBe(0);
   }),
 );

@@ -64,9 +64,30 @@ describe.skipIf(oracleVersion === null)('stock servers', () => {
     expect(new Set(keys.flat()).size).toBe(keys.flat().length);
   });
 
+  test.each(KINDS.filter(({ level }) => level >= 7))(
+    '$name gets all pending entries of a large stream',
+    async (kind) => {
+      const { addGroup, must, ours, proxies } = await startMoveStage();
+      await addGroup(await ours(1, { 'stream-node-max-entries': '1' }));
+      const target = await addGroup([await kind.start()]);
+      const adds = Array.from({ length: 300 }, (_, i) => `XADD t ${i + 1} f v`);
+      const reads = [
+        'XGROUP CREATE t g 0',
+        'XREADGROUP GROUP g c COUNT 9 STREAMS t >',
+        'XGROUP CREATECONSUMER t g idle',
+      ];
+      const lines = [...adds, ...reads, 'XTRIM t MINID 4', 'XDEL t 6'];
+      await Promise.all(lines.map((line) => proxies[0].say(...line.split(' '))));
+      await must(`slots move ${SLOT} 2`);
+      expect(await target.say('XPENDING', 't', 'g')).toEqual([9, '1-0', '9-0', [['c', '9']]]);
+      expect(await target.say('XLEN', 't')).toBe(296);
+    },
+  );
+
   async function toStock(...settings: string[]) {
     const stage = await startMoveStage();
     await stage.addGroup(await stage.ours());
+    await stage.must('settings set move-may-evict 1');
     return { ...stage, target: await stage.addGroup([await redis(...settings)]) };
   }
 

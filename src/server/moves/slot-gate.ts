@@ -85,12 +85,19 @@ export class SlotGate {
   set(view: ClusterView, states: Uint8Array): void {
     this.view = view;
     this.states.set(states);
-    this.highestState = Math.max(...states);
+    const hidden = new Uint8Array(SLOT_COUNT);
+    const hiddenSlots: number[] = [];
+    this.highestState = OPEN;
+    for (let slot = 0; slot < SLOT_COUNT; slot++) {
+      this.highestState = Math.max(this.highestState, states[slot]);
+      if (states[slot] < FOREIGN) continue;
+      hidden[slot] = 1;
+      hiddenSlots.push(slot);
+    }
+    this.notOpen = { hidden, hiddenSlots };
     this.trustedVersion = this.highestState < AWAY ? this.ownersVersion : Infinity;
     this.directLimit = view.settings['strict-slots'] === 1 ? FOREIGN : DEPARTED;
     this.sharesRules = this.keyspace.slots.follows(view.rules);
-    const hidden = states.map((state) => Number(state >= FOREIGN));
-    this.notOpen = { hidden, hiddenSlots: [...hidden.keys()].filter((slot) => hidden[slot] === 1) };
   }
 
   /** Whether the command must wait. Must be called before each command of a client. */

@@ -89,10 +89,13 @@ export class Strays {
 
   private get foreignSlots(): SlotId[] {
     const { group, view } = this.moves;
-    const others = group === GROUP_NONE ? [] : view.ranges().filter(([, , owner]) => owner !== group);
-    return others
-      .flatMap(([from, to]) => Array.from({ length: to - from + 1 }, (_, i) => (from + i) as SlotId))
-      .filter((slot) => !this.node.keyspace.isHidden(slot));
+    const slots: SlotId[] = [];
+    // Each INFO asks for this, and the config servers send many.
+    for (const [from, to, owner] of group === GROUP_NONE ? [] : view.ranges()) {
+      if (owner === group) continue;
+      for (let slot = from; slot <= to; slot++) if (!this.node.keyspace.isHidden(slot)) slots.push(slot as SlotId);
+    }
+    return slots;
   }
 
   private get obstacle(): string {
