@@ -4,7 +4,7 @@
  */
 import { Bytes, ProcessGauge, Random, type Timers, type World } from '../../../src/base';
 import { SimulatedDisk } from '../../../src/disk';
-import type { SimulatedMachine } from '../../../src/public/sim';
+import { Violation, type SimulatedMachine } from '../../../src/public/sim';
 import { DataNode, serverSettings } from '../../../src/server';
 import { List } from '../../../src/values/list/list';
 import type { Host } from '../virtual-network';
@@ -61,7 +61,12 @@ export class Process<Node extends RealNode = RealNode> {
     const { clock, timers } = machine;
     machine.jumpWall(this.aheadMs + 1_700_000_000_000 + Math.floor(time.nowMs) - clock.wallMs());
     disk.onPending = () => void timers.after(0.1 + random.fraction(), () => disk.runPending(1));
-    const log: World['log'] = (_level, message) => cluster.trace(`${name}: ${message}`);
+    const log: World['log'] = (_level, message) => {
+      cluster.trace(`${name}: ${message}`);
+      // The replica then gets a full copy, so the data would not show this.
+      if (message.includes("cannot apply the stream: 'ERR"))
+        cluster.failure ??= new Violation('replay', `${name}: ${message}`);
+    };
     const after: Timers['after'] = (delayMs, task) => timers.after(Math.max(delayMs, TIMER_MS_MIN), task);
     const world = {
       clock,

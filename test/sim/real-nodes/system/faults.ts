@@ -207,8 +207,8 @@ function fillDisk(scene: Scene): void {
   availability.harm(victim);
   victim.disk.capacityBytes = 0;
   save();
-  // The node notices the error with its next write, for which the time of a lease is enough.
-  scene.expectFailover('lease-ms', 'unwritable-after-ms');
+  // A switch is tried first. It fails if the master has writes that it could not store, because it does not send those.
+  scene.expectFailover('unwritable-after-ms', 'switch-timeout-ms', 'lease-ms');
   scene.atEnd(() => {
     victim.disk.capacityBytes = Infinity;
     save();

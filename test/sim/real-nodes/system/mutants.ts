@@ -44,7 +44,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     ]),
   },
   'interval-blocks-silent-master': { breaks: /F3/, plan: { ...aimed([]), episodes: [[SILENCE], [SILENCE]] } },
-  'unwritable-master-kept': { breaks: /F3/, plan: aimed([{ action: 'full disk', forMs: 7500 }]) },
+  'unwritable-master-kept': { breaks: /F3/, plan: aimed([{ action: 'full disk', forMs: 9500 }]) },
   'grants-not-waited': { breaks: /F1/, plan: aimed([{ action: 'cut from configs', forMs: SILENT_MS }]) },
   'unconfirmed-member-fences': {
     breaks: /F1/,
@@ -90,7 +90,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     ),
   },
   'late-write-runs': { breaks: /order/, plan: aimed([{ action: 'delay bytes', victim: 'proxy', forMs: 7000 }]) },
-  'replay-checks-limits': { breaks: /liveness|equal/, plan: aimed([{ action: 'lower limits' }]) },
+  'replay-checks-limits': { breaks: /replay/, plan: aimed([{ action: 'lower limits' }]) },
   'floor-ignored': {
     breaks: /M2/,
     plan: aimed(

@@ -11,6 +11,7 @@ import type { Action, Scene } from './scene';
 
 const MEMBERS_MAX = 3;
 const RETRY_MS = 300;
+const FORCE_AFTER_MS = 2000;
 const RECOVERY = 'the control plane is not recovered';
 
 export const OPERATIONS = {
@@ -156,9 +157,15 @@ function loseControlPlane(scene: Scene): void {
     scene.kill(each, 'process');
     each.loseDisk();
   }
+  let options: string[] = [];
   scene.pursue(RECOVERY, RETRY_MS, () => {
     if (cluster.leader?.node.plane.state.clusterId === cluster.state.clusterId) return true;
-    cluster.request(['CLUSTER', 'RECOVER', ...cluster.state.members.keys()]);
+    cluster.request(['CLUSTER', 'RECOVER', ...cluster.state.members.keys(), ...options], (answer) => {
+      if (answer.kind === 'value' || cluster.time.nowMs < scene.system.faultsEndMs + FORCE_AFTER_MS) return;
+      // No node may have a view any more, or none can tell how a change of sides has ended.
+      if (/has no view|the dual write may have left/.test(answer.text))
+        options = ['VIEW', JSON.stringify(cluster.view), 'FORCE'];
+    });
     return false;
   });
 }

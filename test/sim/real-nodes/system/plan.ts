@@ -44,10 +44,10 @@ export interface Plan extends Layout {
 }
 
 const EPISODES = 3;
-const STEPS_MAX = 4;
+const STEPS_MAX = 6;
 const PRIORITIES = [[100], [100, 100], [100, 100], [100, 100], [100, 100, 100], [100, 100, 10]];
 /** These lie on both sides of a lease, of `down-after-ms`, and of the timeouts of a proxy. */
-const DURATIONS_MS = [20, 300, 1200, 1200, 2300, 4300, 4300, 7000];
+const DURATIONS_MS = [20, 20, 300, 300, 300, 1200, 1200, 1200, 2300, 2300, 2300, 4300, 4300, 4300, 6000, 9500];
 const GAPS_MS = [1, 30, 300, 1000, 2500];
 
 export function drawPlan(random: Random): Plan {

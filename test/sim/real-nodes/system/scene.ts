@@ -113,7 +113,7 @@ export class Scene {
   }
 
   /** If the victim is a master, it must be replaced after the sum of these settings. */
-  expectFailover(...waits: ('down-after-ms' | 'lease-ms' | 'unwritable-after-ms')[]): void {
+  expectFailover(...waits: (keyof Cluster['state']['settings'])[]): void {
     const detectionMs = sum(waits, (name) => this.cluster.state.settings[name]);
     this.availability.expectFailover(this.victim, detectionMs, this.forMs);
   }

@@ -81,8 +81,9 @@ export class Takeovers {
     const { master, state } = cluster.view.group(group)!;
     const former = this.masters.get(group)!;
     const { runId } = cluster.state.members.get(master!.id)!;
-    if (state !== 'serving' || runId === former.node.runId || runId === '') return;
-    const next = [...this.servers].flatMap(runsOf).find(({ node }) => node.runId === runId)!;
+    const next = [...this.servers].flatMap(runsOf).find(({ node }) => node.runId === runId);
+    // A recovery records an id that no process has if it finds no master at work.
+    if (state !== 'serving' || next === undefined || next.node === former.node) return;
     demand(next.server.group === group, 'identity', () => `${next.server.name} is the master of group ${group}`);
     this.masters.set(group, next);
     cluster.probes.saw(

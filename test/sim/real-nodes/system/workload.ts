@@ -21,7 +21,7 @@ const EAGER_MS = 150;
 const RECONNECT_MS = 150;
 const PATIENCE_MS = 30_000;
 const WAIT_MS = 200;
-const WAITS_MAX = 12;
+const WAITS_MAX = 6;
 const INTEGER_REPLY = ':'.charCodeAt(0);
 
 /** One connection of a writer. */
@@ -70,8 +70,7 @@ export class Workload {
 
   /** Must be called before the excuses of an episode are cleared. */
   endEpisode(): void {
-    for (const each of this.writers)
-      each.mayHaveLostWrites ||= this.system.availability.excuses(each.proxy, each.ledger.tag);
+    for (const each of this.writers) each.mayHaveLostWrites = this.mayHaveLostWrites(each);
   }
 
   /** Clients use the keepalive of TCP, so they notice a machine that has lost its power. */
@@ -88,6 +87,13 @@ export class Workload {
   waitingSince(timeMs: number): string | null {
     const oldest = [...this.unanswered].find(({ sentMs }) => sentMs < timeMs);
     return oldest === undefined ? null : `${oldest.commands.join(' ')} gets no reply`;
+  }
+
+  /** A proxy knows only the groups that a client has written to. After a move it assumes that they include the target. */
+  private mayHaveLostWrites({ ledger, mayHaveLostWrites, proxy }: Writer): boolean {
+    const { availability, cluster, ledgers } = this.system;
+    const written = cluster.probes.counts.has('move') ? ledgers : [ledger];
+    return mayHaveLostWrites || written.some(({ tag }) => availability.excuses(proxy, tag));
   }
 
   /** @param ledger that of a writer, who does not wait for ever */
@@ -166,13 +172,14 @@ export class Workload {
       const [count] = yield [['WAIT', 1, WAIT_MS]];
       cluster.trace(`client of ${proxy.name}: WAIT for ${ledger.list},${write.id}: ${String(count)}`);
       if (typeof count !== 'number') {
-        if (!writer.mayHaveLostWrites) availability.checkReply(proxy, ledger.tag, String(count), 0);
+        if (!this.mayHaveLostWrites(writer)) availability.checkReply(proxy, ledger.tag, String(count), 0);
         writer.isClosing = outcomeOf(count) === 'unknown';
         return;
       }
       write.confirmations = count;
       write.checkLoss();
       cluster.probes.saw(count > 0 ? 'WAIT confirmed' : 'WAIT repeated');
+      if (count === 0) yield WAIT_MS;
     }
   }
 
