@@ -119,7 +119,7 @@ export class ControlPlaneClient implements ViewFollower {
     // Without the id of its cluster, its version could hide the views of other config servers for ever.
     if (view === null || view.cluster === '' || view.groups.length === 0) return;
     this.host.world.log('warning', `No config server has sent a view yet: the stored view ${view.version} is used`);
-    if (view.groups.length > 0) this.cluster = view.cluster;
+    this.cluster = view.cluster;
     this.host.acceptView(view);
   }
 

@@ -9,7 +9,7 @@ import { AwakeClock, isFailpointOn } from '../../base';
 import { ClusterView, GROUP_NONE, holdMsMax, parseSlots, SLOT_COUNT, type SlotId } from '../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
-import { ARRIVED, AWAY, CLOSED, DEPARTED, FOREIGN, OPEN, SlotGate, UNOWNED, type Patience } from './slot-gate';
+import { AWAY, CLOSED, DEPARTED, FOREIGN, OPEN, SlotGate, UNOWNED, type Patience } from './slot-gate';
 import type { SlotMoves } from './slot-moves';
 
 /** Commands wait this much longer than a hold may last, because its end may need an election. */
@@ -39,8 +39,6 @@ export class GateKeeper implements Patience {
   /** The time counts from the first refusal after the answer, so a slow node does not ask without end. */
   private confirmedUntilMs = -Infinity;
   private isAnyHeld = false;
-  /** An attempt whose slots a proxy has shown to be ours, although the view that says so has not come. */
-  private givenAttempt = 0;
 
   constructor(
     private readonly node: DataNode,
@@ -58,23 +56,17 @@ export class GateKeeper implements Patience {
     this.resume();
   }
 
-  waits(session: Session, state: number, isForKey: boolean): boolean {
-    const { gate, moves, view } = this;
+  waits(session: Session, state: number): boolean {
+    const { gate, view } = this;
     const nowMs = this.clock.nowMs();
     const namesView = (session.routedVersion ?? -1) >= 0;
-    if (state < ARRIVED && !gate.isAhead(session)) return !namesView && this.doubtsView(nowMs);
+    if (state < CLOSED && !gate.isAhead(session)) return !namesView && this.doubtsView(nowMs);
     const limitMs = namesView
       ? PROXY_WAIT_MS
       : holdMsMax(view.settings['move-hold-ms'] ?? HOLD_MS_UNKNOWN) + WAIT_MARGIN_MS;
     this.waitsSinceMs ??= nowMs;
     this.isAnyHeld = true;
-    if (nowMs - this.waitsSinceMs < limitMs) return true;
-    // The config servers may have been lost right after they gave the slots.
-    if (state === ARRIVED && isForKey && gate.isAhead(session) && (moves.importer?.sealedHold ?? 0) !== 0) {
-      this.givenAttempt = moves.importer!.move.attempt;
-      this.update();
-    }
-    return false;
+    return nowMs - this.waitsSinceMs < limitMs;
   }
 
   update(): void {
@@ -98,9 +90,8 @@ export class GateKeeper implements Patience {
       if (target !== group) continue;
       // A newer view, which is on its way, may give them to this group.
       const mayBeOurs = hold !== 0 || moves.isBehind || (moves.importer?.sealedHold ?? 0) !== 0;
-      const isGiven = attempt === this.givenAttempt;
-      set(parseSlots(slots), isGiven ? OPEN : mayBeOurs ? ARRIVED : AWAY);
-      if (!isGiven) for (const slot of parseSlots(slots)) hidden.add(slot);
+      set(parseSlots(slots), mayBeOurs ? CLOSED : AWAY);
+      for (const slot of parseSlots(slots)) hidden.add(slot);
     }
     if (moves.awaitsView) states.fill(CLOSED);
     gate.set(view, states);

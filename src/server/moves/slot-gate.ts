@@ -7,8 +7,7 @@
  *   foreign    It belongs to another group. With `strict-slots`, direct clients are refused too.
  *   departed   It has left in the last minute. All direct clients are refused, and so are undeclared keys of scripts.
  *   away       Its keys are arriving, or are leftovers. Even a proxy with a newer view than this node's is not served.
- *   arrived    It is about to become ours. Commands wait for the view that says who the owner is.
- *   closed     It is about to leave, or its keys are not valid yet. Commands wait.
+ *   closed     Its owner is about to change, or its keys are not valid yet. Commands wait.
  *
  * A proxy that routes by the present owners sends only keys of this group. So its keys are not looked at, unless slots move.
  */
@@ -31,8 +30,7 @@ export const UNOWNED = 1;
 export const FOREIGN = 2;
 export const DEPARTED = 3;
 export const AWAY = 4;
-export const ARRIVED = 5;
-export const CLOSED = 6;
+export const CLOSED = 5;
 
 /** A channel has a slot, but no data. */
 const HAS_KEYS = commands.all.map(
@@ -45,9 +43,9 @@ const NEEDS_ALL_SLOTS = commands.all.map(needsAllSlots);
 const OWN_KEY = ascii(WAIT_KEY);
 const NO_SLOT = -1;
 
-/** Decides whether a command that cannot run waits. It may open the slot instead. */
+/** Decides whether a command that cannot run waits. */
 export interface Patience {
-  waits(session: Session, state: number, isForKey: boolean): boolean;
+  waits(session: Session, state: number): boolean;
 }
 
 export class SlotGate {
@@ -75,7 +73,7 @@ export class SlotGate {
   ) {}
 
   get hasClosedSlots(): boolean {
-    return this.highestState >= ARRIVED;
+    return this.highestState === CLOSED;
   }
 
   get isAllOpen(): boolean {
@@ -127,7 +125,7 @@ export class SlotGate {
   /** Whether a key of the command is in a slot that this client cannot expect to open. */
   isGone(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
     const slot = this.slotFrom(this.isAhead(session) ? AWAY : this.checkedLimitOf(session), spec, args, false);
-    return slot !== NO_SLOT && this.states[slot] < ARRIVED;
+    return slot !== NO_SLOT && this.states[slot] < CLOSED;
   }
 
   /** Whether the client is a proxy with a newer view than this node has. */
@@ -164,14 +162,12 @@ export class SlotGate {
   private waits(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
     const slot = this.obstacleOf(session, spec, args);
     this.hasObstacle = slot !== NO_SLOT;
-    return (
-      this.hasObstacle && session.authenticated && this.patience.waits(session, this.states[slot], HAS_KEYS[spec.id])
-    );
+    return this.hasObstacle && session.authenticated && this.patience.waits(session, this.states[slot]);
   }
 
   private refusalOf(slot: number): string | null {
     if (slot === NO_SLOT) return null;
-    return `CLUSTERDOWN Slot ${slot} ${this.states[slot] < ARRIVED ? 'belongs' : 'is moving'} to another group`;
+    return `CLUSTERDOWN Slot ${slot} ${this.states[slot] < CLOSED ? 'belongs' : 'is moving'} to another group`;
   }
 
   private obstacleOf(session: Session, spec: CommandSpec, args: CommandArguments): number {
