@@ -7,7 +7,7 @@
 import { basename, join } from 'node:path';
 import type { Random } from '../../../src/base';
 import { slotOf } from '../../../src/slots';
-import { infoOf } from '../control/formation';
+import { askOf, infoOf } from '../control/formation';
 import type { RoundOptions } from '../kill';
 import { shuffled } from '../load';
 import type { Report } from '../report';
@@ -28,6 +28,8 @@ export const ORDER_NAMES = Object.keys(ORDERS);
 
 /** This is longer than a proxy holds a command, so a cluster that needs its config servers would give errors. */
 const WITHOUT_CONFIGS_SECONDS = 7;
+/** A drain always takes its whole time, which is 10 s by default. */
+const DRAIN_MS = 2000;
 
 /** The random order runs once for each round, with the next seed. The others run once. */
 export async function drillUpgrade(
@@ -83,6 +85,7 @@ async function upgrade(trial: Trial, programs: string, order: Order): Promise<vo
 async function stopOld(trial: Trial, cluster: Cluster, node: Node): Promise<void> {
   if (cluster.proxies.includes(node)) {
     const fromMs = performance.now();
+    await askOf(node, ['CONFIG', 'SET', 'drain-timeout', DRAIN_MS]);
     cluster.leaving.add(node);
     await terminate(trial, node, 'an old proxy', 'SIGQUIT');
     // An old proxy closes a blocked consumer even if a job is on its way there.
