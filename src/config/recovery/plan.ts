@@ -105,7 +105,7 @@ function sortWitnesses(
     if (!clusters.includes(cluster)) return `belongs to the cluster ${cluster}`;
     if (dataGroup >= 0 && dataGroup !== group.id) return `has the data of group ${dataGroup}`;
     if (group.engine === 'slotcache' && duty === '') return 'has no config servers';
-    if (idsByRun.has(report.runId)) return `is the same process as ${idsByRun.get(report.runId)}`;
+    if (idsByRun.has(report.runId)) return `also answers as ${idsByRun.get(report.runId)}`;
     const isAstray =
       answer.view === null && report.role === 'replica' && !group.members.some(({ id }) => id === followed);
     return isAstray ? `follows ${followed}, which is not in its group` : answer;
