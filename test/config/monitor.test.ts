@@ -88,3 +88,14 @@ test('unprintable or long names in INFO are dropped', () => {
   const text = `role:master\r\nrun_id:a\nb\u001b[2J\r\nmaster_replid:${'x'.repeat(300)}\r\n`;
   expect(readInfo(text)?.report).toMatchObject({ role: 'master', runId: '', stream: '' });
 });
+
+test('a replica that returns together with its master is no evidence against it', () => {
+  const host = watching();
+  for (const server of host.servers.values()) server.health = 'frozen';
+  host.time.run(2000);
+  for (const server of host.servers.values()) server.health = 'well';
+  host.time.until(() => [...host.servers.keys()].every((id) => host.monitor.status(id).isReachable));
+  expect(host.monitor.answersWithout('10.0.0.1:7011', MASTER)).toBe(false);
+  host.time.run(1000);
+  expect(host.monitor.answersWithout('10.0.0.1:7011', MASTER)).toBe(true);
+});

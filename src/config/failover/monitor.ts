@@ -174,7 +174,9 @@ export class Monitor implements MonitorPart {
     const { returnedMs, isVerified, isBusy } = this.connections.get(memberId)!;
     if (!isVerified && !isBusy) return false;
     const backForMs = this.nowMs - returnedMs;
-    const wereBothSilent = this.silentMs(silentId) - backForMs >= this.longSilenceMs;
+    // If the other is back too, the opinions of the other config servers may still say that it is down.
+    const areBothBack = this.nowMs - this.connections.get(silentId)!.returnedMs < this.longSilenceMs;
+    const wereBothSilent = areBothBack || this.silentMs(silentId) - backForMs >= this.longSilenceMs;
     return !wereBothSilent || backForMs > this.silenceMsMax + 2 * this.pingIntervalMs;
   }
 
