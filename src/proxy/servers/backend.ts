@@ -392,7 +392,8 @@ export class Backend extends Pipeline implements LinkOwner {
 
   /**
    * Lets commands in flight finish. There is a limit if the change of master must wait for this proxy. Without a lease it
-   * does not, and the end of the change decides about the replies.
+   * does not, and the end of the change decides about the replies. Nor is there one while the server is busy, because the
+   * change cannot end before it answers.
    */
   private drain(mayBeDead = false): void {
     if (this.owed === 0 || (this.node.fence.fencesItself(this.id) && !mayBeDead)) return;
@@ -401,7 +402,7 @@ export class Backend extends Pipeline implements LinkOwner {
       this.node.world.timers,
       DRAIN_MS,
       expired,
-      () => this.isWithheld && !this.isRetiring,
+      (waitedMs) => !this.isRetiring && (this.isWithheld || this.mayBeBusy(waitedMs)),
     );
   }
 

@@ -11,7 +11,7 @@ import { tooManyPinned, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { mayHaveFailedOver, type Backend } from './backend';
 import { epochOf, IDENTIFY, loginOf, routedOf } from './link';
-import { afterAwake } from './patience';
+import { afterAwake, mayBeBusy } from './patience';
 import { integerOf } from './replies';
 import { RETRY_AFTER_MS } from './retries';
 import { SideLink } from './side-link';
@@ -86,8 +86,10 @@ export class PinnedLink extends SideLink {
   }
 
   closeSoon(): void {
-    const awaitsLease = (): boolean => this.isWithheld && !this.isClosed;
-    afterAwake(this.node.world.timers, RETIRE_MS_MAX, () => this.close(), awaitsLease);
+    const { id } = this.member;
+    const mayWait = (waitedMs: number): boolean =>
+      !this.isClosed && (this.isWithheld || mayBeBusy(this.node, id, waitedMs));
+    afterAwake(this.node.world.timers, RETIRE_MS_MAX, () => this.close(), mayWait);
   }
 
   override close(): void {
@@ -222,8 +224,13 @@ export class PinnedPool {
     }
   }
 
+  /** The connection to this server was lost. */
   retireAllTo({ id }: Member): void {
-    for (const link of this.servers.get(id)?.all ?? []) this.retire(link);
+    for (const link of this.servers.get(id)?.all ?? []) {
+      // A machine that has restarted resets a connection only when it gets bytes on it.
+      if (link.isBlocked && !link.isRetired) link.request(['PING']);
+      this.retire(link);
+    }
   }
 
   closeIdle(nowMs: number): void {

@@ -161,8 +161,9 @@ export class Cluster<Swarm extends Layout = Layout> {
 
   /** Null if the group has a master that takes writes, and all its replicas follow it. */
   ailmentOf(group: number): string | null {
-    const { state } = this.view.group(group)!;
+    const { members, state } = this.view.group(group)!;
     if (state !== 'serving') return `group ${group} is ${state}`;
+    if (members.some(({ node }) => node === undefined)) return `a member of group ${group} has no identity`;
     const master = this.masterOf(group);
     const replicas = this.membersOf(group, 'replica');
     for (const { address, name, node } of [master, ...replicas]) {

@@ -117,7 +117,12 @@ export class Process<Node extends RealNode = RealNode> {
     const { cluster, machine } = this;
     work.then(
       () => machine.isUp && done(),
-      (error: Error) => machine.isUp && (cluster.failure ??= error),
+      (error: Error) => {
+        if (!machine.isUp) return;
+        // As with Redis, a start may fail on a full disk.
+        if (error.message.endsWith('No space left on device')) this.kill();
+        else cluster.failure ??= error;
+      },
     );
   }
 }

@@ -251,7 +251,7 @@ export class Clients {
       const { value } = step;
       if (this.isStopping && typeof value === 'number') return;
       const [reply] = yield typeof value === 'number' ? value : [value];
-      if (reply instanceof Error) return failed(reply.message);
+      if (reply instanceof Error) return failed(`${reply.message}, for ${String(value)}`);
       step = script.next(reply);
     }
   }

@@ -11,6 +11,7 @@
  */
 import type { ConfigState } from '../../../../src/config';
 import { demand } from '../../../../src/sim/violation';
+import { routesOutside } from '../../../../src/slots';
 import { GROUPS, type Cluster } from '../cluster';
 import { Server, type Process } from '../process';
 
@@ -23,8 +24,8 @@ const PROMOTION_MS_MAX = 1000;
 type Trouble = 'master' | 'replica' | 'stop' | 'change' | 'delay';
 
 export class Availability {
-  /** The groups in which the operator has accepted a loss of data. */
-  readonly forcedGroups = new Set<number>();
+  /** The proxies that reach the data nodes, but no config server. */
+  readonly uninformed = new Set<Process>();
   private readonly troubles = new Map<number, Trouble[]>(GROUPS.map((group) => [group, []]));
   private readonly harmed = new Set<Process>();
   /** By tag, the groups between which it may be moving. */
@@ -32,13 +33,15 @@ export class Availability {
   /** By process, the sum of the harmless pauses. */
   private readonly delaysMs = new Map<Process, number>();
   private hasDualWrite = false;
+  private hasChangedSides = false;
 
   constructor(private readonly cluster: Cluster) {}
 
   /** The cluster is well, and all commands of the time before have their replies. */
   clear(): void {
     for (const group of GROUPS) this.troubles.set(group, []);
-    for (const each of [this.forcedGroups, this.harmed, this.routes, this.delaysMs]) each.clear();
+    for (const each of [this.uninformed, this.harmed, this.routes, this.delaysMs]) each.clear();
+    this.hasChangedSides = false;
     this.hasDualWrite = this.cluster.view.dualWrite !== null;
   }
 
@@ -78,7 +81,9 @@ export class Availability {
     const client = `a client of ${proxy.name} for {${tag}} in group ${cluster.ownerOf(tag)}`;
     demand(error === null, 'available', () => `${client} gets ${error}`);
     const groups = this.hasDualWrite ? GROUPS : this.groupsOf(tag);
-    const isHeld = groups.length > 1 || this.countOf(groups[0], 'change', 'stop') > 0;
+    // Commands for other slots share a connection with those that a move holds.
+    const isMoving = [...this.routes.values()].some((route) => route.includes(groups[0]));
+    const isHeld = this.hasDualWrite || isMoving || this.countOf(groups[0], 'change', 'stop') > 0;
     const delays = [...this.delaysMs].filter(([each]) => !(each instanceof Server) || groups.includes(each.group));
     const limitMs = (isHeld ? HELD_MS_MAX : REPLY_MS_MAX) + Math.max(0, ...delays.map(([, delayMs]) => delayMs));
     demand(waitedMs <= limitMs, 'available', () => `${client} waits ${Math.round(waitedMs)} ms`);
@@ -87,6 +92,7 @@ export class Availability {
   stateChanged(before: ConfigState): void {
     const { state } = this.cluster;
     this.hasDualWrite ||= state.view.dualWrite !== null;
+    this.hasChangedSides ||= routesOutside(state.view.dualWrite) !== routesOutside(before.view.dualWrite);
     for (const { epoch, group, kind, reason } of state.failovers.values()) {
       if (before.failovers.get(group)?.epoch === epoch) continue;
       const isAsked = kind === 'planned' && this.countOf(group, 'change', 'stop') > 0;
@@ -116,7 +122,12 @@ export class Availability {
     const groups = this.groupsOf(tag);
     if (this.harmed.has(proxy) || !groups.every((group) => this.isHealthy(group))) return true;
     // Only the config servers can end a hold, and a proxy needs its lease during a dual write.
-    if (this.isControlHarmed && (groups.length > 1 || this.hasDualWrite)) return true;
+    const lacksViews = this.isControlHarmed || this.uninformed.has(proxy);
+    if (lacksViews && (groups.length > 1 || this.hasDualWrite || this.countOf(groups[0], 'change', 'stop') > 0))
+      return true;
+    // A change of sides does not wait for a proxy whose lease has ended. The mirror may have missed its last writes.
+    const isLate = this.delaysMs.has(proxy) || groups.some((group) => this.countOf(group, 'delay') > 0);
+    if (this.hasChangedSides && isLate) return true;
     return this.hasDualWrite && this.harmed.has(this.cluster.external);
   }
 

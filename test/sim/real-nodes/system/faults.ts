@@ -2,7 +2,7 @@
  * The faults of processes, machines, disks and the network. Each says whom it harms: see availability.ts.
  */
 import { anyOf } from '../cluster';
-import { groupOf, Server, type Ending, type Process } from '../process';
+import { groupOf, HOST, Server, type Ending, type Process } from '../process';
 import { send } from '../script';
 import type { Action, Scene, Victim } from './scene';
 
@@ -14,6 +14,7 @@ const FAILOVER = ['failover', 'promotion'] as const;
 const WATCHDOG_MS = 250;
 /** A slow machine does not run for up to this share of `down-after-ms` at a time. */
 const STALL_SHARE_MAX = 0.1;
+const UNUSED_PORT = 9;
 const SLOW_LINK_MS = 60;
 
 const isRunning = ({ victim }: Scene): boolean => victim.isReady && victim.machine.isWell;
@@ -130,10 +131,21 @@ export const FAULTS = {
   },
   'cut from configs': {
     weight: 2,
-    victims: [...SERVERS, 'proxy', 'mirror'],
+    victims: [...SERVERS, 'mirror'],
     causes: FAILOVER,
     begin: (scene) => scene.separate([scene.victim], scene.cluster.configs),
   },
+  'cut proxy from configs': {
+    isHarmless: true,
+    victims: ['proxy'],
+    begin(scene) {
+      scene.availability.uninformed.add(scene.victim);
+      scene.cut([scene.victim], scene.cluster.configs);
+      scene.cut(scene.cluster.configs, [scene.victim]);
+    },
+  },
+  'isolate configs': { weight: 2, isHarmless: true, begin: (scene) => scene.separate(scene.cluster.configs) },
+  'wrong config servers': { victims: SERVERS, isPossible: isRunning, begin: misconfigure },
   'cut from master': {
     weight: 2,
     victims: [...REPLICAS, 'proxy', 'leader'],
@@ -213,6 +225,19 @@ function fillDisk(scene: Scene): void {
     victim.disk.capacityBytes = Infinity;
     save();
   });
+}
+
+/** The config servers reach the node, but it does not reach them. */
+function misconfigure(scene: Scene): void {
+  const { host, machine, node, settings } = scene.victim as Server;
+  const use = (addresses: readonly string[]): void =>
+    machine.run(() => node.settings.assign({ 'config-servers': addresses }));
+  scene.availability.harm(scene.victim);
+  use([`${HOST}:${UNUSED_PORT}`]);
+  for (const each of host.connections)
+    if (scene.cluster.configs.some((config) => config.host === each.peer.host)) machine.run(() => each.reset());
+  scene.atEnd(() => use(settings['config-servers']!));
+  scene.expectFailover('unwritable-after-ms', 'switch-timeout-ms', 'lease-ms');
 }
 
 function stall(scene: Scene, victim: Process, durationMs: number): void {

@@ -116,11 +116,33 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   },
   'foreign-slots-served': {
     breaks: /M1|lost/,
-    plan: aimed([{ action: 'cut from configs', victim: 'proxy', forMs: 4000 }, MOVE]),
+    plan: aimed([{ action: 'cut proxy from configs', victim: 'proxy', forMs: 4000 }, MOVE]),
   },
   'stream-pending-dropped': { breaks: /pending/, plan: aimed([MOVE]) },
   'move-limits-fixed': {
     breaks: /liveness/,
     plan: { ...aimed([MOVE]), latencyMs: 20, settings: { 'move-hold-ms': 10 } },
+  },
+};
+
+/** Plans that need no deliberate bug: each is aimed at a seam that few seeds reach. */
+export const SEAMS: Readonly<Record<string, Partial<Plan>>> = {
+  'a switch with a write quorum': aimed([{ action: 'switch' }], { hasQuorum: true }),
+  'a master that reaches no config server': aimed([{ action: 'wrong config servers', forMs: 9500 }]),
+  'config servers that return from a partition': {
+    ...aimed([{ action: 'isolate configs', forMs: 4000 }]),
+    latencyMs: 10,
+  },
+  'a blocked consumer of a lone master that loses power': aimed([{ action: 'power loss', group: 3, forMs: 300 }]),
+  'a change of sides while a master is busy': {
+    ...aimed([]),
+    hasMirror: true,
+    episodes: [
+      [{ action: 'dual write' }],
+      [
+        { action: 'busy', forMs: 4000 },
+        { action: 'dual write', afterMs: 400 },
+      ],
+    ],
   },
 };

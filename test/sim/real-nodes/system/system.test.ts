@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest';
 import { rounds } from '../../../rounds';
 import { expectFound } from '../expect-found';
-import { aimed, MUTANTS } from './mutants';
+import { aimed, MUTANTS, SEAMS } from './mutants';
 import { simulateSystem } from './system';
 
 test('a failover in a move, and a dual write, break no promise', async () => {
@@ -19,6 +19,10 @@ test('a failover in a move, and a dual write, break no promise', async () => {
 
 test.each(rounds([], [1, 2, 3, 4, 5, 6, 7, 8]))('seed %i breaks no promise', async (seed) => {
   expect((await simulateSystem(seed)).fault).toBeNull();
+});
+
+test.each(rounds([], Object.entries(SEAMS)))('no promise is broken by %s', async (_, plan) => {
+  expect((await simulateSystem(1, plan)).fault).toBeNull();
 });
 
 test.each(rounds([], [9]))('seed %i always does the same', async (seed) => {

@@ -122,7 +122,7 @@ export class Takeovers {
   }
 
   private brokenRule(write: Write, keepers: readonly Server[], former: Server, next: Server): string | null {
-    if (keepers.length === 0 || this.availability.forcedGroups.has(next.group)) return null;
+    if (keepers.length === 0) return null;
     if (write.arrival === 'move') return 'M2';
     if (keepers.includes(next)) return 'durability';
     if (write.settledMs < Infinity) return 'F4';
