@@ -186,6 +186,16 @@ describe('the level', () => {
     expect(cluster.plane(id).state).toMatchObject({ level: 1, settings: { 'down-after-ms': 1000, 'strict-slots': 1 } });
   });
 
+  test('of an older state stays while nothing uses the cluster', () => {
+    const cluster = new PlaneCluster([1]);
+    const plane = cluster.leader();
+    plane['machine'].restore(Buffer.from(JSON.stringify(ConfigState.empty.with({ clusterId: 'older' }))));
+    cluster.time.run(2000);
+    expect([plane.state.level, plane.state.view.version]).toEqual([0, 0]);
+    cluster.ask(1, 'SET busy-limit-ms 5');
+    expect(plane.state).toMatchObject({ level: 1, settings: { 'busy-limit-ms': 5, 'down-after-ms': 1000 } });
+  });
+
   test('keeps an older server out', () => {
     const cluster = new PlaneCluster([1], [2]);
     withOldServers(cluster, 2);

@@ -110,6 +110,7 @@ export class Operations {
   propose(command: ConfigCommand, by: string, requestId: string, answered: Answered): void {
     // A cluster that was formed a moment ago is about to get its level, and its defaults with it.
     const dependsOnLevel = command.does === 'set' || levelOf(command) > 0;
+    if (dependsOnLevel) this.levelKeeper.request();
     this.waitUntil(
       () => !dependsOnLevel || this.levelKeeper.isSettled,
       () =>

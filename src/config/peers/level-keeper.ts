@@ -5,11 +5,14 @@
  * It asks the others until the level is raised, and later each server that is added. It waits for a server that is
  * down, because that one must be able to return with its version. It does not wait for one that has never been seen,
  * such as a founder that starts late. Each step depends only on the state, so any leader can continue.
+ *
+ * There is no way back from a level. So an older state keeps its level until a member answers or a request needs the new
+ * one, and a config server can read a copy of a log without changing it.
  */
 import type { NodeId } from '../../raft';
 import { JOB_QUEUE_RULES } from '../../slots';
 import type { RequestForwarder } from '../api/request-forwarder';
-import type { ControlHost, ControlPart } from '../control-host';
+import type { ControlHost, ControlPart, ControlParts } from '../control-host';
 import { NEW_CLUSTER_SETTINGS } from '../state/cluster-settings';
 import { FOUNDERS, LEVEL } from '../state/levels';
 import type { ConfigCommand } from '../state/records';
@@ -21,11 +24,12 @@ const ASK_AGAIN_MS = 250;
 export class LevelKeeper implements ControlPart {
   /** The level that each peer has last named, or null if it has never answered. */
   private readonly levels = new Map<NodeId, number | null>();
+  private isRequested = false;
   private isProposing = false;
   private cancelTick: (() => void) | null = null;
 
   constructor(
-    private readonly host: ControlHost,
+    private readonly host: ControlHost & { readonly parts: ControlParts },
     private readonly forwarder: RequestForwarder,
   ) {}
 
@@ -67,6 +71,12 @@ export class LevelKeeper implements ControlPart {
     return this.host.state.level >= LEVEL || this.obstacles.length > 0;
   }
 
+  /** A request waits until the level is settled. */
+  request(): void {
+    this.isRequested = true;
+    this.advance();
+  }
+
   /** Whether this config server would stop at the log of the cluster. */
   isTooOld(id: NodeId): boolean {
     return (this.levels.get(id) ?? LEVEL) < this.host.state.level;
@@ -101,6 +111,8 @@ export class LevelKeeper implements ControlPart {
     }
     if (this.isSettled || !state.configs.every(({ id }) => id === self || this.levels.has(id))) return;
     const isNew = state.events.some((event) => event.by === FOUNDERS);
+    const hasAnswered = (id: string): boolean => Boolean(this.host.parts.monitor.describe(id)['reported-role']);
+    if (!isNew && !this.isRequested && ![...state.members.keys()].some(hasAnswered)) return;
     this.propose({ does: 'raise-level', level: LEVEL, ...(isNew && { settings: NEW_CLUSTER_SETTINGS }) }, by);
   }
 
