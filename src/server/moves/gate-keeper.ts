@@ -130,8 +130,8 @@ export class GateKeeper implements Patience {
     const isSame = String([this.owned, view.rules.texts]) === String([ownedBefore, before.rules.texts]);
     if (!isSame || view.cluster !== before.cluster) gate.ownersVersion = view.version;
     if (view.cluster !== before.cluster) gate.loss = { version: 0, slot: 0 };
-    const lost = ownedBefore.find((slot) => view.ownerOf(slot)?.id !== group);
-    if (lost !== undefined) gate.loss = { version: view.version, slot: lost };
+    const lost = ownedBefore.filter((slot) => view.ownerOf(slot)?.id !== group);
+    if (lost.length > 0) gate.loss = { version: versionOfLoss(before, view, group, lost), slot: lost[0] };
     if (ownedBefore.length > 0) return;
     // This process has not seen the slots leave.
     for (const { group: id, slots, version } of view.departures)
@@ -162,4 +162,11 @@ export class GateKeeper implements Patience {
     keyspace.arriving = isFailpointOn('arriving-expires-by-itself') ? null : keyspace.hidden;
     if (isNew) watches.touchWhere((key) => keyspace.isHidden(this.moves.rules.slotOf(key, 0, key.length)));
   }
+}
+
+/** This node may have skipped the view in which the slots left. A proxy that has that view knows their owners. */
+function versionOfLoss(before: ClusterView, view: ClusterView, group: number, lost: readonly SlotId[]): number {
+  const recent = view.departures.filter((each) => each.group === group && each.version > before.version);
+  const departed = new Set(recent.flatMap(({ slots }) => parseSlots(slots)));
+  return lost.every((slot) => departed.has(slot)) ? Math.max(...recent.map(({ version }) => version)) : view.version;
 }
