@@ -159,7 +159,8 @@ export class Nemesis {
       case 'lose replica and master':
         replica.cutFrom([target]);
         await cluster.runFor(700);
-        target.kill();
+        // Otherwise the group would wait for its return, because the replica is below the floor.
+        target.kill('disk');
         return cluster.runFor(2500);
     }
     await cluster.runFor(durationMs);

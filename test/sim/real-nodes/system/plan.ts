@@ -44,15 +44,38 @@ export interface Plan extends Layout {
 }
 
 const EPISODES = 3;
-const STEPS_MAX = 6;
+
 const PRIORITIES = [[100], [100, 100], [100, 100], [100, 100], [100, 100, 100], [100, 100, 10]];
-/** These lie on both sides of a lease, of `down-after-ms`, and of the timeouts of a proxy. */
-const DURATIONS_MS = [20, 20, 300, 300, 300, 1200, 1200, 1200, 2300, 2300, 2300, 4300, 4300, 4300, 6000, 9500];
-const GAPS_MS = [1, 30, 300, 1000, 2500];
+
+/** From what an episode is drawn. */
+interface Mood {
+  readonly includes: (name: ActionName, action: Action) => boolean;
+  readonly stepCounts: readonly number[];
+  readonly durationsMs: readonly number[];
+  readonly gapsMsMax: readonly number[];
+}
+
+const MIXED: Mood = {
+  includes: () => true,
+  stepCounts: [1, 2, 3, 4, 5],
+  // These lie on both sides of a lease, of `down-after-ms`, and of the timeouts of a proxy.
+  durationsMs: [20, 20, 300, 300, 300, 1200, 1200, 1200, 2300, 2300, 2300, 4300, 4300, 4300, 6000, 9500],
+  gapsMsMax: [1, 30, 300, 1000, 2500],
+};
+const CALM: Mood = { ...MIXED, includes: (_, { isHarmless }) => isHarmless === true };
+/** Many short steps that change where the data are. */
+const STORMY: Mood = {
+  includes: (name) => /kill|los[es]|swap|move|switch|SIGTERM|member|dual write|cut from|cut proxy/.test(name),
+  stepCounts: [6, 8],
+  durationsMs: [20, 100, 300, 1000, 1800],
+  gapsMsMax: [1, 30, 300, 1000],
+};
 
 export function drawPlan(random: Random): Plan {
   const hasMirror = random.below(4) === 0;
-  const episodes = Array.from({ length: EPISODES }, () => drawEpisode(random, hasMirror));
+  const isStormy = random.below(3) === 0;
+  const moodOf = (): Mood => (isStormy ? STORMY : anyOf(random, [CALM, MIXED, MIXED]));
+  const episodes = Array.from({ length: EPISODES }, () => drawEpisode(random, hasMirror, moodOf()));
   if (hasMirror) episodes.splice(random.below(2), 0, [{ action: 'dual write' }]);
   return {
     latencyMs: anyOf(random, [0.5, 3, 10]),
@@ -72,10 +95,9 @@ function drawGroup(random: Random): GroupLayout {
   return { priorities, files, hasQuorum: priorities.length > 1 && random.below(3) === 0 };
 }
 
-function drawEpisode(random: Random, hasMirror: boolean): Step[] {
-  const isCalm = random.below(5) === 0;
+function drawEpisode(random: Random, hasMirror: boolean, mood: Mood): Step[] {
   const names = (Object.entries(ACTIONS) as [ActionName, Action][])
-    .filter(([, { isHarmless, needsMirror }]) => (isHarmless || !isCalm) && (hasMirror || !needsMirror))
+    .filter(([name, action]) => mood.includes(name, action) && (hasMirror || !action.needsMirror))
     .flatMap(([name, { weight = 1 }]) => Array<ActionName>(weight).fill(name));
   const focus = anyOf(random, GROUPS);
   const partner = anyOf(
@@ -83,19 +105,19 @@ function drawEpisode(random: Random, hasMirror: boolean): Step[] {
     GROUPS.filter((group) => group !== focus),
   );
   let moments: readonly Moment[] = [];
-  return Array.from({ length: 1 + random.below(STEPS_MAX) }, (_, i) => {
+  return Array.from({ length: anyOf(random, mood.stepCounts) }, (_, i) => {
     const action = anyOf(random, names);
     const { causes = [], victims = ['master'] }: Action = ACTIONS[action];
     const [group, other] = random.below(3) > 0 ? [focus, partner] : [partner, focus];
     const start =
       moments.length > 0 && random.below(3) > 0
         ? { moment: anyOf(random, moments), afterMs: random.below(anyOf(random, [1, 10, 40])) }
-        : { afterMs: random.below(i === 0 ? 100 : anyOf(random, GAPS_MS)) };
+        : { afterMs: random.below(i === 0 ? 100 : anyOf(random, mood.gapsMsMax)) };
     const victim = anyOf(
       random,
       victims.filter((each) => hasMirror || (each !== 'mirror' && each !== 'external')),
     );
     moments = victim === 'master' ? causes : [];
-    return { action, victim, group, other, ...start, forMs: anyOf(random, DURATIONS_MS) };
+    return { action, victim, group, other, ...start, forMs: anyOf(random, mood.durationsMs) };
   });
 }
