@@ -17,7 +17,6 @@ const SHORT_FORMS: Readonly<Record<string, Sizes>> = {
   'crash-attested': { rounds: 1 },
   silent: { rounds: 1, seconds: 0 },
   'swapped-groups': {},
-  'swapped-clusters': {},
   recover: { seconds: 2 },
   'move-then-crash': {},
 };

@@ -11,7 +11,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { CommandArgument, Reply } from '../../../src/resp';
 import { ClusterView } from '../../../src/slots';
-import { randomPort } from '../../ports';
 import { Daemon, type Place } from '../control/daemon';
 import { askOf, infoOf } from '../control/formation';
 import { sleep } from '../load';
@@ -45,15 +44,16 @@ export class Cluster {
     private readonly programs: string,
     directory: string,
     shape: Shape,
+    nextPort: () => number,
   ) {
     const node = (kind: string, id: number | string, ...flags: string[]): Node => {
-      const port = randomPort();
+      const port = nextPort();
       const dir = join(directory, `${kind}-${id}`);
       const place = ['--bind', LOOPBACK.host, '--port', String(port), '--dir', dir];
       const command = [process.execPath, join(programs, `cache-${kind}.js`), ...place, ...flags];
       return new Daemon(`${kind} ${id}`, LOOPBACK, port, command, dir);
     };
-    const peers = upTo(shape.configs).map((id) => `${id}@${LOOPBACK.host}:${randomPort()}`);
+    const peers = upTo(shape.configs).map((id) => `${id}@${LOOPBACK.host}:${nextPort()}`);
     this.configs = upTo(shape.configs).map((id) => node('config', id, '--id', String(id), '--peers', ...peers));
     const follows = ['--config-servers', ...this.configs.map(({ address }) => address)];
     const serverFlags = [...follows, '--repl-diskless-sync-delay', '0', ...(shape.serverFlags ?? [])];

@@ -8,6 +8,7 @@ import { Folder } from '../folder';
 import { milliseconds, quantile, skipped, type Report } from '../report';
 import { Cluster, type Fields, type Shape } from './cluster';
 import { Ledger, timeOf } from './ledger';
+import { claimPorts } from './port-block';
 import { Workload } from './workload';
 
 const USUAL_SHAPE: Shape = { configs: 3, groups: [2, 2, 2], proxies: 2 };
@@ -66,7 +67,7 @@ export class Trial {
 
   async startCluster(shape: Partial<Shape> = {}): Promise<Cluster> {
     const directory = this.folder.at(`cluster-${this.clusters.length + 1}`);
-    const cluster = new Cluster(this.programs, directory, { ...USUAL_SHAPE, ...shape });
+    const cluster = new Cluster(this.programs, directory, { ...USUAL_SHAPE, ...shape }, await claimPorts());
     this.clusters.push(cluster);
     await cluster.start();
     return cluster;
