@@ -224,7 +224,8 @@ export class ViewLink {
     connection.send(['HELLO', 3, ...(password === '' ? [] : ['AUTH', 'default', password])], mustSucceed);
     connection.send(['VIEW', 'SUBSCRIBE', follower.knownVersion()], (answer) => {
       mustSucceed(answer);
-      if (!(answer instanceof Error)) this.world.log('notice', `Following config server ${this.connectedTo}`);
+      if (!(answer instanceof Error))
+        this.world.log('notice', `Following config server ${addressText(connection.address)}`);
     });
     if (this.inForce >= 0) connection.send(['VIEW', 'ACK', this.inForce]);
     this.renew();

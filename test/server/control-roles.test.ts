@@ -189,6 +189,24 @@ describe('WriteFreeze', () => {
     expect(await node.ask('SLOTCACHE HOLD 2 1000')).toBe('ERR This server is not a master.');
   });
 
+  test.each([
+    [0, ['OK', expect.stringMatching(/^UNBLOCKED/)]],
+    [1, [expect.stringMatching(/closed/), expect.stringMatching(/closed/)]],
+  ])('decides about the replies that a proxy awaits: the successor lacks %i bytes', async (lacking, outcomes) => {
+    const [node] = await beginMaster();
+    const [writer, consumer, config] = [node.client(), node.client(), node.client()];
+    for (const proxy of [writer, consumer]) proxy('SLOTCACHE EPOCH 1 1');
+    node.config.say({ duty: 'wait', leaseMs: 0, view: 2, epoch: 2 });
+    await node.pass(200);
+    const sent = [writer('SET key value'), consumer('BLPOP queue 0')];
+    config('SLOTCACHE HOLD 2 5000');
+    await node.pass(10);
+    expect(sent.map(textOf)).toEqual(['nothing', 'nothing']);
+    const { stream, offset } = positionOf(node);
+    await demote(node, stream, offset - lacking);
+    expect(sent.map(textOf)).toEqual(outcomes);
+  });
+
   test('the duty wait does not end a lease, so commands under way are finished', async () => {
     const [node] = await beginMaster();
     node.config.say({ duty: 'wait', leaseMs: 0, view: 2, epoch: 2 });

@@ -363,6 +363,9 @@ export class ControlPlaneClient implements ViewFollower {
       replication.follow({ host, port });
       return;
     }
+    const frozen = this.writeFreeze.last;
+    if (frozen?.epoch === epoch && forkStream === replication.history.id && forkOffset >= frozen.offset)
+      this.guard.releaseProxies(this.node.sessions.values());
     this.guard.resign();
     // A node that is new in a group has never been its master.
     if (forkStream !== '' || !this.waitsForRole) {

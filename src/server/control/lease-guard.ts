@@ -166,6 +166,19 @@ export class LeaseGuard {
     if (this.state !== 'refusing') this.enterRefusing();
   }
 
+  /**
+   * The successor has all writes of this node, so their replies are true without a lease. Direct clients must find the
+   * new master anyway, so only proxies get them.
+   */
+  releaseProxies(sessions: Iterable<Session>): void {
+    for (const session of sessions) {
+      if (session.routedVersion === null || session.replyHold === null) continue;
+      session.replyHold.awaitsLease = false;
+      this.waitingSessions.delete(session);
+      this.node.turn.join(session);
+    }
+  }
+
   private doubtGroup(sinceMs: number): void {
     this.isGroupTrusted = false;
     this.doubtedMs = Math.max(this.doubtedMs, sinceMs);

@@ -12,6 +12,8 @@ import type { DataNode } from '../data-node';
 import type { LeaseGuard } from './lease-guard';
 
 export class WriteFreeze {
+  /** The epoch of the last freeze, and the offset that it has reported; null if there was none. */
+  last: { readonly epoch: number; readonly offset: number } | null = null;
   private cancelEnd: (() => void) | null = null;
 
   constructor(
@@ -20,7 +22,7 @@ export class WriteFreeze {
   ) {}
 
   /** Begins or extends the freeze for `durationMs`. Replies to `call` with the end of the stream: its id and offset. */
-  begin(call: Call, durationMs: number): void {
+  begin(call: Call, epoch: number, durationMs: number): void {
     const { node } = this;
     const { replication } = node;
     const { session } = call;
@@ -32,6 +34,7 @@ export class WriteFreeze {
       ...NO_KEYS,
       timeoutMs: 0,
       replyTimeout: (reply) => {
+        this.last = { epoch, offset: replication.offset };
         reply.array(2);
         reply.text(replication.history.id);
         reply.integer(replication.offset);

@@ -108,7 +108,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (controlPlane === null) return call.reply.error(NOT_MANAGED);
     if (isStale(call, controlPlane, controlPlane.group, epoch)) return;
     if (replication.isReplica) return call.reply.error(NOT_A_MASTER);
-    controlPlane.writeFreeze.begin(call, durationMs);
+    controlPlane.writeFreeze.begin(call, epoch, durationMs);
   },
 
   'SLOTCACHE RELEASE'(call) {
