@@ -20,7 +20,7 @@ export interface FloorRules {
  */
 export function isBelowFloor(report: MemberReport, { floor, lineage }: FloorRules, lastSeen: Position | null): boolean {
   if (!floor || isFailpointOn('floor-ignored')) return false;
-  const { stream, offset } = positionOf(report);
+  const { stream, offset } = positionOf(report, lineage);
   if (stream === floor.stream) return offset < floor.offset;
   if (isBefore(lineage, stream, floor.stream)) return true;
   // A stock server that has loaded an append-only file does not know its position.

@@ -331,7 +331,7 @@ export class FailoverMachine {
       if (!isNewerThan(status, this.phaseSinceMs)) return true;
       const other = status.report!;
       if (other.isLoading || other.runId === plan.formerRunId) return true;
-      return positionOf(other).offset >= plan.floor!.offset && !isBelowFloor(other, plan, lastSeen);
+      return positionOf(other, plan.lineage).offset >= plan.floor!.offset && !isBelowFloor(other, plan, lastSeen);
     });
   }
 
@@ -427,7 +427,7 @@ export class FailoverMachine {
   }
 
   private candidate(memberId: string, { member, lastSeen }: FailoverInput): Candidate {
-    return candidateOf(memberId, member(memberId), this.plan.formerMaster, lastSeen);
+    return candidateOf(memberId, member(memberId), this.plan.formerMaster, lastSeen, this.plan.lineage);
   }
 
   private choose(chosen: Candidate, { nowMs }: FailoverInput): void {
@@ -444,7 +444,7 @@ export class FailoverMachine {
       return this.enter('ending', nowMs);
     }
     if (isNewerThan(status, this.phaseSinceMs) && status.report!.role === 'master') {
-      const reached = positionOf(status.report!);
+      const reached = positionOf(status.report!, this.plan.lineage);
       if (reached.stream === stream && reached.offset >= offset) {
         // It may have been restarted since it was chosen, and still has its data.
         this.chosen = { ...this.chosen!, runId: status.report!.runId };
@@ -469,7 +469,8 @@ export class FailoverMachine {
   private end(input: FailoverInput): FailoverWork[] {
     const { memberId, runId, stream, offset } = this.chosen!;
     const { report } = input.member(memberId);
-    const reached = report === null || report.role === 'replica' ? { stream, offset } : positionOf(report);
+    const reached =
+      report === null || report.role === 'replica' ? { stream, offset } : positionOf(report, this.plan.lineage);
     const forkPoint = reached.stream === stream ? reached : { stream, offset };
     return this.throttled('end', memberId, input.nowMs, {
       does: 'end',

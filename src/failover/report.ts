@@ -6,6 +6,7 @@
  * the former one. So two nodes can be compared only if their positions are in the same stream.
  */
 import type { Candidate } from './choose';
+import { isBefore, type ReplicationHistory } from './replication-history';
 
 export interface MemberReport {
   /** Identifies the run of its process. */
@@ -55,9 +56,12 @@ export interface Position {
  * Returns the position of a member's data in the stream of the group's former master. A replica reports that position
  * itself, and so does a node that waits for its role. For a node that was promoted, or restarted as a master from its
  * files, it is the point at which it left that stream.
+ * @param history with it, a deposed master that has not followed its successor yet is recognised. It is still in its own stream
  */
-export function positionOf(report: MemberReport): Position {
-  if (report.role === 'replica' || report.isPending) return { stream: report.stream, offset: report.offset };
+export function positionOf(report: MemberReport, history: ReplicationHistory = []): Position {
+  const isDeposed = isBefore(history, report.stream, history.at(-1)?.stream ?? '');
+  if (report.role === 'replica' || report.isPending || isDeposed)
+    return { stream: report.stream, offset: report.offset };
   return { stream: report.formerStream, offset: report.formerOffset };
 }
 
@@ -96,6 +100,7 @@ export function candidateOf(
   { report, isReachable, isImpaired = false, askedMs }: MemberStatus,
   formerMaster: string,
   lastSeen: LastSeenPosition | null,
+  history: ReplicationHistory = [],
 ): Candidate {
   const { runId, priority, isLoading, isSyncing, isPending, role, masterHost, masterPort } = report!;
   const followsFormerMaster = `${masterHost}:${masterPort}` === formerMaster;
@@ -104,7 +109,7 @@ export function candidateOf(
     isHealthy: isReachable && !isLoading && !isSyncing,
     isImpaired,
     priority,
-    ...positionOf(report!),
+    ...positionOf(report!, history),
     runId,
     isFollower: followsFormerMaster && lastSeen !== null && connectedUntilMs(report!, askedMs) >= lastSeen.askedMs,
     isPromoted: role === 'master' && !isPending,

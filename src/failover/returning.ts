@@ -37,7 +37,7 @@ export function mayReturn(
   if (isFailpointOn('restarted-master-goes-on')) return true;
   const own = positionOf(former);
   const hasNothingMore = (other: MemberReport): boolean => {
-    const position = positionOf(other);
+    const position = positionOf(other, history);
     return position.stream === '' || isBehind(history, position, own);
   };
   if (others.some(({ isLoading }) => isLoading)) return false;
