@@ -4,6 +4,7 @@
 import { expect, test } from 'vitest';
 import { floorOf } from '../../src/config/moves/records';
 import { rounds } from '../rounds';
+import { send } from '../sim/real-nodes/script';
 import { play, SLOT, type VirtualStage } from './virtual-stage';
 
 const FOREIGN = `CLUSTERDOWN Slot ${SLOT} belongs to another group`;
@@ -24,6 +25,42 @@ test('a node that restarts from a file from before a move refuses the slot, and 
     expect(await stage.tell(source, `SLOTCACHE ROUTED ${stage.view.version + 1}`, 'GET {t}a')).toEqual(['OK', null]);
     expect(keysAt(stage, 1)).toBe(0);
   }));
+
+slowTest('a node that has skipped the view in which a slot left counts its keys for a proxy with that view', () =>
+  play({}, async (stage) => {
+    const source = stage.masterOf(1);
+    const controlPlane = source.node.controlPlane!;
+    const follow = controlPlane.view.bind(controlPlane);
+    let routed = '';
+    controlPlane.view = (view) => {
+      if (view.departures.at(0)?.version !== view.version) return follow(view);
+      routed = `SLOTCACHE ROUTED ${view.version}`;
+      stage.request(['MOVE', 'RESUME']);
+    };
+    await stage.viaProxy('SET {t}a 1', 'SET own 1');
+    await stage.move(SLOT, 2);
+    expect(await stage.tell(source, routed, 'DBSIZE')).toEqual(['OK', 1]);
+  }),
+);
+
+slowTest('a proxy does not unblock the client that has the id of its connection after a restart', () =>
+  play({}, async (stage) => {
+    const master = stage.masterOf(1);
+    const replies: string[] = [];
+    const note = (reply: unknown): number => replies.push(String(reply));
+    send(stage.outside, stage.proxies[0].port, [['BLPOP', 'own', 0]], note);
+    await stage.runFor(100);
+    const { id } = [...master.node.sessions.values()].find(({ parked }) => parked !== null)!;
+    master.kill('power');
+    master.start();
+    master.node.nextSessionId = 1000;
+    await stage.recover();
+    master.node.nextSessionId = id;
+    send(stage.outside, master.port, [['BLPOP', 'own', 0]], note);
+    await stage.runFor(2000);
+    expect(replies).toEqual([expect.stringContaining('UNKNOWNOUTCOME')]);
+  }),
+);
 
 slowTest('no deleted key returns from an old file after its slot has come back', () =>
   play({}, async (stage) => {

@@ -23,6 +23,8 @@ export class VirtualNetwork extends SimulatedNetwork {
   /** A time that is added to the latency, by the index of the receiving machine. */
   readonly extraDelaysMs = new Map<number, number>();
   isLocal = true;
+  /** Gives each end of a connection its port. */
+  nextPort = (): number => 1;
   /** Chooses how many of the remaining bytes of a write arrive together. */
   pieceBytes = (remaining: number): number => remaining;
   onWrite: (connection: VirtualConnection, bytes: Uint8Array) => void = () => undefined;
@@ -122,6 +124,7 @@ class Port implements SocketHost {
 }
 
 export class VirtualConnection implements Connection, SocketEvents {
+  readonly localAddress: string;
   handler!: ConnectionHandler;
   peer!: VirtualConnection;
   opened?: () => void;
@@ -134,10 +137,8 @@ export class VirtualConnection implements Connection, SocketEvents {
   private isPaused = false;
   private isFinished = false;
 
-  constructor(readonly host: Host) {}
-
-  get localAddress(): string {
-    return `${this.host.name}:1`;
+  constructor(readonly host: Host) {
+    this.localAddress = `${host.name}:${host.network.nextPort()}`;
   }
 
   get remoteAddress(): string {

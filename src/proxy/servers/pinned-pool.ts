@@ -12,7 +12,7 @@ import type { ProxyNode } from '../proxy-node';
 import { mayHaveFailedOver, type Backend } from './backend';
 import { epochOf, IDENTIFY, loginOf, routedOf } from './link';
 import { afterAwake, mayBeBusy } from './patience';
-import { integerOf } from './replies';
+import { integerOf, isError } from './replies';
 import { RETRY_AFTER_MS } from './retries';
 import { SideLink } from './side-link';
 
@@ -27,6 +27,8 @@ const RETIRE_MS_MAX = 1000;
 export class PinnedLink extends SideLink {
   /** Its CLIENT ID at the server; null if the server does not tell it. */
   clientId: number | null = null;
+  /** The control link over which that id is known to mean this connection. A server that restarts uses it again. */
+  control: SideLink | null = null;
   /** It is closed when it is released. */
   isRetired = false;
   /** The view is not in force until it is closed. */
@@ -83,6 +85,16 @@ export class PinnedLink extends SideLink {
 
   override checkTimeout(nowMs: number): void {
     if (!this.isWithheld && (this.isRetired || !this.isBlocked)) super.checkTimeout(nowMs);
+  }
+
+  /** Asks over a new control link whether the server still has this connection. If not, its id is forgotten. */
+  checkClientId(control: SideLink, done: () => void): void {
+    const { identity } = this.link;
+    control.request(['CLIENT', 'LIST', 'ID', this.clientId!], (reply) => {
+      if (identity !== null && !isError(reply) && !reply.includes(` addr=${identity.address} `)) this.clientId = null;
+      this.control = control;
+      done();
+    });
   }
 
   closeSoon(): void {
@@ -184,9 +196,10 @@ export class PinnedPool {
     const unblock = (): void => {
       if (link.isClosed || !link.isBlocked) return;
       if (link.clientId === null) return link.finish();
-      sideLinks
-        .controlOf(link.member)
-        .request(['CLIENT', 'UNBLOCK', link.clientId], () => world.timers.after(RETRY_AFTER_MS, unblock));
+      const control = sideLinks.controlOf(link.member);
+      const again = (): unknown => world.timers.after(RETRY_AFTER_MS, unblock);
+      if (control === link.control) control.request(['CLIENT', 'UNBLOCK', link.clientId], again);
+      else link.checkClientId(control, again);
     };
     unblock();
   }
@@ -224,13 +237,8 @@ export class PinnedPool {
     }
   }
 
-  /** The connection to this server was lost. */
   retireAllTo({ id }: Member): void {
-    for (const link of this.servers.get(id)?.all ?? []) {
-      // A machine that has restarted resets a connection only when it gets bytes on it.
-      if (link.isBlocked && !link.isRetired) link.request(['PING']);
-      this.retire(link);
-    }
+    for (const link of this.servers.get(id)?.all ?? []) this.retire(link);
   }
 
   closeIdle(nowMs: number): void {
@@ -263,7 +271,7 @@ export class PinnedPool {
     link.request(['CLIENT', 'ID'], (reply) => {
       if (link.isClosed) return found(unreachable(backend.id));
       link.clientId = integerOf(reply);
-      this.node.sideLinks.controlOf(link.member);
+      link.control = this.node.sideLinks.controlOf(link.member);
       found(link);
     });
   }

@@ -67,6 +67,9 @@ export class Cluster<Swarm extends Layout = Layout> {
   ) {
     const peers = CONFIGS.map((id) => `${id}@${HOST}:${id}`);
     this.network = new VirtualNetwork(this.time, random, layout.latencyMs);
+    // A proxy tells its connections apart by their addresses.
+    let ports = 0;
+    this.network.nextPort = () => ++ports;
     this.outside = this.network.newHost(0);
     this.configs = CONFIGS.map(
       (id) =>

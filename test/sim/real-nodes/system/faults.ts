@@ -229,14 +229,14 @@ function fillDisk(scene: Scene): void {
 
 /** The config servers reach the node, but it does not reach them. */
 function misconfigure(scene: Scene): void {
-  const { host, machine, node, settings } = scene.victim as Server;
+  const { host, machine, node } = scene.victim as Server;
   const use = (addresses: readonly string[]): void =>
     machine.run(() => node.settings.assign({ 'config-servers': addresses }));
   scene.availability.harm(scene.victim);
   use([`${HOST}:${UNUSED_PORT}`]);
   for (const each of host.connections)
     if (scene.cluster.configs.some((config) => config.host === each.peer.host)) machine.run(() => each.reset());
-  scene.atEnd(() => use(settings['config-servers']!));
+  scene.atEnd(() => use(scene.cluster.configs.map(({ address }) => address)));
   scene.expectFailover('unwritable-after-ms', 'switch-timeout-ms', 'lease-ms');
 }
 

@@ -128,6 +128,15 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
 /** Plans that need no deliberate bug: each is aimed at a seam that few seeds reach. */
 export const SEAMS: Readonly<Record<string, Partial<Plan>>> = {
   'a switch with a write quorum': aimed([{ action: 'switch' }], { hasQuorum: true }),
+  'a new master that loses its data before the former one follows it': aimed(
+    [
+      { action: 'kill', victim: 'last replica', forMs: 600 },
+      { action: 'switch', afterMs: 200 },
+      { action: 'cut from configs', victim: 'replica', moment: 'promotion', forMs: 300 },
+      { action: 'kill' },
+    ],
+    { files: 'none', priorities: [100, 100, 100] },
+  ),
   'a master that reaches no config server': aimed([{ action: 'wrong config servers', forMs: 9500 }]),
   'config servers that return from a partition': {
     ...aimed([{ action: 'isolate configs', forMs: 4000 }]),

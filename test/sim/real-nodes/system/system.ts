@@ -16,6 +16,7 @@ import type { Reply } from '../../../../src/resp';
 import type { DataNode } from '../../../../src/server';
 import { demand } from '../../../../src/sim/violation';
 import { routesOutside } from '../../../../src/slots';
+import type { VirtualConnection } from '../../virtual-network';
 import { Cluster, GROUPS, type Print, type RealVerdict } from '../cluster';
 import { listAt, valueAt, type Process } from '../process';
 import { send, type Words } from '../script';
@@ -171,7 +172,7 @@ export class System {
     let last = { obstacle: '', atMs: time.nowMs };
     await cluster.waitOut(() => {
       for (const each of cluster.all) this.revive(each);
-      const obstacle = this.goals.at(0) ?? cluster.ailment ?? this.runningOperation;
+      const obstacle = this.goals.at(0) ?? cluster.ailment ?? this.runningOperation ?? this.halfOpenConnection;
       if (obstacle !== null) last = { obstacle, atMs: time.nowMs };
       return time.nowMs < last.atMs + STEADY_MS ? last.obstacle : workload.waitingSince(last.atMs + STEADY_MS);
     }, RECOVERY_MS_MAX);
@@ -180,6 +181,15 @@ export class System {
     workload.endEpisode();
     this.availability.clear();
     cluster.trace('WELL');
+  }
+
+  /** A proxy notices only at its next heartbeat that a server has lost its connections. */
+  private get halfOpenConnection(): string | null {
+    const { proxies, servers } = this.cluster;
+    const isDead = ({ peer }: VirtualConnection): boolean =>
+      !peer.host.machine.isUp && servers.some(({ port }) => port === peer.host.machine.index);
+    const proxy = proxies.find(({ host }) => host.connections.some(isDead));
+    return proxy === undefined ? null : `${proxy.name} keeps a connection to a process that has ended`;
   }
 
   private get runningOperation(): string | null {

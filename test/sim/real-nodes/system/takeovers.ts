@@ -104,7 +104,10 @@ export class Takeovers {
       if (copies.get(next.node)!.has(write) || write.loss !== null) continue;
       const holders = new Set(runs.filter(({ node }) => copies.get(node)!.has(write)).map(({ server }) => server));
       const keepers = cluster.servers.filter(
-        (server) => holders.has(server) && mustKeep(server, write, (node) => copies.get(node)!.has(write)),
+        (server) =>
+          holders.has(server) &&
+          cluster.state.members.has(server.address) &&
+          mustKeep(server, write, (node) => copies.get(node)!.has(write)),
       );
       const rule = isPlanned ? 'F4' : this.brokenRule(write, keepers, former.server, next.server);
       const names = [...holders].map(({ name }) => name).join(', ');
