@@ -219,6 +219,7 @@ test('PROXY LIST has the fields of its type; the compiler checks the other repli
     'lease-left-ms': expect.any(Number) as number,
     version: expect.any(Number) as number,
     'renewed-ms-ago': expect.any(Number) as number,
+    problem: '',
   };
   expect(await control('PROXY', 'LIST')).toEqual([row, row]);
 });
