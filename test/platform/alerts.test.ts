@@ -71,6 +71,9 @@ async function unmatched(prometheus: string, sinceMs: number): Promise<string[]>
   const onlyOfRealHosts = ofRealHosts.filter((name) => !data.some((labels) => labels['__name__'] === name));
   // The proxies have had another error than those that the rule selects.
   const series: Labels[] = data.map((labels) => ({ ...labels, ...('err' in labels && { err: 'CLUSTERDOWN' }) }));
+  // No server has been unfit.
+  const states = data.filter((labels) => labels['__name__'] === 'slotcache_config_node_state' && 'state' in labels);
+  series.push(...states.map((labels) => ({ ...labels, state: 'no-lease' })));
   const missing = RULES.flatMap(({ expr }) => parsePromql(expr).selectors)
     .filter(({ name, matches }) => !series.some((labels) => labels['__name__'] === name && matches(labels)))
     .map(({ name }) => name)

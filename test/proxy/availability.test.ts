@@ -38,6 +38,27 @@ test('without a lease, servers with an id are used, and others if the setting sa
   withFailpoint('proxy-stops-without-lease', () => expect(serves()).toEqual(['', false]));
 });
 
+test.each([
+  ['group', 'group', true],
+  ['config', 'config', true],
+  ['group', 'silent', true],
+  ['config', 'silent', false],
+  ['none', 'silent', false],
+])('without a lease, and with masters whose leases are %s and %s, the proxy is ready: %s', (first, second, isReady) => {
+  const { a, cluster } = start();
+  const infoOf = (source: string): string | null => {
+    const text = `role:master\r\nslotcache_lease_source:${source}\r\n`;
+    return source === 'silent' ? null : `$${text.length}\r\n${text}`;
+  };
+  a.replies['INFO'] = infoOf(first);
+  cluster.c.replies['INFO'] = infoOf(second);
+  cluster.config.die();
+  const metrics = proxyMetrics(cluster.proxy);
+  cluster.time.timers.every(500, () => void metrics.isReady());
+  cluster.pass(3200);
+  expect(metrics.isReady()).toBe(isReady);
+});
+
 test('config servers of another cluster are shown and ignored', () => {
   const { client, cluster } = start();
   cluster.grant('', 'theirs');

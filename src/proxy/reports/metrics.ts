@@ -6,6 +6,7 @@ import { crc32 } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
 import { COMMAND_CLASSES, Durations } from './durations';
+import { Readiness } from './readiness';
 
 const PREFIX = 'slotcache_proxy_';
 type ProxySample = Sample<ShortName<typeof PREFIX>>;
@@ -24,11 +25,9 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
     ...readSamples(node),
     ...durationSamples(durations),
   ];
+  const readiness = new Readiness(node);
   return {
-    isReady: () =>
-      node.mayServe
-        ? node.router.view.groups.length > 0
-        : node.backends.masters.some(({ id }) => node.fence.allows(id)),
+    isReady: () => readiness.check(),
     isDraining: () => node.drain.isLeaving,
     samples: () => all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels]),
     latency: {
