@@ -57,6 +57,9 @@ test.each([
   cluster.time.timers.every(500, () => void metrics.isReady());
   cluster.pass(3200);
   expect(metrics.isReady()).toBe(isReady);
+  a.replies['INCR'] = '-CLUSTERDOWN Slot 1 belongs to another group';
+  cluster.ask(cluster.client(), WRITE, 8000);
+  expect(metrics.isReady(), 'after it has missed a move').toBe(isReady && first !== 'config');
 });
 
 test('config servers of another cluster are shown and ignored', () => {

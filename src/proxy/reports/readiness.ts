@@ -4,6 +4,7 @@
  * A proxy without a lease cannot know whether the config servers are down, or it is cut off and other proxies do better.
  * So it asks the masters, once for each check. It is ready if all of them take writes. If some do not, it stays ready
  * only while at least half do and none hears a config server, because then probably no proxy does better.
+ * If masters that hear a config server keep refusing its commands, its view is too old, and it waits for a lease.
  */
 import { infoField } from '../../metrics';
 import type { Member } from '../../slots';
@@ -20,6 +21,8 @@ interface Probe {
 
 export class Readiness {
   private readonly probes = new Map<string, Probe>();
+  private refusals = 0;
+  private checksWithRefusals = 0;
 
   constructor(private readonly node: ProxyNode) {}
 
@@ -27,13 +30,24 @@ export class Readiness {
     const { backends, fence, mayServe, router } = this.node;
     if (mayServe) {
       this.probes.clear();
+      this.checksWithRefusals = 0;
       return router.view.groups.length > 0;
     }
     const { masters } = backends;
     const probes = masters.filter(({ id }) => fence.allows(id)).map((master) => this.ask(master));
     const working = probes.filter(({ misses }) => misses <= MISSES_MAX);
-    const needed = working.some(({ hearsConfigServers }) => hearsConfigServers) ? masters.length : masters.length / 2;
-    return working.length > 0 && working.length >= needed;
+    if (working.some(({ hearsConfigServers }) => hearsConfigServers))
+      return working.length === masters.length && !this.isRefused();
+    return working.length > 0 && working.length >= masters.length / 2;
+  }
+
+  /** Once true it stays so, because a proxy that gets no clients gets no refusals either. */
+  private isRefused(): boolean {
+    if (this.checksWithRefusals > MISSES_MAX) return true;
+    const { refused } = this.node.statistics.retries;
+    this.checksWithRefusals = refused > this.refusals ? this.checksWithRefusals + 1 : 0;
+    this.refusals = refused;
+    return false;
   }
 
   private ask(master: Member): Probe {
