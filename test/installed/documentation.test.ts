@@ -17,7 +17,7 @@ const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'docs/CONTROL.md': /^OK$/,
   'docs/REPLICATION.md': /^master$/,
   'docs/DUAL-WRITE.md': /^done/,
-  'docs/MOVING.md': /moves done/,
+  'docs/MOVING.md': /^9 +0 +- +idle/,
   'docs/PLATFORM.md': /^OK$/,
   'docs/reference/cachectl.md': /--help/,
   'docs/reference/http-api.md': /"name":"orders"/,
