@@ -19,6 +19,8 @@ import { Server, type Process } from '../process';
 const HELD_MS_MAX = 4000;
 const REPLY_MS_MAX = 1000;
 const PROMOTION_MS_MAX = 1000;
+/** A config server that has stalled tolerates up to twice `down-after-ms` more silence. That fades at this rate. */
+const PATIENCE_FADE_MS = 4000;
 
 /** `stop` is SIGTERM of a master that has a replica, and `change` a switch or a change of the members. */
 type Trouble = 'master' | 'replica' | 'stop' | 'change' | 'delay';
@@ -34,8 +36,14 @@ export class Availability {
   private readonly delaysMs = new Map<Process, number>();
   private hasDualWrite = false;
   private hasChangedSides = false;
+  /** When a config server was last seen paused. */
+  private stalledMs = -Infinity;
 
-  constructor(private readonly cluster: Cluster) {}
+  constructor(private readonly cluster: Cluster) {
+    cluster.afterEvent = () => {
+      for (const { machine } of cluster.configs) if (machine.isPaused) this.stalledMs = cluster.time.nowMs;
+    };
+  }
 
   /** The cluster is well, and all commands of the time before have their replies. */
   clear(): void {
@@ -103,7 +111,9 @@ export class Availability {
   /** The victim has just been harmed for `durationMs`, in a way that must be noticed within `detectionMs`. */
   expectFailover(victim: Process, detectionMs: number, durationMs: number): void {
     const { cluster } = this;
-    const limitMs = detectionMs * (1 + cluster.layout.clockSpread) + PROMOTION_MS_MAX;
+    const calmMs = cluster.time.nowMs + detectionMs - this.stalledMs;
+    const patienceMs = 2 * cluster.state.settings['down-after-ms'] * Math.exp(-calmMs / PATIENCE_FADE_MS);
+    const limitMs = (detectionMs + patienceMs) * (1 + cluster.layout.clockSpread) + PROMOTION_MS_MAX;
     const group = GROUPS.find((each) => cluster.masterOf(each) === victim);
     if (group === undefined || durationMs < limitMs || cluster.membersOf(group, 'replica').length === 0) return;
     cluster.time.after(limitMs, () => {

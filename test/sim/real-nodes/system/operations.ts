@@ -162,8 +162,9 @@ function loseControlPlane(scene: Scene): void {
     if (cluster.leader?.node.plane.state.clusterId === cluster.state.clusterId) return true;
     cluster.request(['CLUSTER', 'RECOVER', ...cluster.state.members.keys(), ...options], (answer) => {
       if (answer.kind === 'value' || cluster.time.nowMs < scene.system.faultsEndMs + FORCE_AFTER_MS) return;
-      // No node may have a view any more, or none can tell how a change of sides has ended.
-      if (/has no view|the dual write may have left/.test(answer.text))
+      // No node may have a view any more, or none can tell how a move or a change of sides has ended.
+      scene.system.mayHaveStrays ||= answer.text.includes('may have given its slots');
+      if (/has no view|may have given its slots|the dual write may have left/.test(answer.text))
         options = ['VIEW', JSON.stringify(cluster.view), 'FORCE'];
     });
     return false;

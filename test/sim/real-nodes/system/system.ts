@@ -76,6 +76,8 @@ export class System {
   readonly cutsEndMs = new Map<string, number>();
   faultsEndMs = 0;
   addedServers = 0;
+  /** A forced recovery has kept the copy of an unfinished move, because it could have been the only one. */
+  mayHaveStrays = false;
   private readonly archive: { readonly ledger: Ledger; readonly key: string };
 
   constructor(readonly cluster: Cluster) {
@@ -245,6 +247,7 @@ export class System {
     cluster.probes.saw('sides compared', otherSide.length);
     for (const server of [...cluster.servers, ...otherSide]) {
       const isCopy = server === cluster.external || server.group === cluster.ownerOf(ledger.tag);
+      if (!isCopy && this.mayHaveStrays) continue;
       const difference = (): string | null =>
         contentAt(server.node) === (isCopy ? contentAt(primary) : '')
           ? null
