@@ -8,6 +8,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from '../src/base';
+import { nodeFlags } from '../src/daemon/node-flags';
 import { connectTo } from './config-trio';
 import { KEYS, Lockstep, onOneCore } from './lockstep';
 import { BenchError, freePort, ServerProcess } from './processes';
@@ -49,6 +50,8 @@ export async function benchBuilds(options: Options): Promise<Report> {
   const { against, calibrate, quick } = options;
   if (against === undefined)
     throw new BenchError('the bench "builds" needs --against, a built checkout of another version');
+  // An older daemon does not choose its threads by itself, and V8 compiles at another pace with more of them.
+  process.env.NODE_OPTIONS ??= nodeFlags().join(' ');
   const roots = [calibrate ? against : '.', against];
   const endMs = performance.now() + (quick ? 0 : BUDGET_MS);
   const starts: Sample[][] = [];
