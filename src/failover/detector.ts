@@ -14,7 +14,7 @@
  *
  * Opinions of others count only for `freshMs` after they arrived, so those of an observer that is cut off expire.
  *
- * A master that was just promoted may be busy with the promotion, so its silence counts only after twice the time.
+ * A master that was just promoted may be busy with the promotion, so its silence counts only after up to twice the time.
  * (Sentinel, without such a grace period, promotes twice in 6 of 7 incidents at 300 ms.) A refused connection needs
  * no grace period: the process is gone.
  */
@@ -61,8 +61,8 @@ interface ReceivedOpinions {
   readonly opinions: ReadonlyMap<string, DownOpinion>;
 }
 
-/** The grace period of a new master, as a multiple of `downAfterMs`. */
-const GRACE_FACTOR = 2;
+/** The most that the grace period of a new master adds to `downAfterMs`, so that its loss is noticed in time too. */
+const GRACE_MS_MAX = 1000;
 
 export class Detector {
   private readonly nodes = new Map<string, Observation>();
@@ -111,7 +111,7 @@ export class Detector {
   promoted(memberId: string, nowMs: number): void {
     const node = this.nodes.get(memberId);
     if (node === undefined || isFailpointOn('second-failover-of-fresh-master')) return;
-    node.graceUntilMs = nowMs + GRACE_FACTOR * this.rules.downAfterMs;
+    node.graceUntilMs = nowMs + this.rules.downAfterMs + Math.min(this.rules.downAfterMs, GRACE_MS_MAX);
     node.promotedMs = nowMs;
   }
 

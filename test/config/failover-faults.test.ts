@@ -2,8 +2,9 @@
  * Faults that a cluster of level 1 tells apart: leases of groups, wrong nodes, busy, lost and unwritable masters, and
  * members that lack moved keys. One config server decides alone here.
  */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { CacheError } from '../../src/base';
+import { setFailpoint } from '../../src/base/failpoints';
 import { movesOf } from '../../src/config/moves/records';
 import { FakeHost, type FakeServer } from './fake-host';
 
@@ -181,16 +182,21 @@ describe('a master is replaced', () => {
     expect(after(3500, 2)).toBe(servers[3].id);
   });
 
-  test('if two are silent at once, and again within the interval unless it still renews', () => {
-    const { host, servers, after } = cluster([3, 3]);
-    servers[0].health = servers[3].health = 'frozen';
-    expect([after(3500), after(0, 2)]).toEqual([servers[1].id, servers[4].id]);
-    for (const i of [1, 4]) Object.assign(servers[i + 1], { stream: servers[i].stream, master: servers[i].id });
-    after(4000);
-    servers[1].health = servers[4].health = 'frozen';
-    host.time.timers.every(500, () => host.leases.renewServer(servers[4].runId, 0));
-    expect([after(3500), after(0, 2)]).toEqual([servers[2].id, servers[4].id]);
-  });
+  test.each([null, 'anti-flap-ignored'])(
+    'if two are silent at once, and again within the interval unless it still renews (failpoint %s)',
+    (failpoint) => {
+      setFailpoint(failpoint);
+      onTestFinished(() => setFailpoint(null));
+      const { host, servers, after } = cluster([3, 3]);
+      servers[0].health = servers[3].health = 'frozen';
+      expect([after(3500), after(0, 2)]).toEqual([servers[1].id, servers[4].id]);
+      for (const i of [1, 4]) Object.assign(servers[i + 1], { stream: servers[i].stream, master: servers[i].id });
+      after(4000);
+      servers[1].health = servers[4].health = 'frozen';
+      host.time.timers.every(500, () => host.leases.renewServer(servers[4].runId, 0));
+      expect([after(3500), after(0, 2)]).toEqual([servers[2].id, servers[failpoint === null ? 4 : 5].id]);
+    },
+  );
 });
 
 describe('a master that cannot write', () => {
