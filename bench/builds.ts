@@ -162,10 +162,15 @@ async function measureCase(
   round: number,
 ): Promise<number[][]> {
   const cpuOf = ({ masters, proxy }: Side): number[] => [...masters, proxy].map((each) => each.cpuMicros());
-  const before = sides.map(cpuOf);
-  for (const load of inTurn(loads, round)) await load.send(BATCHES_PER_TURN);
   const count = BATCHES_PER_TURN * CLIENTS * pipeline;
-  return sides.map((side, i) => cpuOf(side).map((micros, j) => (micros - before[i][j]) / count));
+  const results: number[][] = [];
+  for (const i of inTurn([0, 1], round)) {
+    // What a process does during the turn of the other build is no cost of its operations.
+    const before = cpuOf(sides[i]);
+    await loads[i].send(BATCHES_PER_TURN);
+    results[i] = cpuOf(sides[i]).map((micros, j) => (micros - before[j]) / count);
+  }
+  return results;
 }
 
 async function startSide(root: string): Promise<Side> {
