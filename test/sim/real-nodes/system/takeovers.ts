@@ -128,7 +128,11 @@ export class Takeovers {
     if (keepers.length === 0) return null;
     if (write.arrival === 'move') return 'M2';
     if (keepers.includes(next)) return 'durability';
-    if (write.settledMs < Infinity) return 'F4';
+    // A priority outranks an offset, also after a loss of power has taken the last writes of the preferred replica.
+    const end = next.ended.at(-1);
+    const wasUnsynced = end?.ending === 'power' && Math.abs(end.atMs - write.settledMs) < UNSYNCED_MS_MAX;
+    const isPreferred = keepers.every((each) => each !== former && each.priority > next.priority);
+    if (write.settledMs < Infinity && !(wasUnsynced && isPreferred)) return 'F4';
     const isBetter = (server: Server): boolean =>
       server !== former &&
       this.availability.isUndisturbed(server) &&
