@@ -219,6 +219,13 @@ test('no process becomes two members, but a replica can change its address', () 
   expect(outcome.accepted && outcome.state.members.get('g1:3')!.runId).toBe('');
 });
 
+test('the copy at a restarted target is removed if the source has seen no hold', () => {
+  const { plane, recover, servers } = lost(HELD.with({ moves: [{ ...HELD.moves[0], hold: 0 }] }));
+  Object.assign(servers['g2:1'].info, RESTARTED);
+  recover();
+  expect(plane.state.view).toMatchObject({ moves: [], leftovers: [{ group: 2, slots: '0-3' }] });
+});
+
 test('a target keeps its own keys if the copy had not begun', () => {
   const { plane, recover } = lost(HELD.with({ moves: [{ ...HELD.moves[0], hold: 0, mayCopy: false }] }));
   expect(recover()).toMatchObject({ groups: 2 });

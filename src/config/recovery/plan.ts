@@ -138,7 +138,10 @@ function withoutAttempts(
   isCertain: boolean,
 ): { view: ClusterView; doubts: string[] } {
   const isKnown = (group: number): boolean => isCertain || informed.includes(group);
-  const copied = view.moves.filter(({ target }) => informed.includes(target));
+  // If no node knows of a hold, the slots have stayed, and a source that is at work still has all their keys.
+  const copied = view.moves.filter(
+    ({ hold, source, target }) => informed.includes(target) || (isCertain && hold === 0 && informed.includes(source)),
+  );
   const leftovers = view.groups.flatMap(({ id: group }) => {
     const copies = copied.flatMap(({ mayCopy, slots, target }) =>
       mayCopy && target === group ? parseSlots(slots) : [],
@@ -146,7 +149,7 @@ function withoutAttempts(
     const slots = slotsText([...view.leftoversOf(group), ...copies]);
     return slots !== '' && isKnown(group) ? [{ group, slots }] : [];
   });
-  const open = view.moves.filter((move) => !copied.includes(move) && (move.hold !== 0 || !isCertain));
+  const open = view.moves.filter((move) => !copied.includes(move));
   return {
     view: view.with({ moves: [], leftovers, departures: view.departures.filter(({ group }) => isKnown(group)) }),
     doubts: open.map(
