@@ -19,6 +19,16 @@ export { spread, type Move } from './plan';
 export { batchesOf, planByCount, planBySize, type GroupShare } from './plan';
 export { parseSlots, slotsText } from './slot-list';
 export { holdMsMax, type Departure, type Leftovers, type SlotMove } from './moves';
+export {
+  CROSS_SLOT_USES,
+  DATABASE_MODES,
+  DatabaseModes,
+  DATABASES_WITH_MODE_MAX,
+  NO_HOME,
+  type CrossSlotUse,
+  type DatabaseEntry,
+  type DatabaseMode,
+} from './databases';
 export { JOB_QUEUE_RULES, SlotRules } from './rules';
 export {
   DUAL_WRITE_MODES,

@@ -6,6 +6,7 @@
  * they are consistent. Unknown properties are ignored, so that an older proxy can follow a newer
  * control plane. Any fault raises a CacheError BAD_VIEW that names the path of the value.
  */
+import { CROSS_SLOT_USES, DATABASE_MODES, type DatabaseEntry, type DatabaseMode } from './databases';
 import { DUAL_WRITE_MODES, DUAL_WRITE_PHASES, type DualWrite } from './dual-write';
 import type { Departure, Leftovers, SlotMove } from './moves';
 import { parseSlots, slotsText } from './slot-list';
@@ -36,6 +37,7 @@ export interface ViewParts {
   readonly slots: readonly SlotRange[];
   /** See SlotRules. */
   readonly rules?: readonly string[];
+  readonly databases?: readonly DatabaseEntry[];
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users?: readonly string[];
   readonly dualWrite?: DualWrite | null;
@@ -52,6 +54,7 @@ export interface ViewParts {
 /** An owner needs at least one slot, so more groups than slots make no sense. */
 export const GROUPS_MAX = SLOT_COUNT;
 export const USERS_MAX = 1000;
+export const DATABASE_ENTRIES_MAX = 4096;
 /** Longest JSON text that is parsed as a view; {@link GROUPS_MAX} full groups fit twice. */
 export const VIEW_CHARS_MAX = 64 * 1024 * 1024;
 
@@ -65,6 +68,7 @@ export function readViewParts(source: unknown): ViewParts {
     groups: list(view['groups'], 'groups', GROUPS_MAX).map(readGroup),
     slots: list(view['slots'], 'slots', SLOT_COUNT).map(readRange),
     rules: texts(view['rules'], 'rules'),
+    databases: list(view['databases'] ?? [], 'databases', DATABASE_ENTRIES_MAX).map(readDatabase),
     users: texts(view['users'], 'users'),
     dualWrite: view['dualWrite'] === undefined ? null : readDualWrite(record(view['dualWrite'], 'dualWrite')),
     held: list(view['held'] ?? [], 'held', SLOT_COUNT).map(readRange),
@@ -102,6 +106,28 @@ function readMember(value: unknown, path: string): MemberParts {
     // `makeMember` checks this word.
     role: text(member['role'], `${path}.role`) as Role,
     ...(member['node'] !== undefined && { node: text(member['node'], `${path}.node`) }),
+  };
+}
+
+function readDatabase(value: unknown, index: number): DatabaseEntry {
+  const path = `databases[${index}]`;
+  const { change, database, home, mayDivide, mode, since, uses } = record(value, path);
+  const modeOf = (word: unknown): DatabaseMode =>
+    DATABASE_MODES.find((each) => each === word) ?? refuse(`${path} has an unknown mode`);
+  const next = record(change ?? {}, `${path}.change`);
+  const examples = Object.entries(record(uses ?? {}, `${path}.uses`))
+    .filter(([use]) => CROSS_SLOT_USES.some((each) => each === use))
+    .map(([use, example]) => [use, text(example, `${path}.uses`)] as const);
+  return {
+    database: number(database, `${path}.database`),
+    mode: modeOf(mode),
+    ...(home !== undefined && { home: number(home, `${path}.home`) }),
+    ...(since !== undefined && { since: number(since, `${path}.since`) }),
+    ...(change !== undefined && {
+      change: { mode: modeOf(next['mode']), version: number(next['version'], `${path}.change.version`) },
+    }),
+    ...(examples.length > 0 && { uses: Object.fromEntries(examples) }),
+    ...(mayDivide === true && { mayDivide }),
   };
 }
 

@@ -18,6 +18,7 @@
  *
  * If a change would violate these rules, it is refused with a CacheError BAD_VIEW that gives the reason.
  */
+import { DatabaseModes } from './databases';
 import { externalGroupOf, type DualWrite } from './dual-write';
 import {
   groupId,
@@ -35,7 +36,15 @@ import type { Departure, Leftovers, SlotMove } from './moves';
 import { SlotRules } from './rules';
 import { parseSlots } from './slot-list';
 import { SLOT_COUNT, type SlotId } from './slot-of';
-import { GROUPS_MAX, readViewParts, USERS_MAX, type SlotRange, type ViewParts, type ViewSettings } from './view-text';
+import {
+  DATABASE_ENTRIES_MAX,
+  GROUPS_MAX,
+  readViewParts,
+  USERS_MAX,
+  type SlotRange,
+  type ViewParts,
+  type ViewSettings,
+} from './view-text';
 
 /** Used instead of a group number for slots without an owner. */
 export const GROUP_NONE = -1;
@@ -55,6 +64,9 @@ export class ClusterView {
   readonly settings: ViewSettings;
   readonly groups: readonly Group[];
   readonly rules: SlotRules;
+  readonly databases: DatabaseModes;
+  /** The group that owns all slots; null if there is none. */
+  readonly soleOwner: Group | null;
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users: readonly string[];
   readonly dualWrite: DualWrite | null;
@@ -82,10 +94,13 @@ export class ClusterView {
     if (!Number.isSafeInteger(version) || version < 0) refuse(`a view cannot have the version ${version}`);
     if (groups.length > GROUPS_MAX) refuse(`a view has at most ${GROUPS_MAX} groups`);
     if (users.length > USERS_MAX) refuse(`a cluster has at most ${USERS_MAX} users`);
+    if ((parts.databases?.length ?? 0) > DATABASE_ENTRIES_MAX)
+      refuse(`a view describes at most ${DATABASE_ENTRIES_MAX} databases`);
     this.version = version;
     this.cluster = parts.cluster ?? '';
     this.settings = parts.settings ?? {};
     this.rules = new SlotRules(rules);
+    this.databases = new DatabaseModes(parts.databases);
     this.users = users;
     this.groups = Object.freeze(groups.map(makeGroup).sort((a, b) => a.id - b.id));
     const groupByMember = new Map<string, GroupId>();
@@ -100,6 +115,7 @@ export class ClusterView {
       }
     }
     for (const range of [...slots, ...held]) this.assign(range);
+    this.soleOwner = this.owners.every((owner) => owner === this.owners[0]) ? this.group(this.owners[0]) : null;
     this.moves = moves;
     this.leftovers = leftovers;
     this.departures = (parts.departures ?? []).filter(({ group }) => this.group(group)?.master != null);
@@ -140,6 +156,7 @@ export class ClusterView {
       })),
       slots: this.ranges(),
       ...(this.rules.texts.length > 0 ? { rules: this.rules.texts } : {}),
+      ...(this.databases.entries.length > 0 ? { databases: this.databases.entries } : {}),
       ...(this.users.length > 0 ? { users: this.users } : {}),
       ...(this.dualWrite === null ? {} : { dualWrite: this.dualWrite }),
       ...(this.moves.length > 0 ? { moves: this.moves } : {}),
@@ -156,6 +173,11 @@ export class ClusterView {
   /** The group with that number, or null. */
   group(id: number): Group | null {
     return this.groupsById.get(id) ?? null;
+  }
+
+  /** The slot of the key in `buffer[start, end)`, by the mode of its database and the slot rules. Allocates nothing. */
+  slotOf(database: number, buffer: Uint8Array, start: number, end: number): SlotId {
+    return this.databases.slotOf(database, this.rules.slotOf(buffer, start, end));
   }
 
   /** The group that owns the slot, or null. */

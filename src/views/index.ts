@@ -37,3 +37,4 @@ export {
 } from './settings';
 export { StoredView } from './stored-view';
 export { ViewLink, type ViewFollower } from './view-link';
+export { CrossSlotUses, EXAMPLE_CHARS_MAX } from './cross-slot-uses';

@@ -45,6 +45,12 @@ export const CLUSTER_SETTINGS = {
     most: 1,
     does: '1: a cache-server refuses keys of other groups from direct clients too, and not only from proxies.',
   },
+  'strict-scripts': {
+    initial: 0,
+    least: 0,
+    most: 1,
+    does: '1: a script gets an error for an undeclared key of another group. 0: that is only counted and logged.',
+  },
   'lag-limit-bytes': {
     initial: 0,
     least: 0,
@@ -126,6 +132,7 @@ export const DEFAULT_CLUSTER_SETTINGS = Object.fromEntries(
 export const NEW_CLUSTER_SETTINGS = {
   'down-after-ms': 3000,
   'strict-slots': 1,
+  'strict-scripts': 1,
   'move-may-evict': 0,
 } satisfies Partial<ClusterSettings>;
 

@@ -5,7 +5,7 @@
  * in the state is raised only when all config servers know it (peers/level-keeper.ts), and they can be upgraded in any
  * order.
  *
- *     level 1   identities of nodes, leases of groups, settings in the view, recovery
+ *     level 1   identities of nodes, leases of groups, settings in the view, recovery, modes of databases
  */
 import { CacheError } from '../../base';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettingName, type ClusterSettings } from './cluster-settings';
@@ -26,6 +26,7 @@ const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['busy-limit-ms', 1],
   ['unwritable-after-ms', 1],
   ['strict-slots', 1],
+  ['strict-scripts', 1],
   ['move-may-evict', 1],
 ]);
 
