@@ -151,6 +151,9 @@ export const PROXY_SETTINGS = {
   'hold-when-broken': yesNo(true, {
     does: 'Whether commands for an unreachable server wait for a new view. Applies only with `config-servers`.',
   }),
+  'unknown-outcome': oneOf('error', ['error', 'close'], {
+    does: 'What a client gets if its write may or may not have run: `-UNKNOWNOUTCOME`, or a closed connection, as always in a whole database.',
+  }),
   'serve-without-lease': yesNo(false, {
     does: 'Uses stock servers and a dual write without a lease too. A proxy that is cut off may then lose writes.',
   }),
