@@ -180,6 +180,7 @@ export class Loading implements LoadingProgress {
         path: part.path,
         from,
         mayBeCut: isLast && (node.settings.values['aof-load-truncated'] || !this.isAppendOnly),
+        hasOnlyBatches: !this.isAppendOnly,
         limits: STREAM_LIMITS,
       },
       (command) => this.execute(part, command),

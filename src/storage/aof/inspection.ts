@@ -45,6 +45,8 @@ export interface AofFileOptions {
    * yes`.
    */
   readonly mayBeCut: boolean;
+  /** The file is known to consist of batches. Then even its first bytes may be an incomplete end. */
+  readonly hasOnlyBatches?: boolean;
   readonly limits: ProtocolLimits;
 }
 
@@ -61,7 +63,7 @@ export class AofInspection {
   /** Offset after the last item at which the file may be cut. */
   private keptEnd: number;
   /** Whether the last item is part of a batch of this server. */
-  private isOurs = false;
+  private isOurs: boolean;
   private batchStart = NONE;
   /** Where the last or current batch begins, if it may still be a seal; otherwise null. */
   private seal: number | null = null;
@@ -75,6 +77,7 @@ export class AofInspection {
     private readonly options: AofFileOptions,
   ) {
     this.keptEnd = options.from;
+    this.isOurs = options.hasOnlyBatches ?? false;
     this.reader = new AofReader(file, options.from, file.size, options.limits);
   }
 

@@ -97,6 +97,7 @@ export interface Outcome {
 
 export interface LoadOptions {
   readonly mayBeCut?: boolean;
+  readonly hasOnlyBatches?: boolean;
   readonly from?: number;
   /** The replication position of the data before this file. */
   readonly placeBefore?: StreamPosition;
@@ -105,11 +106,11 @@ export interface LoadOptions {
 /** Loads these bytes in the shortest possible steps. */
 export function load(
   bytes: Uint8Array | ReadableFile,
-  { mayBeCut = true, from = 0, placeBefore }: LoadOptions = {},
+  { mayBeCut = true, hasOnlyBatches = false, from = 0, placeBefore }: LoadOptions = {},
 ): Outcome {
   const commands: string[] = [];
   const file = bytes instanceof Uint8Array ? readable(bytes) : bytes;
-  const options = { path: PATH, from, mayBeCut, limits: defaultProtocolLimits() };
+  const options = { path: PATH, from, mayBeCut, hasOnlyBatches, limits: defaultProtocolLimits() };
   const loader = new AofLoader(file, options, (command) => commands.push(textOf(command)), placeBefore);
   let refusal: string | null = null;
   try {

@@ -44,6 +44,13 @@ function expectHarmless(file: Buffer, bit: number, commands: readonly string[]):
 describe('a file of batches', () => {
   const file = fileOf(BATCHES);
 
+  test('may lose its first bytes to a power failure, if it is known to have only batches', () => {
+    const torn = fileOf([{ commands: ['SET a 1'] }]).fill(0, 0, 4);
+    expect(load(torn).refusal).toMatch(/damaged/);
+    expect(load(torn, { hasOnlyBatches: true })).toMatchObject({ commands: [], cutAt: 0, refusal: null });
+    expect(load(Buffer.from(file).fill(0, 0, 4), { hasOnlyBatches: true }).refusal).toMatch(/byte 0/);
+  });
+
   test('is executed completely and ends with a batch', () => {
     expect(load(file)).toMatchObject({ ...clean(ALL), endsWithBatch: true });
   });
