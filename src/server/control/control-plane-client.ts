@@ -45,6 +45,9 @@ import { WriteFreeze } from './write-freeze';
 const FAILPOINT_LEASE_MS = 3_600_000;
 /** How often the leases are checked if no client sends anything. */
 const TICK_MS = 50;
+const TICKS_PER_STORE = 10;
+/** Creating a file can wait for a busy disk. So a new view is stored only after the renewal that ends a failover. */
+const TICKS_AFTER_VIEW = 2;
 /** After so long without an answer of the config servers, a node takes its role from its master. */
 const OUTAGE_MS = 1000;
 /** A restarted node that has no keys gives up its group after so many answers that do not know it. */
@@ -83,6 +86,7 @@ export class ControlPlaneClient implements ViewFollower {
   /** Why the last duty was refused; else ''. */
   private refusedDuty = '';
   private unassignedAnswers = 0;
+  private ticksToStore = TICKS_PER_STORE;
   /** How much longer a new master pauses writes for which it lacks replicas. */
   private replicasAwaitedMs = 0;
   private tenure: Tenure | null = null;
@@ -164,9 +168,17 @@ export class ControlPlaneClient implements ViewFollower {
     this.guard.checkLease(nowMs);
     if (this.replicasAwaitedMs > 0) this.awaitReplicas(this.replicasAwaitedMs - TICK_MS);
     this.groupLease.tick(nowMs, identity.node);
-    identity.store(this.newestView);
+    this.ticksToStore--;
+    if (this.ticksToStore === 0) this.store();
     // A node that has never been in a group has no reason to stay with its first config servers.
     if (identity.cluster === '' && identity.group === GROUP_NONE && this.link!.foreignCluster !== '') this.forget();
+  }
+
+  /** The node may get a directory at any time, so this is repeated. */
+  private store(): void {
+    this.ticksToStore = TICKS_PER_STORE;
+    this.identity.store(this.newestView);
+    this.grants.storeIfDue();
   }
 
   // ── identity ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -221,8 +233,7 @@ export class ControlPlaneClient implements ViewFollower {
     }
     if (isOther) grants.forget();
     this.refusedDuty = '';
-    identity.bind(cluster, group);
-    identity.store(this.newestView);
+    if (identity.bind(cluster, group)) identity.store(this.newestView);
     grants.learn(epoch, true);
     return true;
   }
@@ -269,7 +280,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (version > this.knownVersion()) this.newestView = view;
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
     this.groupLease.follow(this.tenure, this.newestView);
-    this.identity.store(this.newestView);
+    this.ticksToStore = Math.min(this.ticksToStore, TICKS_AFTER_VIEW);
     this.node.proxySessions.follow(this.newestView!, this.group);
     this.node.moves!.review();
     this.link?.viewInForce(version, state === 'serving');

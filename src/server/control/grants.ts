@@ -53,12 +53,18 @@ export class Grants {
 
   /** @param isCurrent whether the leader has told it */
   learn(epoch: number, isCurrent: boolean): void {
+    if (epoch <= this.epoch && (this.isCurrent || !isCurrent)) return;
     this.isCurrent ||= isCurrent;
     if (epoch > this.epoch) {
       this.epoch = epoch;
       this.olderUntilMs = this.grantedUntilMs;
       this.raisedMs = this.world.clock.monotonicMs();
     }
+    this.storeIfDue();
+  }
+
+  /** Must be called regularly, because the file also depends on the identity and the directory. */
+  storeIfDue(): void {
     if (!this.isStoring && this.isFileDue) void this.store();
   }
 

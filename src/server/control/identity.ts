@@ -55,11 +55,13 @@ export class Identity {
     if (view?.cluster === this.cluster) this.formerView = view;
   }
 
-  bind(cluster: string, group: number): void {
-    if (cluster === this.cluster && group === this.group) return;
+  /** Returns whether that is a change. */
+  bind(cluster: string, group: number): boolean {
+    if (cluster === this.cluster && group === this.group) return false;
     this.cluster = cluster;
     this.group = group;
     this.isStored = false;
+    return true;
   }
 
   /** Becomes another node, which is in no group. */
