@@ -18,13 +18,15 @@ import { circumstances, figure, judge, median, NONE, type Options, type Report }
 
 const HOST = '127.0.0.1';
 const PIPELINES = [1, 16];
-const PARTS = ['server, direct clients', 'server behind the proxy', 'proxy'];
+const PARTS = ['server, direct clients', 'server behind the proxy', 'the same with a replica', 'its replica', 'proxy'];
 /** The slot of this hash tag belongs to group 1, so its master accepts such keys from direct clients. */
 const TAG = '{10}';
 /** No further start begins after this time. */
 const BUDGET_MS = 190_000;
+/** Code that runs once per turn of the event loop is optimized only after thousands of turns, so few clients make many. */
+const WARM_UP = { clients: 4, batches: 12_000 };
 /** These rounds are not counted, because V8 still compiles. */
-const WARM_UPS = 60;
+const WARM_UPS = 30;
 /** Rounds are short and many, so that most of them are not disturbed. */
 const ROUNDS = 100;
 const BATCHES_PER_TURN = 4;
@@ -35,7 +37,8 @@ const GROWTH_TARGET_MB = { must: 15, aim: 0 };
 
 interface Side {
   readonly config: ServerProcess;
-  readonly masters: readonly ServerProcess[];
+  /** The masters of the groups 1 and 2, and the replica of group 2. */
+  readonly servers: readonly ServerProcess[];
   readonly proxy: ServerProcess;
 }
 
@@ -78,7 +81,7 @@ export async function benchBuilds(options: Options): Promise<Report> {
     name: 'builds',
     title: 'This build and another one, as managed clusters: CPU per operation in µs',
     method: [
-      `SET and GET of ${CLIENTS} clients in lockstep, ${figure(KEYS)} keys; P is the pipeline. The two groups have no replicas.`,
+      `SET and GET of ${CLIENTS} clients in lockstep, ${figure(KEYS)} keys; P is the pipeline. Of the two groups, one has a replica. Each gets half of the proxy's commands.`,
       `Both builds take turns of ${BATCHES_PER_TURN} batches on one core. A ratio is the median of ${ROUNDS} turns, averaged over ${starts.length} starts of all processes; ± is twice its standard error.`,
       'The µs are means of all turns. They have more noise, but include rare costs such as timers and garbage collection.',
       ...(await circumstances([CACHE_SERVER], options)),
@@ -125,15 +128,16 @@ function mean(values: readonly number[]): number {
 async function measureStart(roots: readonly string[]): Promise<Sample[]> {
   const sides = await Promise.all(roots.map(startSide));
   await sleep(IDLE_MS);
-  const samples = sides.map(({ masters }): Sample => ({ idleMb: masters[0].residentBytes() / 1e6, rounds: [] }));
+  const samples = sides.map(({ servers }): Sample => ({ idleMb: servers[0].residentBytes() / 1e6, rounds: [] }));
   const cases = await Promise.all(
     PIPELINES.map(async (pipeline) => ({
       pipeline,
-      direct: await Promise.all(sides.map(({ masters }) => Lockstep.open(masters[0].port, TAG, pipeline))),
+      direct: await Promise.all(sides.map(({ servers }) => Lockstep.open(servers[0].port, TAG, pipeline))),
       proxied: await Promise.all(sides.map(({ proxy }) => Lockstep.open(proxy.port, 'key', pipeline))),
     })),
   );
-  const measured = sides.flatMap(({ masters, proxy }) => [...masters, proxy]);
+  await Promise.all(sides.map(warmUp));
+  const measured = sides.flatMap(({ servers, proxy }) => [...servers, proxy]);
   await onOneCore(
     measured.map(({ pid }) => pid),
     async () => {
@@ -142,8 +146,8 @@ async function measureStart(roots: readonly string[]): Promise<Sample[]> {
         for (const each of cases) {
           const direct = await measureCase(sides, each.direct, each.pipeline, round);
           const proxied = await measureCase(sides, each.proxied, each.pipeline, round);
-          for (const [i, [first, second, proxy]] of proxied.entries())
-            micros[i].push(direct[i][0], first + second, proxy);
+          for (const [i, [first, second, replica, proxy]] of proxied.entries())
+            micros[i].push(direct[i][0], 2 * first, 2 * second, 2 * replica, proxy);
         }
         if (round >= 0) for (const i of sides.keys()) samples[i].rounds.push(micros[i]);
       }
@@ -154,14 +158,20 @@ async function measureStart(roots: readonly string[]): Promise<Sample[]> {
   return samples;
 }
 
-/** Returns for each side the CPU per operation of both masters and of the proxy, in µs. */
+async function warmUp({ proxy }: Side): Promise<void> {
+  const load = await Lockstep.open(proxy.port, 'key', 1, WARM_UP.clients);
+  await load.send(WARM_UP.batches);
+  load.close();
+}
+
+/** Returns for each side the CPU per operation of the servers and of the proxy, in µs. */
 async function measureCase(
   sides: readonly Side[],
   loads: readonly Lockstep[],
   pipeline: number,
   round: number,
 ): Promise<number[][]> {
-  const cpuOf = ({ masters, proxy }: Side): number[] => [...masters, proxy].map((each) => each.cpuMicros());
+  const cpuOf = ({ servers, proxy }: Side): number[] => [...servers, proxy].map((each) => each.cpuMicros());
   const count = BATCHES_PER_TURN * CLIENTS * pipeline;
   const results: number[][] = [];
   for (const i of inTurn([0, 1], round)) {
@@ -181,15 +191,15 @@ async function startSide(root: string): Promise<Side> {
     });
   const config = await start('cache-config', '--id', '1', '--peers', `1@${HOST}:${await freePort()}`);
   const follows = ['--config-servers', `${HOST}:${config.port}`];
-  const masters = await Promise.all([1, 2].map(() => start('cache-server', '--save', '', ...follows)));
-  for (const [i, { port }] of masters.entries()) {
-    await insist(config, 'GROUP', 'CREATE', i + 1);
-    await insist(config, 'GROUP', 'ADD', i + 1, HOST, port);
-  }
+  const servers = await Promise.all(
+    [1, 2, 3].map(() => start('cache-server', '--save', '', '--repl-diskless-sync-delay', '0', ...follows)),
+  );
+  for (const group of [1, 2]) await insist(config, 'GROUP', 'CREATE', group);
+  for (const [i, group] of [1, 2, 2].entries()) await insist(config, 'GROUP', 'ADD', group, HOST, servers[i].port);
   await insist(config, 'SLOTS', 'SPREAD', 1, 2);
   const proxy = await start('cache-proxy', ...follows);
   await insist(proxy, 'SET', TAG, 'ready');
-  return { config, masters, proxy };
+  return { config, servers, proxy };
 }
 
 /** Repeats a command until the process is ready for it. @throws BenchError */

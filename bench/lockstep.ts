@@ -38,17 +38,17 @@ export class Lockstep {
   }
 
   /** A batch of SET is followed by a batch of GET of the same keys. */
-  static async open(port: number, prefix: string, pipeline: number): Promise<Lockstep> {
-    const sockets = Array.from({ length: CLIENTS }, () => connect({ port, host: '127.0.0.1', noDelay: true }));
+  static async open(port: number, prefix: string, pipeline: number, clients = CLIENTS): Promise<Lockstep> {
+    const sockets = Array.from({ length: clients }, () => connect({ port, host: '127.0.0.1', noDelay: true }));
     await Promise.all(sockets.map((socket) => once(socket, 'connect')));
     const batches: Batch[] = [];
-    for (let first = 0; first < KEYS; first += CLIENTS * pipeline) {
+    for (let first = 0; first < KEYS; first += clients * pipeline) {
       const keys = sockets.map((_, client) =>
         Array.from({ length: pipeline }, (_key, i) => `${prefix}:${first + client * pipeline + i}`),
       );
       const batchOf = (reply: string, command: (key: string) => string): Batch => ({
         requests: keys.map((some) => Buffer.from(some.map(command).join(''))),
-        replyBytes: CLIENTS * pipeline * reply.length,
+        replyBytes: clients * pipeline * reply.length,
       });
       batches.push(batchOf('+OK\r\n', (key) => `*3\r\n${bulk('SET')}${bulk(key)}${bulk(VALUE)}`));
       batches.push(batchOf(bulk(VALUE), (key) => `*2\r\n${bulk('GET')}${bulk(key)}`));
