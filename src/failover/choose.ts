@@ -16,8 +16,11 @@
  * A replica that could not take writes gives way to any other that has as much data. If it has more, it keeps its rank,
  * because a planned switch can replace it later without a loss.
  *
- * A priority outranks an offset, as in Redis. So promise F5 (writes that k replicas have survive a failover) requires
- * that all replicas of a group have the same priority.
+ * A replica that has not reached the master since its start has only the data of its files, which may be hours old. So it
+ * gives way to any other that has more.
+ *
+ * Otherwise a priority outranks an offset, as in Redis. So promise F5 (writes that k replicas have survive a failover)
+ * requires that all replicas of a group have the same priority.
  */
 import { isFailpointOn } from '../base';
 import { isRecorded, type ReplicationHistory } from './replication-history';
@@ -28,6 +31,8 @@ export interface Candidate {
   readonly isHealthy: boolean;
   /** It gets no lease or its disk fails. */
   readonly isImpaired?: boolean;
+  /** It has not been connected to a master since its start. */
+  readonly isRestarted?: boolean;
   readonly priority: number;
   readonly stream: string;
   /** Bytes of the stream. */
@@ -60,7 +65,8 @@ export function chooseReplica(candidates: readonly Candidate[], rules: ChoiceRul
     isStreamPresent && rules.stream !== ''
       ? rules.stream
       : mostCommonStream(eligible.filter((one) => mayBeInLaterStream(one, rules)));
-  const chosen = eligible.filter((one) => one.stream === stream && isWithinLagLimit(one, rules)).sort(byRank);
+  const ranked = eligible.filter((one) => one.stream === stream && isWithinLagLimit(one, rules)).sort(byRank);
+  const chosen = ranked.filter((one) => one.isRestarted !== true || ranked.every(({ offset }) => offset <= one.offset));
   const givesWay = ({ isImpaired, offset }: Candidate): boolean =>
     isImpaired === true && chosen.some((other) => !other.isImpaired && other.offset >= offset);
   return chosen.find((one) => !givesWay(one)) ?? null;

@@ -108,6 +108,7 @@ export function candidateOf(
     memberId,
     isHealthy: isReachable && !isLoading && !isSyncing,
     isImpaired,
+    isRestarted: isPending || (role === 'replica' && report!.linkDownSeconds < 0),
     priority,
     ...positionOf(report!, history),
     runId,

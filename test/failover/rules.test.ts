@@ -86,6 +86,13 @@ describe('chooseReplica', () => {
     expect(chosen([one('b'), one('a')])).toBe('a');
   });
 
+  test('a replica that has only its files keeps its priority unless another has more', () => {
+    const restarted = one('b', { priority: 10, isRestarted: true });
+    expect(chosen([one('a'), restarted])).toBe('b');
+    expect(chosen([one('a', { offset: 51 }), restarted])).toBe('a');
+    expect(chosen([one('a', { offset: 51, priority: 0 }), restarted])).toBe('b');
+  });
+
   test('excludes members that are unhealthy, have priority 0, or are in another stream', () => {
     expect(
       chosen([one('a', { isHealthy: false }), one('b', { priority: 0 }), one('c', { stream: 't' })]),

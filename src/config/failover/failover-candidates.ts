@@ -8,6 +8,7 @@ import type { CandidateRecord, CandidateVerdict } from '../state/records';
 interface Seen {
   readonly isHealthy: boolean;
   readonly isImpaired: boolean;
+  readonly wasConnected: boolean;
   readonly lacksMovedKeys: boolean;
   readonly priority: number;
   readonly stream: string;
@@ -36,6 +37,7 @@ export class CandidateNotes {
       this.seen.set(member, {
         isHealthy,
         isImpaired,
+        wasConnected: report.linkDownSeconds >= 0,
         lacksMovedKeys,
         priority: report.priority,
         ...positionOf(report),
@@ -61,6 +63,7 @@ function whyLost(own: Seen | undefined, winner: Seen | undefined): CandidateVerd
   if (own.stream !== winner.stream) return 'other-stream';
   if (own.lacksMovedKeys && !winner.lacksMovedKeys) return 'below-floor';
   if (own.isImpaired && !winner.isImpaired) return 'cannot-write';
+  if (!own.wasConnected && own.offset < winner.offset) return 'offset';
   if (own.priority !== winner.priority) return own.priority > winner.priority ? 'priority' : 'passed-over';
   if (own.offset !== winner.offset) return own.offset < winner.offset ? 'offset' : 'passed-over';
   return 'tie';
