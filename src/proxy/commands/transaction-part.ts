@@ -1,0 +1,1 @@
+export type { Transaction as TransactionPart } from './transaction';
