@@ -4,16 +4,25 @@
  * Replies for the first ticket (ticket.ts) go straight to `out`; those for later tickets are kept until their turn.
  * What the proxy writes itself, including pushes, takes a ticket too if other replies must go before it. When a client
  * disconnects, its tickets stay in the queues of the servers without a session, and their replies are dropped.
+ *
+ * Programs that were written for one Redis connect again when it is lost, but end at an error that they do not know. So
+ * in a whole database, and with `unknown-outcome close`, the end of the connection takes the place of an error that
+ * reports a lost server. All earlier replies leave first, and no later one does.
  */
 import Denque from 'denque';
-import { Output } from '../../base';
+import { Output, stringOfBytes } from '../../base';
 import type { Flushable } from '../../net';
-import { ReplyWriter } from '../../resp';
+import { replyTypes, ReplyWriter } from '../../resp';
 import type { Split } from '../commands/split';
 import type { ProxyNode } from '../proxy-node';
 import { releaseTicket, takeTicket, type Ticket, type TicketQueue } from './ticket';
 
+const SERVER_LOST = /^(?:UNKNOWNOUTCOME |(?:EXECABORT .*?[.:] )?CLUSTERDOWN |ERR server \S+ is busy: )/;
+const ERROR_BYTES_MAX = 512;
+
 export abstract class ReplyQueue implements Flushable {
+  abstract database: number;
+  abstract closing: boolean;
   inTurn = false;
   /** What is sent at the end of the turn. */
   protected readonly wire = new Output();
@@ -36,6 +45,7 @@ export abstract class ReplyQueue implements Flushable {
   abstract checkOutput(): void;
 
   protected enqueue(ticket: Ticket): Ticket {
+    ticket.database = this.database;
     this.tickets.push(ticket);
     this.head ??= ticket;
     return ticket;
@@ -56,9 +66,25 @@ export abstract class ReplyQueue implements Flushable {
 
   refuse(text: string): void {
     this.node.statistics.errors.count(text);
+    if (this.closesFor(text)) return;
     this.beginReply();
     this.reply.error(text);
     this.endReply();
+  }
+
+  /** Writes the reply of a task, before which no reply is outstanding. */
+  protected writeResult(result: Uint8Array | ((writer: ReplyWriter) => void)): void {
+    const { node, reply } = this;
+    const { out } = reply;
+    if (typeof result !== 'function') {
+      if (!this.closesForReply(result, 0, result.length, this.database)) reply.raw(result);
+      return;
+    }
+    if (!this.closesOnLoss(this.database)) return result(reply);
+    reply.out = node.scratch;
+    result(reply);
+    reply.out = out;
+    if (!this.closesForScratch(this.database)) out.append(node.scratch);
   }
 
   /**
@@ -94,6 +120,7 @@ export abstract class ReplyQueue implements Flushable {
   /** Takes a reply for one of the tickets. */
   take(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
     this.owed--;
+    if (this.closesForReply(buffer, start, end, ticket.database)) return this.dropFrom(ticket);
     if (ticket === this.head) {
       this.out.bytes(buffer, start, end);
       this.node.turn.join(this);
@@ -115,10 +142,13 @@ export abstract class ReplyQueue implements Flushable {
     const { out } = reply;
     this.keptBytes -= split.keptBytes;
     this.owed--;
-    reply.out = parent === this.head ? this.out : node.scratch;
+    const isDirect = parent === this.head && !this.closesOnLoss(parent.database);
+    reply.out = isDirect ? this.out : node.scratch;
     split.writeReply(reply);
-    if (parent !== this.head) this.keep(parent, node.scratch);
     reply.out = out;
+    if (!isDirect && this.closesForScratch(parent.database)) return this.dropFrom(parent);
+    if (parent !== this.head) this.keep(parent, node.scratch);
+    else if (!isDirect) this.out.append(node.scratch);
     this.settled(parent);
   }
 
@@ -146,6 +176,46 @@ export abstract class ReplyQueue implements Flushable {
       if (head.owed > 0) return;
       this.advance();
     }
+  }
+
+  // ── the end of the connection in place of an error ───────────────────────────────────────────────────────────
+
+  closesOnLoss(database: number): boolean {
+    const { router, settings } = this.node;
+    return settings.values['unknown-outcome'] === 'close' || router.view.databases.modeOf(database) === 'whole';
+  }
+
+  /** Begins to close the connection if that takes the place of this error, and returns whether it does. */
+  private closesFor(error: string, database = this.database): boolean {
+    if (!this.closesOnLoss(database) || !SERVER_LOST.test(error)) return false;
+    this.node.world.log('verbose', `A client is closed in place of the error ${JSON.stringify(error)}`);
+    this.closing = true;
+    this.node.turn.join(this);
+    return true;
+  }
+
+  private closesForReply(buffer: Uint8Array, start: number, end: number, database: number): boolean {
+    if (start === end || buffer[start] !== replyTypes.ERROR) return false;
+    return this.closesFor(stringOfBytes(buffer, start + 1, Math.min(end - 2, start + ERROR_BYTES_MAX)), database);
+  }
+
+  private closesForScratch(database: number): boolean {
+    const { scratch } = this.node;
+    const { buffer, length, position } = scratch;
+    if (length !== position || !this.closesForReply(buffer, 0, position, database)) return false;
+    scratch.clear();
+    return true;
+  }
+
+  /** Drops the outstanding replies of a ticket, and all later tickets. */
+  private dropFrom(first: Ticket): void {
+    for (let ticket; ticket !== first;) {
+      ticket = this.tickets.pop()!;
+      ticket.session = null;
+      this.owed -= ticket.owed;
+    }
+    if (first === this.head) this.head = null;
+    else if (first.keptLength > 0) this.enqueue(takeTicket(null)).keep(first.kept, 0, first.keptLength);
   }
 
   protected dropTickets(): void {

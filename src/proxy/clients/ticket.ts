@@ -106,6 +106,7 @@ export interface TicketQueue {
   readonly length: number;
   push(ticket: Ticket): void;
   shift(): Ticket | undefined;
+  pop(): Ticket | undefined;
   peekFront(): Ticket | undefined;
   peekBack(): Ticket | undefined;
 }
