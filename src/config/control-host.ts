@@ -7,6 +7,7 @@
 import type { World } from '../base';
 import type { Message, NodeId } from '../raft';
 import type { ClusterView } from '../slots';
+import type { ModeDriver } from './databases/driver';
 import type { DualWriteDriver } from './dual-write/driver';
 import type { MoveDriver } from './moves/driver';
 import type { ConfigCommand, FailoverKind } from './state/records';
@@ -180,6 +181,8 @@ export interface ControlParts {
   readonly dualWrite?: DualWriteDriver;
   /** Without it, moves are refused. */
   readonly moves?: MoveDriver;
+  /** @internal Without it, the modes of databases are refused. */
+  readonly modes?: ModeDriver;
   /** All parts, in the order in which they are started and notified. */
   readonly all: readonly ControlPart[];
 }

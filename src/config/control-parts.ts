@@ -5,6 +5,7 @@
  * reconciler, which rely on both.
  */
 import type { ControlHost, ControlParts } from './control-host';
+import { ModeDriver } from './databases/driver';
 import { DualWriteDriver } from './dual-write/driver';
 import { FailoverDriver } from './failover/failover-driver';
 import { LeaseManager } from './leases/lease-manager';
@@ -20,5 +21,14 @@ export function controlParts(host: ControlHost): ControlParts {
   const reconciler = new Reconciler(host, monitor);
   const dualWrite = new DualWriteDriver(host, leases);
   const moves = new MoveDriver(host, monitor, leases);
-  return { monitor, leases, driver, dualWrite, moves, all: [monitor, leases, driver, reconciler, dualWrite, moves] };
+  const modes = new ModeDriver(moves.context);
+  return {
+    monitor,
+    leases,
+    driver,
+    dualWrite,
+    moves,
+    modes,
+    all: [monitor, leases, driver, reconciler, dualWrite, moves, modes],
+  };
 }

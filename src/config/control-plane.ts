@@ -45,6 +45,7 @@ import type {
 import { MembershipReconciler } from './peers/membership-reconciler';
 import { handOver } from './peers/hand-over';
 import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';
+import { TOO_OLD_FOR_HOMES } from './databases/old-nodes';
 import { ProxyWatch } from './proxy-watch';
 import { LEVEL, levelOf } from './state/levels';
 import { KNOWS_MOVES } from './moves/requests';
@@ -352,7 +353,10 @@ export class ControlPlane implements ControlHost {
         return followers();
       },
       levelObstacles: () => this.levelKeeper.obstacles,
-      proxyProblem: (runId) => this.proxyWatch.problemOf(runId),
+      proxyProblem: (runId) =>
+        this.state.view.databases.needsHomes && parts.modes?.oldFollowers.has(runId)
+          ? `It ${TOO_OLD_FOR_HOMES}.`
+          : this.proxyWatch.problemOf(runId),
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),
       phase: (group) => parts.driver.phase(group),

@@ -10,6 +10,7 @@
  * - how a master is replaced: failover-driver.ts; the replica is selected in failover/choose.ts
  * - how lost config servers are replaced: recovery/request.ts
  * - how slots move: moves/attempt.ts and moves/changes.ts
+ * - how a database changes its mode: databases/driver.ts
  * - how data nodes learn their roles: lease-manager.ts for our own, reconciler.ts for stock servers
  */
 export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './state/cluster-settings';
@@ -25,6 +26,8 @@ export { ConfigState } from './state/state';
 export { configMetrics } from './metrics';
 export type {
   ConfigListRow,
+  DatabaseListRow,
+  DatabaseSetReply,
   DualWriteReply,
   EventRow,
   FailoverListRow,

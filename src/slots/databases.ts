@@ -36,7 +36,12 @@ export interface DatabaseEntry {
   /** The version of the view in which it last got or lost a home. */
   readonly since?: number;
   /** It is about to get or lose a home. Its commands wait from the view `version` on, so that its keys can be counted. */
-  readonly change?: { readonly mode: DatabaseMode; readonly version: number };
+  readonly change?: {
+    readonly mode: DatabaseMode;
+    readonly version: number;
+    /** The group that an operator has named for the home. */
+    readonly group?: number;
+  };
   /** An example of each kind of use that was seen. */
   readonly uses?: Readonly<Partial<Record<CrossSlotUse, string>>>;
   /** An operator allows plans to divide it in spite of its uses. */
@@ -48,6 +53,8 @@ export class DatabaseModes {
   readonly entries: readonly DatabaseEntry[];
   /** Two views with the same signature, and the same slot rules, put each key into the same slot. It is '' without homes. */
   readonly signature: string;
+  /** Whether a database has a home or is about to get one. Nodes of older versions cannot take part then. */
+  readonly needsHomes: boolean;
   private readonly byNumber = new Map<number, DatabaseEntry>();
   private readonly homes: Int16Array;
 
@@ -62,6 +69,7 @@ export class DatabaseModes {
     const whole = this.entries.filter(({ mode }) => mode === 'whole');
     this.homes = new Int16Array((whole.at(-1)?.database ?? -1) + 1).fill(NO_HOME);
     for (const { database, home } of whole) this.homes[database] = home!;
+    this.needsHomes = whole.length > 0 || entries.some(({ change }) => change !== undefined);
     this.signature = whole.map(({ database, home }) => `${database}:${home}`).join();
   }
 
@@ -76,6 +84,11 @@ export class DatabaseModes {
   /** The slot of a whole database; else {@link NO_HOME}. */
   homeOf(database: number): number {
     return database >= 0 && database < this.homes.length ? this.homes[database] : NO_HOME;
+  }
+
+  /** The whole databases whose home is one of these slots. */
+  at(...slots: readonly number[]): number[] {
+    return this.entries.filter(({ home }) => slots.includes(home ?? NO_HOME)).map(({ database }) => database);
   }
 
   /** The slot that decides where a key is stored. @param keySlot the slot of the key by the slot rules */

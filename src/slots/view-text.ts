@@ -124,7 +124,11 @@ function readDatabase(value: unknown, index: number): DatabaseEntry {
     ...(home !== undefined && { home: number(home, `${path}.home`) }),
     ...(since !== undefined && { since: number(since, `${path}.since`) }),
     ...(change !== undefined && {
-      change: { mode: modeOf(next['mode']), version: number(next['version'], `${path}.change.version`) },
+      change: {
+        mode: modeOf(next['mode']),
+        version: number(next['version'], `${path}.change.version`),
+        ...(next['group'] !== undefined && { group: number(next['group'], `${path}.change.group`) }),
+      },
     }),
     ...(examples.length > 0 && { uses: Object.fromEntries(examples) }),
     ...(mayDivide === true && { mayDivide }),

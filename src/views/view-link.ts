@@ -49,6 +49,9 @@ const PAUSE_MAX_MS = 250;
 /** Stands for the id of a cluster whose config servers are too old to tell it. */
 const UNNAMED = 'unnamed';
 
+/** The word of a renewal that says that the follower knows whole databases. Older config servers refuse it. */
+const KNOWS_HOMES = 'HOMES';
+
 /** How long the answer to the last command is awaited, ms. */
 const FAREWELL_MS_MAX = 200;
 
@@ -95,6 +98,10 @@ export class ViewLink {
   private isConnected = false;
   private isRegistered = false;
   private isStopped = false;
+  /** Whether a view has named its cluster, which shows that all config servers are new. */
+  private hasNamedView = false;
+  /** The connection on which a config server did not understand {@link KNOWS_HOMES}. */
+  private oldConnection: ConfigConnection | null = null;
   private inForce = -1;
   private ticks = 0;
   private silentTicks = 0;
@@ -290,7 +297,10 @@ export class ViewLink {
     const report = follower.report?.() ?? null;
     const ownCluster = follower.knownCluster?.() ?? '';
     const words = ['LEASE', 'RENEW', follower.kind, follower.runId, this.foreignCluster === '' ? this.inForce : -1];
-    connection.send(report === null ? words : [...words, 'REPORT', report], (answer) => {
+    const isUnderstood = (this.hasNamedView || ownCluster !== '') && connection !== this.oldConnection;
+    if (report !== null) words.push('REPORT', report);
+    if (isUnderstood && follower.kind !== 'SERVER') words.push(KNOWS_HOMES);
+    connection.send(words, (answer) => {
       if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
       this.closeSilentBefore(connection);
@@ -326,6 +336,7 @@ export class ViewLink {
     if (connection !== this.connection) return;
     if (reason.startsWith('NOQUORUM')) return this.switchServer(connection, reason);
     this.failures = 0;
+    if (reason.startsWith('ERR syntax')) this.oldConnection = connection;
     if (reason.startsWith('UNREGISTERED')) this.isRegistered = false;
     else this.log(connection, reason, reason === this.lastRefusal);
     this.lastRefusal = reason;
@@ -340,7 +351,11 @@ export class ViewLink {
     try {
       const view = ClusterView.parse(values[2]);
       const own = this.follower.knownCluster?.() ?? '';
-      if (view.cluster !== '') this.compareClusters(view.cluster);
+      this.hasNamedView = view.cluster !== '';
+      if (this.hasNamedView) {
+        this.oldConnection = null;
+        this.compareClusters(view.cluster);
+      }
       if (own === '' || view.cluster === own || isFailpointOn('identity-ignored')) this.follower.view(view);
     } catch (error) {
       this.world.log('warning', `A config server sent an invalid view: ${(error as Error).message}`);

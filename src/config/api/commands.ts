@@ -31,6 +31,7 @@ import {
 } from './descriptions';
 import { isMoveSetting, type ClusterSettingName } from '../state/cluster-settings';
 import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status';
+import { DATABASE_COMMANDS } from '../databases/commands';
 import { DUAL_WRITE_COMMANDS } from '../dual-write/commands';
 import { changeMoves, MOVE_COMMANDS } from '../moves/commands';
 import { RECOVER_COMMAND } from '../recovery/request';
@@ -153,6 +154,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ state }) => value(state.view.ranges().map(([from, to, group]) => ({ from, to, group }))),
   },
   ...MOVE_COMMANDS,
+  ...DATABASE_COMMANDS,
   ...PROXY_RULE_COMMANDS,
   ...DUAL_WRITE_COMMANDS,
   'NODE LIST': {
@@ -195,8 +197,8 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ state, status }) => value(describeProxies(state, status)),
   },
   'LEASE RENEW': {
-    usage: 'PROXY|SERVER|MIRROR run-id version [REPORT text]',
-    does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role.',
+    usage: 'PROXY|SERVER|MIRROR run-id version [REPORT text] [HOMES]',
+    does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role. HOMES: the sender knows whole databases.',
     isRead: true,
     patienceMs: LEASE_PATIENCE_MS,
     run: renewLease,
@@ -406,7 +408,14 @@ function renewLease({ args: [kind, runId, versionText], options }: Call): Config
     return error('ERR leases are for a PROXY, a SERVER or a MIRROR');
   const report = options.get('REPORT');
   return withInteger(versionText, -1, (version) =>
-    operate({ does: 'renew', holder, runId, version, ...(report !== undefined && { report }) }),
+    operate({
+      does: 'renew',
+      holder,
+      runId,
+      version,
+      ...(report !== undefined && { report }),
+      ...(options.has('HOMES') && { knowsHomes: true }),
+    }),
   );
 }
 

@@ -6,6 +6,7 @@
  * can end a RESP line early.
  */
 import type { Engine, MemberParts } from '../../slots';
+import type { DatabaseCommand } from '../databases/records';
 import type { DualWriteRequest } from '../dual-write/commands';
 import type { MoveRequest } from '../moves/commands';
 import type { RecoveryRequest } from '../recovery/request';
@@ -14,6 +15,8 @@ import type { ReplyValue } from './cluster-status';
 import type { Refusal } from '../state/state';
 
 const ERROR_CHARS_MAX = 256;
+/** A refusal may show examples, and list the commands that lead on. */
+const REFUSAL_CHARS_MAX = 2000;
 
 /** A request that needs more steps than applying one command (operations.ts). */
 export type Operation =
@@ -42,7 +45,10 @@ export type Operation =
       readonly runId: string;
       readonly version: number;
       readonly report?: string;
+      readonly knowsHomes?: true;
     }
+  | { readonly does: 'list-databases' }
+  | Extract<DatabaseCommand, { does: 'set-database-mode' }>
   | { readonly does: 'dual-write'; readonly request: DualWriteRequest }
   | { readonly does: 'moves'; readonly request: MoveRequest }
   | { readonly does: 'recover'; readonly request: RecoveryRequest }
@@ -71,12 +77,16 @@ export type ConfigReply =
 
 /** The error reply for a proposal that was refused. */
 export function refusalText({ code, message }: Pick<Refusal, 'message'> & { readonly code: string }): string {
-  return `${code} ${printable(message)}`;
+  return `${code} ${printableUpTo(message, REFUSAL_CHARS_MAX)}`;
 }
 
 /** Makes text from a client safe for an error line: printable ASCII of bounded length. */
 export function printable(text: string): string {
-  return text.slice(0, ERROR_CHARS_MAX).replaceAll(/[^ -~]/g, '.');
+  return printableUpTo(text, ERROR_CHARS_MAX);
+}
+
+export function printableUpTo(text: string, charsMax: number): string {
+  return text.slice(0, charsMax).replaceAll(/[^ -~]/g, '.');
 }
 
 export function value(value: ReplyValue): ConfigReply {

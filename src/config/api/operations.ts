@@ -10,6 +10,7 @@ import { membersOf, votersOf, type NodeId, type RaftNode } from '../../raft';
 import { refusalText, type Operation } from './config-reply';
 import type { Applied } from '../state/config-machine';
 import type { ControlParts, LeaseAnswer, ServerDialer } from '../control-host';
+import { listDatabases, modeVerdict } from '../databases/replies';
 import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '../dual-write/commands';
 import { checkNewMember } from '../failover/new-member-check';
 import { carryOutMoveRequest } from '../moves/requests';
@@ -46,6 +47,8 @@ type Of<Does extends Operation['does']> = Extract<Operation, { does: Does }>;
 const POLL_MS = 50;
 const WAIT_MS_MAX = 50_000;
 const MIRROR_START_MS_MAX = 2000;
+const MODE_START_MS_MAX = 2000;
+const NO_MODES: Verdict = { kind: 'error', text: 'ERR this config server has no part for the modes of databases' };
 const NO_DUAL_WRITE = 'ERR this config server has no part for dual write';
 
 export class Operations {
@@ -80,6 +83,11 @@ export class Operations {
         );
       case 'moves':
         return this.changeMoves(operation, by, requestId, answered);
+      case 'list-databases':
+        if (this.host.parts.modes === undefined) return answered(NO_MODES);
+        return listDatabases(this.host.parts.modes.context, (value) => answered({ kind: 'value', value }));
+      case 'set-database-mode':
+        return this.setMode(operation, by, requestId, answered);
       case 'recover':
         return recover(this.host, operation.request, {
           propose: (command, done) => this.propose(command, by, requestId, done),
@@ -100,6 +108,7 @@ export class Operations {
   repeat(operation: Operation, outcome: string, requestId: string, answered: Answered): void {
     const verdict = answerOf(outcome);
     if (operation.does === 'dual-write') this.awaitDualWrite(operation.request, verdict, answered);
+    else if (operation.does === 'set-database-mode') this.awaitMode(operation.database, verdict, answered);
     else if (operation.does === 'change-master' && verdict.kind === 'value')
       this.awaitChangeOfMaster(operation, requestId, answered);
     else if (operation.does === 'recover' && verdict.kind === 'value') answered(describeRecovery(this.host.state, []));
@@ -125,9 +134,12 @@ export class Operations {
     answered('error' in answer ? { kind: 'error', text: answer.error } : { kind: 'value', value: answer.values });
   }
 
-  private leaseFor({ holder, report, runId, version }: Of<'renew'>): LeaseAnswer {
-    const { dualWrite, leases, moves } = this.host.parts;
+  private leaseFor(renewal: Of<'renew'>): LeaseAnswer {
+    const { holder, report, runId, version } = renewal;
+    const { dualWrite, leases, modes, moves } = this.host.parts;
     if (holder === 'SERVER') return leases.renewServer(runId, version);
+    const refusal = modes?.oldFollowers.renewing(renewal) ?? null;
+    if (refusal !== null) return refusal;
     if (holder === 'MIRROR') return dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
     this.host.proxyWatch.renewing(runId, version);
     const answer = dualWrite?.renewProxy(runId, version, report ?? null) ?? leases.renewProxy(runId, version);
@@ -247,6 +259,44 @@ export class Operations {
           kind: 'error',
           text: refusalText({ code: 'ABANDONED', message: reasons.at(-1) ?? 'it was changed meanwhile' }),
         });
+      },
+    );
+  }
+
+  private setMode(command: Of<'set-database-mode'>, by: string, requestId: string, answered: Answered): void {
+    const { host, levelKeeper } = this;
+    const { modes } = host.parts;
+    if (modes === undefined) return answered(NO_MODES);
+    // Without the level, the proposal is refused with a better reason.
+    const blocker = (): string => (host.state.level > 0 ? modes.startBlocker(command.database, command.mode) : '');
+    levelKeeper.request();
+    // A server that was added a moment ago is not identified yet, and a move that has just ended has leftovers.
+    this.waitUntil(
+      () => levelKeeper.isSettled && blocker() === '' && host.state.view.leftovers.length === 0,
+      () => {
+        const message = host.raft.isLeader ? blocker() : '';
+        if (message !== '') return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+        this.propose(command, by, requestId, (begun) => this.awaitMode(command.database, begun, answered));
+      },
+      MODE_START_MS_MAX,
+    );
+  }
+
+  /** @param begun the outcome of the first step */
+  private awaitMode(database: number, begun: Verdict, answered: Answered): void {
+    if (begun.kind !== 'value') return answered(begun);
+    const version = Number(begun.value);
+    this.waitUntil(
+      () => this.host.state.view.databases.entryOf(database)?.change?.version !== version,
+      (isOver) => {
+        if (!isOver) return answered({ kind: 'lost' });
+        const { parts, state } = this.host;
+        // An application that is started after the reply must find the mode at every proxy.
+        this.waitUntil(
+          () => !parts.modes?.context.leases.proxiesBehind(state.view.version),
+          () => answered(modeVerdict(state, database, version)),
+          state.settings['lease-ms'],
+        );
       },
     );
   }

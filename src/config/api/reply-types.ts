@@ -1,6 +1,7 @@
 /**
  * The replies of the commands that show the cluster, as types for the programs that read them. A map is an object here.
  */
+import type { DatabaseMode } from '../../slots';
 import type { MirrorReport, Verification } from '../../views';
 import type { FailoverKind } from '../state/records';
 
@@ -71,6 +72,21 @@ export type DualWriteReply =
           | Readonly<{ state: 'waiting' }>
           | (Readonly<{ state: 'running' | 'complete' }> & Omit<Verification, 'number' | 'isComplete'>);
       }>);
+
+/** Only a whole database has a `group`, and only when its home slot has an owner. */
+type DatabaseRow = Readonly<{ database: number; mode: DatabaseMode; group: number | null }>;
+
+/** DATABASES SET. */
+export type DatabaseSetReply = DatabaseRow & Numbers<'version'>;
+
+/** A row of DATABASES LIST. `slot` is the home, and `keys` is null if a master does not answer. */
+export type DatabaseListRow = DatabaseRow &
+  Readonly<{
+    slot: number | null;
+    keys: number | null;
+    uses: readonly Texts<'use' | 'example'>[];
+    'may-divide': 'yes' | 'no';
+  }>;
 
 /** A batch of slots. `slots` is written like `0-15,40`, and `bytes` is an estimate. */
 type Batch = Numbers<'from' | 'to' | 'bytes'> & Texts<'slots'>;

@@ -33,6 +33,8 @@ const FROM_SNAPSHOT = -1;
 const DUAL_WRITE = -2;
 /** And for the last hold of moving slots. */
 const HOLD = -3;
+/** And for the last change in which a database gets or loses its home. */
+const MODE_CHANGE = -4;
 
 export class LeaseManager implements LeaseManagerPart {
   /** A proxy has reported that a newer view is in force there. */
@@ -99,6 +101,11 @@ export class LeaseManager implements LeaseManagerPart {
       this.begun.set(DUAL_WRITE, { epoch: 0, version: view.dualWrite.version, atMs });
     for (const { hold } of view.moves)
       if (hold > (this.begun.get(HOLD)?.version ?? 0)) this.begun.set(HOLD, { epoch: 0, version: hold, atMs });
+    for (const { change, since = 0 } of view.databases.entries) {
+      const version = change?.version ?? since;
+      if (version > (this.begun.get(MODE_CHANGE)?.version ?? 0))
+        this.begun.set(MODE_CHANGE, { epoch: 0, version, atMs });
+    }
     const runs = new Set([...proxies.values()].map(({ runId }) => runId));
     this.proxies.forgetLapsed(this.nowMs, (holder) => runs.has(holder));
   }

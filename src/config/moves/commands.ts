@@ -1,6 +1,7 @@
 /**
  * The commands for moving slots. commands.ts adds them to its table, and requests.ts carries them out.
  */
+import { NO_HOME } from '../../slots';
 import { isAddress } from '../../views';
 import type { Declaration } from '../api/commands';
 import { error, operate, value, withInteger, type ConfigReply } from '../api/config-reply';
@@ -47,6 +48,19 @@ export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
       withInteger(group, 0, (target) =>
         withRoute(options, (route) => request({ verb: 'move', slots, target, ...route })),
       ),
+  },
+  'DATABASES MOVE': {
+    usage: `database group ${ROUTE}`,
+    does: 'Moves a whole database, by moving its home slot as SLOTS MOVE does.',
+    patienceMs: PATIENCE_MS,
+    run: (call) =>
+      withInteger(call.args[0], 0, (database) => {
+        const home = call.state.view.databases.homeOf(database);
+        if (home !== NO_HOME) return MOVE_COMMANDS['SLOTS MOVE'].run({ ...call, args: [String(home), call.args[1]] });
+        return error(
+          `REFUSED only a whole database moves as a unit; run 'cachectl databases set ${database} whole' first`,
+        );
+      }),
   },
   'REBALANCE PLAN': {
     usage: '[BY slots|bytes|load] [GROUPS id,id,...]',

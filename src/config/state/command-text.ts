@@ -5,12 +5,14 @@
  */
 import { decodeUtf8, sum } from '../../base';
 import { parseSlots, type ClusterView, type SlotMove } from '../../slots';
+import { databaseCommandText, isDatabaseCommand } from '../databases/records';
 import { isMoveCommand, type MoveCommand } from '../moves/records';
 import type { ConfigCommand } from './records';
 
 /** @param before the view to which the command was applied */
 export function commandText(command: ConfigCommand, before: ClusterView): string {
   if (isMoveCommand(command)) return moveCommandText(command, before);
+  if (isDatabaseCommand(command)) return databaseCommandText(command);
   switch (command.does) {
     case 'create-group':
       return `GROUP CREATE ${command.group}`;

@@ -12,6 +12,7 @@ import { CacheError } from '../../base';
 import type { Entry, StateMachine } from '../../raft';
 import { JsonFields } from './json-fields';
 import { knownLevel } from './levels';
+import { DATABASE_COMMAND_NAMES } from '../databases/records';
 import { MOVE_COMMAND_NAMES } from '../moves/records';
 import type { ConfigCommand } from './records';
 import { ConfigState, type Acceptance, type Refusal } from './state';
@@ -66,6 +67,7 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   'add-config': true,
   'remove-config': true,
   ...MOVE_COMMAND_NAMES,
+  ...DATABASE_COMMAND_NAMES,
 };
 
 export class ConfigMachine implements StateMachine {

@@ -8,6 +8,7 @@
  *     level 1   identities of nodes, leases of groups, settings in the view, recovery, modes of databases
  */
 import { CacheError } from '../../base';
+import { isDatabaseCommand } from '../databases/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettingName, type ClusterSettings } from './cluster-settings';
 import type { ConfigCommand } from './records';
 import type { StateParts } from './state-parts';
@@ -32,6 +33,7 @@ const SETTING_LEVELS = new Map<ClusterSettingName, number>([
 
 /** The level that a cluster needs for this command. */
 export function levelOf(command: ConfigCommand): number {
+  if (isDatabaseCommand(command)) return 1;
   return (command.does === 'set' ? SETTING_LEVELS.get(command.name) : COMMAND_LEVELS[command.does]) ?? 0;
 }
 

@@ -8,6 +8,7 @@
 import type { HistoryEntry, ReplicationHistory } from '../../failover';
 import type { ClusterView, DualWrite, Engine, MemberParts } from '../../slots';
 import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
+import type { DatabaseCommand } from '../databases/records';
 import type { MoveCommand } from '../moves/records';
 
 /** Limit for the length of a replication id; those of Redis have 40 characters. */
@@ -152,6 +153,7 @@ export interface RecoveredGroup {
 /** The commands that change the state. The Raft log has them as JSON. */
 export type ConfigCommand =
   | MoveCommand
+  | DatabaseCommand
   | { readonly does: 'create-group'; readonly group: number }
   | { readonly does: 'delete-group'; readonly group: number }
   | {

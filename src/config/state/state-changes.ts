@@ -12,6 +12,8 @@
 import { isFailpointOn } from '../../base';
 import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../../failover';
 import { ClusterView, spread } from '../../slots';
+import { checkAgainstModeChanges, viewChangedBy } from '../databases/changes';
+import { isDatabaseCommand, type DatabaseCommand } from '../databases/records';
 import { checkAgainstMoves, movesChangedBy, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
@@ -39,13 +41,19 @@ const CONFIG_ID_MAX = 4294967295;
  * @throws CacheError BAD_VIEW if the command is refused; the message has the reason
  */
 export function changedBy(state: StateParts, command: ConfigCommand, atMs: number): Changes {
+  if (isDatabaseCommand(command)) return { view: viewChangedBy(state, command) };
+  checkAgainstModeChanges(state, command);
   if (isMoveCommand(command)) return movesChangedBy(state, command, atMs);
   checkAgainstMoves(state, command);
   const changes = directChangesBy(state, command, atMs);
   return { ...changes, ...withoutStaleAttempts(state, { ...state, ...changes }) };
 }
 
-function directChangesBy(state: StateParts, command: Exclude<ConfigCommand, MoveCommand>, atMs: number): Changes {
+function directChangesBy(
+  state: StateParts,
+  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand>,
+  atMs: number,
+): Changes {
   const { view } = state;
   switch (command.does) {
     case 'create-group':
