@@ -344,8 +344,8 @@ export class Call extends CommandCall {
    */
   expiresAtOnce(whenMs: number): boolean {
     if (whenMs > this.keyspace.nowMs) return false;
-    const { buffer, start, end } = this.arg(1);
-    return this.keyspace.expiredKeyPolicyOf(this.keyspace.slots.of(buffer, start, end)) === 'delete';
+    const slot = this.keyspace.placement.slotOfKey(this.database.index, this.arg(1));
+    return this.keyspace.expiredKeyPolicyOf(slot) === 'delete';
   }
 
   // ── changes ──────────────────────────────────────────────────────────────────────────────────────────────────

@@ -58,7 +58,7 @@ export class KeyEvents {
     const name = this.wanted.get(event);
     if (name === undefined || !broker.hasSubscribers || states.isLoading) return;
     // A key that only moves between groups has not changed.
-    if (keyspace.hidden !== null && keyspace.isHidden(keyspace.slots.of(key.buffer, key.start, key.end))) return;
+    if (keyspace.hidden !== null && keyspace.isHidden(keyspace.placement.slotOfKey(index, key))) return;
     if (this.letters.includes('K')) this.publish(`__keyspace@${index}__:`, key, name);
     if (this.letters.includes('E')) this.publish(`__keyevent@${index}__:`, name, key);
   }

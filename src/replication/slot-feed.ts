@@ -142,8 +142,10 @@ export class SlotFeed implements KeyspaceObserver {
 
   keyChanging(database: Database, key: Bytes): void {
     if (this.expiries === null) return;
-    const slot = this.source.keyspace.slots.of(key.buffer, key.start, key.end);
-    if (this.chosen[slot] === 1) this.expiries.keyChanging(database, slot, key, this.tail.stale);
+    const { placement, slots } = this.source.keyspace;
+    const table = slots.of(key.buffer, key.start, key.end);
+    if (this.chosen[placement.slotOfTable(database.index, table)] === 1)
+      this.expiries.keyChanging(database, table, key, this.tail.stale);
   }
 
   /** A full synchronisation and DEBUG RELOAD replace the data without an entry in the journal. */
@@ -163,7 +165,7 @@ export class SlotFeed implements KeyspaceObserver {
     this.walk = new SnapshotWalk(keyspace, this.format, this.limits, this.chosen);
     this.keysDone = 0;
     this.keysTotal = this.walk.keysTotal;
-    const tail = new SlotTail(keyspace.slots, this.chosen, journal.selectedDatabase);
+    const tail = new SlotTail(keyspace.placement, this.chosen, journal.selectedDatabase);
     journal.addReader(tail);
     this.sink.begin();
     return tail;

@@ -25,10 +25,14 @@ export class SlotSweep {
   /** Stored so that V8 does not optimize the prefetch away. */
   private fetched = 0;
 
-  /** @param slots numbers of slots, 0 … 1023 */
+  /**
+   * @param slots numbers of slots, 0 … 1023
+   * @param exceptions by database: the slots that are deleted there instead
+   */
   constructor(
     private readonly keyspace: Keyspace,
     slots: Iterable<number>,
+    private readonly exceptions: ReadonlyMap<number, readonly number[]> = new Map(),
   ) {
     this.slots = [...slots];
   }
@@ -36,7 +40,8 @@ export class SlotSweep {
   /** Deletes keys until `isTimeUp`; returns whether all are gone. Not while a command runs. */
   run(isTimeUp: () => boolean): boolean {
     for (const database of this.keyspace.usedDatabases()) {
-      for (const slot of this.slots) {
+      const slots = this.exceptions.get(database.index) ?? this.slots;
+      for (const slot of this.keyspace.placement.tablesIn(database.index, slots)) {
         while (database.keys.count(slot) > 0) {
           this.removeSome(database, slot);
           if (isTimeUp()) return false;

@@ -8,6 +8,7 @@
  *   RENAME, LMOVE). Such a key becomes *stale*: later entries for it are left out too, and finally its value is sent
  *   (slot-feed.ts). If an entry has a stale key, all keys that it writes become stale. So does the result of a SORT,
  *   whose patterns may read any key.
+ *   The key of a MOVE or COPY may be inside in one database and outside in the other, if one of them is whole.
  * While the copy is running, the receiver is sure to have only the keys that have changed. Then an entry that reads
  * another key counts as one with a key outside.
  *
@@ -81,7 +82,7 @@ export class SlotTail implements JournalSink {
    * @param database the database that is selected in the journal where the tail begins
    */
   constructor(
-    private readonly slots: Keyspace['slots'],
+    private readonly placement: Keyspace['placement'],
     private readonly chosen: Uint8Array,
     private database: number,
   ) {}
@@ -127,20 +128,22 @@ export class SlotTail implements JournalSink {
   }
 
   private take(): void {
-    const { chosen, parser, positions } = this;
-    const { buffer, starts, ends } = parser;
+    const { database, parser, positions } = this;
     const spec = resolve(commands, parser);
     assert(spec !== null, 'the journal has an unknown command');
     const count = findKeys(spec, parser, positions);
     assert(count >= 0, `the journal has a ${spec.name} without its keys`);
     if (count === 0) return this.takeKeyless(spec);
+    const other = this.otherDatabase(spec);
     let inside = 0;
     for (let i = 0; i < count; i++) {
-      const at = positions.positions[i];
-      inside += chosen[this.slots.of(buffer, starts[at], ends[at])];
+      const key = this.argument(positions.positions[i]);
+      if (this.isChosen(database, key)) inside++;
+      if (other !== database && this.isChosen(other, key)) inside++;
     }
     if (inside === 0) return;
-    const isInside = inside === count && !(this.isCopying && count > 1 && READS_NAMED[spec.id]);
+    const places = other === database ? count : 2 * count;
+    const isInside = inside === places && !(this.isCopying && count > 1 && READS_NAMED[spec.id]);
     if (isInside && this.stale.count === 0 && !READS_UNNAMED[spec.id]) this.copyEntry();
     else this.takeMixed(spec, isInside);
   }
@@ -202,9 +205,9 @@ export class SlotTail implements JournalSink {
     for (let i = 0; i < count; i++) {
       const key = this.argument(positions[i]);
       const isRead = spec.keyLayout.specs[specs[i]].flags[0] === 'RO';
-      if (isRead || !this.isChosen(key)) continue;
-      this.stale.add(this.database, key);
-      this.stale.add(other, key);
+      if (isRead) continue;
+      if (this.isChosen(this.database, key)) this.stale.add(this.database, key);
+      if (this.isChosen(other, key)) this.stale.add(other, key);
     }
   }
 
@@ -215,7 +218,7 @@ export class SlotTail implements JournalSink {
     const inside: number[] = [];
     for (let i = 0; i < positions.count; i++) {
       const at = positions.positions[i];
-      if (this.isChosen(this.argument(at))) inside.push(at);
+      if (this.isChosen(this.database, this.argument(at))) inside.push(at);
     }
     const out = this.open();
     out.reserve(HEAD_BYTES_MAX);
@@ -238,12 +241,12 @@ export class SlotTail implements JournalSink {
   private otherDatabase({ name }: CommandSpec): number {
     if (name === 'MOVE') return this.integer(2);
     if (name !== 'COPY') return this.database;
-    for (let i = 3; i + 1 < this.parser.argc; i++) if (this.argument(i).is('db')) return this.integer(i + 1);
+    for (let i = this.parser.argc - 2; i >= 3; i--) if (this.argument(i).is('db')) return this.integer(i + 1);
     return this.database;
   }
 
-  private isChosen({ buffer, start, end }: Bytes): boolean {
-    return this.chosen[this.slots.of(buffer, start, end)] === 1;
+  private isChosen(database: number, key: Bytes): boolean {
+    return this.chosen[this.placement.slotOfKey(database, key)] === 1;
   }
 
   private argument(at: number): Bytes {

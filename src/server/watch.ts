@@ -72,9 +72,9 @@ export class Watches implements KeyspaceObserver {
   }
 
   /** Counts the watched keys that pass the test as changed. */
-  touchWhere(test: (key: Uint8Array) => boolean): void {
-    for (const names of this.watchersOf)
-      for (const [name, watchers] of names) if (test(Buffer.from(name, 'latin1'))) this.touch(watchers);
+  touchWhere(test: (key: Uint8Array, database: number) => boolean): void {
+    for (const [database, names] of this.watchersOf.entries())
+      for (const [name, watchers] of names) if (test(Buffer.from(name, 'latin1'), database)) this.touch(watchers);
   }
 
   keyChanging(database: Database, key: Bytes): void {

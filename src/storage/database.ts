@@ -60,9 +60,8 @@ export class Database {
 
   /** `size` without the keys of hidden slots. */
   get visibleSize(): number {
-    let { size } = this;
-    for (const slot of this.keyspace.hiddenSlots) size -= this.keys.count(slot);
-    return size;
+    const { hidden, hiddenSlots, placement } = this.keyspace;
+    return hidden === null ? this.size : this.size - placement.countKeys(this, hiddenSlots);
   }
 
   /** Returns the record of a key, or 0. Counts as an access. */
@@ -99,8 +98,9 @@ export class Database {
 
   /** The result of a lookup that has found an expired key. */
   private expire(key: Bytes, record: Address, expiry: number): Address {
+    const slot = this.keyspace.placement.slotOfTable(this.index, this.slot);
     // Keys that clients do not see yet are not removed here.
-    const policy = this.index === INTERNAL_DATABASE ? 'keep' : this.keyspace.expiredKeyPolicyOf(this.slot);
+    const policy = this.index === INTERNAL_DATABASE ? 'keep' : this.keyspace.expiredKeyPolicyOf(slot);
     if (policy !== 'delete') return policy === 'keep' ? record : 0;
     this.keyspace.removals?.keyRemoved(this, key);
     this.removeFound(record, expiry);
@@ -290,10 +290,10 @@ export class Database {
 
   /** `KeyIndex.slotOfRank` without the keys of hidden slots. */
   private slotOfVisible(rank: number): number {
-    const { hidden } = this.keyspace;
-    if (hidden === null) return this.keys.slotOfRank(rank);
+    const { keyspace } = this;
+    if (keyspace.hidden === null) return this.keys.slotOfRank(rank);
     let slot = -1;
-    while (rank >= 0) if (hidden[++slot] === 0) rank -= this.keys.count(slot);
+    while (rank >= 0) if (!keyspace.isTableHidden(this, ++slot)) rank -= this.keys.count(slot);
     return slot;
   }
 

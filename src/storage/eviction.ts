@@ -204,7 +204,8 @@ export class Eviction {
     const first = this.random.below(SLOT_COUNT);
     for (let i = 0; i < SLOT_COUNT; i++) {
       const slot = (first + i) % SLOT_COUNT;
-      if (keys.soonest[slot] === Infinity || keys.count(slot) === 0 || this.keyspace.isHidden(slot)) continue;
+      if (keys.soonest[slot] === Infinity || keys.count(slot) === 0 || this.keyspace.isTableHidden(database, slot))
+        continue;
       for (let hash = 0; hash < 2 ** 32;) {
         const page = keys.pageOf(slot, hash);
         if (keys.pages.soonest(page) !== Infinity) {

@@ -79,11 +79,12 @@ export class ExpiryCycle {
   /** Returns false if time was up first. */
   private runDatabase(database: Database, isTimeUp: () => boolean): boolean {
     const { keys } = database;
+    const { arriving, placement } = this.keyspace;
     let at = this.positions.get(keys);
     if (at === undefined) this.positions.set(keys, (at = { slot: 0, hash: 0, tableSoonest: Infinity }));
     this.removed = this.kept = 0;
     for (; at.slot < SLOT_COUNT; at.slot++) {
-      if (this.keyspace.isArriving(at.slot)) {
+      if (arriving !== null && arriving[placement.slotOfTable(database.index, at.slot)] === 1) {
         at.hash = 0;
         continue;
       }

@@ -20,6 +20,7 @@ import { KeyHash } from './tables/key-hash';
 import type { KeyIndex } from './tables/key-index';
 import { KeySlots } from './tables/key-slots';
 import { Lookahead, MemberLookahead, TurnLookahead } from './tables/lookahead';
+import { Placement } from './tables/placement';
 import { ValueTypes, type ExpiringFields, type ValueType } from './value-type';
 
 export interface KeyspaceOptions {
@@ -77,6 +78,8 @@ export class Keyspace {
   readonly records = new Records(this.arena);
   readonly hash: KeyHash;
   readonly slots: KeySlots = new KeySlots(this);
+  /** @internal */
+  readonly placement: Placement = new Placement(this.slots);
   readonly random: Random;
   readonly databaseCount: number;
   /** Chooses the keys to remove when memory is full. */
@@ -310,6 +313,11 @@ export class Keyspace {
 
   isHidden(slot: number): boolean {
     return this.hidden !== null && this.hidden[slot] === 1;
+  }
+
+  /** @internal */
+  isTableHidden({ index }: Database, table: number): boolean {
+    return this.hidden !== null && this.hidden[this.placement.slotOfTable(index, table)] === 1;
   }
 
   /** What happens to expired keys of this slot. */

@@ -13,6 +13,8 @@ import { KEEP_CHOICES } from '../moves/strays';
 import type { NodeCall, NodeHandler } from '../node-call';
 
 const KEYS_SAMPLED = 32;
+/** Each table of a whole database is sampled, because a few queues may have most of its bytes. */
+const KEYS_SAMPLED_IF_WHOLE = 4;
 const ELEMENTS_SAMPLED = 5;
 const NO_VIEW = 'it does not have the view with this move yet';
 const WAITING: ExportReport = {
@@ -39,7 +41,7 @@ export const moveHandlers = {
     const databases = [...keyspace.usedDatabases()];
     reply.array(SLOT_COUNT);
     for (let slot = 0; slot < SLOT_COUNT; slot++)
-      reply.integer(databases.reduce((sum, { keys }) => sum + keys.count(slot), 0));
+      reply.integer(databases.reduce((sum, database) => sum + keyspace.placement.countKeys(database, [slot]), 0));
   },
 
   'SLOTCACHE LEFTOVERS': managed(2, (call, moves, [group, version]) => {
@@ -115,12 +117,14 @@ function bytesOf(call: NodeCall, slot: number): number {
   const records: number[] = [];
   let bytes = 0;
   for (const database of call.keyspace.usedDatabases()) {
-    const count = database.keys.count(slot);
-    if (count === 0) continue;
-    database.keys.collect(slot, 0, KEYS_SAMPLED, records);
-    bytes +=
-      (records.reduce((sum, record) => sum + memoryUsage(call, database, record, ELEMENTS_SAMPLED), 0) * count) /
-      records.length;
+    const tables = call.keyspace.placement.tablesIn(database.index, [slot]);
+    for (const table of tables) {
+      const count = database.keys.count(table);
+      if (count === 0) continue;
+      database.keys.collect(table, 0, tables.length === 1 ? KEYS_SAMPLED : KEYS_SAMPLED_IF_WHOLE, records);
+      const sampled = records.reduce((sum, record) => sum + memoryUsage(call, database, record, ELEMENTS_SAMPLED), 0);
+      bytes += (sampled * count) / records.length;
+    }
   }
   return Math.round(bytes);
 }

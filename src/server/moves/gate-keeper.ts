@@ -26,7 +26,7 @@ const TICK_GAP_MS_MAX = 500;
 const SLOT_MOVED = 'UNBLOCKED force unblock from blocking operation, the slot has moved';
 
 export class GateKeeper implements Patience {
-  private readonly gate: SlotGate;
+  readonly gate: SlotGate;
   private readonly clock: AwakeClock;
   /** Until when each slot that has left counts as departed. */
   private readonly departed = new Map<SlotId, number>();
@@ -94,7 +94,7 @@ export class GateKeeper implements Patience {
       for (const slot of parseSlots(slots)) hidden.add(slot);
     }
     if (moves.awaitsView) states.fill(CLOSED);
-    gate.set(view, states);
+    gate.set(view, states, this.owned);
     node.slotGate = gate.isAllOpen ? null : gate;
     this.hide([...hidden]);
     for (const session of node.sessions.values())
@@ -127,7 +127,8 @@ export class GateKeeper implements Patience {
     this.view = view;
     this.owned = group === GROUP_NONE ? [] : view.slotsOf(group);
     if (view !== before) this.waitsSinceMs = null;
-    const isSame = String([this.owned, view.rules.texts]) === String([ownedBefore, before.rules.texts]);
+    const isSame = layoutOf(view, this.owned) === layoutOf(before, ownedBefore);
+    if (view.databases.signature !== before.databases.signature) this.touchRehomed(before, group);
     if (!isSame || view.cluster !== before.cluster) gate.ownersVersion = view.version;
     if (view.cluster !== before.cluster) gate.loss = { version: 0, slot: 0 };
     const lost = ownedBefore.filter((slot) => view.ownerOf(slot)?.id !== group);
@@ -136,6 +137,16 @@ export class GateKeeper implements Patience {
     // This process has not seen the slots leave.
     for (const { group: id, slots, version } of view.departures)
       if (id === group && version > gate.loss.version) gate.loss = { version, slot: parseSlots(slots)[0] };
+  }
+
+  /** This node will not see the changes of keys that a new mode has given to another group. */
+  private touchRehomed(before: ClusterView, group: number): void {
+    const { node, view } = this;
+    node.watches.touchWhere(
+      (key, database) =>
+        view.databases.homeOf(database) !== before.databases.homeOf(database) &&
+        view.ownerOf(view.slotOf(database, key, 0, key.length))?.id !== group,
+    );
   }
 
   /** Under older config servers, the leases of the proxies are the fence. A node in no group is free for direct clients. */
@@ -160,8 +171,13 @@ export class GateKeeper implements Patience {
     const isNew = slots.some((slot) => !keyspace.isHidden(slot));
     keyspace.hide(isFailpointOn('moving-keys-counted') ? [] : slots);
     keyspace.arriving = isFailpointOn('arriving-expires-by-itself') ? null : keyspace.hidden;
-    if (isNew) watches.touchWhere((key) => keyspace.isHidden(this.moves.rules.slotOf(key, 0, key.length)));
+    if (isNew) watches.touchWhere((key, database) => keyspace.isHidden(this.view.slotOf(database, key, 0, key.length)));
   }
+}
+
+/** Returns a text that changes whenever other keys belong to the group. */
+function layoutOf({ databases, rules }: ClusterView, owned: readonly SlotId[]): string {
+  return String([owned, rules.texts, databases.signature, databases.entries.flatMap(({ since }) => since ?? [])]);
 }
 
 /** This node may have skipped the view in which the slots left. A proxy that has that view knows their owners. */

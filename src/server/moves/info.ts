@@ -11,6 +11,7 @@ export function moveFields(moves: SlotMoves): Fields {
   const arriving = view.moves.flatMap(({ slots, target }) => (target === group ? parseSlots(slots) : []));
   const leftoverKeys = moves.countKeys(moves.leftovers.slots);
   return {
+    slotcache_gate_version: view.version,
     slotcache_moves_out: Number(exporter !== null),
     slotcache_moves_in: Number(importer !== null),
     slotcache_move_id: (exporter ?? importer)?.move.id ?? 0,

@@ -7,6 +7,8 @@
  * written to such a slot before the mark has advanced. Of data without a mark of this group nothing is known, so they
  * lose only the slots that the view still names as leftovers. Other keys of foreign slots are strays (strays.ts).
  *
+ * A departure says nothing about a database that has got or lost a home since, because other keys count in its slots.
+ *
  * The slots may have come back since the view was made, and removing them then would lose their only copy. So each slice
  * needs the lease, and a view that is as new as the one on which the lease is based.
  */
@@ -27,6 +29,8 @@ export class LeftoverRemoval implements PacedJob {
   slots: readonly SlotId[] = [];
   /** The slots of departures after the mark. */
   private unswept: readonly SlotId[] = [];
+  /** The slots with leftovers in each database that has ever got or lost a home. */
+  private readonly slotsByDatabase = new Map<number, readonly SlotId[]>();
   /** The journal does not have the mark yet. */
   private owesNote = false;
   private sweep: SlotSweep | null = null;
@@ -51,12 +55,19 @@ export class LeftoverRemoval implements PacedJob {
   follow(): void {
     const { group, view } = this.moves;
     const markVersion = isFailpointOn('leftovers-forgotten') ? Infinity : (this.markVersion ?? Infinity);
-    this.unswept = view.departures.flatMap((each) =>
-      each.group === group && each.version > markVersion ? parseSlots(each.slots) : [],
-    );
+    const departedAfter = (version: number): SlotId[] =>
+      view.departures.flatMap((each) => (each.group === group && each.version > version ? parseSlots(each.slots) : []));
+    this.unswept = departedAfter(markVersion);
+    this.slotsByDatabase.clear();
+    for (const { database, since } of view.databases.entries)
+      if (since !== undefined)
+        this.slotsByDatabase.set(database, [
+          ...view.leftoversOf(group),
+          ...departedAfter(Math.max(markVersion, since)),
+        ]);
     this.isUrgent = this.unswept.some((slot) => view.ownerOf(slot)?.id === group);
     this.slots = [...new Set([...view.leftoversOf(group), ...this.unswept])];
-    this.sweep = this.slots.length === 0 ? null : new SlotSweep(this.node.keyspace, this.slots);
+    this.sweep = this.slots.length === 0 ? null : new SlotSweep(this.node.keyspace, this.slots, this.slotsByDatabase);
   }
 
   /** Gives the data of a master their first mark. Must be called regularly. */
@@ -89,7 +100,7 @@ export class LeftoverRemoval implements PacedJob {
     const keys = moves.countKeys(slots);
     if (!this.mayRemove) return { cleared: '', keys, problem: '' };
     // A full synchronisation may have brought keys back while this node was a replica.
-    if (keys > 0) this.sweep ??= new SlotSweep(node.keyspace, this.slots);
+    if (keys > 0) this.sweep ??= new SlotSweep(node.keyspace, this.slots, this.slotsByDatabase);
     const empty = slots.filter((slot) => moves.countKeys([slot]) === 0);
     const emptied = (this.emptied ??= { slots: empty, offset: node.journal.offset });
     if (feeds.countAcknowledged(emptied.offset) < feeds.countAcknowledged(-Infinity)) {

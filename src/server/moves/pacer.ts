@@ -7,6 +7,7 @@
  */
 import { Histogram } from '../../metrics';
 import { SLOT_COUNT } from '../../slots';
+import type { Keyspace } from '../../storage';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 
@@ -159,6 +160,8 @@ export class LoadMeter {
   private periodEndMs = 0;
   private commands = 0;
 
+  constructor(private readonly keyspace: Keyspace) {}
+
   /** @param commands the node's count of commands. @param session that of the last command */
   sawTurn(durationMs: number, commands: number, session: Session | undefined): void {
     const count = commands - this.commands;
@@ -167,7 +170,8 @@ export class LoadMeter {
     if (count <= 0 || spec == null || (spec.firstKey === 0 && !spec.movableKeys && spec.name !== 'EXEC')) return;
     this.turns++;
     this.durations.counts[Histogram.bucketOf(durationMs * 1000)]++;
-    this.load[session!.database.slot] += count;
+    const { index, slot } = session!.database;
+    this.load[this.keyspace.placement.slotOfTable(index, slot)] += count;
   }
 
   /** The 99th percentile of the turns since the last call, in ms; 0 without any. */

@@ -36,7 +36,7 @@ export class SlotMoves implements StockTargetHost {
   exporter: Exporter | null = null;
   importer: Importer | null = null;
   readonly clock: Clock;
-  readonly meter = new LoadMeter();
+  readonly meter: LoadMeter;
   readonly pacer: Pacer;
   readonly leftovers: LeftoverRemoval;
   readonly strays: Strays;
@@ -61,6 +61,7 @@ export class SlotMoves implements StockTargetHost {
 
   constructor(private readonly node: DataNode) {
     this.clock = node.world.clock;
+    this.meter = new LoadMeter(node.keyspace);
     this.pacer = new Pacer(node, this.meter, () => this.jobs);
     this.keeper = new GateKeeper(node, this);
     this.leftovers = new LeftoverRemoval(node, this);
@@ -95,6 +96,7 @@ export class SlotMoves implements StockTargetHost {
 
   /** A renewal that was sent at this time has shown that there is no newer view. */
   viewConfirmed(sentMs: number): void {
+    if (this.confirmations.length === 0) return;
     const due = this.confirmations.filter(({ sinceMs }) => sinceMs <= sentMs);
     this.confirmations = this.confirmations.filter((each) => !due.includes(each));
     for (const { done } of due) done();
@@ -114,8 +116,9 @@ export class SlotMoves implements StockTargetHost {
   }
 
   countKeys(slots: readonly number[]): number {
+    const { keyspace } = this.node;
     let count = 0;
-    for (const { keys } of this.node.keyspace.usedDatabases()) for (const slot of slots) count += keys.count(slot);
+    for (const database of keyspace.usedDatabases()) count += keyspace.placement.countKeys(database, slots);
     return count;
   }
 
@@ -150,8 +153,7 @@ export class SlotMoves implements StockTargetHost {
     // A view from before a restart is good enough to refuse and hide, but it counts as behind, so nothing is removed.
     const view = lastView ?? ClusterView.empty;
     // The config servers tell a restarted node its group only when they have found the new process.
-    const isMember = view.group(identity.group)?.members.some((member) => member.node === identity.node) === true;
-    const group = toldGroup === NO_GROUP && isMember ? identity.group : toldGroup;
+    const group = toldGroup === NO_GROUP && isMemberIn(view, identity) ? identity.group : toldGroup;
     const { sweepMark } = node.persistence;
     this.view = view;
     this.rules = lastView?.rules ?? this.rules;
@@ -179,12 +181,16 @@ export class SlotMoves implements StockTargetHost {
 
   private followView(view: ClusterView): void {
     const { group, node } = this;
+    const { placement } = node.keyspace;
+    if (placement.modes.signature !== view.databases.signature) this.surveys.clear();
+    if (!isFailpointOn('whole-moves-by-key')) placement.modes = view.databases;
     node.persistence.tail.want(view.moves.some(({ target }) => target === group));
     if (view.cluster !== '' && view.moves.some(({ source }) => source === group)) node.persistence.saveWithMark();
     this.followExport(view.moves.find(({ exporter }) => exporter === node.runId));
     this.followImport(view.moves.find(({ importer }) => importer === node.runId));
     this.leftovers.follow();
     this.keeper.update();
+    this.strays.follow();
     this.setFastTick(this.exporter !== null || this.importer !== null);
     this.fastTick();
   }
@@ -267,4 +273,8 @@ export class SlotMoves implements StockTargetHost {
     const { keyspace, states } = this.node;
     return !states.isLoading && keyspace.ownsArena && !keyspace.slots.adopt(this.rules, isTimeUp);
   }
+}
+
+function isMemberIn(view: ClusterView, { group, node }: { readonly group: number; readonly node: string }): boolean {
+  return view.group(group)?.members.some((member) => member.node === node) === true;
 }

@@ -7,7 +7,7 @@
  */
 import { infoField, parseInfo } from '../../metrics';
 import type { Reply } from '../../resp';
-import { slotsText, type ClusterView, type Group, type SlotRules } from '../../slots';
+import { slotsText, type ClusterView, type Group } from '../../slots';
 import type { LeftoversReport } from '../../views';
 import type { DataNode } from '../data-node';
 import { TargetConnection } from './target-connection';
@@ -43,22 +43,22 @@ export function claim(connection: TargetConnection, views: ViewSource, runId: st
 /** Visits all keys of all databases, one page per round trip. The database of a page is selected during `visit`. */
 export function scanAll(
   connection: TargetConnection,
-  rules: SlotRules,
+  view: ClusterView,
   visit: (keys: readonly { readonly name: Buffer; readonly slot: number }[]) => void,
   done: () => void,
 ): void {
-  const scanFrom = (cursor: string, databases: readonly string[]): void => {
+  const scanFrom = (cursor: string, database: number, databases: readonly string[]): void => {
     connection.request(['SCAN', cursor, 'COUNT', SCAN_COUNT], (reply) => {
       const [next, names] = Array.isArray(reply) ? reply : [];
       if (!Array.isArray(names) || !names.every((name) => Buffer.isBuffer(name)))
         return connection.fail('its reply to SCAN is invalid');
-      visit(names.map((name) => ({ name, slot: rules.slotOf(name, 0, name.length) })));
+      visit(names.map((name) => ({ name, slot: view.slotOf(database, name, 0, name.length) })));
       if (textOf(next) === '0') scanDatabases(databases);
-      else scanFrom(textOf(next), databases);
+      else scanFrom(textOf(next), database, databases);
     });
   };
   const scanDatabases = ([first, ...rest]: readonly string[]): void =>
-    first === undefined ? done() : connection.request(['SELECT', first], () => scanFrom('0', rest));
+    first === undefined ? done() : connection.request(['SELECT', first], () => scanFrom('0', Number(first), rest));
   connection.request(['INFO', 'keyspace'], (info) =>
     scanDatabases([...parseInfo(textOf(info)).keys()].flatMap((name) => /^db(\d+)$/.exec(name)?.[1] ?? [])),
   );
@@ -108,7 +108,7 @@ export class StockSweep {
         this.isDone = true;
         connection.close();
       });
-    connection.open(() => claim(connection, views, runId, () => scanAll(connection, view.rules, remove, finish)));
+    connection.open(() => claim(connection, views, runId, () => scanAll(connection, view, remove, finish)));
   }
 
   /** Whether a new pass must replace it. */

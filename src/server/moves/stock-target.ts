@@ -116,7 +116,7 @@ export class StockTarget implements Target {
     const occupied = new Set<number>();
     scanAll(
       connection,
-      view.rules,
+      view,
       (keys) => keys.forEach(({ slot }) => occupied.add(slot)),
       () => judge({ runId, atMs, occupied }),
     );

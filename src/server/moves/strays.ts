@@ -40,6 +40,8 @@ export class Strays {
   /** The work of the running request. It yields whenever it waits for the owner. */
   private steps: Generator<void> | null = null;
   private dumps: Dumps | null = null;
+  /** The slots of other groups that are not hidden. The list is kept, because each INFO needs it. */
+  private foreignSlots: readonly SlotId[] = [];
   private loggedCount = 0;
   private countAtMs = 0;
 
@@ -56,6 +58,17 @@ export class Strays {
   report(): object {
     const slots = slotsText(this.foreignSlots.filter((slot) => this.moves.countKeys([slot]) > 0));
     return { keys: this.count, slots, state: this.steps === null ? 'idle' : 'moving', ...this.outcome };
+  }
+
+  /** Must be called when the view or the hidden slots have changed. */
+  follow(): void {
+    const { group, view } = this.moves;
+    const slots: SlotId[] = [];
+    for (const [from, to, owner] of group === GROUP_NONE ? [] : view.ranges()) {
+      if (owner === group) continue;
+      for (let slot = from; slot <= to; slot++) if (!this.node.keyspace.isHidden(slot)) slots.push(slot as SlotId);
+    }
+    this.foreignSlots = slots;
   }
 
   /** Must be called regularly. */
@@ -87,21 +100,11 @@ export class Strays {
     this.outcome.problem = problem;
   }
 
-  private get foreignSlots(): SlotId[] {
-    const { group, view } = this.moves;
-    const slots: SlotId[] = [];
-    // Each INFO asks for this, and the config servers send many.
-    for (const [from, to, owner] of group === GROUP_NONE ? [] : view.ranges()) {
-      if (owner === group) continue;
-      for (let slot = from; slot <= to; slot++) if (!this.node.keyspace.isHidden(slot)) slots.push(slot as SlotId);
-    }
-    return slots;
-  }
-
   private get obstacle(): string {
     const { moves, node } = this;
     if (node.isReplica || node.isKeyspaceFrozen || node.gate !== null) return 'this master cannot write now';
     if (!node.keyspace.slots.follows(moves.rules)) return 'it is applying new slot rules';
+    if (moves.view.databases.entries.some(({ change }) => change !== undefined)) return 'a database changes its mode';
     return moves.view.moves.length > 0 ? 'slots are moving; that must be over first' : '';
   }
 
@@ -118,30 +121,31 @@ export class Strays {
   };
 
   private *sendAll(): Generator<void> {
-    const { moves, node } = this;
-    const { records } = node.keyspace;
+    const { keyspace } = this.node;
+    for (const slot of this.foreignSlots)
+      for (const database of keyspace.usedDatabases())
+        for (const table of keyspace.placement.tablesIn(database.index, [slot])) yield* this.sendTable(database, table);
+  }
+
+  private *sendTable(database: Database, table: number): Generator<void> {
+    const { moves, node, outcome } = this;
     const found: Address[] = [];
-    for (const slot of this.foreignSlots) {
-      for (const database of node.keyspace.usedDatabases()) {
-        for (let from = 0; from < HASH_LIMIT && database.keys.count(slot) > 0;) {
-          const owner = moves.view.ownerOf(slot);
-          if (owner === null || owner.id === moves.group) break;
-          from = database.keys.collect(slot, from, KEYS_AT_ONCE, found);
-          const names = found.map((record) => records.key(record, new Bytes()).copy());
-          if (this.connection?.group !== owner) {
-            this.connection?.close();
-            this.connection = new TargetConnection(node, owner, (reason) => this.stop(reason), /^BUSYKEY/);
-            yield this.connection.open(this.proceed);
-          }
-          while (names.length > 0 && this.outcome.problem === '') yield* this.sendSome(database, slot, names);
-          if (this.outcome.problem !== '') return;
-        }
+    for (let from = 0; from < HASH_LIMIT && database.keys.count(table) > 0 && outcome.problem === '';) {
+      const owner = moves.view.ownerOf(moves.view.databases.slotOf(database.index, table));
+      if (owner === null || owner.id === moves.group) return;
+      from = database.keys.collect(table, from, KEYS_AT_ONCE, found);
+      const names = found.map((record) => node.keyspace.records.key(record, new Bytes()).copy());
+      if (this.connection?.group !== owner) {
+        this.connection?.close();
+        this.connection = new TargetConnection(node, owner, (reason) => this.stop(reason), /^BUSYKEY/);
+        yield this.connection.open(this.proceed);
       }
+      while (names.length > 0 && outcome.problem === '') yield* this.sendSome(database, table, names);
     }
   }
 
   /** Takes names from the list, and brings these keys to the owner. */
-  private *sendSome(database: Database, slot: SlotId, names: Uint8Array[]): Generator<void> {
+  private *sendSome(database: Database, table: number, names: Uint8Array[]): Generator<void> {
     const { keep, moves, outcome } = this;
     const connection = this.connection!;
     const { epoch, id, members } = connection.group;
@@ -165,6 +169,7 @@ export class Strays {
       if (Number(count) < needed) connection.fail('no replica confirms');
       else moves.confirmView(() => connection === this.connection && this.proceed());
     });
+    const slot = moves.view.databases.slotOf(database.index, table);
     const owner = moves.view.ownerOf(slot);
     if (owner?.id !== id || owner.epoch !== epoch) outcome.problem = `the owner of slot ${slot} has changed`;
     else for (const sent of taken) this.removeIfUnchanged(database, sent);

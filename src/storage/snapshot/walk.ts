@@ -101,7 +101,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
         marks: new Marks(),
         isPassed: false,
       }));
-    this.keysTotal = this.databases.reduce((sum, { database }) => sum + countKeys(database, chosen), 0);
+    this.keysTotal = this.databases.reduce((sum, walked) => sum + this.countKeys(walked), 0);
     format.begin(this.out);
     keyspace.observe(this);
     keyspace.walks.add(this);
@@ -189,7 +189,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   /** Writes a page of keys. The page is then passed, unless its output was too large. */
   private walkPage(walked: WalkedDatabase): void {
     const { keys, marks } = walked;
-    while (keys.count(this.slot) === 0 || !this.isChosen(this.slot)) {
+    while (keys.count(this.slot) === 0 || !this.isChosen(walked, this.slot)) {
       this.passSlot(walked);
       if (walked.isPassed) return;
     }
@@ -232,8 +232,16 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     }
   }
 
-  private isChosen(slot: number): boolean {
-    return this.chosen === null || this.chosen[slot] === 1;
+  private isChosen({ index }: WalkedDatabase, table: number): boolean {
+    return this.chosen === null || this.chosen[this.keyspace.placement.slotOfTable(index, table)] === 1;
+  }
+
+  private countKeys(walked: WalkedDatabase): number {
+    if (walked.sizes !== null) return walked.sizes.keys;
+    let count = 0;
+    for (let table = 0; table < SLOT_COUNT; table++)
+      if (this.isChosen(walked, table)) count += walked.keys.count(table);
+    return count;
   }
 
   private passSlot(walked: WalkedDatabase): void {
@@ -309,7 +317,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     const walked = this.walkedOf(database);
     if (walked === null) return;
     const slot = this.keyspace.slots.of(key.buffer, key.start, key.end);
-    if (!this.isChosen(slot)) return;
+    if (!this.isChosen(walked, slot)) return;
     const isCurrentDatabase = walked === this.databases[this.at];
     if (isCurrentDatabase && slot < this.slot) return;
     const hash = this.keyspace.hash.of(key.buffer, key.start, key.end);
@@ -349,12 +357,4 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     }
     return null;
   }
-}
-
-/** Number of keys of a database in the chosen slots. */
-function countKeys({ keys, size }: Database, chosen: Uint8Array | null): number {
-  if (chosen === null) return size;
-  let count = 0;
-  for (let slot = 0; slot < SLOT_COUNT; slot++) if (chosen[slot] === 1) count += keys.count(slot);
-  return count;
 }

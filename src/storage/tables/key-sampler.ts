@@ -24,10 +24,10 @@ export class KeySampler {
   /** Draws a database, weighted by its number of keys, or of those with an expiry. Null if there are no such keys. */
   drawDatabase(databases: readonly Database[], isVolatile: boolean): Database | null {
     let total = 0;
-    for (const database of databases) total += isVolatile ? database.expiring : database.visibleSize;
+    for (const database of databases) total += weightOf(database, isVolatile);
     let skip = this.keyspace.random.below(total);
     for (const database of databases) {
-      skip -= isVolatile ? database.expiring : database.visibleSize;
+      skip -= weightOf(database, isVolatile);
       if (skip < 0) return database;
     }
     return null;
@@ -53,10 +53,15 @@ export class KeySampler {
 
   /** The record of key i of the last draw; 0 if its page is empty or its slot is hidden. */
   record(i: number): Address {
-    return this.keyspace.isHidden(this.slots[i]) ? 0 : ENTRY_BLOCKS[SCRATCH_ROW + i];
+    return this.keyspace.isTableHidden(this.owners[i], this.slots[i]) ? 0 : ENTRY_BLOCKS[SCRATCH_ROW + i];
   }
 
   database(i: number): Database {
     return this.owners[i];
   }
+}
+
+/** A database whose keys are all hidden must not be drawn, because it has no victim. */
+function weightOf({ expiring, visibleSize }: Database, isVolatile: boolean): number {
+  return isVolatile ? Math.min(expiring, visibleSize) : visibleSize;
 }

@@ -92,7 +92,7 @@ export class Hash extends HashFields {
     const { keyspace, keyView } = this;
     if (expiryAtMs === NO_EXPIRY || expiryAtMs >= keyspace.nowMs || this.visible === 'all') return false;
     if (this.database.index === INTERNAL_DATABASE) return false;
-    return keyspace.expiredKeyPolicyOf(keyspace.slots.of(keyView.buffer, keyView.start, keyView.end)) !== 'keep';
+    return keyspace.expiredKeyPolicyOf(keyspace.placement.slotOfKey(this.database.index, keyView)) !== 'keep';
   }
 
   /** The same for a field that a command has looked up; removes it if keys expire here. */

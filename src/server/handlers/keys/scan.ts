@@ -8,6 +8,7 @@
 import { Bytes } from '../../../base';
 import { NamePattern, parseCursor, ScanOptions, type Call, type Handler } from '../../../call';
 import type { generic, Handlers } from '../../../commands';
+import { NO_HOME, SLOT_COUNT } from '../../../slots';
 import { forEachKey, scan, type Address } from '../../../storage';
 import { TYPE_NAMES } from '../../../values';
 
@@ -15,13 +16,14 @@ import { TYPE_NAMES } from '../../../values';
 const ANY_TYPE = -1;
 /** Type filter if TYPE names an unknown type, which matches no key. */
 const UNKNOWN_TYPE = -2;
+const ALL_HIDDEN = new Uint8Array(SLOT_COUNT).fill(1);
 
 export const scanHandlers = {
   KEYS(call) {
     const pattern = new NamePattern();
     pattern.set(call.arg(1));
     const filter = new KeyFilter(call, pattern);
-    forEachKey(call.database, filter.visit, call.keyspace.hidden);
+    forEachKey(call.database, filter.visit, hiddenTables(call));
     filter.reply();
   },
 
@@ -41,12 +43,18 @@ export const scanHandlers = {
       const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name));
       filter.type = type < 0 ? UNKNOWN_TYPE : type;
     }
-    const next = scan(call.database, cursor, options.count, filter.visit, call.keyspace.hidden);
+    const next = scan(call.database, cursor, options.count, filter.visit, hiddenTables(call));
     call.reply.array(2);
     call.reply.bulkInteger(next);
     filter.reply();
   },
 } satisfies Partial<Handlers<typeof generic, Handler>>;
+
+function hiddenTables({ database, keyspace }: Call): Uint8Array | null {
+  const home = keyspace.placement.modes.homeOf(database.index);
+  if (home === NO_HOME) return keyspace.hidden;
+  return keyspace.isHidden(home) ? ALL_HIDDEN : null;
+}
 
 /** Collects the matching keys and replies them. */
 class KeyFilter {
