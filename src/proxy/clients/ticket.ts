@@ -15,7 +15,7 @@
  * Tickets are pooled.
  */
 import { copyBytes, EMPTY_BUFFER, type ByteSink } from '../../base';
-import type { Transaction } from '../commands/transaction';
+import type { TransactionPart } from '../commands/transaction-part';
 import type { Session } from './session';
 
 /** Tickets kept for reuse. */
@@ -29,7 +29,7 @@ export interface ReplyReceiver {
   /** The client for which the command was sent; null if there is none, or if it does not wait any more. */
   readonly session: Session | null;
   /** The transaction whose reply to EXEC it takes. */
-  readonly transaction?: Transaction | undefined;
+  readonly transaction?: TransactionPart | undefined;
   /** It takes the replies to MULTI and to the queued commands, which the client has got already. */
   readonly isBeforeExec?: boolean;
   /** The bytes are valid until this returns. */
