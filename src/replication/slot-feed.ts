@@ -12,8 +12,8 @@
  *
  * Some keys become stale, because the receiver cannot compute their values from the changes that it gets. The feed
  * sends these keys again with another small walk, followed by the changes after it. This may take several rounds.
- * Until then the receiver's state is between two offsets, and `offset` does not advance. If whole databases
- * are emptied or replaced, the feed starts again, and announces this by `begin` of the sink.
+ * Until then the receiver's state is between two offsets, and `offset` does not advance. If databases
+ * are emptied or replaced, the feed starts again, and announces this by `begin` of the sink (but see slot-flush.ts).
  *
  * What always holds: a receiver that has run everything that it was sent has these slots exactly as they are at
  * `offset` of the journal. For that it must not expire or evict their keys itself: the journal has a DEL for each of
@@ -34,6 +34,7 @@ import {
   type LargeLimits,
 } from '../storage';
 import { NO_OFFSET } from './history';
+import { flushedKeys } from './slot-flush';
 import { PORTION_BYTES, SlotTail } from './slot-tail';
 import type { StaleKeys } from './stale-keys';
 
@@ -59,6 +60,8 @@ export type SlotFeedPhase = 'copying' | 'following' | 'closed';
 const FEED_LIMITS: LargeLimits = { ...LARGE_LIMITS, streamNodes: 256 };
 /** The slots of a walk to which single keys are added. */
 const NO_SLOTS = new Uint8Array(SLOT_COUNT);
+/** If flushes have made more keys stale, the feed starts again. */
+const STALE_KEYS_MAX = 200_000;
 
 export class SlotFeed implements KeyspaceObserver {
   /**
@@ -75,6 +78,7 @@ export class SlotFeed implements KeyspaceObserver {
 
   /** By slot: 1 if the feed sends it. */
   private readonly chosen = new Uint8Array(SLOT_COUNT);
+  private readonly slots: readonly number[];
   private readonly format: TransferFormat;
   private walk: SnapshotWalk | null = null;
   private tail: SlotTail;
@@ -91,7 +95,8 @@ export class SlotFeed implements KeyspaceObserver {
     private readonly sink: SlotFeedSink,
     private readonly limits: LargeLimits = FEED_LIMITS,
   ) {
-    for (const slot of slots) {
+    this.slots = [...slots];
+    for (const slot of this.slots) {
       assert(Number.isInteger(slot) && slot >= 0 && slot < SLOT_COUNT, `there is no slot ${slot}`);
       this.chosen[slot] = 1;
     }
@@ -149,8 +154,11 @@ export class SlotFeed implements KeyspaceObserver {
   }
 
   /** A full synchronisation and DEBUG RELOAD replace the data without an entry in the journal. */
-  emptying(): void {
-    this.tail.isVoid = true;
+  emptying(database: Database, isAlone = false): void {
+    const { slots, source, tail } = this;
+    const keys = isAlone && tail.stale.count < STALE_KEYS_MAX ? flushedKeys(source.keyspace, database, slots) : null;
+    if (keys === null) tail.isVoid = true;
+    else for (const key of keys) tail.stale.add(database.index, key);
   }
 
   swapping(): void {

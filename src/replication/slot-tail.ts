@@ -13,8 +13,8 @@
  * another key counts as one with a key outside.
  *
  * What always holds: a receiver that had the slots as they were at the start, and has run the copied entries, has
- * every key as it is at the end of what was read, except stale keys. If all keys of a database are deleted or swapped
- * (FLUSHALL, FLUSHDB, SWAPDB), its copy is useless: the tail `isVoid` and reads no more.
+ * every key as it is at the end of what was read, except stale keys. After FLUSHALL or SWAPDB its copy is useless:
+ * the tail `isVoid` and reads no more. The feed deals with a FLUSHDB before it runs.
  *
  * Nothing is allocated per entry while no key is stale.
  */
@@ -161,7 +161,6 @@ export class SlotTail implements JournalSink {
         this.unit = 'none';
         break;
       case 'FLUSHALL':
-      case 'FLUSHDB':
       case 'SWAPDB':
         this.isVoid = true;
         break;

@@ -43,8 +43,8 @@ export interface KeyspaceObserver {
    * keys.
    */
   keyChanging(database: Database, key: Bytes): void;
-  /** A database is about to lose all its keys. */
-  emptying(database: Database): void;
+  /** A database is about to lose all its keys. @param isAlone by FLUSHDB, and not because all data are replaced */
+  emptying(database: Database, isAlone?: boolean): void;
   /**
    * Two databases are about to exchange their contents. If both have the same index, clients see only the first
    * one, before and after the exchange.
@@ -200,7 +200,7 @@ export class Keyspace {
    * freed at once.
    */
   flush(index: number): void {
-    this.empty(this.database(index));
+    this.empty(this.database(index), true);
     if (this.ownsArena && this.isEmpty()) this.startOver();
   }
 
@@ -218,8 +218,8 @@ export class Keyspace {
   }
 
   /** Removes all keys of a database in O(1), also of an internal one. `reclaim` frees their memory later. */
-  empty(database: Database): void {
-    if (database.index !== INTERNAL_DATABASE) this.observer?.emptying(database);
+  empty(database: Database, isAlone = false): void {
+    if (database.index !== INTERNAL_DATABASE) this.observer?.emptying(database, isAlone);
     const { keys, size } = database;
     database.reset();
     if (size === 0) return;
@@ -399,9 +399,9 @@ class ObserverPair implements KeyspaceObserver {
     this.second.keyChanging(database, key);
   }
 
-  emptying(database: Database): void {
-    this.first.emptying(database);
-    this.second.emptying(database);
+  emptying(database: Database, isAlone?: boolean): void {
+    this.first.emptying(database, isAlone);
+    this.second.emptying(database, isAlone);
   }
 
   swapping(a: Database, b: Database): void {
