@@ -36,7 +36,9 @@ export class Comparison {
     const { database, server } = scan;
     const [page] = await server.client.send([['SCAN', scan.cursor, 'COUNT', copier.batchKeys]], database);
     if (!Array.isArray(page) || !Array.isArray(page[1])) throw server.client.failure(`SCAN: ${String(page)}`);
-    const keys = page[1].filter((key) => Buffer.isBuffer(key)).filter((key) => server.side.ownerOf(key) === server);
+    const keys = page[1]
+      .filter((key) => Buffer.isBuffer(key))
+      .filter((key) => server.side.ownerOf(database, key) === server);
     let names = [...new Set(keys.map((key) => keyNameOf(database, key)))];
     if (server.side !== primary) {
       const counts = await primary.run(names, (key) => [['EXISTS', key]]);

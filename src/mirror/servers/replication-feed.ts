@@ -154,7 +154,7 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
     else if (changesAllKeys(spec)) this.server.missed(spec!.name);
     else if (mirror.listensTo(side)) {
       forEachChangedKey(spec, args, this.database, (database, at) => {
-        if (side.ownerOf(buffer, starts[at], ends[at]) !== this.server) return;
+        if (side.ownerOf(database, buffer, starts[at], ends[at]) !== this.server) return;
         const name = keyNameOf(database, buffer, starts[at], ends[at]);
         const { large, queue } = mirror.copier;
         if (large.has(name)) large.changed(name, side === mirror.primary ? replayOf(spec, args, at) : null, offset);

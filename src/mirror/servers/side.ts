@@ -2,7 +2,7 @@
  * Side: the masters of this cluster, or the external server. It sends commands for keys to their owners.
  */
 import { CacheError, groupBy } from '../../base';
-import { SLOT_COUNT, SlotRules, type ClusterView } from '../../slots';
+import { ClusterView, SLOT_COUNT } from '../../slots';
 import { expectationOf } from '../../views';
 import { databaseOf, keyOf, type KeyName } from '../key-name';
 import type { Mirror } from '../mirror';
@@ -13,7 +13,7 @@ import { TrackingFeed } from './tracking-feed';
 export class Side {
   servers: readonly MirroredServer[] = [];
   private bySlot: readonly (MirroredServer | undefined)[] = [];
-  private rules = new SlotRules();
+  private view = ClusterView.empty;
   private layout = '';
 
   constructor(private readonly mirror: Mirror) {}
@@ -25,7 +25,7 @@ export class Side {
 
   follow(view: ClusterView): void {
     const ranges = view.ranges().map(([from, to, group]) => ({ from, to, master: view.group(group)!.master! }));
-    const layout = JSON.stringify([ranges, view.rules.texts]);
+    const layout = JSON.stringify([ranges, view.rules.texts, view.databases.signature]);
     if (layout === this.layout) return;
     const known = new Map(this.servers.map((server) => [server.client.member.id, server]));
     const bySlot = Array.from<MirroredServer | undefined>({ length: SLOT_COUNT });
@@ -36,12 +36,14 @@ export class Side {
     }
     for (const server of this.servers) if (!bySlot.includes(server)) server.close();
     this.servers = [...known.values()].filter((server) => bySlot.includes(server));
-    [this.bySlot, this.rules, this.layout] = [bySlot, view.rules, layout];
+    this.bySlot = bySlot;
+    this.view = view;
+    this.layout = layout;
     this.mirror.copyAll('a master or its slots have changed');
   }
 
-  ownerOf(key: Uint8Array, start = 0, end = key.length): MirroredServer | undefined {
-    return this.bySlot[this.rules.slotOf(key, start, end)];
+  ownerOf(database: number, key: Uint8Array, start = 0, end = key.length): MirroredServer | undefined {
+    return this.bySlot[this.view.slotOf(database, key, start, end)];
   }
 
   /** Resolves when the feeds have reported all changes that were made before this call. */
@@ -68,7 +70,7 @@ export class Side {
         for (const [n, i] of indexes.entries()) results[i] = outcomes.slice(n === 0 ? 0 : ends[n - 1], ends[n]);
       }
     };
-    const byOwner = groupBy(names.keys(), (i) => this.ownerOf(keys[i]) ?? null);
+    const byOwner = groupBy(names.keys(), (i) => this.ownerOf(databaseOf(names[i]), keys[i]) ?? null);
     await allEnded(Array.from(byOwner, runAt));
     return results;
   }
