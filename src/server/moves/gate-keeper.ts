@@ -26,7 +26,7 @@ const TICK_GAP_MS_MAX = 500;
 const SLOT_MOVED = 'UNBLOCKED force unblock from blocking operation, the slot has moved';
 
 export class GateKeeper implements Patience {
-  readonly gate: SlotGate;
+  private readonly gate: SlotGate;
   private readonly clock: AwakeClock;
   /** Until when each slot that has left counts as departed. */
   private readonly departed = new Map<SlotId, number>();

@@ -25,6 +25,8 @@ export function moveFields(moves: SlotMoves): Fields {
     slotcache_hidden_keys: moves.countKeys(arriving) + leftoverKeys,
     slotcache_leftover_keys: leftoverKeys,
     slotcache_stray_keys: moves.strays.count,
+    slotcache_script_foreign_calls: moves.scriptKeys.totals.run,
+    slotcache_script_refused_calls: moves.scriptKeys.totals.refused,
     slotcache_move_floor: importer?.floor ?? '',
     slotcache_moved_keys_out: totals.keysOut,
     slotcache_moved_keys_in: totals.keysIn,

@@ -15,6 +15,7 @@ import { Importer } from './importer';
 import { LeftoverRemoval } from './leftovers';
 import { LoadMeter, Pacer, type PacedJob } from './pacer';
 import { Relay } from './relay';
+import { ScriptKeys } from './script-keys';
 import { StockSweep } from './stock-server';
 import type { StockTargetHost, Survey } from './stock-target';
 import { Strays } from './strays';
@@ -40,6 +41,7 @@ export class SlotMoves implements StockTargetHost {
   readonly pacer: Pacer;
   readonly leftovers: LeftoverRemoval;
   readonly strays: Strays;
+  readonly scriptKeys: ScriptKeys;
   readonly surveys = new Map<number, Survey>();
   /** INFO shows these totals since the start. */
   readonly totals = { keysOut: 0, keysIn: 0, failed: 0 };
@@ -66,6 +68,7 @@ export class SlotMoves implements StockTargetHost {
     this.keeper = new GateKeeper(node, this);
     this.leftovers = new LeftoverRemoval(node, this);
     this.strays = new Strays(node, this);
+    this.scriptKeys = new ScriptKeys(node);
     this.relay = new Relay(node);
     node.keyspace.slots.adopt(this.rules, () => false);
   }
@@ -191,6 +194,7 @@ export class SlotMoves implements StockTargetHost {
     this.leftovers.follow();
     this.keeper.update();
     this.strays.follow();
+    this.scriptKeys.follow(view, group);
     this.setFastTick(this.exporter !== null || this.importer !== null);
     this.fastTick();
   }
@@ -262,6 +266,7 @@ export class SlotMoves implements StockTargetHost {
     this.follow();
     this.keeper.tick();
     this.strays.tick();
+    this.scriptKeys.uses.repeat();
     if (isFailpointOn('source-reopens-by-timer') && this.exporter !== null) {
       this.exporter.closedHold = 0;
       this.keeper.update();

@@ -141,7 +141,7 @@ export class CommandBridge {
     // A script may use keys that it has not declared.
     const misplaced = this.isReplay
       ? null
-      : this.node.slotGate?.reasonInScript(this.session, this.databaseIndex, spec, this.encoder.command);
+      : this.node.moves?.scriptKeys.reasonAgainst(this.session, this.databaseIndex, spec, this.encoder.command);
     if (misplaced != null) return misplaced;
     if ((flags & (FLAG_WRITE | FLAG_MAY_REPLICATE)) === 0) return null;
     if (this.isReadOnly) return 'ERR Write commands are not allowed from read-only scripts.';

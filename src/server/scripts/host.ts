@@ -11,7 +11,7 @@ import type { Journal, Keyspace } from '../../storage';
 import type { BackgroundTasks } from '../background-tasks';
 import type { Gate } from '../gate';
 import type { MemoryGauge } from '../memory-gauge';
-import type { SlotGate } from '../moves/slot-gate';
+import type { ScriptKeys } from '../moves/script-keys';
 import type { Pauses } from '../pauses';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
@@ -29,7 +29,7 @@ export interface ScriptHost {
   readonly tracing: Tracing;
   readonly access: AccessControl;
   readonly memory: MemoryGauge;
-  readonly slotGate: SlotGate | null;
+  readonly moves: { readonly scriptKeys: ScriptKeys } | null;
   readonly blocking: Blocking;
   readonly pauses: Pauses;
   readonly tasks: BackgroundTasks;

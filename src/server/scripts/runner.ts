@@ -92,6 +92,13 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
     this.spec = spec;
     this.replayEndMs = isReplay ? this.node.world.clock.monotonicMs() + REPLAY_MS_MAX : null;
     this.isKilled = this.isEncoding = false;
+    this.node.moves?.scriptKeys.begin(
+      session,
+      spec,
+      args,
+      script.name,
+      keyCount === 0 ? null : (keys.get(1) as string),
+    );
     this.bridge.begin(session, isReadOnly || script.isReadOnly, script.allowsOom, isReplay);
     this.runSlice(script, kind === 'SCRIPT' ? NO_RESULTS : [keys, others]);
     if (this.script !== null && kind === 'FUNCTION') this.suspendedCall = BatchedCommand.copyOf(args);
