@@ -3,8 +3,9 @@
  * use `infoText` for INFO.
  */
 export { clientTotals } from './client-totals';
+export { ErrorCounts } from './error-counts';
 export { EXPORTED_BUCKETS_PER_DOUBLING, Histogram } from './histogram';
-export { fixed, human, infoText, sectionInParts, type Fields, type Sections } from './info';
+export { fixed, human, infoText, sectionInParts, selectedSections, type Fields, type Sections } from './info';
 export {
   byteRateFields,
   clientMemory,

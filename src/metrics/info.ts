@@ -28,14 +28,19 @@ export type Sections<Node> = Readonly<Record<string, Section<Node>>>;
 
 /** The text of INFO for a client's words, in upper or lower case; without words, the default sections. */
 export function infoText<Node>(sections: Sections<Node>, node: Node, words: readonly string[]): string {
+  return selectedSections(sections, words)
+    .map((name) => sectionText(sections[name], node))
+    .join('\r\n');
+}
+
+/** The names of the sections that a client's words select. */
+export function selectedSections<Node>(sections: Sections<Node>, words: readonly string[]): string[] {
   const wanted = new Set(words.length === 0 ? ['default'] : words.map((word) => word.toLowerCase()));
   const isAll = wanted.has('all') || wanted.has('everything');
   const isDefault = wanted.has('default');
-  const texts: string[] = [];
-  for (const [name, section] of Object.entries(sections)) {
-    if (isAll || wanted.has(name) || (isDefault && !section.onlyOnRequest)) texts.push(sectionText(section, node));
-  }
-  return texts.join('\r\n');
+  return Object.keys(sections).filter(
+    (name) => isAll || wanted.has(name) || (isDefault && !sections[name].onlyOnRequest),
+  );
 }
 
 function sectionText<Node>({ title, fields, parts }: Section<Node>, node: Node): string {

@@ -14,6 +14,8 @@ export interface Connection extends ByteSink {
   readonly localAddress: string;
   /** Whether the peer is on this machine: connected by the loopback interface, a unix socket, or memory. */
   readonly isLocal: boolean;
+  /** Whether the connection is under TLS; absent on transports without it. */
+  readonly isTls?: boolean;
   /** Bytes written here that the operating system has not accepted yet. */
   readonly unsentBytes: number;
   /**

@@ -36,6 +36,7 @@ const HANDSHAKE_MS_MAX = 30_000;
 const COPIED_BYTES_MAX = 16 * 1024;
 
 class TlsConnection extends SocketConnection {
+  readonly isTls = true;
   private readonly stream = new StreamWriter(this.socket, () => {
     if (!this.socket.destroyed && this.socket.writableLength === 0) this.handler.drained?.();
   });

@@ -384,7 +384,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.controlPlane?.checkLease(nowMs);
     const timeoutMs = this.settings.values['timeout'] * 1000;
     for (const session of this.sessions.values()) {
-      session.checkOutput();
+      session.checkReading();
       const isIdle = session.owed === 0 && !session.isWaiting && !session.isSubscriber && !session.isMonitor;
       if (timeoutMs > 0 && isIdle && nowMs - session.lastActiveMs > timeoutMs) session.kill();
     }

@@ -107,7 +107,7 @@ export const PROXY_SETTINGS = {
   }),
   'client-output-limit': memory(256 * MIB, {
     min: MIB,
-    does: 'Bytes of replies that may wait for a client before it is closed.',
+    does: 'Bytes of replies that may wait for a client before it is closed. Large values get more room while it reads.',
   }),
   databases: integer(16, {
     min: 1,

@@ -2,6 +2,7 @@
  * Tests INFO of the proxy: fields that Redis has too have Redis' names and order, and the proxy's own ones follow.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { parseInfo } from '../../src/metrics';
 import type { Client } from '../../src/net';
 import { keysByGroup, settle, TestCluster } from './cluster';
 
@@ -42,7 +43,7 @@ test('clients see a master without replicas', async () => {
   expect(await info('replication')).toBe('# Replication\r\nrole:master\r\nconnected_slaves:0\r\n');
 });
 
-test('the section Keyspace has the sums over all groups, and servers are asked only for it', async () => {
+test('the section Keyspace has the sums over all groups, and servers are not asked for the sections about the proxy', async () => {
   for (const key of [ONE, TWO]) await client.command('SET', key, 'x', 'PX', 60_000);
   await client.command('SET', `${ONE}:forever{${ONE}}`, 'x');
   await client.command('SELECT', 3);
@@ -78,6 +79,53 @@ test('a group that does not answer is named, at once if its server is known to b
   expect(await info('keyspace')).toContain('keys=1,expires=0,avg_ttl=0\r\nslotcache_missing_groups:1\r\n');
 });
 
+test('memory, policy and hits are those of all groups, and stay while one is down', async () => {
+  for (const { node } of cluster.servers) node.settings.assign({ maxmemory: '1gb', 'maxmemory-policy': 'noeviction' });
+  cluster.ownerOf(TWO).node.settings.assign({ 'maxmemory-policy': 'volatile-lru' });
+  await client.command('MSET', ONE, 'x', TWO, 'x');
+  await client.command('MGET', ONE, TWO, 'none');
+  const expected = {
+    maxmemory_human: '3.00G',
+    maxmemory_policy: 'volatile-lru',
+    keyspace_hits: '2',
+    keyspace_misses: '1',
+    rdb_last_bgsave_status: 'ok',
+    rdb_current_bgsave_time_sec: '-1',
+  };
+  expect(Object.fromEntries(parseInfo(await info()))).toMatchObject(expected);
+  cluster.ownerOf(TWO).isUp = false;
+  cluster.ownerOf(TWO).breakLinks();
+  await client.command('GET', TWO).catch(() => undefined);
+  const fields = Object.fromEntries(parseInfo(await info('memory', 'stats', 'persistence')));
+  expect(fields).toMatchObject({ ...expected, slotcache_missing_groups: '2' });
+  expect(await info('all')).not.toMatch(/NaN|undefined/);
+});
+
+test('CONFIG RESETSTAT lets the hits begin again, but not at the servers', async () => {
+  await client.command('MGET', ONE, TWO);
+  await client.command('CONFIG', 'RESETSTAT');
+  await client.command('GET', ONE);
+  expect(await info('stats')).toContain('keyspace_misses:1\r\n');
+  expect(cluster.ownerOf(ONE).node.statistics.keyspaceMisses).toBe(2);
+});
+
+test('the calls and errors of other workers are added', async () => {
+  await client.command('GET', ONE);
+  await client.command('NONSENSE').catch(() => undefined);
+  const { workers } = cluster.proxy;
+  workers.channel = {
+    number: 1,
+    join: async () => {},
+    askOthers: (question, done) => done?.([workers.answer(question)]),
+  };
+  expect(await info('all')).toMatch(/connected_clients:2\r.*cmdstat_get:calls=2,usec=.*errorstat_ERR:count=2\r/s);
+});
+
+test('CLIENT INFO ends with the last field of Redis, and PROXY CLIENTS has more', async () => {
+  for (const word of ['INFO', 'LIST']) expect(await client.command('CLIENT', word)).toMatch(/ lib-ver=\n$/);
+  expect(await client.command('PROXY', 'CLIENTS')).toMatch(/ lib-ver= owed=0\n$/);
+});
+
 test('a client that leaves before the servers answer harms nobody', async () => {
   await client.command('MSET', ONE, 'x', TWO, 'x');
   cluster.ownerOf(ONE).isHeld = true;
@@ -100,7 +148,7 @@ test('it counts its clients, their commands and its own errors', async () => {
   expect(text).toContain('connected_clients:1\r\n');
   expect(text).toContain('total_error_replies:2\r\n');
   expect(text).toContain('# Errorstats\r\nerrorstat_CROSSSLOT:count=1\r\nerrorstat_ERR:count=1\r\n');
-  expect(text).toContain('cmdstat_get:calls=1\r\n');
+  expect(text).toMatch(/cmdstat_get:calls=1,usec=\d+,usec_per_call=\d+\.\d\d,rejected_calls=\d,failed_calls=0\r\n/);
   expect(text).toMatch(/slotcache_backend0:server=test:700\d,resp=2,state=open,/);
   expect(await client.command('CONFIG', 'RESETSTAT')).toBe('OK');
   expect(await info('stats')).toContain('total_error_replies:0\r\n');

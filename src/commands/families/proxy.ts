@@ -26,6 +26,12 @@ export const PROXY_COMMANDS = {
   'CLUSTER NODES': declare('', 'verbatim', 'Lists the proxies as nodes.'),
   'CLUSTER SHARDS': declare('', 'map[]', 'Lists the proxies as one shard.'),
   'CLUSTER SLOTS': declare('', 'any[]', 'Lists the proxies as the servers of all slots.'),
+  'PROXY CLIENTS': declare(
+    '',
+    'verbatim',
+    'As CLIENT LIST, with `owed`: the replies that each client waits for.',
+    'admin',
+  ),
   'PROXY DRAIN': declare('', 'OK', 'Closes all clients gradually, and then ends the proxy.', 'admin'),
   'PROXY HELP': declare('', 'status[]', 'Explains the subcommands of PROXY.'),
   'PROXY HOTKEYS': declare(

@@ -35,6 +35,7 @@ export interface HandshakeEvents {
 const release = (bytes: Uint8Array): void => buffers.release(bytes);
 
 export class NativeTlsConnection implements Connection, ConnectionHandler {
+  readonly isTls = true;
   readonly remoteAddress: string;
   readonly isLocal: boolean;
   /** Null during the handshake. */

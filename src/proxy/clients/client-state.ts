@@ -70,10 +70,10 @@ export abstract class ClientState extends ReplyQueue {
   }
 }
 
-/** Returns a session's line in CLIENT LIST and the log: Redis' fields, and `owed`, the replies that it waits for. */
+/** Returns a session's line in CLIENT LIST. It has only Redis' fields, because go-redis refuses any other. */
 export function clientListLine(session: Session, nowMs: number): string {
   const { connection } = session;
-  const line = clientLine({
+  return clientLine({
     id: session.id,
     connection,
     name: session.name,
@@ -95,7 +95,6 @@ export function clientListLine(session: Session, nowMs: number): string {
     libraryName: session.libraryName,
     libraryVersion: session.libraryVersion,
   });
-  return `${line} owed=${session.owed}`;
 }
 
 function flagsOf(session: Session): string {

@@ -12,7 +12,7 @@
  *   task     A command has begun after a barrier, and writes its reply later. It needs several steps or a pinned connection.
  *
  * A client that waits, or sends faster than servers answer, is not read from. So it cannot fill the queues that it
- * shares with others. A client that does not read its replies is closed at a limit.
+ * shares with others. A client that does not read its replies is closed at a limit; see also large-replies.ts.
  */
 import { EMPTY_BUFFER } from '../../base';
 import type { CommandSpec } from '../../commands';
@@ -26,10 +26,12 @@ import {
   type ReceivedCommand,
   type ReplyWriter,
 } from '../../resp';
+import type { Split } from '../commands/split';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { RETRIES_MAX } from '../servers/retries';
 import { clientListLine, ClientState } from './client-state';
+import { LARGE_BYTES_MIN, LARGE_FRACTION, LargeReplies } from './large-replies';
 import { takeTicket, type Ticket } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
 
@@ -71,6 +73,7 @@ export class Session extends ClientState implements ConnectionHandler {
   /** The server that owes all outstanding replies; null if there are several. */
   soleBackend: Backend | null = null;
 
+  private largeReplies: LargeReplies | null = null;
   private isAtBarrier = false;
   private isWoken = false;
   /** The client is not read from. */
@@ -112,10 +115,13 @@ export class Session extends ClientState implements ConnectionHandler {
   private performAll(): void {
     const { parser, node } = this;
     while (!this.closing && !this.isWaiting) {
+      const bytesBefore = this.out.length;
       const count = parser.nextBatch(node.batch);
       if (count > 0) this.performBatch(node.batch, count);
       else if (!this.performNext()) break;
-      if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.checkOutput();
+      if (this.out.length <= TURN_OUTPUT_BYTES_UNCHECKED) continue;
+      this.sawReply((this.out.length - bytesBefore) / Math.max(1, count));
+      this.checkOutput();
     }
     this.endRun();
     if (this.isWaiting) parser.retain();
@@ -243,13 +249,13 @@ export class Session extends ClientState implements ConnectionHandler {
     const { node } = this;
     if (errorText === '') return this.closeForInput();
     this.refuse(`ERR ${errorText}`);
-    node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describe()}`);
+    node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describeInFull()}`);
     this.closing = true;
   }
 
   closeForInput(): void {
     this.node.statistics.queryLimitDisconnects++;
-    this.node.world.log('warning', `Closing client that reached max query buffer length: ${this.describe()}`);
+    this.node.world.log('warning', `Closing client that reached max query buffer length: ${this.describeInFull()}`);
     this.closing = true;
   }
 
@@ -289,8 +295,10 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.isClosed) return;
     this.hasTask = false;
     this.blocked = null;
+    const bytesBefore = this.out.length;
     if (typeof reply === 'function') reply(this.reply);
     else this.reply.raw(reply);
+    this.sawReply(this.out.length - bytesBefore);
     this.wake();
   }
 
@@ -357,11 +365,39 @@ export class Session extends ClientState implements ConnectionHandler {
       : outputBytesMax;
   }
 
+  override take(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
+    this.sawReply(end - start);
+    super.take(ticket, buffer, start, end);
+  }
+
+  override addBufferedBytes(bytes: number): void {
+    // With one ticket, all that is kept are parts of one reply.
+    this.sawReply(this.owed === 1 && this.tickets.length === 1 ? this.keptBytes + bytes : bytes);
+    super.addBufferedBytes(bytes);
+  }
+
+  override completed(parent: Ticket, split: Split): void {
+    this.sawReply(split.keptBytes);
+    super.completed(parent, split);
+  }
+
+  private sawReply(bytes: number): void {
+    if (bytes >= LARGE_BYTES_MIN && this.authenticated && bytes >= this.outputBytesMax * LARGE_FRACTION)
+      (this.largeReplies ??= new LargeReplies()).add(bytes);
+  }
+
+  /** Must be called every CHECK_EVERY_MS. The room for large replies ends when they are sent, or are not read. */
+  checkReading(): void {
+    if (this.largeReplies !== null && (this.unsentBytes === 0 || this.largeReplies.checkStalled(this.connection)))
+      this.largeReplies = null;
+    this.checkOutput();
+  }
+
   /** Closes the client if too many bytes of replies wait for it. */
   checkOutput(): void {
-    if (this.isClosed || this.unsentBytes <= this.outputBytesMax) return;
+    if (this.isClosed || this.unsentBytes <= this.outputBytesMax + (this.largeReplies?.roomBytes ?? 0)) return;
     this.node.statistics.outputLimitDisconnects++;
-    this.node.world.log('warning', `Client ${this.describe()} closed for overcoming of output buffer limits.`);
+    this.node.world.log('warning', `Client ${this.describeInFull()} closed for overcoming of output buffer limits.`);
     this.kill();
   }
 
@@ -382,6 +418,11 @@ export class Session extends ClientState implements ConnectionHandler {
     this.endModes();
     this.dropTickets();
     this.node.sessionClosed(this);
+  }
+
+  /** Returns the line of PROXY CLIENTS and the log. */
+  describeInFull(): string {
+    return `${this.describe()} owed=${this.owed}`;
   }
 
   /** Returns the line of CLIENT LIST. */

@@ -9,7 +9,7 @@ import type { ReplyWriter } from '../../resp';
 import { replySlowEntries, slowEntryCount, type SlowEntry } from '../../sessions';
 import { HOT_MEASURES, topOf } from '../reads/hot-keys';
 import type { SlowRequest } from '../reports/slow-log';
-import { info } from './info-query';
+import { info, resetStatistics } from './info-query';
 import { afterBarrier, replyValue, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
 const HOT_KEYS_DEFAULT = 10;
@@ -23,11 +23,7 @@ export const administrationCommands: LocalCommands = {
   'ACL LOAD': unlessManaged(aclHandlers['ACL LOAD']),
   'ACL SAVE': unlessManaged(aclHandlers['ACL SAVE']),
   'ACL SETUSER': unlessManaged(aclHandlers['ACL SETUSER']),
-
-  'CONFIG RESETSTAT'({ node, reply }) {
-    node.statistics.reset();
-    reply.ok();
-  },
+  'CONFIG RESETSTAT': resetStatistics,
 
   'CONFIG REWRITE'({ node, reply }) {
     if (!node.isFollower) node.users.updateSettings();
@@ -38,6 +34,11 @@ export const administrationCommands: LocalCommands = {
     replyResult(call.reply, call.node.settings.change(call.textsFrom(2), false, LISTENER_SETTINGS)),
   'DEBUG ERROR': (call) => replyError(call.reply, call.byteStringsFrom(2)[0]),
   INFO: info,
+
+  'PROXY CLIENTS': afterBarrier(({ node, session }) => {
+    session.beginTask();
+    node.workers.askAll('clients', undefined, (texts) => session.endTask((reply) => reply.verbatim(texts.join(''))));
+  }),
 
   'PROXY DRAIN'({ node, reply }) {
     node.drain.begin();

@@ -1,15 +1,16 @@
 /**
- * INFO. The section Keyspace has the sums over all groups, asked from their masters each time that a client wants them.
+ * INFO. The sections about the data cover all groups, whose masters are asked each time that a client wants one.
  *
  * A group that does not answer in time is named in `slotcache_missing_groups`, because sums that silently lack a group
  * would look like lost keys. INFO is never parked like other commands: clients send it when they connect, and tools
  * when something is wrong. A server that is only being connected is waited for.
  */
-import { infoCounts, infoText, parseInfo, type Fields } from '../../metrics';
-import { decodeReply, type ReplyWriter } from '../../resp';
+import { infoText, selectedSections, type Fields } from '../../metrics';
+import { decodeReply, writeCommand, type ReplyWriter } from '../../resp';
 import type { Ticket } from '../clients/ticket';
 import type { ProxyNode } from '../proxy-node';
-import { SECTIONS, sectionsWith } from '../reports/info';
+import { completeFields, SECTIONS } from '../reports/info';
+import { SERVER_SECTIONS } from '../reports/server-totals';
 import type { Backend } from '../servers/backend';
 import type { LocalCall } from './local-call';
 import { Split } from './split';
@@ -18,15 +19,33 @@ import { Split } from './split';
 const ANSWER_MS_MAX = 1000;
 /** How often connections that are being opened are checked, ms. */
 const CHECK_EVERY_MS = 20;
-const QUESTION = Buffer.from('*2\r\n$4\r\nINFO\r\n$8\r\nkeyspace\r\n');
-/** The words of INFO that select the section. */
-const SELECTING = new Set(['keyspace', 'default', 'all', 'everything']);
+/** The first of these sections that a client wants names the missing groups. */
+const NAMING_MISSING = ['keyspace', 'stats', 'memory', 'persistence'];
 
 export function info(call: LocalCall): void {
   const { node, reply, session } = call;
-  const words = call.textsFrom(1);
-  const hasKeyspace = words.length === 0 || words.some((word) => SELECTING.has(word.toLowerCase()));
-  new InfoQuery(session.openParent(), node, words, hasKeyspace ? node.backends.owners(reply.protocol) : []).begin();
+  const sections = selectedSections(SECTIONS, call.textsFrom(1));
+  const servers = sections.some((name) => name in SERVER_SECTIONS) ? node.backends.owners(reply.protocol) : [];
+  new InfoQuery(session.openParent(), node, sections, servers).begin();
+}
+
+/** CONFIG RESETSTAT. The shared connection keeps the question in order with the commands of the client. */
+export function resetStatistics({ node, reply }: LocalCall): void {
+  node.statistics.reset();
+  for (const server of node.backends.owners(reply.protocol)) {
+    const link = server.isReady ? server : node.sideLinks.controlOf(server.member);
+    link.request(['INFO', 'stats'], (answer) =>
+      node.statistics.serverTotals.reset(server.group.id, textOf(answer) ?? ''),
+    );
+  }
+  reply.ok();
+}
+
+/** Returns one word of INFO that selects what the servers must tell, because Redis 6.2 takes no more. */
+function wordFor(sections: readonly string[]): string {
+  const needed = sections.filter((name) => name in SERVER_SECTIONS);
+  if (needed.length === 1) return needed[0];
+  return needed.some((name) => SECTIONS[name].onlyOnRequest) ? 'all' : 'default';
 }
 
 /** Its last part is the question to the other workers. */
@@ -38,7 +57,7 @@ class InfoQuery extends Split {
   constructor(
     parent: Ticket,
     private readonly node: ProxyNode,
-    private readonly words: readonly string[],
+    private readonly sections: readonly string[],
     private readonly servers: readonly Backend[],
   ) {
     super(parent, 'concatenate', servers.length + 1);
@@ -76,16 +95,23 @@ class InfoQuery extends Split {
   private ask(server: Backend, part: number): void {
     server.begin();
     server.expectFor(this, part, 0);
-    server.out.bytes(QUESTION, 0, QUESTION.length);
+    writeCommand(server.out, ['INFO', wordFor(this.sections)]);
   }
 
   override writeReply(reply: ReplyWriter): void {
-    const texts = this.servers.map((_, i) => textOf(this.replies[i]));
-    const fields = keyspaceTotals(texts.filter((text) => text !== null));
-    const missing = this.servers.filter((_, i) => texts[i] === null).map(({ group }) => group.id);
-    if (missing.length > 0) fields['slotcache_missing_groups'] = missing.join(',');
-    const sections = { ...sectionsWith(this.ofWorkers), keyspace: { ...SECTIONS['keyspace'], fields: () => fields } };
-    reply.verbatim(infoText(sections, this.node, this.words));
+    const { node, ofWorkers, sections } = this;
+    const { serverTotals } = node.statistics;
+    const groups = this.servers.map(({ group }) => group.id);
+    const texts = groups.map((_, i) => textOf(this.replies[i]));
+    groups.forEach((group, i) => serverTotals.take(group, texts[i]));
+    const missing = groups.filter((_, i) => texts[i] === null);
+    const naming = NAMING_MISSING.find((name) => sections.includes(name));
+    const completed = sections.map((name) => {
+      const fields = completeFields(node, name, ofWorkers, serverTotals.fieldsOf(name, groups));
+      if (name === naming && missing.length > 0) fields['slotcache_missing_groups'] = missing.join(',');
+      return [name, { title: SECTIONS[name].title, fields: () => fields }] as const;
+    });
+    reply.verbatim(infoText(Object.fromEntries(completed), node, []));
   }
 }
 
@@ -99,32 +125,4 @@ function isComing(server: Backend): boolean {
 function textOf(reply: Uint8Array | undefined): string | null {
   const value = reply === undefined ? null : decodeReply(reply);
   return typeof value === 'string' ? value : null;
-}
-
-/**
- * Adds up the lines of all servers, such as `db0:keys=5,expires=2,avg_ttl=1500`. The average TTL is that of all keys
- * with an expiry.
- */
-function keyspaceTotals(texts: readonly string[]): Fields {
-  const databases = new Map<number, Map<string, number>>();
-  for (const [field, line] of texts.flatMap((text) => [...parseInfo(text)])) {
-    if (!/^db\d+$/.test(field)) continue;
-    const database = Number(field.slice(2));
-    const counts = infoCounts(line);
-    const sums = databases.get(database) ?? new Map<string, number>();
-    databases.set(database, sums);
-    for (const [name, count] of counts) {
-      const weight = name === 'avg_ttl' ? (counts.get('expires') ?? 0) : 1;
-      sums.set(name, (sums.get(name) ?? 0) + count * weight);
-    }
-  }
-  const fields: Fields = {};
-  for (const [database, sums] of [...databases].sort(([a], [b]) => a - b)) {
-    const expires = sums.get('expires') ?? 0;
-    const parts = [...sums].map(([name, sum]) => {
-      return `${name}=${name === 'avg_ttl' && expires > 0 ? Math.round(sum / expires) : sum}`;
-    });
-    fields[`db${database}`] = parts.join(',');
-  }
-  return fields;
 }

@@ -2,26 +2,27 @@
  * WAIT and WAITAOF: the least result of the groups that the client has written to.
  *
  * A server waits for the last write of the connection that asks. The client's writes took the shared connection, which
- * must not block. So a pinned connection first makes a write of its own, which is later in the stream and leaves no
- * key.
+ * must not block. So a pinned connection first sets a mark that is later in the stream (wait-marks.ts).
  *
  * If a master was lost since the client wrote, its writes may be lost, and no later WAIT could tell. So the client gets
  * an error, and its connection ends, as that to a Redis would have.
  */
 import { isFailpointOn } from '../../base';
 import type { Group } from '../../slots';
-import { WAIT_KEY } from '../../views';
 import type { BlockingTask, Session } from '../clients/session';
 import { reencode } from '../clients/well-formed';
 import { WRITES_MAY_BE_LOST } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
+import { UNSUPPORTED } from '../servers/link';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { elementsOf, errorLine, errorTextOf, integerOf, isError } from '../servers/replies';
 import { mayPass, RETRY_AFTER_MS } from '../servers/retries';
 import type { LocalCall } from './local-call';
+import { FIRST_MARK, type Mark } from './wait-marks';
 
-const EMPTY_WRITE = [['MULTI'], ['SET', WAIT_KEY, ''], ['DEL', WAIT_KEY], ['EXEC']];
+/** The mark that the server has accepted over a connection. */
+const marks = new WeakMap<PinnedLink, Mark>();
 
 export function noteLostWrites({ sessions }: ProxyNode, { groupBit }: Backend): void {
   for (const session of sessions.values()) session.lostGroups |= session.writtenGroups & groupBit;
@@ -86,19 +87,43 @@ class Wait implements BlockingTask {
   }
 
   private send(link: PinnedLink, message: Uint8Array): void {
-    const { node } = this;
+    const hasWritten = this.session.writtenGroups !== 0;
+    if (hasWritten && !marks.has(link)) return this.findMark(link, FIRST_MARK, message);
     let error: Buffer | undefined;
     const noteError = (reply: Buffer): unknown => isError(reply) && (error ??= reply);
-    if (this.session.writtenGroups !== 0) for (const words of EMPTY_WRITE) link.request(words, noteError);
+    if (hasWritten) for (const words of marks.get(link)!.commands) link.request(words, noteError);
     this.links.add(link);
     link.isBlocked = true;
     link.request(message, (reply) => {
-      this.links.delete(link);
-      node.pinned.release(link);
-      if (!mayPass(node, errorTextOf(error ?? reply), ++this.refusals)) this.answered(error ?? reply);
-      else node.world.timers.after(RETRY_AFTER_MS, () => this.ask(link.group, message));
+      if (error !== undefined) marks.delete(link);
+      this.finish(link, error ?? reply, message);
     });
     if (this.isUnblocked) this.node.pinned.retire(link);
+  }
+
+  private findMark(link: PinnedLink, mark: Mark, message: Uint8Array): void {
+    const { commands, next } = mark;
+    const use = (): void => {
+      marks.set(link, mark);
+      if (!link.isRetired && !this.session.isClosed) return this.send(link, message);
+      this.node.pinned.release(link);
+      if (!this.session.isClosed) this.ask(link.group, message);
+    };
+    if (next === undefined) return use();
+    link.request(commands[0], (reply) => {
+      const error = errorTextOf(reply);
+      if (error === '') use();
+      else if (UNSUPPORTED.test(error)) this.findMark(link, next(error), message);
+      else this.finish(link, reply, message);
+    });
+  }
+
+  private finish(link: PinnedLink, reply: Buffer, message: Uint8Array): void {
+    const { node } = this;
+    this.links.delete(link);
+    node.pinned.release(link);
+    if (!mayPass(node, errorTextOf(reply), ++this.refusals)) this.answered(reply);
+    else node.world.timers.after(RETRY_AFTER_MS, () => this.ask(link.group, message));
   }
 
   private answered(part: Uint8Array): void {

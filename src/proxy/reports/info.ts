@@ -1,7 +1,7 @@
 /**
  * The sections of INFO of the proxy. Fields that Redis has too have the same names and order, so that tools find
- * them. Fields that do not apply to a proxy (memory of data, offsets) are left out. The last section has the fields
- * that only a proxy has.
+ * them. What is about clients, their commands and the process is the proxy's own. What is about the data comes from
+ * the masters (server-totals.ts). The last section has the fields that only a proxy has.
  */
 import { commands, replyName } from '../../commands';
 import {
@@ -10,7 +10,9 @@ import {
   clientTotals,
   cpuFields,
   errorFields,
+  fixed,
   human,
+  infoCounts,
   limitFields,
   ownFields,
   serverFields,
@@ -21,59 +23,90 @@ import {
   type Sections,
 } from '../../metrics';
 import type { ProxyNode } from '../proxy-node';
+import { CHECK_EVERY_MS } from '../servers/patience';
+import { combineCounts } from './server-totals';
 
 export const SECTIONS: Sections<ProxyNode> = {
   server: { title: 'Server', fields: nodeFields },
   clients: { title: 'Clients', fields: clientFields },
   memory: { title: 'Memory', fields: memoryFields },
-  persistence: { title: 'Persistence', fields: () => ({ loading: 0 }) },
+  persistence: { title: 'Persistence', fields: () => ({ loading: 0, async_loading: 0 }) },
   stats: { title: 'Stats', fields: statisticsFields },
   // What clients see behind the proxy is one master. Its replicas are not theirs to use.
   replication: { title: 'Replication', fields: () => ({ role: 'master', connected_slaves: 0 }) },
   cpu: { title: 'CPU', fields: cpuFields },
+  modules: { title: 'Modules', fields: () => ({}) },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
-  errorstats: { title: 'Errorstats', fields: ({ statistics }) => errorFields(statistics.errors) },
+  errorstats: { title: 'Errorstats', fields: allErrorFields },
+  latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: () => ({}) },
   cluster: {
     title: 'Cluster',
     fields: ({ settings }) => ({ cluster_enabled: Number(settings.values['cluster-protocol']) }),
   },
-  // Replaced by what the servers say (info-query.ts).
   keyspace: { title: 'Keyspace', fields: () => ({}) },
   slotcache: { title: 'Slotcache', fields: slotcacheFields },
 };
 
 /** The fields that are added up over the workers. The others are those of the worker that answers. */
 const SUMMED =
-  /_(?:clients|connections|disconnections|hits|misses|reads)$|^total_(?!system)|^instantaneous_ops|^used_memory_rss$/;
+  /_(?:clients|connections|disconnections|hits|misses|reads)$|^total_(?!system)|^instantaneous_(?!eventloop)|^used_memory_rss$|^(?:acl_access|used_cpu)_/;
+/** The sections whose lines of counts are added up over the workers. */
+const COUNTED = ['commandstats', 'errorstats'];
 
+/** What another worker adds to INFO. */
 export function summedFieldsOf(node: ProxyNode): Fields {
   return Object.fromEntries(
-    Object.values(SECTIONS)
-      .flatMap(({ fields }) => Object.entries(fields(node)))
-      .filter(([name]) => SUMMED.test(name)),
+    Object.entries(SECTIONS).flatMap(([section, { fields }]) => {
+      const entries = Object.entries(fields(node));
+      // A worker of an older version would add such a line as a number if it knew its name.
+      if (COUNTED.includes(section)) return entries.map(([name, line]) => [`${section} ${name}`, line]);
+      return entries.filter(([name]) => SUMMED.test(name));
+    }),
   );
 }
 
-/** The sections with the fields of other workers added. */
-export function sectionsWith(others: readonly Fields[]): Sections<ProxyNode> {
-  const add = (own: Fields): Fields => {
-    for (const [name, value] of others.flatMap((fields) => Object.entries(fields)))
-      if (name in own) own[name] = Number(own[name]) + Number(value);
-    return own;
-  };
-  return Object.fromEntries(
-    Object.entries(SECTIONS).map(([name, section]) => [
-      name,
-      { ...section, fields: (node: ProxyNode) => add(section.fields(node)) },
-    ]),
-  );
+/** The fields of a section, with those of the other workers and the totals of the servers. */
+export function completeFields(
+  node: ProxyNode,
+  section: string,
+  ofWorkers: readonly Fields[],
+  ofServers: Fields,
+): Fields {
+  const own = SECTIONS[section].fields(node);
+  for (const [name, value] of ofWorkers.flatMap((fields) => Object.entries(fields))) {
+    if (name.startsWith(`${section} `)) addCounts(own, name.slice(section.length + 1), value);
+    else if (name in own)
+      own[name] = fixed(Number(own[name]) + Number(value), String(value).split('.')[1]?.length ?? 0);
+  }
+  if (section === 'memory') own['used_memory_rss_human'] = human(Number(own['used_memory_rss']));
+  return section === 'commandstats' ? withDurations(own, ofServers) : Object.assign(ofServers, own);
+}
+
+function addCounts(fields: Fields, name: string, line: string | number): void {
+  fields[name] = name in fields ? combineCounts([String(fields[name]), String(line)], ([a, b]) => a + b) : line;
+}
+
+/** A proxy does not time each command. So a call counts with the mean time that the servers need for one. */
+function withDurations(own: Fields, ofServers: Fields): Fields {
+  for (const [name, line] of Object.entries(own)) {
+    const served = infoCounts(String(ofServers[name] ?? ''));
+    const perCall = (served.get('usec') ?? 0) / (served.get('calls') || 1);
+    const microseconds = Math.round(perCall * infoCounts(String(line)).get('calls')!);
+    own[name] = String(line).replace(',', `,usec=${microseconds},usec_per_call=${fixed(perCall)},`);
+  }
+  return own;
 }
 
 function nodeFields(node: ProxyNode): Fields {
   return {
     ...serverFields(node),
     redis_mode: node.mode,
+    hz: 1000 / CHECK_EVERY_MS,
+    configured_hz: 1000 / CHECK_EVERY_MS,
+    lru_clock: Math.floor(node.world.clock.wallMs() / 1000) % 2 ** 24,
     executable: node.processGauge.executable,
+    config_file: node.configFile ?? '',
+    io_threads_active: 0,
     ...node.serverSockets.infoFields,
   };
 }
@@ -93,11 +126,14 @@ function clientFields(node: ProxyNode): Fields {
   const { maxInputBytes, maxOutputBytes, blockedCount } = totalsOf(node);
   return {
     connected_clients: sessions.size,
+    cluster_connections: 0,
     maxclients: settings.values['maxclients'],
     client_recent_max_input_buffer: maxInputBytes,
     client_recent_max_output_buffer: maxOutputBytes,
     blocked_clients: blockedCount + clientPause.sessions.length,
     tracking_clients: tracing.tracking.clients.size,
+    // The servers keep the timeouts of blocked commands.
+    clients_in_timeout_table: 0,
   };
 }
 
@@ -119,6 +155,7 @@ function statisticsFields({ broker, statistics }: ProxyNode): Fields {
     rejected_connections: statistics.connectionsRejected,
     pubsub_channels: broker.topics.channel.size,
     pubsub_patterns: broker.topics.pattern.size,
+    pubsubshard_channels: broker.topics.shard.size,
     total_error_replies: statistics.errors.total,
     total_reads_processed: statistics.reads,
     total_writes_processed: statistics.writes,
@@ -126,12 +163,25 @@ function statisticsFields({ broker, statistics }: ProxyNode): Fields {
     ...turnFields(statistics),
     ...turnRateFields(statistics),
     acl_access_denied_auth: statistics.deniedAuthentications,
+    acl_access_denied_cmd: statistics.denials.command,
+    acl_access_denied_key: statistics.denials.key,
+    acl_access_denied_channel: statistics.denials.channel,
   };
 }
 
-function commandFields({ statistics }: ProxyNode): Fields {
-  const called = commands.all.filter((spec) => statistics.calls[spec.id] > 0);
-  return Object.fromEntries(called.map((spec) => [`cmdstat_${replyName(spec)}`, `calls=${statistics.calls[spec.id]}`]));
+function commandFields({ statistics: { calls, failedCalls, rejectedCalls } }: ProxyNode): Fields {
+  const fields: Fields = {};
+  for (const spec of commands.all.filter(({ id }) => calls[id] + rejectedCalls[id] > 0)) {
+    fields[`cmdstat_${replyName(spec)}`] =
+      `calls=${calls[spec.id]},rejected_calls=${rejectedCalls[spec.id]},failed_calls=${failedCalls[spec.id]}`;
+  }
+  return fields;
+}
+
+function allErrorFields({ statistics }: ProxyNode): Fields {
+  const fields = errorFields(statistics.errors);
+  for (const [name, line] of Object.entries(errorFields(statistics.serverErrors))) addCounts(fields, name, line);
+  return fields;
 }
 
 function slotcacheFields(node: ProxyNode): Fields {

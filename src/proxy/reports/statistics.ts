@@ -1,13 +1,18 @@
 /**
  * The counters of a proxy, in addition to what all nodes count.
  */
-import { TrafficStatistics } from '../../metrics';
+import { ErrorCounts, TrafficStatistics } from '../../metrics';
 import { SLOT_COUNT } from '../../slots';
 import { TOO_MANY_NEW_CLIENTS } from '../error-replies';
 import { COMMAND_CLASSES, CommandTimer, Durations } from './durations';
+import { ServerTotals } from './server-totals';
 
 export class ProxyStatistics extends TrafficStatistics {
   readonly failedCalls = new Float64Array(this.calls.length);
+  readonly rejectedCalls = new Float64Array(this.calls.length);
+  /** The error replies of servers to commands of clients. */
+  readonly serverErrors = new ErrorCounts();
+  readonly serverTotals = new ServerTotals();
   /** Commands by slot. One that is split counts once for each key. */
   readonly slotRequests = new Float64Array(SLOT_COUNT);
   readonly denials = { command: 0, key: 0, channel: 0 };
@@ -44,6 +49,8 @@ export class ProxyStatistics extends TrafficStatistics {
   override reset(): void {
     super.reset();
     this.failedCalls.fill(0);
+    this.rejectedCalls.fill(0);
+    this.serverErrors.reset();
     this.slotRequests.fill(0);
     this.shownSuccesses.fill(0);
   }

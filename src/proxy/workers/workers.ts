@@ -38,6 +38,8 @@ export interface WorkerChannel {
 }
 
 const ANSWERS = {
+  clients: ({ sessions }: ProxyNode): string =>
+    [...sessions.values()].map((session) => `${session.describeInFull()}\n`).join(''),
   command: runCommand,
   forgetScripts: (node: ProxyNode): void => forgetScripts(node),
   hotKeys: (node: ProxyNode, { count, measure }: { count: number; measure: HotMeasure }): HotKey[] =>
