@@ -17,6 +17,7 @@ import type { Reply } from '../resp';
 import type { ClusterView } from '../slots';
 import {
   connectAsSet,
+  CrossSlotUses,
   Lease,
   readProxyAnswer,
   StoredView,
@@ -54,6 +55,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly kind = 'PROXY';
   readonly runId: string;
   readonly lease = new Lease();
+  readonly uses = new CrossSlotUses((words) => this.link.ask(words, () => undefined));
   /** Whether commands may be sent to the servers that rely on the lease. */
   mayServe = false;
 
@@ -120,6 +122,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (view === null || view.cluster === '' || view.groups.length === 0) return;
     this.host.world.log('warning', `No config server has sent a view yet: the stored view ${view.version} is used`);
     this.cluster = view.cluster;
+    this.uses.follow(view);
     this.host.acceptView(view);
   }
 
@@ -146,6 +149,7 @@ export class ControlPlaneClient implements ViewFollower {
 
   renewed(sentMs: number, arrivedMs: number, answer: readonly Reply[]): void {
     const { busy = [], leaseMs, refusal } = readProxyAnswer(answer);
+    this.uses.repeat();
     this.busy = busy;
     this.answeredMs = arrivedMs;
     if (Number(answer[1]) <= this.host.knownVersion) this.viewConfirmedMs = sentMs;
@@ -179,6 +183,7 @@ export class ControlPlaneClient implements ViewFollower {
 
   view(view: ClusterView): void {
     if (!this.host.acceptView(view)) return;
+    this.uses.follow(view);
     if (view.groups.length > 0) this.cluster = view.cluster;
     this.storedView?.write(view);
   }

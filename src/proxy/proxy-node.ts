@@ -48,6 +48,7 @@ import { LocalCache } from './reads/local-cache';
 import { Replicas } from './reads/replicas';
 import { SlowLog } from './reports/slow-log';
 import { ProxyStatistics } from './reports/statistics';
+import { FixedModes } from './routing/fixed-modes';
 import { Route } from './routing/route';
 import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
 import { AbandonedConnections } from './servers/abandoned';
@@ -96,6 +97,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly localCache: LocalCache = new LocalCache(this);
   /** @internal */ readonly broker: Broker = new Broker(this);
   /** @internal */ readonly siblings: Siblings = new Siblings(this);
+  /** @internal */ readonly fixedModes: FixedModes = new FixedModes(this);
   /** @internal */ readonly workers: Workers = new Workers(this);
   /** @internal */ readonly clientPause: Pause = new Pause(this);
   /** @internal */ readonly drain: Drain = new Drain(this);
@@ -198,7 +200,8 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.users.loadAtStart();
     if (this.workers.channel !== null) await this.workers.channel.join(this);
     const view = staticView(values['group'], values['zone'], values['slot-rules']);
-    if (view !== null) this.acceptView(view);
+    if (values['database-mode'].length > 0) await this.fixedModes.start(view, values['database-mode']);
+    else if (view !== null) this.acceptView(view);
     if (this.controlPlane !== null) {
       this.controlPlane.start();
       await this.viewKnownWithin(FIRST_VIEW_TIMEOUT_MS);
@@ -242,6 +245,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     for (const session of this.sessions.values()) session.kill();
     this.broker.upstream.setWanted(false);
     this.tracing.tracking.broadcastLinks.setWanted(false);
+    this.fixedModes.stop();
     this.replicas.stop();
     this.external.stop();
     this.backends.close();

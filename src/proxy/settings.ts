@@ -24,6 +24,7 @@ import {
 import { addressOf, clientSettings, listenerSettings } from '../net';
 import { ClusterView, SlotRules, spread, type GroupParts } from '../slots';
 import { followerSettings, guardConfigServers, isAddress, serverAccessSettings } from '../views';
+import { databaseModeSetting } from './routing/fixed-modes';
 
 /** A group of the static view: its number, and its members as `host:port`, the master first. */
 export interface StaticGroup {
@@ -141,6 +142,10 @@ export const PROXY_SETTINGS = {
     check: SlotRules.check,
     does: 'With `group`: prefixes whose keys stay together, such as `bull:*:`.',
   }),
+  'database-mode': databaseModeSetting({
+    immutable: true,
+    does: 'With `group`: a database, its mode (spread, split or whole), and for whole its group, by default the first. May be repeated.',
+  }),
   'hold-timeout': integer(5000, {
     min: 1,
     does: 'Milliseconds that a command waits for a server that is not ready for commands, before it is refused.',
@@ -152,7 +157,7 @@ export const PROXY_SETTINGS = {
     does: 'Whether commands for an unreachable server wait for a new view. Applies only with `config-servers`.',
   }),
   'unknown-outcome': oneOf('error', ['error', 'close'], {
-    does: 'What a client gets if its write may or may not have run: `-UNKNOWNOUTCOME`, or a closed connection, as always in a whole database.',
+    does: 'What a client gets if its write may or may not have run: `-UNKNOWNOUTCOME`, or a closed connection, as always in a whole database. `close` also replaces `-CLUSTERDOWN`.',
   }),
   'serve-without-lease': yesNo(false, {
     does: 'Uses stock servers and a dual write without a lease too. A proxy that is cut off may then lose writes.',

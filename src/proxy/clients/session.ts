@@ -296,8 +296,7 @@ export class Session extends ClientState implements ConnectionHandler {
     this.hasTask = false;
     this.blocked = null;
     const bytesBefore = this.out.length;
-    if (typeof reply === 'function') reply(this.reply);
-    else this.reply.raw(reply);
+    this.writeResult(reply);
     this.sawReply(this.out.length - bytesBefore);
     this.wake();
   }

@@ -49,7 +49,7 @@ export const SECTIONS: Sections<ProxyNode> = {
 
 /** The fields that are added up over the workers. The others are those of the worker that answers. */
 const SUMMED =
-  /_(?:clients|connections|disconnections|hits|misses|reads)$|^total_(?!system)|^instantaneous_(?!eventloop)|^used_memory_rss$|^(?:acl_access|used_cpu)_/;
+  /_(?:clients|connections|disconnections|hits|misses|reads)$|^total_(?!system)|^instantaneous_(?!eventloop)|^used_memory_rss$|^(?:acl_access|used_cpu|slotcache_interrupted)_/;
 /** The sections whose lines of counts are added up over the workers. */
 const COUNTED = ['commandstats', 'errorstats'];
 
@@ -209,6 +209,9 @@ function slotcacheFields(node: ProxyNode): Fields {
     slotcache_replica_reads: statistics.readRoutes.local.replica + statistics.readRoutes.remote.replica,
     slotcache_local_cache_hits: node.localCache.counts.hits,
     slotcache_local_cache_misses: node.localCache.counts.misses,
+    slotcache_interrupted_writes_resent: statistics.interruptedWrites.resent,
+    slotcache_interrupted_writes_answered: statistics.interruptedWrites.answered,
+    slotcache_interrupted_writes_unknown: statistics.interruptedWrites.unknown,
     slotcache_worker: node.workers.number,
   };
   let count = 0;
