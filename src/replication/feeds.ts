@@ -68,6 +68,11 @@ export class Feeds implements JournalSink {
     return this.backlog !== null;
   }
 
+  /** Whether the stream comes from this node's journal. @internal */
+  get isMasterStream(): boolean {
+    return this.isReading;
+  }
+
   // ── what comes in ────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Begins to read the journal, as a master. Creates a backlog if there is none. */

@@ -15,6 +15,7 @@ import { ReplicaFeed } from '../replication';
 import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../resp';
 import type { Subscriptions, Tracker } from '../sessions';
 import type { Database } from '../storage';
+import type { Numbering } from './replication/marks';
 import { ALL_BYTES, ReplyHold } from './replies/reply-gate';
 import type { SessionHost } from './session-host';
 import type { ServerSettings } from './settings';
@@ -38,6 +39,8 @@ export class ClientState {
   isMonitor = false;
   /** The version of the view by which a proxy routes, or −1 if it has not told. It is null for other clients. */
   routedVersion: number | null = null;
+  /** @internal Null unless a proxy has asked for numbers for its commands. */
+  numbering: Numbering | null = null;
   /** Gets all further bytes, because slots arrive over this connection; see Importer. */
   diverted: ConnectionHandler['received'] | null = null;
 
@@ -201,7 +204,10 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
         return;
       }
       this.lastSpec = spec;
+      this.numbering?.begin(spec);
       node.dispatch.execute(this, spec, args);
+    } else if (this.numbering !== null) {
+      this.numbering.next++;
     }
     if (this.reply.out !== this.out) this.unmute();
   }
@@ -326,15 +332,19 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
 
   /** Runs the blocked command again, because one of its keys was changed. Returns whether its wait is over. */
   retry(parked: Parked): boolean {
-    const { node } = this;
+    const { node, numbering } = this;
     this.parked = null;
+    // The command keeps its number.
+    if (numbering !== null) numbering.next--;
     if (node.isPausedFor(this, parked.spec, parked.args)) {
       node.blocking.remove(parked);
       this.postpone(parked.args);
       return true;
     }
     if (this.replyMode !== REPLY_ON) this.mute();
+    numbering?.begin(parked.spec);
     node.dispatch.retry(this, parked);
+    numbering?.endRun();
     if (this.reply.out !== this.out) this.unmute();
     if (this.isWaiting) return false;
     node.blocking.remove(parked);
@@ -391,6 +401,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   }
 
   private endBatch(): void {
+    this.numbering?.endRun();
     this.node.endBatch();
     if (this.out.length > 0 || this.closing) this.node.turn.join(this);
   }

@@ -102,6 +102,12 @@ export class Journal implements RemovalListener {
    */
   isHeld = false;
 
+  /**
+   * Bytes that follow each commit in the stream of the replicas, and that no reader gets. `prepare` returns their length.
+   * @internal
+   */
+  trailer: { prepare(): number; write(length: number): void } | null = null;
+
   private file: JournalSink | null = null;
   private readonly readers: JournalSink[] = [];
 
@@ -402,11 +408,20 @@ export class Journal implements RemovalListener {
   commit(): void {
     const { buffer, position, readers } = this;
     if (position === 0) return;
-    this.file?.write(buffer, 0, position);
+    // The offset that the file records includes the trailer. Otherwise replicas would seem to have more than the file.
+    const trailerBytes = this.trailer?.prepare() ?? 0;
+    this.committedBytes += trailerBytes;
+    try {
+      this.file?.write(buffer, 0, position);
+    } catch (error) {
+      this.committedBytes -= trailerBytes;
+      throw error;
+    }
     this.hasFailed = false;
     this.committedBytes += position;
     this.position = 0;
     for (let i = 0; i < readers.length; i++) readers[i].write(buffer, 0, position);
+    if (trailerBytes > 0) this.trailer!.write(trailerBytes);
     if (buffer.length > BUFFER_BYTES_KEPT) {
       this.buffer = EMPTY_BUFFER;
       lastingBuffers.release(buffer);

@@ -29,11 +29,11 @@ import {
   wrongNode,
 } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { epochOf, errorOf, greetingOf, IDENTIFY, Link, routedOf, type LinkOwner } from './link';
+import { epochOf, errorOf, greetingOf, IDENTIFY, Link, nameIn, numberingOf, routedOf, type LinkOwner } from './link';
 import { afterAwake, mayBeBusy, Silence } from './patience';
 import { Pipeline } from './pipeline';
 import { repeatIfRefused } from './refusals';
-import { NOT_RUN, type LossErrors } from './retries';
+import { isResent, NOT_RUN, type LossErrors } from './retries';
 
 export type BackendState = 'idle' | 'connecting' | 'open' | 'broken' | 'closed';
 
@@ -81,6 +81,8 @@ export class Backend extends Pipeline implements LinkOwner {
   readonly groupBit: number;
 
   private link: Link | null = null;
+  /** The command that has the number 0 at the server, if the link has a name. */
+  private firstNumbered = 0;
   private failures = 0;
   /** Commands have waited for `hold-timeout`: they are refused now. */
   private hasWaitTimedOut = false;
@@ -149,18 +151,28 @@ export class Backend extends Pipeline implements LinkOwner {
   }
 
   protected override isRepeated(ticket: Ticket, parser: ReplyParser): boolean {
-    return repeatIfRefused(this.node, this, ticket, parser);
+    return !isResent(ticket) && repeatIfRefused(this.node, this, ticket, parser);
   }
 
   protected override sendPreamble(): void {
     const { member, node } = this;
     const isNewNode = this.announcedNode !== member.node;
     this.isPreambleDue = false;
+    if (isNewNode && this.link?.name === null) this.askForNumbers(this.link);
     if (isNewNode) for (const words of expectationOf(node.router.view, this.id)) this.sendOwn(words);
     if (this.announcedVersion !== node.knownVersion) for (const words of routedOf(node, member)) this.sendOwn(words);
     this.announcedNode = member.node;
     this.announcedVersion = node.knownVersion;
     node.abandoned.closeOver(this);
+  }
+
+  private askForNumbers(link: Link): void {
+    for (const words of numberingOf(this.member))
+      this.request(words, (reply) => {
+        if (link !== this.link) return;
+        link.name = nameIn(reply);
+        this.firstNumbered = this.answered;
+      });
   }
 
   // ── the connection ───────────────────────────────────────────────────────────────────────────────────────────
@@ -171,7 +183,7 @@ export class Backend extends Pipeline implements LinkOwner {
     if (this.link !== null || this.state === 'closed' || group.state !== 'serving') return;
     this.endTimer();
     if (this.state !== 'broken') this.state = 'connecting';
-    this.link = new Link(this, [...greetingOf(node, this.protocol, group, this.member), IDENTIFY]);
+    this.link = new Link(this, [...greetingOf(node, this.protocol, group, this.member), IDENTIFY, ...numberingOf(this.member)]);
     this.announcedEpoch = group.epoch;
     this.announcedNode = this.member.node;
     this.announcedVersion = node.knownVersion;
@@ -201,6 +213,7 @@ export class Backend extends Pipeline implements LinkOwner {
     this.failures = 0;
     this.failure = '';
     this.state = 'open';
+    this.firstNumbered = this.answered;
     this.timer = this.node.statistics.timerFor(this.group.id);
     this.announceEpoch();
     this.updateReadiness();
@@ -245,11 +258,12 @@ export class Backend extends Pipeline implements LinkOwner {
     const mayHaveRun = !TURNED_AWAY.test(this.failure);
     if (this.owed > 0 && mayHaveRun && this.member.role === 'master')
       abandoned.add(this.id, this.link?.identity ?? null);
+    const name = this.link?.name ?? null;
     this.link?.close();
     this.link = null;
     this.isStalled = this.isReady = this.takesCommands = false;
-    const orphans = this.reset().map((orphan) => ({ ...orphan, isWritten: orphan.isWritten && mayHaveRun }));
-    retries.add(this, orphans, errors, mayRetry && (!this.isRetiring || this.node.isFollower));
+    const orphans = this.reset().map((orphan) => ({ ...orphan, number: orphan.number - this.firstNumbered, isWritten: (orphan.isWritten && mayHaveRun) || isResent(orphan.ticket) }));
+    retries.add(this, orphans, errors, mayRetry && (!this.isRetiring || this.node.isFollower), name);
     if (this.isRetiring) this.close();
     this.updateReadiness();
     retries.review();

@@ -21,6 +21,7 @@ import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
 import type { Group, Member } from '../../slots';
 import { credentialsOf, expectationOf } from '../../views';
 import type { ProxyNode } from '../proxy-node';
+import { contentOf } from './replies';
 
 const ERROR_BYTES_MAX = 1024;
 /**
@@ -37,6 +38,8 @@ export type Greeting = readonly (readonly CommandArgument[])[];
 
 /** In a greeting, this asks how the server knows the connection. The server need not support it. */
 export const IDENTIFY = ['CLIENT', 'INFO'];
+/** This asks a master to number the commands after it, so it is the last one of a greeting. It may be refused too. */
+export const NUMBER = ['SLOTCACHE', 'NUMBER'];
 export const UNSUPPORTED = /^(?:ERR|NOPERM) /;
 
 /** A connection as CLIENT LIST of its server shows it. */
@@ -55,6 +58,8 @@ export interface LinkOwner {
 export class Link extends Requests<Greeting[number]> implements ConnectionHandler {
   /** The answer to `IDENTIFY`; null if there is none. */
   identity: ClientIdentity | null = null;
+  /** The answer to `NUMBER`; null if there is none. */
+  name: string | null = null;
   private readonly withheld: Buffer[] = [];
   private lossReason: string | null = null;
 
@@ -91,12 +96,14 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
 
   protected override take(reply: ReplyParser): void {
     if (reply.kind === replyTypes.PUSH || this.owed === 0) return;
-    if (reply.kind === replyTypes.ERROR && !(this.oldest === IDENTIFY && UNSUPPORTED.test(errorOf(reply)))) {
+    const isOptional = this.oldest === IDENTIFY || this.oldest === NUMBER;
+    if (reply.kind === replyTypes.ERROR && !(isOptional && UNSUPPORTED.test(errorOf(reply)))) {
       const text = errorOf(reply);
       return this.owner.giveUp(
         text.includes('DB index') ? "it has fewer databases than the setting 'databases' says" : text,
       );
     }
+    if (this.oldest === NUMBER) this.name = nameIn(reply.buffer.subarray(reply.start, reply.end));
     if (this.removeOldest() === IDENTIFY) this.identity = identityOf(reply);
     if (this.owed === 0) this.owner.opened();
   }
@@ -118,6 +125,15 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
 function identityOf({ buffer, start, end }: ReplyParser): ClientIdentity | null {
   const found = /\bid=(\d+) addr=(\S+)/.exec(asBuffer(buffer).toString('utf8', start, end));
   return found && { id: found[1], address: found[2] };
+}
+
+/** Reads the reply to `NUMBER`. */
+export function nameIn(reply: Uint8Array): string | null {
+  return contentOf(reply).toString('latin1') || null;
+}
+
+export function numberingOf({ node, role }: Member): Greeting {
+  return node !== undefined && role === 'master' ? [NUMBER] : [];
 }
 
 /** The first commands on each connection to a server. */

@@ -25,7 +25,7 @@ import type { ProxyNode } from '../proxy-node';
 import type { KeySample } from '../reads/hot-keys';
 import type { CommandTimer } from '../reports/durations';
 import { errorOf } from './link';
-import { retryAfterError, type Orphan } from './retries';
+import { isResent, retryAfterError, type Orphan } from './retries';
 import { SentLog } from './sent-log';
 
 const { ERROR, PUSH } = replyTypes;
@@ -194,7 +194,7 @@ export abstract class Pipeline implements Flushable {
     for (const ticket of tickets) {
       const first = number;
       number += ticket === OWN ? 1 : ticket.owed;
-      if (!isChosen(ticket)) {
+      if (!isChosen(ticket) || isResent(ticket)) {
         inFlight.push(ticket);
         continue;
       }
@@ -302,8 +302,9 @@ export abstract class Pipeline implements Flushable {
     for (let ticket = this.inFlight.shift(); ticket !== undefined; ticket = this.inFlight.shift()) {
       if (ticket === OWN) this.answered++;
       for (let i = 0; i < ticket.owed; i++) {
-        const isWritten = this.answered < writtenEnd;
-        orphans.push({ ticket, isWritten, command: BatchedCommand.copyOf(this.log.commandAt(this.answered++)) });
+        const number = this.answered++;
+        const command = BatchedCommand.copyOf(this.log.commandAt(number));
+        orphans.push({ ticket, number, command, isWritten: number < writtenEnd });
       }
       this.log.answered(this.answered, 0, null);
     }

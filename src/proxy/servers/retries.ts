@@ -2,14 +2,21 @@
  * Retries: what happens to the commands that were in flight when a connection was lost.
  *
  * A command is sent to the group's next master if it had not been written, or if it only reads. A read is not sent
- * again if a later write of the same client may have changed its keys, because it would see that write. Every other
- * command gets an error: UNKNOWNOUTCOME if it was written, else CLUSTERDOWN.
+ * again if a later write of the same client may have changed its keys, because it would see that write. 
+ *
+ * About writes, that master is asked first (outcomes.ts), and their clients wait. A write that is in its data gets the
+ * reply that it had. One that is not is *resent*, unless a later write of its client may be in the data. It goes only over
+ * the connection that has brought the answer: if it is refused there, it stays unknown, and if that connection is lost
+ * too, the next master is asked about it. Every other command gets an error: UNKNOWNOUTCOME if it was written, else
+ * CLUSTERDOWN.
  *
  * Retries wait like parked commands, and are sent before those. So the commands of a client keep their order.
  */
-import { assert, EMPTY_BUFFER } from '../../base';
+import Denque from 'denque';
+import { asBuffer, assert, isFailpointOn } from '../../base';
 import { commands, FLAG_READONLY, resolve, type CommandSpec } from '../../commands';
 import type { ReceivedCommand, ReplyParser } from '../../resp';
+import type { Group } from '../../slots';
 import type { Session } from '../clients/session';
 import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
 import { digestIn } from '../commands/script-cache';
@@ -17,8 +24,10 @@ import type { ProxyNode } from '../proxy-node';
 import { isPlainRead, keyNamesOf } from '../routing/command-facts';
 import type { Backend } from './backend';
 import { errorOf } from './link';
+import { isScript, mayPublish, outcomesOf, type CommandPlace, type Outcome } from './outcomes';
+import type { PinnedLink } from './pinned-pool';
 import type { Pipeline } from './pipeline';
-import { errorLine } from './replies';
+import { errorLine, errorTextOf } from './replies';
 
 /** A command that crashes servers must not be sent to all of them. */
 export const RETRIES_MAX = 2;
@@ -36,6 +45,8 @@ export function mayPass({ isFollower, settings }: ProxyNode, error: string, coun
 export interface Orphan {
   readonly ticket: Ticket;
   readonly command: ReceivedCommand;
+  /** Its number on the lost connection. */
+  readonly number: number;
   readonly isWritten: boolean;
 }
 
@@ -45,72 +56,134 @@ export interface LossErrors {
   readonly unsent: string;
 }
 
-/** The commands of one ticket. Their replies are passed on in order. */
+/** What happens to an orphan: it gets this reply, is repeated, or is a write that is resent on the word of a master. */
+type Fate = Uint8Array | 'repeat' | 'resend';
+
+/** One orphan. Those of a ticket share a queue, so that their replies are passed on in order. */
 class Retry implements ReplyReceiver {
-  readonly commands: { readonly message: Uint8Array; readonly error: Uint8Array; reply: Uint8Array | null }[] = [];
-  private next = 0;
+  readonly isResent: boolean;
+  /** How often the command has lost its connection. */
+  readonly losses: number;
+  readonly transaction: ReplyReceiver['transaction'];
+  reply: Uint8Array | null;
 
-  constructor(readonly ticket: Ticket) {}
-
-  get isOver(): boolean {
-    return this.next === this.commands.length;
+  constructor(
+    private readonly orphan: Orphan,
+    private readonly queue: Denque<Retry>,
+    fate: Fate,
+    private readonly error: Uint8Array,
+  ) {
+    this.isResent = fate === 'resend';
+    this.losses = lossesOf(orphan.ticket) + 1;
+    this.transaction = orphan.ticket.receiver?.transaction;
+    this.reply = typeof fate === 'string' ? null : fate;
+    queue.push(this);
   }
 
   get session(): Session | null {
-    return this.isOver ? null : this.ticket.client;
+    return this.reply === null ? this.orphan.ticket.client : null;
   }
 
-  take(part: number, buffer: Uint8Array, start: number, end: number): void {
-    assert(this.commands[part].reply === null, 'each command gets exactly one answer');
-    this.commands[part].reply = Buffer.from(buffer.subarray(start, end));
+  take(_part: number, buffer: Uint8Array, start: number, end: number): void {
+    assert(this.reply === null, 'each command gets exactly one answer');
+    const reply = Buffer.from(buffer.subarray(start, end));
+    const isRefused = this.isResent && (this.transaction?.isRefusal(reply) ?? NOT_RUN.test(errorTextOf(reply)));
+    this.reply = isRefused ? this.error : reply;
     this.passOn();
   }
 
   passOn(): void {
-    for (let reply; (reply = this.commands[this.next]?.reply) != null; this.commands[this.next++].reply = EMPTY_BUFFER)
-      deliver(this.ticket, reply, 0, reply.length);
+    for (let reply; (reply = this.queue.peekFront()?.reply) != null;)
+      deliver(this.queue.shift()!.orphan.ticket, reply, 0, reply.length);
   }
 
   /** @param backend null if there is no server */
-  sendTo(backend: Backend | null): void {
-    const { database, retriesLeft } = this.ticket;
-    for (const [part, command] of this.commands.entries()) {
-      if (backend === null) command.reply ??= command.error;
-      if (backend === null || command.reply !== null) continue;
-      assert(retriesLeft > 0, 'a command is sent again at most RETRIES_MAX times');
-      backend.begin(database);
-      backend.expectFor(this, part, retriesLeft - 1);
-      backend.out.constant(command.message);
-    }
-    this.passOn();
+  sendTo(node: ProxyNode, backend: Backend | null): void {
+    const { command, ticket } = this.orphan;
+    if (backend === null || this.session === null) return this.take(0, this.error, 0, this.error.length);
+    assert(this.losses <= RETRIES_MAX, 'a command is sent again at most RETRIES_MAX times');
+    if (this.transaction !== undefined) return this.transaction.sendTo(backend, ticket.database, this);
+    if (resolve(commands, command)!.name.startsWith('EVALSHA')) node.scripts.load(digestIn(command, 1), backend);
+    backend.begin(ticket.database);
+    backend.expectFor(this, 0, ticket.retriesLeft - 1);
+    backend.out.constant(command.buffer);
   }
 }
 
+/** Whether the ticket is that of a resent write. Another server may have that write, so it must not simply be repeated. */
+export function isResent({ receiver }: Ticket): boolean {
+  return receiver instanceof Retry && receiver.isResent;
+}
+
+function lossesOf({ receiver }: Ticket): number {
+  return receiver instanceof Retry ? receiver.losses : 0;
+}
+
+/** Something that waits for the next master of a group. */
+interface Loss {
+  readonly from: Pick<Backend, 'group' | 'protocol'>;
+  readonly layout: number;
+  /** The first command about which the master is asked; null if there is no question. */
+  readonly place: CommandPlace | null;
+  /** The master is null if none is ready in time, or if the group has lost keys. */
+  readonly done: (master: Backend | null, answer: Uint8Array | null) => void;
+  isAsking: boolean;
+  refusals: number;
+  lostQuestions: number;
+}
+
 export class Retries {
-  private readonly waiting = new Set<{
-    readonly from: Backend;
-    readonly layout: number;
-    readonly retries: readonly Retry[];
-  }>();
+  private readonly waiting = new Set<Loss>();
 
   constructor(private readonly node: ProxyNode) {}
 
-  add(from: Backend, orphans: readonly Orphan[], errors: LossErrors, mayRetry: boolean): void {
-    if (orphans.length === 0) return;
-    this.node.beginTurn();
-    const repeatable = mayRetry ? repeatableOf(orphans) : new Set();
-    const [unknown, unsent] = [errorLine(errors.unknown), errorLine(errors.unsent)];
-    const retries: Retry[] = [];
-    for (const orphan of orphans) {
-      const { command, isWritten, ticket } = orphan;
-      const error = isWritten ? unknown : unsent;
-      if (retries.at(-1)?.ticket !== ticket) retries.push(new Retry(ticket));
-      retries.at(-1)!.commands.push({ message: command.buffer, error, reply: repeatable.has(orphan) ? null : error });
+  /**
+   * @param mayRetry false if a read may be the cause of the loss
+   * @param connection its name; null if its commands were not numbered
+   */
+  add(from: Backend, all: readonly Orphan[], errors: LossErrors, mayRetry: boolean, connection: string | null): void {
+    if (all.length === 0) return;
+    const { node } = this;
+    node.beginTurn();
+    const orphans = all.filter(({ ticket }) => ticket.client !== null);
+    const own = all.filter(({ ticket }) => ticket.client === null);
+    if (connection !== null && orphans.some(({ command }) => !isPlainRead(resolve(commands, command)!))) {
+      const { number } = orphans[0];
+      for (const { ticket } of orphans) ticket.client!.needsBarrier = true;
+      this.awaitMaster(from, { connection, number }, (master, answer) => {
+        const outcomes = outcomesOf(answer, number, orphans.at(-1)!.number + 1 - number);
+        for (const retry of this.decide(orphans, errors, mayRetry, outcomes)) retry.sendTo(node, master);
+      });
+      this.decide(own, errors, false, null);
+      return;
     }
-    for (const retry of retries) retry.passOn();
-    this.node.statistics.retries.lost += repeatable.size;
-    if (repeatable.size > 0)
-      this.waiting.add({ from, layout: this.node.backends.layout, retries: retries.filter(({ isOver }) => !isOver) });
+    const retries = this.decide(all, errors, mayRetry, null);
+    if (retries.length > 0) this.awaitMaster(from, null, (master) => retries.forEach((retry) => retry.sendTo(node, master)));
+  }
+
+  /**
+   * Sends a write over a pinned connection, and finds out its outcome if that is lost.
+   * @param done gets the reply. If that is the error of the lost connection although the write has had no effect, it also
+   * gets the group in the epoch whose master says so
+   */
+  write(
+    link: PinnedLink,
+    command: Parameters<PinnedLink['request']>[0],
+    done: (reply: Buffer, absentIn: Group | null) => void,
+  ): void {
+    const { statistics } = this.node;
+    const place = link.nextPlace;
+    link.request(command, (reply) => {
+      if (!link.isClosed || !errorTextOf(reply).startsWith('UNKNOWNOUTCOME')) return done(reply, null);
+      const settle: Loss['done'] = (master, answer) => {
+        const [outcome] = outcomesOf(answer, place?.number ?? 0, 1);
+        statistics.interruptedWrites[outcome === 'unknown' ? outcome : outcome === 'no effect' ? 'resent' : 'answered']++;
+        done(typeof outcome === 'string' ? reply : asBuffer(outcome), outcome === 'no effect' ? master!.group : null);
+      };
+      if (place === null) return settle(null, null);
+      this.awaitMaster(link, place, settle);
+      this.review();
+    });
   }
 
   /** Whether commands wait to be sent to this group again. */
@@ -120,38 +193,118 @@ export class Retries {
 
   /** Must be called when a server has become ready or has stopped parking commands, before clients send to it. */
   review(): void {
-    const { backends } = this.node;
-    if (!backends.isCurrent) return;
+    if (!this.node.backends.isCurrent) return;
     for (const loss of this.waiting) {
-      const { from, layout, retries } = loss;
-      const master = backends.hasKept(from.group.id, layout) ? backends.ofGroup(from.group.id, from.protocol) : null;
-      if (master !== null && !master.isReady && master.isParking) {
-        master.commandWaits();
-        continue;
-      }
-      this.waiting.delete(loss);
-      this.node.beginTurn();
-      for (const retry of retries) retry.sendTo(master?.isReady === true ? master : null);
+      if (loss.isAsking) continue;
+      const master = this.masterFor(loss);
+      if (master?.isReady === true) this.ask(loss, master);
+      else if (master?.isParking === true) master.commandWaits();
+      else this.end(loss, null, null);
     }
+  }
+
+  private awaitMaster(from: Loss['from'], place: Loss['place'], done: Loss['done']): void {
+    const { layout } = this.node.backends;
+    this.waiting.add({ from, layout, place, done, isAsking: false, refusals: 0, lostQuestions: 0 });
+  }
+
+  private masterFor({ from, layout }: Loss): Backend | null {
+    const { backends } = this.node;
+    return backends.hasKept(from.group.id, layout) ? backends.ofGroup(from.group.id, from.protocol) : null;
+  }
+
+  private ask(loss: Loss, master: Backend): void {
+    const { node } = this;
+    if (loss.place === null || master.member.node === undefined) return this.end(loss, master, null);
+    loss.isAsking = true;
+    master.request(['SLOTCACHE', 'OUTCOMES', loss.place.connection, loss.place.number], (answer) => {
+      const isMaster = master.isReady && node.backends.isCurrent && this.masterFor(loss) === master;
+      if (isMaster && !mayPass(node, errorTextOf(answer), ++loss.refusals)) return this.end(loss, master, answer);
+      if (!isMaster && ++loss.lostQuestions > RETRIES_MAX) return this.end(loss, null, null);
+      node.world.timers.after(RETRY_AFTER_MS, () => {
+        loss.isAsking = false;
+        this.review();
+      });
+    });
+  }
+
+  private end(loss: Loss, master: Backend | null, answer: Uint8Array | null): void {
+    this.waiting.delete(loss);
+    this.node.beginTurn();
+    loss.done(master, answer);
+  }
+
+  /**
+   * Passes on the replies that are certain, and returns what must be sent again.
+   * @param outcomes by number, from that of the first orphan on; null if no master was asked
+   */
+  private decide(orphans: readonly Orphan[], errors: LossErrors, mayRetry: boolean, outcomes: Outcome[] | null): Retry[] {
+    const fates = fatesOf(this.node, orphans, mayRetry, outcomes);
+    const unknown = errorLine(errors.unknown);
+    const unsent = errorLine(errors.unsent);
+    let queue: Denque<Retry>;
+    const retries = orphans.map((orphan, i) => {
+      const error = orphan.isWritten ? unknown : unsent;
+      if (orphans[i - 1]?.ticket !== orphan.ticket) queue = new Denque();
+      return new Retry(orphan, queue, fates.get(orphan) ?? error, error);
+    });
+    for (const retry of retries) retry.passOn();
+    const open = retries.filter(({ reply }) => reply === null);
+    this.node.statistics.retries.lost += open.length;
+    return open;
   }
 }
 
-function repeatableOf(orphans: readonly Orphan[]): Set<Orphan> {
-  const repeatable = new Set<Orphan>();
-  /** The keys of each client's later writes; null stands for any key. */
+/** Decides about the orphans and counts the writes among them. Those without a fate get an error. */
+function fatesOf(
+  node: ProxyNode,
+  orphans: readonly Orphan[],
+  mayRetry: boolean,
+  outcomes: Outcome[] | null,
+): Map<Orphan, Fate> {
+  const fates = new Map<Orphan, Fate>();
+  /** The keys of each client's later writes that may be in the data; null stands for any key. */
   const written = new Map<Session, Set<string | null>>();
-  for (const orphan of [...orphans].reverse()) {
-    const { command, isWritten, ticket } = orphan;
-    const { client } = ticket;
+  for (const [i, orphan] of [...orphans.entries()].reverse()) {
+    const { command, isWritten, number, ticket } = orphan;
+    const { client, receiver } = ticket;
     if (client === null) continue;
+    const outcome = outcomes?.[number - orphans[0].number] ?? 'unknown';
+    // A transaction shares the fate of its EXEC.
+    if (receiver?.isBeforeExec === true) continue;
     const spec = resolve(commands, command)!;
     const keys = keysOf(spec, command);
     const later = written.get(client) ?? new Set();
     const isOvertaken = later.has(null) || keys.some((key) => (key === null ? later.size > 0 : later.has(key)));
-    if (ticket.retriesLeft > 0 && (!isWritten || (isPlainRead(spec) && !isOvertaken))) repeatable.add(orphan);
-    if (isWritten && (spec.flags & FLAG_READONLY) === 0) for (const key of keys) written.set(client, later.add(key));
+    const hasRetry = lossesOf(ticket) < RETRIES_MAX && (ticket.retriesLeft > 0 || receiver?.transaction !== undefined);
+    const isAbsent = outcome === 'no effect' || (outcomes !== null && isFailpointOn('resend-ignores-mark'));
+    if (!isWritten || isPlainRead(spec)) {
+      if (mayRetry && hasRetry && !(isWritten && isOvertaken)) fates.set(orphan, 'repeat');
+    } else if (isAbsent && hasRetry && later.size === 0 && changesOnlyData(node, orphans, i)) {
+      fates.set(orphan, 'resend');
+      node.statistics.interruptedWrites.resent++;
+    } else {
+      if (typeof outcome !== 'string') fates.set(orphan, outcome);
+      if ((spec.flags & FLAG_READONLY) !== 0) continue;
+      node.statistics.interruptedWrites[fates.has(orphan) ? 'answered' : 'unknown']++;
+      for (const key of keys) written.set(client, later.add(key));
+    }
   }
-  return repeatable;
+  return fates;
+}
+
+/** Whether all effects of this orphan, or of the transaction that it ends, are lost together with a master. */
+function changesOnlyData(node: ProxyNode, orphans: readonly Orphan[], index: number): boolean {
+  const { command, ticket } = orphans[index];
+  const spec = resolve(commands, command)!;
+  if (ticket.receiver?.transaction === undefined)
+    return (spec.isWrite || isScript(spec) || (spec.flags & FLAG_READONLY) !== 0) && !mayPublish(node, spec, command);
+  for (let i = index - 1; i >= 0; i--) {
+    const queued = resolve(commands, orphans[i].command)!;
+    if (queued.name === 'MULTI') return true;
+    if (mayPublish(node, queued, orphans[i].command)) break;
+  }
+  return false;
 }
 
 function keysOf(spec: CommandSpec, command: ReceivedCommand): (string | null)[] {

@@ -10,6 +10,7 @@ import { expectationOf } from '../../views';
 import { outcomeUnknown, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { Link, loginOf, type Greeting, type LinkOwner } from './link';
+import type { CommandPlace } from './outcomes';
 import { Silence } from './patience';
 import { errorLine, errorTextOf, isError } from './replies';
 
@@ -30,6 +31,7 @@ export class SideLink extends Requests<Answered> implements LinkOwner, Flushable
   private readonly silence: Silence;
   private lastHeardMs: number;
   private database = 0;
+  private requests = 0;
 
   constructor(
     protected readonly node: ProxyNode,
@@ -50,11 +52,17 @@ export class SideLink extends Requests<Answered> implements LinkOwner, Flushable
     return this.owed === 0 ? 0 : this.node.world.clock.monotonicMs() - this.lastHeardMs;
   }
 
+  /** The place of the next request; null if the server does not number them. */
+  get nextPlace(): CommandPlace | null {
+    return this.link.name === null ? null : { connection: this.link.name, number: this.requests };
+  }
+
   /** @param command its words or its bytes */
   request(command: readonly CommandArgument[] | Uint8Array, done: Answered = ignore): void {
     const nowMs = this.node.beginTurn();
     if (this.isClosed) return done(errorLine(unreachable(this.member.id)));
     if (this.owed === 0) this.lastHeardMs = nowMs;
+    this.requests++;
     this.append(command, done);
     this.node.turn.join(this);
   }

@@ -6,23 +6,28 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, EXPECT, GRANT and ROUTED are exempt from ACL rules, so that users with a short list of commands need no new ones.
- * Their handlers check the login.
+ * ABANDON, EXPECT, GRANT, NUMBER, OUTCOMES and ROUTED are exempt from ACL rules, so that users with a short list of commands
+ * need no new ones. Their handlers check the login.
  */
 import { commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../commands';
 import type { ControlPlaneClient } from '../control/control-plane-client';
 import { GRANT_MS_MAX } from '../control/grants';
-import { NOT_MANAGED } from '../error-replies';
+import { NOT_MANAGED, READ_ONLY } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
+import type { Session } from '../session';
 
 const NOT_A_MASTER = 'ERR This server is not a master.';
 const NOT_A_MEMBER = 'NOPERM Only a user that may run PSYNC can get a lease.';
+const NOT_A_PROXY = 'NOPERM Only a proxy that has sent SLOTCACHE EPOCH can ask this.';
 const PSYNC = commands.all.find(({ name }) => name === 'PSYNC')!;
 const HOLD_MS_MAX = 600_000;
 
+/** The user with which each session has sent EPOCH. That command is subject to ACL rules, so it shows who is a proxy. */
+const proxyUsers = new WeakMap<Session, Session['user']>();
+
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'RELEASE' | 'ROUTED' | 'VIEW'}`;
+  `SLOTCACHE ${'ABANDON' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -41,6 +46,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const { controlPlane } = call.node;
     if (controlPlane !== null && isStale(call, controlPlane, group, epoch)) return;
     call.session.routedVersion ??= -1;
+    proxyUsers.set(call.session, call.session.user);
     call.reply.ok();
   },
 
@@ -77,6 +83,36 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const fork = { epoch, forkOffset, forkStream: call.text(5) };
     node.tasks.betweenCommands(() => controlPlane.grantedTo(masterNode, fork));
     reply.integer(durationMs);
+  },
+
+  'SLOTCACHE NUMBER'({ node, reply, session }) {
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (proxyUsers.get(session) !== session.user) return reply.error(NOT_A_PROXY);
+    const name = node.replication.marks.number(session);
+    if (name === null) reply.null();
+    else reply.text(name);
+  },
+
+  'SLOTCACHE OUTCOMES'(call) {
+    const { node, reply, session } = call;
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (proxyUsers.get(session) !== session.user) return reply.error(NOT_A_PROXY);
+    const from = call.integer(3);
+    if (Number.isNaN(from)) return;
+    const refusal = node.isReplica ? READ_ONLY : (node.states.leaseRefusal ?? node.states.quorumRefusal);
+    if (refusal !== null) return reply.error(refusal);
+    const effects = node.replication.marks.settle(call.text(2), from);
+    if (effects === null) return reply.null();
+    reply.array(effects.length);
+    for (const { end, first, replies } of effects) {
+      reply.array(3);
+      reply.integer(first);
+      reply.integer(end);
+      reply.bulkAt(replies, 0, replies.length);
+    }
+    // The answer acknowledges writes. If this offset changes, Dispatch sets it, and waits for the disk and the quorum.
+    if (node.journal.isActive && effects.length > 0) session.lastWriteOffset = -1;
+    if (node.controlPlane !== null) session.holdReplies().awaitsLease = true;
   },
 
   'SLOTCACHE VIEW'({ node, reply }) {

@@ -93,7 +93,7 @@ export class ReplicaRole implements Flushable {
         replication.feeds.relay(buffer, start, end);
       },
       acknowledgementRequested: () => this.acknowledgeSoon(),
-    });
+    }, replication.marks);
     this.link = new MasterLink(world, this.linkUser(), () => this.connect);
   }
 
@@ -135,6 +135,10 @@ export class ReplicaRole implements Flushable {
   /** When the connection was lost (monotonic ms). */
   get downSinceMs(): number {
     return this.link.downSinceMs;
+  }
+
+  /** @internal */ get wasConnected(): boolean {
+    return this.link.wasConnected;
   }
 
   /** Received bytes of the snapshot, and its size; 0 if unknown. */
@@ -383,6 +387,7 @@ export class ReplicaRole implements Flushable {
       return;
     }
     this.error = '';
+    this.replication.marks.forget();
     this.replication.history.follow(snapshotPosition.id);
     applier.resumeAt(snapshotPosition.offset);
     applier.select(database);

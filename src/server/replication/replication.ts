@@ -24,6 +24,7 @@ import type { DataNode } from '../data-node';
 import { ROLE_CHANGED } from '../error-replies';
 import { ReplicaRole } from './replica-role';
 import { ManualFailover } from './manual-failover';
+import { Marks } from './marks';
 import { WriteQuorum } from './write-quorum';
 import { AcknowledgementWaits } from './acknowledgement-waits';
 import { ReplicaSyncs } from './replica-syncs';
@@ -53,6 +54,8 @@ export class Replication {
   readonly manualFailover: ManualFailover;
   /** WAIT and WAITAOF. */
   readonly waits: AcknowledgementWaits;
+  /** @internal Tells proxies which commands of a lost connection are in the data. */
+  readonly marks: Marks;
   /** Holds replies for `write-quorum`. */
   private readonly quorum: WriteQuorum;
   /** The master of this node; null if this node is a master. */
@@ -70,6 +73,7 @@ export class Replication {
     const { settings, world } = node;
     this.history = new History(world.random);
     this.feeds = new Feeds(node.journal, this.history, world, settings.values, () => this.commitPending());
+    this.marks = new Marks(node, this.feeds);
     this.syncs = new ReplicaSyncs(node, this);
     this.older = new OlderReplicas(node, this);
     this.replicaRole = new ReplicaRole(node, this);
@@ -77,7 +81,10 @@ export class Replication {
     this.waits = new AcknowledgementWaits(this.feeds, settings, node.persistence.appendOnly);
     this.quorum = new WriteQuorum(node, this.feeds);
     const update = (): void => this.updateStates();
-    this.feeds.onChange = update;
+    this.feeds.onChange = () => {
+      this.marks.isAnnouncementDue = true;
+      update();
+    };
     this.feeds.onAcknowledged = () => this.acknowledged();
     this.replicaRole.onChange = update;
     this.replicaRole.onPsyncAnswered = (isAccepted) => this.manualFailover.psyncAnswered(isAccepted);
@@ -150,6 +157,7 @@ export class Replication {
    */
   commit(): void {
     const { feeds, node, quorum, waits } = this;
+    this.marks.commit();
     if (this.messages.out.length > 0 && !node.journal.isPending && !node.areWritesPaused && !node.suspension.isActive) {
       feeds.insert(this.messages.out.take());
     }
@@ -164,6 +172,7 @@ export class Replication {
   /** Sends a PUBLISH to the replicas, after the writes of this turn. It bypasses the journal, and so the file. */
   forwardMessage({ argc, buffer, starts, ends }: CommandArguments): void {
     const { messages } = this;
+    this.marks.messages++;
     if (this.isReplica || !this.feeds.hasBacklog || messages.out.length > WAITING_MESSAGE_BYTES_MAX) return;
     messages.array(argc);
     for (let i = 0; i < argc; i++) messages.bulkAt(buffer, starts[i], ends[i]);
@@ -201,6 +210,7 @@ export class Replication {
       // The data contain changes that could not be committed, so they match no position in a stream.
       if (!node.persistence.appendOnly.commitNow()) position = null;
       feeds.stopReading();
+      this.marks.demoted();
       this.quorum.failAll();
       for (const session of node.sessions.values()) {
         if (!node.gracefulShutdown.sessions.has(session)) session.unblock(ROLE_CHANGED);
@@ -224,6 +234,7 @@ export class Replication {
     const { offset } = this;
     const hadPosition = replicaRole.streamPosition !== null;
     replicaRole.stop();
+    this.marks.promoted(hadPosition);
     this.master = null;
     this.saveMasterSetting('no', 'one');
     const { journal, persistence } = node;

@@ -15,6 +15,7 @@ import { asBuffer, EMPTY_BUFFER } from '../../base';
 import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../resp';
 import { isNamed, isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import { STREAM_LIMITS } from '../../replication';
+import type { Marks } from './marks';
 
 /** So many bytes of a failed command are logged. */
 const SHOWN_BYTES = 128;
@@ -67,6 +68,7 @@ export class StreamApplier {
   constructor(
     private readonly node: ReplayHost,
     private readonly listener: StreamListener,
+    private readonly marks: Marks | null = null,
   ) {
     this.replayer = new Replayer(node, true);
   }
@@ -179,6 +181,13 @@ export class StreamApplier {
       this.listener.acknowledgementRequested();
       return true;
     }
+    const { marks } = this;
+    if (command.argc === 2 && isNamed(command, 'ping')) {
+      marks?.received(command.buffer, command.starts[1], command.ends[1]);
+      return true;
+    }
+    if (marks?.isAfterMark === true)
+      marks.isAfterMark = isNamed(command, 'ping') || isNamed(command, 'publish') || isNamed(command, 'spublish');
     const error = this.replayer.execute(command);
     if (error === null) return true;
     const { buffer, commandStart, commandEnd } = command;
