@@ -67,6 +67,8 @@ export class MasterLink {
   /** When something was last received, and since when the link is not connected (monotonic ms). */
   lastIoMs: number;
   downSinceMs: number;
+  /** Whether it has ever been connected. @internal */
+  wasConnected = false;
   /** The snapshot that is being received; null for none. */
   transfer: Transfer | null = null;
   /** Bytes received over all connections. */
@@ -204,6 +206,7 @@ export class MasterLink {
 
   private enter(state: LinkState): void {
     if (this.state === 'connected') this.downSinceMs = this.world.clock.monotonicMs();
+    this.wasConnected ||= state === 'connected';
     this.state = state;
     this.user.changed();
   }

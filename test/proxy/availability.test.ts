@@ -274,3 +274,23 @@ test.each([
   cluster.pass(100);
   expect([replies(), client.isClosed, isOver]).toEqual([expected, true, true]);
 });
+
+test.each([
+  ['a write', `${WRITE}PING\r\n`, ''],
+  ['a write behind a slow reply', `GET ${UPPER}\r\n${GET}${WRITE}GET ${UPPER}\r\n`, '+c +a'],
+  ['a transaction', `MULTI\r\n${WRITE}EXEC\r\nPING\r\n`, '+OK +QUEUED'],
+  ['a divided command', `PING\r\nMSET ${LOWER} 1 ${UPPER} 2\r\nPING\r\n`, '+PONG'],
+  ['a blocked write', `${POP}PING\r\n`, ''],
+])('with unknown-outcome close, the connection ends in place of the reply to %s', (_what, commands, expected) => {
+  const { a, client, cluster, replies } = start({ 'unknown-outcome': 'close', 'hold-timeout': 100 });
+  a.replies = { BLPOP: null, EXEC: null, INCR: null, MSET: null };
+  cluster.c.isHeld = true;
+  cluster.ask(cluster.client(), `GET ${UPPER}\r\n`);
+  cluster.ask(client, commands);
+  a.die();
+  cluster.pass(20);
+  cluster.c.release();
+  const held = cluster.client();
+  expect([cluster.ask(held, `PING\r\n${GET}PING\r\n`, 200), held.isClosed]).toEqual(['+PONG\r\n', true]);
+  expect([replies(), client.isClosed]).toEqual([expected, true]);
+});

@@ -186,4 +186,13 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(N) where N is the number of slots',
   },
+  'SLOTCACHE WRITTEN': {
+    usage: '',
+    flags: 'noscript no_multi loading stale fast no_auth allow_busy',
+    reply: 'OK',
+    does: 'Lets WAIT and WAITAOF of this connection cover all writes of the server so far.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(1)',
+  },
 } as const satisfies Readonly<Record<string, Declaration>>;

@@ -183,7 +183,11 @@ export class Backend extends Pipeline implements LinkOwner {
     if (this.link !== null || this.state === 'closed' || group.state !== 'serving') return;
     this.endTimer();
     if (this.state !== 'broken') this.state = 'connecting';
-    this.link = new Link(this, [...greetingOf(node, this.protocol, group, this.member), IDENTIFY, ...numberingOf(this.member)]);
+    this.link = new Link(this, [
+      ...greetingOf(node, this.protocol, group, this.member),
+      IDENTIFY,
+      ...numberingOf(this.member),
+    ]);
     this.announcedEpoch = group.epoch;
     this.announcedNode = this.member.node;
     this.announcedVersion = node.knownVersion;
@@ -262,7 +266,11 @@ export class Backend extends Pipeline implements LinkOwner {
     this.link?.close();
     this.link = null;
     this.isStalled = this.isReady = this.takesCommands = false;
-    const orphans = this.reset().map((orphan) => ({ ...orphan, number: orphan.number - this.firstNumbered, isWritten: (orphan.isWritten && mayHaveRun) || isResent(orphan.ticket) }));
+    const orphans = this.reset().map((orphan) => ({
+      ...orphan,
+      number: orphan.number - this.firstNumbered,
+      isWritten: (orphan.isWritten && mayHaveRun) || isResent(orphan.ticket),
+    }));
     retries.add(this, orphans, errors, mayRetry && (!this.isRetiring || this.node.isFollower), name);
     if (this.isRetiring) this.close();
     this.updateReadiness();

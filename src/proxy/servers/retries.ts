@@ -2,7 +2,7 @@
  * Retries: what happens to the commands that were in flight when a connection was lost.
  *
  * A command is sent to the group's next master if it had not been written, or if it only reads. A read is not sent
- * again if a later write of the same client may have changed its keys, because it would see that write. 
+ * again if a later write of the same client may have changed its keys, because it would see that write.
  *
  * About writes, that master is asked first (outcomes.ts), and their clients wait. A write that is in its data gets the
  * reply that it had. One that is not is *resent*, unless a later write of its client may be in the data. It goes only over
@@ -32,6 +32,8 @@ import { errorLine, errorTextOf } from './replies';
 /** A command that crashes servers must not be sent to all of them. */
 export const RETRIES_MAX = 2;
 export const RETRY_AFTER_MS = 25;
+/** How long a question waits until the other replicas follow a new master that needs a quorum. */
+const REPLICAS_MS_MAX = 1000;
 /** A master that is being replaced, or a new one that is not ready. */
 export const NOT_RUN = /^(?:READONLY|LOADING|CLUSTERDOWN|MASTERDOWN) /;
 
@@ -158,7 +160,8 @@ export class Retries {
       return;
     }
     const retries = this.decide(all, errors, mayRetry, null);
-    if (retries.length > 0) this.awaitMaster(from, null, (master) => retries.forEach((retry) => retry.sendTo(node, master)));
+    if (retries.length > 0)
+      this.awaitMaster(from, null, (master) => retries.forEach((retry) => retry.sendTo(node, master)));
   }
 
   /**
@@ -177,7 +180,9 @@ export class Retries {
       if (!link.isClosed || !errorTextOf(reply).startsWith('UNKNOWNOUTCOME')) return done(reply, null);
       const settle: Loss['done'] = (master, answer) => {
         const [outcome] = outcomesOf(answer, place?.number ?? 0, 1);
-        statistics.interruptedWrites[outcome === 'unknown' ? outcome : outcome === 'no effect' ? 'resent' : 'answered']++;
+        statistics.interruptedWrites[
+          outcome === 'unknown' ? outcome : outcome === 'no effect' ? 'resent' : 'answered'
+        ]++;
         done(typeof outcome === 'string' ? reply : asBuffer(outcome), outcome === 'no effect' ? master!.group : null);
       };
       if (place === null) return settle(null, null);
@@ -219,7 +224,10 @@ export class Retries {
     loss.isAsking = true;
     master.request(['SLOTCACHE', 'OUTCOMES', loss.place.connection, loss.place.number], (answer) => {
       const isMaster = master.isReady && node.backends.isCurrent && this.masterFor(loss) === master;
-      if (isMaster && !mayPass(node, errorTextOf(answer), ++loss.refusals)) return this.end(loss, master, answer);
+      const error = errorTextOf(answer);
+      loss.refusals++;
+      const awaitsReplicas = error.startsWith('NOREPLICAS') && loss.refusals * RETRY_AFTER_MS < REPLICAS_MS_MAX;
+      if (isMaster && !awaitsReplicas && !mayPass(node, error, loss.refusals)) return this.end(loss, master, answer);
       if (!isMaster && ++loss.lostQuestions > RETRIES_MAX) return this.end(loss, null, null);
       node.world.timers.after(RETRY_AFTER_MS, () => {
         loss.isAsking = false;
@@ -238,7 +246,12 @@ export class Retries {
    * Passes on the replies that are certain, and returns what must be sent again.
    * @param outcomes by number, from that of the first orphan on; null if no master was asked
    */
-  private decide(orphans: readonly Orphan[], errors: LossErrors, mayRetry: boolean, outcomes: Outcome[] | null): Retry[] {
+  private decide(
+    orphans: readonly Orphan[],
+    errors: LossErrors,
+    mayRetry: boolean,
+    outcomes: Outcome[] | null,
+  ): Retry[] {
     const fates = fatesOf(this.node, orphans, mayRetry, outcomes);
     const unknown = errorLine(errors.unknown);
     const unsent = errorLine(errors.unsent);
@@ -330,6 +343,7 @@ export function retryAfterError(node: ProxyNode, server: Pipeline, ticket: Ticke
   const { receivedMs, session } = ticket;
   if (session === null || !hasOnlyOneCommand(session) || !lacksScript || scriptRetryMs.get(session) === receivedMs) {
     node.statistics.failedCalls[spec.id]++;
+    node.statistics.serverErrors.count(error);
     return false;
   }
   scriptRetryMs.set(session, receivedMs);

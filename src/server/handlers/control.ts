@@ -6,7 +6,7 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, EXPECT, GRANT, NUMBER, OUTCOMES and ROUTED are exempt from ACL rules, so that users with a short list of commands
+ * ABANDON, EXPECT, GRANT, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short list of commands
  * need no new ones. Their handlers check the login.
  */
 import { commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../commands';
@@ -27,7 +27,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW'}`;
+  `SLOTCACHE ${'ABANDON' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -128,6 +128,13 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (Number.isNaN(version)) return;
     call.session.routedVersion = version;
     call.reply.ok();
+  },
+
+  'SLOTCACHE WRITTEN'({ node, reply, session }) {
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (node.isReplica) return reply.error(READ_ONLY);
+    session.lastWriteOffset = node.journal.offset;
+    reply.ok();
   },
 
   'SLOTCACHE HELP': containerHelp,

@@ -95,7 +95,8 @@ function linkFields(node: DataNode): Fields {
       master_sync_last_io_seconds_ago: Math.max(0, lastIoSeconds),
     });
   }
-  if (!isConnected) fields.master_link_down_since_seconds = secondsSince(node, replicaRole.downSinceMs);
+  if (!isConnected)
+    fields.master_link_down_since_seconds = replicaRole.wasConnected ? secondsSince(node, replicaRole.downSinceMs) : -1;
   // Priority 0 tells config servers and sentinels not to promote this replica by themselves.
   fields.slave_priority = replicaRole.error === '' && !node.isShuttingDown ? values['replica-priority'] : 0;
   if (replicaRole.error !== '') fields.slotcache_replication_error = oneLine(replicaRole.error);

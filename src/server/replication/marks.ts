@@ -187,6 +187,8 @@ export class Marks {
   /** Must be called before replies leave. Sends the records that no commit has carried. */
   commit(): void {
     const { node, own } = this;
+    // A slot that returns may bring writes that the former master has sent to another group, and not to this node.
+    if (this.followed !== null && node.moves?.importer != null) this.forget();
     if (own === null || (own.pending.length === 0 && !this.isAnnouncementDue) || own.openRuns > 0) return;
     const { journal } = node;
     if (this.feeds.isMasterStream && (journal.isPending || node.areWritesPaused)) return;

@@ -87,13 +87,17 @@ export class ReplicaRole implements Flushable {
         opened,
         settings.values['tls-replication'] ? clientTls(settings.values) : null,
       );
-    this.applier = new StreamApplier(node, {
-      relay: (buffer, start, end) => {
-        replication.older.checkRelayed(buffer, start, end);
-        replication.feeds.relay(buffer, start, end);
+    this.applier = new StreamApplier(
+      node,
+      {
+        relay: (buffer, start, end) => {
+          replication.older.checkRelayed(buffer, start, end);
+          replication.feeds.relay(buffer, start, end);
+        },
+        acknowledgementRequested: () => this.acknowledgeSoon(),
       },
-      acknowledgementRequested: () => this.acknowledgeSoon(),
-    }, replication.marks);
+      replication.marks,
+    );
     this.link = new MasterLink(world, this.linkUser(), () => this.connect);
   }
 

@@ -4,6 +4,7 @@
  */
 import type { Report } from '../report';
 import { attestedCrash, crash, silent } from './lost-masters';
+import { resend } from './resent-writes';
 import { moveThenCrash, swappedClusters, swappedGroups } from './stored-keys';
 import { type Scenario, type Sizes, Trial, type TrialOptions } from './trial';
 import { configsDown, longCommand, paused, proxyPaused, recover, sigterm, sigtermProxy, starved } from './unnoticed';
@@ -19,6 +20,7 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
   crash: { run: crash, does: 'kill -9 of a master; 50 rounds' },
   'crash-attested': { run: attestedCrash, does: 'the same, and the death is attested as by an agent' },
   silent: { run: silent, does: 'a silent master, two at once, and again after 10 seconds; 3 rounds' },
+  resend: { run: resend, does: 'writes under way when a master is killed or frozen; 100 rounds' },
   'swapped-groups': { run: swappedGroups, does: 'nodes of two groups swap their directories' },
   'swapped-clusters': { run: swappedClusters, does: 'nodes of two clusters swap their ports or directories' },
   recover: { run: recover, does: 'all config servers lose their disks, and cachectl recover follows' },
