@@ -4,6 +4,7 @@
  */
 export { Broadcast } from './broadcast';
 export { ExpiryWatch } from './slot-feed';
+export { commandsToUndoFlush } from './slot-flush';
 export { Feeds } from './feeds';
 export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET } from './history';
@@ -24,5 +25,6 @@ export {
 export { Transfer } from './transfer';
 export { ReplicaFeed, type FeedState } from './replica-feed';
 export { SlotFeed, type SlotFeedSink } from './slot-feed';
+export { commandsToUndoFlush } from './slot-flush';
 export { SlotSweep } from './slot-sweep';
 export { STREAM_LIMITS, StreamReader } from './stream-reader';
