@@ -27,6 +27,8 @@ import { LocalCall } from './commands/local-call';
 import type { CommandHooks } from './gateway/command-hooks';
 import type { ProxyNode } from './proxy-node';
 import { patternsStayIn } from './routing/argument-checks';
+import { Placement } from './routing/placement';
+import { isAboutDatabase, placesOf } from './routing/places';
 import { reasonFor } from './routing/plan-errors';
 import {
   ALL_GROUPS,
@@ -47,21 +49,25 @@ const LOCAL_COMMAND_BYTES_MAX = 64 * 1024 * 1024;
 export class Dispatch {
   /** The hooks of a custom gateway. `review` must be called after a change. */
   hooks: CommandHooks | null = null;
+  readonly placement: Placement;
   /** No feature is in use that looks at every command. */
   private isPlain = true;
   private readonly call: LocalCall;
 
   constructor(private readonly node: ProxyNode) {
     this.call = new LocalCall(node);
+    this.placement = new Placement(node);
   }
 
   /** Must be called when such a feature is turned on or off. */
   review(): void {
-    const { clientPause, drain, localCache, replicas, tracing } = this.node;
+    const { clientPause, drain, fixedModes, heldSlots, localCache, replicas, tracing } = this.node;
     this.isPlain =
       this.hooks === null &&
       clientPause.mode === 'none' &&
       !drain.isLeaving &&
+      !heldSlots.holdsDatabase &&
+      fixedModes.faults.size === 0 &&
       localCache.mode === 'off' &&
       !replicas.isForAllClients &&
       !tracing.monitors.isAny;
@@ -77,7 +83,7 @@ export class Dispatch {
 
   perform(session: Session, command: ReceivedCommand): void {
     const { backends, route, statistics } = this.node;
-    const decision = route.plan(command);
+    const decision = route.plan(command, session.database);
     if (
       decision !== FORWARD ||
       !this.isPlain ||
@@ -110,13 +116,22 @@ export class Dispatch {
     HANDLER_BY_ID[spec.id]!(this.call);
   }
 
+  /** Runs the current command of the session, which has passed the checks when it was queued. */
+  runDeferred(session: Session): void {
+    const { route } = this.node;
+    const decision = route.plan(session.command, session.database);
+    session.lastSpec = route.spec;
+    this.run(session, route.spec, decision);
+  }
+
   private performInFull(session: Session, decision: number): void {
     const { clientPause, route, statistics, tracing } = this.node;
+    if (session.transaction?.rest != null) return session.transaction.rest.proceed();
     if (session.needsBarrier && !session.passesBarrier()) return;
     session.needsBarrier = false;
     const hookError =
       decision < WRONG_ARITY && session.authenticated ? this.hooks?.before(session, route.spec) : undefined;
-    if (hookError === null) decision = route.plan(session.command);
+    if (hookError === null) decision = route.plan(session.command, session.database);
     const { spec } = route;
     if (session.replyMode === 'skipped' && session.passesBarrier()) session.setReplyMode('on');
     if (session.isWaiting) return;
@@ -134,17 +149,17 @@ export class Dispatch {
     if (replyMode === 'skip' && session.replyMode === 'skip') session.replyMode = 'skipped';
     if (refusal !== null) return;
     statistics.ran(spec.id);
-    this.countSlots(spec, command, decision);
+    this.countSlots(spec, command, decision, session.database);
     if (reply.errors !== errors) statistics.failedCalls[spec.id]++;
     if (session.tracker !== null) tracing.tracking.afterCommand(session, spec);
     if (tracing.monitors.isAny) tracing.monitors.show(session, spec, command);
   }
 
-  private countSlots(spec: CommandSpec, args: CommandArguments, decision: number): void {
+  private countSlots(spec: CommandSpec, args: CommandArguments, decision: number, database: number): void {
     const { route, statistics } = this.node;
     // Scripts, blocking commands and WATCH have a handler, so their plan has no slot.
-    const planned = decision === LOCAL ? route.planKeys(spec, args) : decision;
-    if (planned === FORWARD) statistics.slotRequests[route.slot]++;
+    const planned = decision === LOCAL ? route.planKeys(spec, args, CROSS_SLOTS, database) : decision;
+    if (planned === FORWARD || decision === CROSS_SLOTS) statistics.slotRequests[route.slot]++;
     else if (planned === SPLIT) for (let i = 0; i < route.keys.count; i++) statistics.slotRequests[route.slots[i]]++;
   }
 
@@ -153,7 +168,7 @@ export class Dispatch {
     const { access, drain, route, settings, siblings } = this.node;
     const { command, connection } = session;
     if (!session.authenticated && (spec.flags & FLAG_NO_AUTH) === 0) return NO_AUTH;
-    if (decision === CROSS_SLOTS || !route.passes(spec)) return reasonFor(decision, route, command);
+    if (!route.passes(spec) && !this.maySwap(session, spec)) return reasonFor(decision, route, command);
     if ((spec.flags & FLAG_PROTECTED) !== 0) {
       const permission = settings.values['enable-debug-command'];
       if (permission === 'no' || (permission === 'local' && !connection.isLocal)) return DEBUG_NOT_ALLOWED;
@@ -166,7 +181,33 @@ export class Dispatch {
     if (session.isSubscriber && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name))
       return notForSubscribers(replyName(spec));
     const redirection = drain.isLeaving && decision === FORWARD ? siblings.redirection(session, spec) : null;
-    return redirection ?? hiddenAccessOf(session, spec, settings);
+    return redirection ?? hiddenAccessOf(session, spec, settings) ?? this.misplacementOf(session, spec, decision);
+  }
+
+  /** Whether the command is a SWAPDB that one server may be able to run. */
+  private maySwap({ command, database }: Session, spec: CommandSpec): boolean {
+    const { node, placement } = this;
+    if (spec.name !== 'SWAPDB') return false;
+    const places = placesOf(node.route.rules, database, spec, command);
+    return placement.isOneGroup || places.some((place) => placement.isWhole(place.database));
+  }
+
+  /** A transaction judges its commands itself, because it may select another database. */
+  private misplacementOf(session: Session, spec: CommandSpec, decision: number): string | null {
+    const { node, placement } = this;
+    const { command, database, transaction } = session;
+    if (transaction !== null) return null;
+    const fault = placement.faultOf(database);
+    if (fault !== null && usesDatabase(spec)) return fault;
+    if (!hasSeveralPlaces(spec, decision)) return null;
+    return placement.refusalOf(spec, placesOf(node.route.rules, database, spec, command));
+  }
+
+  /** Sends a command whose places may be used together. */
+  private forwardByPlaces(session: Session, spec: CommandSpec): void {
+    const { command, database, reply } = session;
+    const places = placesOf(this.node.route.rules, database, spec, command);
+    this.forward(session, this.placement.serverOf(places, database, reply.protocol));
   }
 
   private run(session: Session, spec: CommandSpec, decision: number): void {
@@ -174,11 +215,15 @@ export class Dispatch {
     const { localCache, replicas, route, tracing } = node;
     if (session.transaction?.queues(spec) === true) return session.transaction.queue(spec);
     const held = node.backends.held(session.reply.protocol);
-    if (held !== null && needsAllSlots(spec)) return session.forward(held, session.command);
+    if (held !== null && (needsAllSlots(spec) || (node.backends.isChanging(session.database) && usesDatabase(spec))))
+      return session.forward(held, session.command);
     if (localCache.mode !== 'off' && localCache.intercepts(session, spec, decision)) return;
     if (!replicas.keepsOrder(session, spec, decision)) return;
     if (session.tracker !== null) tracing.tracking.beforeRead(session, spec, session.command);
     if (decision === FORWARD) return this.forward(session, replicas.serverFor(session, route.slot));
+    // The cursors of SCAN must name the group.
+    const isForHome = this.placement.isWhole(session.database) && isAboutDatabase(spec) && spec.name !== 'SCAN';
+    if (isForHome || hasSeveralPlaces(spec, decision)) return this.forwardByPlaces(session, spec);
     // The keys cannot be found. Any server words the error better than the proxy could.
     if (decision === INVALID_ARGUMENTS || decision === REFUSED)
       return session.forward(node.backends.any(session.reply.protocol), session.command);
@@ -189,6 +234,14 @@ export class Dispatch {
     this.answer(session, spec, session.command);
     session.endReply();
   }
+}
+
+function hasSeveralPlaces({ name }: CommandSpec, decision: number): boolean {
+  return decision === CROSS_SLOTS || name === 'SWAPDB';
+}
+
+function usesDatabase(spec: CommandSpec): boolean {
+  return spec.firstKey > 0 || spec.movableKeys || isAboutDatabase(spec);
 }
 
 /** SORT, which has movable keys, needs a further check. */

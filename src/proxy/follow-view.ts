@@ -22,6 +22,8 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   node.fence.follow(whole);
   node.abandoned.follow(view);
   node.route.rules = view.rules;
+  node.route.databases = view.databases;
+  node.dispatch.placement.follow(whole);
   backends.follow(router, before);
   node.heldSlots.follow(view);
   node.replicas.follow(view);
@@ -30,6 +32,7 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   node.broker.upstream.follow();
   node.tracing.tracking.broadcastLinks.follow();
   node.localCache.clear();
+  node.dispatch.review();
   node.fence.release();
   if (String(view.users) !== String(before.users)) node.users.adopt(view.users, isFirst);
   if (layout === backends.layout) return;
@@ -53,7 +56,9 @@ function reviewCommands(node: ProxyNode, before: ClusterView, dualWrite: DualWri
     const isLost = isForced || mayHaveFailedOver(group, now);
     if (isLost) noteLostWrites(node, backend);
     const keepsKeys =
-      now?.master?.id === id && before.slotsOf(group.id).every((slot) => router.groupOf(slot)?.id === group.id);
+      now?.master?.id === id &&
+      before.databases.signature === router.view.databases.signature &&
+      before.slotsOf(group.id).every((slot) => router.groupOf(slot)?.id === group.id);
     if (keepsKeys && !isLost && !mayHaveSwitched) continue;
     // A command that the former owner refuses can be repeated only if no later one has run at the new owner.
     if (node.isFollower) for (const client of backend.clients) client.needsBarrier = true;

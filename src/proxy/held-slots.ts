@@ -5,6 +5,8 @@
  * parked like those for a master that changes, and other slots of the same server are not affected. The view is in force
  * when all that was sent to the two groups before it is answered. A connection does not know the slots of its commands,
  * so it is only asked for their number.
+ *
+ * A database that gets or loses a home is held in the same way. Its commands may be at any group.
  */
 import { isFailpointOn } from '../base';
 import type { ClusterView, SlotMove } from '../slots';
@@ -12,12 +14,23 @@ import { HOLDS_SLOTS } from '../views';
 import type { ProxyNode } from './proxy-node';
 import type { Backend } from './servers/backend';
 
+/** Returns a text that identifies what the view holds; '' if it holds nothing. */
+export function holdOf({ databases, heldMove }: ClusterView): string {
+  return [heldMove?.hold, ...databases.entries.map(({ change }) => change?.version)]
+    .filter((version) => version !== undefined)
+    .join();
+}
+
 export class HeldSlots {
   /** The move whose slots are held; null if there is none. */
   move: SlotMove | null = null;
   /** The durations of the last hold and of the longest, ms. */
   lastMs = 0;
   longestMs = 0;
+  /** Whether any database is held. */
+  holdsDatabase = false;
+  private hold = '';
+  private groups: readonly number[] = [];
   private sinceMs = 0;
   /** For each connection: how many commands must be answered. */
   private marks = new Map<Backend, number>();
@@ -30,21 +43,26 @@ export class HeldSlots {
   }
 
   get isSettled(): boolean {
-    const { marks, move, node } = this;
-    if (move === null || isFailpointOn('hold-acked-before-drained')) return true;
+    const { groups, hold, marks, node } = this;
+    if (hold === '' || isFailpointOn('hold-acked-before-drained')) return true;
     for (const [backend, count] of marks) if (backend.answered < count) return false;
-    return !node.retries.waitFor(move.source) && !node.retries.waitFor(move.target);
+    return !groups.some((group) => node.retries.waitFor(group));
   }
 
   follow(view: ClusterView): void {
     const { backends, world } = this.node;
     const move = view.heldMove;
-    if (move?.hold === this.move?.hold) return;
+    if (holdOf(view) === this.hold) return;
+    this.hold = holdOf(view);
+    this.holdsDatabase = view.databases.entries.some(({ change }) => change !== undefined);
     const nowMs = world.clock.monotonicMs();
     if (this.move !== null) this.longestMs = Math.max(this.longestMs, (this.lastMs = nowMs - this.sinceMs));
     this.move = move;
     this.sinceMs = nowMs;
-    const concerned = [...backends.all].filter(({ group }) => group.id === move?.source || group.id === move?.target);
+    this.groups = view.groups
+      .map(({ id }) => id)
+      .filter((id) => this.holdsDatabase || id === move?.source || id === move?.target);
+    const concerned = [...backends.all].filter(({ group }) => this.groups.includes(group.id));
     this.marks = new Map(concerned.map((backend) => [backend, backend.answered + backend.owed]));
   }
 }

@@ -11,7 +11,6 @@ import type { MemoryEnd } from '../../src/net';
 import { ProxyNode, proxySettings } from '../../src/proxy';
 import { DataNode, serverSettings } from '../../src/server';
 import { SimulatedDisk } from '../../src/public/sim';
-import { slotOf } from '../../src/slots';
 import { command, WireSession, type Stage, type StageSession } from './session';
 import { TcpStage } from './tcp-stage';
 
@@ -229,19 +228,19 @@ export class ServerStage extends TcpStage {
 }
 
 /**
- * Three nodes behind a proxy, all connected over TCP. For cases whose keys are in several slots, all keys can be put
- * into one.
+ * Nodes behind a proxy, all connected over TCP: three with spread or with whole databases, or a single one.
  */
 export class ProxyStage extends TcpStage {
-  private readonly nodes = [makeNode(), makeNode(), makeNode()];
+  private readonly nodes: DataNode[];
   private proxy: ProxyNode | null = null;
   private starting: Promise<void> | null = null;
 
   constructor(
     protocol: 2 | 3,
-    private readonly keys: 'sharded' | 'together',
+    private readonly keys: 'sharded' | 'whole' | 'single',
   ) {
     super(`proxy ${keys} RESP${protocol}`, '127.0.0.1', 0, protocol);
+    this.nodes = Array.from({ length: keys === 'single' ? 1 : 3 }, () => makeNode());
   }
 
   override async open(): Promise<StageSession> {
@@ -271,12 +270,10 @@ export class ProxyStage extends TcpStage {
       const address = await node.listen({ host: '127.0.0.1', port: 0 });
       if ('port' in address) settings.set('group', [String(i + 1), `127.0.0.1:${address.port}`], 'file');
     }
+    if (this.keys === 'whole')
+      settings.assign({ 'database-mode': Array.from({ length: 16 }, (_, i) => `${i} whole 2`) });
     this.proxy = new ProxyNode(realWorld(), settings);
     await this.proxy.start();
-    if (this.keys === 'together') {
-      this.proxy.backends.firstSlot = slotOf('t');
-      this.proxy.route.rules.slotOf = () => slotOf('t');
-    }
     const address = await this.proxy.listen({ host: '127.0.0.1', port: 0 });
     if ('port' in address) this.port = address.port;
   }

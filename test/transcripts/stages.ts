@@ -15,7 +15,8 @@ export function allStages(): Stage[] {
     new ReloadedStage(),
     new ReplicaStage(),
     new ProxyStage(2, 'sharded'),
-    new ProxyStage(2, 'together'),
+    new ProxyStage(2, 'whole'),
+    new ProxyStage(2, 'single'),
     new ProxyStage(3, 'sharded'),
   ];
 }

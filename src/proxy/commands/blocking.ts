@@ -8,16 +8,15 @@
 import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn, stringOfBytes } from '../../base';
 import { timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';
 import { BatchedCommand, replyTypes, type CommandArgument, type ReceivedCommand } from '../../resp';
-import type { SlotId } from '../../slots';
 import type { BlockingTask, Session } from '../clients/session';
 import { argumentsOf } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import { blockTimeoutAt } from '../routing/argument-checks';
 import { keyNamesOf } from '../routing/command-facts';
-import { FORWARD } from '../routing/route';
+import { placesOf, type Place } from '../routing/places';
 import { groupBitOf, mayHaveFailedOver } from '../servers/backend';
 import { afterAwake } from '../servers/patience';
-import type { PinnedLink } from '../servers/pinned-pool';
+import type { Locator, PinnedLink } from '../servers/pinned-pool';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { mayPass, NOT_RUN, RETRY_AFTER_MS } from '../servers/retries';
 import type { LocalCall } from './local-call';
@@ -29,16 +28,16 @@ const WORD_BYTES_MAX = 16;
 
 export function block(call: LocalCall): void {
   const { args, node, session, spec } = call;
-  const slot = call.slotOfKeys();
-  if (slot === null) return;
+  const master = call.masterOfKeys();
+  if (master === null) return;
   const isStream = spec.family === 'stream';
   const timeoutAt = isStream ? blockTimeoutAt(args) : spec.name.endsWith('MPOP') ? 1 : args.argc - 1;
-  if (timeoutAt === 0) return node.dispatch.forward(session, call.masterOf(slot));
+  if (timeoutAt === 0) return node.dispatch.forward(session, master);
   if (!session.passesBarrier()) return;
   // The server reports an invalid timeout.
   const timeoutMs =
     Number((isStream ? timeoutMsOf : timeoutMsOfSeconds)(call.arg(timeoutAt), node.world.clock.wallMs())) || Infinity;
-  const command = new BlockedCommand(call, slot, timeoutAt, node.beginTurn() + timeoutMs);
+  const command = new BlockedCommand(call, timeoutAt, node.beginTurn() + timeoutMs);
   session.beginTask(command);
   command.attempt();
 }
@@ -49,6 +48,9 @@ class BlockedCommand implements BlockingTask {
   private readonly spec: CommandSpec;
   private readonly args: ReceivedCommand;
   private readonly words: Uint8Array[];
+  private places: readonly Place[];
+  /** The version of the view by whose slot rules the places were found. */
+  private version: number;
   private link: PinnedLink | null = null;
   private attempts = 0;
   /** Attempts in a row that a server has refused. */
@@ -58,14 +60,26 @@ class BlockedCommand implements BlockingTask {
 
   constructor(
     call: LocalCall,
-    private slot: SlotId,
     private readonly timeoutAt: number,
     private readonly untilMs: number,
   ) {
     ({ node: this.node, session: this.session, spec: this.spec } = call);
     this.args = BatchedCommand.copyOf(call.args);
     this.words = argumentsOf(this.args);
+    this.places = placesOf(this.node.route.rules, this.session.database, this.spec, call.args, this.args);
+    this.version = this.node.knownVersion;
   }
+
+  private readonly locate: Locator = () => {
+    const { args, node, session, spec } = this;
+    const { placement } = node.dispatch;
+    if (this.version !== node.knownVersion) this.places = placesOf(node.route.rules, session.database, spec, args);
+    this.version = node.knownVersion;
+    return (
+      placement.refusalOf(spec, this.places) ??
+      placement.serverOf(this.places, session.database, session.reply.protocol)
+    );
+  };
 
   get isSent(): boolean {
     return this.link !== null;
@@ -73,9 +87,7 @@ class BlockedCommand implements BlockingTask {
 
   attempt(): void {
     const { node, session } = this;
-    // The slot rules may have changed.
-    if (this.attempts > 0 && node.route.planKeys(this.spec, this.args) === FORWARD) this.slot = node.route.slot;
-    node.pinned.acquire(session, this.slot, (link) => {
+    node.pinned.acquire(session, this.locate, (link) => {
       if (session.blocked !== this) return typeof link === 'string' || node.pinned.release(link);
       return typeof link === 'string' ? session.endTask(errorLine(link)) : this.send(link);
     });
@@ -130,7 +142,7 @@ class BlockedCommand implements BlockingTask {
     this.link = null;
     if (session.isClosed) {
       link.close();
-      return restorePopped(node, this.slot, session, this.words, reply);
+      return restorePopped(node, this.places, session, this.words, reply);
     }
     node.pinned.release(link);
     if (!mayRepeat) {
@@ -166,7 +178,7 @@ class BlockedCommand implements BlockingTask {
  */
 function restorePopped(
   node: ProxyNode,
-  slot: SlotId,
+  places: readonly Place[],
   { database, reply: { protocol } }: Session,
   words: readonly Uint8Array[],
   reply: Uint8Array,
@@ -176,12 +188,23 @@ function restorePopped(
     elementsOf(reply),
   );
   if (inverse === null) return;
-  const master = node.backends.of(slot, protocol);
+  const key = contentOf(elementsOf(reply)[0]);
+  const own = places.filter(({ at }) => key.equals(words[at]));
   const report = (reason: string): void =>
     node.world.log('warning', `An element that was popped for a client that has left is lost: ${reason}`);
-  if (master?.isReady !== true) return report(master?.refusal() ?? node.noOwner);
-  master.begin(database);
-  master.request(inverse, (result) => isError(result) && report(errorTextOf(result)));
+  const send = (): void => {
+    const master = node.dispatch.placement.serverOf(own, database, protocol);
+    if (master?.isReady === true) {
+      master.begin(database);
+      master.request(inverse, (result) => isError(result) && report(errorTextOf(result)));
+    } else if (master?.isParking === true) {
+      master.commandWaits();
+      node.world.timers.after(RETRY_AFTER_MS, send);
+    } else {
+      report(master?.refusal() ?? node.noOwner);
+    }
+  };
+  send();
 }
 
 function inverseOf(words: readonly string[], [key, ...popped]: readonly Uint8Array[]): CommandArgument[] | null {

@@ -22,8 +22,8 @@ import { wait } from './wait';
 export type Handling = 'routed' | 'split' | 'all_groups' | 'pinned' | 'local' | 'refused';
 
 const toOwner: LocalCommand = (call) => {
-  const slot = call.slotOfKeys();
-  if (slot !== null) call.session.forward(call.masterOf(slot), call.args);
+  const master = call.masterOfKeys();
+  if (master !== null) call.session.forward(master, call.args);
 };
 
 /** Handlers that answer for this process only. */

@@ -9,7 +9,7 @@ import type { ReceivedCommand, ReplyWriter } from '../../resp';
 import type { SlotId } from '../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
-import { reasonFor } from '../routing/plan-errors';
+import { placesOf } from '../routing/places';
 import { CROSS_SLOTS, FORWARD } from '../routing/route';
 import type { Backend } from '../servers/backend';
 
@@ -37,17 +37,25 @@ export class LocalCall extends CommandCall {
     return spec.container === null ? [`proxy:${this.node.dispatch.handlingOf(spec)}`] : [];
   }
 
-  /** The slot of all keys of the command; without keys, always the same one. Null after the error reply. */
-  slotOfKeys(): SlotId | null {
-    const { backends, route } = this.node;
-    const decision = route.planKeys(this.spec, this.args);
-    if (decision !== CROSS_SLOTS) return decision === FORWARD ? route.slot : backends.firstSlot;
-    this.session.refuse(reasonFor(decision, route, this.args));
-    return null;
+  /** The master for all keys of the command; without keys, always the same one. Null after the error reply. */
+  masterOfKeys(): Backend | null {
+    const { args, node, session, spec } = this;
+    const { backends, dispatch, route } = node;
+    const decision = route.planKeys(spec, args, CROSS_SLOTS, session.database);
+    let master = this.masterOf(decision === FORWARD ? route.slot : backends.firstSlot);
+    let refusal: string | null = null;
+    if (decision === CROSS_SLOTS) {
+      const places = placesOf(route.rules, session.database, spec, args);
+      refusal = dispatch.placement.refusalOf(spec, places);
+      master = refusal === null ? dispatch.placement.serverOf(places, session.database, this.reply.protocol) : null;
+    }
+    if (master === null) session.refuse(refusal ?? node.noOwner);
+    return master;
   }
 
+  /** In a whole database, each slot stands for its home. */
   masterOf(slot: SlotId): Backend | null {
-    return this.node.backends.of(slot, this.reply.protocol);
+    return this.node.backends.at(this.session.database, slot, this.reply.protocol);
   }
 
   /** Runs a handler that only writes a reply, and returns that instead of sending it. */

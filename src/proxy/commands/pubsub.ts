@@ -1,7 +1,7 @@
 /**
  * Subscribing, publishing, and PUBSUB; see ../pushes/broker.ts.
  */
-import { ascii, stringOfBytes } from '../../base';
+import { ascii, stringOfBytes, type Bytes } from '../../base';
 import { replyBulk, replyBulks, type CommandSpec } from '../../commands';
 import { encodeCommand } from '../../resp';
 import {
@@ -12,6 +12,7 @@ import {
   type TopicKind,
 } from '../../sessions';
 import type { Session } from '../clients/session';
+import type { ProxyNode } from '../proxy-node';
 import { MARKER_BITS, markerOf, OWN_PREFIX } from '../pushes/broker';
 import { contentOf, elementsOf, integerOf } from '../servers/replies';
 import { ask, toAnyGroup, unlessError } from './fan-out';
@@ -31,8 +32,8 @@ export const subscriberCommands: LocalCommands = {
 };
 
 export const publisherCommands: LocalCommands = {
-  PUBLISH: (call) => publish(call, 'channel'),
-  SPUBLISH: (call) => publish(call, 'shard'),
+  PUBLISH: publish,
+  SPUBLISH: publish,
   'PUBSUB CHANNELS': listChannels,
   'PUBSUB SHARDCHANNELS': listChannels,
   'PUBSUB NUMPAT': toAnyGroup,
@@ -83,7 +84,7 @@ function confirm(session: Session, spec: CommandSpec, name: string | null, count
   session.endPush();
 }
 
-function publish(call: LocalCall, kind: 'channel' | 'shard'): void {
+function publish(call: LocalCall): void {
   const { args, node, session } = call;
   const master = call.masterOf(node.route.rules.slotOf(args.buffer, args.starts[1], args.ends[1]));
   // A subscriber that gets the message must find what the client has written before it.
@@ -94,14 +95,15 @@ function publish(call: LocalCall, kind: 'channel' | 'shard'): void {
     node.world.timers.after(1, () => session.wake());
     return;
   }
-  const uncounted = node.broker.uncounted(kind, call.arg(1));
-  if (uncounted === 0) session.forward(master, args);
-  else
-    ask(
-      session,
-      [master],
-      unlessError(([count], reply) => reply.integer((integerOf(count) ?? 0) + uncounted)),
-    );
+  const merge = withUncounted(node, call.spec.name, call.arg(1));
+  if (merge === null) session.forward(master, args);
+  else ask(session, [master], merge);
+}
+
+/** A server counts the subscribers of this proxy as one. Returns what adds the others; null if there are none. */
+export function withUncounted({ broker }: ProxyNode, command: string, channel: Bytes): Merger | null {
+  const uncounted = broker.uncounted(command === 'PUBLISH' ? 'channel' : 'shard', channel);
+  return uncounted === 0 ? null : unlessError(([count], reply) => reply.integer((integerOf(count) ?? 0) + uncounted));
 }
 
 function listChannels({ node, reply: { protocol }, session }: LocalCall): void {

@@ -7,9 +7,11 @@
  *
  * Our own servers scan slot by slot, and their cursor shows the slot. So a cluster of them is scanned in the order of the
  * slots, whichever group has them, and misses no key while slots move. With stock servers the groups are scanned in the
- * order of their numbers. After a switch of a dual write, the scan begins again.
+ * order of their numbers. After a switch of a dual write, the scan begins again. So does that of a whole database
+ * after its move.
  */
 import { ascii, stringOfBytes } from '../../base';
+import type { CommandArguments } from '../../commands';
 import { encodeCommand, type ReplyWriter } from '../../resp';
 import type { ClusterView, Group, SlotId } from '../../slots';
 import { argumentsOf } from '../clients/well-formed';
@@ -17,6 +19,7 @@ import { BAD_PART, INVALID_CURSOR } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { contentOf, elementsOf, errorTextOf, isError } from '../servers/replies';
+import { NOT_RUN } from '../servers/retries';
 import { ask, unlessError } from './fan-out';
 import type { LocalCall } from './local-call';
 import type { Merger } from './split';
@@ -29,6 +32,7 @@ const SLOT_CURSORS = 2n ** 32n;
 const STAMPS = 8;
 /** Clients read a cursor as an unsigned integer of 64 bits. */
 const CURSORS = 2n ** 64n;
+const PING = encodeCommand(['PING']);
 const NO_KEYS = ascii('*0\r\n');
 
 /** The part of a scan that one server answers. Cursors are those of the server, except for `after`. */
@@ -43,28 +47,52 @@ interface Stretch {
   readonly includes: ((slot: SlotId) => boolean) | null;
 }
 
-export function scan(call: LocalCall): void {
-  const { node, reply, session } = call;
+/** What a server is asked for one SCAN, and how its answer becomes the reply. */
+interface PageRequest {
+  readonly server: Backend | null;
+  /** It is PING if the reply needs no server, so that the command keeps its place in a transaction. */
+  readonly message: Uint8Array;
+  readonly merge: Merger;
+}
+
+export function scan({ args, node, reply, session }: LocalCall): void {
+  const { merge, message, server } = pageRequestOf(node, session.database, reply.protocol, args);
+  if (message === PING) merge([], reply);
+  else ask(session, [server], merge, message);
+}
+
+export function pageRequestOf(node: ProxyNode, database: number, protocol: 2 | 3, args: CommandArguments): PageRequest {
   const { view } = node.router;
-  const words = argumentsOf(call.args);
+  const { layout } = node.backends;
+  const words = argumentsOf(args);
   const cursor = cursorOf(words[1], CURSORS);
-  const owners = node.backends.owners(reply.protocol);
-  if (cursor === null || owners.length === 0) return session.refuse(cursor === null ? INVALID_CURSOR : node.noOwner);
+  const owners = node.backends.ownersOf(database, protocol);
+  const known = (merge: Merger): PageRequest => ({ server: owners.at(0) ?? null, message: PING, merge });
+  if (cursor === null || owners.length === 0) {
+    const error = cursor === null ? INVALID_CURSOR : node.noOwner;
+    return known((_, reply) => {
+      node.statistics.errors.count(error);
+      reply.error(error);
+    });
+  }
+  const isWhole = node.dispatch.placement.isWhole(database);
   const areAllOurs = node.external.group === null && owners.every(({ group }) => group.engine === 'slotcache');
   // A cursor of a group that owns no slots may be one of a stock server, which shows no slot.
   const isOfStock = view.group(groupOf(cursor))?.engine === 'redis';
-  const stretch = areAllOurs
-    ? stretchBySlot(node, reply.protocol, isOfStock ? 0n : cursor)
-    : stretchByGroup(node, owners, cursor);
-  if (stretch === null) return replyPage(reply, 0n, NO_KEYS);
+  const stretch =
+    areAllOurs && !isWhole
+      ? stretchBySlot(node, protocol, isOfStock ? 0n : cursor)
+      : stretchByGroup(node, owners, cursor, isWhole);
+  if (stretch === null) return known((_, reply) => replyPage(reply, 0n, NO_KEYS));
   const { after, end, first, from, includes, server } = stretch;
   const start = startOf(server.group);
   const merge: Merger = ([part], writer) => {
     const [text, keys] = elementsOf(part);
     // An external server may be the proxy of another cluster.
     const next = cursorOf(contentOf(text), node.external.isAt(server.member) ? CURSORS - start : SERVER_CURSORS);
+    const hasMoved = isWhole && layout !== node.backends.layout && NOT_RUN.test(errorTextOf(part));
     // An empty page makes the client ask the next master.
-    if (errorTextOf(part).startsWith('UNKNOWNOUTCOME') && node.isFollower && start > 0n)
+    if ((hasMoved || errorTextOf(part).startsWith('UNKNOWNOUTCOME')) && node.isFollower && start > 0n)
       return replyPage(writer, start + first, NO_KEYS);
     if (isError(part)) return writer.raw(part);
     if (next === null || keys === undefined) return writer.error(BAD_PART);
@@ -72,7 +100,7 @@ export function scan(call: LocalCall): void {
     const isFiltered = includes !== null && (isLast || !areAllOurs);
     replyPage(writer, isLast ? after : start + next, isFiltered ? arrayOf(keysWhere(view, keys, includes)) : keys);
   };
-  ask(session, [server], merge, encodeCommand(['SCAN', String(from), ...words.slice(2)]));
+  return { server, merge, message: encodeCommand(['SCAN', String(from), ...words.slice(2)]) };
 }
 
 /** Returns the consecutive slots of one group at which the cursor stands. */
@@ -101,10 +129,11 @@ function stretchByGroup(
   { external, router: { view } }: ProxyNode,
   servers: readonly Backend[],
   cursor: bigint,
+  isWhole: boolean,
 ): Stretch | null {
   const owners = [...servers].sort((a, b) => a.group.id - b.group.id);
   const found = owners.findIndex(({ group }) => group.id >= groupOf(cursor));
-  if (found < 0 && external.group === null) return null;
+  if (found < 0 && external.group === null && !isWhole) return null;
   const at = Math.max(0, found);
   const server = owners[at];
   const ofServer = cursor - startOf(server.group);
@@ -115,7 +144,8 @@ function stretchByGroup(
     from: ofServer >= 0n && ofServer < end ? ofServer : 0n,
     end,
     after: at + 1 < owners.length ? startOf(owners[at + 1].group) : 0n,
-    includes: showsForeignKeys(view, server.group) ? (slot) => view.ownerOf(slot)?.id === server.group.id : null,
+    includes:
+      !isWhole && showsForeignKeys(view, server.group) ? (slot) => view.ownerOf(slot)?.id === server.group.id : null,
   };
 }
 
@@ -161,14 +191,16 @@ function arrayOf(elements: readonly Uint8Array[]): Uint8Array {
 }
 
 export function listKeys({ node, reply: { protocol }, session, spec }: LocalCall): void {
-  const { view } = node.router;
   const masters = node.backends.owners(protocol);
-  if (!masters.some(({ group }) => showsForeignKeys(view, group))) return ask(session, masters, spec.merge!);
+  const groups = masters.map(({ group }) => group);
+  ask(session, masters, ownKeysMerger(node.router.view, session.database, groups) ?? spec.merge!);
+}
+
+/** Returns what takes foreign keys out of the replies of these groups to KEYS; null if they have none. */
+export function ownKeysMerger(view: ClusterView, database: number, groups: readonly Group[]): Merger | null {
+  if (view.databases.modeOf(database) === 'whole' || !groups.some((group) => showsForeignKeys(view, group)))
+    return null;
   const own = (part: Uint8Array, i: number): Uint8Array[] =>
-    keysWhere(view, part, (slot) => view.ownerOf(slot)?.id === masters[i].group.id);
-  ask(
-    session,
-    masters,
-    unlessError((parts, reply) => reply.raw(arrayOf(parts.flatMap(own)))),
-  );
+    keysWhere(view, part, (slot) => view.ownerOf(slot)?.id === groups[i].id);
+  return unlessError((parts, reply) => reply.raw(arrayOf(parts.flatMap(own))));
 }

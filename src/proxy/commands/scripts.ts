@@ -13,10 +13,8 @@ import { digestIn } from './script-cache';
 
 export function runScript(call: LocalCall): void {
   const { args, node, session, spec } = call;
-  const slot = call.slotOfKeys();
-  if (slot === null) return;
-  const master = call.masterOf(slot);
-  if (!session.admits(master)) return;
+  const master = call.masterOfKeys();
+  if (master === null || !session.admits(master)) return;
   if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(args, 1), master);
   else node.scripts.bodyFor(spec, args);
   node.dispatch.forward(session, master);
@@ -43,15 +41,14 @@ export const scriptCommands: LocalCommands = {
   'SCRIPT KILL': toBusyServer,
 
   'SCRIPT EXISTS'({ args, node, reply, session, spec }) {
-    const masters = node.backends.owners(reply.protocol);
+    const masters = node.backends.ownersOf(session.database, reply.protocol);
     if (!admitsAll(session, masters, spec)) return;
     for (const master of masters) for (let i = 2; i < args.argc; i++) node.scripts.load(digestIn(args, i), master);
     ask(session, masters, unlessError(mergeExistence));
   },
 
   'SCRIPT FLUSH'({ node, session }) {
-    forgetScripts(node);
-    node.workers.ask('forgetScripts', undefined);
+    forgetScriptsInAllWorkers(node);
     askAll(session, node, 'all ok');
   },
 
@@ -65,6 +62,11 @@ export const scriptCommands: LocalCommands = {
     );
   },
 };
+
+export function forgetScriptsInAllWorkers(node: ProxyNode): void {
+  forgetScripts(node);
+  node.workers.ask('forgetScripts', undefined);
+}
 
 export function forgetScripts({ backends, scripts }: ProxyNode): void {
   scripts.clear();

@@ -15,14 +15,14 @@ import type { Session } from '../clients/session';
 import type { Backend } from '../servers/backend';
 import { RETRIES_MAX } from '../servers/retries';
 import { mergeReplies, type PartReplies } from './merge';
-import type { Transaction } from './transaction';
+import type { TransactionPart } from './transaction-part';
 import type { Route } from '../routing/route';
 import { releaseTicket, type ReplyReceiver, type Ticket } from '../clients/ticket';
 
 const STAR = 42;
 /** "*", any count, CR LF. */
 const HEAD_BYTES_MAX = 16;
-const NO_OWNERS = new Int16Array(0);
+export const NO_OWNERS = new Int16Array(0);
 
 /** Makes one reply from those of the parts. */
 export type Merger = (parts: PartReplies, reply: ReplyWriter) => void;
@@ -36,7 +36,7 @@ export class Split implements ReplyReceiver {
   keptBytes = 0;
   /** The client has its reply. Replies to parts that still come are dropped. */
   isOver = false;
-  transaction: Transaction | undefined;
+  transaction: TransactionPart | undefined;
 
   constructor(
     /** The ticket in the client's queue, which gets the merged reply. */

@@ -1,42 +1,41 @@
 /**
  * Transaction: the commands that a client has queued since MULTI. They stay in the proxy, and leave with EXEC in one
- * piece. So a transaction needs no connection of its own, unless it follows a WATCH. All its keys must be in one slot.
+ * piece. So a transaction needs no connection of its own, unless it follows a WATCH. transaction-steps.ts says which
+ * commands it may have, and transaction-part.ts divides it among the groups of a split database.
  *
  * The proxy has already answered QUEUED if the server refuses a command (OOM, READONLY). Its reason is added to
  * EXECABORT, unless the whole transaction can be repeated (servers/refusals.ts).
  */
 import { parseIntegerAt } from '../../base';
-import { FLAG_NO_MULTI, type CommandArguments, type CommandSpec } from '../../commands';
-import { BatchedCommand, encodeCommand, type ReceivedCommand, type ReplyWriter } from '../../resp';
+import type { CommandSpec } from '../../commands';
+import { BatchedCommand, encodeCommand } from '../../resp';
 import {
   DISCARD_WITHOUT_MULTI,
   EXEC_ABORTED,
   EXEC_WITHOUT_MULTI,
   execAborted,
   NESTED_MULTI,
-  NOT_IN_TRANSACTION,
   WATCH_INSIDE_MULTI,
 } from '../../sessions';
-import type { SlotId } from '../../slots';
+import { SLOT_COUNT } from '../../slots';
 import type { Session } from '../clients/session';
-import type { ReplyReceiver } from '../clients/ticket';
 import { isWellFormed, reencode } from '../clients/well-formed';
-import { CROSS_SLOT, notSupported } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { reasonFor } from '../routing/plan-errors';
-import { CROSS_SLOTS, FORWARD } from '../routing/route';
+import { placesOf, type Place } from '../routing/places';
 import type { Backend } from '../servers/backend';
-import type { PinnedLink } from '../servers/pinned-pool';
-import { errorLine, errorTextOf, isError, isNull } from '../servers/replies';
+import type { Locator, PinnedLink } from '../servers/pinned-pool';
+import { elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { NOT_RUN } from '../servers/retries';
 import type { LocalCall, LocalCommands } from './local-call';
 import { Split } from './split';
+import { EXEC, MULTI, TransactionPart } from './transaction-part';
+import { TransactionRest } from './transaction-rest';
+import { kindOf, StepChecker, type Step } from './transaction-steps';
 
 const RUN_AT_ONCE = /^(?:DISCARD|EXEC|MULTI|QUIT|RESET|WATCH)$/;
 /** What a queued command counts in addition to its bytes. */
 const COMMAND_OVERHEAD_BYTES = 1024;
-const MULTI = encodeCommand(['MULTI']);
-const EXEC = encodeCommand(['EXEC']);
+const KEY_OVERHEAD_BYTES = 64;
 /** It replaces the SELECT of a database that a server may have, but the proxy does not offer. */
 const FAILING_SELECT = encodeCommand(['SELECT', -1]);
 
@@ -44,22 +43,21 @@ export class Transaction {
   /** A command was refused, so EXEC will run none. */
   isFailed = false;
   memoryBytes = 0;
-  private readonly queued: {
-    readonly spec: CommandSpec;
-    readonly args: ReceivedCommand;
-    readonly message: Uint8Array;
-  }[] = [];
-  slot: SlotId | null;
+  /** It is null until the servers have run their commands and others remain. */
+  rest: TransactionRest | null = null;
+  private readonly queued: Step[] = [];
+  private readonly checker: StepChecker;
+  /** The version of the view at MULTI. */
+  private readonly version: number;
   /** The last database that it selects; null if it has no SELECT. */
   private database: number | null = null;
-  /** The first error of the server before EXEC. */
-  private cause = '';
 
   constructor(
     private readonly node: ProxyNode,
     private readonly session: Session,
   ) {
-    this.slot = session.watch?.slot ?? null;
+    this.checker = new StepChecker(node, session.watch?.places ?? []);
+    this.version = node.knownVersion;
   }
 
   get count(): number {
@@ -67,26 +65,26 @@ export class Transaction {
   }
 
   queues(spec: CommandSpec): boolean {
-    return !RUN_AT_ONCE.test(spec.name);
+    return this.rest === null && !RUN_AT_ONCE.test(spec.name);
   }
 
   /** Queues the current command of the session, or refuses it. */
   queue(spec: CommandSpec): void {
-    const { node, session } = this;
-    const refusal = this.refusalOf(spec, session.command);
+    const { checker, node, session } = this;
+    const args = BatchedCommand.copyOf(session.command);
+    const database = this.database ?? session.database;
+    const places = placesOf(node.route.rules, database, spec, session.command, args);
+    const isValid = spec.name !== 'SELECT' || this.select(parseIntegerAt(args.buffer, args.starts[1], args.ends[1]));
+    const message = !isValid ? FAILING_SELECT : isWellFormed(args) ? args.buffer : reencode(args);
+    const step = { spec, args, message, database, places, group: null };
+    const refusal = checker.refusalOf(step);
     if (refusal !== null) {
       this.isFailed = true;
       return session.refuse(refusal);
     }
-    const args = BatchedCommand.copyOf(session.command);
-    const isValid = spec.name !== 'SELECT' || this.select(parseIntegerAt(args.buffer, args.starts[1], args.ends[1]));
-    if (!this.isFailed)
-      this.queued.push({
-        spec,
-        args,
-        message: !isValid ? FAILING_SELECT : isWellFormed(args) ? args.buffer : reencode(args),
-      });
-    this.memoryBytes += args.buffer.length + COMMAND_OVERHEAD_BYTES;
+    if (!this.isFailed) this.queued.push(step);
+    this.memoryBytes +=
+      args.buffer.length + COMMAND_OVERHEAD_BYTES + Math.max(0, places.length - 1) * KEY_OVERHEAD_BYTES;
     if (this.memoryBytes > node.limits.queryBytesMax) return session.closeForInput();
     session.beginReply();
     session.reply.queued();
@@ -95,36 +93,42 @@ export class Transaction {
 
   execute(): void {
     const { node, queued, session } = this;
-    const { watch } = session;
-    const isDenied = queued.some(({ spec, args }) => node.access.reasonAgainst(session, spec, args) !== null);
-    if (this.isFailed || isDenied) {
+    const { database, watch } = session;
+    let part = this.partWith(({ spec }) => kindOf(spec) !== 'deferred');
+    const refusal = this.refusal() ?? part.review(watch?.places);
+    if (refusal !== null) {
       session.endTransaction();
-      return session.refuse(this.isFailed ? EXEC_ABORTED : execAborted('NOPERM the rules of the user have changed'));
+      return session.refuse(refusal);
     }
-    const master = node.backends.of(this.slot ?? node.backends.firstSlot, session.reply.protocol);
-    const publishes = session.soleBackend !== master && queued.some(({ spec }) => spec.family === 'pubsub');
-    if ((watch !== null || this.database !== null || publishes) && !session.passesBarrier()) return;
+    let servers = part.servers(database);
+    // A subscriber that gets a message must find what the client has written before it, in any group.
+    const publishes = queued.some(({ spec }) => spec.family === 'pubsub');
+    if (publishes && servers.length > 1 && watch === null) {
+      part = this.partWith(({ spec }) => kindOf(spec) !== 'deferred' && spec.family !== 'pubsub');
+      servers = part.servers(database);
+    }
+    const hasRest = part.steps.length < queued.length;
+    // Only the reply shows in which database the next commands must run.
+    const isTask = watch !== null || this.database !== null || hasRest;
+    if ((isTask || (publishes && session.soleBackend !== servers[0])) && !session.passesBarrier()) return;
     const { tracking } = node.tracing;
     if (session.tracker !== null)
       for (const { spec, args } of queued) if (!spec.isWrite) tracking.afterRead(session, spec, args);
-    session.writtenGroups |= master?.groupBit ?? 0;
-    if (watch !== null && master !== null && !node.fence.allows(master.id)) session.admits(master);
-    else if (watch !== null) this.sendPinned(watch.takeLink());
-    else if (session.admits(master)) this.sendShared(master);
-    if (session.parkedCommand === null) session.endTransaction();
+    if (watch !== null) this.sendPinned(part, watch);
+    else if (servers.every((server) => session.admits(server))) this.sendShared(part, servers, isTask);
+    if (session.parkedCommand === null && !(hasRest && session.hasTask)) session.endTransaction();
   }
 
-  private refusalOf(spec: CommandSpec, args: CommandArguments): string | null {
-    const { route } = this.node;
-    if ((spec.flags & FLAG_NO_MULTI) !== 0) return NOT_IN_TRANSACTION;
-    if (spec.declaration.proxy === 'joins transactions') return null;
-    if ((spec.firstKey === 0 && !spec.movableKeys) || spec.name.endsWith('SUBSCRIBE'))
-      return notSupported(`${spec.name} within MULTI`, 'send it outside of the transaction');
-    const decision = route.planKeys(spec, args);
-    if (decision === FORWARD) this.slot ??= route.slot;
-    return decision === CROSS_SLOTS || (decision === FORWARD && route.slot !== this.slot)
-      ? reasonFor(CROSS_SLOTS, route, args)
-      : null;
+  private refusal(): string | null {
+    const { checker, node, queued, session } = this;
+    const lesson = node.dispatch.hooks === null ? checker.lesson : null;
+    if (this.isFailed) return lesson === null ? EXEC_ABORTED : `${EXEC_ABORTED} ${lesson}`;
+    const isDenied = queued.some(({ spec, args }) => node.access.reasonAgainst(session, spec, args) !== null);
+    return isDenied ? execAborted('NOPERM the rules of the user have changed') : null;
+  }
+
+  private partWith(isSent: (step: Step) => boolean): TransactionPart {
+    return new TransactionPart(this.node, this.session, this.queued.filter(isSent), this.version);
   }
 
   private select(index: number): boolean {
@@ -133,79 +137,62 @@ export class Transaction {
     return isValid;
   }
 
-  /** The scripts are always loaded, because a NOSCRIPT within a transaction cannot be repaired. */
-  private loadScripts(server: Backend | PinnedLink): void {
-    const bodies = new Set(this.queued.map(({ spec, args }) => this.node.scripts.bodyFor(spec, args)));
-    for (const body of bodies) if (body !== undefined) server.request(['SCRIPT', 'LOAD', body]);
+  private sendShared(part: TransactionPart, servers: readonly Backend[], isTask: boolean): void {
+    const { node, session } = this;
+    if (isTask) {
+      session.beginTask();
+      return part.send(servers, session.database, {
+        session,
+        transaction: part,
+        take: (_part, buffer, start, end) => this.endTask(part, buffer.subarray(start, end)),
+      });
+    }
+    const parent = session.openParent(servers.length === 1 ? servers[0] : null);
+    const split = new Split(parent, ([result], reply) => reply.raw(part.resultOf(result)), 1);
+    split.transaction = part;
+    part.send(servers, session.database, split);
+    // If it is refused for one slot, it can be repeated only as long as no later write to its other slots has run.
+    if (this.checker.hasSeveralSlots && (node.router.view.moves.length > 0 || !node.mayServe))
+      session.needsBarrier = true;
   }
 
-  /** Whether this reply to EXEC says that nothing ran, for a reason that is likely to pass. */
-  isRefusal(result: Uint8Array): boolean {
-    const error = errorTextOf(result);
-    return NOT_RUN.test(error === EXEC_ABORTED ? this.cause : error.replace(execAborted(''), ''));
-  }
-
-  private sendShared(master: Backend): void {
-    const { session } = this;
-    if (this.database !== null) return this.sendTo(master, session.database, this.asTask());
-    const split = new Split(session.openParent(master), ([part], reply) => this.writeResult(part, reply), 1);
-    split.transaction = this;
-    this.sendTo(master, session.database, split);
-  }
-
-  /** @param receiver gets the reply to EXEC */
-  sendTo(master: Backend, database: number, receiver: ReplyReceiver): void {
-    const { node, queued, session } = this;
-    const take: ReplyReceiver['take'] = (_part, buffer, start, end) => this.noteCause(buffer.subarray(start, end));
-    this.cause = '';
-    this.loadScripts(master);
-    master.begin(database);
-    if (session.tracker !== null) node.tracing.tracking.prepare(session, master);
-    master.expectFor({ session, take, isBeforeExec: true }, 0, 0, 1 + queued.length);
-    master.expectFor(receiver, 0, 0);
-    master.out.constant(MULTI);
-    for (const { message } of queued) master.out.constant(message);
-    master.out.constant(EXEC);
-    if (this.database !== null) master.select(database);
-  }
-
-  /** Only the reply shows in which database the next commands must run. */
-  private asTask(): ReplyReceiver {
-    const { session } = this;
+  /** If the watch was lost, the client tries again, as after a change of a key. */
+  private sendPinned(part: TransactionPart, watch: Watch): void {
+    const { node, session } = this;
+    const { database, reply } = session;
+    const places = [...watch.places, ...part.places];
+    const locate = (): Backend | null => node.dispatch.placement.serverOf(places, database, reply.protocol);
+    const master = locate();
+    if (master !== null && !node.fence.allows(master.id)) return void session.admits(master);
+    const link = watch.takeLink(locate);
+    if (link === null) return reply.nullArray();
+    session.writtenGroups |= master!.groupBit;
     session.beginTask();
-    return {
-      session,
-      transaction: this,
-      take: (_part, buffer, start, end) =>
-        session.endTask((reply) => this.writeResult(buffer.subarray(start, end), reply)),
-    };
-  }
-
-  /** @param link null if the watch was lost. Then the client tries again, as after a change of a key */
-  private sendPinned(link: PinnedLink | null): void {
-    const { node, queued, session } = this;
-    if (link === null) return session.reply.nullArray();
-    session.beginTask();
-    link.begin(session.database);
-    this.loadScripts(link);
-    for (const { message } of [{ message: MULTI }, ...queued]) link.request(message, (reply) => this.noteCause(reply));
+    link.begin(database);
+    for (const message of [MULTI, ...part.prepare(link)]) link.request(message, (answer) => part.noteCause(answer));
     link.request(EXEC, (result) => {
       node.pinned.release(link);
-      const isWatchLost = node.isFollower && this.isRefusal(result);
-      session.endTask((reply) => (isWatchLost ? reply.nullArray() : this.writeResult(result, reply)));
-      for (const { spec, args } of queued) node.tracing.tracking.afterPinned(session, spec, args);
+      this.endTask(part, node.isFollower && part.isRefusal(result) ? null : result);
+      for (const { spec, args } of part.steps) node.tracing.tracking.afterPinned(session, spec, args);
     });
-    link.select(session.database, this.database !== null);
+    link.select(database, this.database !== null);
   }
 
-  private noteCause(reply: Uint8Array): void {
-    this.cause ||= errorTextOf(reply);
-  }
-
-  private writeResult(result: Uint8Array, reply: ReplyWriter): void {
-    if (this.database !== null && !isError(result) && !isNull(result)) this.session.database = this.database;
-    if (this.cause !== '' && errorTextOf(result) === EXEC_ABORTED) reply.error(`${EXEC_ABORTED} ${this.cause}`);
-    else reply.raw(result);
+  /** @param answer the reply of the servers to EXEC; null if the watch was lost */
+  private endTask(part: TransactionPart, answer: Uint8Array | null): void {
+    const { node, queued, session } = this;
+    const result = answer === null ? null : part.resultOf(answer);
+    const hasRun = result !== null && !isError(result) && !isNull(result);
+    if (hasRun) session.database = this.database ?? session.database;
+    session.endTask((reply) => {
+      if (hasRun && part.steps.length < queued.length) {
+        this.rest = new TransactionRest(node, session, queued, part.steps, elementsOf(Buffer.from(result)));
+        return;
+      }
+      session.endTransaction();
+      if (result === null) reply.nullArray();
+      else reply.raw(result);
+    });
   }
 }
 
@@ -241,18 +228,40 @@ export function exec({ reply, session }: LocalCall): void {
 export class Watch {
   /** Null if the keys are not watched after all. Then EXEC must fail. */
   private link: PinnedLink | null = null;
+  /** One place for each slot of each database. */
+  private readonly bySlot = new Map<number, Place>();
 
   constructor(
     private readonly node: ProxyNode,
     private readonly session: Session,
-    readonly slot: SlotId,
+    private readonly spec: CommandSpec,
   ) {}
+
+  get places(): Place[] {
+    return [...this.bySlot.values()];
+  }
+
+  readonly locate: Locator = () => {
+    const { node, places, session, spec } = this;
+    const { placement } = node.dispatch;
+    return placement.refusalOf(spec, places) ?? placement.serverOf(places, session.database, session.reply.protocol);
+  };
+
+  /** Returns why the places cannot be watched with the earlier ones, or null. */
+  include(places: readonly Place[]): string | null {
+    const [first = places[0]] = this.bySlot.values();
+    const refusal = this.node.dispatch.placement.refusalOf(this.spec, [first, ...places]);
+    if (refusal !== null) return refusal;
+    for (const place of places) this.bySlot.set(place.database * SLOT_COUNT + place.slot, place);
+    return null;
+  }
 
   /** Ends the task of the session. */
   add(message: Uint8Array, link = this.link): void {
     const { session } = this;
     this.link = link;
-    if (link === null) return session.endTask((reply) => reply.ok());
+    if (link?.isLeft === true) link.close();
+    if (link === null || link.isClosed) return session.endTask((reply) => reply.ok());
     link.isAtRest = true;
     link.begin(session.database);
     link.request(message, (reply) => {
@@ -263,9 +272,11 @@ export class Watch {
   }
 
   /** Hands the connection over to EXEC. Returns null if the watch was lost. */
-  takeLink(): PinnedLink | null {
+  takeLink(locate: Locator): PinnedLink | null {
     const { link } = this;
     if (link === null || link.isClosed || link.protocol !== this.session.reply.protocol) return null;
+    link.locate = locate;
+    if (link.isLeft) return null;
     this.link = null;
     link.isAtRest = false;
     return link;
@@ -278,17 +289,17 @@ export class Watch {
   }
 }
 
-export function watchKeys(call: LocalCall): void {
-  const { node, session } = call;
-  if (session.transaction !== null) return call.reply.error(WATCH_INSIDE_MULTI);
-  const slot = call.slotOfKeys();
-  if (slot === null || !session.passesBarrier()) return;
-  if (slot !== (session.watch?.slot ?? slot)) return session.refuse(CROSS_SLOT);
-  const message = reencode(call.args);
+export function watchKeys({ args, node, reply, session, spec }: LocalCall): void {
+  if (session.transaction !== null) return reply.error(WATCH_INSIDE_MULTI);
+  if (!session.passesBarrier()) return;
+  const watch = session.watch ?? new Watch(node, session, spec);
+  const refusal = watch.include(placesOf(node.route.rules, session.database, spec, args, BatchedCommand.copyOf(args)));
+  if (refusal !== null) return session.refuse(refusal);
+  const message = reencode(args);
   session.beginTask();
-  if (session.watch !== null) return session.watch.add(message);
-  const created = (session.watch = new Watch(node, session, slot));
-  node.pinned.acquire(session, slot, (link) =>
-    typeof link === 'string' ? session.endTask(errorLine(link)) : created.add(message, link),
+  if (session.watch !== null) return watch.add(message);
+  session.watch = watch;
+  node.pinned.acquire(session, watch.locate, (link) =>
+    typeof link === 'string' ? session.endTask(errorLine(link)) : watch.add(message, link),
   );
 }

@@ -217,7 +217,8 @@ export class LocalCache {
     this.entries = entries;
     this.bySlot.clear();
     for (const entry of entries) {
-      const slot = this.node.route.rules.slotOf(entry.key, 0, entry.key.length);
+      const { databases, rules } = this.node.route;
+      const slot = databases.slotOf(entry.database, rules.slotOf(entry.key, 0, entry.key.length));
       appendTo(this.bySlot, slot, entry);
     }
   }

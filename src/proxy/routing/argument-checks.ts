@@ -5,10 +5,10 @@
  * the slot of the sorted key, that is, if each pattern has a hash tag before its star. Otherwise the server, which
  * has only some of the slots, would treat keys of other servers as missing, and silently return a wrong result.
  *
- * XREAD and XREADGROUP block only if they have the option BLOCK.
+ * XREAD and XREADGROUP block only if they have the option BLOCK. MOVE and COPY may name a second database.
  */
-import { Bytes } from '../../base';
-import type { CommandArguments } from '../../commands';
+import { Bytes, parseIntegerAt } from '../../base';
+import type { CommandArguments, CommandSpec } from '../../commands';
 import { slotOfBytes } from '../../slots';
 
 const OPEN = 123;
@@ -19,6 +19,11 @@ const option = new Bytes();
 
 /** Whether all keys that the patterns of a SORT can produce are in `slot`. */
 export function patternsStayIn(args: CommandArguments, slot: number): boolean {
+  return leavingPatternAt(args, slot) === 0;
+}
+
+/** The position of the first pattern of a SORT that can produce a key of another slot; 0 if there is none. */
+export function leavingPatternAt(args: CommandArguments, slot: number): number {
   const { buffer, starts, ends } = args;
   for (let i = 2; i < args.argc; i++) {
     option.set(buffer, starts[i], ends[i]);
@@ -33,10 +38,25 @@ export function patternsStayIn(args: CommandArguments, slot: number): boolean {
       if (star === ends[i]) continue;
       const open = indexOf(buffer, OPEN, starts[i], star);
       const close = indexOf(buffer, CLOSE, open, star);
-      if (close === star || close === open + 1 || slotOfBytes(buffer, starts[i], star) !== slot) return false;
+      if (close === star || close === open + 1 || slotOfBytes(buffer, starts[i], star) !== slot) return i;
     }
   }
-  return true;
+  return 0;
+}
+
+/** The database that MOVE or COPY writes to. @param database the selected one */
+export function targetDatabaseOf({ name }: CommandSpec, args: CommandArguments, database: number): number {
+  if (name === 'MOVE') return databaseAt(args, 2, database);
+  let target = database;
+  for (let i = 3; i + 1 < args.argc; i++)
+    if (option.set(args.buffer, args.starts[i], args.ends[i]).is('db')) target = databaseAt(args, ++i, database);
+  return target;
+}
+
+/** @param otherwise the result for an argument that is no such number, which the server reports */
+export function databaseAt({ buffer, ends, starts }: CommandArguments, at: number, otherwise: number): number {
+  const database = parseIntegerAt(buffer, starts[at], ends[at]);
+  return database >= 0 ? database : otherwise;
 }
 
 /** The position of the timeout of an XREAD or XREADGROUP; 0 if it does not block. */

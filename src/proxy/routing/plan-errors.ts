@@ -1,7 +1,7 @@
 /**
  * The error reply for a command that the route has refused.
  */
-import { Bytes, stringOfBytes } from '../../base';
+import { stringOfBytes } from '../../base';
 import {
   INVALID_ARGUMENTS,
   replyName,
@@ -11,19 +11,15 @@ import {
   type CommandArguments,
 } from '../../commands';
 import { JOB_QUEUE_RULES } from '../../slots';
-import { CROSS_SLOT, notSupported } from '../error-replies';
+import { notSupported } from '../error-replies';
+import type { Place } from './places';
 import * as plan from './route';
 
-/** @param decision a result of `route.plan(args)` above LOCAL */
+/** @param decision a result of `route.plan(args)` above LOCAL, except CROSS_SLOTS, which placement.ts judges */
 export function reasonFor(decision: number, route: plan.Route, args: CommandArguments): string {
   switch (decision) {
     case plan.REFUSED:
       return notSupported(route.spec.name, route.reason);
-    case plan.CROSS_SLOTS:
-      return (
-        CROSS_SLOT +
-        hintFor(new Bytes(args.buffer, args.starts[route.keys.positions[0]], args.ends[route.keys.positions[0]]))
-      );
     case plan.INVALID_ARGUMENTS:
       return INVALID_ARGUMENTS;
     case plan.WRONG_ARITY:
@@ -36,9 +32,9 @@ export function reasonFor(decision: number, route: plan.Route, args: CommandArgu
 }
 
 /** The users of a job queue did not choose the names of its keys. */
-function hintFor({ buffer, start, end }: Bytes): string {
+export function slotRuleHintFor({ args: { buffer, ends, starts }, at }: Place): string {
   const rule = JOB_QUEUE_RULES.find(
-    (each) => stringOfBytes(buffer, start, Math.min(end, start + each.length - 2)) === each.slice(0, -2),
+    (each) => stringOfBytes(buffer, starts[at], Math.min(ends[at], starts[at] + each.length - 2)) === each.slice(0, -2),
   );
   return rule === undefined
     ? ''

@@ -3,7 +3,8 @@
  *
  * It is pure and allocates nothing. Each command has a role, a number that is computed once. A plan takes one search
  * by name, the role, and the slots of the keys. It does not depend on which server owns a slot: keys in two slots are
- * treated alike whether one server or two have them. So moving slots never changes which commands are accepted.
+ * treated alike whether one server or two have them. All keys of a whole database are in one slot. A proxy may
+ * still accept a command with CROSS_SLOTS (placement.ts).
  */
 import {
   CATEGORY_ADMIN,
@@ -19,8 +20,8 @@ import {
   type CommandSpec,
   type CommandTable,
 } from '../../commands';
-import { SlotRules, type SlotId } from '../../slots';
-import { blockTimeoutAt, patternsStayIn } from './argument-checks';
+import { DatabaseModes, NO_HOME, SlotRules, type SlotId } from '../../slots';
+import { blockTimeoutAt, patternsStayIn, targetDatabaseOf } from './argument-checks';
 
 // Results of `plan`.
 /** All keys are in `slot`: the whole command goes to the owner. */
@@ -51,10 +52,14 @@ const ROLE_REFUSED = 5;
 const ROLE_SORT = 6;
 /** As ROLE_KEYS_TOGETHER, if it does not block. */
 const ROLE_STREAM_READ = 7;
+/** As ROLE_KEYS_TOGETHER, if the database that it writes to places keys in the same way. */
+const ROLE_TRANSFER = 8;
 
 export class Route {
   /** The slot rules of the current view. */
   rules = new SlotRules();
+  /** The modes of the databases in the current view. @internal */
+  databases = new DatabaseModes();
 
   // Valid from one call of `plan` to the next:
   spec!: CommandSpec;
@@ -86,7 +91,8 @@ export class Route {
     return this.roles[spec.id] !== ROLE_REFUSED;
   }
 
-  plan(args: CommandArguments): number {
+  /** @param database the one that the client has selected */
+  plan(args: CommandArguments, database = 0): number {
     let spec = this.table.find(args.buffer, args.starts[0], args.ends[0]);
     if (spec === null) return UNKNOWN_COMMAND;
     if (spec.subcommands !== null && args.argc > 1) {
@@ -98,18 +104,17 @@ export class Route {
     if (args.argc < spec.argcMin || args.argc > spec.argcMax) return WRONG_ARITY;
     switch (this.roles[spec.id]) {
       case ROLE_ONE_KEY:
-        this.slot = this.rules.slotOf(args.buffer, args.starts[spec.firstKey], args.ends[spec.firstKey]);
+        this.slot = this.slotOf(database, args, spec.firstKey);
         return FORWARD;
       case ROLE_KEYS_TOGETHER:
-        return this.planKeys(spec, args, CROSS_SLOTS);
+        return this.planKeys(spec, args, CROSS_SLOTS, database);
       case ROLE_KEYS_APART:
-        return this.planKeys(spec, args, SPLIT);
-      case ROLE_SORT: {
-        const answer = this.planKeys(spec, args, CROSS_SLOTS);
-        return answer === FORWARD && !patternsStayIn(args, this.slot) ? CROSS_SLOTS : answer;
-      }
+        return this.planKeys(spec, args, SPLIT, database);
+      case ROLE_SORT:
+      case ROLE_TRANSFER:
+        return this.planWithOptions(spec, args, database);
       case ROLE_STREAM_READ:
-        return blockTimeoutAt(args) > 0 ? REFUSED : this.planKeys(spec, args, CROSS_SLOTS);
+        return blockTimeoutAt(args) > 0 ? REFUSED : this.planKeys(spec, args, CROSS_SLOTS, database);
       case ROLE_ALL_GROUPS:
         return ALL_GROUPS;
       case ROLE_LOCAL:
@@ -120,7 +125,7 @@ export class Route {
   }
 
   /** Returns FORWARD if all keys are in one slot, else `apart`; or why there are no keys. */
-  planKeys(spec: CommandSpec, args: CommandArguments, apart = CROSS_SLOTS): number {
+  planKeys(spec: CommandSpec, args: CommandArguments, apart = CROSS_SLOTS, database = 0): number {
     // The last pair is incomplete. A server would report that, but the parts of a divided command might not show it.
     if (spec.keyStep > 1 && (args.argc - spec.firstKey) % spec.keyStep !== 0) return WRONG_ARITY;
     const count = findKeys(spec, args, this.keys);
@@ -130,12 +135,27 @@ export class Route {
     const { keys, slots } = this;
     let isApart = false;
     for (let i = 0; i < count; i++) {
-      const at = keys.positions[i];
-      slots[i] = this.rules.slotOf(args.buffer, args.starts[at], args.ends[at]);
+      slots[i] = this.slotOf(database, args, keys.positions[i]);
       if (slots[i] !== slots[0]) isApart = true;
     }
     this.slot = slots[0] as SlotId;
     return isApart ? apart : FORWARD;
+  }
+
+  /** The slot of the argument at this position. @internal */
+  slotOf(database: number, args: CommandArguments, at: number): SlotId {
+    const home = this.databases.homeOf(database);
+    return home === NO_HOME ? this.rules.slotOf(args.buffer, args.starts[at], args.ends[at]) : (home as SlotId);
+  }
+
+  private planWithOptions(spec: CommandSpec, args: CommandArguments, database: number): number {
+    const answer = this.planKeys(spec, args, CROSS_SLOTS, database);
+    if (answer !== FORWARD) return answer;
+    if (this.roles[spec.id] === ROLE_SORT)
+      return this.databases.homeOf(database) !== NO_HOME || patternsStayIn(args, this.slot) ? FORWARD : CROSS_SLOTS;
+    // Either database may be whole, or be about to change.
+    const isAlike = this.databases.entries.length === 0 || targetDatabaseOf(spec, args, database) === database;
+    return isAlike ? FORWARD : CROSS_SLOTS;
   }
 }
 
@@ -145,6 +165,7 @@ function roleOf(spec: CommandSpec): number {
   if (proxy === 'blocks by option') return ROLE_STREAM_READ;
   if (refusalOf(spec) !== null) return ROLE_REFUSED;
   if (proxy === 'key patterns') return ROLE_SORT;
+  if (spec.name === 'MOVE' || spec.name === 'COPY') return ROLE_TRANSFER;
   if (spec.fanout === 'by key') return ROLE_KEYS_APART;
   if (spec.movableKeys) return ROLE_KEYS_TOGETHER;
   if (spec.firstKey === 0) return ROLE_REFUSED;

@@ -4,18 +4,29 @@
  * The table is rebuilt for each new view, so that routing a command is one array access. Connections are kept if the
  * new view still has their server as a master, with all commands in flight. Other connections are retired: their
  * commands may finish. But if a group has replaced its master, the connection to the former one is closed at once,
- * unless that server fences itself. Held slots have a stand-in, which never connects (held-slots.ts).
+ * unless that server fences itself. Held slots and databases have a stand-in, which never connects (held-slots.ts).
  */
 import { isFailpointOn } from '../../base';
-import { SLOT_COUNT, type ClusterView, type Group, type Member, type SlotId, type SlotRouter } from '../../slots';
+import {
+  NO_HOME,
+  SLOT_COUNT,
+  type ClusterView,
+  type Group,
+  type Member,
+  type SlotId,
+  type SlotRouter,
+} from '../../slots';
+import { holdOf } from '../held-slots';
 import type { ProxyNode } from '../proxy-node';
 import { Backend } from './backend';
 
 export class Backends {
-  /** Grows when keys change their group. */
+  /** Grows when keys change their group or their slot. */
   layout = 0;
   /** When that last happened, monotonic ms. */
   layoutMs = -Infinity;
+  /** The same without changes of mode, which leave each key at its server. */
+  movedMs = -Infinity;
   /** Commands without keys that should stay together go there. */
   firstSlot = 0 as SlotId;
   private layoutText = '';
@@ -26,9 +37,9 @@ export class Backends {
   private readonly byName = new Map<string, Backend>();
   private owners2: readonly Backend[] = [];
   private owners3: readonly Backend[] = [];
-  /** The stand-in for each protocol. There are none unless slots are held. */
+  /** The stand-in for each protocol. There are none unless something is held. */
   private readonly standIns = new Map<2 | 3, Backend>();
-  private standInHold = 0;
+  private standInHold = '';
   /** The `layout` in which each group last lost keys. */
   private readonly losses = new Map<number, number>();
 
@@ -39,12 +50,31 @@ export class Backends {
     return protocol === 3 ? this.bySlot3[slot] : this.bySlot2[slot];
   }
 
+  /** Does what `of` does, with regard to the mode of the database and to its hold. @param slot by the slot rules */
+  at(database: number, slot: number, protocol: 2 | 3): Backend | null {
+    if (this.isChanging(database)) return this.held(protocol);
+    return this.of(this.node.route.databases.slotOf(database, slot), protocol);
+  }
+
+  /** Whether the commands of a database are held, because it gets or loses a home. */
+  isChanging(database: number): boolean {
+    return this.standIns.size > 0 && this.node.route.databases.entryOf(database)?.change !== undefined;
+  }
+
+  /** Returns the connections to the masters that may have keys of a database. */
+  ownersOf(database: number, protocol: 2 | 3): readonly Backend[] {
+    const { route, router } = this.node;
+    const home = route.databases.homeOf(database);
+    const owners = this.owners(protocol);
+    return home === NO_HOME ? owners : owners.filter(({ group }) => group.id === router.groupOf(home as SlotId)?.id);
+  }
+
   /** Returns the connections to the masters of all groups that own slots. Keys in other groups cannot be read. */
   owners(protocol: 2 | 3): readonly Backend[] {
     return protocol === 3 ? this.owners3 : this.owners2;
   }
 
-  /** The stand-in for the held slots; null if there are none. */
+  /** The stand-in for the held slots and databases; null if there are none. */
   held(protocol: 2 | 3): Backend | null {
     return this.standIns.get(protocol) ?? null;
   }
@@ -88,7 +118,9 @@ export class Backends {
   follow(router: SlotRouter, before: ClusterView): void {
     const ranges = router.view.ranges();
     const layoutText = JSON.stringify([ranges, router.view.rules.texts]);
-    if (layoutText !== this.layoutText) this.changeLayout(before, router.view);
+    const hasMoved = layoutText !== this.layoutText;
+    if (hasMoved || !hasSameSlots(before, router.view)) this.changeLayout(before, router.view);
+    if (hasMoved) this.movedMs = this.layoutMs;
     this.layoutText = layoutText;
     this.firstSlot = (ranges.at(0)?.[0] ?? 0) as SlotId;
     const unused = new Set(this.byName.values());
@@ -108,7 +140,7 @@ export class Backends {
   }
 
   private changeLayout(before: ClusterView, view: ClusterView): void {
-    const hasNewRules = String(before.rules.texts) !== String(view.rules.texts);
+    const hasNewRules = !hasSameSlots(before, view);
     this.layout++;
     this.layoutMs = this.node.world.clock.monotonicMs();
     for (const { id } of before.groups)
@@ -119,15 +151,17 @@ export class Backends {
   private holdSlots(view: ClusterView): void {
     const { standIns } = this;
     const move = view.heldMove;
-    if ((move?.hold ?? 0) !== this.standInHold) {
-      this.standInHold = move?.hold ?? 0;
+    const hold = holdOf(view);
+    if (hold !== this.standInHold) {
+      this.standInHold = hold;
       for (const [protocol, standIn] of standIns) {
         standIns.delete(protocol);
         standIn.close();
       }
     }
-    if (move === null || isFailpointOn('slots-not-held')) return;
-    const group: Group = { ...view.group(move.source)!, state: 'switching' };
+    const source = move === null ? this.owners2.at(0)?.group : view.group(move.source)!;
+    if (hold === '' || source === undefined || isFailpointOn('slots-not-held')) return;
+    const group: Group = { ...source, state: 'switching' };
     for (const protocol of [2, 3] as const) {
       if (!standIns.has(protocol)) standIns.set(protocol, new Backend(this.node, group.master!, group, protocol));
       for (const slot of view.heldSlots) (protocol === 3 ? this.bySlot3 : this.bySlot2)[slot] = standIns.get(protocol)!;
@@ -197,6 +231,11 @@ export class Backends {
   close(): void {
     for (const backend of [...this.all, ...this.standIns.values()]) backend.close();
   }
+}
+
+/** Whether two views put each key into the same slot. */
+function hasSameSlots(a: ClusterView, b: ClusterView): boolean {
+  return String(a.rules.texts) === String(b.rules.texts) && a.databases.signature === b.databases.signature;
 }
 
 function nameOf(id: string, protocol: 2 | 3): string {

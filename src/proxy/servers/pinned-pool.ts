@@ -2,10 +2,10 @@
  * PinnedPool: connections that one client uses alone for a while: for WATCH, blocking commands and WAIT.
  *
  * They are fenced like shared connections. If a master is lost, they are closed at once. Before a planned change, before
- * their slot moves, and before a lease that they rely on ends, they are *retired*: a command in flight may finish, and a
+ * their keys move or change their mode, and before a lease that they rely on ends, they are *retired*: a command in flight may finish, and a
  * blocked one is interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an element.
  */
-import type { Group, Member, SlotId } from '../../slots';
+import type { Group, Member } from '../../slots';
 import type { Session } from '../clients/session';
 import { tooManyPinned, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
@@ -24,6 +24,9 @@ const SURPLUS_MS_MAX = 1000;
 /** The limit for a command in flight, if a change of the view must wait for this proxy. */
 const RETIRE_MS_MAX = 1000;
 
+/** Returns the master for the keys of a client by the present view, or why they cannot be used together. */
+export type Locator = () => Backend | string | null;
+
 export class PinnedLink extends SideLink {
   /** Its CLIENT ID at the server; null if the server does not tell it. */
   clientId: number | null = null;
@@ -38,8 +41,8 @@ export class PinnedLink extends SideLink {
   idleSinceMs = 0;
   /** It only holds a WATCH, or is in the pool. */
   isAtRest = false;
-  /** The slot for which it is in use; null in the pool, and for WAIT. */
-  slot: SlotId | null = null;
+  /** Finds the keys for which it is in use; null in the pool, and for WAIT. */
+  locate: Locator | null = null;
   private announcedVersion = -1;
 
   constructor(
@@ -61,6 +64,14 @@ export class PinnedLink extends SideLink {
     this.announcedVersion = node.knownVersion;
     node.abandoned.closeOver(this);
     this.select(database);
+  }
+
+  /** Whether its keys are held, or are not all in its group any more. */
+  get isLeft(): boolean {
+    if (this.locate === null) return false;
+    const server = this.locate();
+    if (server === null || typeof server === 'string') return true;
+    return server === this.node.backends.held(server.protocol) || server.group.id !== this.group.id;
   }
 
   private get isWithheld(): boolean {
@@ -130,17 +141,20 @@ export class PinnedPool {
   }
 
   /**
-   * Finds an open connection to the owner of a slot or to a group, in the client's protocol and database. Waits for `hold-timeout`
+   * Finds an open connection to the owner of some keys or to a group, in the client's protocol and database. Waits for `hold-timeout`
    * at most; then the result is an error. `done` is not called if the client has disconnected.
    */
-  acquire(session: Session, where: SlotId | Group, done: (link: PinnedLink | string) => void): void {
+  acquire(session: Session, where: Locator | Group, done: (link: PinnedLink | string) => void): void {
     const { backends, settings, world } = this.node;
-    const slot = typeof where === 'number' ? where : null;
+    const locate = typeof where === 'function' ? where : null;
     const { protocol } = session.reply;
-    const serverNow = (): Backend | null =>
-      typeof where === 'number'
-        ? backends.of(where, protocol)
-        : (backends.ofGroup(where.id, protocol) ?? backends.any(protocol));
+    let refusal: string | null = null;
+    const serverNow = (): Backend | null => {
+      const server =
+        typeof where === 'function' ? where() : (backends.ofGroup(where.id, protocol) ?? backends.any(protocol));
+      refusal = typeof server === 'string' ? server : null;
+      return typeof server === 'string' ? null : server;
+    };
     // Pauses between attempts are counted, and not the time, in which this process may not have run.
     let waitedMs = 0;
     let state = serverNow()?.group.state;
@@ -160,7 +174,7 @@ export class PinnedPool {
         attempt();
       } else {
         link.isAtRest = false;
-        link.slot = slot;
+        link.locate = locate;
         link.begin(session.database);
         done(link);
       }
@@ -169,7 +183,7 @@ export class PinnedPool {
       if (session.isClosed) return;
       this.node.beginTurn();
       const backend = serverNow();
-      if (backend === null) done(this.node.noOwner);
+      if (backend === null) done(refusal ?? this.node.noOwner);
       else if (backend.isAllowed && backend.state !== 'broken') this.take(backend, found);
       else (backend.isParking ? found : done)(backend.refusal());
     };
@@ -180,7 +194,7 @@ export class PinnedPool {
   release(link: PinnedLink): void {
     if (link.isRetired || link.isClosed) return link.close();
     link.isBlocked = false;
-    link.slot = null;
+    link.locate = null;
     link.isAtRest = true;
     link.idleSinceMs = this.node.world.clock.monotonicMs();
     this.servers.get(link.member.id)!.idle.push(link);
@@ -207,9 +221,7 @@ export class PinnedPool {
   /** Must be called when the view or the lease has changed. */
   review(hasNewRules = false): void {
     const { fence, router } = this.node;
-    const { heldSlots } = router.view;
-    const isLeaving = ({ group, slot }: PinnedLink): boolean =>
-      slot !== null && (hasNewRules || heldSlots.includes(slot) || router.groupOf(slot)?.id !== group.id);
+    const isLeaving = (link: PinnedLink): boolean => link.locate !== null && (hasNewRules || link.isLeft);
     for (const link of this.all) {
       const now = router.view.group(link.group.id);
       const { id } = link.member;
@@ -230,7 +242,7 @@ export class PinnedPool {
       } else if (link.isOutdated) {
         // The change was abandoned. A reply that waits for a lease must not prevent that lease.
         link.isOutdated = false;
-      } else if (link.isBlocked && link.slot !== null && !fence.allows(id)) {
+      } else if (link.isBlocked && link.locate !== null && !fence.allows(id)) {
         // Consumers of other proxies can take the next element at once.
         this.retire(link);
       }

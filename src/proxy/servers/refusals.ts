@@ -9,9 +9,8 @@
  * client gets the refusal.
  */
 import { groupBy, Output } from '../../base';
-import { commands, findKeys, KeyPositions, needsAllSlots, resolve, type CommandSpec } from '../../commands';
+import { commands, needsAllSlots, resolve, type CommandSpec } from '../../commands';
 import { BatchedCommand, encodeCommand, ReplyWriter, type ReceivedCommand, type ReplyParser } from '../../resp';
-import type { SlotId } from '../../slots';
 import type { Session } from '../clients/session';
 import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
 import { argumentsOf } from '../clients/well-formed';
@@ -19,16 +18,16 @@ import { mergeReplies } from '../commands/merge';
 import { digestIn } from '../commands/script-cache';
 import type { ProxyNode } from '../proxy-node';
 import { isPlainRead } from '../routing/command-facts';
+import { isAboutDatabase, placesOf, type Place } from '../routing/places';
 import type { Backend } from './backend';
 import { afterAwake } from './patience';
-import { errorTextOf, isError } from './replies';
+import { errorLine, errorTextOf, isError } from './replies';
 import { NOT_RUN, RETRIES_MAX, RETRY_AFTER_MS } from './retries';
 
 /** Servers give these errors only before the first write of a script. Any other may be the script's own. */
 const SCRIPT_NOT_RUN = /^(?:READONLY (?:You can't write|Can not run)|CLUSTERDOWN The (?:lease|view) of this )/;
 /** Within a script, this error has the place in the script behind it. */
 const SLOT_REFUSED = /^CLUSTERDOWN Slot (\d+) (?:belongs|is moving) to another group$/;
-const positions = new KeyPositions();
 
 /** Is called for each error reply, before it is passed to its ticket. Returns whether a Repetition gets it. */
 export function repeatIfRefused(node: ProxyNode, server: Backend, ticket: Ticket, reply: ReplyParser): boolean {
@@ -46,22 +45,24 @@ export function repeatIfRefused(node: ProxyNode, server: Backend, ticket: Ticket
   return true;
 }
 
-function isRefusal(node: ProxyNode, { receiver }: Ticket, command: ReceivedCommand, reply: Uint8Array): boolean {
+function isRefusal(
+  node: ProxyNode,
+  { database, receiver }: Ticket,
+  command: ReceivedCommand,
+  reply: Uint8Array,
+): boolean {
   if (receiver?.transaction !== undefined) return receiver.transaction.isRefusal(reply);
   const error = errorTextOf(reply);
   if (!NOT_RUN.test(error)) return false;
   const spec = resolve(commands, command)!;
   if (spec.family !== 'scripting' || !spec.movableKeys) return true;
-  return SCRIPT_NOT_RUN.test(error) || Number(SLOT_REFUSED.exec(error)?.[1]) === slotsOf(node, spec, command)[0];
-}
-
-/** The slot of each key. */
-function slotsOf({ route }: ProxyNode, spec: CommandSpec, command: ReceivedCommand): SlotId[] {
-  const { buffer, ends, starts } = command;
-  return Array.from({ length: findKeys(spec, command, positions) }, (_, i) => {
-    const at = positions.positions[i];
-    return route.rules.slotOf(buffer, starts[at], ends[at]);
-  });
+  if (!SLOT_REFUSED.test(error)) return SCRIPT_NOT_RUN.test(error);
+  const refused = Number(SLOT_REFUSED.exec(error)![1]);
+  // Server and proxy may differ about the mode of the database, and so about the slot. Only servers with a node id know modes.
+  if (node.router.view.cluster !== '' && node.route.databases.entryOf(database) !== null) return true;
+  return placesOf(node.route.rules, database, spec, command).some(
+    (place) => node.dispatch.placement.slotOf(place) === refused,
+  );
 }
 
 /** One command, or one transaction, and the reply to its last sending. */
@@ -172,22 +173,40 @@ class Repetition {
     if (this.owed === 0) this.passOn();
   }
 
-  private slotsOf({ command, spec, transaction }: Attempt): SlotId[] {
-    if (transaction === undefined) return slotsOf(this.node, spec, command);
-    return transaction.slot === null ? [] : [transaction.slot];
+  private placesOf({ command, spec, ticket, transaction }: Attempt): Place[] {
+    return transaction?.places ?? placesOf(this.node.route.rules, ticket.database, spec, command);
   }
 
-  /** The server for each key, or one for a command without keys. Null means that the command cannot be repeated. */
+  /** Returns none for a command that may touch any slot. */
+  private slotsOf(attempt: Attempt): number[] {
+    const slots = this.placesOf(attempt).map((place) => this.node.dispatch.placement.slotOf(place));
+    return slots.some((slot) => slot < 0) || attempt.transaction?.isForAllGroups === true ? [] : slots;
+  }
+
+  /** The servers of a transaction, one for each key of a command such as MGET, or else one. Null means that it cannot be repeated. */
   private serversOf(attempt: Attempt): (Backend | null)[] {
     const { backends } = this.node;
+    const { placement } = this.node.dispatch;
     const { group, protocol } = this.origin;
-    const slots = this.slotsOf(attempt);
+    const { spec, ticket, transaction } = attempt;
+    const places = this.placesOf(attempt);
     if (this.session.isClosed) return [null];
-    if (slots.length > 0) return slots.map((slot) => backends.of(slot, protocol));
+    if (spec.fanout === 'by key') return places.map((place) => placement.serverAt(place, protocol));
+    const refusal = transaction === undefined ? placement.refusalOf(spec, places) : transaction.review();
+    if (refusal !== null) {
+      attempt.reply = errorLine(refusal);
+      return [null];
+    }
+    if (transaction !== undefined) return transaction.servers(ticket.database);
+    // A command with a receiver may be the share of one group, or have a cursor of that group.
+    const isPlaced = isAboutDatabase(spec)
+      ? placement.isWhole(ticket.database) && ticket.receiver === null
+      : places.length > 0;
+    if (isPlaced) return [placement.serverOf(places, ticket.database, protocol)];
     const master = backends.ofGroup(group.id, protocol);
     if (!needsAllSlots(attempt.spec)) return [master ?? backends.any(protocol)];
     // The other groups have run their parts with the keys that they had then.
-    return [attempt.ticket.receivedMs < backends.layoutMs ? null : (backends.held(protocol) ?? master)];
+    return [attempt.ticket.receivedMs < backends.movedMs ? null : (backends.held(protocol) ?? master)];
   }
 
   private send(attempt: Attempt, servers: readonly Backend[]): void {
@@ -196,7 +215,10 @@ class Repetition {
     this.owed++;
     this.node.statistics.retries.refused++;
     if (!isPlainRead(spec)) for (const { groupBit } of servers) this.session.writtenGroups |= groupBit;
-    if (transaction !== undefined) return transaction.sendTo(server, ticket.database, attempt);
+    if (transaction !== undefined) {
+      attempt.isDivided = servers.length > 1;
+      return transaction.send(servers, ticket.database, attempt);
+    }
     if (spec.fanout === 'by key' && servers.some((other) => other !== server)) return this.divide(attempt, servers);
     if (spec.name.startsWith('EVALSHA')) this.node.scripts.load(digestIn(command, 1), server);
     server.begin(ticket.database);
@@ -233,15 +255,15 @@ class Repetition {
 
 /** The slots of some commands. A command without keys counts for all slots. */
 class SlotSet {
-  private readonly slots = new Set<SlotId>();
+  private readonly slots = new Set<number>();
   private hasAll = false;
 
-  add(slots: readonly SlotId[]): void {
+  add(slots: readonly number[]): void {
     this.hasAll ||= slots.length === 0;
     for (const slot of slots) this.slots.add(slot);
   }
 
-  meets(slots: readonly SlotId[]): boolean {
+  meets(slots: readonly number[]): boolean {
     return this.hasAll || (slots.length === 0 ? this.slots.size > 0 : slots.some((slot) => this.slots.has(slot)));
   }
 }
