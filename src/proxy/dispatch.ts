@@ -147,6 +147,7 @@ export class Dispatch {
     if (session.parkedCommand !== null) return;
     if (hookError !== undefined) this.hooks!.dispatched(session);
     if (replyMode === 'skip' && session.replyMode === 'skip') session.replyMode = 'skipped';
+    if (refusal !== null && decision <= WRONG_ARITY) statistics.rejectedCalls[spec.id]++;
     if (refusal !== null) return;
     statistics.ran(spec.id);
     this.countSlots(spec, command, decision, session.database);

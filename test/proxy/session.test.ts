@@ -35,9 +35,11 @@ test('commands are divided by group and the replies are merged', async () => {
   expect(sent.map(({ commands }) => commands)).toEqual([8, 8, 8]);
 });
 
-test('commands that cannot be divided are refused even if one server has all slots', async () => {
-  const crossSlot = "-CROSSSLOT Keys in request don't hash to the same slot";
-  cluster.proxy.acceptView(cluster.proxy.router.view.withSlots(0, 1023, 1));
+test('commands that cannot be divided are refused even if one server has both slots', async () => {
+  const crossSlot =
+    "-CROSSSLOT Keys in request don't hash to the same slot; " +
+    'to use "a" and "b" together, give each proxy the setting database-mode "0 whole"';
+  cluster.proxy.acceptView(cluster.proxy.router.view.withSlots(0, 1022, 1));
   for (const command of [
     ['MSETNX', 'a', '1', 'b', '2'],
     ['RENAME', 'a', 'b'],
@@ -184,7 +186,7 @@ test('INFO, CONFIG and COMMAND are about the proxy', async () => {
   expect(info).toMatch(/redis_version:7\.2\./);
   expect(info).toMatch(/view_version:1\r\n/);
   expect(info).toMatch(/server=test:700\d,resp=2,state=open,in_flight=0,commands=1,/);
-  expect(info).toMatch(/cmdstat_set:calls=1\r\n/);
+  expect(info).toMatch(/cmdstat_set:calls=1,/);
   expect(await client.command('CONFIG', 'GET', 'in-flight-max')).toEqual(['in-flight-max', '20000']);
   expect(await client.command('CONFIG', 'SET', 'timeout', '7')).toBe('OK');
   expect(cluster.proxy.settings.values['timeout']).toBe(7);

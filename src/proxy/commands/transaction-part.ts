@@ -236,7 +236,10 @@ export class TransactionPart {
 
   private merge(sources: readonly Source[], results: ReadonlyMap<Backend, Uint8Array>): Uint8Array {
     const all = [...results.values()];
-    if (all.every(isError)) return all.find((error) => errorTextOf(error).startsWith('UNKNOWNOUTCOME')) ?? all[0];
+    const unknown = all.find((result) => errorTextOf(result).startsWith('UNKNOWNOUTCOME'));
+    if (all.every(isError)) return unknown ?? all[0];
+    // As the whole reply, this error closes the connection.
+    if (unknown !== undefined && this.session.closesOnLoss(this.steps[0].database)) return unknown;
     const readers = new Map([...results].map(([server, result]) => [server, elementReader(result)]));
     const next = (server: Backend): Uint8Array => readers.get(server)!();
     return this.arrayOf(sources, ({ merge, servers }, writer) => merge(servers.map(next), writer));

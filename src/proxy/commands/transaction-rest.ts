@@ -6,6 +6,7 @@
  * command. The reply to EXEC is collected aside, so that no push gets between its elements.
  */
 import { Output } from '../../base';
+import { ReplyWriter } from '../../resp';
 import type { Session } from '../clients/session';
 import { BAD_PART } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
@@ -25,13 +26,13 @@ export class TransactionRest {
     private readonly sent: readonly Step[],
     private readonly elements: readonly Uint8Array[],
   ) {
-    session.reply.out = session.out = this.collected;
-    session.reply.array(steps.length);
+    new ReplyWriter(this.collected).array(steps.length);
     session.park(steps[0].args);
   }
 
   proceed(): void {
     const { collected, node, session, steps } = this;
+    session.reply.out = session.out = collected;
     while (this.next < steps.length) {
       const step = steps[this.next];
       session.command = step.args;

@@ -12,6 +12,7 @@
 import { ascii, globMatch, stringOfBytes, type Bytes } from '../../base';
 import { replyTypes, type ReplyParser } from '../../resp';
 import { NAME_BYTES_MAX, Subscriptions, TOPIC_KINDS, type TopicKind } from '../../sessions';
+import { WAIT_KEY } from '../../views';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { PushLinks, type PushUser } from '../servers/push-links';
@@ -106,9 +107,11 @@ export class Broker implements PushUser {
   }
 
   pushed({ buffer, start, end }: ReplyParser): boolean {
-    const [type, name] = elementsOf(buffer.subarray(start, end));
+    const parts = elementsOf(buffer.subarray(start, end));
+    const [type, name] = parts;
     const kind = KINDS_OF_MESSAGES.get(stringOfBytes(contentOf(type)));
     if (kind === undefined) return true;
+    if (isTraceOfWait(parts)) return false;
     for (const session of this.topics[kind].get(stringOfBytes(contentOf(name)))?.subscribers ?? []) {
       if (session.closing) continue;
       const { out, protocol } = session.beginPush();
@@ -150,4 +153,15 @@ function update(link: SideLink, kind: TopicKind, name: string, topic: Topic, bef
   const changed = kind === 'pattern' ? 0 : more ^ Math.max(0, before - 1);
   for (let bit = 0; changed >> bit > 0; bit++)
     if ((changed >> bit) % 2 === 1) send(markerOf(name, bit), (more >> bit) % 2 === 1);
+}
+
+const WAIT_NAME = ascii(WAIT_KEY);
+
+/** Whether a message is about the write that WAIT needs at older servers. @param parts end with channel and payload */
+function isTraceOfWait(parts: readonly Uint8Array[]): boolean {
+  const channel = contentOf(parts.at(-2));
+  if (channel[0] !== WAIT_NAME[0] || channel.length > NAME_BYTES_MAX) return false;
+  const name = stringOfBytes(channel);
+  if (!name.startsWith('__key')) return name === WAIT_KEY;
+  return name.endsWith(`__:${WAIT_KEY}`) || contentOf(parts.at(-1)).equals(WAIT_NAME);
 }

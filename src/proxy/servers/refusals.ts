@@ -35,7 +35,7 @@ export function repeatIfRefused(node: ProxyNode, server: Backend, ticket: Ticket
   if (receiver instanceof Attempt) return true;
   if (!node.isFollower || client === null || receiver?.isBeforeExec === true) return false;
   const command = server.log.commandAt(server.answered);
-  if (!isRefusal(node, ticket, command, reply.buffer.subarray(reply.start, reply.end))) return false;
+  if (!isRefusal(node, server, ticket, command, reply.buffer.subarray(reply.start, reply.end))) return false;
   const repetition = new Repetition(node, client, server);
   client.needsBarrier = true;
   server.divert(
@@ -47,6 +47,7 @@ export function repeatIfRefused(node: ProxyNode, server: Backend, ticket: Ticket
 
 function isRefusal(
   node: ProxyNode,
+  server: Backend,
   { database, receiver }: Ticket,
   command: ReceivedCommand,
   reply: Uint8Array,
@@ -58,8 +59,8 @@ function isRefusal(
   if (spec.family !== 'scripting' || !spec.movableKeys) return true;
   if (!SLOT_REFUSED.test(error)) return SCRIPT_NOT_RUN.test(error);
   const refused = Number(SLOT_REFUSED.exec(error)![1]);
-  // Server and proxy may differ about the mode of the database, and so about the slot. Only servers with a node id know modes.
-  if (node.router.view.cluster !== '' && node.route.databases.entryOf(database) !== null) return true;
+  // A server that knows modes may have another one for the database than the proxy, and so names another slot.
+  if (server.member.node !== undefined) return true;
   return placesOf(node.route.rules, database, spec, command).some(
     (place) => node.dispatch.placement.slotOf(place) === refused,
   );
@@ -132,7 +133,9 @@ class Repetition {
   private judge(): void {
     const { node, open } = this;
     const refused = new Set(
-      open.filter(({ command, isDivided, reply, ticket }) => !isDivided && isRefusal(node, ticket, command, reply!)),
+      open.filter(
+        ({ command, isDivided, reply, ticket }) => !isDivided && isRefusal(node, this.origin, ticket, command, reply!),
+      ),
     );
     const written = new SlotSet();
     for (const attempt of [...open].reverse()) {
