@@ -357,6 +357,7 @@ export class ControlPlane implements ControlHost {
         this.state.view.databases.needsHomes && parts.modes?.oldFollowers.has(runId)
           ? `It ${TOO_OLD_FOR_HOMES}.`
           : this.proxyWatch.problemOf(runId),
+      oldFollowerBlocker: () => parts.modes?.oldFollowers.blocker() ?? '',
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),
       phase: (group) => parts.driver.phase(group),

@@ -21,13 +21,16 @@ export function planText({ groups, moves }: RebalancePlanReply): string {
   const bytes = sum(moves, (move) => move.bytes);
   const summary =
     moves.length === 0 ? 'nothing to move' : `${slots} slots with ${bytesText(bytes)} in ${moves.length} moves`;
-  return `${textOf(table)}\n${summary}`;
+  const whole = moves.flatMap(({ databases = [], from, to }) =>
+    databases.map((database) => `database ${database} moves from group ${from} to group ${to}`),
+  );
+  return [textOf(table), ...whole, summary].join('\n');
 }
 
 export function movesText(list: MoveListReply): string {
   const moves = list.moves.map((move) => ({
     move: move.id,
-    slots: move.slots,
+    slots: move.databases ? `${move.slots} (database ${move.databases.join(', ')})` : move.slots,
     from: move.from,
     to: move.to,
     state: move.state === 'held' ? `held ${move['hold-ms']} ms` : move.state,

@@ -11,8 +11,9 @@ import { textOf } from './present';
 import { change, long, progressOf, read, type Verb, type VerbContext, type VerbOptions } from './verb';
 
 const POLL_MS = 100;
-const MOVING = [
-  ['--via <address>', 'for a source of stock servers: a cache-server that is in no group'],
+export const VIA = ['--via <address>', 'for a source of stock servers: a cache-server that is in no group'] as const;
+export const MOVING = [
+  VIA,
   ['--clear', 'a target first removes the keys that it has in these slots'],
   ['--wait', 'show the progress until the end (default)'],
   ['--no-wait', 'only queue the moves'],
@@ -62,7 +63,7 @@ async function listMoves(context: VerbContext): Promise<MoveListReply> {
   return (await context.ask(['MOVE', 'LIST'], 'always')) as MoveListReply;
 }
 
-async function queueMoves(context: VerbContext, words: readonly string[], { wait }: VerbOptions): Promise<void> {
+export async function queueMoves(context: VerbContext, words: readonly string[], { wait }: VerbOptions): Promise<void> {
   const version = await context.ask(words, 'with-id');
   if (wait === false) context.show(version, `queued: version ${Number(version)}`);
   else await awaitMoves(context);

@@ -35,6 +35,14 @@ export function textOf(value: Plain): string {
   return isMap(value) ? mapText(value) : cellText('', value);
 }
 
+/** An error reply has one line. If it ends with numbered choices, this gives each of them a line of its own. */
+export function withChoicesListed(message: string): string {
+  return message.replaceAll(
+    / (Choose[a-z, ]*:)( \(1\) .*)/g,
+    (_, head: string, choices: string) => `\n${head}${choices.replaceAll(/;? (?=\(\d\) )/g, `\n${GAP}`)}`,
+  );
+}
+
 function listText(list: readonly Plain[]): string {
   if (list.every(isMap)) {
     const names = [...new Set(list.flatMap((each) => Object.keys(each)))];

@@ -19,7 +19,7 @@ import { adminClient, sendToAdmin, type AdminOptions } from './platform/admin-ca
 import { readUserFile } from './platform/spec-file';
 import type { AdminContext, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
-import { plainOf, textOf, type Plain } from './present';
+import { plainOf, textOf, withChoicesListed, type Plain } from './present';
 import type { Terminal } from './terminal';
 import type { VerbContext, Verb, VerbOptions } from './verb';
 import { VERBS } from './verbs';
@@ -50,6 +50,7 @@ const EVENTS_SHOWN = 20;
 const PARENTS: Readonly<Record<string, string>> = {
   groups: 'groups of servers: one master, its replicas',
   slots: 'slots, and which group owns them',
+  databases: 'databases, and how their keys are placed',
   moves: 'slots on their way to another group',
   strays: 'keys in slots of other groups',
   nodes: 'data nodes, and their health',
@@ -71,7 +72,7 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
     if (!(error instanceof Failure || error instanceof CacheError)) throw error;
-    terminal.err(`${program.name()}: ${error.message}\n`);
+    terminal.err(`${program.name()}: ${withChoicesListed(error.message)}\n`);
     return error instanceof Failure ? error.exitCode : EXIT.usage;
   }
 }
@@ -149,6 +150,10 @@ function addCommand(
   const parent = second === undefined ? program : parentOf(program, first);
   const command = parent.command(`${second ?? first} ${syntax}`.trimEnd()).description(verb.description);
   for (const [flags, description] of verb.options ?? []) command.option(flags, description);
+  for (const argument of command.registeredArguments) {
+    const choices = 'choices' in verb ? verb.choices?.[argument.name()] : undefined;
+    if (choices !== undefined) argument.choices(choices);
+  }
   // The port of an address may be a word of its own.
   command.allowExcessArguments(syntax.includes('address>'));
   command.action(() =>

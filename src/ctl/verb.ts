@@ -16,6 +16,8 @@ export interface Verb {
   readonly description: string;
   /** Flags in the form of commander, each with its description. */
   readonly options?: readonly (readonly [flags: string, description: string])[];
+  /** The words that an argument can be, by its name. */
+  readonly choices?: Readonly<Record<string, readonly string[]>>;
   /**
    * `read`: may be repeated at any server. `change`: applied once. `long`: a change that replies when it is
    * complete, with progress shown.
@@ -27,7 +29,12 @@ export interface Verb {
 
 const ofKind =
   (kind: Verb['kind']) =>
-  (name: ControlVerb, syntax: string, description: string, more: Pick<Verb, 'options' | 'steps'> = {}): Verb => ({
+  (
+    name: ControlVerb,
+    syntax: string,
+    description: string,
+    more: Pick<Verb, 'options' | 'choices' | 'steps'> = {},
+  ): Verb => ({
     kind,
     name,
     syntax,

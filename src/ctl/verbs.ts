@@ -2,6 +2,7 @@
  * The verbs of cachectl that go to the config servers. The parser, the help, the completions and the reference page are
  * made from this table. A name has the order that a shell user expects: first the object, then the operation.
  */
+import { DATABASE_VERBS } from './database-verbs';
 import { IMPORT_VERB, verify } from './import';
 import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
@@ -37,9 +38,12 @@ export const VERBS: readonly Verb[] = [
     options: [FORCE],
   }),
   ...MOVE_VERBS,
-  read('slots rules', '', 'prefixes whose keys stay in one slot'),
+  ...DATABASE_VERBS,
+  read('slots rules', '', 'prefixes whose keys stay in one slot', {
+    options: [['--exact', 'with {} after each rule that covers keys with braces']],
+  }),
   change('slots set-rules', '[rules...]', "replace the slot rules, such as 'bull:*:'; moves no data", {
-    options: [FORCE],
+    options: [FORCE, ['--exact', 'only the rules that end with {} cover keys with braces']],
   }),
   read('users list', '', 'the users of the proxies'),
   change('users set', '<name> <rules...>', 'create or change a user, with the rules of ACL SETUSER after --'),

@@ -29,7 +29,9 @@ export {
   type DatabaseEntry,
   type DatabaseMode,
 } from './databases';
-export { JOB_QUEUE_RULES, SlotRules } from './rules';
+export { whyDivided } from './division';
+export { planAroundHomes, slotCounts } from './home-plan';
+export { coveringBraces, JOB_QUEUE_RULES, NEW_CLUSTER_RULES, plainRule, SlotRules } from './rules';
 export {
   DUAL_WRITE_MODES,
   holdsCommands,

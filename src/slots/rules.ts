@@ -2,8 +2,10 @@
  * SlotRules: keep keys together that have no hash tag, because a library has named them.
  *
  * A rule is a prefix, a star and one more character: with `bull:*:`, the keys `bull:mail:wait` and `bull:mail:active`
- * are both hashed as `bull:mail:`. A key with a `{` is not affected. The rules decide where keys are stored, so all
- * proxies need the same ones.
+ * are both hashed as `bull:mail:`. The rules decide where keys are stored, so all proxies need the same ones.
+ *
+ * A plain rule does not affect a key with a `{`. One that ends with `{}` covers such a key too, because a job's id may be
+ * JSON: `bull:mail:{"user":1}`. A brace before the end of the hashed part, as in `bull:{mail}:wait`, is still a hash tag.
  */
 import { ascii, sameBytes } from '../base';
 import { refuse } from './groups';
@@ -12,11 +14,25 @@ import { slotOfBytes, type SlotId } from './slot-of';
 /** The default prefixes of Bull and BullMQ, and of Bee-Queue. */
 export const JOB_QUEUE_RULES: readonly string[] = ['bull:*:', 'bq:*:'];
 
+const BRACES_MARK = '{}';
 const RULE = /^[!-)+-z]{1,64}\*[!-)+-z]$/;
 const RULES_MAX = 32;
 const OPENING_BRACE = 123;
 
+export const NEW_CLUSTER_RULES: readonly string[] = JOB_QUEUE_RULES.map(coveringBraces);
+
+export function coveringBraces(rule: string): string {
+  return plainRule(rule) + BRACES_MARK;
+}
+
+export function plainRule(rule: string): string {
+  return rule.endsWith(BRACES_MARK) ? rule.slice(0, -BRACES_MARK.length) : rule;
+}
+
 export class SlotRules {
+  /** @internal The rules without their `{}`, as older versions know them. */
+  readonly plainTexts: readonly string[];
+  private readonly coversBraces: readonly boolean[];
   private readonly rules: readonly Uint8Array[];
   private readonly isFirstByte = new Uint8Array(256);
 
@@ -24,14 +40,17 @@ export class SlotRules {
   constructor(readonly texts: readonly string[] = []) {
     const error = SlotRules.check(texts);
     if (error !== null) refuse(error);
-    this.rules = texts.map(ascii);
+    this.plainTexts = texts.map(plainRule);
+    this.coversBraces = texts.map((text) => text.endsWith(BRACES_MARK));
+    this.rules = this.plainTexts.map(ascii);
     for (const [first] of this.rules) this.isFirstByte[first] = 1;
   }
 
   /** Returns why the rules are invalid, or null. */
   static check(this: void, texts: readonly string[]): string | null {
     if (texts.length > RULES_MAX) return `there are at most ${RULES_MAX} slot rules`;
-    return texts.every((text) => RULE.test(text))
+    if (texts.some((text) => texts.includes(text + BRACES_MARK))) return 'a slot rule is named with and without {}';
+    return texts.every((text) => RULE.test(plainRule(text)))
       ? null
       : 'a slot rule is a prefix, a star and one more character, such as bull:*:';
   }
@@ -42,13 +61,16 @@ export class SlotRules {
   }
 
   private hashedEnd(buffer: Uint8Array, start: number, end: number): number {
-    for (const rule of this.rules) {
+    for (let i = 0; i < this.rules.length; i++) {
+      const rule = this.rules[i];
       const length = rule.length - 2;
       if (end - start <= length || !sameBytes(rule, 0, buffer, start, length)) continue;
       let hashedEnd = end;
-      for (let at = end - 1; at >= start + length; at--) {
+      for (let at = start + length; at < end; at++) {
         if (buffer[at] === OPENING_BRACE) return end;
-        if (buffer[at] === rule[length + 1]) hashedEnd = at + 1;
+        if (buffer[at] !== rule[length + 1] || hashedEnd !== end) continue;
+        hashedEnd = at + 1;
+        if (this.coversBraces[i]) break;
       }
       return hashedEnd;
     }

@@ -37,6 +37,8 @@ export interface ViewParts {
   readonly slots: readonly SlotRange[];
   /** See SlotRules. */
   readonly rules?: readonly string[];
+  /** Those of `rules` that cover keys with braces. JSON has them apart, because older versions refuse a rule with `{}`. */
+  readonly braceRules?: readonly string[];
   readonly databases?: readonly DatabaseEntry[];
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users?: readonly string[];
@@ -68,6 +70,7 @@ export function readViewParts(source: unknown): ViewParts {
     groups: list(view['groups'], 'groups', GROUPS_MAX).map(readGroup),
     slots: list(view['slots'], 'slots', SLOT_COUNT).map(readRange),
     rules: texts(view['rules'], 'rules'),
+    braceRules: texts(view['braceRules'], 'braceRules'),
     databases: list(view['databases'] ?? [], 'databases', DATABASE_ENTRIES_MAX).map(readDatabase),
     users: texts(view['users'], 'users'),
     dualWrite: view['dualWrite'] === undefined ? null : readDualWrite(record(view['dualWrite'], 'dualWrite')),

@@ -33,7 +33,7 @@ import {
   type MemberParts,
 } from './groups';
 import type { Departure, Leftovers, SlotMove } from './moves';
-import { SlotRules } from './rules';
+import { coveringBraces, SlotRules } from './rules';
 import { parseSlots } from './slot-list';
 import { SLOT_COUNT, type SlotId } from './slot-of';
 import {
@@ -99,7 +99,7 @@ export class ClusterView {
     this.version = version;
     this.cluster = parts.cluster ?? '';
     this.settings = parts.settings ?? {};
-    this.rules = new SlotRules(rules);
+    this.rules = new SlotRules(rules?.map((rule) => (parts.braceRules?.includes(rule) ? coveringBraces(rule) : rule)));
     this.databases = new DatabaseModes(parts.databases);
     this.users = users;
     this.groups = Object.freeze(groups.map(makeGroup).sort((a, b) => a.id - b.id));
@@ -137,10 +137,13 @@ export class ClusterView {
   /** The parts in canonical form: equal views produce equal JSON text. */
   toJSON(): ViewParts {
     const { heldSlots, owners } = this;
-    if (heldSlots.length === 0) return this.parts();
+    const { plainTexts, texts } = this.rules;
+    const braceRules = plainTexts.filter((rule) => !texts.includes(rule));
+    const parts = { ...this.parts(), ...(braceRules.length > 0 && { rules: plainTexts, braceRules }) };
+    if (heldSlots.length === 0) return parts;
     const rangesWhere = (isHeld: boolean): SlotRange[] =>
       rangesOf(owners.map((owner, slot) => (heldSlots.includes(slot as SlotId) === isHeld ? owner : GROUP_NONE)));
-    return { ...this.parts(), slots: rangesWhere(false), held: rangesWhere(true) };
+    return { ...parts, slots: rangesWhere(false), held: rangesWhere(true) };
   }
 
   private parts(): ViewParts {

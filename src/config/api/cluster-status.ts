@@ -36,6 +36,8 @@ export interface ClusterStatus {
   /** The config servers that keep the level from rising. */
   readonly levelObstacles?: () => readonly string[];
   readonly proxyProblem?: (runId: string) => string;
+  /** Names a proxy or mirror of an older version; else ''. */
+  readonly oldFollowerBlocker?: () => string;
   readonly mirror?: () => MirrorReport | null;
   /** The reply to MOVE LIST. */
   readonly moves?: () => ReplyValue;

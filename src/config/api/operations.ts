@@ -47,6 +47,7 @@ type Of<Does extends Operation['does']> = Extract<Operation, { does: Does }>;
 const POLL_MS = 50;
 const WAIT_MS_MAX = 50_000;
 const MIRROR_START_MS_MAX = 2000;
+const SLOT_COMMANDS: readonly ConfigCommand['does'][] = ['assign-slots', 'spread-slots', 'set-slot-rules'];
 const MODE_START_MS_MAX = 2000;
 const NO_MODES: Verdict = { kind: 'error', text: 'ERR this config server has no part for the modes of databases' };
 const NO_DUAL_WRITE = 'ERR this config server has no part for dual write';
@@ -118,7 +119,8 @@ export class Operations {
   /** Proposes a command, and answers with the new version or the refusal. */
   propose(command: ConfigCommand, by: string, requestId: string, answered: Answered): void {
     // A cluster that was formed a moment ago is about to get its level, and its defaults with it.
-    const dependsOnLevel = command.does === 'set' || levelOf(command) > 0;
+    const fixesRules = SLOT_COMMANDS.includes(command.does) && this.host.state.view.ranges().length === 0;
+    const dependsOnLevel = command.does === 'set' || fixesRules || levelOf(command) > 0;
     if (dependsOnLevel) this.levelKeeper.request();
     this.waitUntil(
       () => !dependsOnLevel || this.levelKeeper.isSettled,

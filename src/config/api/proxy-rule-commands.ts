@@ -3,7 +3,7 @@
  */
 import { User } from '../../acl';
 import { decodeUtf8, encodeUtf8 } from '../../base';
-import type { ClusterView } from '../../slots';
+import { plainRule, type ClusterView } from '../../slots';
 import type { Declaration } from './commands';
 import { error, printable, propose, value, type ConfigReply } from './config-reply';
 import { userLineOf } from '../state/state-changes';
@@ -13,15 +13,23 @@ const USER_CHARS_MAX = 16 * 1024;
 
 export const PROXY_RULE_COMMANDS: Readonly<Record<string, Declaration>> = {
   'SLOTS RULES': {
-    usage: '',
-    does: 'The prefixes whose keys stay in one slot without a hash tag.',
+    usage: '[EXACT]',
+    does: 'The prefixes whose keys stay in one slot without a hash tag. EXACT: with {} after each rule that covers keys with braces.',
     isRead: true,
-    run: ({ state }) => value(state.view.rules.texts),
+    run: ({ options, state }) => value(options.has('EXACT') ? state.view.rules.texts : state.view.rules.plainTexts),
   },
   'SLOTS SET-RULES': {
-    usage: '[rule ...] [FORCE]',
-    does: 'Replaces the slot rules. Moves no data, so it needs FORCE once slots have owners.',
-    run: ({ args, options }) => propose({ does: 'set-slot-rules', rules: args, force: options.has('FORCE') }),
+    usage: '[rule ...] [FORCE] [EXACT]',
+    does:
+      'Replaces the slot rules. Moves no data, so it needs FORCE once slots have owners. A new rule covers keys with ' +
+      'braces, and a present one keeps its meaning. EXACT: only the rules that end with {} cover them.',
+    run({ args: rules, options, state, status }) {
+      const oldFollower = status.oldFollowerBlocker?.() ?? '';
+      const asksForBraces = rules.some((rule) => rule !== plainRule(rule) && !state.view.rules.texts.includes(rule));
+      if (asksForBraces && oldFollower !== '') return error(`REFUSED ${oldFollower}`);
+      const command = { does: 'set-slot-rules', rules, force: options.has('FORCE') } as const;
+      return propose(options.has('EXACT') ? command : { ...command, added: oldFollower === '' ? 'covering' : 'plain' });
+    },
   },
   'USER LIST': {
     usage: '',

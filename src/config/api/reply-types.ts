@@ -88,8 +88,8 @@ export type DatabaseListRow = DatabaseRow &
     'may-divide': 'yes' | 'no';
   }>;
 
-/** A batch of slots. `slots` is written like `0-15,40`, and `bytes` is an estimate. */
-type Batch = Numbers<'from' | 'to' | 'bytes'> & Texts<'slots'>;
+/** A batch of slots. `slots` is written like `0-15,40`, and `bytes` is an estimate. `databases` are the whole ones in it, if any. */
+type Batch = Numbers<'from' | 'to' | 'bytes'> & Texts<'slots'> & Readonly<{ databases?: readonly number[] }>;
 
 /** REBALANCE PLAN. `basis` and `plan` are the arguments of REBALANCE START. */
 export type RebalancePlanReply = Texts<'basis' | 'plan'> &

@@ -15,7 +15,7 @@ import type { ControlPart } from '../control-host';
 import { runIdOf } from '../moves/changes';
 import type { MoveContext } from '../moves/context';
 import { decideChange } from './decision';
-import { countKeys, groupsWithData } from './key-counts';
+import { countKeys, groupsWithData, type KeyCounts } from './key-counts';
 import { OldFollowers, oldServerBlocker } from './old-nodes';
 import type { DatabaseCommand } from './records';
 
@@ -69,17 +69,19 @@ export class ModeDriver implements ControlPart {
     // An older proxy gets no lease during the change, so that must end before its present lease does.
     const oldNode = this.oldNodeBlocker(entry.change.mode);
     if (oldNode !== '') return this.abandon(entry, oldNode);
-    const blocker = isFailpointOn('mode-change-unfenced') ? '' : this.fenceBlocker(entry.change.version);
+    const isFenced = !isFailpointOn('mode-change-unfenced');
+    const blocker = isFenced ? this.fenceBlocker(entry.change.version) : '';
     if (blocker !== '') return this.abandonIfLate(entry, blocker);
     const groups = groupsWithData(state.view);
-    this.isBusy = true;
-    countKeys(context, groups, (counts) => {
+    const counted = (counts: KeyCounts): void => {
       this.isBusy = false;
       if (this.cancelTick === null) return;
       const silent = groups.find(({ id }) => !counts.has(id));
       if (silent !== undefined) this.abandonIfLate(entry, `the master of group ${silent.id} does not answer`);
       else this.propose(decideChange(state, entry, counts), () => this.abandonIfLate(entry, 'the view keeps changing'));
-    });
+    };
+    this.isBusy = true;
+    countKeys(context, groups, counted, isFenced ? entry.change.version : -1);
   }
 
   private oldNodeBlocker(mode: DatabaseMode): string {

@@ -1,6 +1,7 @@
 /**
  * Asks the masters how many keys they have in each database.
  */
+import { infoField } from '../../metrics';
 import { GROUP_NONE, type ClusterView, type Group } from '../../slots';
 import type { LinkReply } from '../control-host';
 import { readInfo } from '../failover/info-reader';
@@ -18,8 +19,16 @@ export function groupsWithData(view: ClusterView): Group[] {
   return view.groups.filter(({ id, master }) => master !== null && (!isComplete || view.slotsOf(id).length > 0));
 }
 
-/** `done` is called once, within a second. */
-export function countKeys(context: MoveContext, groups: readonly Group[], done: (counts: KeyCounts) => void): void {
+/**
+ * `done` is called once, within a second.
+ * @param version the answer of a cache-server counts only if it enforces this view
+ */
+export function countKeys(
+  context: MoveContext,
+  groups: readonly Group[],
+  done: (counts: KeyCounts) => void,
+  version = -1,
+): void {
   const { state, world } = context.host;
   const counts = new Map<number, Map<number, number>>();
   let missing = groups.length;
@@ -33,7 +42,7 @@ export function countKeys(context: MoveContext, groups: readonly Group[], done: 
   for (const group of groups) {
     context.ask(group.master!.id, ['INFO'], (reply) => {
       if (missing === 0) return;
-      const found = countsIn(reply, runIdOf(state, group));
+      const found = countsIn(reply, runIdOf(state, group), version);
       if (found !== null) counts.set(group.id, found);
       missing--;
       if (missing === 0) end();
@@ -49,10 +58,11 @@ export function holdersOf(counts: KeyCounts, database: number): { group: number;
 }
 
 /** Returns null unless the accepted process answers, because a restarted one may lack keys that its replicas have. */
-function countsIn(reply: LinkReply | Error, runId: string): Map<number, number> | null {
+function countsIn(reply: LinkReply | Error, runId: string, version: number): Map<number, number> | null {
   if (typeof reply !== 'string') return null;
   const report = readInfo(reply)?.report;
   if (report?.runId !== runId || report.role !== 'master' || report.isLoading) return null;
+  if (Number(infoField(reply, 'slotcache_gate_version') ?? version) < version) return null;
   const lines = reply.matchAll(/^db(\d{1,10}):keys=([1-9]\d{0,14})/gm);
   return new Map(Array.from(lines, ([, database, keys]) => [Number(database), Number(keys)]));
 }

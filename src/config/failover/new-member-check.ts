@@ -11,6 +11,7 @@
 import { parseInfo } from '../../metrics';
 import type { Engine } from '../../slots';
 import { askServer, type ServerAsker } from '../ask-server';
+import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import type { StateParts } from '../state/state-parts';
 
 export type Finding =
@@ -73,6 +74,8 @@ function judge(info: Info, candidate: NewMember, state: StateParts): Finding {
   if (runId === '') return unfit('REFUSED', 'has no run id, so it cannot be a member');
   if (info.get('cluster_enabled') === '1') return unfit('REFUSED', 'is a node of a Redis Cluster');
   if (info.get('loading') === '1') return unfit('REFUSED', 'is loading its data; try again when it has');
+  if (info.get('slotcache_managed') === '1' && !info.get('slotcache_node') && state.view.databases.needsHomes)
+    return unfit('REFUSED', TOO_OLD_FOR_HOMES);
   const { master, isForced } = candidate;
   const twin = [...state.members.values()].find((other) => other.runId === runId && other.id !== id);
   if (twin !== undefined) return unfit('REFUSED', `is the server that is a member as ${twin.id}`);

@@ -11,6 +11,7 @@ import { isFailpointOn } from '../../base';
 import {
   parseSlots,
   slotsText,
+  whyDivided,
   type ClusterView,
   type Departure,
   type Group,
@@ -85,6 +86,16 @@ export function movesChangedBy(state: StateParts, command: MoveCommand, atMs: nu
     case 'set-weight':
       return { view, moves: withWeight(now, command.group, command.weight) };
   }
+}
+
+/** Lets the moves fail that would divide a database. A use may be noted, or a move be halved, after the plan was checked. */
+export function withoutDivisions(before: StateParts, now: Moving, atMs: number): Moving {
+  const reason = whyDivided(now.view, now.moves.queue);
+  if (reason === null) return now;
+  const ids = now.moves.queue.filter((move) => whyDivided(now.view, [move]) !== null).map(({ id }) => id);
+  // The departures of the copies must get the version that this command makes.
+  const view = now.view.with({ version: before.view.version });
+  return cancelMoves({ ...now, view }, { does: 'cancel-moves', ids, outcome: 'failed', reason }, atMs);
 }
 
 /** Refuses other commands that would take away what a move relies on. @throws CacheError BAD_VIEW */
@@ -170,6 +181,8 @@ function queueMoves(state: StateParts, command: Command<'queue-moves'>): Moving 
   if (basis !== '' && basis !== basisOf(state) && !isFailpointOn('plan-without-basis'))
     refuse(`the cluster has changed since the plan was made (${basis} is ${basisOf(state)} now); plan again`);
   if (view.dualWrite !== null) refuse('a dual write is running; that must be over first');
+  const division = whyDivided(view, command.moves);
+  if (division !== null) refuse(division);
   if (drained !== null) moves = withWeight({ view, moves }, drained, 0);
   const queue = [...moves.queue];
   const moving = new Map(queue.flatMap((move) => parseSlots(move.slots).map((slot) => [slot, move] as const)));
@@ -371,6 +384,7 @@ function refuseMoving(slot: number, { id, target }: QueuedMove): never {
 export function basisOf(state: StateParts): string {
   const moves = movesOf(state);
   const groups = state.view.groups.map(({ engine, id }) => [id, engine, weightOf(moves, id)]);
-  const text = JSON.stringify([state.view.ranges(), groups, moves.queue.map(({ id }) => id)]);
+  const text =
+    JSON.stringify([state.view.ranges(), groups, moves.queue.map(({ id }) => id)]) + state.view.databases.signature;
   return createHash('sha256').update(text).digest('hex').slice(0, BASIS_DIGITS);
 }

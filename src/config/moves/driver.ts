@@ -6,6 +6,7 @@ import { MIB } from '../../base';
 import { parseSlots, type Group } from '../../slots';
 import { HOLDS_SLOTS } from '../../views';
 import type { ControlHost, ControlPart } from '../control-host';
+import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import type { Monitor } from '../failover/monitor';
 import type { LeaseManager } from '../leases/lease-manager';
 import { Attempt } from './attempt';
@@ -229,6 +230,8 @@ function relayBlocker(context: MoveContext, via: string): string {
   if (via === '') return '';
   const duty = context.relayInfo(via)?.duty;
   if (duty === undefined) return `the relay ${via} does not answer`;
+  if (duty === 'stranger' && context.relayInfo(via)!.node === '' && context.host.state.view.databases.needsHomes)
+    return `the relay ${via} ${TOO_OLD_FOR_HOMES}`;
   return duty === 'stranger' ? '' : `the relay ${via} must be a cache-server with config-servers that is in no group`;
 }
 

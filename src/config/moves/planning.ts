@@ -1,18 +1,23 @@
 /**
  * Turns the requests that move slots into plans, and those into commands for the log.
  */
-import { MIB, sum } from '../../base';
+import { groupBy, MIB, sum } from '../../base';
 import {
   batchesOf,
   parseSlots,
+  planAroundHomes,
   planByCount,
   planBySize,
   SLOT_COUNT,
+  slotCounts,
   slotsText,
+  whyDivided,
+  type ClusterView,
   type GroupShare,
   type Move,
 } from '../../slots';
 import type { RebalancePlanReply } from '../api/reply-types';
+import { countKeys } from '../databases/key-counts';
 import type { ConfigState } from '../state/state';
 import { refuse, requireGroup } from '../state/state-parts';
 import { basisOf } from './changes';
@@ -40,7 +45,10 @@ export function measureSlots(context: MoveContext, done: (measures: SlotMeasures
     for (const slot of slots)
       measures.bytes[slot] = (context.monitor.info(master!.id)?.memory.usedBytes ?? NaN) / slots.length;
   }
-  let missing = groups.length;
+  const stock = view.groups.filter(
+    ({ engine, id }) => engine === 'redis' && view.databases.at(...view.slotsOf(id)).length > 0,
+  );
+  let missing = groups.length + 1;
   const end = (): void => {
     missing = -1;
     cancel();
@@ -57,8 +65,23 @@ export function measureSlots(context: MoveContext, done: (measures: SlotMeasures
       ask(address, slots);
     });
   };
-  if (missing === 0) end();
+  countKeys(context, stock, (counts) => {
+    for (const [group, keys] of counts) shiftToHomes(view, group, keys, measures.bytes);
+    missing--;
+    if (missing === 0) end();
+  });
   for (const { id, master } of groups) ask(master!.id, view.slotsOf(id));
+}
+
+/** A stock server does not tell the size of a database, so a whole one gets the part of the memory that it has of the keys. */
+function shiftToHomes(view: ClusterView, group: number, keys: ReadonlyMap<number, number>, bytes: number[]): void {
+  if (keys.size === 0) return;
+  const slots = view.slotsOf(group);
+  const wholeKeysAt = (slot: number): number => sum(view.databases.at(slot), (database) => keys.get(database) ?? 0);
+  const total = sum([...keys.values()]);
+  const bytesPerKey = sum(slots, (slot) => bytes[slot]) / total;
+  const spreadKeys = (total - sum(slots, wholeKeysAt)) / slots.length;
+  for (const slot of slots) bytes[slot] = (spreadKeys + wholeKeysAt(slot)) * bytesPerKey;
 }
 
 /** Slots that the target has already are left out. @throws CacheError BAD_VIEW */
@@ -83,19 +106,34 @@ export function planShares(
   measures: SlotMeasures,
 ): PlannedMove[] {
   const shares = sharesOf(state, ids);
-  return inBatches(state, by === 'slots' ? planByCount(shares) : planBySize(shares, measures[by]), measures);
+  const homes = homesOf(state.view);
+  const moves =
+    by === 'slots'
+      ? planAroundHomes(shares, homes, slotCounts(homes, measures.bytes, measures.load), planByCount)
+      : planAroundHomes(shares, homes, measures[by], (rest) => planBySize(rest, measures[by]));
+  return inBatches(state, moves, measures);
 }
 
 /** Only slots of that group move, each to the group that has the fewest for its weight. @throws CacheError BAD_VIEW */
 export function planDrain(state: ConfigState, drained: number, measures: SlotMeasures): PlannedMove[] {
   const { id: source } = requireGroup(state.view, drained);
-  const slots = state.view.slotsOf(source);
+  const counts = slotCounts(homesOf(state.view), measures.bytes, measures.load);
+  const slots = state.view.slotsOf(source).sort((a, b) => counts[b] - counts[a]);
   const others = sharesOf(state, null, source)
     .filter(({ weight }) => weight > 0)
-    .map((share) => ({ ...share, gains: 0 }));
-  const fillOf = (each: (typeof others)[number]): number => (each.slots.length + each.gains + 0.5) / each.weight;
-  for (let left = slots.length; left > 0; left--) others.reduce((a, b) => (fillOf(b) < fillOf(a) ? b : a)).gains++;
-  const moves = others.flatMap(({ gains, id }) => slots.splice(0, gains).map((slot) => ({ slot, source, target: id })));
+    .map((share) => ({ ...share, count: sum(share.slots, (slot) => counts[slot]), gains: 0 }));
+  const moves: Move[] = [];
+  for (const slot of slots) {
+    const fillOf = ({ count, weight }: (typeof others)[number]): number => (count + counts[slot] / 2) / weight;
+    const taker = others.reduce((a, b) => (fillOf(b) < fillOf(a) ? b : a));
+    taker.count += counts[slot];
+    if (counts[slot] > 1) moves.push({ slot, source, target: taker.id });
+    else taker.gains++;
+  }
+  // The slots that count alike are handed out in ranges.
+  const rest = slots.slice(moves.length);
+  for (const { gains, id } of others)
+    moves.push(...rest.splice(0, gains).map((slot) => ({ slot, source, target: id })));
   return inBatches(state, moves, measures);
 }
 
@@ -128,8 +166,20 @@ export function describePlan(
     basis: basisOf(state),
     plan: plan.map(({ bytes, slots, source, target }) => `${slots}:${source}:${target}:${bytes}`).join('/'),
     groups,
-    moves: plan.map(({ bytes, slots, source, target }) => ({ slots, from: source, to: target, bytes })),
+    moves: plan.map(({ bytes, slots, source, target }) => ({
+      slots,
+      from: source,
+      to: target,
+      bytes,
+      ...databasesIn(state.view, slots),
+    })),
   };
+}
+
+/** The field of a reply that names the whole databases in these slots. */
+export function databasesIn(view: ClusterView, slots: string): { databases?: number[] } {
+  const databases = view.databases.at(...parseSlots(slots));
+  return databases.length > 0 ? { databases } : {};
 }
 
 /** Reads `plan` of {@link describePlan}; null if it is not one. */
@@ -159,9 +209,29 @@ function sharesOf(state: ConfigState, ids: readonly number[] | null, without = -
     : refuse('no group with servers and a weight above 0 can take the slots');
 }
 
-function inBatches({ settings }: ConfigState, moves: readonly Move[], { bytes }: SlotMeasures): PlannedMove[] {
-  const batches = batchesOf(moves, bytes, settings['move-batch-slots'], settings['move-batch-mb'] * MIB);
-  return batches.map((batch) => ({ ...batch, slots: slotsText(batch.slots), bytes: Math.round(batch.bytes) }));
+function homesOf({ databases }: ClusterView): Set<number> {
+  return new Set(databases.entries.flatMap(({ home }) => home ?? []));
+}
+
+/**
+ * A home has a batch of its own, so that its copy and its hold concern no other slot. Batches divide a group for a
+ * while even if all its slots go to one target. If a database cannot bear that, they go in one move.
+ */
+function inBatches({ settings, view }: ConfigState, moves: readonly Move[], { bytes }: SlotMeasures): PlannedMove[] {
+  const batched = (some: readonly Move[], slotsMax: number, bytesMax: number): PlannedMove[] =>
+    batchesOf(some, bytes, slotsMax, bytesMax).map((batch) => ({
+      ...batch,
+      slots: slotsText(batch.slots),
+      bytes: Math.round(batch.bytes),
+    }));
+  const homes = homesOf(view);
+  const usual = [...groupBy(moves, ({ slot }) => (homes.has(slot) ? slot : null)).values()].flatMap((some) =>
+    batched(some, settings['move-batch-slots'], settings['move-batch-mb'] * MIB),
+  );
+  if (whyDivided(view, usual) === null) return usual;
+  const undivided = batched(moves, SLOT_COUNT, Infinity);
+  const division = whyDivided(view, undivided);
+  return division === null ? undivided : refuse(division);
 }
 
 function withMean(values: readonly number[]): number[] {

@@ -5,6 +5,7 @@
 import { parseSlots } from '../../slots';
 import type { MoveListReply, MoveListRow, MoveReportRow, MoveRow } from '../api/reply-types';
 import type { MoveDriver } from './driver';
+import { databasesIn } from './planning';
 import { movesOf, type MoveReport, type QueuedMove } from './records';
 
 const WINDOW_MS = 5000;
@@ -74,6 +75,7 @@ export class Progress {
     const attempt = this.driver.attempts.get(move.id);
     return {
       ...describeQueued(move),
+      ...databasesIn(this.driver.context.host.state.view, move.slots),
       state: attempt === undefined ? 'queued' : attempt.move.hold === 0 ? 'copying' : 'held',
       phase: attempt?.report?.phase ?? '',
       percent: Math.floor(100 * this.shareOf(move)),

@@ -12,7 +12,7 @@
  */
 import { assert, type Random, type World } from '../../base';
 import { membersOf, NOBODY, type NodeId, type RaftNode } from '../../raft';
-import { JOB_QUEUE_RULES } from '../../slots';
+import { NEW_CLUSTER_RULES } from '../../slots';
 import type { PeerNetwork } from '../control-host';
 import type { RequestForwarder } from '../api/request-forwarder';
 import type { ConfigMember } from '../state/records';
@@ -140,7 +140,12 @@ export function foundingState(self: ControlIdentity, initial: ConfigState, rando
     const { version } = initial.view;
     const isNew = version === 0;
     const settings = isNew ? withDefaults(initial, NEW_CLUSTER_SETTINGS) : initial.settings;
-    const view = initial.view.with({ version, cluster: clusterId, settings, ...(isNew && { rules: JOB_QUEUE_RULES }) });
+    const view = initial.view.with({
+      version,
+      cluster: clusterId,
+      settings,
+      ...(isNew && { rules: NEW_CLUSTER_RULES }),
+    });
     return initial.with({ view, clusterId, configs, settings, level: LEVEL });
   }
   const unknown = { peerAddress: '', address: '', zone: '', incarnation: '' };

@@ -1,9 +1,9 @@
 /**
  * Makes the state of a lost control plane from a survey. This is a pure function.
  *
- * The newest view gives groups, slots, users, rules and settings. Data nodes act only by views that they have, so if all
- * of them answer, no newer decision has had an effect on data. Where that proof is missing, the plan has a *doubt*, and
- * needs FORCE. Even then it tells no node to remove keys that may be the only copy.
+ * The newest view gives groups, slots, users, rules, the modes of databases and settings. Data nodes act only by views
+ * that they have, so if all of them answer, no newer decision has had an effect on data. Where that proof is missing, the
+ * plan has a *doubt*, and needs FORCE. Even then it tells no node to remove keys that may be the only copy.
  */
 import { isFailpointOn } from '../../base';
 import { holdsCommands, parseSlots, slotsText, type ClusterView, type Group } from '../../slots';

@@ -5,9 +5,11 @@
  * in the state is raised only when all config servers know it (peers/level-keeper.ts), and they can be upgraded in any
  * order.
  *
- *     level 1   identities of nodes, leases of groups, settings in the view, recovery, modes of databases
+ *     level 1   identities of nodes, leases of groups, settings in the view, recovery, modes of databases,
+ *               slot rules that cover braces
  */
 import { CacheError } from '../../base';
+import { plainRule } from '../../slots';
 import { isDatabaseCommand } from '../databases/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettingName, type ClusterSettings } from './cluster-settings';
 import type { ConfigCommand } from './records';
@@ -34,6 +36,7 @@ const SETTING_LEVELS = new Map<ClusterSettingName, number>([
 /** The level that a cluster needs for this command. */
 export function levelOf(command: ConfigCommand): number {
   if (isDatabaseCommand(command)) return 1;
+  if (command.does === 'set-slot-rules') return command.rules.some((rule) => rule !== plainRule(rule)) ? 1 : 0;
   return (command.does === 'set' ? SETTING_LEVELS.get(command.name) : COMMAND_LEVELS[command.does]) ?? 0;
 }
 

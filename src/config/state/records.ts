@@ -227,7 +227,13 @@ export type ConfigCommand =
   | { readonly does: 'pause-failover'; readonly group: number }
   | { readonly does: 'resume-failover'; readonly group: number }
   | { readonly does: 'set'; readonly name: ClusterSettingName; readonly value: number }
-  | { readonly does: 'set-slot-rules'; readonly rules: readonly string[]; readonly force: boolean }
+  | {
+      readonly does: 'set-slot-rules';
+      readonly rules: readonly string[];
+      readonly force: boolean;
+      /** What a rule becomes that the cluster does not have yet (slot-rules.ts). Without this, all are taken as written. */
+      readonly added?: 'covering' | 'plain';
+    }
   /**
    * Replaces the line of a user if it is still `before`. '' stands for no user. Lines have no passwords, only their
    * hashes.

@@ -14,7 +14,7 @@ import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '..
 import { ClusterView, spread } from '../../slots';
 import { checkAgainstModeChanges, viewChangedBy } from '../databases/changes';
 import { isDatabaseCommand, type DatabaseCommand } from '../databases/records';
-import { checkAgainstMoves, movesChangedBy, withoutStaleAttempts } from '../moves/changes';
+import { checkAgainstMoves, movesChangedBy, withoutDivisions, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
 import { levelOf, withDefaults } from './levels';
@@ -26,6 +26,7 @@ import {
   type MemberRecord,
   type RunningFailover,
 } from './records';
+import { rulesSetBy, withNewClusterRules } from './slot-rules';
 import { ALL_GROUPS, refuse, REPORTS_MAX, requireGroup, type StateParts } from './state-parts';
 
 type Changes = Partial<StateParts>;
@@ -41,9 +42,12 @@ const CONFIG_ID_MAX = 4294967295;
  * @throws CacheError BAD_VIEW if the command is refused; the message has the reason
  */
 export function changedBy(state: StateParts, command: ConfigCommand, atMs: number): Changes {
-  if (isDatabaseCommand(command)) return { view: viewChangedBy(state, command) };
+  if (isDatabaseCommand(command)) {
+    const view = viewChangedBy(state, command);
+    return state.moves === undefined ? { view } : withoutDivisions(state, { view, moves: state.moves }, atMs);
+  }
   checkAgainstModeChanges(state, command);
-  if (isMoveCommand(command)) return movesChangedBy(state, command, atMs);
+  if (isMoveCommand(command)) return withoutDivisions(state, movesChangedBy(state, command, atMs), atMs);
   checkAgainstMoves(state, command);
   const changes = directChangesBy(state, command, atMs);
   return { ...changes, ...withoutStaleAttempts(state, { ...state, ...changes }) };
@@ -72,8 +76,7 @@ function directChangesBy(
     case 'confirm-members':
       return { members: confirmedMembers(state, command.group, command.version) };
     case 'raise-level':
-      if (command.level <= (state.level ?? 0)) refuse(`the cluster has the level ${state.level}`);
-      return { level: command.level, settings: withDefaults(state, command.settings ?? {}) };
+      return raiseLevel(state, command);
     case 'recover':
       return recover(state, command, atMs);
     case 'note-stream':
@@ -83,7 +86,7 @@ function directChangesBy(
     case 'spread-slots':
       return { view: view.withRanges(spread(command.groups)) };
     case 'set-slot-rules':
-      return { view: view.with({ rules: command.rules }) };
+      return { view: view.with({ rules: rulesSetBy(state, command) }) };
     case 'set-dual-write':
       return setDualWrite(view, command);
     case 'set-user':
@@ -119,6 +122,11 @@ function directChangesBy(
     case 'remove-config':
       return { configs: configsWithout(state.configs, command.id) };
   }
+}
+
+function raiseLevel(state: StateParts, { level, settings }: Command<'raise-level'>): Changes {
+  if (level <= (state.level ?? 0)) refuse(`the cluster has the level ${state.level}`);
+  return { level, ...(settings && { settings: withDefaults(state, settings), view: withNewClusterRules(state) }) };
 }
 
 function recover(state: StateParts, { groups, view: parts }: Command<'recover'>, atMs: number): Changes {

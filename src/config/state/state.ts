@@ -119,10 +119,11 @@ export class ConfigState implements StateParts {
     const version = Math.max(this.view.version + 1, command.does === 'recover' ? routing.version : 0);
     const { clusterId: cluster, level, settings } = this.with(changes);
     const view = routing.with({ version, ...(level > 0 && { cluster, settings }) });
-    const strandedCount =
-      changes.view === undefined || command.does === 'give-slots' ? 0 : countStranded(this.view, view);
-    if (strandedCount > 0 && !('force' in command && command.force)) {
-      const message = `${strandedCount} slots would change owner but their data would stay behind; FORCE does it anyway`;
+    const stranded = changes.view === undefined || command.does === 'give-slots' ? [] : strandedSlots(this.view, view);
+    if (stranded.length > 0 && !('force' in command && command.force)) {
+      const whole = view.databases.at(...stranded);
+      const among = whole.length === 0 ? '' : `, with all keys of database ${whole.join(' and ')}`;
+      const message = `${stranded.length} slots would change owner but their data would stay behind${among}; FORCE does it anyway`;
       return { accepted: false, code: 'UNSAFE', message };
     }
     if (command.does === 'set-slot-rules' && !command.force && view.ranges().length > 0) {
@@ -155,12 +156,12 @@ export class ConfigState implements StateParts {
   }
 }
 
-/** Number of slots that change from one owner to another. */
-function countStranded(before: ClusterView, after: ClusterView): number {
-  let count = 0;
+/** The slots that change from one owner to another. */
+function strandedSlots(before: ClusterView, after: ClusterView): number[] {
+  const slots: number[] = [];
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const owner = before.ownerOf(slot as SlotId);
-    if (owner !== null && after.ownerOf(slot as SlotId)?.id !== owner.id) count++;
+    if (owner !== null && after.ownerOf(slot as SlotId)?.id !== owner.id) slots.push(slot);
   }
-  return count;
+  return slots;
 }
