@@ -15,7 +15,7 @@
  * - No command of a connection runs after an answer about it. A master closes the connection before it answers, and a
  *   node that becomes a master again closes those of its earlier term.
  */
-import { ascii, copyBytes, EMPTY_BUFFER, readInt32, widen } from '../../base';
+import { ascii, copyBytes, EMPTY_BUFFER, isFailpointOn, readInt32, widen } from '../../base';
 import { FLAG_READONLY, type CommandSpec } from '../../commands';
 import type { Feeds } from '../../replication';
 import { HEAD_BYTES_MAX, writeHead } from '../../resp';
@@ -207,7 +207,7 @@ export class Marks {
     const connection = Number(name.split('-')[1]);
     const term = [this.own, this.followed].find((each) => each?.nameOf(connection) === name) ?? null;
     if (term === null) return null;
-    for (const session of this.node.sessions.values())
+    for (const session of isFailpointOn('late-write-runs') ? [] : this.node.sessions.values())
       if (session.numbering?.term === term && session.numbering.connection === connection) session.kill();
     const known = [...term.log.effectsOf(connection), ...term.pending.effectsOf(connection)];
     if (known.length === 0) return null;

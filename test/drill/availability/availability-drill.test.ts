@@ -16,6 +16,7 @@ const SHORT_FORMS: Readonly<Record<string, Sizes>> = {
   sigterm: { rounds: 1 },
   'crash-attested': { rounds: 1 },
   silent: { rounds: 1, seconds: 0 },
+  resend: { rounds: 2 },
   'swapped-groups': {},
   recover: { seconds: 2 },
   'move-then-crash': {},
