@@ -108,6 +108,40 @@ slowTest('a replica that has got a write in a snapshot knows only of later ones'
   }),
 );
 
+slowTest.each([
+  ["'incr',keys[1]", '1 1'],
+  ["'publish','news',1", 'UNKNOWNOUTCOME UNKNOWNOUTCOME'],
+])('a function and a script that call %s get %s', (call, expected) =>
+  scene(async (stage, master) => {
+    const [proxy] = stage.proxies;
+    const library = `#!lua name=l\nredis.register_function('f', function(keys) return redis.call(${call}) end)`;
+    send(stage.outside, proxy.port, [['FUNCTION', 'LOAD', library]]);
+    await stage.runFor(200);
+    const [digest] = await stage.viaProxy(`SCRIPT LOAD return(redis.call(${call.replace('keys', 'KEYS')}))`);
+    hold(proxy, master);
+    const called = await begin(stage, 'FCALL f 1 n');
+    const evaluated = await begin(stage, `EVALSHA ${String(digest)} 1 m`);
+    master.kill();
+    expect(`${await called()} ${await evaluated()}`).toBe(expected);
+  }),
+);
+
+slowTest.each([
+  [true, 'OK OK QUEUED 1 1'],
+  [false, 'OK OK QUEUED null null'],
+])('a watched transaction that has reached the replica (%s) gets %s', (isReplicated, expected) =>
+  scene(async (stage, master, replica) => {
+    stage.network.onWrite = (connection, bytes) => {
+      if (connection.host !== stage.proxies[0].host || !Buffer.from(bytes).includes('EXEC')) return;
+      hold(master, stage.proxies[0]);
+      if (!isReplicated) hold(master, replica);
+    };
+    const replies = await begin(stage, 'WATCH n', 'MULTI', 'INCR n', 'EXEC', 'GET n');
+    master.kill();
+    expect(await replies()).toBe(expected);
+  }),
+);
+
 slowTest('a master that has restarted from a file knows nothing', () =>
   scene(async (stage, master) => {
     const cut = hold(master, stage.proxies[0]);

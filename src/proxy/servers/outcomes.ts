@@ -23,7 +23,7 @@ export function outcomesOf(answer: Uint8Array | null, from: number, count: numbe
   const outcomes = Array<Outcome>(count).fill('unknown');
   if (answer?.[0] !== replyTypes.ARRAY || isNull(answer)) return outcomes;
   outcomes.fill('no effect');
-  for (const [firstWord, endWord, bytes] of elementsOf(answer).map(elementsOf)) {
+  for (const [firstWord, endWord, bytes] of elementsOf(answer).slice(1).map(elementsOf)) {
     const first = integerOf(firstWord);
     const end = integerOf(endWord);
     if (first === null || end === null) return outcomes.fill('unknown');
@@ -32,6 +32,11 @@ export function outcomesOf(answer: Uint8Array | null, from: number, count: numbe
       outcomes[number - from] = replies.length === end - first ? replies[number - first] : 'unknown';
   }
   return outcomes;
+}
+
+/** Whether the master that gave this answer may have a function that publishes. */
+export function mayFunctionsPublish(answer: Uint8Array | null): boolean {
+  return integerOf(elementsOf(answer ?? undefined)[0]) !== 0;
 }
 
 function repliesIn(bytes: Uint8Array): Uint8Array[] {
@@ -49,7 +54,8 @@ export function isScript(spec: CommandSpec): boolean {
 }
 
 /** Subscribers may have got a message from a lost master although no replica has the command that published it. */
-export function mayPublish({ scripts }: ProxyNode, spec: CommandSpec, command: ReceivedCommand): boolean {
+export function mayPublish({ retries, scripts }: ProxyNode, spec: CommandSpec, command: ReceivedCommand): boolean {
+  if (spec.name.startsWith('FCALL')) return retries.mayFunctionsPublish;
   if (!spec.name.startsWith('EVAL')) return spec.family === 'pubsub';
   const { buffer, ends, starts } = command;
   const body = spec.name.startsWith('EVALSHA') ? scripts.bodyFor(spec, command) : buffer.subarray(starts[1], ends[1]);

@@ -24,7 +24,7 @@ import type { ProxyNode } from '../proxy-node';
 import { isPlainRead, keyNamesOf } from '../routing/command-facts';
 import type { Backend } from './backend';
 import { errorOf } from './link';
-import { isScript, mayPublish, outcomesOf, type CommandPlace, type Outcome } from './outcomes';
+import { isScript, mayFunctionsPublish, mayPublish, outcomesOf, type CommandPlace, type Outcome } from './outcomes';
 import type { PinnedLink } from './pinned-pool';
 import type { Pipeline } from './pipeline';
 import { errorLine, errorTextOf } from './replies';
@@ -34,6 +34,8 @@ export const RETRIES_MAX = 2;
 export const RETRY_AFTER_MS = 25;
 /** How long a question waits until the other replicas follow a new master that needs a quorum. */
 const REPLICAS_MS_MAX = 1000;
+const LOGGED_WRITES_MAX = 100;
+const LOGGED_KEY_BYTES_MAX = 64;
 /** A master that is being replaced, or a new one that is not ready. */
 export const NOT_RUN = /^(?:READONLY|LOADING|CLUSTERDOWN|MASTERDOWN) /;
 
@@ -70,7 +72,7 @@ class Retry implements ReplyReceiver {
   reply: Uint8Array | null;
 
   constructor(
-    private readonly orphan: Orphan,
+    readonly orphan: Orphan,
     private readonly queue: Denque<Retry>,
     fate: Fate,
     private readonly error: Uint8Array,
@@ -135,6 +137,8 @@ interface Loss {
 }
 
 export class Retries {
+  /** What the answer says that is being acted on. */
+  mayFunctionsPublish = true;
   private readonly waiting = new Set<Loss>();
 
   constructor(private readonly node: ProxyNode) {}
@@ -154,7 +158,9 @@ export class Retries {
       for (const { ticket } of orphans) ticket.client!.needsBarrier = true;
       this.awaitMaster(from, { connection, number }, (master, answer) => {
         const outcomes = outcomesOf(answer, number, orphans.at(-1)!.number + 1 - number);
-        for (const retry of this.decide(orphans, errors, mayRetry, outcomes)) retry.sendTo(node, master);
+        const retries = this.decide(orphans, errors, mayRetry, outcomes);
+        logResent(node, from.id, retries);
+        for (const retry of retries) retry.sendTo(node, master);
       });
       this.decide(own, errors, false, null);
       return;
@@ -239,6 +245,7 @@ export class Retries {
   private end(loss: Loss, master: Backend | null, answer: Uint8Array | null): void {
     this.waiting.delete(loss);
     this.node.beginTurn();
+    this.mayFunctionsPublish = mayFunctionsPublish(answer);
     loss.done(master, answer);
   }
 
@@ -266,6 +273,19 @@ export class Retries {
     this.node.statistics.retries.lost += open.length;
     return open;
   }
+}
+
+/** An operator who replays the discarded writes of a former master must leave these out. */
+function logResent({ world }: ProxyNode, server: string, retries: readonly Retry[]): void {
+  const resent = retries.filter((retry) => retry.isResent);
+  if (resent.length === 0) return;
+  const shown = resent.slice(0, LOGGED_WRITES_MAX).map(({ orphan: { command } }) => {
+    const spec = resolve(commands, command)!;
+    const keys = keyNamesOf(spec, command).slice(0, 1);
+    return [spec.name, ...keys.map((key) => JSON.stringify(key.slice(0, LOGGED_KEY_BYTES_MAX)))].join(' ');
+  });
+  const advice = 'Do not replay them from its file of lost writes';
+  world.log('notice', `The last ${resent.length} writes for ${server} are sent again. ${advice}: ${shown.join(', ')}`);
 }
 
 /** Decides about the orphans and counts the writes among them. Those without a fate get an error. */

@@ -9,6 +9,7 @@
  * ABANDON, EXPECT, GRANT, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short list of commands
  * need no new ones. Their handlers check the login.
  */
+import { asBuffer } from '../../base';
 import { commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../commands';
 import type { ControlPlaneClient } from '../control/control-plane-client';
 import { GRANT_MS_MAX } from '../control/grants';
@@ -103,7 +104,11 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (refusal !== null) return reply.error(refusal);
     const effects = node.replication.marks.settle(call.text(2), from);
     if (effects === null) return reply.null();
-    reply.array(effects.length);
+    reply.array(1 + effects.length);
+    // A proxy sees the text of scripts, but not that of functions.
+    reply.integer(
+      Number(node.persistence.functions.some((code) => /publish/i.test(asBuffer(code).toString('latin1')))),
+    );
     for (const { end, first, replies } of effects) {
       reply.array(3);
       reply.integer(first);

@@ -10,7 +10,7 @@ import { until, upTo } from './cluster';
 import type { Scenario } from './trial';
 
 const CLIENTS = 20;
-const DOWN_AFTER_MS = 1000;
+const DOWN_AFTER_MS = 700;
 const LOAD_MS = 100;
 const UNKNOWN_SHARE_MAX = 0.1;
 
@@ -56,7 +56,8 @@ class Writers {
 export const resend: Scenario = async (trial, { rounds = 100 }) => {
   const cluster = await trial.startCluster({ groups: [2], proxies: 1 });
   const [proxy] = cluster.proxies;
-  await cluster.ask('SETTINGS', 'SET', 'down-after-ms', DOWN_AFTER_MS);
+  await cluster.ask('SET', 'down-after-ms', DOWN_AFTER_MS);
+  await cluster.ask('SET', 'failover-interval-ms', 0);
   const writers = new Writers();
   const clients = await Promise.all(upTo(CLIENTS).map(() => proxy.connect()));
   const running = clients.map((client, index) => writers.run(client, index));
