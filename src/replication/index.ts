@@ -25,6 +25,5 @@ export {
 export { Transfer } from './transfer';
 export { ReplicaFeed, type FeedState } from './replica-feed';
 export { SlotFeed, type SlotFeedSink } from './slot-feed';
-export { commandsToUndoFlush } from './slot-flush';
 export { SlotSweep } from './slot-sweep';
 export { STREAM_LIMITS, StreamReader } from './stream-reader';
