@@ -31,6 +31,8 @@ export interface CallSession {
   readonly isFromMaster?: boolean;
   readonly user?: { readonly name: string };
   readonly isSubscriber?: boolean;
+  /** The mode of the port that the client has connected to, if it is not that of the node. */
+  readonly mode?: 'sentinel' | null;
   name: string;
   libraryName: string;
   libraryVersion: string;

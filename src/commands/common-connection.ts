@@ -33,7 +33,13 @@ export const commonConnectionHandlers = {
     if (hello.protocol !== null) reply.protocol = hello.protocol;
     const version = node.settings.values['redis-version'];
     const role = node.isReplica === true ? 'replica' : 'master';
-    writeHello(reply, { server: 'redis', version, id: session.id, role, mode: node.mode ?? 'standalone' });
+    writeHello(reply, {
+      server: 'redis',
+      version,
+      id: session.id,
+      role,
+      mode: session.mode ?? node.mode ?? 'standalone',
+    });
   },
 
   PING(call) {

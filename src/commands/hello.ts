@@ -32,7 +32,7 @@ export interface ServerIdentity {
   /** The id of the client's connection. */
   readonly id: number;
   readonly role: 'master' | 'replica';
-  readonly mode?: 'standalone' | 'cluster';
+  readonly mode?: 'standalone' | 'cluster' | 'sentinel';
 }
 
 const DEFAULT_USER = 'default';

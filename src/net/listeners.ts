@@ -41,10 +41,15 @@ export class Listeners {
    * Opens all listeners of the settings, and from then on applies changes of the TLS settings. If it
    * rejects, no listener stays open: LISTEN_FAILED if a required address cannot be opened, BAD_SETTING
    * if TLS is enabled and one of its files is unusable.
+   * @param ports replace those of the settings
    */
-  async open(settings: ListenerSettings): Promise<void> {
+  async open(
+    settings: ListenerSettings,
+    ports: Pick<ListenerSettings['values'], 'port' | 'tls-port' | 'unixsocket'> = settings.values,
+  ): Promise<void> {
     const { values } = settings;
-    const { bind, port, unixsocket } = values;
+    const { bind } = values;
+    const { port, unixsocket } = ports;
     const backlog = values['tcp-backlog'];
     // These two are read for each connection, because CONFIG SET may change them.
     const options = {
@@ -64,7 +69,7 @@ export class Listeners {
         const mode = values.unixsocketperm === 0 ? {} : { mode: values.unixsocketperm };
         opened.push(await listenOnPath(unixsocket, { backlog, ...mode }, this.accept));
       }
-      const tlsPort = values['tls-port'];
+      const tlsPort = ports['tls-port'];
       if (tlsPort !== 0) {
         const gate = (this.tlsGate ??= this.makeTlsGate(settings));
         await this.openEach(bind, opened, (host) => listenForTls({ host, port: tlsPort }, options, gate));

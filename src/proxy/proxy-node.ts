@@ -34,6 +34,8 @@ import { HANDLING_BY_NAME } from './commands/handlers';
 import { ScriptCache } from './commands/script-cache';
 import { ControlPlaneClient } from './control-plane-client';
 import { DeprecatedProxyNode } from './deprecated';
+import { Sentinel } from './discovery/sentinel';
+import { SentinelPort } from './discovery/sentinel-port';
 import { Dispatch } from './dispatch';
 import { ExternalServer, routingViewOf } from './dual-write';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
@@ -97,6 +99,8 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly localCache: LocalCache = new LocalCache(this);
   /** @internal */ readonly broker: Broker = new Broker(this);
   /** @internal */ readonly siblings: Siblings = new Siblings(this);
+  /** @internal */ readonly sentinel: Sentinel = new Sentinel(this);
+  /** @internal */ readonly sentinelPort: SentinelPort = new SentinelPort(this);
   /** @internal */ readonly fixedModes: FixedModes = new FixedModes(this);
   /** @internal */ readonly workers: Workers = new Workers(this);
   /** @internal */ readonly clientPause: Pause = new Pause(this);
@@ -130,6 +134,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** The connection to the config servers; null if the proxy follows none. @internal */
   readonly controlPlane: ControlPlaneClient | null;
 
+  private readonly sentinelSockets: Listeners;
   private nextSessionId = 1;
   private hasView = false;
   private turnStartMs = 0;
@@ -153,6 +158,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
     this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
+    this.sentinelSockets = new Listeners(world, (connection) => this.accept(connection, 'sentinel'));
     this.turn = new Turn(world.timers);
     this.limits = protocolLimitsOf(settings);
     this.controlPlane = settings.values['config-servers'].length > 0 ? new ControlPlaneClient(this, dialConfig) : null;
@@ -206,9 +212,26 @@ export class ProxyNode extends DeprecatedProxyNode {
       this.controlPlane.start();
       await this.viewKnownWithin(FIRST_VIEW_TIMEOUT_MS);
     }
-    await this.serverSockets.open(this.settings);
+    await this.openListeners();
     this.startBackground();
     this.emit('ready', this.addresses);
+  }
+
+  private async openListeners(): Promise<void> {
+    const { settings } = this;
+    const { 'sentinel-port': port, 'sentinel-tls-port': tlsPort } = settings.values;
+    await this.serverSockets.open(settings);
+    if (port === 0 && tlsPort === 0) return;
+    try {
+      await this.sentinelSockets.open(settings, { port, 'tls-port': tlsPort, unixsocket: '' });
+    } catch (error) {
+      void this.serverSockets.close();
+      throw error;
+    }
+  }
+
+  /** @internal */ async stopListening(): Promise<void> {
+    await Promise.all([this.serverSockets.close(), this.sentinelSockets.close()]);
   }
 
   /** Listens on one more address and returns it. With port 0 the system chooses the port. */
@@ -241,7 +264,8 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.isStopping = true;
     for (const cancel of this.cancelBackground) cancel();
     this.turn.flush();
-    const closed = [this.serverSockets.close()];
+    const closed = [this.stopListening()];
+    this.siblings.stop();
     for (const session of this.sessions.values()) session.kill();
     this.broker.upstream.setWanted(false);
     this.tracing.tracking.broadcastLinks.setWanted(false);
@@ -337,14 +361,14 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   // ── clients ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  private accept(connection: Connection): ConnectionHandler {
+  private accept(connection: Connection, mode: Session['mode'] = null): ConnectionHandler {
     this.statistics.connectionsReceived++;
     const refusal = this.admission.admit(connection);
     if (refusal !== null) {
       this.statistics.countRejection(refusal);
       return rejectConnection(connection, refusal);
     }
-    const session = new Session(this.workers.firstClientId + this.nextSessionId++, this, connection);
+    const session = new Session(this.workers.firstClientId + this.nextSessionId++, this, connection, mode);
     this.sessions.set(session.id, session);
     return session;
   }

@@ -61,7 +61,17 @@ const FEATURE_SETTINGS = {
     check: (addresses) => (addresses.every(isAddress) ? null : 'argument must be host:port, separated by blanks'),
     does: 'Other proxies for clients of Cluster and Sentinel, besides those that the config servers know.',
   }),
-  'sentinel-master-name': text('mymaster', { does: 'The name that SENTINEL MASTERS shows.' }),
+  'sentinel-master-name': text('mymaster', { does: 'The names that SENTINEL MASTERS shows, separated by blanks.' }),
+  'sentinel-port': integer(0, {
+    max: 65_535,
+    immutable: true,
+    does: 'A port at which the proxy is only a Sentinel; 0 for none.',
+  }),
+  'sentinel-tls-port': integer(0, { max: 65_535, immutable: true, does: 'As `sentinel-port`, under TLS.' }),
+  'announce-tls-port': integer(0, {
+    max: 65_535,
+    does: 'The port that TLS clients of Cluster and Sentinel are told, if `tls-port` is translated; else 0.',
+  }),
   'server-settings': words(SERVER_SETTINGS.split(' '), {
     immutable: true,
     does: 'Patterns of settings that CONFIG passes on to the servers.',

@@ -6,12 +6,13 @@
  * listen, so no connection is refused, and a version that cannot start changes nothing.
  */
 import cluster, { type Worker } from 'node:cluster';
+import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import type { Log } from '../../base';
 import type { Address } from '../../net';
 import type { WorkerQuestion } from '../../proxy';
 import { nodeFlags } from '../node-flags';
-import { WORKER_NUMBER, WORKER_STDIN, type WorkerMessage } from './worker';
+import { WORKER_NUMBER, WORKER_PROXY_ID, WORKER_STDIN, type WorkerMessage } from './worker';
 
 const RESTART_AFTER_MS = 500;
 /** How long a worker may take to answer a question, or to stop. */
@@ -28,6 +29,7 @@ export class Supervisor extends EventEmitter {
   private children: Child[] = [];
   private readonly lasting = new Map<string, WorkerQuestion>();
   private readonly awaited = new Map<number, (answers: unknown[]) => void>();
+  private readonly proxyId = randomUUID();
   private nextId = 0;
   private isEnding = false;
   /** Changes of the set of workers run one after the other. */
@@ -93,7 +95,7 @@ export class Supervisor extends EventEmitter {
     let number = 1;
     while (this.children.some((other) => other.number === number)) number++;
     const child: Child = {
-      worker: cluster.fork({ [WORKER_NUMBER]: number, [WORKER_STDIN]: this.stdin }),
+      worker: cluster.fork({ [WORKER_NUMBER]: number, [WORKER_PROXY_ID]: this.proxyId, [WORKER_STDIN]: this.stdin }),
       number,
       state: 'forked',
     };

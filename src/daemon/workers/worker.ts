@@ -2,12 +2,15 @@
  * A worker's side of the channel to its supervisor.
  */
 import cluster from 'node:cluster';
+import { hostname } from 'node:os';
 import type { Address } from '../../net';
 import type { ProxyNode, WorkerChannel, WorkerQuestion } from '../../proxy';
 
 /** Environment variables of a worker: its number, and the settings that the supervisor got on standard input. */
 export const WORKER_NUMBER = 'SLOTCACHE_WORKER';
 export const WORKER_STDIN = 'SLOTCACHE_WORKER_STDIN';
+/** The variable with the id that all workers share. A supervisor of an older version does not set it. */
+export const WORKER_PROXY_ID = 'SLOTCACHE_WORKER_PROXY_ID';
 
 /** The supervisor outlives upgrades, so the form of these messages must stay. */
 export type WorkerMessage =
@@ -25,6 +28,7 @@ export type WorkerMessage =
 
 export class WorkerLink implements WorkerChannel {
   readonly stdin = process.env[WORKER_STDIN];
+  readonly proxyId = process.env[WORKER_PROXY_ID] ?? `${hostname()}/${process.ppid}`;
   /** Answers the question `metrics`. */
   metrics: (() => Promise<unknown>) | null = null;
   /** This is called when other workers take the new connections. */
@@ -67,7 +71,7 @@ export class WorkerLink implements WorkerChannel {
       this.awaited.delete(message.id);
     } else if (message.kind === 'retire') {
       this.onRetire?.();
-      void node.serverSockets.close();
+      void node.stopListening();
       node.drain.begin(false);
     } else if (message.kind === 'drain') {
       node.drain.begin();

@@ -33,6 +33,7 @@ export class Drain {
     this.isActive = true;
     this.isLeaving = isLeaving;
     dispatch.review();
+    this.node.siblings.review();
     world.log('notice', `Draining ${size} clients within ${durationMs} ms`);
     const step = (): void => {
       const leftMs = endMs - world.clock.monotonicMs();
@@ -45,13 +46,14 @@ export class Drain {
 
   /** The node emits `shutdown` when all clients are closed, or after `shutdown-timeout`. */
   finish(): void {
-    const { serverSockets, sessions, settings, workers, world } = this.node;
+    const { sessions, settings, workers, world } = this.node;
     const limitMs = settings.values['shutdown-timeout'] * 1000;
     // A worker may get the signal both from its supervisor and from the system.
     if (this.isFinishing && workers.channel !== null) return;
     if (this.isFinishing || limitMs === 0) return void this.node.emit('shutdown');
     this.isFinishing = true;
-    void serverSockets.close();
+    this.node.siblings.review();
+    void this.node.stopListening();
     const step = (waitedMs: number): void => {
       if (sessions.size === 0 || waitedMs >= limitMs) return void this.node.emit('shutdown');
       for (const session of sessions.values()) if (mayClose(session) || waitedMs >= GRACE_MS) close(session);

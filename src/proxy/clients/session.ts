@@ -73,6 +73,7 @@ export class Session extends ClientState implements ConnectionHandler {
   /** The server that owes all outstanding replies; null if there are several. */
   soleBackend: Backend | null = null;
 
+  private readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   private largeReplies: LargeReplies | null = null;
   private isAtBarrier = false;
   private isWoken = false;
@@ -90,8 +91,10 @@ export class Session extends ClientState implements ConnectionHandler {
     readonly id: number,
     node: ProxyNode,
     readonly connection: Connection,
+    readonly mode: 'sentinel' | null = null,
   ) {
     super(node);
+    this.dispatch = mode === null ? node.dispatch : node.sentinelPort;
     this.command = this.parser = new CommandParser(node.limits);
     this.setAuthenticated(!node.requiresPassword());
     this.lastActiveMs = this.createdMs = node.world.clock.monotonicMs();
@@ -132,7 +135,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   private performBatch(batch: CommandBatch, count: number): void {
     for (let i = 0; i < count && !this.closing; i++) {
-      this.node.dispatch.perform(this, batch[i]);
+      this.dispatch.perform(this, batch[i]);
       // After RESET, the next command must be parsed with the limits before authentication.
       if (this.isWaiting || !this.authenticated) return this.parser.rewind(batch[i].commandEnd);
     }
@@ -142,7 +145,7 @@ export class Session extends ClientState implements ConnectionHandler {
   private performNext(): boolean {
     const { parser } = this;
     const answer = parser.next();
-    if (answer === COMMAND) this.node.dispatch.perform(this, parser);
+    if (answer === COMMAND) this.dispatch.perform(this, parser);
     else if (answer !== NEED_MORE) this.refuseProtocol(parser.errorText);
     return answer === COMMAND;
   }
@@ -240,7 +243,8 @@ export class Session extends ClientState implements ConnectionHandler {
   private endModes(): void {
     const { broker, tracing } = this.node;
     this.endTransaction();
-    broker.forget(this);
+    if (this.mode === 'sentinel') this.subscriptions = null;
+    else broker.forget(this);
     tracing.tracking.stop(this);
     if (this.isMonitor) tracing.monitors.set(this, false);
   }
@@ -314,7 +318,7 @@ export class Session extends ClientState implements ConnectionHandler {
     this.parkedCommand = null;
     this.isAtBarrier = this.isWoken = false;
     node.parkedSessions.remove(this);
-    if (parkedCommand !== null && !this.closing) node.dispatch.perform(this, parkedCommand);
+    if (parkedCommand !== null && !this.closing) this.dispatch.perform(this, parkedCommand);
     this.performAll();
   }
 

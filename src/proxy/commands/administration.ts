@@ -9,6 +9,7 @@ import type { ReplyWriter } from '../../resp';
 import { replySlowEntries, slowEntryCount, type SlowEntry } from '../../sessions';
 import { HOT_MEASURES, topOf } from '../reads/hot-keys';
 import type { SlowRequest } from '../reports/slow-log';
+import { sentinelInfo } from './discovery';
 import { info, resetStatistics } from './info-query';
 import { afterBarrier, replyValue, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
@@ -33,7 +34,7 @@ export const administrationCommands: LocalCommands = {
   'CONFIG SET': (call) =>
     replyResult(call.reply, call.node.settings.change(call.textsFrom(2), false, LISTENER_SETTINGS)),
   'DEBUG ERROR': (call) => replyError(call.reply, call.byteStringsFrom(2)[0]),
-  INFO: info,
+  INFO: (call) => (call.session.mode === 'sentinel' ? sentinelInfo(call) : info(call)),
 
   'PROXY CLIENTS': afterBarrier(({ node, session }) => {
     session.beginTask();

@@ -2,14 +2,20 @@
  * What clients of Redis Cluster and of Sentinel ask before they begin.
  *
  * To a cluster client, each proxy owns all 16,384 slots and its siblings are its replicas. So nothing is redirected,
- * and a client finds a sibling if its proxy fails. To a Sentinel client, each proxy is the master of any name, and its
- * siblings are the other sentinels.
+ * and a client finds a sibling if its proxy fails. To a Sentinel client, all proxies are sentinels, and one of them is
+ * the master of any name (../discovery/sentinel.ts). A client is told the ports of the kind that it has connected to.
  */
-import { commonClusterHandlers } from '../../commands';
+import { timingSafeEqual } from 'node:crypto';
+import { ascii } from '../../base';
+import { commonClusterHandlers, NO_AUTH } from '../../commands';
+import { infoText, type Fields } from '../../metrics';
+import { siblingProof } from '../discovery/card';
+import { SECTIONS } from '../reports/info';
 import { CLUSTER_SLOTS, clusterSlotOf, type ProxyAddress } from '../routing/siblings';
 import { replyValue, type LocalCall, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
 const LAST_SLOT = CLUSTER_SLOTS - 1;
+const NOT_A_SIBLING = 'ERR only proxies of the same cluster, or with the same requirepass, get the card';
 
 export const discoveryCommands: LocalCommands = {
   ASKING: inCluster(({ reply }) => reply.ok()),
@@ -35,32 +41,86 @@ export const discoveryCommands: LocalCommands = {
     );
   }),
 
-  ROLE: ({ reply }) => replyValue(reply, ['master', 0, []]),
-  'SENTINEL GET-MASTER-ADDR-BY-NAME': asSentinel(([{ host, port }]) => [host, String(port)]),
-  'SENTINEL MASTER': asSentinel((nodes, name) => monitored(nodes[0], name, 'master', nodes)),
-  'SENTINEL MASTERS': asSentinel((nodes, name) => [monitored(nodes[0], name, 'master', nodes)]),
+  'PROXY CARD'(call) {
+    const { node, reply, session } = call;
+    const [proof, askerId] = call.byteStringsFrom(2);
+    const expected = siblingProof(node);
+    if (proof.length === expected.length && timingSafeEqual(ascii(proof), ascii(expected)))
+      reply.text(JSON.stringify(node.siblings.cardFor(askerId)));
+    else reply.error(session.authenticated ? NOT_A_SIBLING : NO_AUTH);
+  },
+
+  ROLE: ({ node, reply, session }) =>
+    replyValue(reply, session.mode === 'sentinel' ? ['sentinel', node.sentinel.listedNames] : ['master', 0, []]),
+  'SENTINEL GET-MASTER-ADDR-BY-NAME': asSentinel(({ node, session }) => {
+    const { host, port } = node.sentinel.masterFor(session);
+    return [host, String(port)];
+  }),
+  'SENTINEL MASTER': asSentinel(describeMaster),
+  'SENTINEL MASTERS': asSentinel((call) => call.node.sentinel.listedNames.map((name) => describeMaster(call, name))),
   'SENTINEL REPLICAS': asSentinel(() => []),
-  'SENTINEL SENTINELS': asSentinel((nodes) =>
-    nodes.filter(({ isSelf }) => !isSelf).map((each) => monitored(each, each.id, 'sentinel', nodes)),
-  ),
+  'SENTINEL SENTINELS': asSentinel((call) => {
+    const others = otherSentinels(call);
+    return others.map((each) =>
+      monitored(each, each.id, each.isGone ? 's_down,sentinel,disconnected' : 'sentinel', others.length),
+    );
+  }),
   'SENTINEL SLAVES': asSentinel(() => []),
 };
+
+/** INFO at the Sentinel port. */
+export function sentinelInfo(call: LocalCall): void {
+  const { node, reply, session } = call;
+  if (!node.siblings.admits(session)) return;
+  const { clients, cpu, server, stats } = SECTIONS;
+  const { listedNames } = node.sentinel;
+  const { host, port } = node.sentinel.masterFor(session);
+  const state = `status=ok,address=${host}:${port},slaves=0,sentinels=${otherSentinels(call).length + 1}`;
+  const fields: Fields = { sentinel_masters: listedNames.length, sentinel_tilt: 0 };
+  for (const [i, name] of listedNames.entries()) fields[`master${i}`] = `name=${name},${state}`;
+  const sections = {
+    server: { ...server, fields: () => ({ ...server.fields(node), redis_mode: 'sentinel' }) },
+    clients,
+    stats,
+    cpu,
+    sentinel: { title: 'Sentinel', fields: () => fields },
+  };
+  reply.verbatim(infoText(sections, node, call.textsFrom(1)));
+}
 
 function inCluster(handler: (call: LocalCall, nodes: readonly ProxyAddress[]) => void): LocalCommand {
   return (call) => {
     const { settings, siblings } = call.node;
-    if (settings.values['cluster-protocol']) handler(call, siblings.nodesFor(call.session));
-    else commonClusterHandlers.ASKING(call);
+    if (!settings.values['cluster-protocol']) return commonClusterHandlers.ASKING(call);
+    if (settings.values['tls-port'] === 0 || siblings.admits(call.session))
+      handler(call, siblings.nodesFor(call.session));
   };
 }
 
-function asSentinel(valueOf: (nodes: readonly ProxyAddress[], name: string) => ReplyValue): LocalCommand {
+function asSentinel(valueOf: (call: LocalCall, name: string) => ReplyValue): LocalCommand {
   return (call) => {
-    const { settings, siblings } = call.node;
-    replyValue(
-      call.reply,
-      valueOf(siblings.nodesFor(call.session), call.byteStringsFrom(2)[0] ?? settings.values['sentinel-master-name']),
-    );
+    const { sentinel, siblings } = call.node;
+    if (!siblings.admits(call.session)) return;
+    const name = call.byteStringsFrom(2)[0] ?? sentinel.listedNames[0];
+    sentinel.noteName(name);
+    replyValue(call.reply, valueOf(call, name));
+  };
+}
+
+function otherSentinels({ node: { siblings }, session }: LocalCall): ProxyAddress[] {
+  const [plain, tls] =
+    session.mode === 'sentinel' ? (['sentinel', 'sentinelTls'] as const) : (['plain', 'tls'] as const);
+  return siblings.others.flatMap(
+    (link) => siblings.addressFor(session, link, session.connection.isTls === true ? tls : plain) ?? [],
+  );
+}
+
+function describeMaster(call: LocalCall, name: string): ReplyValue {
+  const { sentinel } = call.node;
+  return {
+    ...monitored(sentinel.masterFor(call.session), name, 'master', otherSentinels(call).length),
+    'role-reported': 'master',
+    'config-epoch': String(sentinel.opinion.choice?.term ?? 0),
   };
 }
 
@@ -69,10 +129,10 @@ function nodeLine({ host, id, isSelf, port }: ProxyAddress, owner: ProxyAddress)
   return `${id} ${host}:${port}@0 ${isSelf ? 'myself,' : ''}${role} 0 0 1 connected${slots}\n`;
 }
 
-function shardMember({ host, id, port }: ProxyAddress, i: number): ReplyValue {
+function shardMember({ host, id, port, ports: { plain = 0, tls = 0 } }: ProxyAddress, i: number): ReplyValue {
   return {
     id,
-    port,
+    ...(tls === 0 ? { port } : { ...(plain !== 0 && { port: plain }), 'tls-port': tls }),
     ip: host,
     endpoint: host,
     role: i === 0 ? 'master' : 'replica',
@@ -85,8 +145,8 @@ function monitored(
   { host, id, port }: ProxyAddress,
   name: string,
   flags: string,
-  { length }: readonly ProxyAddress[],
-): ReplyValue {
+  otherCount: number,
+): Record<string, string> {
   return {
     name,
     ip: host,
@@ -94,7 +154,7 @@ function monitored(
     runid: id,
     flags,
     'num-slaves': '0',
-    'num-other-sentinels': String(length - 1),
+    'num-other-sentinels': String(otherCount),
     quorum: '1',
   };
 }

@@ -13,6 +13,7 @@ import { changeListeners } from '../commands/config';
 import { OWN_HANDLERS } from '../commands/handlers';
 import { LocalCall } from '../commands/local-call';
 import { forgetScripts } from '../commands/scripts';
+import type { Opinion } from '../discovery/card';
 import type { ProxyNode } from '../proxy-node';
 import type { HotKey, HotMeasure } from '../reads/hot-keys';
 import { summedFieldsOf } from '../reports/info';
@@ -31,6 +32,8 @@ export interface WorkerQuestion {
 export interface WorkerChannel {
   /** The number of this worker, from 1 on. No other running worker of the proxy has it. */
   readonly number: number;
+  /** Identifies this run of the proxy. It is the same in all its workers. */
+  readonly proxyId?: string;
   /** Called by `start` before the node listens. */
   join(node: ProxyNode): Promise<void>;
   /** `done` gets the results of `Workers.answer` in the other workers. */
@@ -55,6 +58,7 @@ const ANSWERS = {
   monitorLine: (node: ProxyNode, line: string): void => node.tracing.monitors.send(line),
   monitors: (node: ProxyNode, { isOn, worker }: { isOn: boolean; worker: number }): void =>
     node.tracing.monitors.setElsewhere(worker, isOn),
+  sentinel: (node: ProxyNode, opinion: Opinion): void => node.sentinel.hearWorker(opinion),
   slotRequests: (node: ProxyNode): number[] => [...node.statistics.slotRequests],
   slowLog: (node: ProxyNode, count: number): (SlowEntry & SlowRequest)[] => node.tracing.slowLog.last(count),
 };
