@@ -8,6 +8,8 @@ import { parseCard } from '../../src/proxy/discovery/card';
 import { connectTo, freePort } from '../bin/daemon';
 import { TextClient } from '../net/text-client';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
+import { startStage } from '../mirror/stage';
+import { rounds } from '../rounds';
 import { startPeers, startProxy, type Settings } from './over-tcp';
 
 const HOST = '127.0.0.1';
@@ -132,8 +134,23 @@ test.skipIf(!hasOpenssl).each(['port', 'tls-port'] as const)(
 );
 
 test('what is not a card is ignored', () => {
-  const card = { id: 'a', health: 8, ports: { plain: 1 }, askerHost: null, choice: null, names: [] };
+  const card = { id: 'a', health: 8, ports: { plain: 1 }, isAlone: false, askerHost: null, choice: null, names: [] };
   expect(parseCard(JSON.stringify(card))).toEqual(card);
   for (const change of [{ id: 1 }, { ports: null }, { ports: { tls: 'x' } }, { choice: {} }, { askerHost: 'a b' }])
     expect(parseCard(JSON.stringify({ ...card, ...change }))).toBeNull();
+});
+
+test.runIf(rounds(0, 1))('a lost proxy is followed while no config server answers', async () => {
+  const { config, proxies } = await startStage();
+  const ask = async (i: number) => String(await proxies[i].say('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'x'));
+  const named = await ask(0);
+  expect(await ask(1)).toBe(named);
+  const [master, other] = named.endsWith(`,${proxies[0].port}`) ? proxies : [...proxies].reverse();
+  const jedis = new TextClient(other.port);
+  await jedis.ask('SUBSCRIBE +switch-master', ':1');
+  await config.stop();
+  await expect.poll(() => other.node.mayServe, PATIENTLY).toBe(false);
+  expect(await ask(1)).toBe(named);
+  await master.stop();
+  await jedis.until(`x ${HOST} ${master.port} ${HOST} ${other.port}`);
 });

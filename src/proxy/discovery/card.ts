@@ -34,6 +34,8 @@ export interface Card extends Opinion {
   readonly id: string;
   readonly health: number;
   readonly ports: Ports;
+  /** Whether it has neither config servers nor `siblings`, so that it could not hand its clients on. */
+  readonly isAlone: boolean;
   /** The host by which the proxy knows the one that has asked; null if it does not know it yet. */
   readonly askerHost: string | null;
 }
@@ -46,11 +48,11 @@ export function isWord(text: unknown): text is string {
 /** Returns null for anything that is not a card. */
 export function parseCard(text: string): Card | null {
   try {
-    const { askerHost, choice, health, id, names, ports } = JSON.parse(text) as Card;
+    const { askerHost, choice, health, id, isAlone, names, ports } = JSON.parse(text) as Card;
     const numbers = [health, choice === null ? 0 : choice.term, ...PORT_KINDS.map((kind) => ports[kind] ?? 0)];
     const words = [id, askerHost ?? id, choice === null ? id : choice.id];
     if (!numbers.every(Number.isSafeInteger) || !words.every(isWord)) return null;
-    return { askerHost, choice, health, id, names: names.filter(isWord), ports };
+    return { askerHost, choice, health, id, isAlone: isAlone === true, names: names.filter(isWord), ports };
   } catch {
     return null;
   }

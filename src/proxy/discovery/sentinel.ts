@@ -77,10 +77,12 @@ export class Sentinel {
     const healthOf = (id: string): number => (id === ownId ? this.health : (linkOf(id)?.health ?? GONE));
     for (const name of cards.flatMap(({ names }) => names)) this.noteName(name);
 
-    const heard = [this.choiceOfWorker, ...cards.map(({ choice }) => choice)].filter((each) => each !== null);
+    const mutual = cards.filter(({ isAlone }) => !isAlone);
+    const heard = [this.choiceOfWorker, ...mutual.map(({ choice }) => choice)].filter((each) => each !== null);
     let choice = bestOf([this.choice, ...heard.filter(({ id }) => healthOf(id) !== GONE)]);
     if (choice === null || healthOf(choice.id) <= 0) {
-      const ids = [ownId, ...cards.map(({ id }) => id)].sort();
+      const ids = [ownId, ...mutual.map(({ id }) => id)].sort();
+      for (const { id, isAlone } of cards) if (isAlone) ids.push(id);
       const id = ids.find((each) => healthOf(each) >= HEALTHY && (linkOf(each)?.failures ?? 0) === 0);
       // A newcomer that has not reached the master yet must not outvote the others.
       const firstTerm = heard.length > 0 ? 0 : 1;

@@ -161,6 +161,7 @@ export class Siblings {
       id: this.ownId,
       health: sentinel.health,
       ports: ownPorts(this.node),
+      isAlone: !this.node.isFollower && this.links.size === 0,
       askerHost: asker?.host ?? null,
       ...sentinel.opinion,
     };
