@@ -42,6 +42,8 @@ export const CONTROL_WORDS = {
   'databases move': command('DATABASES MOVE', 'via', 'clear'),
   'databases divide': command('DATABASES DIVIDE'),
   'databases forget': command('DATABASES FORGET'),
+  'common list': command('COMMON LIST'),
+  'common unset': command('COMMON UNSET'),
   'users list': command('USER LIST'),
   'users set': command('USER SET'),
   'users delete': command('USER DELETE'),

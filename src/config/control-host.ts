@@ -90,6 +90,8 @@ export interface ServerLinkEvents {
 export type ServerDialer = (
   address: { readonly host: string; readonly port: number },
   events: ServerLinkEvents,
+  /** With `latin1`, the texts of commands and replies have one character per byte. */
+  encoding?: 'latin1',
 ) => ServerLink;
 
 export interface ControlHost {
@@ -183,6 +185,8 @@ export interface ControlParts {
   readonly moves?: MoveDriver;
   /** @internal Without it, the modes of databases are refused. */
   readonly modes?: ModeDriver;
+  /** Without it, no server gets the common settings and libraries. */
+  readonly common?: { awaitSupply(memberId: string | null, done: () => void): void };
   /** All parts, in the order in which they are started and notified. */
   readonly all: readonly ControlPart[];
 }

@@ -4,6 +4,7 @@
  * They are notified in this order: the monitor first, then the lease manager, then the failover driver and the
  * reconciler, which rely on both.
  */
+import { CommonKeeper } from './common/keeper';
 import type { ControlHost, ControlParts } from './control-host';
 import { ModeDriver } from './databases/driver';
 import { DualWriteDriver } from './dual-write/driver';
@@ -22,6 +23,7 @@ export function controlParts(host: ControlHost): ControlParts {
   const dualWrite = new DualWriteDriver(host, leases);
   const moves = new MoveDriver(host, monitor, leases);
   const modes = new ModeDriver(moves.context);
+  const common = new CommonKeeper(host, monitor);
   return {
     monitor,
     leases,
@@ -29,6 +31,7 @@ export function controlParts(host: ControlHost): ControlParts {
     dualWrite,
     moves,
     modes,
-    all: [monitor, leases, driver, reconciler, dualWrite, moves, modes],
+    common,
+    all: [monitor, leases, driver, reconciler, dualWrite, moves, modes, common],
   };
 }

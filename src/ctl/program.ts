@@ -56,6 +56,7 @@ const PARENTS: Readonly<Record<string, string>> = {
   nodes: 'data nodes, and their health',
   proxies: 'proxies that follow the view',
   users: 'users of the proxies',
+  common: 'settings and function libraries of all servers',
   dualwrite: 'moving in from another Redis, or out to one',
   failover: 'changes of master',
   settings: 'settings of the cluster',

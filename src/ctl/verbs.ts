@@ -48,6 +48,8 @@ export const VERBS: readonly Verb[] = [
   read('users list', '', 'the users of the proxies'),
   change('users set', '<name> <rules...>', 'create or change a user, with the rules of ACL SETUSER after --'),
   change('users delete', '<name>', 'delete a user and close its clients'),
+  read('common list', '', 'the settings and function libraries that all servers get'),
+  change('common unset', '<kind> <name>', 'forget a setting or a library; the servers keep what they have'),
   IMPORT_VERB,
   read('dualwrite show', '', 'mode, lag, and the last verification'),
   long('dualwrite start', '', 'begin to move all data from or to another Redis; needs a cache-mirror', {

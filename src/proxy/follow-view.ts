@@ -2,7 +2,7 @@
  * What a new view means for the parts of a proxy, and for the commands and writes of its clients.
  */
 import { SLOT_COUNT, type ClusterView, type DualWrite, type SlotId } from '../slots';
-import { copyFunctions } from './commands/scripts';
+import { copyFunctions } from './commands/functions';
 import { noteLostWrites } from './commands/wait';
 import type { ProxyNode } from './proxy-node';
 import { groupBitOf, mayHaveFailedOver } from './servers/backend';
@@ -38,6 +38,7 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   if (layout === backends.layout) return;
   node.tracing.tracking.invalidateAll();
   noteMoves(node, before, view);
+  if (view.common.some(({ kind }) => kind === 'library')) return;
   const source = formerOwners.map((id) => view.group(id)?.master).find(Boolean);
   for (const { group, member } of backends.owners(2))
     if (source && !formerOwners.includes(group.id) && !before.moves.some(({ target }) => target === group.id))

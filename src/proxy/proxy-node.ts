@@ -32,6 +32,7 @@ import { Pause } from './clients/pause';
 import { Session } from './clients/session';
 import { HANDLING_BY_NAME } from './commands/handlers';
 import { ScriptCache } from './commands/script-cache';
+import { commonStoreOf, type CommonStore } from './common/store';
 import { ControlPlaneClient } from './control-plane-client';
 import { DeprecatedProxyNode } from './deprecated';
 import { Sentinel } from './discovery/sentinel';
@@ -109,6 +110,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly external: ExternalServer = new ExternalServer(this);
   /** @internal */ readonly dial: Dial;
   /** @internal */ readonly scripts = new ScriptCache();
+  /** @internal */ readonly common: CommonStore;
   /** @internal */ readonly users: Users;
   /** @internal */ readonly hotKeys: HotKeys;
   /** @internal */ readonly tracing: {
@@ -164,6 +166,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.controlPlane = settings.values['config-servers'].length > 0 ? new ControlPlaneClient(this, dialConfig) : null;
     this.outputBytesMax = settings.values['client-output-limit'];
     settings.onChange('client-output-limit', (bytes) => (this.outputBytesMax = bytes));
+    this.common = commonStoreOf(this, dialConfig);
     this.users = new Users(this);
     this.hotKeys = new HotKeys(this);
     this.tracing = { monitors: new Monitors(this), slowLog: new SlowLog(this), tracking: new Tracking(this) };
@@ -272,6 +275,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.fixedModes.stop();
     this.replicas.stop();
     this.external.stop();
+    this.common.stop();
     this.backends.close();
     for (const link of [...this.pinned.all, ...this.sideLinks.all]) link.close();
     const { controlPlane } = this;

@@ -6,6 +6,7 @@
  * they are consistent. Unknown properties are ignored, so that an older proxy can follow a newer
  * control plane. Any fault raises a CacheError BAD_VIEW that names the path of the value.
  */
+import { COMMON_ENTRIES_MAX, COMMON_KINDS, type CommonEntry } from './common';
 import { CROSS_SLOT_USES, DATABASE_MODES, type DatabaseEntry, type DatabaseMode } from './databases';
 import { DUAL_WRITE_MODES, DUAL_WRITE_PHASES, type DualWrite } from './dual-write';
 import type { Departure, Leftovers, SlotMove } from './moves';
@@ -42,6 +43,7 @@ export interface ViewParts {
   readonly databases?: readonly DatabaseEntry[];
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users?: readonly string[];
+  readonly common?: readonly CommonEntry[];
   readonly dualWrite?: DualWrite | null;
   /**
    * The owners of held slots. They are not in `slots`, so that a proxy that cannot hold slots refuses their commands,
@@ -72,6 +74,7 @@ export function readViewParts(source: unknown): ViewParts {
     rules: texts(view['rules'], 'rules'),
     braceRules: texts(view['braceRules'], 'braceRules'),
     databases: list(view['databases'] ?? [], 'databases', DATABASE_ENTRIES_MAX).map(readDatabase),
+    common: list(view['common'] ?? [], 'common', COMMON_ENTRIES_MAX).map(readCommon),
     users: texts(view['users'], 'users'),
     dualWrite: view['dualWrite'] === undefined ? null : readDualWrite(record(view['dualWrite'], 'dualWrite')),
     held: list(view['held'] ?? [], 'held', SLOT_COUNT).map(readRange),
@@ -135,6 +138,17 @@ function readDatabase(value: unknown, index: number): DatabaseEntry {
     }),
     ...(examples.length > 0 && { uses: Object.fromEntries(examples) }),
     ...(mayDivide === true && { mayDivide }),
+  };
+}
+
+function readCommon(entry: unknown, index: number): CommonEntry {
+  const path = `common[${index}]`;
+  const { kind, name, value, version } = record(entry, path);
+  return {
+    kind: COMMON_KINDS.find((each) => each === kind) ?? refuse(`${path} has an unknown kind`),
+    name: text(name, `${path}.name`),
+    value: text(value, `${path}.value`),
+    version: number(version, `${path}.version`),
   };
 }
 

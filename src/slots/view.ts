@@ -18,6 +18,7 @@
  *
  * If a change would violate these rules, it is refused with a CacheError BAD_VIEW that gives the reason.
  */
+import type { CommonEntry } from './common';
 import { DatabaseModes } from './databases';
 import { externalGroupOf, type DualWrite } from './dual-write';
 import {
@@ -69,6 +70,8 @@ export class ClusterView {
   readonly soleOwner: Group | null;
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users: readonly string[];
+  /** The settings and libraries of all servers, in the order of their last changes. */
+  readonly common: readonly CommonEntry[];
   readonly dualWrite: DualWrite | null;
   /** The external server of the dual write. It is not among `groups`. */
   readonly external: Group | null;
@@ -102,6 +105,7 @@ export class ClusterView {
     this.rules = new SlotRules(rules?.map((rule) => (parts.braceRules?.includes(rule) ? coveringBraces(rule) : rule)));
     this.databases = new DatabaseModes(parts.databases);
     this.users = users;
+    this.common = parts.common ?? [];
     this.groups = Object.freeze(groups.map(makeGroup).sort((a, b) => a.id - b.id));
     const groupByMember = new Map<string, GroupId>();
     for (const group of this.groups) {
@@ -161,6 +165,7 @@ export class ClusterView {
       ...(this.rules.texts.length > 0 ? { rules: this.rules.texts } : {}),
       ...(this.databases.entries.length > 0 ? { databases: this.databases.entries } : {}),
       ...(this.users.length > 0 ? { users: this.users } : {}),
+      ...(this.common.length > 0 ? { common: this.common } : {}),
       ...(this.dualWrite === null ? {} : { dualWrite: this.dualWrite }),
       ...(this.moves.length > 0 ? { moves: this.moves } : {}),
       ...(this.leftovers.length > 0 ? { leftovers: this.leftovers } : {}),

@@ -2,6 +2,18 @@
  * views: how proxies and data nodes follow the control plane. They keep a connection to a config server, get new
  * views over it, and renew their lease.
  */
+export {
+  commandToGive,
+  COMMON_BYTES_MAX,
+  commonEntryOf,
+  commonKeyOf,
+  entryValueOf,
+  Inventory,
+  mayBeCommon,
+  pairsOf,
+  type CommonName,
+  type CommonValue,
+} from './common-values';
 export { ConfigConnection, type Connect, type Words } from './config-connection';
 export { expectationOf } from './expectation';
 export { Lease } from './lease';

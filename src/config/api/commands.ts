@@ -32,6 +32,7 @@ import {
 import { isMoveSetting, type ClusterSettingName } from '../state/cluster-settings';
 import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status';
 import { DATABASE_COMMANDS } from '../databases/commands';
+import { COMMON_COMMANDS } from '../common/commands';
 import { DUAL_WRITE_COMMANDS } from '../dual-write/commands';
 import { changeMoves, MOVE_COMMANDS } from '../moves/commands';
 import { RECOVER_COMMAND } from '../recovery/request';
@@ -156,6 +157,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   ...MOVE_COMMANDS,
   ...DATABASE_COMMANDS,
   ...PROXY_RULE_COMMANDS,
+  ...COMMON_COMMANDS,
   ...DUAL_WRITE_COMMANDS,
   'NODE LIST': {
     usage: '',

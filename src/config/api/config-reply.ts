@@ -52,6 +52,7 @@ export type Operation =
   | { readonly does: 'dual-write'; readonly request: DualWriteRequest }
   | { readonly does: 'moves'; readonly request: MoveRequest }
   | { readonly does: 'recover'; readonly request: RecoveryRequest }
+  | { readonly does: 'await-common'; readonly memberId: string | null }
   | { readonly does: 'accept-node'; readonly memberId: string; readonly isForced: boolean }
   | { readonly does: 'add-config'; readonly member: ConfigMember }
   | { readonly does: 'remove-config'; readonly id: number }

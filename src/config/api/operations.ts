@@ -94,6 +94,11 @@ export class Operations {
           propose: (command, done) => this.propose(command, by, requestId, done),
           answered,
         });
+      case 'await-common': {
+        const { common } = this.host.parts;
+        const done = (): void => answered({ kind: 'value', value: this.host.state.view.version });
+        return common === undefined ? done() : common.awaitSupply(operation.memberId, done);
+      }
       case 'accept-node':
         return this.acceptNode(operation, by, requestId, answered);
       case 'add-config':

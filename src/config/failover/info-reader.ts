@@ -31,6 +31,7 @@ export interface NodeInfo {
   readonly duty: string;
   /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
   readonly replicationError: string;
+  readonly hasLibraries: boolean;
   /** `maxBytes` is 0 without a limit. */
   readonly memory: { readonly usedBytes: number; readonly maxBytes: number; readonly evicts: boolean };
 }
@@ -77,6 +78,7 @@ export function readInfo(text: string): NodeInfo | null {
     renewedMsAgo: renewedMsAgo < 0 ? Infinity : renewedMsAgo,
     duty: word('slotcache_duty'),
     replicationError: word('slotcache_replication_error'),
+    hasLibraries: number('number_of_libraries', 0) > 0,
     memory,
   };
 }

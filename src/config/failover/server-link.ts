@@ -22,7 +22,7 @@ export interface ServerAccess {
 
 /** The dialer for real data nodes. */
 export function serverDialer(world: World, access: ServerAccess): ServerDialer {
-  return (address, events) => new TcpServerLink(world, access, address, events);
+  return (address, events, encoding) => new TcpServerLink(world, access, address, events, encoding === 'latin1');
 }
 
 class TcpServerLink implements ServerLink {
@@ -34,9 +34,10 @@ class TcpServerLink implements ServerLink {
     private readonly access: ServerAccess,
     address: Address,
     private readonly events: ServerLinkEvents,
+    private readonly isBinary: boolean,
   ) {
     const closed = (error: Error | null): void => this.lost(error);
-    Client.connect(address, world.timers, { closed }, {}, access.tls, networkOf(world)).then(
+    Client.connect(address, world.timers, { closed }, { binary: isBinary }, access.tls, networkOf(world)).then(
       (client) => this.connected(client, address),
       (error: Error) => this.lost(error),
     );
@@ -47,7 +48,8 @@ class TcpServerLink implements ServerLink {
       done(new CacheError('CLOSED', 'the connection is not open'));
       return;
     }
-    this.client.command(...words).then((reply) => done(plain(reply)), done);
+    const args = this.isBinary ? words.map((word) => Buffer.from(word, 'latin1')) : words;
+    this.client.command(...args).then((reply) => done(plain(reply)), done);
   }
 
   close(): void {
@@ -87,6 +89,7 @@ class TcpServerLink implements ServerLink {
 /** Converts a reply to plain data. Types that only RESP3 has cannot occur on a RESP2 connection. */
 function plain(reply: Reply): LinkReply | Error {
   if (reply === null || typeof reply === 'string' || reply instanceof Error) return reply;
+  if (Buffer.isBuffer(reply)) return reply.toString('latin1');
   if (Array.isArray(reply)) return reply.map((item) => textOf(plain(item)));
   if (reply instanceof Map || reply instanceof Set || reply instanceof PushReply) {
     return new CacheError('PROTOCOL', 'a RESP3 reply on a RESP2 connection');

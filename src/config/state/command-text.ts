@@ -6,6 +6,7 @@
 import { decodeUtf8, sum } from '../../base';
 import { parseSlots, type ClusterView, type SlotMove } from '../../slots';
 import { databaseCommandText, isDatabaseCommand } from '../databases/records';
+import { commonCommandText } from '../common/changes';
 import { isMoveCommand, type MoveCommand } from '../moves/records';
 import type { ConfigCommand } from './records';
 
@@ -42,6 +43,8 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return ['SLOTS SET-RULES', ...command.rules].join(' ') + forceWord(command.force);
     case 'set-dual-write':
       return `DUALWRITE ${command.text}`;
+    case 'set-common':
+      return commonCommandText(command);
     case 'set-user':
       return `USER ${command.after === '' ? 'DELETE' : 'SET'} ${decodeUtf8(command.name)}`;
     case 'register-worker':

@@ -61,6 +61,7 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   recover: true,
   'set-slot-rules': true,
   'set-user': true,
+  'set-common': true,
   'set-dual-write': true,
   'register-worker': true,
   'name-cluster': true,

@@ -24,7 +24,11 @@ export const LEVEL = 1;
  */
 export const FOUNDERS = 'the founders';
 
-const COMMAND_LEVELS: Partial<Record<ConfigCommand['does'], number>> = { 'confirm-members': 1, recover: 1 };
+const COMMAND_LEVELS: Partial<Record<ConfigCommand['does'], number>> = {
+  'confirm-members': 1,
+  'set-common': 1,
+  recover: 1,
+};
 const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['busy-limit-ms', 1],
   ['unwritable-after-ms', 1],

@@ -250,6 +250,16 @@ export type ConfigCommand =
       readonly after: DualWrite | null;
       readonly text: string;
     }
+  /** Keeps a setting or library for all servers. Level 1. */
+  | {
+      readonly does: 'set-common';
+      readonly kind: 'setting' | 'library';
+      readonly name: string;
+      /** The value or the code; '' for a deleted library; null to forget the entry. */
+      readonly content: string | null;
+      /** An entry that has changed after the view with this version stays as it is. */
+      readonly unchangedSince?: number;
+    }
   /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
   | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }
   /** Takes the id, settings, version and groups of a lost control plane. Refused if there are groups. Level 1. */

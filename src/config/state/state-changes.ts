@@ -14,6 +14,7 @@ import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '..
 import { ClusterView, spread } from '../../slots';
 import { checkAgainstModeChanges, viewChangedBy } from '../databases/changes';
 import { isDatabaseCommand, type DatabaseCommand } from '../databases/records';
+import { setCommon } from '../common/changes';
 import { checkAgainstMoves, movesChangedBy, withoutDivisions, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
@@ -42,6 +43,7 @@ const CONFIG_ID_MAX = 4294967295;
  * @throws CacheError BAD_VIEW if the command is refused; the message has the reason
  */
 export function changedBy(state: StateParts, command: ConfigCommand, atMs: number): Changes {
+  if (command.does === 'set-common') return setCommon(state, command);
   if (isDatabaseCommand(command)) {
     const view = viewChangedBy(state, command);
     return state.moves === undefined ? { view } : withoutDivisions(state, { view, moves: state.moves }, atMs);
@@ -55,7 +57,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
 
 function directChangesBy(
   state: StateParts,
-  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand>,
+  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | Command<'set-common'>>,
   atMs: number,
 ): Changes {
   const { view } = state;

@@ -42,6 +42,7 @@ export function stateJson(state: StateParts): object {
     configs: state.configs,
     requests: Array.from(state.requests, ([id, outcome]) => ({ id, outcome })),
     moves: state.moves,
+    libraries: state.libraries,
   };
 }
 
@@ -88,6 +89,9 @@ export function readState(text: string, initial: StateParts): StateParts {
       (each) => each.text('id'),
       (each) => each.text('outcome'),
     ),
+    libraries: fields.has('libraries')
+      ? fields.items('libraries').map((each) => ({ name: each.text('name'), code: each.text('code') }))
+      : undefined,
     moves: fields.has('moves') ? readMoveState(fields.fields('moves')) : undefined,
   };
 }

@@ -59,6 +59,8 @@ export interface StateParts {
   readonly requests: ReadonlyMap<string, string>;
   /** Missing until the first command for moves, which older config servers do not know. */
   readonly moves?: MoveState | undefined;
+  /** The code of the libraries in `view.common`, with one character per byte. */
+  readonly libraries?: readonly { readonly name: string; readonly code: string }[] | undefined;
 }
 
 /** Limits for remembered events, reports, and requests. */

@@ -64,6 +64,7 @@ export class ConfigState implements StateParts {
   readonly configs: StateParts['configs'];
   readonly requests: StateParts['requests'];
   readonly moves: StateParts['moves'];
+  readonly libraries: StateParts['libraries'];
 
   constructor(parts: StateParts) {
     this.view = parts.view;
@@ -81,6 +82,7 @@ export class ConfigState implements StateParts {
     this.configs = parts.configs;
     this.requests = parts.requests;
     this.moves = parts.moves;
+    this.libraries = parts.libraries;
   }
 
   /**

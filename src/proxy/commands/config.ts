@@ -1,36 +1,106 @@
 /**
  * CONFIG is about the proxy. But applications and tools also use a few settings of the servers, such as
- * `notify-keyspace-events`. Those that `server-settings` names are read from one master, and set at all members, so
- * that they outlast a failover.
+ * `notify-keyspace-events`. Those that `server-settings` names are read from one master, and set at all members. They
+ * are kept for members that are away or come later (../common/store.ts).
  */
-import { ascii, globMatch } from '../../base';
+import { ascii, encodeUtf8, globMatch, isGlob } from '../../base';
+import { replyBulk } from '../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../net';
+import type { Member } from '../../slots';
+import { mayBeCommon, pairsOf, type CommonValue } from '../../views';
 import { reencode } from '../clients/well-formed';
+import { tell } from '../common/server-requests';
 import type { ProxyNode } from '../proxy-node';
-import { isError } from '../servers/replies';
+import { elementsOf, errorLine, errorTextOf, isError } from '../servers/replies';
 import { toAnyGroup } from './fan-out';
 import type { LocalCommand } from './local-call';
 
 /** Job queues and redis-benchmark check these. */
 const ALWAYS_READABLE = ['appendonly', 'maxmemory', 'maxmemory-policy', 'save'];
+/** How long other members are awaited after one has judged a setting. */
+const STRAGGLER_MS_MAX = 500;
+/** These errors say nothing about the setting. */
+const AWAY = /^(?:CLUSTERDOWN|UNKNOWNOUTCOME|LOADING|BUSY|MASTERDOWN) /;
 
 export function orGetFromServer(own: LocalCommand): LocalCommand {
-  return (call) =>
-    call.textsFrom(2).every((name) => isOfServers(call.node, name, ALWAYS_READABLE)) ? toAnyGroup(call) : own(call);
+  return (call) => {
+    const { node, reply, session } = call;
+    const patterns = call.textsFrom(2);
+    const isShown = (name: string): boolean => isOfServers(node, name, ALWAYS_READABLE);
+    if (patterns.every(isShown)) return toAnyGroup(call);
+    const asked = patterns.filter((pattern) => isShown(pattern) || isGlob(Buffer.from(pattern)));
+    const master = node.backends.any(reply.protocol);
+    if (asked.length === 0 || master === null) return own(call);
+    if (!session.passesBarrier()) return;
+    const ownWords = elementsOf(call.capture(own));
+    session.beginTask();
+    // Redis 6 takes one pattern at a time. If the server does not answer, the proxy's own settings are still shown.
+    const questions = asked.map((pattern) => tell(node, master.member, ['CONFIG', 'GET', encodeUtf8(pattern)]));
+    void Promise.all(questions).then((replies) => {
+      const found = new Map(replies.flatMap(pairsOf).filter(([name]) => isShown(name)));
+      session.endTask((writer) => {
+        writer.map(ownWords.length / 2 + found.size);
+        for (const word of ownWords) writer.raw(word);
+        for (const word of [...found].flat()) replyBulk(writer, word);
+      });
+    });
+  };
 }
 
 export function orSetAtServers(own: LocalCommand): LocalCommand {
   return (call) => {
     const { args, node, session } = call;
-    if (!call.textsFrom(2).every((name, i) => i % 2 === 1 || isOfServers(node, name, []))) return own(call);
+    const pairs = call.textsFrom(2);
+    const names = pairs.filter((_, i) => i % 2 === 0);
+    if (!names.every((name) => isOfServers(node, name, []))) return own(call);
     if (!session.passesBarrier()) return;
+    const values = names
+      .map((name, i): CommonValue => ({
+        kind: 'setting',
+        name: name.toLowerCase(),
+        content: encodeUtf8(pairs[2 * i + 1] ?? ''),
+      }))
+      .filter(mayBeCommon);
+    const refusal = node.common.refusalOf(values);
+    if (refusal !== null) return session.refuse(refusal);
     session.beginTask();
-    const members = node.router.view.groups.flatMap((group) => group.members);
-    node.sideLinks.askEach(members, reencode(args), (replies) => session.endTask(replies.find(isError) ?? replies[0]));
+    const needsAll = !node.common.isActive || values.length < names.length;
+    void setAtMembers(node, reencode(args), needsAll).then(async ({ holders, reply }) => {
+      const error = isError(reply) ? null : await node.common.keep(values, holders);
+      session.endTask(error === null ? reply : errorLine(error));
+    });
   };
 }
 
-/** A name with wildcards could match more at the server, so it is the proxy's. */
+/** @param needsAll whether it is an error if a member is away, because it would never get the setting */
+async function setAtMembers(
+  node: ProxyNode,
+  message: Uint8Array,
+  needsAll: boolean,
+): Promise<{ holders: Member[]; reply: Buffer }> {
+  const members = node.router.view.groups.flatMap((group) => group.members);
+  const holders: Member[] = [];
+  const replies: Buffer[] = [];
+  if (members.length === 0) return { holders, reply: errorLine(node.noOwner) };
+  await new Promise<void>((resolve) => {
+    for (const member of members) {
+      node.sideLinks.controlOf(member).request(message, (reply) => {
+        replies.push(reply);
+        if (!isError(reply)) holders.push(member);
+        if (replies.length === members.length) resolve();
+        else if (!needsAll && !isAway(reply)) node.world.timers.after(STRAGGLER_MS_MAX, resolve);
+      });
+    }
+  });
+  const counted = replies.filter((reply) => needsAll || !isAway(reply));
+  return { holders: [...holders], reply: counted.find(isError) ?? counted.at(0) ?? replies[0] };
+}
+
+function isAway(reply: Buffer): boolean {
+  return AWAY.test(errorTextOf(reply));
+}
+
+/** A name with wildcards could match more at the server, so it is never passed on as it is. */
 function isOfServers({ settings }: ProxyNode, name: string, more: readonly string[]): boolean {
   if (!/^[\w-]{1,100}$/.test(name) || settings.canonicalName(name) !== null) return false;
   return [...settings.values['server-settings'], ...more].some((pattern) =>

@@ -1,12 +1,12 @@
 /**
  * Scripts and functions. A call runs where its keys are. Loading and deleting goes to all masters.
  */
-import { replyTypes, type ReplyWriter } from '../../resp';
-import type { Member } from '../../slots';
+import type { ReplyWriter } from '../../resp';
 import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
-import { contentOf, elementsOf, errorTextOf, integerOf, isError } from '../servers/replies';
+import { elementsOf, errorTextOf, integerOf, isError } from '../servers/replies';
 import { admitsAll, ask, askAll, unlessError } from './fan-out';
+import { functionCommands } from './functions';
 import { afterBarrier, type LocalCall, type LocalCommands } from './local-call';
 import type { PartReplies } from './merge';
 import { digestIn } from './script-cache';
@@ -33,11 +33,8 @@ const toBusyServer = afterBarrier(({ args, node, session }) => {
 });
 
 export const scriptCommands: LocalCommands = {
-  'FUNCTION DELETE': changeFunctions,
-  'FUNCTION FLUSH': changeFunctions,
+  ...functionCommands,
   'FUNCTION KILL': toBusyServer,
-  'FUNCTION LOAD': changeFunctions,
-  'FUNCTION RESTORE': changeFunctions,
   'SCRIPT KILL': toBusyServer,
 
   'SCRIPT EXISTS'({ args, node, reply, session, spec }) {
@@ -77,27 +74,4 @@ function mergeExistence(parts: PartReplies, reply: ReplyWriter): void {
   const lists = parts.map(elementsOf);
   reply.array(lists[0].length);
   for (const i of lists[0].keys()) reply.integer(Number(lists.every((list) => integerOf(list[i]) === 1)));
-}
-
-function changeFunctions({ node, reply: { protocol }, session }: LocalCall): void {
-  const masters = node.backends.owners(protocol);
-  ask(session, masters, (parts, reply) => {
-    const failed = masters.filter((_, i) => isError(parts[i])).map(({ group }) => group.id);
-    if (failed.length === 0 || failed.length === parts.length) reply.raw(parts[0]);
-    else
-      reply.error(`${errorTextOf(parts.find(isError)!)} (in groups ${failed.join(', ')}; the others have succeeded)`);
-  });
-}
-
-/** Functions are stored with the data, so a group that gets its first slots lacks them. */
-export function copyFunctions({ sideLinks, world }: ProxyNode, from: Member, to: Member): void {
-  sideLinks.controlOf(from).request(['FUNCTION', 'DUMP'], (dump) => {
-    // Redis 6 has no functions.
-    if (dump[0] !== replyTypes.BULK) return;
-    sideLinks.controlOf(to).request(['FUNCTION', 'RESTORE', contentOf(dump)], (reply) => {
-      // Another proxy may have been faster.
-      if (isError(reply) && !reply.includes('already exists'))
-        world.log('warning', `Functions could not be copied to ${to.id}: ${errorTextOf(reply)}`);
-    });
-  });
 }

@@ -213,6 +213,15 @@ export class Backend extends Pipeline implements LinkOwner {
   opened(): void {
     assert(this.link !== null && this.state !== 'closed', 'a link that was given up does not open');
     this.endTimer();
+    const { link, member } = this;
+    // The server may have restarted without its settings and libraries.
+    const supplied = member.role === 'master' ? this.node.common.supply(member) : null;
+    if (supplied === null) this.beginService();
+    else void supplied.then(() => this.link === link && this.beginService());
+  }
+
+  private beginService(): void {
+    this.node.beginTurn();
     if (this.failures > 0) this.node.world.log('notice', `Server ${this.id} is reachable again`);
     this.failures = 0;
     this.failure = '';

@@ -17,7 +17,7 @@
  * and then becomes a replica, which discards them. Writes of clients run, and are acknowledged, only under a lease
  * (LeaseGuard).
  */
-import { isFailpointOn } from '../../base';
+import { decodeUtf8, isFailpointOn } from '../../base';
 import { addressOf, networkOf, type ReplyHandler } from '../../net';
 import type { Reply } from '../../resp';
 import { GROUP_NONE, type ClusterView } from '../../slots';
@@ -277,6 +277,10 @@ export class ControlPlaneClient implements ViewFollower {
     const { version } = view;
     const state = view.group(this.group)?.state ?? 'serving';
     this.viewVersion = Math.max(this.viewVersion, version);
+    // The leader sends these settings too, but keys may expire as soon as this node has a role.
+    if (this.newestView === null)
+      for (const { kind, name, value } of view.common)
+        if (kind === 'setting') this.node.settings.change([name, decodeUtf8(value)], false);
     if (version > this.knownVersion()) this.newestView = view;
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
     this.groupLease.follow(this.tenure, this.newestView);

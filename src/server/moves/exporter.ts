@@ -221,7 +221,9 @@ export class Exporter implements PacedJob {
     const { closedHold, move, moves, node } = this;
     const { functions } = node.persistence;
     // Functions are stored with the data, and proxies load them only into groups that own slots.
-    if (functions.length > 0 && moves.view.slotsOf(move.target).length === 0)
+    // The target may have libraries that were deleted since, but a stock server may not know the command.
+    const takesFunctions = functions.length > 0 || moves.view.group(move.target)?.engine === 'slotcache';
+    if (takesFunctions && moves.view.slotsOf(move.target).length === 0)
       copy.write(encodeCommand(['FUNCTION', 'RESTORE', payloadOfLibraries(functions, false), 'FLUSH']));
     copy.sealSent = closedHold;
     copy.isConfirming = false;
