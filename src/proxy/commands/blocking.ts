@@ -2,12 +2,13 @@
  * Blocking commands. Each waits on a pinned connection.
  *
  * If the server has certainly unblocked or refused the command, it is sent again with the time that is left. If the
- * connection is lost, only a read is: a write may have taken an element, and its client must learn of that. An element
- * that arrives for a client that has just disconnected is put back.
+ * connection is lost, a write may have taken an element, so it is sent again only if the next master says that it has not.
+ * An element that arrives for a client that has just disconnected is put back.
  */
 import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn, stringOfBytes } from '../../base';
 import { timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';
 import { BatchedCommand, replyTypes, type CommandArgument, type ReceivedCommand } from '../../resp';
+import type { Group } from '../../slots';
 import type { BlockingTask, Session } from '../clients/session';
 import { argumentsOf } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
@@ -55,6 +56,8 @@ class BlockedCommand implements BlockingTask {
   private attempts = 0;
   /** Attempts in a row that a server has refused. */
   private refusals = 0;
+  /** After a lost connection: the group in the only epoch that is known to lack this write, and the error for others. */
+  private lost: { readonly absentIn: Group; readonly error: Buffer } | null = null;
   /** CLIENT UNBLOCK sets it. */
   private unblocked: { readonly error: string | null } | null = null;
 
@@ -89,7 +92,7 @@ class BlockedCommand implements BlockingTask {
     const { node, session } = this;
     node.pinned.acquire(session, this.locate, (link) => {
       if (session.blocked !== this) return typeof link === 'string' || node.pinned.release(link);
-      return typeof link === 'string' ? session.endTask(errorLine(link)) : this.send(link);
+      return typeof link === 'string' ? session.endTask(this.lost?.error ?? errorLine(link)) : this.send(link);
     });
   }
 
@@ -106,7 +109,11 @@ class BlockedCommand implements BlockingTask {
   }
 
   private send(link: PinnedLink): void {
-    const { spec, words } = this;
+    const { lost, node, spec, words } = this;
+    if (lost !== null && (link.group.id !== lost.absentIn.id || link.group.epoch !== lost.absentIn.epoch)) {
+      node.pinned.release(link);
+      return this.session.endTask(lost.error);
+    }
     if (this.attempts++ > 0 && this.untilMs < Infinity) {
       // Some versions of Redis round 0.001 s down to 0, which means no timeout.
       const leftMs = Math.max(2, Math.ceil(this.untilMs - this.node.beginTurn()));
@@ -115,7 +122,8 @@ class BlockedCommand implements BlockingTask {
     if (spec.name === 'XREAD') this.resolveLastIds(link);
     this.link = link;
     link.isBlocked = true;
-    link.request(words, (reply) => this.answered(link, reply));
+    if (spec.isWrite) node.retries.write(link, words, (reply, absentIn) => this.answered(link, reply, absentIn));
+    else link.request(words, (reply) => this.answered(link, reply, null));
   }
 
   /** Replaces each `$` for later attempts, which would otherwise miss the entries in between. */
@@ -131,11 +139,13 @@ class BlockedCommand implements BlockingTask {
     }
   }
 
-  private answered(link: PinnedLink, reply: Buffer): void {
+  private answered(link: PinnedLink, reply: Buffer, absentIn: Group | null): void {
     const { node, session } = this;
     const error = errorTextOf(reply);
+    if (!NOT_RUN.test(error)) this.lost = absentIn === null ? null : { absentIn, error: reply };
     this.refusals = error !== '' && !link.isClosed ? this.refusals + 1 : 0;
     const mayRepeat =
+      absentIn !== null ||
       (link.isClosed && (!this.spec.isWrite || NOT_RUN.test(error) || isFailpointOn('blocked-write-repeated'))) ||
       (link.isRetired && isNull(reply)) ||
       mayPass(node, error, this.refusals);

@@ -23,6 +23,7 @@ import { isWellFormed, reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import { placesOf, type Place } from '../routing/places';
 import type { Backend } from '../servers/backend';
+import { mayPublish } from '../servers/outcomes';
 import type { Locator, PinnedLink } from '../servers/pinned-pool';
 import { elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { NOT_RUN } from '../servers/retries';
@@ -170,9 +171,10 @@ export class Transaction {
     session.beginTask();
     link.begin(database);
     for (const message of [MULTI, ...part.prepare(link)]) link.request(message, (answer) => part.noteCause(answer));
-    link.request(EXEC, (result) => {
+    node.retries.write(link, EXEC, (result, absentIn) => {
       node.pinned.release(link);
-      this.endTask(part, node.isFollower && part.isRefusal(result) ? null : result);
+      const isAbsent = absentIn !== null && !part.steps.some(({ spec, args }) => mayPublish(node, spec, args));
+      this.endTask(part, isAbsent || (node.isFollower && part.isRefusal(result)) ? null : result);
       for (const { spec, args } of part.steps) node.tracing.tracking.afterPinned(session, spec, args);
     });
     link.select(database, this.database !== null);

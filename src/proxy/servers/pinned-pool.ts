@@ -10,7 +10,7 @@ import type { Session } from '../clients/session';
 import { tooManyPinned, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { mayHaveFailedOver, type Backend } from './backend';
-import { epochOf, IDENTIFY, loginOf, routedOf } from './link';
+import { epochOf, IDENTIFY, loginOf, numberingOf, routedOf } from './link';
 import { afterAwake, mayBeBusy } from './patience';
 import { integerOf, isError } from './replies';
 import { RETRY_AFTER_MS } from './retries';
@@ -52,7 +52,7 @@ export class PinnedLink extends SideLink {
     closed: () => void,
   ) {
     super(node, group.master!, {
-      greeting: [...loginOf(node, protocol, group.master!), ...epochOf(group), IDENTIFY],
+      greeting: [...loginOf(node, protocol, group.master!), ...epochOf(group), IDENTIFY, ...numberingOf(group.master!)],
       closed,
     });
   }

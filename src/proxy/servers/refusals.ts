@@ -28,6 +28,8 @@ import { NOT_RUN, RETRIES_MAX, RETRY_AFTER_MS } from './retries';
 const SCRIPT_NOT_RUN = /^(?:READONLY (?:You can't write|Can not run)|CLUSTERDOWN The (?:lease|view) of this )/;
 /** Within a script, this error has the place in the script behind it. */
 const SLOT_REFUSED = /^CLUSTERDOWN Slot (\d+) (?:belongs|is moving) to another group$/;
+/** A server runs these while it refuses keys. They must not keep earlier commands from being repeated. */
+const CHANGES_NO_KEY = /^(?:INFO|S?PUBLISH|PUBSUB .*|SCRIPT (?:EXISTS|LOAD))$/;
 
 /** Is called for each error reply, before it is passed to its ticket. Returns whether a Repetition gets it. */
 export function repeatIfRefused(node: ProxyNode, server: Backend, ticket: Ticket, reply: ReplyParser): boolean {
@@ -142,7 +144,7 @@ class Repetition {
       const slots = this.slotsOf(attempt);
       const mayHaveWritten = !refused.has(attempt) && !isPlainRead(attempt.spec);
       attempt.isFinal = this.isOverdue || mayHaveWritten || written.meets(slots);
-      if (mayHaveWritten) written.add(slots);
+      if (mayHaveWritten && !CHANGES_NO_KEY.test(attempt.spec.name)) written.add(slots);
     }
     const repeated = new SlotSet();
     for (const attempt of this.open) {
