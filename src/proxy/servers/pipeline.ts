@@ -19,6 +19,7 @@ import {
   type CommandArgument,
   type ReceivedCommand,
 } from '../../resp';
+import { LARGE_BYTES_MIN } from '../clients/large-replies';
 import type { Session } from '../clients/session';
 import { deliver, takeTicket, Ticket, type ReplyReceiver } from '../clients/ticket';
 import type { ProxyNode } from '../proxy-node';
@@ -237,7 +238,12 @@ export abstract class Pipeline implements Flushable {
       this.owed--;
       this.answered++;
       if (ticket === OWN || isRetried) inFlight.shift();
-      else if (ticket.session?.head === ticket && parser.buffer === buffer) this.passOn(ticket, ticket.session, buffer);
+      else if (
+        ticket.session?.head === ticket &&
+        parser.buffer === buffer &&
+        parser.end - parser.start < LARGE_BYTES_MIN
+      )
+        this.passOn(ticket, ticket.session, buffer);
       else this.hand(ticket, buffer);
     }
     this.endRun(buffer);
