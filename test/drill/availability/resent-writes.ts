@@ -71,15 +71,17 @@ export const resend: Scenario = async (trial, { rounds = 100 }) => {
       await writers.untilServed();
       if (isKill) await master.start();
       else master.thaw();
+      const returnedMs = performance.now();
       await cluster.untilHealthy();
+      trial.time('until the former master is a replica', performance.now() - returnedMs);
     }
   } finally {
     writers.isStopped = true;
   }
   await Promise.all(running);
   const info = (await infoOf(proxy))!;
-  const resent = Number(info['interrupted_writes_resent']);
-  const answered = Number(info['interrupted_writes_answered']);
+  const resent = Number(info['slotcache_interrupted_writes_resent']);
+  const answered = Number(info['slotcache_interrupted_writes_answered']);
   const { errors, lost, twice, unknown } = writers;
   const underWay = resent + answered + unknown;
   trial.figures.push(
