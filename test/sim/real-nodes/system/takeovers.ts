@@ -128,11 +128,10 @@ export class Takeovers {
     if (keepers.length === 0) return null;
     if (write.arrival === 'move') return 'M2';
     if (keepers.includes(next)) return 'durability';
-    // A priority outranks an offset, also after a loss of power has taken the last writes of the preferred replica.
+    // A loss of power may have taken the last writes of the new master. Then only the choice of it is judged.
     const end = next.ended.at(-1);
     const wasUnsynced = end?.ending === 'power' && Math.abs(end.atMs - write.settledMs) < UNSYNCED_MS_MAX;
-    const isPreferred = keepers.every((each) => each !== former && each.priority > next.priority);
-    if (write.settledMs < Infinity && !(wasUnsynced && isPreferred)) return 'F4';
+    if (write.settledMs < Infinity && (!wasUnsynced || keepers.includes(former))) return 'F4';
     const isBetter = (server: Server): boolean =>
       server !== former &&
       this.availability.isUndisturbed(server) &&
