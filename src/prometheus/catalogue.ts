@@ -108,6 +108,8 @@ export const CATALOGUE = {
   slotcache_server_: {
     command_latency_seconds: gauge('seconds', 'How long commands ran in the last 60 to 70 seconds.', 'quantile'),
     longest_turn_seconds: gauge('seconds', 'The longest iteration of the event loop so far.'),
+    script_foreign_calls_total: counter('count', 'Commands of scripts that ran with keys of other groups.'),
+    script_refused_calls_total: counter('count', 'Commands of scripts that were refused for keys of other groups.'),
   },
   slotcache_proxy_: {
     connections_active: gauge('count', 'Open connections of clients.'),
