@@ -127,6 +127,7 @@ export const CATALOGUE = {
     commands_failed_total: counter('count', 'Calls of a command that gave an error.', 'cmd'),
     errors_total: counter('count', 'Error replies, by their first word.', 'err'),
     retries_total: counter('count', 'Commands that had to be sent again.', 'reason'),
+    interrupted_writes_total: counter('count', 'Writes under way when a server connection was lost.', 'outcome'),
     command_latency_seconds: gauge('seconds', 'How long commands took in the last 60 to 70 seconds.', 'quantile'),
     command_duration_seconds_bucket: gauge('count', 'Commands so far that took at most le seconds.', 'class le'),
     command_duration_seconds_count: gauge('count', 'Commands that were timed so far.', 'class'),

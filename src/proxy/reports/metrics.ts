@@ -77,6 +77,8 @@ function* serverSamples(node: ProxyNode): Iterable<ProxySample> {
   }
   for (const { group } of pinned.all) yield ['backend_connections', 1, { group: group.id, role: 'pinned' }];
   for (const [reason, count] of Object.entries(statistics.retries)) yield ['retries_total', count, { reason }];
+  for (const [outcome, count] of Object.entries(statistics.interruptedWrites))
+    yield ['interrupted_writes_total', count, { outcome }];
 }
 
 function* readSamples({ hotKeys, localCache, settings, statistics }: ProxyNode): Iterable<ProxySample> {
