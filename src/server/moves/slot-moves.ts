@@ -6,7 +6,7 @@
  * leader only asks how far it is, and says when to seal.
  */
 import { isFailpointOn, type Clock } from '../../base';
-import { ClusterView, JOB_QUEUE_RULES, SlotRules, type SlotMove } from '../../slots';
+import { ClusterView, NEW_CLUSTER_RULES, SlotRules, type SlotMove } from '../../slots';
 import type { LeftoversReport } from '../../views';
 import type { DataNode } from '../data-node';
 import { Exporter } from './exporter';
@@ -28,7 +28,7 @@ const NO_GROUP = -1;
 export class SlotMoves implements StockTargetHost {
   view = ClusterView.empty;
   /** The slot rules of the view. Before the first, those that new clusters have, so that no key must be moved for them. */
-  rules = new SlotRules(JOB_QUEUE_RULES);
+  rules = new SlotRules(NEW_CLUSTER_RULES);
   group = NO_GROUP;
   /** The config servers have told this node of a newer view than it has. */
   isBehind = false;
@@ -160,6 +160,8 @@ export class SlotMoves implements StockTargetHost {
     const { sweepMark } = node.persistence;
     this.view = view;
     this.rules = lastView?.rules ?? this.rules;
+    // Without keys this takes no time, and the first mark of the data must not wait for it.
+    if (!node.keyspace.slots.follows(this.rules) && !this.hasKeys) this.reindex(() => false);
     this.group = group;
     this.isBehind = viewVersion > view.version || lastView !== newestView;
     this.awaitsView = duty === 'serve' && this.isBehind && sweepMark !== null && (this.awaitsView || !this.wasServing);
