@@ -22,6 +22,11 @@ export interface CommonOptions {
   readonly log?: Log;
 }
 
+export interface KeyOptions {
+  /** The database is 0 by default. */
+  readonly database?: number;
+}
+
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
 export abstract class TestBed {
@@ -40,7 +45,7 @@ export abstract class TestBed {
   /** The running masters. */
   protected abstract get masters(): readonly DataNode[];
   protected abstract get serverProcesses(): readonly TestProcess[];
-  protected abstract masterOf(key: string): DataNode;
+  protected abstract masterOf(key: string, database: number): DataNode;
   protected abstract close(): Promise<void>;
 
   /** `redis://host:port`, for clients. */
@@ -49,13 +54,14 @@ export abstract class TestBed {
   }
 
   /**
-   * Stores keys in database 0, in place of those with the same names.
+   * Stores keys, in place of those with the same names.
    * @example
    * server.seed({ greeting: 'hello', user: { name: 'Ada' }, queue: ['a', 'b'], tags: new Set(['x']) });
    */
-  seed(data: Data): void {
+  seed(data: Data, { database = 0 }: KeyOptions = {}): void {
     const clients = new Map(this.masters.map((node) => [node, new LocalClient(node)]));
-    for (const words of commandsOf(data)) clients.get(this.masterOf(String(words[1])))!.run(words);
+    if (database !== 0) for (const client of clients.values()) client.run(['SELECT', database]);
+    for (const words of commandsOf(data)) clients.get(this.masterOf(String(words[1]), database))!.run(words);
   }
 
   /**

@@ -57,6 +57,26 @@ test('time, faults, delays and planned switches work through the proxy', async (
   expect(await client.command('GET', 'd')).toBeNull();
 });
 
+test('databases have modes, and the helpers find the keys of a whole one', async () => {
+  const data = { a: 1, d: 2 };
+  await using cluster = await startCluster({ data, databases: { 0: 'whole', 2: 'split' } });
+  const client = await connectTo(cluster.port);
+  for (const group of [1, 2, 1]) {
+    await cluster.moveDatabase(0, group);
+    expect([cluster.groupOf('a'), cluster.groupOf('d')]).toEqual([group, group]);
+    expect(await client.command('EVAL', "return redis.call('MGET', 'a', 'd')", 0)).toEqual(['1', '2']);
+  }
+  await cluster.setMode(1, 'whole');
+  for (const database of [1, 2]) {
+    cluster.seed(data, { database });
+    const replies = await client.pipeline([['SELECT', database], ['MULTI'], ['GET', 'a'], ['GET', 'd'], ['EXEC']]);
+    expect(replies.at(-1)).toEqual(['1', '2']);
+  }
+  await expect(cluster.setMode(2, 'whole')).rejects.toThrow('database 2');
+  await expect(cluster.moveDatabase(2, cluster.groupOf('', { database: 2 }))).rejects.toThrow('whole');
+  await expect(startCluster({ databases: { 1: 'hole' as 'whole' } })).rejects.toThrow(/split/i);
+});
+
 test(`after any fault and settled, the next commands succeed (seed ${SEED})`, async () => {
   await using cluster = await startCluster({ proxies: 2 });
   const [client, random] = [await connectTo(cluster.port), new Random(SEED)];

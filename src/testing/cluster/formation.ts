@@ -6,7 +6,7 @@ import { ConfigNode, configSettings, type ClusterSettings, type ControlAnswer } 
 import { addressText } from '../../net';
 import { ProxyNode, proxySettings, type ProxySettings } from '../../proxy';
 import { DataNode, serverSettings, type ServerSettings } from '../../server';
-import type { ClusterView, Role } from '../../slots';
+import type { ClusterView, DatabaseMode, Role } from '../../slots';
 import type { Faults } from '../faults';
 import { HOST } from '../runtime/endpoint';
 import type { CommonOptions } from '../test-bed';
@@ -21,6 +21,8 @@ export interface ClusterOptions extends CommonOptions {
   readonly proxies?: number;
   /** The number of config servers is 3 by default. */
   readonly configs?: number;
+  /** The modes of databases by their numbers, such as `{ 1: 'whole' }`. The others are spread. */
+  readonly databases?: Readonly<Record<number, DatabaseMode>>;
   /** The settings of the whole cluster (`cachectl settings`), such as `down-after-ms`. */
   readonly settings?: Partial<ClusterSettings>;
   readonly serverSettings?: SettingsInput<ServerSettings['table']>;

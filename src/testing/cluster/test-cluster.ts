@@ -3,16 +3,18 @@
  */
 import { CacheError, realTimers, silentLog, sleep } from '../../base';
 import type { DataNode } from '../../server';
+import type { DatabaseMode } from '../../slots';
 import type { TestProcess } from '../runtime/test-process';
-import { TestBed } from '../test-bed';
+import { TestBed, type KeyOptions } from '../test-bed';
 import type { ClusterNode } from './cluster-node';
 import { Formation, waitFor, type ClusterOptions } from './formation';
 import { Settling } from './settling';
 
 const INFO_AGE_MS_MAX = 400;
-const OPTIONS = 'configs data followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
-  ' ',
-);
+const OPTIONS =
+  'configs data databases followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
+    ' ',
+  );
 
 /** A number is the master of that group. A plural stands for all such nodes, a singular for the first. */
 export type NodeName =
@@ -45,6 +47,8 @@ export class TestCluster extends TestBed {
       await cluster.formation.start(options);
       cluster.port = cluster.node('proxy').port;
       await cluster.settled();
+      for (const [database, mode] of Object.entries(options.databases ?? {}))
+        await cluster.setMode(Number(database), mode);
       cluster.seed(options.data ?? {});
       await cluster.settled();
     });
@@ -64,9 +68,38 @@ export class TestCluster extends TestBed {
    * @example
    * await cluster.kill(cluster.groupOf('user:1'));
    */
-  groupOf(key: string): number {
+  groupOf(key: string, { database = 0 }: KeyOptions = {}): number {
     const [{ view }, bytes] = [this.formation, Buffer.from(key)];
-    return view.ownerOf(view.rules.slotOf(bytes, 0, bytes.length))!.id;
+    return view.ownerOf(view.slotOf(database, bytes, 0, bytes.length))!.id;
+  }
+
+  /**
+   * Gives a database a mode, as `cachectl databases set` does, and waits until the nodes follow it.
+   * @throws CacheError REPLY (rejects) if keys would be out of reach in that mode
+   * @example
+   * await cluster.setMode(1, 'whole');
+   */
+  async setMode(database: number, mode: DatabaseMode): Promise<void> {
+    await this.formation.request('DATABASES', 'SET', database, mode);
+    await this.settled();
+  }
+
+  /**
+   * Moves a whole database to a group while it serves, and waits until all moves have ended.
+   * @example
+   * await cluster.setMode(1, 'whole');
+   * await cluster.moveDatabase(1, 2);
+   */
+  async moveDatabase(database: number, group: number): Promise<void> {
+    const { formation } = this;
+    const isThere = (): boolean =>
+      formation.view.databases.modeOf(database) === 'whole' && this.groupOf('', { database }) === group;
+    if (!isThere()) await this.control('DATABASES', 'MOVE', database, group);
+    await waitFor(() => {
+      if (!isThere()) return `database ${database} has not arrived in group ${group}`;
+      return formation.view.moves.length + formation.view.leftovers.length > 0 ? 'slots are moving' : '';
+    });
+    await this.settled();
   }
 
   /**
@@ -146,7 +179,7 @@ export class TestCluster extends TestBed {
   }
 
   /**
-   * Heals and restarts all nodes, and then flushes as a single server does.
+   * Heals and restarts all nodes, and then flushes as a single server does. Databases keep their modes.
    * @example
    * beforeEach(() => cluster.flush());
    */
@@ -170,8 +203,8 @@ export class TestCluster extends TestBed {
     return this.formation.servers.map(({ runner }) => runner);
   }
 
-  protected masterOf(key: string): DataNode {
-    const [{ isRunning, name, node }] = this.formation.membersOf(this.groupOf(key), 'master');
+  protected masterOf(key: string, database: number): DataNode {
+    const [{ isRunning, name, node }] = this.formation.membersOf(this.groupOf(key, { database }), 'master');
     if (!isRunning) throw new CacheError('CLOSED', `${name} is not running; await settled() first`);
     return node;
   }
