@@ -159,6 +159,8 @@ export class Cluster<Swarm extends Layout = Layout> {
     if (this.leader?.node.plane.state.view.version !== this.view.version) return 'no leader has the newest state';
     const behind = this.proxies.find(({ node }) => !node.mayServe || node.knownVersion !== this.view.version);
     if (behind !== undefined) return `${behind.name} lacks its lease or the newest view`;
+    const unsettled = this.proxies.find(({ node }) => !isSettled(node));
+    if (unsettled !== undefined) return `${unsettled.name} waits for a former master, or to connect again`;
     return GROUPS.map((group) => this.ailmentOf(group)).find((each) => each !== null) ?? null;
   }
 
@@ -263,6 +265,13 @@ export class Cluster<Swarm extends Layout = Layout> {
       accept(this.isProxyOld ? view.with({ ...view.toJSON(), held: [], moves: [], leftovers: [] }) : view);
     return proxy;
   }
+}
+
+function isSettled({ backends, pinned }: ProxyNode): boolean {
+  const isBroken = ([2, 3] as const).some((protocol) =>
+    backends.owners(protocol).some(({ state }) => state === 'broken'),
+  );
+  return pinned.isSettled && backends.isSettled && !isBroken;
 }
 
 export function anyOf<Item>(random: Random, items: readonly Item[]): Item {

@@ -199,9 +199,9 @@ export function valueAt({ keyspace }: DataNode, database: number, key: string): 
   return record === 0 ? null : keyspace.records.value(record, new Bytes()).toLatin1();
 }
 
-/** Reads a list of database 0 in the same way. */
-export function listAt({ keyspace }: DataNode, key: string): string[] {
-  const database = keyspace.database(0);
+/** Reads a list in the same way. */
+export function listAt({ keyspace }: DataNode, key: string, databaseNumber = 0): string[] {
+  const database = keyspace.database(databaseNumber);
   const record = database.peek(Bytes.of(key));
   if (record === 0) return [];
   const list = new List(keyspace);

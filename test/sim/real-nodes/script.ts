@@ -6,6 +6,8 @@ import { decodeReply, encodeCommand, REPLY, ReplyError, ReplyParser, type Reply 
 import type { Host } from '../virtual-network';
 import { HOST } from './process';
 
+const SELECT_AGAIN_MS = 150;
+
 export type Words = readonly (string | number)[];
 /**
  * It yields a pipeline of commands and gets their replies, or yields a time to wait. If the connection is lost, it gets
@@ -67,4 +69,10 @@ export function send(host: Host, port: number, commands: readonly Words[], done?
     done?.(replies);
   }
   runScript(host, port, script());
+}
+
+/** Repeats SELECT until it succeeds. */
+export function* select(database: number): Script {
+  if (database === 0) return;
+  while ((yield [['SELECT', database]])[0] !== 'OK') yield SELECT_AGAIN_MS;
 }

@@ -151,6 +151,12 @@ export const FAULTS = {
     victims: [...REPLICAS, 'proxy', 'leader'],
     begin: (scene) => scene.separate([scene.victim], [scene.cluster.masterOf(scene.group)]),
   },
+  'lose replies': {
+    begin(scene) {
+      scene.availability.harm(scene.victim);
+      scene.cut([scene.victim], scene.cluster.proxies);
+    },
+  },
   partition: {
     begin: (scene) => scene.separate(someOf(scene, scene.cluster.all)),
   },

@@ -1,5 +1,5 @@
 /**
- * Ledger: what clients have written under one hash tag, what they were told, and what the keys must therefore hold.
+ * Ledger: what clients have written under one hash tag or in a whole database, what they were told, and what the keys must therefore hold.
  *
  * Each write appends a unique value to the list of the tag. A job is a transaction that also puts that value into a
  * queue and a stream, so the list shows whether the job exists. Only takeovers.ts may excuse the loss of a value.
@@ -66,11 +66,20 @@ export class Ledger {
   /** The counter has at least the acknowledged increments that no takeover lost, and at most those not refused. */
   readonly count = { least: 0, most: 0 };
 
-  constructor(readonly tag: string) {
-    this.list = `{${tag}}list`;
-    this.counter = `{${tag}}counter`;
-    this.queue = new Deliveries(`{${tag}}queue`);
-    this.stream = new Deliveries(`{${tag}}stream`);
+  /** @param database a whole database, whose home is the slot of the tag. Its keys have no tag. */
+  constructor(
+    readonly tag: string,
+    readonly database = 0,
+  ) {
+    const prefix = this.isWhole ? 'whole:' : `{${tag}}`;
+    this.list = `${prefix}list`;
+    this.counter = `${prefix}counter`;
+    this.queue = new Deliveries(`${prefix}queue`);
+    this.stream = new Deliveries(`${prefix}stream`);
+  }
+
+  get isWhole(): boolean {
+    return this.database !== 0;
   }
 
   /** Whether the keys that were written before the first fault have been lost with an excuse. */
@@ -84,11 +93,19 @@ export class Ledger {
   }
 
   writesAt(node: DataNode): Write[] {
-    return listAt(node, this.list).map((value) => this.writes[Number(value)]);
+    return listAt(node, this.list, this.database).map((value) => this.writes[Number(value)]);
   }
 
   countAt(node: DataNode): number {
-    return Number(valueAt(node, 0, this.counter));
+    return Number(valueAt(node, this.database, this.counter));
+  }
+
+  /** A proxy may send a lost write again while its client waits. The loss then neither excuses nor breaks anything. */
+  noteResent(node: DataNode): Write[] {
+    const isOpen = ({ loss, outcome }: Write): boolean => loss !== null && outcome === 'unknown';
+    const resent = this.writes.some(isOpen) ? this.writesAt(node).filter(isOpen) : [];
+    for (const write of resent) write.loss = null;
+    return resent;
   }
 
   /** Checks the data of the server that answers for this tag. */

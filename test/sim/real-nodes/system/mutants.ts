@@ -16,6 +16,7 @@ const PAIR: GroupLayout = { priorities: [100, 100], files: 'everysec', hasQuorum
 /** Long enough for the failover of a silent master. */
 const SILENT_MS = 4500;
 const MOVE: Step = { action: 'move' };
+const MOVE_WHOLE: Step = { action: 'move', group: 2, other: 1 };
 
 /** One episode with default settings. `group` says how groups 1 and 2 differ from a master with one replica. */
 export function aimed(steps: readonly Step[], group: Partial<GroupLayout> = {}): Partial<Plan> {
@@ -24,7 +25,7 @@ export function aimed(steps: readonly Step[], group: Partial<GroupLayout> = {}):
     { ...PAIR, ...group },
     { ...PAIR, priorities: [100] },
   ];
-  return { groups, episodes: [steps], settings: {}, hasMirror: false, latencyMs: 3 };
+  return { groups, episodes: [steps], settings: {}, hasMirror: false, hasModes: false, latencyMs: 3 };
 }
 
 const OUTAGE = aimed([{ action: 'kill configs', forMs: 2500 }]);
@@ -119,6 +120,26 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     plan: aimed([{ action: 'cut proxy from configs', victim: 'proxy', forMs: 4000 }, MOVE]),
   },
   'stream-pending-dropped': { breaks: /pending/, plan: aimed([MOVE]) },
+  'whole-moves-by-key': { breaks: /lost|M[345]|available|liveness/, plan: { ...aimed([MOVE_WHOLE]), hasModes: true } },
+  'script-keys-unchecked': {
+    breaks: /M1/,
+    plan: { ...aimed([{ action: 'new leader', afterMs: 3000 }]), hasModes: true },
+  },
+  'mode-change-unfenced': {
+    breaks: /misplaced/,
+    plan: aimed([
+      { action: 'cut proxy from configs', victim: 'proxy', forMs: 1500 },
+      ...[1, 2, 3].map((group): Step => ({ action: 'wrong config servers', group, forMs: 1500 })),
+      ...Array<Step>(8).fill({ action: 'make whole', afterMs: 60 }),
+    ]),
+  },
+  'resend-ignores-mark': {
+    breaks: /twice|counter/,
+    plan: aimed([
+      { action: 'lose replies', forMs: 2500 },
+      { action: 'attested kill', afterMs: 400, forMs: 2000 },
+    ]),
+  },
   'move-limits-fixed': {
     breaks: /liveness/,
     plan: { ...aimed([MOVE]), latencyMs: 20, settings: { 'move-hold-ms': 10 } },
@@ -137,6 +158,14 @@ export const SEAMS: Readonly<Record<string, Partial<Plan>>> = {
     ],
     { files: 'none', priorities: [100, 100, 100] },
   ),
+  'a failover at the end of the move of a whole database': {
+    ...aimed([MOVE_WHOLE, { action: 'attested kill', moment: 'give', forMs: 1000 }]),
+    hasModes: true,
+  },
+  'a lone master that loses what was set for all': aimed([
+    { action: 'set for all' },
+    { action: 'lose disk', group: 3, afterMs: 500, forMs: 300 },
+  ]),
   'a master that reaches no config server': aimed([{ action: 'wrong config servers', forMs: 9500 }]),
   'config servers that return from a partition': {
     ...aimed([{ action: 'isolate configs', forMs: 4000 }]),

@@ -8,11 +8,13 @@ import type { Random } from '../../../../src/base';
 import { holdsCommands } from '../../../../src/slots';
 import { anyOf, GROUPS, type Cluster, type Layout } from '../cluster';
 import { FILES, type GroupLayout } from '../process';
+import { SET_FOR_ALL } from './common';
 import { FAULTS } from './faults';
+import { MODE_CHANGES } from './modes';
 import { OPERATIONS } from './operations';
 import type { Action, Victim } from './scene';
 
-export const ACTIONS = { ...FAULTS, ...OPERATIONS };
+export const ACTIONS = { ...FAULTS, ...OPERATIONS, ...MODE_CHANGES, ...SET_FOR_ALL };
 type ActionName = keyof typeof ACTIONS;
 
 /** The short phases at which a step can be aimed. */
@@ -22,6 +24,7 @@ export const MOMENTS = {
   give: ({ view }) => view.moves.length === 0 && view.leftovers.length > 0,
   failover: ({ state }) => state.failovers.size > 0,
   promotion: ({ state }) => state.events.at(-1)!.text.startsWith('FAILOVER END'),
+  'change of mode': ({ view }) => view.databases.entries.some(({ change }) => change !== undefined),
   'change of sides': ({ view }) => holdsCommands(view.dualWrite),
 } satisfies Record<string, (cluster: Cluster) => boolean>;
 export type Moment = keyof typeof MOMENTS;
@@ -41,6 +44,8 @@ export interface Step {
 
 export interface Plan extends Layout {
   readonly episodes: readonly (readonly Step[])[];
+  /** Whether database 0 is split, and the last ledger is in a whole database. */
+  readonly hasModes: boolean;
 }
 
 const EPISODES = 3;
@@ -65,7 +70,7 @@ const MIXED: Mood = {
 const CALM: Mood = { ...MIXED, includes: (_, { isHarmless }) => isHarmless === true };
 /** Many short steps that change where the data are. */
 const STORMY: Mood = {
-  includes: (name) => /kill|los[es]|swap|move|switch|SIGTERM|member|dual write|cut from|cut proxy/.test(name),
+  includes: (name) => /kill|los[es]|swap|move|switch|SIGTERM|member|make |dual write|cut from|cut proxy/.test(name),
   stepCounts: [6, 8],
   durationsMs: [20, 100, 300, 1000, 1800],
   gapsMsMax: [1, 30, 300, 1000],
@@ -86,6 +91,7 @@ export function drawPlan(random: Random): Plan {
     settings: random.below(5) === 0 ? { 'down-after-ms': 1000, 'strict-slots': 0 } : {},
     hasMirror,
     episodes,
+    hasModes: random.below(2) === 0,
   };
 }
 

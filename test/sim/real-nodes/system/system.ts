@@ -2,7 +2,8 @@
  * The stage `system`: all kinds of nodes, faults and operations in one run.
  *
  * plan.ts draws the episodes, and workload.ts has the clients. ledger.ts and takeovers.ts check the data, and
- * availability.ts the errors and failovers. This file runs the episodes, and checks what must hold after them:
+ * availability.ts the errors and failovers. modes.ts has the modes of databases, and common.ts what is set for all
+ * servers. This file runs the episodes, and checks what must hold after them:
  *
  * - liveness: the cluster becomes well by itself, and all operations end.
  * - identity: no server ever has the data of another group.
@@ -15,13 +16,15 @@ import type { ConfigState } from '../../../../src/config';
 import type { Reply } from '../../../../src/resp';
 import type { DataNode } from '../../../../src/server';
 import { demand } from '../../../../src/sim/violation';
-import { routesOutside } from '../../../../src/slots';
+import { routesOutside, slotOf } from '../../../../src/slots';
 import type { VirtualConnection } from '../../virtual-network';
 import { Cluster, GROUPS, type Print, type RealVerdict } from '../cluster';
 import { listAt, valueAt, type Process } from '../process';
 import { send, type Words } from '../script';
 import { Availability } from './availability';
+import { Common } from './common';
 import { Ledger } from './ledger';
+import { checkPlaces, setModes, wholeLedger } from './modes';
 import { ACTIONS, drawPlan, MOMENTS, type Plan, type Step } from './plan';
 import { Scene, type Action } from './scene';
 import { Takeovers } from './takeovers';
@@ -30,13 +33,16 @@ import { Workload } from './workload';
 export const SYSTEM_PROBES = [
   ...Object.keys(ACTIONS),
   ...Object.keys(MOMENTS).map((moment) => `at ${moment}`),
-  ...['acknowledged', 'refused', 'unknown', 'lost', 'without config servers'].map((kind) => `writes ${kind}`),
+  ...['acknowledged', 'refused', 'unknown', 'lost', 'resent', 'without config servers'].map((kind) => `writes ${kind}`),
   ...['moves', 'switches', 'failovers', 'changes of sides'].map((kind) => `${kind} done`),
   'master returned',
   'failover in time',
   'WAIT confirmed',
   'WAIT repeated',
   'jobs',
+  'transactions split',
+  'modes changed',
+  'whole database moved',
   'sides compared',
 ];
 
@@ -59,10 +65,13 @@ export function simulateSystem(
   print: Print | null = null,
 ): Promise<RealVerdict> {
   const random = new Random(seed);
-  const { episodes, ...layout } = { ...drawPlan(random), ...aim };
+  const { episodes, hasModes, ...layout } = { ...drawPlan(random), ...aim };
   const cluster = new Cluster(random, layout, print);
   cluster.trace(`LAYOUT ${JSON.stringify(layout)}`);
-  return cluster.simulate(seed, () => new System(cluster).run(episodes));
+  return cluster.simulate(seed, async () => {
+    if (hasModes) await setModes(cluster);
+    await new System(cluster).run(episodes);
+  });
 }
 
 export class System {
@@ -71,22 +80,27 @@ export class System {
   readonly availability: Availability;
   readonly takeovers: Takeovers;
   readonly workload: Workload;
+  readonly common: Common;
   /** What the operator has begun and not achieved yet. */
   readonly goals: string[] = [];
   readonly cutsEndMs = new Map<string, number>();
   faultsEndMs = 0;
   addedServers = 0;
+  changedDatabases = 0;
   /** A forced recovery has kept the copy of an unfinished move, because it could have been the only one. */
   mayHaveStrays = false;
   private readonly archive: { readonly ledger: Ledger; readonly key: string };
 
   constructor(readonly cluster: Cluster) {
-    const tags = GROUPS.map((group) => TAGS.filter((tag) => cluster.ownerOf(tag) === group));
-    this.ledgers = [...tags.map(([tag]) => tag), tags[0][1], tags[1][1]].map((tag) => new Ledger(tag));
+    const free = TAGS.filter((tag) => cluster.view.databases.entries.every(({ home }) => home !== slotOf(tag)));
+    const tags = GROUPS.map((group) => free.filter((tag) => cluster.ownerOf(tag) === group));
+    this.ledgers = [...tags.map(([tag]) => tag), tags[0][1]].map((tag) => new Ledger(tag));
+    this.ledgers.push(wholeLedger(cluster) ?? new Ledger(tags[1][1]));
     this.archive = { ledger: this.ledgers[GROUPS.length], key: `{${tags[0][1]}}archive` };
     this.availability = new Availability(cluster);
     this.takeovers = new Takeovers(cluster, this.ledgers, this.availability);
     this.workload = new Workload(this);
+    this.common = new Common(cluster);
     cluster.onState = (before) => this.stateChanged(before);
   }
 
@@ -110,8 +124,18 @@ export class System {
     if (!process.machine.isUp && this.cluster.all.includes(process)) process.start();
   }
 
+  noteResent(ledger: Ledger): void {
+    this.cluster.probes.saw('writes resent', ledger.noteResent(this.takeovers.primaryOf(ledger)).length);
+  }
+
   private stateChanged(before: ConfigState): void {
     const { probes, view } = this.cluster;
+    for (const ledger of this.ledgers) {
+      this.noteResent(ledger);
+      if (ledger.isWhole && before.view.ownerOf(slotOf(ledger.tag))!.id !== this.cluster.ownerOf(ledger.tag))
+        probes.saw('whole database moved');
+    }
+    if (before.view.databases.signature !== view.databases.signature) probes.saw('modes changed');
     this.takeovers.stateChanged(before);
     this.availability.stateChanged(before);
     this.workload.hurry();
@@ -121,7 +145,11 @@ export class System {
   private async seed(): Promise<void> {
     const { key } = this.archive;
     await this.query(this.cluster.proxies[0], [
-      ...this.ledgers.map(({ stream }) => ['XGROUP', 'CREATE', stream.key, 'workers', 0, 'MKSTREAM']),
+      ...this.ledgers.flatMap(({ database, stream }) => [
+        ['SELECT', database],
+        ['XGROUP', 'CREATE', stream.key, 'workers', 0, 'MKSTREAM'],
+      ]),
+      ['SELECT', 0],
       ...Array.from({ length: ARCHIVE_ENTRIES }, (_, i) => ['XADD', key, i + 1, 'job', i]),
       ['XGROUP', 'CREATE', key, 'workers', 0],
       ['XREADGROUP', 'GROUP', 'workers', 'worker', 'COUNT', ARCHIVE_PENDING, 'STREAMS', key, '>'],
@@ -132,7 +160,10 @@ export class System {
     // A loss takes the latest writes, so the keys above exist as long as these values do.
     await this.query(
       this.cluster.proxies[0],
-      this.ledgers.map(({ list }) => ['RPUSH', list, 0]),
+      this.ledgers.flatMap(({ database, list }) => [
+        ['SELECT', database],
+        ['RPUSH', list, 0],
+      ]),
     );
     for (const ledger of this.ledgers) ledger.begin(this, 0).outcome = 'acknowledged';
   }
@@ -199,6 +230,7 @@ export class System {
     const { status } = leader!.node.plane;
     if ((state.moves?.queue.length ?? 0) + view.leftovers.length > 0)
       return `moves do not end: ${JSON.stringify(status.moves?.())}`;
+    if (MOMENTS['change of mode'](this.cluster)) return 'a change of mode does not end';
     if (view.dualWrite === null) return null;
     const report = status.mirror?.();
     const isFollowing = view.dualWrite.phase === 'running' && report?.state === 'following' && report.problem === '';
@@ -212,8 +244,10 @@ export class System {
     const coldKeys = ledgers.filter((ledger) => valueAt(takeovers.primaryOf(ledger), COLD, ledger.tag) !== null);
     demand(size === coldKeys.length, 'M4', () => `DBSIZE is ${String(size)}, not ${coldKeys.length}`);
     for (const each of ledgers) demand(each.isWiped || coldKeys.includes(each), 'lost', () => `${each.tag} is missing`);
+    checkPlaces(this);
+    await cluster.waitOut(() => this.common.difference, CATCH_UP_MS_MAX, 'common');
     if (archive.ledger.isWiped) return;
-    const pending = await this.pendingCount(archive.key);
+    const pending = await this.pendingCount(0, archive.key);
     demand(pending === ARCHIVE_PENDING, 'pending', () => `${archive.key} has ${pending} pending entries`);
   }
 
@@ -230,7 +264,7 @@ export class System {
       const jobs = ledger
         .writesAt(primary)
         .filter((job) => ledger.stream.jobs.has(job) && !ledger.stream.repeatable.has(job));
-      const pending = await this.pendingCount(ledger.stream.key);
+      const pending = await this.pendingCount(ledger.database, ledger.stream.key);
       demand(
         pending >= jobs.length,
         'pending',
@@ -241,8 +275,9 @@ export class System {
 
   private async compareCopies(ledger: Ledger, primary: DataNode): Promise<void> {
     const { cluster } = this;
+    const { counter, database, list, queue } = ledger;
     const contentAt = (node: DataNode): string =>
-      [...listAt(node, ledger.list), valueAt(node, 0, ledger.counter), ...listAt(node, ledger.queue.key)].join();
+      [...listAt(node, list, database), valueAt(node, database, counter), ...listAt(node, queue.key, database)].join();
     const otherSide = cluster.view.dualWrite === null ? [] : [cluster.external];
     cluster.probes.saw('sides compared', otherSide.length);
     for (const server of [...cluster.servers, ...otherSide]) {
@@ -263,8 +298,11 @@ export class System {
     }
   }
 
-  private async pendingCount(key: string): Promise<number> {
-    const [summary] = await this.query(this.cluster.proxies[1], [['XPENDING', key, 'workers']]);
+  private async pendingCount(database: number, key: string): Promise<number> {
+    const [, summary] = await this.query(this.cluster.proxies[1], [
+      ['SELECT', database],
+      ['XPENDING', key, 'workers'],
+    ]);
     return (summary as number[])[0];
   }
 

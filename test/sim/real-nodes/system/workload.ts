@@ -4,13 +4,16 @@
  * Each tag has a writer at each proxy, a blocked consumer of its queue, and one of its stream, which leaves all entries
  * pending. Each data node has a direct client. Its acknowledgements are checked when the node sends them, because the
  * network may delay them: only the master acknowledges (F1), and only for the slots of its group (M1).
+ *
+ * The clients of a whole database use several slots together, and never get UNKNOWNOUTCOME (rule `closed`). A split
+ * database has one more writer, whose transactions have keys of two tags.
  */
 import type { Reply } from '../../../../src/resp';
 import { demand } from '../../../../src/sim/violation';
 import type { Host } from '../../virtual-network';
-import { GROUPS } from '../cluster';
+import { anyOf, GROUPS } from '../cluster';
 import type { Process, Server } from '../process';
-import { runScript, type Script, type Words } from '../script';
+import { runScript, select, type Script, type Words } from '../script';
 import { outcomeOf, type Deliveries, type Ledger, type Write } from './ledger';
 import type { System } from './system';
 
@@ -23,6 +26,10 @@ const PATIENCE_MS = 30_000;
 const WAIT_MS = 200;
 const WAITS_MAX = 6;
 const INTEGER_REPLY = ':'.charCodeAt(0);
+/** These scripts declare none of the keys that they use. */
+const PRODUCE = `redis.call('RPUSH', ARGV[2], ARGV[1]) redis.call('RPUSH', ARGV[3], ARGV[1])
+  return redis.call('XADD', ARGV[4], '*', 'job', ARGV[1])`;
+const SET = "return redis.call('SET', ARGV[1], 0)";
 
 /** One connection of a writer. */
 interface Writer {
@@ -55,6 +62,8 @@ export class Workload {
         this.keep(outside, proxy, () => this.consume(proxy, ledger, deliveries), null);
       }
     }
+    if (cluster.view.databases.modeOf(0) === 'split')
+      this.keep(outside, proxies[0], () => this.writeSplit(proxies[0]), null);
     for (const server of cluster.servers) this.addServer(server);
     network.onWrite = ({ host, peer }, bytes) => {
       if (peer.host !== this.directHost || bytes[0] !== INTEGER_REPLY) return;
@@ -100,7 +109,8 @@ export class Workload {
   private keep(host: Host, target: Process, begin: () => Script, ledger: Ledger | null): void {
     const { availability, cluster } = this.system;
     const ended = (reason: string | null): void => {
-      if (ledger !== null) availability.checkReply(target, ledger.tag, reason, 0);
+      const writer = this.writers.filter((each) => each.proxy === target && each.ledger === ledger).at(-1);
+      if (ledger !== null && writer?.isClosing !== true) availability.checkReply(target, ledger.tag, reason, 0);
       if (cluster.all.includes(target)) cluster.time.after(RECONNECT_MS, () => this.keep(host, target, begin, ledger));
     };
     runScript(host, target.port, begin(), { ended, ...(ledger !== null && { patienceMs: PATIENCE_MS }) });
@@ -110,10 +120,9 @@ export class Workload {
     const { random, time } = this.system.cluster;
     const connection: Writer = { proxy, ledger, mayHaveLostWrites: false, isClosing: false };
     this.writers.push(connection);
+    yield* select(ledger.database);
     while (!connection.isClosing) {
-      const untilMs = time.nowMs + random.below(PAUSE_MS_MAX);
-      do yield random.below(EAGER_PAUSE_MS_MAX);
-      while (!this.isWriting || (time.nowMs < untilMs && time.nowMs > this.eagerUntilMs));
+      yield* this.pause();
       const chance = random.below(10);
       if (chance < 3) {
         yield* this.produce(proxy, ledger, ledger.begin(connection, time.nowMs, true));
@@ -129,32 +138,58 @@ export class Workload {
     }
   }
 
+  private *pause(): Script {
+    const { random, time } = this.system.cluster;
+    const untilMs = time.nowMs + random.below(PAUSE_MS_MAX);
+    do yield random.below(EAGER_PAUSE_MS_MAX);
+    while (!this.isWriting || (time.nowMs < untilMs && time.nowMs > this.eagerUntilMs));
+  }
+
+  private *writeSplit(proxy: Process): Script {
+    const { cluster, ledgers } = this.system;
+    const tagged = ledgers.filter(({ isWhole }) => !isWhole);
+    const connection = {};
+    for (;;) {
+      yield* this.pause();
+      const pair = [anyOf(cluster.random, tagged), anyOf(cluster.random, tagged)];
+      const writes = pair.map((ledger) => ledger.begin(connection, cluster.time.nowMs));
+      const pushes = pair.map(({ list }, i) => ['RPUSH', list, writes[i].id]);
+      const reply = (yield* this.exchange(proxy, pair, [['MULTI'], ...pushes, ['EXEC']])).at(-1)!;
+      for (const [i, write] of writes.entries()) this.answered(pair[i], write, Array.isArray(reply) ? reply[i] : reply);
+      if (cluster.ownerOf(pair[0].tag) !== cluster.ownerOf(pair[1].tag)) cluster.probes.saw('transactions split');
+    }
+  }
+
   private *append(proxy: Process, ledger: Ledger, writes: readonly Write[]): Script {
     const { count, counter, list } = ledger;
     count.most++;
-    const replies = yield* this.exchange(proxy, ledger, [
-      ...writes.map(({ id }) => ['RPUSH', list, id]),
-      ['INCR', counter],
-    ]);
-    for (const [i, write] of writes.entries()) this.answered(write, replies[i]);
+    const replies = yield* this.exchange(
+      proxy,
+      [ledger],
+      [...writes.map(({ id }) => ['RPUSH', list, id]), ['INCR', counter]],
+    );
+    for (const [i, write] of writes.entries()) this.answered(ledger, write, replies[i]);
     const outcome = outcomeOf(replies.at(-1)!);
     if (outcome === 'acknowledged') count.least++;
     if (outcome === 'refused') count.most--;
   }
 
   private *produce(proxy: Process, ledger: Ledger, job: Write): Script {
-    const replies = yield* this.exchange(proxy, ledger, [
+    const { isWhole, list, queue, stream } = ledger;
+    const script = [['EVAL', PRODUCE, 0, job.id, list, queue.key, stream.key]];
+    const transaction = [
       ['MULTI'],
-      ['RPUSH', ledger.list, job.id],
-      ['RPUSH', ledger.queue.key, job.id],
-      ['XADD', ledger.stream.key, '*', 'job', job.id],
+      ['RPUSH', list, job.id],
+      ['RPUSH', queue.key, job.id],
+      ['XADD', stream.key, '*', 'job', job.id],
       ['EXEC'],
-    ]);
-    this.answered(job, replies.at(-1)!);
+    ];
+    const replies = yield* this.exchange(proxy, [ledger], isWhole && job.id % 2 === 0 ? script : transaction);
+    this.answered(ledger, job, replies.at(-1)!);
   }
 
   private *read(proxy: Process, ledger: Ledger, write: Write): Script {
-    const [index] = yield* this.exchange(proxy, ledger, [['LPOS', ledger.list, write.id]]);
+    const [index] = yield* this.exchange(proxy, [ledger], [['LPOS', ledger.list, write.id]]);
     demand(
       index !== null || write.loss !== null,
       'M3',
@@ -187,8 +222,11 @@ export class Workload {
     const { availability, cluster } = this.system;
     const { key } = deliveries;
     const read = ['XREADGROUP', 'GROUP', 'workers', 'worker', 'COUNT', 1, 'BLOCK', 0, 'STREAMS', key, '>'];
+    const pop = ledger.isWhole ? ['BRPOP', 'whole:urgent', key, 0] : ['BLPOP', key, 0];
+    yield* select(ledger.database);
     for (;;) {
-      const [reply] = yield [deliveries === ledger.queue ? ['BLPOP', key, 0] : read];
+      const [reply] = yield [deliveries === ledger.queue ? pop : read];
+      checkClosed(ledger, reply);
       cluster.trace(`client of ${proxy.name}: consumes ${key}: ${String(reply)}`);
       if (!(reply instanceof Error)) {
         demand(reply !== null, 'job', () => `a read of ${key} without a timeout ends without a job`);
@@ -214,14 +252,17 @@ export class Workload {
       if (server.node.isReplica || !this.isWriting) continue;
       yield [['INCR', keyOf(group)]];
       if (cluster.random.below(8) > 0 || cluster.state.settings['strict-slots'] === 0) continue;
-      const [reply] = yield [['SET', keyOf((group % GROUPS.length) + 1), 0]];
-      demand(reply !== 'OK', 'M1', () => `${name} acknowledges a write to a slot of another group`);
+      const foreign = keyOf((group % GROUPS.length) + 1);
+      const hasScript = ledgers.some(({ isWhole }) => isWhole);
+      const replies = yield [['SET', foreign, 0], ...(hasScript ? [['EVAL', SET, 1, keyOf(group), foreign]] : [])];
+      demand(!replies.includes('OK'), 'M1', () => `${name} acknowledges a write to a slot of another group`);
     }
   }
 
-  private *exchange(
+  /** Sends commands that need the groups of all these ledgers, and checks their errors and their delay. */
+  *exchange(
     proxy: Process,
-    { tag }: Ledger,
+    ledgers: readonly Ledger[],
     commands: readonly Words[],
   ): Generator<readonly Words[], Reply[], Reply[]> {
     const { availability, cluster } = this.system;
@@ -234,12 +275,17 @@ export class Workload {
       cluster.trace(
         `client of ${proxy.name}: ${commands.join(' ')}: ${replies.join(' ')} (${Math.round(waitedMs)} ms)`,
       );
-    availability.checkReply(proxy, tag, replies.find((reply) => reply instanceof Error)?.message ?? null, waitedMs);
+    const error = replies.flat().find((reply) => reply instanceof Error);
+    checkClosed(ledgers[0], error ?? null);
+    // The limits on a delay are those of one group.
+    if (ledgers.length === 1 || !ledgers.some(({ tag }) => availability.excuses(proxy, tag)))
+      availability.checkReply(proxy, ledgers[0].tag, error?.message ?? null, ledgers.length === 1 ? waitedMs : 0);
     return replies;
   }
 
-  private answered(write: Write, reply: Reply): void {
+  private answered(ledger: Ledger, write: Write, reply: Reply): void {
     const { configs, probes, time } = this.system.cluster;
+    if (write.loss !== null) this.system.noteResent(ledger);
     write.outcome = outcomeOf(reply);
     probes.saw(`writes ${write.outcome}`);
     if (write.outcome !== 'acknowledged') return;
@@ -247,4 +293,9 @@ export class Workload {
     write.checkLoss();
     if (configs.every(({ machine }) => !machine.isUp)) probes.saw('writes without config servers');
   }
+}
+
+function checkClosed({ isWhole }: Ledger, reply: Reply): void {
+  const isUnknown = reply instanceof Error && reply.message.startsWith('UNKNOWNOUTCOME');
+  demand(!isWhole || !isUnknown, 'closed', () => `a client of a whole database gets ${String(reply)}`);
 }
