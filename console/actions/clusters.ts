@@ -35,19 +35,28 @@ export const SPEC = {
     kind: 'lines',
     hint: 'One on each line, such as maxmemory-policy=allkeys-lru.',
   }),
+  database: option('database', 'Modes of databases', {
+    kind: 'lines',
+    hint: 'One on each line, such as 0=split for a cache, or 1=whole for job queues.',
+  }),
 } as const;
 
 const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.balancer];
 
-function specOf({ cluster, force, setting, ...rest }: Values): InputOf<'POST /plans/set'> {
-  const settings = linesOf(setting)
+function pairsOf(text: string): Record<string, string> {
+  const pairs = linesOf(text)
     .map((line) => line.split(/\s*=\s*(.*)/s, 2))
     .map(([name, value = '']) => [name, value]);
+  return Object.fromEntries(pairs) as Record<string, string>;
+}
+
+function specOf({ cluster, database, force, setting, ...rest }: Values): InputOf<'POST /plans/set'> {
   return {
     name: cluster,
     ...given(rest),
     ...(force && { force: true }),
-    ...(setting && { settings: Object.fromEntries(settings) as Record<string, string> }),
+    ...(setting && { settings: pairsOf(setting) }),
+    ...(database && { databases: pairsOf(database) }),
   };
 }
 

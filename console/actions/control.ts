@@ -122,6 +122,42 @@ export const setSlotRules = control({
   confirm: 'cluster',
 });
 
+const DATABASE = argument('database', 'Database', { kind: 'number' });
+
+export const setDatabaseMode = control({
+  verb: 'databases set',
+  title: 'Set mode of database',
+  text: 'A split database divides a transaction among the groups. A whole one has all its keys in one group.',
+  fields: [
+    DATABASE,
+    argument('mode', 'Mode', { choices: ['spread', 'split', 'whole'] }),
+    option('group', 'In group', { kind: 'number', hint: 'Only for a whole database.' }),
+  ],
+});
+
+export const moveDatabase = control({
+  verb: 'databases move',
+  title: 'Move whole database',
+  text: 'Moves all its keys together, while it serves.',
+  fields: [DATABASE, { ...GROUP, label: 'To group' }],
+  next: toSlots,
+});
+
+export const divideDatabase = control({
+  verb: 'databases divide',
+  title: 'Let plans divide database',
+  text: 'After such a plan, its commands and scripts that use keys of several groups fail.',
+  fields: [DATABASE],
+  confirm: 'cluster',
+});
+
+export const forgetDatabaseUses = control({
+  verb: 'databases forget',
+  title: 'Forget uses of database',
+  text: 'It stops no plan until it uses several slots together again.',
+  fields: [DATABASE],
+});
+
 export const setSetting = control({
   verb: 'settings set',
   title: 'Change setting',

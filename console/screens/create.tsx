@@ -18,7 +18,7 @@ import { Loading, Refused } from '../parts/states';
 import { Status } from '../parts/status';
 
 const STEPS: readonly { title: string; question: string; fields: readonly Field[] }[] = [
-  { title: 'Purpose', question: 'What it is for', fields: [SPEC.name, SPEC.business, SPEC.drills] },
+  { title: 'Purpose', question: 'What it is for', fields: [SPEC.name, SPEC.business, SPEC.drills, SPEC.database] },
   {
     title: 'Size',
     question: 'How much it holds',

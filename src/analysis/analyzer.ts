@@ -3,7 +3,7 @@
  * allocates only for a key that enters a list of largest keys.
  */
 import { CacheError, sameBytes } from '../base';
-import { JOB_QUEUE_RULES, SLOT_COUNT, SlotRules } from '../slots';
+import { DatabaseModes, JOB_QUEUE_RULES, SLOT_COUNT, SlotRules, type DatabaseEntry } from '../slots';
 import { ENCODING_NAMES, TYPE_STRING } from '../storage';
 import { TYPE_NAMES } from '../values';
 import { FREQUENCIES, Histogram, IDLE_TIMES, Ranking, SIZES, TTLS } from './counters';
@@ -25,6 +25,8 @@ export interface Origin {
   readonly nowMs: number;
   /** Those of the cluster. By default those with which a cluster begins. */
   readonly rules?: SlotRules;
+  /** The modes of the cluster's databases. By default none is whole. */
+  readonly databases?: readonly DatabaseEntry[];
   /** By default the file's field `redis-ver` decides. */
   readonly model?: MemoryModelName | undefined;
 }
@@ -51,6 +53,7 @@ export class Analyzer {
   private readonly options: AnalysisOptions;
   private readonly prefix: Uint8Array;
   private readonly rules: SlotRules;
+  private readonly databases: DatabaseModes;
   private readonly scanner = new Scanner({
     aux: (name, value) => this.takeAux(name, value),
     part: (entry) => this.model.addPart(entry),
@@ -80,6 +83,7 @@ export class Analyzer {
     this.options = analysisOptions(options);
     this.prefix = Buffer.from(this.options.prefix);
     this.rules = origin.rules ?? new SlotRules(JOB_QUEUE_RULES);
+    this.databases = new DatabaseModes(origin.databases);
     this.model = MEMORY_MODELS[origin.model ?? 'redis'];
     this.savedAtMs = origin.nowMs;
     this.prefixes = new PrefixTree(this.options);
@@ -134,7 +138,7 @@ export class Analyzer {
       return;
     this.model.estimate(entry, this.scanner.version);
     const { bytes } = entry;
-    const slot = this.rules.slotOf(key.buffer, key.start, key.end);
+    const slot = this.databases.slotOf(entry.database, this.rules.slotOf(key.buffer, key.start, key.end));
     const ttlMs = expiryAtMs === NOT_GIVEN ? NOT_GIVEN : Math.max(0, expiryAtMs - this.savedAtMs);
     const at = 3 * (type.tag * ENCODING_NAMES.length + entry.encoding);
     types[at]++;

@@ -3,7 +3,15 @@
  * compile. Each client sends them in its own way, because cachectl retries and the console caches.
  */
 import type { AnswerOf, DrillRecord, Format, InputOf, ParamOf, RouteName } from '../admin';
-import type { ConfigListRow, DualWriteReply, EventRow, FailoverListRow, ProxyListRow, StatusReply } from '../config';
+import type {
+  ConfigListRow,
+  DatabaseListRow,
+  DualWriteReply,
+  EventRow,
+  FailoverListRow,
+  ProxyListRow,
+  StatusReply,
+} from '../config';
 import type { Document } from '../documents';
 
 export interface ApiRequest<Answer = unknown> {
@@ -56,6 +64,7 @@ export interface ControlReplies {
   STATUS: StatusReply;
   SETTINGS: Record<string, number>;
   'CONFIG LIST': ConfigListRow[];
+  'DATABASES LIST': DatabaseListRow[];
   'PROXY LIST': ProxyListRow[];
   'FAILOVER LIST': FailoverListRow[];
   'DUALWRITE SHOW': DualWriteReply;

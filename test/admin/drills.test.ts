@@ -125,6 +125,14 @@ test('the prober has keys in a group with one slot, whatever the slot rules are'
   for (const { group, key } of keys) expect(VIEW.ownerOf(slotOf(key))?.id).toBe(group);
 });
 
+test('the prober reaches every group although database 0 is whole', () => {
+  const databases = [{ database: 0, mode: 'whole', home: VIEW.slotsOf(2)[0] }] as const;
+  expect(keysOf(VIEW.with({ databases }), '__drill:x:', 2)).toMatchObject([
+    { group: 1, database: 1 },
+    { group: 2, database: 0 },
+  ]);
+});
+
 test('lost writes are the acknowledged bits that are not set', () => {
   expect(countMissing([0, 1, 7, 8, 100], Uint8Array.of(0b1011_0001, 0b1000_0000))).toBe(2);
 });

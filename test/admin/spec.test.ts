@@ -61,6 +61,9 @@ test.each([
   ['name: a\nsettings:\n  logfile: x', 'settings.logfile: is unknown, or set by the platform'],
   ['name: a\nsettings:\n  timeout: "1\\ndir /"', "settings.timeout: argument couldn't be parsed into an integer"],
   ['name: a\nsettings:\n  write-quorum: 2', 'is more than the 1 replicas'],
+  ['name: a\ndatabases:\n  16: whole', 'databases.16: is not a database from 0 to 15'],
+  ['name: a\ndatabases:\n  1: hole', 'databases.1: must be spread, split or whole'],
+  ['name: a\ndatabases: [whole]', 'databases: must be a map'],
 ])('%j is refused', (contents, message) => expect(read(contents)).rejects.toThrow(message));
 
 test('a field that is left out keeps its value, and a directive that is left out gets its default', async () => {

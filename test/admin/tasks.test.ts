@@ -79,7 +79,7 @@ test('the steps lead from any cluster to any spec, and no group or kind ever has
       let hasMoved = false;
       const countOf = (kind: NodeRecord['kind'], group = 0): number =>
         nodesOf({ nodes: running }, kind).filter((node) => node.group === group).length;
-      for (const step of stepsOfChange({ before, spec, nodes, masters, shape, transfers })) {
+      for (const step of stepsOfChange({ before, spec, nodes, masters, shape, transfers, modes: [] })) {
         if (step.does === 'start')
           running = [...running, ...shape.wanted.filter(({ id }) => step.nodes.includes(id)).map(recordOf)];
         if (step.does === 'remove') running = running.filter(({ id }) => !step.nodes.includes(id));

@@ -50,6 +50,7 @@ const SPEC: Record<keyof typeof SPEC_FIELDS, string> = {
   release: 'an installed version; empty for that of each agent',
   drills: 'whether drills may cause failures',
   settings: 'settings of the data nodes',
+  databases: 'modes by the number of the database; others keep theirs',
 };
 
 const code = (value: string | number): string => `\`${value}\``;

@@ -12,6 +12,7 @@ import { Block, KeyFigures } from '../../parts/layout';
 import { Loaded, Refused } from '../../parts/states';
 import { State, Status } from '../../parts/status';
 import { Table } from '../../parts/table';
+import { Databases } from './databases';
 import { DualWrite } from './dual-write';
 import { NodeLink, type TabProps } from './tab';
 import { Users } from './users';
@@ -105,6 +106,7 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
             </Reply>
           </Block>
           <Proxies cluster={cluster} />
+          <Databases cluster={cluster} />
           <Users cluster={cluster} />
           <DualWrite cluster={cluster} />
         </div>

@@ -77,7 +77,8 @@ export class Reading {
   private async readNode({ address, port }: NodeRecord, signal: AbortSignal): Promise<Analysis> {
     const { world } = this;
     signal.throwIfAborted();
-    const origin = { nowMs: world.clock.wallMs(), rules: this.view.rules, model: 'slotcache' } as const;
+    const { databases, rules } = this.view;
+    const origin = { nowMs: world.clock.wallMs(), rules, databases: databases.entries, model: 'slotcache' } as const;
     const analyzer = new Analyzer(origin, this.options);
     for await (const piece of snapshotOf(world, { host: address, port, password: this.cluster().secret }, signal)) {
       for (let at = 0; at < piece.length; at += SLICE_BYTES) {

@@ -20,6 +20,7 @@ import type { discoveryOf } from '../alerts/targets';
 import type { AnalysisDescription, AnalysisRecord, SlotSizes } from '../analyses/records';
 import type { Backup } from '../backups/records';
 import type { ClusterDescription, ClusterSummary } from '../clusters/handlers';
+import { DATABASE_COUNT } from '../clusters/records';
 import { SPEC, SPEC_FIELDS } from '../clusters/spec';
 import { KIND_NAMES } from '../drills/kinds';
 import type { BlastRadius, DrillRecord, DrillSummary } from '../drills/records';
@@ -159,6 +160,7 @@ export const ROUTES = {
   'GET /clusters/{cluster}/slots': viewer<SlotMap>('Returns the owner, the requests and the key count of each slot.'),
   'GET /clusters/{cluster}/slot-of': viewer<SlotOfKey>('Returns the slot and the group of a key.').takes({
     key: v.pipe(v.string(), v.maxLength(KEY_CHARACTERS_MAX, `must have at most ${KEY_CHARACTERS_MAX} characters`)),
+    database: v.optional(wholeNumber(0, DATABASE_COUNT - 1), 0),
   }),
   'GET /clusters/{cluster}/migration': viewer<Migration | null>('Returns the progress of slot moves, or null.'),
   'GET /clusters/{cluster}/failovers': viewer<Failover[]>('Lists the last changes of master with their phases.'),

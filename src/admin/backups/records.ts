@@ -7,17 +7,32 @@
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { DatabaseEntry } from '../../slots';
 import type { ClusterSpec } from '../clusters/records';
 import type { Platform } from '../platform';
 import { Table } from '../store';
 
+export interface WholeDatabase {
+  readonly database: number;
+  readonly group: number;
+  readonly bytes: number;
+}
+
 export interface Backup {
   /** A backup has the id of the task that made it. */
   readonly id: string;
+  /** Its `databases` are the modes that the cluster had, however they were set. */
   readonly spec: ClusterSpec;
   readonly createdAtMs: number;
   /** The slot rules, without which related keys would be restored to different slots. */
   readonly rules: readonly string[];
+  /** What the view said about the databases. Older backups lack this field and the next three. */
+  readonly databases?: readonly DatabaseEntry[];
+  readonly wholeDatabases?: readonly WholeDatabase[];
+  /** Whether one group had all slots, so that clients could use any keys together. */
+  readonly hadSoleOwner?: boolean;
+  /** The settings that clients had set for all data nodes. */
+  readonly commonSettings?: Readonly<Record<string, string>>;
   /** The memory that the data took. */
   readonly usedBytes: number;
   readonly files: readonly { readonly name: string; readonly bytes: number; readonly sha256: string }[];

@@ -5,14 +5,20 @@ import { CacheError, within, type Timers } from '../../base';
 import { infoField } from '../../metrics';
 import { Client } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
-import { ClusterView } from '../../slots';
-import { nodesOf, type ClusterRecord, type NodeRecord } from './records';
+import { ClusterView, SLOT_COUNT, slotsText } from '../../slots';
+import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from './records';
 
 const GREETING_MS_MAX = 1500;
 /** A little more than a config server waits for a long change. */
 const CHANGE_MS_MAX = 65_000;
 const READ_MS_MAX = 5000;
 const CANNOT_DECIDE = /^(NOQUORUM|UNKNOWNOUTCOME)\b/;
+
+/** What the masters estimate for each slot. */
+export interface SlotMeasures {
+  readonly bytes: readonly number[];
+  readonly load: readonly number[];
+}
 
 export class Control {
   constructor(
@@ -67,6 +73,30 @@ export class Control {
   /** The memory of a data node that counts against `maxmemory`. */
   async usedBytes(node: NodeRecord): Promise<number> {
     return Number(infoField(await this.ask(node, ['INFO', 'memory']), 'used_memory_dataset') ?? NaN);
+  }
+
+  /** Returns null if no database is whole, because all slots are then taken to be alike. */
+  async measureSlots(view: ClusterView): Promise<SlotMeasures | null> {
+    if (view.databases.signature === '') return null;
+    const measures = { bytes: Array<number>(SLOT_COUNT).fill(0), load: Array<number>(SLOT_COUNT).fill(0) };
+    for (const { id, master } of view.groups) {
+      const slots = view.slotsOf(id);
+      const node = this.cluster.nodes.find((each) => endpointOf(each) === master?.id);
+      if (node === undefined || slots.length === 0) continue;
+      const pairs = await this.ask<number[]>(node, ['SLOTCACHE', 'SLOTS', slotsText(slots)]);
+      for (const [i, slot] of slots.entries()) {
+        measures.bytes[slot] = pairs[2 * i];
+        measures.load[slot] = pairs[2 * i + 1];
+      }
+    }
+    return measures;
+  }
+
+  /** The settings that clients have set for all data nodes. Older config servers keep none. */
+  async commonSettings(): Promise<Record<string, string>> {
+    if ((await this.view()).cluster === '') return {};
+    const rows = await this.read<{ kind: string; name: string; value: string }[]>('COMMON', 'LIST');
+    return Object.fromEntries(rows.filter(({ kind }) => kind === 'setting').map(({ name, value }) => [name, value]));
   }
 
   private async askConfigs<Answer>(words: readonly CommandArgument[], limitMs: number): Promise<Answer> {

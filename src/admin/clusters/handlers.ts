@@ -13,9 +13,10 @@ import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
 const WITHHELD =
-  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE)|LEASE|PROXY REGISTER|NODE (ENDED|BUSY)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
+  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE)|DATABASES NOTE|COMMON SET|LEASE|PROXY REGISTER|NODE (ENDED|BUSY)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
 /** What an operator may need to let a task or a drill end. */
-const DURING_TASKS = /^(MOVE|SET|FAILOVER|GROUP FAILOVER|NODE ACCEPT|CLUSTER RECOVER|USER)\b/;
+const DURING_TASKS =
+  /^(MOVE|SET|FAILOVER|GROUP FAILOVER|NODE ACCEPT|CLUSTER RECOVER|DATABASES (SET|DIVIDE|FORGET)|USER)\b/;
 
 /** `taskOf` and `drillOf` return the id of what blocks a cluster. */
 export function clusterHandlers(

@@ -7,7 +7,11 @@
  * runs a node. control.ts sends commands to the running nodes, and readiness.ts tells a task when they work.
  */
 import type { NodeKind } from '../../agent';
+import type { DatabaseMode } from '../../slots';
 import { Table } from '../store';
+
+/** A spec cannot change the number of databases. */
+export const DATABASE_COUNT = 16;
 
 /** The contents of a cluster's YAML file. */
 export interface ClusterSpec {
@@ -31,6 +35,8 @@ export interface ClusterSpec {
   readonly drills: boolean;
   /** Further directives of the data nodes. */
   readonly settings: Readonly<Record<string, string>>;
+  /** The modes that were last asked for, by the number of the database. The config servers have the present ones. */
+  readonly databases?: Readonly<Record<string, DatabaseMode>>;
 }
 
 export interface NodeRecord {

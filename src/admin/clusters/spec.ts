@@ -4,10 +4,10 @@
 import * as v from 'valibot';
 import { formatMemory, GIB, MIB, parseMemory } from '../../base';
 import { serverSettings } from '../../server';
-import { GROUP_MEMBERS_MAX } from '../../slots';
+import { DATABASE_MODES, GROUP_MEMBERS_MAX } from '../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
 import { Problem } from '../problem';
-import type { ClusterSpec } from './records';
+import { DATABASE_COUNT, type ClusterSpec } from './records';
 
 export const DEFAULT_BUSINESS = 'shared';
 
@@ -62,6 +62,18 @@ const SETTING_VALUE = v.pipe(
   ),
   v.maxLength(200),
 );
+const DATABASE = v.picklist(
+  Array.from({ length: DATABASE_COUNT }, (_, number) => String(number)),
+  `is not a database from 0 to ${DATABASE_COUNT - 1}`,
+);
+const MODE = v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(DATABASE_MODES, 'must be spread, split or whole'));
+const MODES_MESSAGE = 'must be a map of numbers to modes, such as 1: whole';
+/** A record alone would take a list, and its positions for the numbers. */
+const MODES = v.pipe(
+  v.unknown(),
+  v.check((given) => !Array.isArray(given), MODES_MESSAGE),
+  v.record(DATABASE, MODE, MODES_MESSAGE),
+);
 
 /** Every field but the name may be left out. */
 export const SPEC_FIELDS = {
@@ -84,6 +96,7 @@ export const SPEC_FIELDS = {
   settings: v.exactOptional(
     v.record(v.pipe(v.string(), v.toLowerCase()), SETTING_VALUE, 'must be a map of directives to values'),
   ),
+  databases: v.exactOptional(MODES),
 };
 export const SPEC = fields(SPEC_FIELDS);
 
@@ -109,6 +122,7 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput): Clust
     if (reason !== undefined) throw new Problem('invalid', `settings.${name.slice(0, 100)}: ${reason}`);
   }
   const spec = { ...base, ...given, settings };
+  if (given.databases !== undefined) spec.databases = { ...base.databases, ...given.databases };
   for (const name of ['write-quorum', 'min-replicas-to-write']) {
     if (Number(settings[name] ?? 0) > spec.replicas)
       throw new Problem('invalid', `settings.${name}: is more than the ${spec.replicas} replicas of a group`);
@@ -116,13 +130,15 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput): Clust
   return spec;
 }
 
-/** A line for each field that differs, such as `groups: 2 -> 3`. */
+/** A line for each field that differs, such as `groups: 2 -> 3`. Modes are compared with the view instead. */
 export function differencesOf(before: ClusterSpec, after: ClusterSpec): string[] {
-  const [old, next] = [before, after].map(({ settings, ...spec }): Record<string, string | number | boolean> => ({
-    ...spec,
-    maxmemory: formatMemory(spec.maxmemory),
-    ...settings,
-  }));
+  const [old, next] = [before, after].map(
+    ({ databases: _, settings, ...spec }): Record<string, string | number | boolean> => ({
+      ...spec,
+      maxmemory: formatMemory(spec.maxmemory),
+      ...settings,
+    }),
+  );
   const shown = (value: string | number | boolean = ''): string => (value === '' ? '(default)' : String(value));
   return Object.keys(next).flatMap((name) =>
     old[name] === next[name] ? [] : [`${name}: ${shown(old[name])} -> ${shown(next[name])}`],

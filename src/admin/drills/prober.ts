@@ -8,7 +8,7 @@
 import { CacheError, pause, sum, within, type World } from '../../base';
 import { Client } from '../../net';
 import type { ClusterView } from '../../slots';
-import { keysOf } from '../clusters/probe-keys';
+import { keysOf, type ProbeKey } from '../clusters/probe-keys';
 import { entrancesOf, nodesOf, type ClusterRecord } from '../clusters/records';
 import type { ProbeReport } from './records';
 
@@ -20,9 +20,7 @@ const TIMEOUT_MS = 500;
 const TTL_SECONDS = 1200;
 const READ_ATTEMPTS = 3;
 
-interface Writer {
-  readonly group: number;
-  readonly key: string;
+interface Writer extends ProbeKey {
   readonly acknowledged: number[];
   entrance: number;
   client: Promise<Client> | null;
@@ -142,6 +140,7 @@ export class Prober {
     writer.client ??= Client.connect({ host, port }, timers, {}, { binary: true });
     const sending = writer.client.then(async (client) => {
       if (isNew) await client.command('HELLO', 2, 'AUTH', 'default', this.cluster.password, 'SETNAME', this.name);
+      if (isNew && writer.database !== 0) await client.command('SELECT', writer.database);
       return send(client);
     });
     try {

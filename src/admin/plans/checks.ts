@@ -58,11 +58,19 @@ export function outgrown(
 }
 
 /** What clients will notice. */
-export function warningsOf({ spec, steps }: Pick<Plan, 'spec' | 'steps'>, leaving: readonly NodeRecord[]): string[] {
+export function warningsOf(
+  { before, spec, steps }: Pick<Plan, 'before' | 'spec' | 'steps'>,
+  leaving: readonly NodeRecord[],
+): string[] {
   const restarts = steps.some(({ does }) => does === 'restart');
   const isEntrance = ({ kind }: NodeRecord): boolean =>
     kind === 'balancer' || (kind === 'proxy' && spec.balancers === 0);
   return [
+    ...steps.flatMap((step) =>
+      step.does === 'set-mode' && step.from !== (before?.databases?.[step.database] ?? 'spread')
+        ? `database ${step.database} was made ${step.from} with 'databases set', and this plan undoes that`
+        : [],
+    ),
     ...leaving.filter(isEntrance).map(({ address, port }) => `clients must stop using ${address}:${port}`),
     ...(restarts && spec.replicas === 0 ? ['a group without a replica is unavailable while it restarts'] : []),
     ...(restarts && spec.proxies === 1 ? ['the cluster is unavailable while its only proxy restarts'] : []),

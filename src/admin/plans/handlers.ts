@@ -28,13 +28,18 @@ export function planHandlers(platform: Platform, planner: Planner) {
     'POST /plans/apply'(call) {
       if (store.get(CLUSTERS, call.input.name) === undefined) return create(call, call.input);
       const cluster = call.cluster(call.input.name);
-      return shown(planner.change(cluster, specOf(cluster.spec, call.input)));
+      return shown(planner.change(cluster, specOf(cluster.spec, call.input), { databases: call.input.databases }));
     },
     'POST /plans/set'(call) {
       const { force, ...given } = call.input;
       const cluster = call.cluster(given.name);
       const settings = { ...cluster.spec.settings, ...given.settings };
-      return shown(planner.change(cluster, specOf(cluster.spec, { ...given, settings }), { isForced: force }));
+      return shown(
+        planner.change(cluster, specOf(cluster.spec, { ...given, settings }), {
+          databases: given.databases,
+          isForced: force,
+        }),
+      );
     },
     'POST /plans/move'(call) {
       const { name, to = '', what } = call.input;

@@ -1,6 +1,7 @@
 /**
  * Plan: a change of a cluster as a value. It names every host, port and slot, so a task that runs it decides nothing.
  */
+import type { DatabaseMode } from '../../slots';
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
 
 export interface SlotTransfer {
@@ -8,6 +9,14 @@ export interface SlotTransfer {
   readonly slots: string;
   readonly from: number;
   readonly to: number;
+}
+
+export interface ModeChange {
+  readonly database: number;
+  readonly from: DatabaseMode;
+  readonly to: DatabaseMode;
+  /** The group of an empty database that becomes whole. By default the config servers choose it. */
+  readonly group?: number;
 }
 
 /** The fields of each kind of step. Nodes are named by their ids. tasks/steps/ has what they do. */
@@ -25,6 +34,7 @@ export interface StepFields {
   leave: { readonly nodes: readonly string[]; readonly successor: string };
   spread: { readonly groups: readonly number[]; readonly rules: readonly string[] };
   'move-slots': { readonly transfers: readonly SlotTransfer[] };
+  'set-mode': ModeChange;
   'back-up': object;
   restore: { readonly backup: string };
   check: object;

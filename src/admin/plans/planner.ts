@@ -8,10 +8,19 @@
  * nodes their hosts and ports, and sequence.ts orders the steps. The result is a value (plan.ts) that a task runs.
  */
 import { MINUTE_MS, sum } from '../../base';
-import { batchesOf, groupId, planByCount, SLOT_COUNT, slotsText, type ClusterView } from '../../slots';
+import {
+  batchesOf,
+  ClusterView,
+  groupId,
+  planAroundHomes,
+  planByCount,
+  SLOT_COUNT,
+  slotCounts,
+  slotsText,
+} from '../../slots';
 import { hashOf } from '../access/secrets';
 import type { Backup } from '../backups/records';
-import { Control } from '../clusters/control';
+import { Control, type SlotMeasures } from '../clusters/control';
 import {
   CLUSTERS,
   endpointOf,
@@ -25,6 +34,14 @@ import { inventoryOf } from '../hosts/inventory';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { outgrown, requireChangeable, requireRoom, warningsOf, whyUnfit } from './checks';
+import {
+  fullestBytes,
+  fullestShare,
+  modeChangesOf,
+  requireRestorable,
+  requireUndivided,
+  restoredWholes,
+} from './databases';
 import type { Plan, SlotTransfer, Step } from './plan';
 import { BACK_UP, stepsOfChange, stepsOfCreation, stepsOfDeletion, stepsOfRestart } from './sequence';
 import { shapeOf, type Shape } from './shape';
@@ -42,6 +59,8 @@ export interface ChangeOptions {
   readonly avoid?: readonly string[];
   /** Shrinks `maxmemory` even if keys are evicted, or writes refused, afterwards. */
   readonly isForced?: boolean;
+  /** The modes that the request names. Other databases keep theirs, whatever the spec says. */
+  readonly databases?: ClusterSpec['databases'];
 }
 
 export class Planner {
@@ -56,10 +75,18 @@ export class Planner {
   create(spec: ClusterSpec, backup: Backup | null): Promise<Plan> {
     if (this.platform.store.get(CLUSTERS, spec.name) !== undefined)
       throw new Problem('conflict', `there is a cluster '${spec.name}' already`);
-    if (backup !== null) requireRoom(spec, backup.usedBytes / spec.groups);
+    const wholes = backup === null ? [] : restoredWholes(backup, spec);
+    if (backup !== null) {
+      requireRestorable(backup, spec);
+      requireRoom(spec, fullestBytes(backup.usedBytes, spec.groups, wholes));
+    }
+    const modes = modeChangesOf(ClusterView.empty, spec.databases).map((change) => {
+      const whole = wholes.find(({ database }) => database === change.database);
+      return { ...change, ...(whole && { group: whole.group }) };
+    });
     const shape = shapeOf(NO_NODES, spec, { masters: [], moving: [], down: [] });
     const request = { spec, nodes: [], masters: [], avoid: [], ...shape };
-    return this.complete('create', null, request, stepsOfCreation(shape, backup));
+    return this.complete('create', null, request, stepsOfCreation(shape, backup, modes));
   }
 
   async change(cluster: ClusterRecord, spec: ClusterSpec, options: ChangeOptions = {}): Promise<Plan> {
@@ -73,13 +100,21 @@ export class Planner {
     const hosts = inventoryOf(this.platform);
     const moving = options.moving ?? outgrown(hosts, nodes, before, spec);
     const shape = shapeOf(cluster, spec, { masters, moving, down: this.downOf(cluster) });
-    const transfers = await transfersOf(control, view, shape);
+    const measures = shape.newGroups.length + shape.goneGroups.length > 0 ? await control.measureSlots(view) : null;
+    const transfers = await transfersOf(control, view, shape, measures);
+    const modes = modeChangesOf(view, options.databases);
+    if (modes.length > 0 && view.cluster === '' && (spec.release === before.release || transfers.length > 0)) {
+      const hints = [`upgrade it first: cachectl clusters set ${spec.name} --release <name>`];
+      throw new Problem('refused', `the release of ${spec.name} has no modes of databases`, { hints });
+    }
+    requireUndivided(spec, view, transfers, modes);
     const isShrinking = spec.maxmemory < before.maxmemory;
     if (shape.goneGroups.length > 0 || (isShrinking && (!isForced || transfers.length > 0))) {
       const used = await Promise.all(masterNodes.map((node) => control.usedBytes(node)));
-      requireRoom(spec, transfers.length > 0 ? sum(used) / spec.groups : Math.max(...used));
+      const share = measures === null ? 1 / spec.groups : fullestShare(view, measures, transfers);
+      requireRoom(spec, transfers.length > 0 ? share * sum(used) : Math.max(...used));
     }
-    const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers });
+    const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers, modes });
     if (steps.some(({ does }) => does === 'restart')) this.requireRestartable(cluster, spec, shape.leaving);
     const wanted = shape.wanted.map((node) => (to !== '' && node.replaces !== '' ? { ...node, pin: to } : node));
     const request = { spec, nodes, masters, avoid, wanted, leaving: shape.leaving };
@@ -141,17 +176,20 @@ export class Planner {
     const after = [...request.nodes.filter((node) => !leaving.includes(node)), ...added.map(({ node }) => node)];
     const risks =
       added.length + leaving.length > 0 && after.length > 0 ? auditPlacement(this.platform, spec, after).risks : [];
+    const modes = steps.flatMap((step) =>
+      step.does === 'set-mode' ? `database ${step.database}: ${step.from} -> ${step.to}` : [],
+    );
     const contents = {
       kind,
       plannedAtMs: this.platform.world.clock.wallMs(),
       generation: cluster?.generation ?? 0,
       before: cluster?.spec ?? null,
       spec,
-      changes: cluster === null ? [] : differencesOf(cluster.spec, spec),
+      changes: cluster === null ? [] : [...differencesOf(cluster.spec, spec), ...modes],
       added,
       leaving: leaving.map(({ id }) => id),
       steps,
-      warnings: [...warningsOf({ spec, steps }, leaving), ...risks],
+      warnings: [...warningsOf({ before: cluster?.spec ?? null, spec, steps }, leaving), ...risks],
     };
     const plan = { id: hashOf(JSON.stringify(contents)).slice(0, 12), ...contents };
     this.kept.set(plan.id, plan);
@@ -191,7 +229,12 @@ function unchanged({ nodes, spec }: ClusterRecord): HostRequest {
 }
 
 /** The fewest slots that must move so that each group that stays has its share. */
-async function transfersOf(control: Control, view: ClusterView, shape: Shape): Promise<SlotTransfer[]> {
+async function transfersOf(
+  control: Control,
+  view: ClusterView,
+  shape: Shape,
+  measures: SlotMeasures | null,
+): Promise<SlotTransfer[]> {
   const { goneGroups, newGroups } = shape;
   if (newGroups.length + goneGroups.length === 0) return [];
   if ((await control.read<{ left: number }>('MOVE', 'LIST')).left > 0)
@@ -203,7 +246,12 @@ async function transfersOf(control: Control, view: ClusterView, shape: Shape): P
     slots: view.slotsOf(id),
   }));
   if (shares.every(({ weight }) => weight === 0)) throw new Problem('refused', 'all groups that stay have weight 0');
-  return batchesOf(planByCount(shares), Array<number>(SLOT_COUNT).fill(0), SLOT_COUNT, Infinity).map(
-    ({ slots, source, target }) => ({ slots: slotsText(slots), from: source, to: target }),
-  );
+  const homes = new Set(view.databases.entries.flatMap(({ home }) => home ?? []));
+  const sizes = measures === null ? [] : slotCounts(homes, measures.bytes, measures.load);
+  const moves = planAroundHomes(shares, homes, sizes, planByCount);
+  return batchesOf(moves, Array<number>(SLOT_COUNT).fill(0), SLOT_COUNT, Infinity).map(({ slots, source, target }) => ({
+    slots: slotsText(slots),
+    from: source,
+    to: target,
+  }));
 }

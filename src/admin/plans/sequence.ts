@@ -8,7 +8,7 @@ import type { NodeKind } from '../../agent';
 import { formatMemory } from '../../base';
 import { parseSlots } from '../../slots';
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
-import type { SlotTransfer, Step } from './plan';
+import type { ModeChange, SlotTransfer, Step } from './plan';
 import { groupsOf, type Shape } from './shape';
 
 type Named = Pick<NodeRecord, 'id' | 'kind' | 'group'>;
@@ -21,18 +21,24 @@ export interface Change {
   readonly masters: readonly string[];
   readonly shape: Shape;
   readonly transfers: readonly SlotTransfer[];
+  readonly modes: readonly ModeChange[];
 }
 
 const CHECK: Step = { does: 'check', text: 'write and read a key of each group, as a client' };
 export const BACK_UP: Step = { does: 'back-up', text: 'save an RDB file of each group' };
 
-export function stepsOfCreation(shape: Shape, backup: { id: string; rules: readonly string[] } | null): Step[] {
+export function stepsOfCreation(
+  shape: Shape,
+  backup: { id: string; rules: readonly string[] } | null,
+  modes: readonly ModeChange[],
+): Step[] {
   const { newGroups: groups, wanted } = shape;
   return [
     ...starting(wanted),
     ...joining(ofKind(wanted, 'server')),
     { does: 'spread', groups, rules: backup?.rules ?? [], text: 'assign the slots to the groups' },
     ...awaiting(wanted),
+    ...settingModes(modes),
     ...(backup === null ? [] : [{ does: 'restore', backup: backup.id, text: `load backup ${backup.id}` } as const]),
     ...binding(wanted),
     CHECK,
@@ -40,7 +46,7 @@ export function stepsOfCreation(shape: Shape, backup: { id: string; rules: reado
 }
 
 export function stepsOfChange(change: Change): Step[] {
-  const { before, masters, nodes, shape, spec, transfers } = change;
+  const { before, masters, modes, nodes, shape, spec, transfers } = change;
   const { goneGroups, leaving, wanted } = shape;
   const staying = nodes.filter((node) => !leaving.includes(node));
   const followers = (all: readonly Named[]): Named[] => ofKind(all, 'server', 'proxy');
@@ -54,7 +60,10 @@ export function stepsOfChange(change: Change): Step[] {
       : before.workers !== spec.workers
         ? ['proxy']
         : [];
+  // A mode must be there before slots divide the database. Otherwise it may need the single group, or the new release.
+  const areModesFirst = transfers.length > 0 ? spec.groups > 1 : before.release === spec.release;
   const steps = [
+    ...(areModesFirst ? settingModes(modes) : []),
     ...(isShrinking ? [] : configuring(change, staying)),
     ...starting(wanted),
     ...joining(wanted),
@@ -67,6 +76,7 @@ export function stepsOfChange(change: Change): Step[] {
     ...goneGroups.flatMap((group) => dissolving(group, leaving)),
     ...(isShrinking ? configuring(change, staying) : []),
     ...stepsOfRestart(ofKind(staying, ...restarted), masters).slice(0, -1),
+    ...(areModesFirst ? [] : settingModes(modes)),
   ];
   return steps.length === 0 ? [] : [...steps, CHECK];
 }
@@ -152,6 +162,14 @@ function retiring(node: NodeRecord, { wanted }: Shape): Step[] {
 function dissolving(group: number, leaving: readonly Named[]): Step[] {
   const members = ofGroup(leaving, group);
   return [{ does: 'leave', nodes: idsOf(members), successor: '', text: `delete group ${group}` }, ...removing(members)];
+}
+
+function settingModes(modes: readonly ModeChange[]): Step[] {
+  return modes.map((change) => ({
+    does: 'set-mode',
+    ...change,
+    text: `make database ${change.database} ${change.to}`,
+  }));
 }
 
 function moving(transfers: readonly SlotTransfer[]): Step[] {

@@ -68,7 +68,7 @@ export function trafficHandlers(
     async 'GET /clusters/{cluster}/slot-of'(call): Promise<SlotOfKey> {
       const view = await shared(call, 'view', (nodes) => nodes.view());
       const key = Buffer.from(call.input.key);
-      const slot = view.rules.slotOf(key, 0, key.length);
+      const slot = view.slotOf(call.input.database, key, 0, key.length);
       return { slot, group: view.ownerOf(slot)?.id ?? 0 };
     },
     'GET /clusters/{cluster}/migration': (call) =>

@@ -80,7 +80,8 @@ export function mergeHotKeys(rounds: readonly (readonly HotRows[])[], view: Clus
   const mean = (total: number): number => Math.round(total / rounds.length);
   return top.map(({ bytes, cached, database, key, requests, writes }) => {
     const isCut = key.length >= KEY_BYTES_MAX;
-    const slot = view === null || isCut ? null : view.rules.slotOf(ascii(key), 0, key.length);
+    const isKnown = view !== null && (!isCut || view.databases.modeOf(database) === 'whole');
+    const slot = isKnown ? view.slotOf(database, ascii(key), 0, key.length) : null;
     return {
       key: shownText(key, isCut),
       database,

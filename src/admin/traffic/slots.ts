@@ -41,7 +41,7 @@ export class SlotWatch {
       owners,
       requests: rates.length === 0 ? null : owners.map((_, slot) => requestsOf(slot)),
       keys: counts.size === 0 ? null : owners.map((group, slot) => counts.get(group)?.[slot] ?? 0),
-      rules: view.rules.texts,
+      rules: view.rules.plainTexts,
       missing: [...proxies.missing, ...masters.missing],
     };
   }

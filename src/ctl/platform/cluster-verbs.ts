@@ -22,6 +22,7 @@ const CHANGEABLE = [
   ['--release <name>', "an installed version of slotcache ('': that of each agent)"],
   ['--drills <yes|no>', 'whether drills may run (no)'],
   ['--setting <name=value...>', 'directives of the data nodes'],
+  ['--database <number=mode...>', 'modes of databases: spread, split or whole (spread)'],
 ] as const;
 const FIXED = [
   ['--business <label>', 'use only hosts with this label (shared)'],
@@ -161,15 +162,23 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
 
 function specOf(
   name: string,
-  { dryRun: _d, setting, wait: _w, yes: _y, ...fields }: VerbOptions,
+  { database, dryRun: _d, setting, wait: _w, yes: _y, ...fields }: VerbOptions,
 ): InputOf<'POST /plans/apply'> {
-  if (setting === undefined) return { name, ...fields };
-  const pairs = [setting].flat().map((text) => {
+  return {
+    name,
+    ...fields,
+    ...(setting !== undefined && { settings: pairsOf(setting, '--setting takes name=value') }),
+    ...(database !== undefined && { databases: pairsOf(database, '--database takes number=mode') }),
+  };
+}
+
+function pairsOf(texts: VerbOptions[string], usage: string): Record<string, string> {
+  const pairs = [texts].flat().map((text) => {
     const pair = /^([^=]+)=(.*)$/s.exec(String(text));
-    if (pair === null) throw new Failure(EXIT.usage, `--setting takes name=value, not '${text}'`);
+    if (pair === null) throw new Failure(EXIT.usage, `${usage}, not '${text}'`);
     return pair.slice(1);
   });
-  return { name, ...fields, settings: Object.fromEntries(pairs) as Record<string, string> };
+  return Object.fromEntries(pairs) as Record<string, string>;
 }
 
 function rowOf({ entrances, nodeCount, runningCount, spec, task }: ClusterSummary) {

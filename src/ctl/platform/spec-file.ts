@@ -37,6 +37,6 @@ export async function readSpecFile(path: string): Promise<InputOf<'POST /plans/a
   const fields = Object.entries(spec).map(([name, value]: [string, unknown]) => [name.toLowerCase(), value] as const);
   const twice = fields.find(([name], i) => fields.findIndex(([other]) => other === name) < i);
   if (twice !== undefined) throw new Failure(EXIT.usage, `${path} has '${twice[0]}' twice`);
-  const given = fields.map(([name, value]) => [name, name === 'settings' && !value ? {} : value]);
+  const given = fields.map(([name, value]) => [name, ['settings', 'databases'].includes(name) && !value ? {} : value]);
   return Object.fromEntries(given) as InputOf<'POST /plans/apply'>;
 }

@@ -7,6 +7,7 @@ import { loadRdb } from '../../backups/load-rdb';
 import { BACKUPS, deleteBackup, directoryOf } from '../../backups/records';
 import type { MemberRow } from '../../clusters/readiness';
 import { endpointOf, nodesOf } from '../../clusters/records';
+import { wholesOf } from '../../plans/databases';
 import { notFound, Problem } from '../../problem';
 import type { StepContext, StepHandlers } from './context';
 
@@ -18,13 +19,26 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore'> = {
   restore: {
     async run({ backup: id }, context) {
       const { cluster, control, platform, signal } = context;
-      const { files } = platform.store.get(BACKUPS, id) ?? notFound('backup', id);
+      const {
+        commonSettings = {},
+        databases = [],
+        files,
+        spec,
+      } = platform.store.get(BACKUPS, id) ?? notFound('backup', id);
       const client = await control.connect(nodesOf(cluster, 'proxy')[0]);
       try {
         for (const [i, { name, sha256 }] of files.entries()) {
           const report = (share: number): void => context.report(`${Math.floor((100 * (i + share)) / files.length)} %`);
           const path = join(directoryOf(platform, id), name);
           await loadRdb(platform.world, { path, sha256 }, client, signal, report);
+        }
+        for (const [name, value] of Object.entries(commonSettings))
+          if (cluster.spec.settings[name] === spec.settings[name]) await client.command('CONFIG', 'SET', name, value);
+        for (const { database, mayDivide, uses = {} } of databases) {
+          for (const [use, example] of Object.entries(uses))
+            await context.change('DATABASES', 'NOTE', database, use, example);
+          if (mayDivide && cluster.spec.databases?.[database] !== 'whole')
+            await context.change('DATABASES', 'DIVIDE', database);
         }
       } finally {
         void client.close();
@@ -58,7 +72,20 @@ async function backUp(context: StepContext): Promise<void> {
     usedBytes += await control.usedBytes(node);
     files.push({ name, ...(await fetchRdb(world, source, join(directory, name), signal)) });
   }
-  if (String((await control.view()).ranges()) !== String(view.ranges())) throw new Error('slots have moved meanwhile');
-  const backup = { id: plan.id, spec: cluster.spec, createdAtMs, rules: view.rules.texts, usedBytes, files };
+  const last = await control.view();
+  if (String(last.ranges()) !== String(view.ranges())) throw new Error('slots have moved meanwhile');
+  const databases = last.databases.entries;
+  const backup = {
+    id: plan.id,
+    spec: { ...cluster.spec, databases: Object.fromEntries(databases.map(({ database, mode }) => [database, mode])) },
+    createdAtMs,
+    rules: view.rules.texts,
+    databases,
+    wholeDatabases: wholesOf(last, await control.measureSlots(last)),
+    hadSoleOwner: last.soleOwner !== null,
+    commonSettings: await control.commonSettings(),
+    usedBytes,
+    files,
+  };
   store.commit(BACKUPS.put(plan.id, backup));
 }

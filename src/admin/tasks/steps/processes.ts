@@ -19,7 +19,13 @@ export const PROCESS_STEPS: StepHandlers<'start' | 'configure' | 'await' | 'rest
     undo: ({ nodes }, context) => remove(context.nodes(nodes), context),
   },
   configure: {
-    run: ({ nodes }, context) => configure(nodes, context, []),
+    async run({ nodes }, context) {
+      const { before, spec } = context.plan;
+      // A value that a client has set for all data nodes would win over the new directive.
+      for (const name of Object.keys(await context.control.commonSettings()))
+        if (spec.settings[name] !== before?.settings[name]) await context.change('COMMON', 'UNSET', 'setting', name);
+      await configure(nodes, context, []);
+    },
     undo: ({ nodes }, context) =>
       configure(
         nodes,

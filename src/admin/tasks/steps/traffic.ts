@@ -55,10 +55,11 @@ function drain(ids: readonly string[], context: StepContext): Promise<void> {
 }
 
 async function whyNotServing({ cluster, control, deployer, platform }: StepContext): Promise<null> {
-  const keys = keysOf(await control.view(), '__check:', 1).map(({ key }) => key);
+  const keys = keysOf(await control.view(), '__check:', 1);
   for (const entrance of entrancesOf(cluster).filter((node) => !deployer.isLost(node))) {
     const client = await control.connect(entrance);
-    const commands = keys.flatMap((key) => [
+    const commands = keys.flatMap(({ database, key }) => [
+      ['SELECT', database],
       ['SET', key, '', 'PX', CHECK_WITHIN_MS],
       ['GETDEL', key],
     ]);
