@@ -22,12 +22,14 @@ export function whyDivided(view: ClusterView, moves: readonly { readonly slots: 
   if (entry === undefined || !moves.some(({ slots }) => divides(view, slots))) return null;
   const { database, uses } = entry;
   const use = usesAtRisk(view, entry).at(-1)!;
+  const scriptsThen = view.settings['strict-scripts'] === 1 ? 'get an error for' : 'silently miss';
+  const effect = use === 'script' ? `such scripts ${scriptsThen} keys of other groups` : 'these uses get errors';
   const choices = [
     `keep it in one group: 'cachectl databases set ${database} whole'`,
     ...(use === 'transaction'
       ? [`for a cache, let a MULTI be atomic only within each group: 'cachectl databases set ${database} split'`]
       : []),
-    `divide it anyway, which breaks these uses: 'cachectl databases divide ${database}'`,
+    `divide it anyway, so that ${effect}: 'cachectl databases divide ${database}'`,
     `if they have ended: 'cachectl databases forget ${database}'`,
   ];
   const numbers = others.slice(0, OTHERS_SHOWN).map((each) => each.database);

@@ -331,3 +331,22 @@ test('works with a real config server, from the first group to the last event', 
     rmSync(folder, { recursive: true });
   }
 });
+
+describe('databases', () => {
+  test('are listed with the examples of their uses', async () => {
+    const uses = [{ use: 'command', example: 'RENAME a b' }];
+    await serve(0, () => [{ database: 0, mode: 'spread', group: null, keys: 1200, uses, 'may-divide': 'no' }]);
+    expect((await run('databases')).stdout).toMatch(/0 +spread +- +1,200 +command\ndatabase 0, command: RENAME a b\n$/);
+  });
+
+  test('move to the named group after they have become whole elsewhere, and a refusal lists its choices', async () => {
+    const refusal = new Error('REFUSED no. Choose: (1) this; (2) that');
+    await serve(0, (words) =>
+      words.join(' ').endsWith('DATABASES MOVE 1 2') ? refusal : { database: 1, mode: 'whole', group: 1 },
+    );
+    expect(await run('databases', 'set', '1', 'whole', '--group', '2')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/whole, in group 1; moving.*no\.\nChoose:\n {2}\(1\) this\n {2}\(2\) that\n$/s),
+    });
+  });
+});

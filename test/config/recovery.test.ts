@@ -33,7 +33,8 @@ const VIEW = new ClusterView({
     [512, 1023, 2],
   ],
   users: ['user app on'],
-  rules: ['q:*:'],
+  rules: ['q:*:', 'r:*:{}'],
+  databases: [{ database: 1, mode: 'whole', home: 7, since: 30, uses: { script: 'EVAL' } }],
 });
 const STOCK = new ClusterView({ version: 9, groups: [groupOf(1, 'redis')], slots: [[0, 1023, 1]] });
 const HELD = VIEW.with({

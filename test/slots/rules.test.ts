@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { ConfigState } from '../../src/config';
-import { JOB_QUEUE_RULES, slotOf, SlotRules } from '../../src/slots';
+import { JOB_QUEUE_RULES, NEW_CLUSTER_RULES, slotOf, SlotRules } from '../../src/slots';
 
 test.each([
   ['bull:mail:wait', 'bull:mail:'],
@@ -14,6 +14,15 @@ test.each([
   ['', ''],
 ])('%s is hashed as %s', (key, hashed) => {
   expect(new SlotRules(JOB_QUEUE_RULES).slotOf(Buffer.from(`..${key}b:`), 2, 2 + key.length)).toBe(slotOf(hashed));
+});
+
+test.each([
+  ['bull:mail:{"user":1}', 'bull:mail:'],
+  ['bull:mail:a:b', 'bull:mail:'],
+  ['bull:{mail}:{"user":1}', 'mail'],
+  ['bull:{a:b}:wait', 'a:b'],
+])('with a rule that covers braces, %s is hashed as %s', (key, hashed) => {
+  expect(new SlotRules(NEW_CLUSTER_RULES).slotOf(Buffer.from(key), 0, key.length)).toBe(slotOf(hashed));
 });
 
 test.each(['bull', '*:', 'a*', 'a*::', '{a*}', 'a *:'])('"%s" is no rule', (rule) => {

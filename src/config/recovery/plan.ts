@@ -81,7 +81,9 @@ export function planRecovery(
     },
     doubts: [...doubts, ...moves.doubts],
     notes: [
-      ...(isCurrent ? [] : ['no node confirms the backup, so later changes of slots, members and users are missing']),
+      ...(isCurrent
+        ? []
+        : ['no node confirms the backup, so later changes of slots, modes, members and users are missing']),
       ...(Object.keys(given).length > 0 ? [] : ['no settings were found, so they have their defaults']),
       ...(view.moves.length > 0 ? ['moves of slots were cancelled; start them again'] : []),
       ...idle.map(({ parts }) => `group ${parts.id} has no master at work; one is chosen by its data`),
