@@ -108,6 +108,17 @@ test('cachectl import copies, verifies and switches, and can be repeated', async
   expect(await ctl(line)).toMatch(/^1 .*has keys/);
 });
 
+test('a whole database is copied to its one group, and back from it', async () => {
+  const [[external], { begin, isVerified, must, servers }] = [await startPeers(1), await startStage()];
+  await must('databases set 0 whole --group 2');
+  for (const key of 'abcdefgh') await external.say('SET', key, 'v');
+  await begin('from', external);
+  await must('dualwrite set-mode target-first');
+  for (const key of 'abcdefg') expect(await servers[1].say('DEL', key)).toBe(1);
+  await expect.poll(() => external.say('KEYS', '*'), { timeout: 8000 }).toEqual(['h']);
+  await isVerified();
+});
+
 test('a dual write waits for a mirror that is just starting', async () => {
   const [[external], { follows, must }] = [await startPeers(1), await startControl()];
   const [server] = await startPeers(1, follows);

@@ -163,16 +163,20 @@ test('plans by bytes and by load follow the measures of the masters, and weights
 
 describe('while slots arrive', () => {
   test('the target hides them, and refuses their commands', async () => {
-    const { finish, target } = await copying(({ proxies }) => fill(proxies[0], 100, '{t}'));
+    const { finish, must, target } = await copying(({ proxies }) => fill(proxies[0], 100, '{t}'));
     expect(await infoOf(target, 'slotcache_hidden_keys')).toBe('100');
     const seen = [['DBSIZE'], ['KEYS', '*'], ['SCAN', '0'], ['RANDOMKEY']].map((words) => target.say(...words));
     expect(await Promise.all(seen)).toEqual([0, [], ['0', []], null]);
     for (const words of [
       ['GET', '{t}1'],
       ['SET', '{t}1', 'x'],
-      ['EVAL', "return redis.call('del', '{t}1')", '0'],
     ])
       await expect(target.say(...words)).rejects.toThrow(`CLUSTERDOWN Slot ${SLOT} belongs to another group`);
+    const script = () => target.say('EVAL', "return redis.call('del', '{t}1')", '0').catch(String);
+    await must('databases divide 0');
+    expect(await script()).toContain('non local key');
+    await must('settings set strict-scripts 0');
+    await expect.poll(script, PATIENCE).toContain(`CLUSTERDOWN Slot ${SLOT} belongs to another group`);
     await finish();
     expect([await target.say('DBSIZE'), await infoOf(target, 'slotcache_moved_keys_in')]).toEqual([100, '100']);
   });

@@ -36,6 +36,19 @@ async function lastingContentsOf(peer: Peer, level: number): Promise<Record<stri
 }
 
 describe.skipIf(oracleVersion === null)('stock servers', () => {
+  test('a whole database moves to a stock group, and back through a relay', async () => {
+    const { addGroup, must, ours, proxies } = await startMoveStage();
+    const masters = [await addGroup(await ours()), await addGroup([await redis()])];
+    const sizes = () => Promise.all(masters.map((master) => master.say('DBSIZE')));
+    const via = `--via ${addressOf((await ours())[0])}`;
+    await fill(proxies[0], 500);
+    await must('databases set 0 whole');
+    await must('databases move 0 2');
+    await expect.poll(sizes, PATIENCE).toEqual([0, 500]);
+    await must(`databases move 0 1 ${via}`);
+    await expect.poll(sizes, PATIENCE).toEqual([500, 0]);
+  });
+
   test.each(KINDS)('$name gives slots to ours and to its own kind, and takes them back', async ({ level, start }) => {
     const { addGroup, ctl, must, ours, proxies } = await startMoveStage();
     const masters = [

@@ -8,7 +8,7 @@ import { Random } from '../../src/base';
 import { commands } from '../../src/commands';
 import { SlotFeed } from '../../src/replication';
 import { encodeCommand } from '../../src/resp';
-import { slotOf } from '../../src/slots';
+import { DatabaseModes, slotOf } from '../../src/slots';
 import { ExpiryCycle } from '../../src/storage';
 import { isSpoken } from '../fuzz/comparison';
 import { manyElements } from '../fuzz/many-elements';
@@ -46,6 +46,7 @@ class Trial {
   readonly slots: readonly number[];
   readonly receiver: SlotReceiver;
   readonly client: DirectClient;
+  private readonly modes: DatabaseModes;
   private readonly cycle: ExpiryCycle;
   private readonly before: Readonly<Record<string, string>>;
   feed: SlotFeed | null = null;
@@ -58,6 +59,10 @@ class Trial {
     this.cycle = new ExpiryCycle(this.owner.node.keyspace);
     this.slots = KEYS.filter(() => this.random.fraction() < 0.5).map((key) => slotOf(withoutHashTag(key)));
     this.receiver = new SlotReceiver(this.slots, SETTINGS);
+    // In half of the trials, one whole database is copied and another is not.
+    const homes = seed % 2 === 0 ? [] : [this.slots.at(0) ?? 0, 1];
+    this.modes = new DatabaseModes(homes.map((home, i) => ({ database: (seed + i) % 3, mode: 'whole', home })));
+    for (const { node } of [this.owner, this.receiver.subject]) node.keyspace.placement.modes = this.modes;
     const other = this.receiver.subject.client();
     for (const key of KEYS) other.say('SET', withoutHashTag(key), 'the receiver’s own');
     this.before = this.outside(contentsOf(this.receiver.subject, other));
@@ -75,6 +80,7 @@ class Trial {
     else if (chance < 0.05) this.cycle.run(NEVER);
     else if (chance < 0.07) this.evictOne();
     else if (chance < 0.075) this.speak(one(random, [['FLUSHDB'], ['SWAPDB', '0', '1'], ['FLUSHALL']]));
+    else if (chance < 0.085 && this.modes.signature !== '') this.speak(['FLUSHDB']);
     else if (chance < 0.1) this.speak(['SELECT', String(random.below(3))]);
     else if (chance < 0.14) this.speak(['PEXPIRE', one(random, KEYS), String(1 + random.below(3000))]);
     else if (chance < 0.18) this.speak(['MULTI']);
@@ -125,7 +131,9 @@ class Trial {
 
   private divide(contents: Readonly<Record<string, string>>, isInside: boolean): Record<string, string> {
     const chosen = (name: string): boolean =>
-      this.slots.includes(slotOf(Buffer.from(name.slice(name.indexOf(' ') + 1), 'latin1')));
+      this.slots.includes(
+        this.modes.slotOf(Number.parseInt(name), slotOf(Buffer.from(name.slice(name.indexOf(' ') + 1), 'latin1'))),
+      );
     return Object.fromEntries(Object.entries(contents).filter(([name]) => chosen(name) === isInside));
   }
 

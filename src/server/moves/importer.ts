@@ -14,10 +14,10 @@
  */
 import Denque from 'denque';
 import { ascii, backOffMs, isFailpointOn, parseIntegerAt } from '../../base';
-import { SlotSweep, STREAM_LIMITS } from '../../replication';
+import { commandsToUndoFlush, SlotSweep, STREAM_LIMITS } from '../../replication';
 import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../resp';
 import { parseSlots, type SlotId, type SlotMove } from '../../slots';
-import type { KeyspaceObserver } from '../../storage';
+import type { Database, KeyspaceObserver } from '../../storage';
 import type { DataNode } from '../data-node';
 import { isNamed, Replayer } from '../replay';
 import type { Session } from '../session';
@@ -52,6 +52,8 @@ class Copy {
   chunkBytes = 0;
   isPaused = false;
   readonly parser = new CommandParser(STREAM_LIMITS);
+  /** The commands that bring flushed keys back. They run before anything else that has come. */
+  readonly repairs: Uint8Array[] = [];
   /** The requests that are not answered yet. */
   readonly requests = new Denque<Request>();
   /** The offset of the first SYNC, or of the seal. So most data are on disk before the hold, without a sync per request. */
@@ -132,6 +134,8 @@ export class Importer implements PacedJob, KeyspaceObserver {
   run(isTimeUp: () => boolean): boolean {
     const { copy, node } = this;
     if (copy === null || node.isKeyspaceFrozen || this.obstacle !== null) return false;
+    while (copy.repairs.length > 0) this.repair(copy.repairs.shift()!);
+    if (this.copy !== copy) return false;
     if (copy.sweep !== null) {
       if (!copy.sweep.run(isTimeUp)) return true;
       copy.sweep = null;
@@ -169,13 +173,28 @@ export class Importer implements PacedJob, KeyspaceObserver {
 
   keyChanging(): void {}
 
-  /** The keys that have arrived are flushed too, so the copy must begin again. */
-  emptying(): void {
-    if (!isFailpointOn('flush-reaches-arriving')) this.stop('AGAIN a database was flushed');
+  /** The keys that have arrived are flushed too, so they must be written again, or the copy must begin again. */
+  emptying(database: Database, isAlone = false): void {
+    const { copy, node, sealedHold, slots } = this;
+    if (copy === null || isFailpointOn('flush-reaches-arriving')) return;
+    const commands = isAlone && sealedHold === 0 ? commandsToUndoFlush(node.keyspace, database, slots) : null;
+    if (commands === null) this.stop('AGAIN a database was flushed');
+    else if (commands.length > 0) copy.repairs.push(commands);
   }
 
-  swapping(): void {
-    this.emptying();
+  swapping(database: Database): void {
+    this.emptying(database);
+  }
+
+  /** The feed may be within a command or a transaction, so its parser and its replayer cannot be used. */
+  private repair(commands: Uint8Array): void {
+    const parser = new CommandParser(STREAM_LIMITS);
+    const replayer = new Replayer(this.node, true);
+    parser.feed(commands, 0, commands.length);
+    while (parser.next() === COMMAND) {
+      const error = replayer.execute(parser);
+      if (error !== null) return this.stop(`AGAIN ${error}`);
+    }
   }
 
   private get obstacle(): string | null {

@@ -217,6 +217,8 @@ export class SlotGate implements SlotTest {
 
   private stops(session: Session, database: number, spec: CommandSpec, args: CommandArguments): boolean {
     const { routedVersion } = session;
+    // A message must not overtake the refused write that it announces.
+    if (this.highestState === CHANGING && spec.name.endsWith('PUBLISH')) return this.stopsAt(database, UNDECLARED);
     // Tools list and flush each server directly, whichever keys it has.
     const isLocal =
       routedVersion === null && HAS_ONE_KEY[spec.id] === 0 && needsAllSlots(spec) && spec.name !== 'SWAPDB';

@@ -73,6 +73,11 @@ export class SlotMoves implements StockTargetHost {
     node.keyspace.slots.adopt(this.rules, () => false);
   }
 
+  /** Must be called before data are loaded, so that they go into the tables of the rules in the stored view. */
+  expectRulesOf(view: ClusterView | null): void {
+    if (view !== null) this.node.keyspace.slots.adopt(view.rules, () => false);
+  }
+
   start(): void {
     const { tasks, world } = this.node;
     this.cancelSlowTick = world.timers.every(SLOW_TICK_MS, () => tasks.outsideScripts(this.runSlowTick));
