@@ -56,7 +56,7 @@ export function targetDatabaseOf({ name }: CommandSpec, args: CommandArguments, 
 /** @param otherwise the result for an argument that is no such number, which the server reports */
 export function databaseAt({ buffer, ends, starts }: CommandArguments, at: number, otherwise: number): number {
   const database = parseIntegerAt(buffer, starts[at], ends[at]);
-  return database >= 0 ? database : otherwise;
+  return database >= 0 && database < 2 ** 31 ? database : otherwise;
 }
 
 /** The position of the timeout of an XREAD or XREADGROUP; 0 if it does not block. */

@@ -9,7 +9,7 @@
  * It is never enough that two slots happen to have one owner, because a rebalance would then break an application.
  * A custom gateway has only the first rule.
  */
-import type { CommandSpec } from '../../commands';
+import { DB_OUT_OF_RANGE, type CommandSpec } from '../../commands';
 import { NO_HOME, type ClusterView, type CrossSlotUse, type DatabaseMode, type SlotId } from '../../slots';
 import { CROSS_SLOT } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
@@ -67,6 +67,7 @@ export class Placement {
     if (refusing === undefined && (!hasHome || this.isOneGroup || ownerOf(a) === ownerOf(b))) return null;
     const sentence = CROSS_SLOT + slotRuleHintFor(a);
     if (dispatch.hooks !== null) return sentence;
+    if (Math.max(a.database, b.database) >= this.node.settings.values['databases']) return DB_OUT_OF_RANGE;
     const remedy = hasHome
       ? this.remedyForTwo(a.database, b.database)
       : this.remedy(refusing!.database, use === 'transaction' ? 'split' : 'whole');
