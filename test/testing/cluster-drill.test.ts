@@ -58,18 +58,18 @@ test('time, faults, delays and planned switches work through the proxy', async (
 });
 
 test('databases have modes, and the helpers find the keys of a whole one', async () => {
-  const data = { a: 1, d: 2 };
+  const data = { a: 1, foo: 2 };
   await using cluster = await startCluster({ data, databases: { 0: 'whole', 2: 'split' } });
   const client = await connectTo(cluster.port);
   for (const group of [1, 2, 1]) {
     await cluster.moveDatabase(0, group);
-    expect([cluster.groupOf('a'), cluster.groupOf('d')]).toEqual([group, group]);
-    expect(await client.command('EVAL', "return redis.call('MGET', 'a', 'd')", 0)).toEqual(['1', '2']);
+    expect([cluster.groupOf('a'), cluster.groupOf('foo')]).toEqual([group, group]);
+    expect(await client.command('EVAL', "return redis.call('MGET', 'a', 'foo')", 0)).toEqual(['1', '2']);
   }
   await cluster.setMode(1, 'whole');
   for (const database of [1, 2]) {
     cluster.seed(data, { database });
-    const replies = await client.pipeline([['SELECT', database], ['MULTI'], ['GET', 'a'], ['GET', 'd'], ['EXEC']]);
+    const replies = await client.pipeline([['SELECT', database], ['MULTI'], ['GET', 'a'], ['GET', 'foo'], ['EXEC']]);
     expect(replies.at(-1)).toEqual(['1', '2']);
   }
   await expect(cluster.setMode(2, 'whole')).rejects.toThrow('database 2');

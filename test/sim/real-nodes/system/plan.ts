@@ -81,6 +81,9 @@ export function drawPlan(random: Random): Plan {
   const isStormy = random.below(3) === 0;
   const moodOf = (): Mood => (isStormy ? STORMY : anyOf(random, [CALM, MIXED, MIXED]));
   const episodes = Array.from({ length: EPISODES }, () => drawEpisode(random, hasMirror, moodOf()));
+  const hasModes = random.below(2) === 0;
+  // The whole database begins in group 2, and few seeds would draw its move.
+  if (hasModes) episodes[0].unshift({ action: 'move', group: 2, other: anyOf(random, [1, 3]) });
   if (hasMirror) episodes.splice(random.below(2), 0, [{ action: 'dual write' }]);
   return {
     latencyMs: anyOf(random, [0.5, 3, 10]),
@@ -91,7 +94,7 @@ export function drawPlan(random: Random): Plan {
     settings: random.below(5) === 0 ? { 'down-after-ms': 1000, 'strict-slots': 0 } : {},
     hasMirror,
     episodes,
-    hasModes: random.below(2) === 0,
+    hasModes,
   };
 }
 
