@@ -114,9 +114,10 @@ slowTest('a direct change at all owners is adopted, and one at a single master i
 
 slowTest('an application starts while the config servers are down', () =>
   play({ priorities: [100, 100] }, async (stage) => {
-    await stage.viaProxy(load(1));
+    await stage.viaProxy(load(1), `CONFIG SET ${EVENTS} xE`);
     for (const config of stage.configs) config.kill();
     await stage.runFor(4000);
+    expect(await stage.viaProxy('CONFIG SET list-compress-depth 2')).toEqual(['OK']);
     expect(await stage.viaProxy(load(1), `CONFIG SET ${EVENTS} Ex`, load(2), CALL)).toEqual([
       'l',
       'OK',
@@ -125,7 +126,7 @@ slowTest('an application starts while the config servers are down', () =>
     ]);
     await stage.recover();
     await stage.runFor(1000);
-    expect(await stage.ask('COMMON', 'LIST')).toMatchObject([{ name: 'l' }, { name: EVENTS }]);
+    expect(await stage.ask('COMMON', 'LIST')).toMatchObject([{ name: 'l' }, { name: EVENTS }, { value: '2' }]);
   }),
 );
 

@@ -4,6 +4,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
+import { addressOf } from '../mirror/stage';
 import { startMoveStage } from '../moves/stage';
 import { oracleVersion } from '../oracle/oracle-stage';
 import { startProxy, viewOver } from '../proxy/over-tcp';
@@ -42,6 +43,15 @@ describe.skipIf(oracleVersion === null)('stock servers', () => {
     expect(await ctl('common list')).toMatch(/setting +notify-keyspace-events +Ex/);
     await must(`common unset setting ${EVENTS}`);
     expect(await ctl('common list')).not.toContain(EVENTS);
+  });
+
+  test('a move from a stock server leaves the libraries at its target', async () => {
+    const { addGroup, must, ours, proxies } = await startMoveStage();
+    await addGroup([await redis()]);
+    await proxies[0].say('FUNCTION', 'LOAD', codeOf('kept'));
+    const target = await addGroup(await ours());
+    await must(`slots move 0 2 --via ${addressOf((await ours())[0])}`);
+    expect(await target.say('FUNCTION', 'LIST')).toHaveLength(1);
   });
 
   test('a proxy with fixed groups repairs a master, but not with what another proxy has deleted', async () => {

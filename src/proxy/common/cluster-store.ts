@@ -88,7 +88,10 @@ export class ClusterStore implements CommonStore {
   private contradictsView(values: readonly CommonValue[]): boolean {
     return values.some((value) => {
       const entry = commonEntryOf(this.node.router.view, value);
-      return entry !== null && entry.value !== entryValueOf(value);
+      if (entry === null) return false;
+      // A server shows these flags in an order of its own.
+      const isFlags = commonKeyOf(value) === 'setting notify-keyspace-events';
+      return isFlags ? sorted(entry.value) !== sorted(value.content) : entry.value !== entryValueOf(value);
     });
   }
 
@@ -153,6 +156,10 @@ export class ClusterStore implements CommonStore {
   private get nowMs(): number {
     return this.node.world.clock.monotonicMs();
   }
+}
+
+function sorted(flags: string): string {
+  return flags.split('').sort().join('');
 }
 
 function requestOf({ content, kind, name }: CommonValue): Words {

@@ -220,11 +220,13 @@ export class Exporter implements PacedJob {
   private sendSeal(copy: Copy): void {
     const { closedHold, move, moves, node } = this;
     const { functions } = node.persistence;
-    // Functions are stored with the data, and proxies load them only into groups that own slots.
-    // The target may have libraries that were deleted since, but a stock server may not know the command.
-    const takesFunctions = functions.length > 0 || moves.view.group(move.target)?.engine === 'slotcache';
-    if (takesFunctions && moves.view.slotsOf(move.target).length === 0)
-      copy.write(encodeCommand(['FUNCTION', 'RESTORE', payloadOfLibraries(functions, false), 'FLUSH']));
+    // A group without slots has only the libraries that the config servers know.
+    if (moves.view.slotsOf(move.target).length === 0) {
+      if (functions.length > 0)
+        copy.write(encodeCommand(['FUNCTION', 'RESTORE', payloadOfLibraries(functions, false), 'FLUSH']));
+      // The target may have libraries that were deleted since, but a stock server may not know the command.
+      else if (moves.view.group(move.target)?.engine === 'slotcache') copy.write(encodeCommand(['FUNCTION', 'FLUSH']));
+    }
     copy.sealSent = closedHold;
     copy.isConfirming = false;
     this.confirm(copy, closedHold);
