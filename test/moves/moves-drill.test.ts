@@ -45,6 +45,7 @@ test('values of all types, functions and replicas follow a rebalance and a drain
   const groups = [await ours(2), await ours(2), await ours(2)];
   await addGroup(groups[0]);
   await write(proxies[0], SEED, 7.4);
+  for (const database of [0, 1, 2]) await must(`databases divide ${database}`);
   await proxies[0].say('FUNCTION', 'LOAD', LIBRARY);
   const before = await contentsOf(proxies[0], 7.4);
   for (const group of groups.slice(1)) await addGroup(group);

@@ -59,6 +59,7 @@ describe.skipIf(oracleVersion === null)('stock servers', () => {
     const via = `--via ${addressOf((await ours())[0])}`;
     await must('settings set move-batch-slots 256');
     await write(proxies[0], SEED, level);
+    for (const database of [0, 1, 2]) await must(`databases divide ${database}`);
     const before = await lastingContentsOf(proxies[0], level);
     expect(Object.keys(before).length).toBeGreaterThan(20);
     const writers = startWriters(proxies.slice(1));
