@@ -14,6 +14,7 @@ import { emptyProject, install, pack, run } from './project';
 /** The pages with shell commands, and the last line that these must print. */
 const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'README.md': /^OK$/,
+  'docs/APPLICATIONS.md': /^job$/,
   'docs/CONTROL.md': /^OK$/,
   'docs/REPLICATION.md': /^master$/,
   'docs/DUAL-WRITE.md': /^done/,
@@ -74,6 +75,10 @@ describe.skipIf(!hasMachines)('on a machine', () => {
 
   test('the commands of docs/PLATFORM.md, and then those of the HTTP API', async () => {
     await runPage(await follow('docs/PLATFORM.md'), 'docs/reference/http-api.md');
+  });
+
+  test('the commands of docs/APPLICATIONS.md', async () => {
+    await runPage(await follow('docs/CONTROL.md'), 'docs/APPLICATIONS.md');
   });
 
   test.each(['README.md', 'docs/REPLICATION.md'])('the commands of %s', async (page) => void (await follow(page)));
