@@ -111,6 +111,7 @@ export class ControlPlaneClient implements ViewFollower {
   readFiles(): void {
     this.identity.read();
     this.grants.read();
+    this.node.moves!.expectRulesOf(this.lastView);
   }
 
   /** Connects to the config servers. Called after the data were loaded from disk. */
