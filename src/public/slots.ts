@@ -21,6 +21,7 @@ export { planRebalance, spread, type Move } from '../slots/plan';
 export { batchesOf, planByCount, planBySize, type Batch, type GroupShare } from '../slots/plan';
 export { parseSlots, slotsText } from '../slots/slot-list';
 export type { Leftovers, SlotMove } from '../slots/moves';
+export type { CommonEntry } from '../slots/common';
 export type { DatabaseEntry, DatabaseMode } from '../slots/databases';
 export { JOB_QUEUE_RULES, SlotRules } from '../slots/rules';
 export {

@@ -180,9 +180,9 @@ export class ViewLink {
     if (isPressing) this.renew();
   }
 
-  /** Sends a request, unless no config server is connected. */
+  /** Sends a request, unless no config server of this cluster is connected. */
   ask(words: Words, answered: ReplyHandler): void {
-    if (this.isConnected) this.connection!.send(words, answered);
+    if (this.isConnected && this.foreignCluster === '') this.connection!.send(words, answered);
   }
 
   /** Sends the introduction with the next renewal. */

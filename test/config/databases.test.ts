@@ -135,6 +135,22 @@ describe('an older node', () => {
     expect(plane.status.health('host:4')).toMatchObject({ health: 'wrong-node' });
     expect(ask('LEASE RENEW SERVER run4 1')).toContain('stranger');
   });
+
+  test('that is a cache-server takes part in no move under rules that cover braces', () => {
+    const { ask, cluster, infos } = clusterOf('1');
+    delete infos[4].slotcache_node;
+    ask('GROUP ADD 2 host 4');
+    ask('SLOTS MOVE 7 2');
+    cluster.time.run(500);
+    expect(JSON.stringify(ask('MOVE LIST'))).toMatch(/host:4 has an older version/);
+  });
+});
+
+test('a setting from a proxy of another cluster is not kept', () => {
+  const { ask, plane } = clusterOf('1');
+  expect(ask('COMMON SET setting hz 20 CLUSTER other')).toMatch(/^-ERR .*another cluster/);
+  ask(`COMMON SET setting hz 30 CLUSTER ${plane.state.clusterId} NEW`);
+  expect(ask('COMMON LIST')).toMatchObject([{ name: 'hz', value: '30' }]);
 });
 
 describe('a plan', () => {

@@ -15,10 +15,12 @@ export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
     run: ({ state }) => value(state.view.common.map((entry) => ({ ...entry }))),
   },
   'COMMON SET': {
-    usage: 'setting|library name content [NEW]',
-    does: 'Keeps what a server has accepted from a proxy, for all servers. NEW: only if that name is not kept yet.',
+    usage: 'setting|library name content [NEW] [CLUSTER id]',
+    does: 'Keeps what a server has accepted from a proxy, for all servers. NEW: only if that name is not kept yet. CLUSTER: only in this cluster.',
     run: ({ args: [kind, name, content], options, state }) =>
-      request(state, kind, { name, content, ...(options.has('NEW') && { unchangedSince: 0 }) }),
+      (options.get('CLUSTER') ?? state.clusterId) === state.clusterId
+        ? request(state, kind, { name, content, ...(options.has('NEW') && { unchangedSince: 0 }) })
+        : error('ERR these config servers belong to another cluster'),
   },
   'COMMON UNSET': {
     usage: 'setting|library name',

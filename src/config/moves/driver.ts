@@ -3,10 +3,10 @@
  * and a Removal for each group with leftovers. All of it is derived from the state, so any later leader continues.
  */
 import { MIB } from '../../base';
-import { parseSlots, type Group } from '../../slots';
+import { parseSlots, type ClusterView, type Group } from '../../slots';
 import { HOLDS_SLOTS } from '../../views';
 import type { ControlHost, ControlPart } from '../control-host';
-import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
+import { oldServerBlocker, TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import type { Monitor } from '../failover/monitor';
 import type { LeaseManager } from '../leases/lease-manager';
 import { Attempt } from './attempt';
@@ -221,9 +221,16 @@ function startBlocker(context: MoveContext, move: QueuedMove): string {
   return (
     context.groupBlocker(source) ||
     context.groupBlocker(target) ||
+    oldRulesBlocker(view, source, target) ||
     relayBlocker(context, via) ||
     sizeBlocker(context, move)
   );
+}
+
+/** An older server would send and remove keys with braces by another slot than the proxies use. */
+function oldRulesBlocker(view: ClusterView, ...groups: readonly number[]): string {
+  const { plainTexts, texts } = view.rules;
+  return String(texts) === String(plainTexts) ? '' : oldServerBlocker(groups.map((id) => view.group(id)!));
 }
 
 function relayBlocker(context: MoveContext, via: string): string {

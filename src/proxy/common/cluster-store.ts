@@ -68,7 +68,10 @@ export class ClusterStore implements CommonStore {
     const untilMs = this.nowMs + OUTAGE_MS;
     for (const value of values) this.unsent.delete(commonKeyOf(value));
     for (;;) {
-      const error = await this.ask([...values.map(requestOf), ['COMMON', 'AWAIT']], REQUEST_MS_MAX);
+      const error = await this.ask(
+        [...values.map((value) => this.requestOf(value)), ['COMMON', 'AWAIT']],
+        REQUEST_MS_MAX,
+      );
       if (error === null) return null;
       if (error !== UNAVAILABLE) return `ERR the servers have the change, but it will not last: ${error}`;
       if (!this.contradictsView(values)) break;
@@ -109,7 +112,7 @@ export class ClusterStore implements CommonStore {
         const key = commonKeyOf(value);
         const [first = null, ...others] = found.map((inventory) => inventory.contentOf(value));
         const isAlike = first !== null && others.length > 0 && others.every((other) => other === first);
-        const words = requestOf(isAlike ? { ...value, content: first } : value);
+        const words = this.requestOf(isAlike ? { ...value, content: first } : value);
         const error = await this.ask([[...words, 'NEW']], REQUEST_MS_MAX);
         if (error === UNAVAILABLE) break;
         if (error !== null) node.world.log('warning', `The ${key} is not kept for all servers: ${error}`);
@@ -149,6 +152,11 @@ export class ClusterStore implements CommonStore {
     });
   }
 
+  /** It names the cluster, because the config servers may have lost their state a moment ago. */
+  private requestOf({ content, kind, name }: CommonValue): Words {
+    return ['COMMON', 'SET', kind, name, content, 'CLUSTER', this.node.router.view.cluster];
+  }
+
   private pause(): Promise<void> {
     return new Promise((resolve) => this.node.world.timers.after(RETRY_MS, resolve));
   }
@@ -160,8 +168,4 @@ export class ClusterStore implements CommonStore {
 
 function sorted(flags: string): string {
   return flags.split('').sort().join('');
-}
-
-function requestOf({ content, kind, name }: CommonValue): Words {
-  return ['COMMON', 'SET', kind, name, content];
 }

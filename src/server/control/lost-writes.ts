@@ -134,7 +134,8 @@ function saveTail(node: DemotedMaster, replicationId: string, offset: number, ep
   const name = writeTail(node, tail, epoch);
   world.log(
     'warning',
-    `${discardedBytes} bytes that the new master does not have are discarded; they are saved in ${name}`,
+    `${discardedBytes} bytes that the new master does not have are discarded; they are saved in ${name}. ` +
+      'Proxies may have sent the last of these writes again; see their logs before a replay',
   );
   return { discardedBytes, file: name, successorPosition: null };
 }
