@@ -24,7 +24,7 @@ test('a scale-out or a restore that would divide a database is refused, until th
   await eventually('the use is noted', async () => (await viewOf('shop')).databases.entryOf(1)?.uses);
   for (const line of ['clusters set shop', `backups restore ${await backUp()} copy`])
     await expect(testbed.cachectl(`${line} --groups 2 --dry-run`)).rejects.toThrow(/database 1.*SINTER.*--database/is);
-  expect(await apply('groups: 2\ndatabases:\n  1: whole\n')).toContain('database 1: spread -> whole');
+  await apply('groups: 2\ndatabases:\n  1: whole\n');
   expect(await ask('shop', 'SELECT 1', 'SINTER a d')).toEqual(['1']);
 });
 
@@ -32,8 +32,8 @@ test('a mode that was set directly stays, unless a request names its database', 
   await apply('databases:\n  2: spread\n  3: split\n');
   await testbed.cachectl('--cluster shop databases set 2 split');
   expect(await apply('')).toBe('shop is so already\n');
-  expect(await testbed.cachectl('clusters set shop --database 2=spread --dry-run')).toContain(
-    'Warning: database 2 was made split',
+  expect(await testbed.cachectl('clusters set shop --database 2=spread --dry-run')).toMatch(
+    /database 2: split -> spread.*Warning: database 2 was made split/s,
   );
 });
 

@@ -73,8 +73,10 @@ export const OPERATIONS = {
     isPossible: ({ cluster, group, system, victim }) =>
       isAtHome(victim) &&
       system.goals.length === 0 &&
-      cluster.membersOf(group, 'replica').length > Number(cluster.layout.groups[group - 1].hasQuorum),
-    begin({ availability, cluster, group, victim }) {
+      cluster.membersOf(group, 'replica').filter((each) => !system.removed.has(each)).length >
+        Number(cluster.layout.groups[group - 1].hasQuorum),
+    begin({ availability, cluster, group, system, victim }) {
+      system.removed.add(victim);
       availability.harm(victim);
       cluster.request(['GROUP', 'REMOVE', group, victim.address]);
     },

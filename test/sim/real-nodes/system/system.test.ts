@@ -25,6 +25,17 @@ test.each(rounds([], Object.entries(SEAMS)))('no promise is broken by %s', async
   expect((await simulateSystem(1, plan)).fault).toBeNull();
 });
 
+test.each(rounds([], [false, true]))('writes that no survivor has are sent again (quorum: %s)', async (hasQuorum) => {
+  const steps = [
+    { action: 'cut from master', victim: 'replica', forMs: 1500 },
+    { action: 'lose replies', forMs: 1500 },
+    { action: 'attested kill', afterMs: 400, forMs: 1000 },
+  ] as const;
+  const { fault, probes } = await simulateSystem(1, aimed(steps, { hasQuorum }));
+  expect(fault).toBeNull();
+  expect(probes.get('writes resent')).toBeGreaterThan(0);
+});
+
 test.each(rounds([], [9]))('seed %i always does the same', async (seed) => {
   expect(await simulateSystem(seed)).toEqual(await simulateSystem(seed));
 });

@@ -84,6 +84,8 @@ export class System {
   /** What the operator has begun and not achieved yet. */
   readonly goals: string[] = [];
   readonly cutsEndMs = new Map<string, number>();
+  /** The members whose removal was requested. It may still be under way. */
+  readonly removed = new Set<Process>();
   faultsEndMs = 0;
   addedServers = 0;
   changedDatabases = 0;
