@@ -289,7 +289,7 @@ describe('the commands', () => {
         "USER SET name [rule ...]",
         "USER DELETE name",
         "COMMON LIST",
-        "COMMON SET setting|library name content [NEW]",
+        "COMMON SET setting|library name content [NEW] [CLUSTER id]",
         "COMMON UNSET setting|library name",
         "COMMON AWAIT [host:port]",
         "DUALWRITE START [FROM host:port] [TO host:port] [FORCE]",
