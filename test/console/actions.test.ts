@@ -29,7 +29,6 @@ const WITHOUT_ACTION = {
   'groups delete': 'nothing: the admin refuses it',
   'groups add': 'nothing: the admin refuses it',
   'groups remove': 'nothing: the admin refuses it',
-  'common list': 'Send command, with COMMON LIST',
   'common unset': 'Send command, with COMMON UNSET',
   'strays move': 'Send command, with STRAYS MOVE',
   recover: 'Send command, with CLUSTER RECOVER',

@@ -75,7 +75,9 @@ function valuesOf(schema: Schema): string {
   if (step('parse_json')) return 'list of text, as JSON';
   if (step('integer')) return `${limit('min_value')} to ${limit('max_value')}`;
   if (step('max_length')) return `text of ${limit('min_length') ?? 'up'} to ${limit('max_length')} characters`;
-  const kind = { string: 'text', boolean: '`true`, `false`', record: 'object of names and values' }[schema.type];
+  const kind = { string: 'text', boolean: '`true`, `false`', record: 'object of names and values' }[
+    step('record') ? 'record' : schema.type
+  ];
   return kind ?? expect.fail(`the page cannot describe a schema of the type ${schema.type}`);
 }
 

@@ -133,7 +133,7 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput): Clust
 /** A line for each field that differs, such as `groups: 2 -> 3`. Modes are compared with the view instead. */
 export function differencesOf(before: ClusterSpec, after: ClusterSpec): string[] {
   const [old, next] = [before, after].map(
-    ({ databases: _, settings, ...spec }): Record<string, string | number | boolean> => ({
+    ({ databases: _databases, settings, ...spec }): Record<string, string | number | boolean> => ({
       ...spec,
       maxmemory: formatMemory(spec.maxmemory),
       ...settings,

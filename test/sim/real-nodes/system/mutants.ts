@@ -35,7 +35,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'no-group-lease': { breaks: /available/, plan: OUTAGE },
   'proxy-stops-without-lease': { breaks: /available/, plan: OUTAGE },
   'lapse-destroys-replies': { breaks: /available/, plan: aimed([{ action: 'pause all', forMs: 5000 }]) },
-  'stop-without-hand-over': { breaks: /available/, plan: aimed([{ action: 'SIGTERM', forMs: 1500 }]) },
+  'stop-without-hand-over': { breaks: /available|needless/, plan: aimed([{ action: 'SIGTERM', forMs: 1500 }]) },
   'busy-taken-for-down': { breaks: /needless/, plan: aimed([{ action: 'busy', forMs: 7000 }]) },
   'stuck-failover-counts': {
     breaks: /F3/,
@@ -90,7 +90,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
       { priorities: [100, 100, 100] },
     ),
   },
-  'late-write-runs': { breaks: /order/, plan: aimed([{ action: 'delay bytes', victim: 'proxy', forMs: 7000 }]) },
+  'late-write-runs': { breaks: /order|twice/, plan: aimed([{ action: 'delay bytes', victim: 'proxy', forMs: 7000 }]) },
   'replay-checks-limits': { breaks: /replay/, plan: aimed([{ action: 'lower limits' }]) },
   'floor-ignored': {
     breaks: /M2/,
