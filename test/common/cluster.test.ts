@@ -130,6 +130,19 @@ slowTest('an application starts while the config servers are down', () =>
   }),
 );
 
+slowTest('a new setting outlasts a restart of all masters while the config servers are down', () =>
+  play({}, async (stage) => {
+    await stage.move(SLOT, 2);
+    for (const config of stage.configs) config.kill();
+    await stage.runFor(4000);
+    expect(await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`)).toEqual(['OK']);
+    for (const server of stage.servers) server.kill();
+    await stage.recover();
+    await stage.runFor(2000);
+    expect(eventsAt(stage)).toEqual(['xE']);
+  }),
+);
+
 slowTest('a recovery finds the code of the libraries at the masters', () =>
   play({}, async (stage) => {
     await stage.viaProxy(load(1), `CONFIG SET ${EVENTS} Ex`);

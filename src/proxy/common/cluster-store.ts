@@ -33,8 +33,8 @@ const RETRY_MS = 200;
 const UNAVAILABLE = 'CLUSTERDOWN the config servers, which keep settings and libraries, do not answer';
 
 export class ClusterStore implements CommonStore {
-  /** The values with new names that the config servers have not got yet. */
-  private readonly unsent = new Map<string, CommonValue>();
+  /** The values with new names that the config servers have not got yet, and the run ids of the servers that have. */
+  private readonly unsent = new Map<string, CommonValue & { readonly runIds: readonly string[] }>();
   private isSending = false;
   private isStopped = false;
 
@@ -63,7 +63,7 @@ export class ClusterStore implements CommonStore {
     return isOutage && !this.node.mayServe && this.contradictsView(values) ? `${UNAVAILABLE}; try again later` : null;
   }
 
-  async keep(values: readonly CommonValue[]): Promise<string | null> {
+  async keep(values: readonly CommonValue[], holders: readonly Member[]): Promise<string | null> {
     if (!this.isActive || values.length === 0) return null;
     const untilMs = this.nowMs + OUTAGE_MS;
     for (const value of values) this.unsent.delete(commonKeyOf(value));
@@ -78,8 +78,11 @@ export class ClusterStore implements CommonStore {
       if (this.nowMs >= untilMs || this.isStopped) return `${UNAVAILABLE}; the change may be undone, so repeat it`;
       await this.pause();
     }
+    const found = await Promise.all(holders.map((holder) => inventoryOf(this.node, holder, [])));
+    const runIds = found.map(({ runId }) => runId).filter(Boolean);
     for (const value of values)
-      if (commonEntryOf(this.node.router.view, value) === null) this.unsent.set(commonKeyOf(value), value);
+      if (commonEntryOf(this.node.router.view, value) === null)
+        this.unsent.set(commonKeyOf(value), { ...value, runIds });
     if (!this.isSending) void this.sendLater();
     return null;
   }
@@ -98,7 +101,7 @@ export class ClusterStore implements CommonStore {
     });
   }
 
-  /** Sends what the servers have by then, because another proxy may have changed it meanwhile. */
+  /** Sends what the same processes have by then, because another proxy may have changed it meanwhile. */
   private async sendLater(): Promise<void> {
     const { node, unsent } = this;
     this.isSending = true;
@@ -110,8 +113,9 @@ export class ClusterStore implements CommonStore {
       const found = await Promise.all(node.backends.masters.map((master) => inventoryOf(node, master, values)));
       for (const value of values) {
         const key = commonKeyOf(value);
-        const [first = null, ...others] = found.map((inventory) => inventory.contentOf(value));
-        const isAlike = first !== null && others.length > 0 && others.every((other) => other === first);
+        const witnesses = found.filter(({ runId }) => value.runIds.includes(runId));
+        const [first = null, ...others] = witnesses.map((inventory) => inventory.contentOf(value));
+        const isAlike = first !== null && others.every((other) => other === first);
         const words = this.requestOf(isAlike ? { ...value, content: first } : value);
         const error = await this.ask([[...words, 'NEW']], REQUEST_MS_MAX);
         if (error === UNAVAILABLE) break;
