@@ -154,8 +154,9 @@ export class SlotFeed implements KeyspaceObserver {
   }
 
   /** A full synchronisation and DEBUG RELOAD replace the data without an entry in the journal. */
-  emptying(database: Database, isAlone = false): void {
+  emptying(database?: Database, isAlone = false): void {
     const { slots, source, tail } = this;
+    if (database === undefined) return this.swapping();
     const keys = isAlone && tail.stale.count < STALE_KEYS_MAX ? flushedKeys(source.keyspace, database, slots) : null;
     if (keys === null) tail.isVoid = true;
     else for (const key of keys) tail.stale.add(database.index, key);

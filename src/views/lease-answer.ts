@@ -115,6 +115,12 @@ export function readProxyAnswer(values: readonly Reply[]): ProxyLeaseAnswer {
   };
 }
 
+/** The id of the cluster in an answer to this kind of node; null if it has none. A mirror's is where a proxy's is. */
+export function clusterIn(values: readonly Reply[], kind: 'PROXY' | 'SERVER' | 'MIRROR'): string | null {
+  const at = kind === 'SERVER' ? 9 : 3;
+  return values.length > at ? textOf(values[at]) : null;
+}
+
 /** An integer, also if it was sent as text; −1 for anything else. */
 function wholeOf(value: Reply | undefined): number {
   const whole = typeof value === 'string' && /^-?\d+$/.test(value) ? Number(value) : value;

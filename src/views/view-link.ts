@@ -28,7 +28,7 @@ import { addressText, type Address, type ReplyHandler } from '../net';
 import type { PushReply, Reply } from '../resp';
 import { ClusterView } from '../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
-import { readProxyAnswer, readServerAnswer } from './lease-answer';
+import { clusterIn } from './lease-answer';
 
 /**
  * The interval of `tick`, ms; the ticks between renewals; and the ticks without an answer after which a server is
@@ -308,7 +308,7 @@ export class ViewLink {
       this.lastRefusal = '';
       if (!Array.isArray(answer)) return;
       const mustBeNamed = ownCluster !== '' && follower.kind !== 'MIRROR';
-      this.compareClusters(clusterOf(follower.kind, answer) ?? (mustBeNamed ? UNNAMED : ''));
+      this.compareClusters(clusterIn(answer, follower.kind) ?? (mustBeNamed ? UNNAMED : ''));
       if (this.foreignCluster === '') follower.renewed(sentMs, clock.monotonicMs(), answer);
     });
   }
@@ -361,8 +361,4 @@ export class ViewLink {
       this.world.log('warning', `A config server sent an invalid view: ${(error as Error).message}`);
     }
   }
-}
-
-function clusterOf(kind: ViewFollower['kind'], answer: readonly Reply[]): string | undefined {
-  return (kind === 'SERVER' ? readServerAnswer(answer) : readProxyAnswer(answer))?.cluster;
 }

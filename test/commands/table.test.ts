@@ -155,7 +155,7 @@ describe('declarations', () => {
     const channels = ['SPUBLISH', 'SSUBSCRIBE', 'SUNSUBSCRIBE'];
     expect(others('types', ...numbers, ...scores, 'ZRANGE', ...ids, ...milliseconds, ...channels)).toEqual([]);
     const spread = ['KEYS', 'LASTSAVE', 'DBSIZE', 'FLUSHALL', 'FLUSHDB', 'INFO', 'SWAPDB'];
-    const proxy = ['PROXY CARD', 'PROXY CLIENTS', 'PROXY DRAIN', 'PROXY HOTKEYS', 'PROXY SLOTSTATS', 'PROXY SLOWLOG'];
+    const proxy = ['PROXY CARD', 'PROXY DRAIN', 'PROXY HOTKEYS', 'PROXY SLOTSTATS', 'PROXY SLOWLOG'];
     expect(others('categories', ...spread, ...proxy, 'SORT', 'SORT_RO', 'RESTORE', 'WAIT', 'WAITAOF', 'ROLE')).toEqual(
       [],
     );

@@ -121,9 +121,9 @@ test('the calls and errors of other workers are added', async () => {
   expect(await info('all')).toMatch(/connected_clients:2\r.*cmdstat_get:calls=2,usec=.*errorstat_ERR:count=2\r/s);
 });
 
-test('CLIENT INFO ends with the last field of Redis, and PROXY CLIENTS has more', async () => {
-  for (const word of ['INFO', 'LIST']) expect(await client.command('CLIENT', word)).toMatch(/ lib-ver=\n$/);
-  expect(await client.command('PROXY', 'CLIENTS')).toMatch(/ lib-ver= owed=0\n$/);
+test('CLIENT INFO ends with the last field of Redis, and CLIENT LIST has more', async () => {
+  expect(await client.command('CLIENT', 'INFO')).toMatch(/ lib-ver=\n$/);
+  expect(await client.command('CLIENT', 'LIST')).toMatch(/ lib-ver= owed=0\n$/);
 });
 
 test('a client that leaves before the servers answer harms nobody', async () => {

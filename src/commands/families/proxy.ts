@@ -32,12 +32,6 @@ export const PROXY_COMMANDS = {
     'Tells another proxy the ports and the health of this one.',
     'admin no_auth no_multi',
   ),
-  'PROXY CLIENTS': declare(
-    '',
-    'verbatim',
-    'As CLIENT LIST, with `owed`: the replies that each client waits for.',
-    'admin',
-  ),
   'PROXY DRAIN': declare('', 'OK', 'Closes all clients gradually, and then ends the proxy.', 'admin'),
   'PROXY HELP': declare('', 'status[]', 'Explains the subcommands of PROXY.'),
   'PROXY HOTKEYS': declare(

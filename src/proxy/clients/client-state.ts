@@ -70,8 +70,8 @@ export abstract class ClientState extends ReplyQueue {
   }
 }
 
-/** Returns a session's line in CLIENT LIST. It has only Redis' fields, because go-redis refuses any other. */
-export function clientListLine(session: Session, nowMs: number): string {
+/** Returns a session's reply to CLIENT INFO. It has only Redis' fields, because go-redis refuses any other. */
+export function clientInfoLine(session: Session, nowMs: number): string {
   const { connection } = session;
   return clientLine({
     id: session.id,

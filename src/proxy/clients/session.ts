@@ -30,7 +30,7 @@ import type { Split } from '../commands/split';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { RETRIES_MAX } from '../servers/retries';
-import { clientListLine, ClientState } from './client-state';
+import { clientInfoLine, ClientState } from './client-state';
 import { LARGE_BYTES_MIN, LARGE_FRACTION, LargeReplies } from './large-replies';
 import { takeTicket, type Ticket } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
@@ -253,13 +253,13 @@ export class Session extends ClientState implements ConnectionHandler {
     const { node } = this;
     if (errorText === '') return this.closeForInput();
     this.refuse(`ERR ${errorText}`);
-    node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describeInFull()}`);
+    node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describe()}`);
     this.closing = true;
   }
 
   closeForInput(): void {
     this.node.statistics.queryLimitDisconnects++;
-    this.node.world.log('warning', `Closing client that reached max query buffer length: ${this.describeInFull()}`);
+    this.node.world.log('warning', `Closing client that reached max query buffer length: ${this.describe()}`);
     this.closing = true;
   }
 
@@ -400,7 +400,7 @@ export class Session extends ClientState implements ConnectionHandler {
   checkOutput(): void {
     if (this.isClosed || this.unsentBytes <= this.outputBytesMax + (this.largeReplies?.roomBytes ?? 0)) return;
     this.node.statistics.outputLimitDisconnects++;
-    this.node.world.log('warning', `Client ${this.describeInFull()} closed for overcoming of output buffer limits.`);
+    this.node.world.log('warning', `Client ${this.describe()} closed for overcoming of output buffer limits.`);
     this.kill();
   }
 
@@ -423,13 +423,8 @@ export class Session extends ClientState implements ConnectionHandler {
     this.node.sessionClosed(this);
   }
 
-  /** Returns the line of PROXY CLIENTS and the log. */
-  describeInFull(): string {
-    return `${this.describe()} owed=${this.owed}`;
-  }
-
   /** Returns the line of CLIENT LIST. */
   describe(): string {
-    return clientListLine(this, this.node.world.clock.monotonicMs());
+    return `${clientInfoLine(this, this.node.world.clock.monotonicMs())} owed=${this.owed}`;
   }
 }

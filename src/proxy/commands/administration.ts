@@ -36,11 +36,6 @@ export const administrationCommands: LocalCommands = {
   'DEBUG ERROR': (call) => replyError(call.reply, call.byteStringsFrom(2)[0]),
   INFO: (call) => (call.session.mode === 'sentinel' ? sentinelInfo(call) : info(call)),
 
-  'PROXY CLIENTS': afterBarrier(({ node, session }) => {
-    session.beginTask();
-    node.workers.askAll('clients', undefined, (texts) => session.endTask((reply) => reply.verbatim(texts.join(''))));
-  }),
-
   'PROXY DRAIN'({ node, reply }) {
     node.drain.begin();
     reply.ok();

@@ -6,6 +6,7 @@
  */
 import { commonClientHandlers, commonConnectionHandlers, DB_OUT_OF_RANGE, replyBulks } from '../../commands';
 import { trackingHandlers, waitHandlers } from '../../sessions';
+import { clientInfoLine } from '../clients/client-state';
 import { ReplicaReader, type ReadPolicy } from '../reads/replica-reader';
 import { afterBarrier, type LocalCall, type LocalCommand, type LocalCommands } from './local-call';
 
@@ -14,6 +15,10 @@ export const connectionCommands: LocalCommands = {
   ...commonConnectionHandlers,
   ...trackingHandlers,
   ...waitHandlers,
+
+  'CLIENT INFO'({ node, reply, session }) {
+    reply.verbatim(`${clientInfoLine(session, node.world.clock.monotonicMs())}\n`);
+  },
 
   // Proxies evict no clients and touch no keys, so these two are accepted and have no effect.
   'CLIENT NO-EVICT': acceptOnOrOff,

@@ -41,8 +41,6 @@ export interface WorkerChannel {
 }
 
 const ANSWERS = {
-  clients: ({ sessions }: ProxyNode): string =>
-    [...sessions.values()].map((session) => `${session.describeInFull()}\n`).join(''),
   command: runCommand,
   forgetScripts: (node: ProxyNode): void => forgetScripts(node),
   hotKeys: (node: ProxyNode, { count, measure }: { count: number; measure: HotMeasure }): HotKey[] =>
