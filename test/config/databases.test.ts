@@ -136,11 +136,12 @@ describe('an older node', () => {
     expect(ask('LEASE RENEW SERVER run4 1')).toContain('stranger');
   });
 
-  test('that is a cache-server takes part in no move under rules that cover braces', () => {
+  test('that is a master takes part in no move under rules that cover braces', () => {
     const { ask, cluster, infos } = clusterOf('1');
     delete infos[4].slotcache_node;
-    ask('GROUP ADD 2 host 4');
-    ask('SLOTS MOVE 7 2');
+    ask('GROUP CREATE 4');
+    ask('GROUP ADD 4 host 4');
+    ask('SLOTS MOVE 7 4');
     cluster.time.run(500);
     expect(JSON.stringify(ask('MOVE LIST'))).toMatch(/host:4 has an older version/);
   });

@@ -88,6 +88,15 @@ test('a write stays unknown if the stream ends between it and its mark', () =>
     expect(await replies()).toBe('UNKNOWNOUTCOME 1');
   }));
 
+slowTest('a cursor is not sent to the next master', () =>
+  scene(async (stage, master) => {
+    hold(stage.proxies[0], master);
+    const replies = await begin(stage, 'HSCAN h 5', 'INCR n');
+    master.kill();
+    expect(await replies()).toBe('UNKNOWNOUTCOME 1');
+  }),
+);
+
 slowTest('a replica that has got a write in a snapshot knows only of later ones', () =>
   scene(async (stage, master, replica) => {
     await stage.viaProxy('CONFIG SET breaker-timeout 0 server-timeout 0');

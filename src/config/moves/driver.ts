@@ -227,10 +227,11 @@ function startBlocker(context: MoveContext, move: QueuedMove): string {
   );
 }
 
-/** An older server would send and remove keys with braces by another slot than the proxies use. */
-function oldRulesBlocker(view: ClusterView, ...groups: readonly number[]): string {
+/** An older master would send and remove keys with braces by another slot than the proxies use. */
+function oldRulesBlocker(view: ClusterView, ...ids: readonly number[]): string {
   const { plainTexts, texts } = view.rules;
-  return String(texts) === String(plainTexts) ? '' : oldServerBlocker(groups.map((id) => view.group(id)!));
+  const masters = ids.map((id) => view.group(id)!).map((group) => ({ ...group, members: [group.master!] }));
+  return String(texts) === String(plainTexts) ? '' : oldServerBlocker(masters);
 }
 
 function relayBlocker(context: MoveContext, via: string): string {

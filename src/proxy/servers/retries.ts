@@ -326,16 +326,17 @@ function fatesOf(
   return fates;
 }
 
-/** Whether all effects of this orphan, or of the transaction that it ends, are lost together with a master. */
+/** Whether all effects of this orphan, or of the transaction that it ends, are lost together with a master, and another can run it. */
 function changesOnlyData(node: ProxyNode, orphans: readonly Orphan[], index: number): boolean {
   const { command, ticket } = orphans[index];
   const spec = resolve(commands, command)!;
   if (ticket.receiver?.transaction === undefined)
-    return (spec.isWrite || isScript(spec) || (spec.flags & FLAG_READONLY) !== 0) && !mayPublish(node, spec, command);
+    return (spec.isWrite || isScript(spec)) && !mayPublish(node, spec, command);
   for (let i = index - 1; i >= 0; i--) {
     const queued = resolve(commands, orphans[i].command)!;
     if (queued.name === 'MULTI') return true;
-    if (mayPublish(node, queued, orphans[i].command)) break;
+    // A cursor means something else at another master.
+    if (queued.name.endsWith('SCAN') || mayPublish(node, queued, orphans[i].command)) break;
   }
   return false;
 }
