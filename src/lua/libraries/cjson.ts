@@ -21,6 +21,7 @@ const DEFAULTS = {
   keepsBuffer: true,
   encodesInvalidNumbers: false as boolean | 'null',
   decodesInvalidNumbers: true,
+  marksArrays: false,
 };
 
 type OptionReader = (args: Arguments, i: number) => LuaValue;
@@ -40,6 +41,7 @@ export function cjsonLibrary(): Table {
     _NAME: 'cjson',
     _VERSION: '2.1.0',
     decode: (...args) => enter(decodeJson(stringAt(single(args), 0), options)),
+    decode_array_with_array_mt: accessor({ marksArrays: switchOr() }),
     decode_invalid_numbers: accessor({ decodesInvalidNumbers: switchOr() }),
     decode_max_depth: accessor({ decodeDepthMax: integer(1) }),
     encode: (...args) => enter(encodeJson(single(args)[0], options)),

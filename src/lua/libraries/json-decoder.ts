@@ -10,11 +10,14 @@ import { scanNumber } from '../runtime/numbers';
 import { StringBuilder } from '../runtime/strings';
 import { Table } from '../runtime/table';
 import type { Activation, LuaValue } from '../runtime/values';
+import { ARRAY_MARK } from './json-encoder';
 
 export interface DecoderOptions {
   readonly decodeDepthMax: number;
   /** Whether everything that C reads as a number is accepted. */
   readonly decodesInvalidNumbers: boolean;
+  /** Whether arrays get a metatable with ARRAY_MARK. */
+  readonly marksArrays: boolean;
 }
 
 /** The states, as messages name them. */
@@ -145,7 +148,10 @@ class Decoder {
   }
 
   private descend(key: string | number, expected: Expected, closing: string): void {
-    const depth = this.open.push({ table: new Table(), key });
+    const table = new Table();
+    if (this.options.marksArrays && typeof key === 'number')
+      table.metatable = Table.of({ [ARRAY_MARK]: true }).freeze();
+    const depth = this.open.push({ table, key });
     if (depth > this.options.decodeDepthMax)
       fail(`Found too many nested data structures (${depth}) at character ${this.at}`);
     this.expect(expected, closing);

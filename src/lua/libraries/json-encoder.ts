@@ -24,11 +24,13 @@ export interface EncoderOptions {
 /** A table that is being written. */
 interface Level {
   readonly cursor: Cursor;
-  /** 0 for an object. */
+  readonly isList: boolean;
   readonly listLength: number;
   written: number;
 }
 
+/** A table whose metatable has this field is written as an array, even if it is empty. */
+export const ARRAY_MARK = '__is_cjson_array';
 const ESCAPED = /[^ !#-.0-[\]-~\x80-\xff]/g;
 /** A longer string is escaped in pieces, with pauses between them. */
 const PIECE_BYTES = 4096;
@@ -39,9 +41,12 @@ export function* encodeJson(value: LuaValue, options: EncoderOptions): Activatio
   for (;;) {
     if (value instanceof Table) {
       if (open.length >= options.encodeDepthMax) fail(`Cannot serialise, excessive nesting (${open.length + 1})`);
-      const listLength = listLengthOf(value, options);
-      open.push({ cursor: new Cursor(value), listLength, written: 0 });
-      json.add(listLength > 0 ? '[' : '{');
+      const mark = value.metatable?.get(ARRAY_MARK);
+      const isMarked = mark !== undefined && mark !== false;
+      const listLength = isMarked ? value.length : listLengthOf(value, options);
+      const isList = isMarked || listLength > 0;
+      open.push({ cursor: new Cursor(value), isList, listLength, written: 0 });
+      json.add(isList ? '[' : '{');
     } else if (typeof value === 'string' && value.length > PIECE_BYTES) {
       yield* addLongString(value, json);
     } else {
@@ -51,7 +56,7 @@ export function* encodeJson(value: LuaValue, options: EncoderOptions): Activatio
     const level = closeFinished(open, json);
     if (level === null) return json.finish();
     if (level.written++ > 0) json.add(',');
-    if (level.listLength > 0) {
+    if (level.isList) {
       value = level.cursor.table.get(level.written);
       continue;
     }
@@ -67,8 +72,8 @@ export function* encodeJson(value: LuaValue, options: EncoderOptions): Activatio
 function closeFinished(open: Level[], json: StringBuilder): Level | null {
   for (; open.length > 0; open.pop()) {
     const level = open[open.length - 1];
-    if (level.listLength > 0 ? level.written < level.listLength : level.cursor.advance()) return level;
-    json.add(level.listLength > 0 ? ']' : '}');
+    if (level.isList ? level.written < level.listLength : level.cursor.advance()) return level;
+    json.add(level.isList ? ']' : '}');
   }
   return null;
 }

@@ -77,14 +77,19 @@ export class MemoryBudget {
   /** @throws MemoryError if there is no room for so many more bytes */
   check(bytes: number): void {
     const { bytesMax } = this;
-    if (bytes > bytesMax || !HEAP.hasRoom(bytes)) throw new MemoryError(HEAP.isFull);
+    if (bytes > bytesMax) throw limitError('call', HEAP.isFull);
+    if (!HEAP.hasRoom(bytes)) throw limitError('heap', HEAP.isFull);
     if (this.growth(HEAP.usedBytes) + bytes <= bytesMax * COLLECT_FACTOR) return;
     const live = this.growth(HEAP.collect());
-    if (live + bytes > bytesMax) throw new MemoryError(live > bytesMax * FATAL_FACTOR);
+    if (live + bytes > bytesMax) throw limitError('call', live > bytesMax * FATAL_FACTOR);
   }
 
   private growth(usedBytes: number): number {
     this.baselineBytes = Math.min(this.baselineBytes, usedBytes);
     return usedBytes - this.baselineBytes;
   }
+}
+
+function limitError(limit: MemoryError['limit'], isFatal: boolean): MemoryError {
+  return Object.assign(new MemoryError(isFatal), { limit });
 }

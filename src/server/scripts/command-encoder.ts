@@ -5,7 +5,7 @@
 import { buffers, INT64_TEXT_MAX, integerLength, widen, writeInteger, writeString } from '../../base';
 import { endLine } from '../../commands';
 import { charge, MemoryError, numberText, type LuaValue } from '../../lua';
-import { BatchedCommand, HEAD_BYTES_MAX, replyTypes, writeHead } from '../../resp';
+import { BatchedCommand, doubleText, HEAD_BYTES_MAX, replyTypes, writeHead } from '../../resp';
 
 const { ARRAY, BULK } = replyTypes;
 
@@ -13,8 +13,8 @@ const { ARRAY, BULK } = replyTypes;
 const KEPT_BYTES = 64 * 1024;
 /** A script can pass one long string many times, at no cost to its own memory. */
 const COMMAND_BYTES_MAX = 512 * 1024 * 1024;
-/** Enough to read the same double back. */
-const DIGITS = 17;
+/** Up to this size, Redis 7.2 writes a whole number with all of its digits. */
+const WHOLE_MAX = 2 ** 62;
 
 export class CommandEncoder {
   command = new BatchedCommand(64);
@@ -26,7 +26,7 @@ export class CommandEncoder {
     let bytes = (args.length + 1) * (HEAD_BYTES_MAX + INT64_TEXT_MAX + 2);
     for (let i = 0; i < args.length; i++) {
       let word = args[i];
-      if (typeof word === 'number' && !isPlainInteger(word)) word = args[i] = numberText(word, DIGITS);
+      if (typeof word === 'number' && !isPlainInteger(word)) word = args[i] = argumentText(word);
       if (typeof word === 'string') bytes += word.length;
       else if (typeof word !== 'number') return 'ERR Lua redis lib command arguments must be strings or integers';
     }
@@ -66,4 +66,9 @@ export class CommandEncoder {
 
 function isPlainInteger(value: number): boolean {
   return Number.isSafeInteger(value) && !Object.is(value, -0);
+}
+
+function argumentText(value: number): string {
+  if (Number.isInteger(value) && Math.abs(value) <= WHOLE_MAX) return String(BigInt(value));
+  return Number.isNaN(value) ? numberText(value) : doubleText(value);
 }

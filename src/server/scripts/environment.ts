@@ -2,6 +2,7 @@
  * Environment: the Lua state of all scripts, or that of all functions. Its globals and libraries are read-only, so one
  * script cannot change what the next one sees.
  */
+import type { Clock } from '../../base';
 import {
   fail,
   LuaState,
@@ -24,9 +25,12 @@ export class Environment {
     readonly kind: 'SCRIPT' | 'FUNCTION',
     redis: Readonly<Record<string, LuaValue>>,
     limits: ExecutionLimits,
+    clock: Clock,
   ) {
     const { globals, stringMetatable } = this.state;
     globals.set('redis', Table.of(redis));
+    // Scripts subtract two readings to limit their work, so the time between their slices must count too.
+    globals.set('os', Table.of({ clock: () => Math.round(clock.monotonicMs() * 1000) / 1e6 }));
     globals.set('pcall', protectedCaller(resultsOfError));
     sealed(globals);
     stringMetatable.freeze();

@@ -10,6 +10,7 @@ import {
   firstOf,
   HEAP,
   LuaError,
+  MemoryError,
   NO_RESULTS,
   Table,
   type ExecutionLimits,
@@ -34,6 +35,11 @@ const SMALL_COMMAND_BYTES = 256 * 1024;
 const HEAP_BYTES_PER_ARGUMENT = 40;
 /** The longest string of V8. */
 const STRING_BYTES_MAX = 2 ** 29 - 24;
+const MEMORY_REMEDIES = {
+  call: " (raise 'lua-memory-limit')",
+  heap: " (the JavaScript heap is too small for 'lua-memory-limit': raise --max-old-space-size of Node)",
+};
+const LOG_EVERY_MS = 60_000;
 
 /** What the runner uses of the command that starts a script. */
 interface ScriptCall {
@@ -54,6 +60,7 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
   private spec!: CommandSpec;
   private replayEndMs: number | null = null;
   private isKilled = false;
+  private nextLogMs = 0;
   private hasLargeArguments = false;
   /** The script has returned a table, which is being encoded. */
   private isEncoding = false;
@@ -181,13 +188,23 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
     this.script = this.suspendedCall = null;
   }
 
-  private fail({ environment, name }: Script, { value, site }: LuaError): void {
+  private logLackOfMemory(name: string, remedy: string): void {
+    const { clock, log } = this.node.world;
+    if (clock.monotonicMs() < this.nextLogMs) return;
+    this.nextLogMs = clock.monotonicMs() + LOG_EVERY_MS;
+    log('warning', `Not enough memory for script ${name}${remedy}`);
+  }
+
+  private fail({ environment, name }: Script, error: LuaError): void {
+    const { value, site } = error;
+    const remedy = error instanceof MemoryError && error.limit !== null ? MEMORY_REMEDIES[error.limit] : '';
+    if (remedy !== '') this.logLackOfMemory(name, remedy);
     const { reply } = this.session;
     const { statistics } = this.node;
     environment.execution.error = null;
     this.encoder.writer.out.clear();
     this.bridge.releaseBuffers();
-    replyError(reply, `${errorTextOf(value)} script: ${name}, on ${site.chunk}:${site.line}.`);
+    replyError(reply, `${errorTextOf(value)}${remedy} script: ${name}, on ${site.chunk}:${site.line}.`);
     // Counted here and not by Dispatch, which does not see the end of a suspended script.
     reply.errors--;
     statistics.failedCalls[this.spec.id]++;

@@ -26,10 +26,10 @@ export class Scripting {
     const runner = (this.runner = new ScriptRunner(node, suspension));
     const basic = (): Record<string, LuaValue> => basicApi(world.log, settings.values['redis-version']);
     const full = (): Record<string, LuaValue> => ({ ...basic(), ...commandApi(runner.bridge) });
-    this.cache = new ScriptCache(() => new Environment('SCRIPT', { ...full(), ...LEGACY_API }, runner));
+    this.cache = new ScriptCache(() => new Environment('SCRIPT', { ...full(), ...LEGACY_API }, runner, world.clock));
     this.functions = new FunctionRegistry(
       node,
-      () => new LibraryLoader(new Environment('FUNCTION', full(), runner), basic(), world.clock, runner),
+      () => new LibraryLoader(new Environment('FUNCTION', full(), runner, world.clock), basic(), world.clock, runner),
     );
   }
 

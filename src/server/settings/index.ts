@@ -89,7 +89,7 @@ const WORKING_SETTINGS = {
     does: 'Milliseconds of a script after which other clients get -BUSY and may kill it; 0 for never.',
   }),
   // Our own. Redis has no limit, but here a large heap means long garbage collections.
-  'lua-memory-limit': memory(64 * MIB, {
+  'lua-memory-limit': memory(256 * MIB, {
     does: 'Bytes that one call of a script or function may hold; 0 for half of the JavaScript heap.',
   }),
   'notify-keyspace-events': keyspaceEvents({ does: 'Classes of keyspace events that are published.' }),

@@ -169,5 +169,7 @@ const CALLS = `local out = ...${'\nout(pcall(function() <body> end))'.repeat(3)}
 
 export const standardLibraryProgram = (random: Random): string => expand(STANDARD, CALLS, random, 7);
 export const redisLibraryProgram = (random: Random): string => expand(REDIS, CALLS, random, 5);
-export const redisScript = (random: Random): string =>
-  expand(REDIS, '<shebang><step>\n<step>\nreturn <result>', random, 4);
+/** Redis 7.0 writes the numbers in a command with 17 digits, so it gets most of them as strings. */
+const REDIS_7_0 = { ...REDIS, word: words`ARGV[1] <str> tostring(<num>) 1 2` };
+export const redisScript = (random: Random, isForRedis72 = false): string =>
+  expand(isForRedis72 ? REDIS : REDIS_7_0, '<shebang><step>\n<step>\nreturn <result>', random, 4);

@@ -36,6 +36,9 @@ export class LuaTrial {
   private readonly oracle = new OracleStage(2);
   private server: Awaited<ReturnType<typeof startServer>> | null = null;
 
+  /** @param peerPort the port of a Redis 7.2, which is used instead of the redis-server on the PATH */
+  constructor(private readonly peerPort: number | null = null) {}
+
   get progress(): string {
     const parts = SUBJECTS.map(({ name }, i) => `${name} ${this.counts[i]}`);
     return `${this.counts.reduce((sum, count) => sum + count)} programs (${parts.join(', ')})`;
@@ -45,7 +48,7 @@ export class LuaTrial {
   async round(seed: number, count: number): Promise<string | null> {
     const { make, runs } = SUBJECTS[seed % SUBJECTS.length];
     const random = new Random(seed);
-    const programs = Array.from({ length: count }, () => make(random));
+    const programs = Array.from({ length: count }, () => make(random, this.peerPort !== null));
     const commandOf = (program: string): string[] =>
       runs === 'as a script'
         ? ['EVAL', program, '2', 'a', 'b', '\xff1']
@@ -66,19 +69,25 @@ export class LuaTrial {
   }
 
   private async send(commands: readonly string[][], protocol: number): Promise<string[][]> {
-    await (await this.oracle.open()).close();
+    if (this.peerPort === null) await (await this.oracle.open()).close();
     this.server ??= await startServer();
     const separated = commands.flatMap((words) => [['ECHO', SEPARATOR], words]);
     const all = [['HELLO', String(protocol)], ['FLUSHALL'], ['SCRIPT', 'FLUSH'], ...separated, ['QUIT']];
     const request = Buffer.concat(all.map((words) => encodeCommand(words.map((word) => Buffer.from(word, 'latin1')))));
     return Promise.all(
-      [this.server.port, this.oracle.port].map(async (port) => {
+      [this.server.port, this.peerPort ?? this.oracle.port].map(async (port) => {
         const socket = connect(port, '127.0.0.1').setEncoding('latin1');
         socket.write(request);
-        return (await socket.toArray()).join('').split(`$${SEPARATOR.length}\r\n${SEPARATOR}\r\n`).slice(1);
+        const replies = (await socket.toArray()).join('').split(`$${SEPARATOR.length}\r\n${SEPARATOR}\r\n`).slice(1);
+        return port === this.peerPort ? replies.map(withErrorOnOneLine) : replies;
       }),
     );
   }
+}
+
+/** Redis 7.2.11 leaves line breaks in the error of a script, which breaks the protocol. */
+function withErrorOnOneLine(reply: string): string {
+  return reply.replace(/^-.* script: /s, (text) => text.replace(/[\r\n]/g, ' '));
 }
 
 function runHere(programs: readonly string[], random: Random): string[] {

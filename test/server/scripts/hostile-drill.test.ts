@@ -80,7 +80,17 @@ beforeAll(async () => {
   build();
   port = await freePort();
   vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=512 --disallow-code-generation-from-strings');
-  await startServer(port, '--busy-reply-threshold', '1', '--save', '', '--maxmemory', '100mb');
+  await startServer(
+    port,
+    '--busy-reply-threshold',
+    '1',
+    '--save',
+    '',
+    '--maxmemory',
+    '100mb',
+    '--lua-memory-limit',
+    '64mb',
+  );
   vi.unstubAllEnvs();
   caller = await connectTo(port);
   await say(
