@@ -100,6 +100,7 @@ export class Analyzer {
   finish(): Analysis {
     this.scanner.finish();
     const { options, savedAtMs, usedMemoryBytes } = this;
+    const { skippedKeys } = this.scanner;
     const prefixes = this.prefixes.finish();
     const { bytes, keys, keysWithoutTtl } = prefixes;
     const ttls = this.ttls.buckets();
@@ -112,6 +113,7 @@ export class Analyzer {
       totals: { keys, bytes, fileBytes: this.scanner.bytesFed, usedMemoryBytes, keysWithoutTtl, ...expired },
       prefixes,
       types: mergeTypes(this.typeAmounts()),
+      ...(skippedKeys.size > 0 && { skippedKeys: Object.fromEntries(skippedKeys) }),
       ttls,
       sizes: this.sizes.buckets(),
       idleTimes: this.idleTimes.bucketsIfUsed(),

@@ -31,6 +31,7 @@ export function analysisDocument(analysis: Analysis, subject: string): Document 
         ? []
         : [{ title: 'Only keys that begin with', value: options.prefix, unit: 'code' } as const]),
       { title: 'Keys', value: totals.keys, unit: 'count' },
+      ...skippedFacts(analysis),
       { title: 'Keys without TTL', value: totals.keysWithoutTtl, unit: 'count' },
       { title: 'Keys already expired', value: totals.expiredKeys, unit: 'count' },
       { title: 'Memory of the keys, estimated', value: totals.bytes, unit: 'bytes' },
@@ -83,6 +84,14 @@ export function analysisDocument(analysis: Analysis, subject: string): Document 
       },
     ],
   };
+}
+
+function skippedFacts({ skippedKeys = {} }: Analysis): Document['facts'] {
+  return Object.entries(skippedKeys).map(([type, value]) => ({
+    title: `Skipped keys of type ${type}`,
+    value,
+    unit: 'count',
+  }));
 }
 
 export function comparisonDocument({ growth, newer, older, prefixes }: Comparison, subject: string): Document {

@@ -5,6 +5,7 @@
  * lists that prefix. So a prefix is too small by at most the `(other)` beside and above it.
  */
 import { CacheError } from '../base';
+import { countSkipped } from '../storage';
 import { Ranking } from './counters';
 import { mergeTrees } from './prefix-rows';
 import type { Analysis, Bucket, LargeKey, TypeAmount } from './results';
@@ -19,6 +20,8 @@ export function merge(a: Analysis, b: Analysis): Analysis {
   };
   const sum = (name: keyof Analysis['totals']): number => a.totals[name]! + b.totals[name]!;
   const knowsMemory = a.totals.usedMemoryBytes !== null && b.totals.usedMemoryBytes !== null;
+  const skipped = new Map(Object.entries(a.skippedKeys ?? {}));
+  for (const [type, count] of Object.entries(b.skippedKeys ?? {})) countSkipped(skipped, type, count);
   return {
     options: a.options,
     models: [...new Set([...a.models, ...b.models])],
@@ -35,6 +38,7 @@ export function merge(a: Analysis, b: Analysis): Analysis {
     },
     prefixes: mergeTrees([a.prefixes, b.prefixes]),
     types: mergeTypes([...a.types, ...b.types]),
+    ...(skipped.size > 0 && { skippedKeys: Object.fromEntries(skipped) }),
     ttls: addBuckets(a.ttls, b.ttls),
     sizes: addBuckets(a.sizes, b.sizes),
     idleTimes: a.idleTimes === null ? b.idleTimes : addBuckets(a.idleTimes, b.idleTimes),

@@ -82,6 +82,8 @@ export interface Analysis {
   readonly prefixes: PrefixNode;
   /** The largest first. */
   readonly types: readonly TypeAmount[];
+  /** The number of arrays and of keys of unknown modules in the whole file, by type. No other figure includes them. */
+  readonly skippedKeys?: Readonly<Record<string, number>>;
   readonly ttls: readonly Bucket[];
   readonly sizes: readonly Bucket[];
   /** Null unless the server had an LRU policy. */

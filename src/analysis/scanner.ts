@@ -38,7 +38,6 @@ export interface Visitor {
 }
 
 const TYPES_BY_FORM = rdb.typesByForm(VALUE_TYPES);
-const UNKNOWN_MODULE = 'values of modules cannot be analysed';
 const AUX_BYTES_KEPT = 64;
 /** What a file is if it begins so. */
 const OTHER_FILES = [
@@ -51,6 +50,8 @@ const OTHER_FILES = [
 export class Scanner {
   /** 0 before the header. */
   version = 0;
+  /** The number of arrays and of values of unknown modules, by type. The visitor does not see them. */
+  readonly skippedKeys = new Map<string, number>();
 
   private readonly window = new Window((reason) => this.fail(reason));
   private readonly entry = new Entry();
@@ -67,6 +68,8 @@ export class Scanner {
   private readonly left: number[] = [];
   /** Where the repetition over the elements or nodes ends in the layout. */
   private partsEnd = 0;
+  /** What is being skipped: the fields of a module, or so many elements of an array. */
+  private skipping: 'module' | number = 0;
   private lastNumber = 0;
   private lastPendingTime = 0;
 
@@ -96,6 +99,7 @@ export class Scanner {
     const { window } = this;
     while (window.at < limit) {
       if (this.layout !== '') this.value(limit);
+      else if (this.skipping !== 0) this.skipPart();
       else if (this.version === 0) this.header();
       else if (!this.item()) return;
     }
@@ -126,13 +130,16 @@ export class Scanner {
   private beginKey(opcode: number): boolean {
     const { entry, window } = this;
     const form = rdb.typeIn(this.version, opcode);
-    const type = TYPES_BY_FORM[form];
-    if (type === undefined) {
-      const isOfModule = opcode === rdb.RDB_MODULE || opcode === rdb.RDB_MODULE_EARLY;
-      this.fail(isOfModule ? UNKNOWN_MODULE : 'the type is unknown');
-    }
+    const isSkippable = form === rdb.RDB_MODULE || form === rdb.RDB_ARRAY;
+    if (TYPES_BY_FORM[form] === undefined && !isSkippable) this.fail('the type is unknown');
     if (!window.name(entry.key)) return false;
-    entry.type = opcode === rdb.RDB_MODULE ? this.moduleType() : type;
+    const type =
+      form === rdb.RDB_MODULE ? rdb.typeOfModule(VALUE_TYPES, this.moduleId()) : (TYPES_BY_FORM[form] ?? null);
+    if (type === null) {
+      this.skipKey(form);
+      return true;
+    }
+    entry.type = type;
     entry.form = entry.type.rdb.forms[form];
     entry.encoding = entry.form.encoding;
     entry.partBytes = 0;
@@ -149,6 +156,40 @@ export class Scanner {
     this.part = 1;
     this.partsEnd = this.layout.indexOf(')');
     return true;
+  }
+
+  private skipKey(form: number): void {
+    const { entry, window } = this;
+    entry.expiryAtMs = entry.idleSeconds = entry.frequency = NOT_GIVEN;
+    rdb.countSkipped(this.skippedKeys, form === rdb.RDB_MODULE ? rdb.moduleName(this.moduleId()) : rdb.ARRAY_NAME);
+    if (form === rdb.RDB_MODULE) return this.skipModule();
+    this.skipping = window.length();
+    if (window.length() !== 0) window.length();
+  }
+
+  private skipModule(): void {
+    this.window.length();
+    this.skipping = 'module';
+  }
+
+  private skipPart(): void {
+    const { window } = this;
+    if (this.skipping === 'module') {
+      const opcode = window.length();
+      if (opcode === rdb.MODULE_END) this.skipping = 0;
+      else this.skipField(rdb.MODULE_FIELDS[opcode]);
+    } else {
+      this.skipping--;
+      window.length();
+      this.skipField(rdb.ARRAY_ELEMENTS[window.length()]);
+    }
+  }
+
+  private skipField(field: string | undefined): void {
+    if (field === undefined) this.fail('the value is invalid');
+    if (field === 'S') this.window.string();
+    else if (field === 'L') this.window.length();
+    else this.window.at += Number(field);
   }
 
   private endKey(): void {
@@ -182,10 +223,9 @@ export class Scanner {
   }
 
   /** Looks ahead at the id of a module's value, which is a length of 64 bits. */
-  private moduleType(): rdb.ValueType {
+  private moduleId(): { high: number; low: number } {
     const { at, bytes } = this.window;
-    const id = { high: asBuffer(bytes).readInt32BE(at + 1), low: asBuffer(bytes).readInt32BE(at + 5) };
-    return rdb.typeOfModule(VALUE_TYPES, id) ?? this.fail(UNKNOWN_MODULE);
+    return { high: asBuffer(bytes).readInt32BE(at + 1), low: asBuffer(bytes).readInt32BE(at + 5) };
   }
 
   /** Each string of a module's value counts as an element. The layout continues only after the last field. */
@@ -199,8 +239,7 @@ export class Scanner {
       entry.length = window.string();
       entry.elements = ++entry.parts;
       this.visitor.part(entry);
-    } else if (field === 'L') window.length();
-    else window.at += Number(field);
+    } else this.skipField(field);
   }
 
   private number(value: number): void {
@@ -259,7 +298,7 @@ export class Scanner {
     else if (opcode === rdb.OPCODE_DATABASE) entry.database = window.length();
     else if (opcode === rdb.OPCODE_AUX) return this.aux();
     else if (opcode === rdb.OPCODE_FUNCTION) window.string();
-    else if (opcode === rdb.OPCODE_MODULE_AUX) this.fail('data of modules cannot be analysed');
+    else if (opcode === rdb.OPCODE_MODULE_AUX) this.skipModule();
     else if (opcode === rdb.OPCODE_FUNCTION_EARLY) this.fail('functions of a release candidate cannot be read');
     else if (opcode === rdb.OPCODE_END) this.end();
     else for (let left = this.layouts[opcode].length; left > 0; left--) window.length();

@@ -38,6 +38,7 @@ import { SlotMoves } from './moves/slot-moves';
 import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';
 import { Persistence } from './persistence/persistence';
+import { SkippedData } from './persistence/skipped-data';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
 import { Removals } from './removals';
 import type { Downgrader } from './replication/downgrader';
@@ -95,6 +96,7 @@ export class DataNode extends DeprecatedDataNode {
   readonly tasks: BackgroundTasks;
   /** Files on disk. */
   readonly persistence: Persistence;
+  /** @internal */ readonly skippedData: SkippedData = new SkippedData(this);
   /** The role of this node, and its replicas. */
   readonly replication: Replication;
   /** @internal Holds replies for `write-quorum`; null while that is 0. */

@@ -280,6 +280,7 @@ function slotcacheFields(node: DataNode): Fields {
     ...ownFields(node, node.statistics),
     slotcache_arena_used_bytes: usedBytes,
     slotcache_arena_committed_bytes: committedBytes,
+    ...node.skippedData.fields,
     ...(node.moves !== null && moveFields(node.moves)),
   };
 }

@@ -15,6 +15,7 @@ import type { Connection } from '../net';
 import type { ReceivedCommand } from '../resp';
 import type { CommandSpec } from '../commands';
 import type { Database, Journal } from '../storage';
+import type { SkippedData } from './persistence/skipped-data';
 import { REPLY_OFF, Session } from './session';
 import type { SessionHost } from './session-host';
 
@@ -47,6 +48,8 @@ export const NO_CONNECTION: Connection = {
 /** What a replayer uses of the node. */
 export interface ReplayHost extends SessionHost {
   readonly journal: Journal;
+  /** @internal */
+  readonly skippedData?: SkippedData;
   readonly dispatch: SessionHost['dispatch'] & {
     replay(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
   };
@@ -105,11 +108,18 @@ export class Replayer {
     session.reply.lastError = '';
     const spec = dispatch.resolve(session, command);
     if (spec !== null) dispatch.replay(session, spec, command);
+    else if (node.skippedData?.skipCommand(command) === true) this.forgetRefusal();
     if (node.discardedReplies.length > UNREAD_BYTES_MAX) node.discardedReplies.clear();
     journal.isActive = isActive;
     keyspace.expiredKeyPolicy = expiredKeyPolicy;
     if (node.blocking.isAnyReady) node.blocking.serve();
     return session.reply.lastError === '' ? null : session.reply.lastError;
+  }
+
+  private forgetRefusal(): void {
+    const { reply, transaction } = this.session;
+    reply.lastError = '';
+    if (transaction !== null) transaction.isFailed = false;
   }
 }
 

@@ -56,9 +56,9 @@ export {
   OPCODE_IDLE,
   OPCODE_MODULE_AUX,
   OPCODE_SLOT_INFO,
+  RDB_ARRAY,
   RDB_HEADER_BYTES,
   RDB_MODULE,
-  RDB_MODULE_EARLY,
   RDB_STRING,
   RDB_VERSION,
   RDB_VERSION_CHECKSUM,
@@ -69,9 +69,10 @@ export { payloadOfLibraries, readLibraries } from './rdb/function-payload';
 export { typesByForm } from './rdb/layouts';
 export { RdbLoader } from './rdb/loader';
 export { decompress } from './rdb/lzf';
-export { MODULE_END, MODULE_FIELDS, typeOfModule } from './rdb/modules';
+export { MODULE_END, MODULE_FIELDS, moduleName, typeOfModule } from './rdb/modules';
 export { payloadVersion } from './rdb/payload';
-export { parseHeader, typeIn } from './rdb/versions';
+export { ARRAY_ELEMENTS, ARRAY_NAME, countSkipped } from './rdb/skipping';
+export { isNewerVersion, parseHeader, typeIn } from './rdb/versions';
 export { ShadowDatabases } from './shadow';
 export { SnapshotFile, type SnapshotOptions } from './snapshot/file';
 export { LARGE_LIMITS, type LargeLimits } from './snapshot/frozen';

@@ -10,7 +10,8 @@ import { Analyzer, type Analysis } from '../../src/analysis';
 import { Scanner } from '../../src/analysis/scanner';
 import { runProgram } from '../../src/ctl/program';
 import { slotOf } from '../../src/slots';
-import { OPCODE_SLOT_INFO, RDB_MODULE, RDB_MODULE_EARLY, typeIn, typesByForm } from '../../src/storage';
+import { OPCODE_SLOT_INFO, RDB_MODULE, RDB_ARRAY, typeIn, typesByForm } from '../../src/storage';
+import { RDB_MODULE_EARLY } from '../../src/storage/rdb/format';
 import { VALUE_TYPES } from '../../src/values';
 import { layoutsOf } from '../../src/values/standard';
 import { rdbLength, streamOf, ziplistOf, zipmapOf } from '../storage/rdb/old-forms';
@@ -82,6 +83,7 @@ test('reads the files of Valkey 9, those without a checksum, and every type that
     expect(types.filter((type) => typesByForm(VALUE_TYPES)[typeIn(version, type)] === undefined)).toEqual([
       RDB_MODULE_EARLY,
       RDB_MODULE,
+      ...(version === 14 ? [RDB_ARRAY] : []),
     ]);
   }
 });
@@ -154,7 +156,7 @@ test('every cut and every changed byte is reported with offset and opcode', () =
     expect(errorOf(damaged)).toMatch(/\(offset \d+, opcode 0x[\da-f]{2}\)$/);
   }
   expect(errorOf(rdbFile(10, stringItem('a'), [0x63]))).toBe('the type is unknown (offset 18, opcode 0x63)');
-  expect(errorOf(rdbFile(10, [7], text('a')))).toBe('values of modules cannot be analysed (offset 9, opcode 0x07)');
+  expect(errorOf(rdbFile(10, [6], text('a')))).toBe('the type is unknown (offset 9, opcode 0x06)');
 });
 
 async function cachectl(files: readonly (Buffer | string)[], ...options: string[]) {

@@ -167,6 +167,7 @@ export class Loading implements LoadingProgress {
     return new RdbLoader(this.node.keyspace, this.file, {
       keepsExpired,
       replaces: this.replaces,
+      skipsUnknownKeys: this.node.settings.values['skip-unknown-keys'],
       stringBytesMax: STREAM_LIMITS.bulkBytesMax,
     });
   }
@@ -253,6 +254,7 @@ export class Loading implements LoadingProgress {
   private noteRdb(loader: RdbLoader): void {
     this.keysLoaded += loader.keysLoaded;
     this.keysExpired += loader.keysExpired;
+    this.node.skippedData?.loaded(loader);
     this.addLibraries(loader.functions);
     this.streamPosition = positionOf(loader.aux);
     this.node.persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;

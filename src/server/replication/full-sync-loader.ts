@@ -52,6 +52,8 @@ export class FullSyncLoader implements LoadingProgress {
   readonly rdbUsedBytes = 0;
 
   private readonly beganMs: number;
+  /** The trial and the load have the same options, even if a setting changes between them. */
+  private readonly loaderOptions: ConstructorParameters<typeof RdbLoader>[2];
   private path = '';
   private file: WritableFile | null = null;
   private readonly feed: RdbFeed | null;
@@ -82,6 +84,7 @@ export class FullSyncLoader implements LoadingProgress {
     const { clock } = node.world;
     this.startedAt = Math.floor(clock.wallMs() / 1000);
     this.beganMs = clock.monotonicMs();
+    this.loaderOptions = { ...LOADER_OPTIONS, skipsUnknownKeys: node.settings.values['skip-unknown-keys'] };
     this.feed = mode === 'file' ? null : new RdbFeed();
     this.shadows = mode === 'shadow' ? new ShadowDatabases(node.keyspace) : null;
   }
@@ -136,7 +139,7 @@ export class FullSyncLoader implements LoadingProgress {
         this.file = null;
         const { keyspace } = this.node;
         if (keyspace.usedDatabases().every(({ size }) => size === 0)) this.loadFile();
-        else this.trial = new RdbLoader(keyspace, this.openFile(), { ...LOADER_OPTIONS, isTrial: true });
+        else this.trial = new RdbLoader(keyspace, this.openFile(), { ...this.loaderOptions, isTrial: true });
       } else {
         this.feed.end();
       }
@@ -183,7 +186,7 @@ export class FullSyncLoader implements LoadingProgress {
     persistence.loading = this;
     world.log('notice', 'MASTER <-> REPLICA sync: Loading DB in memory');
     this.loader = new RdbLoader(keyspace, source, {
-      ...LOADER_OPTIONS,
+      ...this.loaderOptions,
       ...(this.shadows === null ? {} : { into: this.shadows.database }),
     });
   }
@@ -246,6 +249,7 @@ export class FullSyncLoader implements LoadingProgress {
     persistence.lastKeysExpired = loader.keysExpired;
     persistence.functions = loader.functions;
     persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
+    node.skippedData.loaded(loader);
     node.changes += loader.keysLoaded;
     world.log('notice', `Done loading RDB, keys loaded: ${loader.keysLoaded}, keys expired: ${loader.keysExpired}.`);
     this.listener.done(null, databaseOf(loader.aux.get('repl-stream-db'), node));

@@ -1,8 +1,8 @@
 /**
  * Settings of persistence: save points, the append-only file, and the shutdown.
  *
- * Names, defaults and bounds are Redis'. Only `rdb-version` is our own: Redis 7.0 refuses files of version 11,
- * although version 10, which every Redis 7 reads, can express the same data.
+ * Names, defaults and bounds are Redis'. `skip-unknown-keys` is our own, and so is `rdb-version`: Redis 7.0 refuses
+ * files of version 11, although version 10, which every Redis 7 reads, can express the same data.
  */
 import { integer, memory, MIB, oneOf, savePoints, text, yesNo } from '../../base';
 import { fileName, neededFileName, shutdownOptions } from './checks';
@@ -29,6 +29,9 @@ export const PERSISTENCE_SETTINGS = {
     min: 9,
     max: 11,
     does: 'Version of the RDB files that are written: 9 for Redis 5 to 6.2, 10 for every Redis 7, 11 from Redis 7.2 on.',
+  }),
+  'skip-unknown-keys': yesNo(false, {
+    does: 'Leaves out arrays and keys of modules that a file or a master has, instead of refusing all data.',
   }),
   'stop-writes-on-bgsave-error': yesNo(true, { does: 'Refuses writes after a save has failed.' }),
   appendonly: yesNo(false, { does: 'Writes every change to an append-only file, which is loaded at the start.' }),

@@ -27,10 +27,11 @@ import { Listpack } from '../structures/listpack';
 import { passesQuickCheck } from '../structures/listpack-kernel';
 import type { ValueType } from '../value-type';
 import { countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED } from './checks';
-import { RDB_MODULE, RDB_MODULE_EARLY } from './format';
+import { RDB_ARRAY, RDB_MODULE, RDB_MODULE_EARLY } from './format';
 import { typesByForm } from './layouts';
 import { MODULE_END, moduleName, moduleVersion, typeOfModule } from './modules';
 import type { RdbReader } from './reader';
+import { skipArray, skipModuleFields } from './skipping';
 
 const KEY = new Bytes();
 
@@ -46,6 +47,8 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   readonly moduleId = new Int64();
   /** The name in that id, if there is no such type. */
   unknownModule: string | null = null;
+  /** @internal Whether a value of an unknown type is passed over, if that is possible. It then counts as empty. */
+  skipsUnknown = false;
   readonly limits: PackingLimits;
   /** Whether the value is an empty collection. No server should write one, and no key can hold one. */
   isEmpty = false;
@@ -122,6 +125,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     this.expiryAtMs = expiryAtMs;
     this.placedRecord = 0;
     this.isEmpty = false;
+    this.unknownModule = null;
     this.read(type, reader);
     return !reader.isFailed && !this.isEmpty;
   }
@@ -129,9 +133,16 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   private read(form: number, reader: RdbReader): void {
     if (form === RDB_MODULE || form === RDB_MODULE_EARLY) return this.readModule(form, reader);
     const type = this.typesByForm[form];
-    if (type === undefined) return reader.fail('the type is unknown');
+    if (type === undefined) return this.readUnknown(form, reader);
     this.tag = type.tag;
     type.rdb.forms[form].decode(this, reader, form);
+  }
+
+  private readUnknown(form: number, reader: RdbReader): void {
+    if (this.skipsUnknown && form === RDB_MODULE) skipModuleFields(reader);
+    else if (this.skipsUnknown && form === RDB_ARRAY) skipArray(reader);
+    else reader.fail('the type is unknown');
+    this.isEmpty = true;
   }
 
   private readModule(form: number, reader: RdbReader): void {
@@ -139,7 +150,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     reader.wideLength(moduleId);
     const type = form === RDB_MODULE ? typeOfModule(this.keyspace.types.all, moduleId) : null;
     this.unknownModule = type === null ? moduleName(moduleId) : null;
-    if (type === null) return reader.fail();
+    if (type === null) return this.readUnknown(form, reader);
     if (moduleVersion(moduleId) > type.rdb.module!.version) return reader.fail('the version of its module is too new');
     this.tag = type.tag;
     type.rdb.forms[form].decode(this, reader, form);

@@ -85,7 +85,7 @@ export class Dumps {
   }
 
   /**
-   * Opens a payload, which must stay unchanged until `moveTo`. Returns false if its version is too new or
+   * Opens a payload, which must stay unchanged until `moveTo`. Returns false if its version is foreign or
    * its CRC is wrong.
    */
   open(payload: Bytes): boolean {

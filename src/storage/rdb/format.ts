@@ -60,6 +60,8 @@ export const RDB_HASH_LISTPACK_METADATA = 25;
 /** Streams of Redis 8.6 (version 13) and 8.8 (version 14). They are only read. */
 export const RDB_STREAM_LISTPACKS_4 = 26;
 export const RDB_STREAM_LISTPACKS_5 = 27;
+/** An array of Redis 8.8. It can only be skipped. */
+export const RDB_ARRAY = 28;
 
 /**
  * From 22 on, Valkey and Redis use the same numbers for different types. In this module Valkey's types have this bit
@@ -76,6 +78,8 @@ export const RDB_MODULE = 7;
 /** Length of the file header. */
 export const RDB_HEADER_BYTES = 9;
 
+/** Types are numbered upwards and opcodes downwards, so an unknown byte from here on is taken for an opcode. */
+export const OPCODE_MIN = 0xe0;
 /** Opcodes, which occur in files in place of a type. */
 export const OPCODE_SLOT_INFO = 0xf4;
 export const OPCODE_FUNCTION = 0xf5;
@@ -97,7 +101,7 @@ export const RDB_VERSION = 10;
 export const RDB_VERSION_PACKED_SETS = 11;
 /** The version of Redis 7.4. It is written if a hash has fields with expiries. */
 export const RDB_VERSION_FIELD_EXPIRIES = 12;
-/** The newest version of Redis that can be read, that of 8.8. */
+/** The newest version of Redis that is known, that of 8.8. */
 export const RDB_VERSION_MAX = 14;
 /** The version of Valkey 9: version 11 and RDB_VALKEY_HASH_2. It is read, and written for replicas that are Valkey 9. */
 export const RDB_VERSION_VALKEY = 80;

@@ -16,6 +16,7 @@ import type { ValueType } from '../value-type';
 import * as rdb from './format';
 import { HEADER_LAYOUT, itemLayouts } from './layouts';
 import { MODULE_END, MODULE_FIELDS } from './modules';
+import { ARRAY_ELEMENTS } from './skipping';
 
 const ID_BYTES = 16;
 const LENGTH_MASK = (1 << rdb.LENGTH_KIND_SHIFT) - 1;
@@ -109,7 +110,9 @@ export class ItemScanner {
   private endOf(part: string, at: number): number {
     switch (part) {
       case '(':
-        return this.beginLoop(at);
+        return this.beginLoop(this.lengthAt(at));
+      case '[':
+        return this.beginLoop(this.arrayCountAt(at));
       case ')':
         this.endRepetition();
         return at;
@@ -141,6 +144,12 @@ export class ItemScanner {
         const length = this.lengthAt(at);
         return length < 0 ? length : this.after;
       }
+      case 'E': {
+        const tag = this.lengthAt(at);
+        if (tag < 0) return tag;
+        const data = ARRAY_ELEMENTS[tag];
+        return data === undefined ? IMPOSSIBLE : this.endOfPlain(data, this.after);
+      }
       case 'T':
         if (at >= this.end) return MISSING;
         return this.bytes[at] >= rdb.SCORE_NAN ? at + 1 : at + 1 + this.bytes[at];
@@ -155,8 +164,16 @@ export class ItemScanner {
 
   // ── repetitions ─────────────────────────────────────────────────────────────────────────────────────────────
 
-  private beginLoop(at: number): number {
+  /** Like `lengthAt`, for the whole head of an array. */
+  private arrayCountAt(at: number): number {
     const count = this.lengthAt(at);
+    if (count < 0) return count;
+    const flag = this.lengthAt(this.after);
+    const last = flag > 0 ? this.lengthAt(this.after) : flag;
+    return last < 0 ? last : count;
+  }
+
+  private beginLoop(count: number): number {
     if (count < 0) return count;
     this.part++;
     if (count === 0) {

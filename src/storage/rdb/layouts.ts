@@ -5,6 +5,7 @@
  *   S  string    L  length    T  score as text    1 4 8  that many bytes    I  id of 16 bytes    H  header of the file
  *   (…)  a length, followed by that many repetitions of the content in parentheses
  *   M  the fields of a module's value, and their end (modules.ts)
+ *   […)  like (…), but after the head of an array    E  the tag and data of an element of an array (skipping.ts)
  *
  * For all items except opcodes, the first string is the name of the key. For unknown types, only this string
  * is known. The layouts must match what the forms and loader.ts read. Tests check this by
@@ -32,13 +33,15 @@ export function typesByForm<Type extends ValueType>(types: readonly Type[]): (Ty
 /** The layouts of these types and of all opcodes of a version, by their first byte. */
 export function itemLayouts(types: readonly ValueType[], version: number): string[] {
   const layouts = typesByForm(types).map((type, form) => `S${type!.rdb.forms[form].layout}`);
-  // A value that cannot be read is refused after its id.
-  layouts[rdb.RDB_MODULE] ??= 'SL';
+  layouts[rdb.RDB_MODULE] ??= 'SLM';
+  layouts[rdb.RDB_ARRAY] = 'S[LE)';
+  // This form is refused after its id.
   layouts[rdb.RDB_MODULE_EARLY] = 'SL';
   layouts[rdb.OPCODE_FUNCTION] = 'S';
   layouts[rdb.OPCODE_FUNCTION_EARLY] = '';
   layouts[rdb.OPCODE_AUX] = 'SS';
-  layouts[rdb.OPCODE_MODULE_AUX] = layouts[rdb.OPCODE_IDLE] = layouts[rdb.OPCODE_DATABASE] = 'L';
+  layouts[rdb.OPCODE_MODULE_AUX] = 'LM';
+  layouts[rdb.OPCODE_IDLE] = layouts[rdb.OPCODE_DATABASE] = 'L';
   layouts[rdb.OPCODE_RESIZE] = 'LL';
   layouts[rdb.OPCODE_SLOT_INFO] = 'LLL';
   layouts[rdb.OPCODE_FREQUENCY] = '1';

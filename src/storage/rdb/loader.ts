@@ -5,7 +5,8 @@
  *   header | opcodes and keys | 0xFF | CRC-64 of everything before it (from version 5 on)
  *
  * It refuses everything that Redis refuses: corrupt values, duplicate keys, databases that the server does
- * not have, and data of modules. Expired keys and empty collections are skipped.
+ * not have, and unknown types (but see `skipsUnknownKeys`). Expired keys, empty collections and the auxiliary
+ * records of modules are skipped.
  *
  * Values are created directly under their keys, because no client uses these databases yet. They are the
  * databases of the keyspace, or separate ones (`into`; shadow.ts). After an error, the keys that were loaded
@@ -31,6 +32,7 @@ import * as rdb from './format';
 import { ItemScanner } from './item-scanner';
 import { moduleName } from './modules';
 import { RdbReader } from './reader';
+import { ARRAY_NAME, countSkipped, skipModuleFields } from './skipping';
 import { RdbSource } from './source';
 import { StringBatch } from './string-batch';
 import { parseHeader, typeIn } from './versions';
@@ -50,6 +52,7 @@ const HALF = 2 ** 32;
 const NOT_GIVEN = -1;
 /** This auxiliary field exists only if the RDB is the state at a position in a replication stream. */
 const STREAM_ID = 'repl-id';
+const HOW_TO_SKIP = "a data node with 'skip-unknown-keys yes' loads the other keys";
 
 export interface RdbLoaderOptions {
   /** The offset of the RDB in the file; 0 by default. Not used with a feed, which begins with the RDB. */
@@ -72,6 +75,8 @@ export interface RdbLoaderOptions {
   readonly isTrial?: boolean;
   /** Whether existing keys are replaced. By default the file is refused if a key exists. */
   readonly replaces?: boolean;
+  /** Whether arrays and the values of unknown modules are skipped. By default the file is refused. */
+  readonly skipsUnknownKeys?: boolean;
   /** The maximum length of a key, a value or an element, in bytes; 512 MiB by default. */
   readonly stringBytesMax?: number;
 }
@@ -79,6 +84,12 @@ export interface RdbLoaderOptions {
 export class RdbLoader {
   /** Number of keys that were skipped because they had expired. */
   keysExpired = 0;
+  /** The number of keys that `skipsUnknownKeys` has left out, by the name of their type. */
+  readonly skippedKeys = new Map<string, number>();
+  /** @internal The number of auxiliary records, by the name of their module. */
+  readonly skippedRecords = new Map<string, number>();
+  /** @internal It is 0 before the header. */
+  version = 0;
   /** Auxiliary fields, which describe the file: "redis-ver", "aof-base" … */
   readonly aux = new Map<string, string>();
   /** The code of the function libraries. */
@@ -97,7 +108,6 @@ export class RdbLoader {
   private readonly isTrial: boolean;
   private readonly replaces: boolean;
   private readonly into: (index: number) => Database;
-  private version = 0;
   private database: Database;
   private databaseIndex = 0;
   private isDone = false;
@@ -130,6 +140,7 @@ export class RdbLoader {
     this.isTrial = options.isTrial === true;
     this.replaces = options.replaces === true;
     this.decoder = new ValueDecoder(keyspace);
+    this.decoder.skipsUnknown = options.skipsUnknownKeys === true;
     this.batch = new StringBatch(keyspace);
     this.into = options.into ?? ((index) => keyspace.database(index));
     this.database = this.into(0);
@@ -213,7 +224,7 @@ export class RdbLoader {
   private readNext(): void {
     const { reader } = this;
     const type = reader.byte();
-    if (type < rdb.OPCODE_SLOT_INFO) {
+    if (type < rdb.OPCODE_MIN) {
       if (type === rdb.RDB_STRING) this.readString();
       else this.readValue(typeIn(this.version, type));
     } else {
@@ -258,16 +269,21 @@ export class RdbLoader {
         this.valuesLoaded++;
       }
     }
-    if (decoder.unknownModule !== null) {
-      const name = decoder.unknownModule;
-      this.refuse(`key ${shown(key)} is of a module's type, '${name}', which this server does not have`, '');
-    }
+    const unknown = type === rdb.RDB_ARRAY ? ARRAY_NAME : decoder.unknownModule;
+    if (unknown !== null) this.skipOrRefuse(key, type, unknown);
     if (reader.isFailed) {
       this.refuse(
         `the value of key ${shown(key)} in database ${this.databaseIndex}, of RDB type ${type & 0xff}, cannot be read`,
       );
     }
     this.clearKeyOptions();
+  }
+
+  private skipOrRefuse(key: Bytes, type: number, name: string): void {
+    const canSkip = type !== rdb.RDB_MODULE_EARLY;
+    if (canSkip && this.decoder.skipsUnknown) return countSkipped(this.skippedKeys, name);
+    const kind = type === rdb.RDB_ARRAY ? 'an array' : `of a module's type, '${name}'`;
+    this.refuse(`key ${shown(key)} is ${kind}, which this server does not have`, canSkip ? HOW_TO_SKIP : '');
   }
 
   /** Inserts the strings that were read last into their database. */
@@ -345,9 +361,12 @@ export class RdbLoader {
         return this.refuse('functions in the format of a release candidate of Redis 7 are not supported');
       case rdb.OPCODE_MODULE_AUX:
         reader.wideLength(wide);
-        return this.refuse(`the file has data of the module '${moduleName(wide)}', which this server does not have`);
+        countSkipped(this.skippedRecords, moduleName(wide));
+        return skipModuleFields(reader);
       case rdb.OPCODE_END:
-        this.readEnd();
+        return this.readEnd();
+      default:
+        this.refuse(`the opcode 0x${opcode.toString(16)} of RDB version ${this.version} is unknown`);
     }
   }
 

@@ -66,7 +66,7 @@ export function payloadVersion({ buffer, start, end }: Bytes): number {
   return at < start ? Infinity : buffer[at] | (buffer[at + 1] << 8);
 }
 
-/** Sets `body` to the type and value of a payload. Returns false if its version is too new or its CRC is wrong. */
+/** Sets `body` to the type and value of a payload. Returns false if its version is foreign or its CRC is wrong. */
 export function openPayload(payload: Bytes, body: Bytes): boolean {
   if (!isReadableVersion(payloadVersion(payload))) return false;
   const { buffer, start, end } = payload;

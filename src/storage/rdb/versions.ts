@@ -3,10 +3,15 @@
  *
  * Redis and Valkey share the versions up to 11. Redis continues with 12 ("REDIS0012"). Valkey continues with 80
  * ("VALKEY080"), and neither reads the new versions of the other. This module reads both.
+ *
+ * A new version adds types and opcodes, and keeps the meaning of the others. So data of a newer version are read until
+ * something unknown occurs.
  */
 import * as rdb from './format';
 
 const MAGIC = /^(REDIS|VALKEY)/;
+/** Neither product is near this number, so a version from here on belongs to some other format. */
+const VERSION_LIMIT = 200;
 
 /** Whether the first bytes of a file, as latin1, are those of an RDB of any version. */
 export function hasRdbMagic(header: string): boolean {
@@ -14,7 +19,7 @@ export function hasRdbMagic(header: string): boolean {
 }
 
 export function headerOf(version: number): string {
-  const magic = version === rdb.RDB_VERSION_VALKEY ? 'VALKEY' : 'REDIS';
+  const magic = version >= rdb.RDB_VERSION_VALKEY ? 'VALKEY' : 'REDIS';
   return magic + String(version).padStart(rdb.RDB_HEADER_BYTES - magic.length, '0');
 }
 
@@ -24,11 +29,16 @@ export function parseHeader(header: string): number | string {
   const digits = header.replace(MAGIC, '');
   const version = Number.parseInt(digits, 10);
   if (version >= 1 && isReadableVersion(version) && header === headerOf(version)) return version;
-  return `RDB version '${digits}' is unknown: versions 1 to ${rdb.RDB_VERSION_MAX} and Valkey's ${rdb.RDB_VERSION_VALKEY} can be read`;
+  return `RDB version '${digits}' is unknown: it is neither one of Redis nor one of Valkey`;
 }
 
 export function isReadableVersion(version: number): boolean {
-  return version <= rdb.RDB_VERSION_MAX || version === rdb.RDB_VERSION_VALKEY;
+  return version < VERSION_LIMIT;
+}
+
+/** Whether a version may have types and opcodes that are not known here. */
+export function isNewerVersion(version: number): boolean {
+  return version > rdb.RDB_VERSION_MAX && version !== rdb.RDB_VERSION_VALKEY;
 }
 
 /** The version to write if `wanted` was requested and fields of hashes have expiries. */
@@ -38,5 +48,5 @@ export function versionWithFieldExpiries(wanted: number): number {
 
 /** The type (RDB_…) that the first byte of a value means in this version. */
 export function typeIn(version: number, byte: number): number {
-  return version === rdb.RDB_VERSION_VALKEY && byte >= rdb.RDB_HASH_METADATA_EARLY ? byte | rdb.VALKEY_TYPE : byte;
+  return version >= rdb.RDB_VERSION_VALKEY && byte >= rdb.RDB_HASH_METADATA_EARLY ? byte | rdb.VALKEY_TYPE : byte;
 }

@@ -149,7 +149,7 @@ describe('a payload', () => {
       true,
       true,
       true,
-      false,
+      true,
       false,
     ]);
   });
