@@ -50,6 +50,8 @@ function isSecret(
       return i > 0;
     case 'HELLO':
       return i > 1 && [words[i - 1], words[i - 2]].some((word) => word.toLowerCase() === 'auth');
+    case 'MIGRATE':
+      return i > 6 && (/^auth2?$/i.test(words[i - 1]) || /^auth2$/i.test(words[i - 2]));
     case 'ACL SETUSER':
       return i > 1;
     case 'CONFIG SET':

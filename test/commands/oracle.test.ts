@@ -35,6 +35,8 @@ const NODES_ALL_OK = ['request_policy:all_nodes', 'response_policy:all_succeeded
 
 /** Facts that are different in 7.2 and 7.0, with the values of 7.2. */
 const DIFFERENCES: Readonly<Record<string, Partial<Facts>>> = {
+  // Redis gives a position for the keys after KEYS, and calls it incomplete. We call it unknown.
+  MIGRATE: { keySpecs: [expect.anything(), expect.anything()] },
   MSETNX: { tips: [] },
   RANDOMKEY: { tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'] },
   SCAN: { tips: ['nondeterministic_output', 'request_policy:special', 'response_policy:special'] },
@@ -125,6 +127,7 @@ function shapeOf(argument: unknown): unknown {
  */
 const OTHER_SHAPES = [
   'PSUBSCRIBE',
+  'MIGRATE',
   'CLIENT KILL',
   'FAILOVER',
   'REPLICAOF',
@@ -195,7 +198,9 @@ describe.skipIf(oracleVersion === null)('compared with a real redis-server', () 
   it('every command has the declared version and group', async () => {
     for (const spec of known) {
       const { since, group } = await docsOf(spec);
-      expect({ since: spec.declaration.since, group: spec.family as string }, spec.name).toEqual({ since, group });
+      // Redis lists this one apart from RESTORE.
+      const family: string = spec.name === 'RESTORE-ASKING' ? 'server' : spec.family;
+      expect({ since: spec.declaration.since, group: family }, spec.name).toEqual({ since, group });
     }
   });
 

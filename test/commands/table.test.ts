@@ -147,7 +147,7 @@ describe('declarations', () => {
     expect(using('arity')).toEqual(['QUIT', 'COMMAND', 'PSYNC', 'REPLCONF']);
     const others = (field: Parameters<typeof using>[0], ...names: string[]): string[] =>
       using(field).filter((name) => !name.startsWith('COMMAND') && !names.includes(name));
-    expect(others('keysBy', 'SORT', 'SORT_RO', 'GEORADIUS', 'GEORADIUSBYMEMBER')).toEqual([]);
+    expect(others('keysBy', 'MIGRATE', 'SORT', 'SORT_RO', 'GEORADIUS', 'GEORADIUSBYMEMBER')).toEqual([]);
     const scores = ['ZCOUNT', 'ZRANGEBYSCORE', 'ZREMRANGEBYSCORE', 'ZREVRANGEBYSCORE'];
     const ids = ['XAUTOCLAIM', 'XPENDING', 'XRANGE', 'XREVRANGE'];
     const milliseconds = ['CLIENT PAUSE', 'WAIT', 'WAITAOF', 'PSYNC', 'FAILOVER', 'REPLICAOF', 'SLAVEOF'];
@@ -155,10 +155,11 @@ describe('declarations', () => {
     const channels = ['SPUBLISH', 'SSUBSCRIBE', 'SUNSUBSCRIBE'];
     expect(others('types', ...numbers, ...scores, 'ZRANGE', ...ids, ...milliseconds, ...channels)).toEqual([]);
     const spread = ['KEYS', 'LASTSAVE', 'DBSIZE', 'FLUSHALL', 'FLUSHDB', 'INFO', 'SWAPDB'];
+    const payloads = ['MIGRATE', 'RESTORE', 'RESTORE-ASKING'];
     const proxy = ['PROXY CARD', 'PROXY DRAIN', 'PROXY HOTKEYS', 'PROXY SLOTSTATS', 'PROXY SLOWLOG'];
-    expect(others('categories', ...spread, ...proxy, 'SORT', 'SORT_RO', 'RESTORE', 'WAIT', 'WAITAOF', 'ROLE')).toEqual(
-      [],
-    );
+    expect(
+      others('categories', ...spread, ...proxy, 'SORT', 'SORT_RO', ...payloads, 'WAIT', 'WAITAOF', 'ROLE'),
+    ).toEqual([]);
   });
 
   it('say in one sentence what a command does, and since when', () => {

@@ -39,6 +39,8 @@ export const SKIPPED: ReadonlyMap<string, string> = new Map([
   ['PFSELFTEST', 'takes a second'],
   ['DUMP', 'compression may differ: payloads are compared by what they restore to'],
   ['RESTORE', 'needs a payload: see above'],
+  ['RESTORE-ASKING', 'needs a payload too'],
+  ['MIGRATE', 'would connect to a random host'],
 ]);
 
 /** Commands that block if there is no data. They are sent inside MULTI, where they do not block. */

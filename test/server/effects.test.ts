@@ -22,8 +22,8 @@ const YEAR_MS = 365 * 86_400_000;
 const FAMILIES: ReadonlySet<string> = new Set(
   'string hash list set sorted-set stream geo bitmap hyperloglog generic'.split(' '),
 );
-/** WAIT has no replicas to wait for, and the self-test takes a second. */
-const SKIPPED: ReadonlySet<string> = new Set(['WAIT', 'PFSELFTEST']);
+/** WAIT has no replicas to wait for, MIGRATE would connect to a random host, and the self-test takes a second. */
+const SKIPPED: ReadonlySet<string> = new Set(['WAIT', 'MIGRATE', 'PFSELFTEST']);
 const SPECS = commands.all.filter(
   ({ name, family, subcommands, container }) =>
     FAMILIES.has(family) && !SKIPPED.has(name) && subcommands === null && container === null,

@@ -4,7 +4,9 @@
  * Every command that sets an expiry is journaled with an absolute time in milliseconds, or as a deletion if that
  * time has passed. A relative time ("in 10 seconds") would mean another moment when the journal is replayed.
  */
+import { Bytes } from '../../base';
 import { family, type Declaration } from '../declaration';
+import type { CommandArguments, KeyPositions } from '../keys';
 import { sortCommands } from './sort';
 
 /**
@@ -41,6 +43,46 @@ const dumpCommands = {
   },
 } as const satisfies Record<string, Declaration>;
 
+const migrateCommands = {
+  MIGRATE: {
+    usage: 'host port key db milliseconds [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key...]',
+    flags: 'write',
+    keys: 'rw access delete',
+    keysBy: migratedKeys,
+    reply: 'OK | status',
+    does: 'Moves keys to another server, while other writes wait; with KEYS, the first key must be empty.',
+    since: '2.6.0',
+    cost: 'O(N), N = bytes of the values',
+    history: { '3.0.0': '`COPY` and `REPLACE`.', '3.0.6': '`KEYS`.', '4.0.7': '`AUTH`.', '6.0.0': '`AUTH2`.' },
+    effect: 'rewritten',
+    categories: 'keyspace dangerous',
+    tips: 'nondeterministic_output',
+    proxy: { refused: 'it pauses the writes of a whole group; use DUMP and RESTORE, or send it to the master' },
+  },
+  'RESTORE-ASKING': {
+    ...dumpCommands.RESTORE,
+    flags: 'write denyoom asking',
+    does: 'Does the same as RESTORE; a node of a Redis Cluster sends it for MIGRATE.',
+    since: '3.0.0',
+  },
+} as const satisfies Record<string, Declaration>;
+
+/** A user or a password may be the word KEYS too, so the options are read from left to right. */
+function migratedKeys({ argc, buffer, starts, ends }: CommandArguments, into: KeyPositions): number {
+  const word = new Bytes();
+  for (let i = 6; i < argc; i++) {
+    word.set(buffer, starts[i], ends[i]);
+    if (word.is('auth')) i += 1;
+    else if (word.is('auth2')) i += 2;
+    else if (word.is('keys')) {
+      for (let at = i + 1; at < argc; at++) into.add(at, 1);
+      return into.count;
+    }
+  }
+  into.add(3, 0);
+  return into.count;
+}
+
 const CONDITIONS = { '7.0.0': '`NX`, `XX`, `GT` and `LT`.' };
 const MINUS_TWO = { '2.8.0': '-2 for a missing key.' };
 
@@ -68,6 +110,7 @@ export const generic = family(
       merge: 'sum',
     },
     ...dumpCommands,
+    ...migrateCommands,
     EXISTS: {
       usage: 'key...',
       flags: 'readonly fast',

@@ -76,7 +76,7 @@ const NEWER_FORMS: Readonly<Record<string, NewerForm>> = {
 
 /** Whether a release knows a command of this name with all options that streams contain. */
 export function knowsAllForms({ since }: Release, name: string): boolean {
-  if (name === 'RESTORE') return false;
+  if (name.startsWith('RESTORE')) return false;
   return (NEWER_FORMS[name]?.since ?? '') <= since && (commands.byName(name)?.declaration.since ?? '') <= since;
 }
 
@@ -88,7 +88,7 @@ export function isKnownTo(release: Release, args: CommandArguments): boolean {
   if (spec === null || spec.family === 'pubsub') return true;
   if (spec.family === 'module') return release === NEWEST_RELEASE;
   if (spec.declaration.since > since) return false;
-  if (spec.name === 'RESTORE') return canRestore(release, argumentAt(args, 3));
+  if (spec.name.startsWith('RESTORE')) return canRestore(release, argumentAt(args, 3));
   const form = NEWER_FORMS[spec.name];
   return form === undefined || form.since <= since || !form.isIn(args);
 }

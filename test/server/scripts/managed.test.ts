@@ -1,18 +1,19 @@
 /**
- * Long scripts on nodes that a real config server manages.
+ * Long scripts, and a long MIGRATE, on nodes that a real config server manages.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { Client, ConfigNode, configSettings, realWorld } from '../../../src/public';
 import { realTimers } from '../../../src/base';
+import { rounds } from '../../rounds';
 import { endAll, makeFolder } from '../persistence/stored-node';
 import { OwnPeer, stopAll, stopLater, until, untilEqual } from '../replicas';
 import { clientOf, release, WAIT, within } from './held-script';
 
 afterEach(stopAll);
 
-async function startBusyMaster() {
+async function startGroup() {
   const settings = configSettings();
   settings.assign({ port: 0, dir: makeFolder() });
   const config = new ConfigNode(realWorld(), settings);
@@ -30,6 +31,11 @@ async function startBusyMaster() {
   const caller = clientOf(master.node);
   await until(async () => (await caller('SET', 'k', 'v')) === 'OK');
   await untilEqual(master, replica);
+  return { config, operator, master, replica, caller };
+}
+
+async function startBusyMaster() {
+  const { config, operator, master, replica, caller } = await startGroup();
   const reply = caller('EVAL', `redis.call('INCR', 'first') ${WAIT} return redis.call('INCR', 'second')`, '0');
   const isBusy = async (): Promise<boolean> => String(await operator.command('NODE', 'LIST')).includes('health,busy');
   await until(isBusy, 'health busy');
@@ -57,3 +63,21 @@ test('if an operator replaces it, the script is not acknowledged, and its writes
   const lost = readdirSync(master.directory).find((name) => name.startsWith('lost-'))!;
   expect(readFileSync(join(master.directory, lost), 'latin1')).toMatch(/MULTI.*first.*second.*EXEC/s);
 });
+
+test.each(['answers', 'is too late for a failover'])(
+  'a master keeps its lease until the target of MIGRATE %s',
+  async (end) => {
+    const { operator, master, replica, caller } = await startGroup();
+    const target = stopLater(await OwnPeer.start());
+    target.node.pause('writes', 60_000);
+    const reply = caller('MIGRATE', '127.0.0.1', String(target.port), 'k', '0', '60000');
+    expect(await within(rounds(50, 2000), reply)).toBe('nothing');
+    await until(() => master.node.states.leaseRefusal === null, 'the lease');
+    const isReplaced = end !== 'answers';
+    if (isReplaced) await operator.command('GROUP', 'FAILOVER', 1, 'FORCE');
+    else await target.say('CLIENT', 'UNPAUSE');
+    expect(await reply).toMatch(isReplaced ? /closed|UNBLOCKED/ : 'OK');
+    await until(async () => (await replica.say('EXISTS', 'k')) === Number(isReplaced));
+    await until(() => master.node.pauses.mode === 'none', 'the end of the pause');
+  },
+);

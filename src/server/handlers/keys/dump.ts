@@ -18,6 +18,7 @@ const BAD_DATA = 'ERR Bad data format';
 
 const FREQUENCY_MAX = 255;
 const ABSTTL = fixedWord('ABSTTL');
+const RESTORE = fixedWord('RESTORE');
 
 /** The options of RESTORE. One object serves all commands. */
 const options = {
@@ -72,17 +73,19 @@ export const dumpHandlers = {
 
 /**
  * Propagates the command with `expiryMs`, if there is one, instead of the time to live. A payload of a version that only
- * Redis or only Valkey reads is replaced by our own.
+ * Redis or only Valkey reads is replaced by our own. RESTORE-ASKING becomes RESTORE, which every replica knows.
  */
 function propagateRestore(call: Call, expiryMs: number): void {
   const isRelative = expiryMs !== NO_EXPIRY;
   const isPortable = payloadVersion(call.arg(3)) <= RDB_VERSION_PACKED_SETS;
-  if (isPortable && !isRelative) return;
+  const isAsking = call.spec.name !== 'RESTORE';
+  if (isPortable && !isRelative && !isAsking) return;
   const { database, dumps } = call;
   const payload = isPortable ? null : new Bytes(dumps.dump(database, database.peek(call.arg(1)), false));
   const entry = call.propagate(isRelative ? call.argc + 1 : call.argc);
   for (let i = 0; i < call.argc; i++) {
-    if (i === 2 && isRelative) writeTime(entry, expiryMs);
+    if (i === 0 && isAsking) entry.fixed(RESTORE);
+    else if (i === 2 && isRelative) writeTime(entry, expiryMs);
     else entry.word(i === 3 && payload !== null ? payload : call.arg(i));
   }
   if (isRelative) entry.fixed(ABSTTL);

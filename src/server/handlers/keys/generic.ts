@@ -14,6 +14,7 @@ import type { NodeHandler } from '../../node-call';
 import { waitingHandlers } from '../waiting';
 import { dumpHandlers } from './dump';
 import { expireHandlers } from './expire';
+import { migrate } from './migrate';
 import { objectHandlers } from './object';
 import { scanHandlers } from './scan';
 import { sortHandlers } from './sort';
@@ -27,6 +28,8 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
   ...scanHandlers,
   ...sortHandlers,
   ...waitingHandlers,
+  MIGRATE: migrate,
+  'RESTORE-ASKING': dumpHandlers.RESTORE,
 
   COPY(call) {
     let target = call.database;
