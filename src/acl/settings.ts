@@ -3,6 +3,7 @@
  * keeps those lines up to date.
  */
 import { encodeUtf8, integer, LONG_MAX, oneOf, quote, Refusal, text, type Setting } from '../base';
+import { placeOf } from './acl-file';
 import { User } from './user';
 
 /** The words of each line, with one character per byte. */
@@ -21,7 +22,7 @@ const userLines: Setting<UserLines> = {
     const error = new User(name).change(rules);
     if (error === null) return [...before, [name, ...rules]];
     return new Refusal(
-      `Error in user declaration '${words[0]}': ${error.reason ?? 'Unmatched parenthesis in a selector'}`,
+      `Error in user declaration '${words[0]}': ${error.reason ?? 'Unmatched parenthesis in a selector'} (${placeOf(error, rules)})`,
     );
   },
   format: (lines) => lines.map(lineOf).join('\n'),

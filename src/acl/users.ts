@@ -6,11 +6,8 @@
  */
 import { resolve } from 'node:path';
 import {
-  asBuffer,
   CacheError,
-  decodeText,
   encodeUtf8,
-  encodingOf,
   readSettingsBytes,
   Settings,
   systemReason,
@@ -20,7 +17,7 @@ import {
 } from '../base';
 import type { CallSession, CommandCall } from '../commands';
 import type { AccessControl } from './access-control';
-import { UNKNOWN_NAME } from './command-rules';
+import { parseAclFile } from './acl-file';
 import type { Denial } from './selector';
 import { ACCESS_SETTINGS } from './settings';
 import { User } from './user';
@@ -119,7 +116,7 @@ export class Users {
     } catch (error) {
       return `Error loading ACLs, opening file '${this.path}': ${systemReason(error)}`;
     }
-    const loaded = parseAclFile(bytes, this.path, this.hasAllChannels);
+    const loaded = parseAclFile(bytes, this.path, this.hasAllChannels, (text) => this.node.world.log('warning', text));
     if (typeof loaded === 'string') return loaded;
     this.replace([this.userOfRequirepass(), ...loaded], caller);
     return null;
@@ -189,38 +186,6 @@ export class Users {
       else session.kill();
     }
   }
-}
-
-/**
- * Reads an ACL file: one line `user <name> <rule> …` for each user. Words are not quoted.
- * Returns the users, or the errors with their lines. No error quotes a rule that could be a password.
- */
-export function parseAclFile(bytes: Uint8Array, path: string, hasAllChannels: boolean): User[] | string {
-  const text = (encodingOf(bytes) === 'legacy' ? asBuffer(bytes) : Buffer.from(decodeText(bytes))).toString('latin1');
-  const users = new Map<string, User>();
-  const errors: string[] = [];
-  for (const [i, line] of text.split(/\r\n?|\n/).entries()) {
-    const words = line.split(/[ \t]+/).filter(Boolean);
-    const error = words.length === 0 || words[0].startsWith('#') ? null : addUser(users, words, hasAllChannels);
-    if (error !== null) errors.push(`${path}:${i + 1}: ${Buffer.from(error, 'latin1').toString()}.`);
-  }
-  return errors.length > 0 ? errors.join(' ') : [...users.values()];
-}
-
-function addUser(
-  users: Map<string, User>,
-  [keyword, name = '', ...rules]: string[],
-  hasAllChannels: boolean,
-): string | null {
-  if (keyword.toLowerCase() !== 'user' || !User.isValidName(name))
-    return 'should start with user keyword followed by the username';
-  if (users.has(name)) return `Duplicate user '${name}' found`;
-  const user = new User(name, hasAllChannels);
-  users.set(name, user);
-  const error = user.change(rules, hasAllChannels);
-  if (error === null) return null;
-  if (error.reason === UNKNOWN_NAME) return `Error in applying operation '${error.rule}': ${error.reason}`;
-  return error.reason ?? 'Unmatched parenthesis in selector definition';
 }
 
 export interface AclSession extends CallSession {

@@ -66,6 +66,7 @@ export {
   type Setting,
   type Traits,
 } from './settings/kinds';
+export { commaList, inRedisUnits, listItems, shownWord, withoutCredentials } from './settings/typed';
 export { settingsFromDisk } from './settings/reader';
 export { readSettingsBytes, rewriteSettingsFile, writeSettingsBytes } from './settings/rewrite';
 export { disposable } from './disposable';

@@ -28,6 +28,7 @@ export function encodingOf(bytes: Uint8Array): TextEncodingName {
 /** Returns the text without a byte-order mark. Lines may end with \r\n, but never with \r alone. */
 export function decodeText(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
-  const text = new TextDecoder(encoding === 'legacy' ? 'utf-8' : encoding).decode(bytes);
+  // Files that were joined have a byte-order mark at the beginning of each part.
+  const text = new TextDecoder(encoding === 'legacy' ? 'utf-8' : encoding).decode(bytes).replaceAll('\n\uFEFF', '\n');
   return text.includes('\n') ? text : text.replaceAll('\r', '\n');
 }

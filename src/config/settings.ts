@@ -1,7 +1,7 @@
 /**
  * The settings of a config server. Names that Redis has too mean the same here.
  */
-import { daemonSettings, integer, Settings, text, UINT32_MAX, words, yesNo } from '../base';
+import { commaList, daemonSettings, integer, Settings, shownWord, text, UINT32_MAX, yesNo } from '../base';
 import { listenerSettings } from '../net';
 
 /** Default distance from the client port to the peer port; Redis Cluster's bus has the same. */
@@ -12,9 +12,12 @@ const PEER = /^[1-9][0-9]{0,9}@(\[[0-9A-Fa-f:.%]+\]|[A-Za-z0-9._%-]+):[0-9]{1,5}
 const table = {
   ...listenerSettings(6390),
   id: integer(1, { min: 1, max: UINT32_MAX, immutable: true, does: 'Number of this config server in its cluster.' }),
-  peers: words([], {
+  peers: commaList([], {
     immutable: true,
-    check: (peers) => (peers.every((peer) => PEER.test(peer)) ? null : 'argument must be id@host:peer-port …'),
+    check(peers) {
+      const wrong = peers.find((peer) => !PEER.test(peer));
+      return wrong === undefined ? null : `argument must be id@host:peer-port …, not ${shownWord(wrong)}`;
+    },
     does: 'The founders of the cluster, including this one, as id@host:peer-port; the same on all. Empty: a cluster of one.',
   }),
   join: yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (`cachectl configs add`).' }),

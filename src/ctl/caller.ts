@@ -85,7 +85,10 @@ export class Caller {
         if (!(error instanceof CacheError)) throw error;
         const prefix = error.message.split(' ', 1)[0];
         if (error.code === 'REPLY' && !(CANNOT_DECIDE.includes(prefix) && retry !== 'never')) {
-          throw new Failure(EXIT.refused, error.message, { cause: error });
+          // Of all nodes, only config servers know STATUS.
+          const isStranger = isUnknownCommand(error) && (!isSent || (await this.lacksStatus()));
+          const stranger = `${this.server} is not a config server; --servers takes those, usually on port 6390`;
+          throw new Failure(EXIT.refused, isStranger ? stranger : error.message, { cause: error });
         }
         if (isSent && retry === 'never') {
           const unknown = `the outcome is unknown: ${this.server}: ${error.message}`;
@@ -99,6 +102,13 @@ export class Caller {
         if (this.next === 0) await sleep(realTimers, Math.min(PAUSE_MS, Math.max(0, deadlineMs - performance.now())));
       }
     }
+  }
+
+  private lacksStatus(): Promise<boolean> {
+    return within(realTimers, GREETING_MS_MAX, LATE, this.client!.command('STATUS')).then(
+      () => false,
+      isUnknownCommand,
+    );
   }
 
   /** Drops the connection and continues with the next server of the list. */
@@ -125,6 +135,10 @@ export class Caller {
     this.isOpen = true;
     return client;
   }
+}
+
+function isUnknownCommand({ message }: Error): boolean {
+  return message.startsWith('ERR unknown command');
 }
 
 function unanswered(reasons: ReadonlyMap<string, string>, mayBeDone: boolean): Failure {

@@ -8,7 +8,7 @@
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { CONTROL_WORDS } from '../api';
-import { CacheError, decodeText, Settings, VERSION } from '../base';
+import { CacheError, decodeText, Settings, shownWord, VERSION, withoutCredentials } from '../base';
 import { clientTls, listenerSettings, type Address, type TlsContext } from '../net';
 import { joinAddresses, joinOptionAddresses } from './addresses';
 import { Caller, type CallerOptions, type Retry } from './caller';
@@ -119,7 +119,11 @@ export function makeProgram(terminal: Terminal): Command {
     .option('--cert <file>', 'client certificate, PEM')
     .option('--key <file>', 'its private key, PEM')
     .exitOverride()
-    .configureOutput({ writeOut: terminal.out, writeErr: terminal.err })
+    .configureOutput({
+      writeOut: terminal.out,
+      writeErr: terminal.err,
+      outputError: (text, write) => write(withoutCredentials(text)),
+    })
     .showHelpAfterError('(cachectl --help says more)');
   for (const verb of VERBS)
     addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
@@ -155,6 +159,8 @@ function addCommand(
     const choices = 'choices' in verb ? verb.choices?.[argument.name()] : undefined;
     if (choices !== undefined) argument.choices(choices);
   }
+  if (syntax.includes('<rules...>'))
+    command.showHelpAfterError(`(rules come after --, as in: cachectl ${verb.name} app -- on +@all -@admin)`);
   // The port of an address may be a word of its own.
   command.allowExcessArguments(syntax.includes('address>'));
   command.action(() =>
@@ -225,7 +231,12 @@ function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext
     print: terminal.out,
     send: (request) => sendToAdmin(options, request),
     call: adminClient(options),
-    password: async (prompt) => trimFileMarks((await terminal.password?.(prompt)) ?? ''),
+    async password(prompt) {
+      const password = trimFileMarks((await terminal.password?.(prompt)) ?? '');
+      // On Windows, `echo secret > file` leaves such a blank.
+      if (password !== password.trim()) terminal.err('note: the blank before or after the password is part of it\n');
+      return password;
+    },
   };
 }
 
@@ -284,17 +295,24 @@ function tlsOf({ tls, cacert = '', cert = '', key = '' }: CommonOptions): TlsCon
 
 /**
  * Removes a byte-order mark and the carriage return of Windows, which are left over if a script takes an argument from
- * a file.
+ * a file. Of UTF-16, the shell drops the zero bytes, and the mark arrives as two unknown characters.
  */
 function trimFileMarks(word: string): string {
-  return word.replace(/^\uFEFF|[\r\n]+$/g, '');
+  return word.replace(/^(?:\uFEFF|\uFFFD{2})|[\r\n]+$/g, '');
 }
 
-/** Addresses may also be on lines of their own, as in a file. */
+/** Addresses with ports may be separated by blanks, as for the daemons, or be on lines of their own, as in a file. */
 function parseServers(text: string): Address[] {
-  return text.split(/[,\r\n]+/).map((each) => {
-    const parts = /^\s*(?:\[([^\]]+)\]|([^:[\]\s]+))(?::([0-9]{1,5}))?\s*$/.exec(each);
-    if (parts === null) throw new InvalidArgumentError(`'${each}' is not host:port.`);
+  const items = trimFileMarks(text)
+    .split(/[,\r\n]|(?<=:\d+)\s/)
+    .map((each) => each.trim())
+    .filter(Boolean);
+  if (items.length === 0 || text.includes('@'))
+    throw new InvalidArgumentError('Write host:port, without user and password.');
+  return items.map((each) => {
+    const parts = /^(?:\[([^\]]+)\]|([^:[\]\s/;]+))(?::([0-9]{1,5}))?$/.exec(each);
+    if (parts === null || Number(parts[3]) > 65_535)
+      throw new InvalidArgumentError(`${shownWord(each)} is not host:port.`);
     return { host: parts[1] ?? parts[2], port: Number(parts[3] ?? 6390) };
   });
 }

@@ -1,5 +1,9 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
+import { decodeText } from '../base';
+import { EXIT, Failure } from './failure';
+
+const PASSWORD_BYTES_MAX = 65_536;
 
 /** Where text goes: `out` takes the replies, `err` everything else. */
 export interface Terminal {
@@ -15,7 +19,7 @@ export function processTerminal(): Terminal {
   return {
     out: (text) => void process.stdout.write(text),
     err: (text) => void process.stderr.write(text),
-    password,
+    password: process.stdin.isTTY ? password : () => passwordFrom(process.stdin),
     ...(process.stdin.isTTY && { question }),
   };
 }
@@ -30,12 +34,25 @@ async function question(text: string): Promise<string> {
 
 /** On a terminal, readline handles the keys, and its echo is discarded. */
 async function password(prompt: string): Promise<string> {
-  const isTTY = Boolean(process.stdin.isTTY);
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const lines = createInterface({ input: process.stdin, output, terminal: isTTY });
-  if (isTTY) process.stderr.write(prompt);
+  const lines = createInterface({ input: process.stdin, output, terminal: true });
+  process.stderr.write(prompt);
   const { value = '' } = (await lines[Symbol.asyncIterator]().next()) as { value?: string };
   lines.close();
-  if (isTTY) process.stderr.write('\n');
+  process.stderr.write('\n');
   return value;
+}
+
+/** Reads the first line of a file or a pipe, in UTF-8 or UTF-16. It does not wait for the end of a pipe. */
+export async function passwordFrom(input: AsyncIterable<Uint8Array>): Promise<string> {
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of input) {
+    bytes = Buffer.concat([bytes, chunk]);
+    if (decodeText(bytes).includes('\n')) break;
+    if (bytes.length > PASSWORD_BYTES_MAX) throw new Failure(EXIT.usage, 'the password is too long');
+  }
+  const [line] = decodeText(bytes).split(/[\r\n]/, 1);
+  if (line.includes('\0') || line.includes('\uFFFD'))
+    throw new Failure(EXIT.usage, 'the password is neither UTF-8 nor UTF-16: save its file as UTF-8');
+  return line;
 }

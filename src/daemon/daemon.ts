@@ -78,6 +78,8 @@ interface Launch {
   /** Both paths are absolute, because the working directory changes. */
   readonly configFile: string | null;
   readonly logFile: string | null;
+  /** Warnings about the configuration, which is read before the log is open. */
+  readonly warnings: readonly string[];
 }
 
 /** Runs a daemon to its end. */
@@ -111,7 +113,13 @@ function load({ settings, directives = {}, worker }: Daemon, commandLine: Comman
   const configFile = commandLine.file === null ? null : resolve(commandLine.file);
   let stdin = '';
   const readStdin = (): string => (stdin = worker?.stdin ?? settingsFromDisk.readStdin());
-  loadSettings(settings, commandLine, { ...settingsFromDisk, readStdin }, { directives });
+  const warnings: string[] = [];
+  loadSettings(
+    settings,
+    commandLine,
+    { ...settingsFromDisk, readStdin },
+    { directives, warn: (text) => warnings.push(text) },
+  );
   const { dir, logfile } = settings.values;
   try {
     process.chdir(dir);
@@ -120,7 +128,7 @@ function load({ settings, directives = {}, worker }: Daemon, commandLine: Comman
   }
   // A relative `dir` would mean a folder inside the new working directory.
   settings.set('dir', [process.cwd()], settings.sourceOf('dir'));
-  return { directory, stdin, configFile, logFile: logfile === '' ? null : openLog(logfile) };
+  return { directory, stdin, configFile, warnings, logFile: logfile === '' ? null : openLog(logfile) };
 }
 
 class DaemonProcess {
@@ -151,6 +159,7 @@ class DaemonProcess {
     log('notice', `${name} is starting, slotcache version=${VERSION}, pid=${process.pid}, node=${process.version}`);
     if (launch.configFile === null) log('warning', 'No config file given, using the default settings');
     else log('notice', 'Configuration loaded');
+    for (const warning of launch.warnings) log('warning', warning);
     for (const each of settings.inertInUse()) log('warning', `The setting ${each} is accepted but has no effect yet`);
     const refusal = daemon.check?.(log) ?? null;
     if (refusal !== null) return this.fail(refusal);

@@ -15,7 +15,9 @@ export const HOST = '127.0.0.1';
 /** The folder dist/bin. npm starts a program through a link. */
 export const PROGRAMS = dirname(realpathSync(process.argv[1]));
 const END_WITH_PARENT = pathToFileURL(join(PROGRAMS, 'cluster', 'end-with-parent.js')).href;
-const READY_WITHIN_MS = 10_000;
+const POLL_MS = 25;
+/** A slow machine is no reason to give up, but the user is told this often what the start waits for. */
+const REMINDER_MS = 10_000;
 const LOG_LINES_SHOWN = 10;
 /** How long a daemon that died stays down: long enough to see how the cluster works without it. */
 const RESTART_DELAY_MS = 5000;
@@ -75,8 +77,8 @@ export class Processes {
     // Windows does not remove a folder with an open file.
     closeSync(log);
     this.children.set(name, child);
-    const untilMs = Date.now() + READY_WITHIN_MS;
-    while (Date.now() < untilMs && isAlive(child)) {
+    const pause = this.patience([name]);
+    for (;;) {
       const client = await Client.connect({ host: HOST, port }, realTimers).catch(() => null);
       if (client !== null) {
         await client.command('PING').catch(() => undefined);
@@ -84,9 +86,26 @@ export class Processes {
         this.watch(plan, child);
         return;
       }
-      await sleep(realTimers, 25);
+      await pause(`${name} does not listen on port ${port}`);
     }
-    throw new Error(`${name} did not start on port ${port}:\n${lastLines(`${folder}.log`)}`);
+  }
+
+  /** Returns the pause between the attempts of one wait. It rejects only if one of these daemons has ended. */
+  patience(names = [...this.children.keys()]): (reason: string) => Promise<void> {
+    let remindedMs = performance.now();
+    return async (reason) => {
+      const ended = names.find((name) => !isAlive(this.children.get(name)!));
+      if (ended !== undefined) {
+        const { exitCode, signalCode } = this.children.get(ended)!;
+        const log = lastLines(join(this.directory, `${ended}.log`));
+        throw new Error(`${ended} did not start (${signalCode ?? `exit ${exitCode}`}):\n${log}`);
+      }
+      if (performance.now() - remindedMs >= REMINDER_MS) {
+        remindedMs = performance.now();
+        this.report(`still waiting: ${reason}. Logs: ${this.directory}`);
+      }
+      await sleep(realTimers, POLL_MS);
+    };
   }
 
   pidOf(name: string): number {

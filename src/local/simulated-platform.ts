@@ -16,7 +16,7 @@ import { callAdmin } from '../ctl/platform/admin-caller';
 import { freePort } from './ports';
 
 const ZONES = ['a', 'b', 'c'];
-const READY_WITHIN_MS = 60_000;
+const ANSWER_WITHIN_MS = 60_000;
 
 export interface SimulationOptions {
   /** The folder dist/bin. */
@@ -98,7 +98,7 @@ export class SimulatedPlatform {
   }
 
   request<Answer>(route: string, body?: object): Promise<Answer> {
-    const options = { url: new URL(this.url), token: this.token, ca: undefined, timeoutMs: READY_WITHIN_MS };
+    const options = { url: new URL(this.url), token: this.token, ca: undefined, timeoutMs: ANSWER_WITHIN_MS };
     return callAdmin(options, route, body);
   }
 
@@ -129,8 +129,8 @@ export class SimulatedPlatform {
 
   private async until(name: string, isReady: () => Promise<boolean>): Promise<void> {
     const child = this.children.get(name)!;
-    for (const untilMs = Date.now() + READY_WITHIN_MS; !(await isReady()); await sleep(realTimers, 50)) {
-      if (child.exitCode === null && child.signalCode === null && Date.now() < untilMs) continue;
+    for (; !(await isReady()); await sleep(realTimers, 50)) {
+      if (child.exitCode === null && child.signalCode === null) continue;
       throw new Error(`${name} did not start:\n${this.logOf(name)}`);
     }
   }

@@ -7,19 +7,20 @@
  * see its replica take over within a second or two, and see the former master return as a replica. The data are in a
  * temporary directory, which is removed at the end.
  */
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { realTimers, sleep } from '../base';
+import { realTimers } from '../base';
 import { Client, type Address } from '../net';
 import type { PushReply, Reply } from '../resp';
 import { ClusterView } from '../slots';
+import { requestPatiently } from '../views';
 import { CONFIG_PORT, readOptions } from './options';
 import { HOST, Processes, type Plan } from './processes';
 
 /** Ctrl-C is promised to take at most two seconds. Processes that still run after this time are killed. */
 const STOP_WITHIN_MS = 1500;
-const SERVING_WITHIN_MS = 10_000;
 const POLL_MS = 25;
 const ZONES = ['a', 'b', 'c'];
 const PEER_PORT_DISTANCE = 10_000;
@@ -88,16 +89,18 @@ async function run(): Promise<void> {
   };
   await Promise.all([...configs, ...servers, spare].map((plan) => processes.start(plan)));
   const operator = await connectTo(configs[0].port);
+  const ask = (...words: (string | number)[]): Promise<Reply> =>
+    requestPatiently(() => operator.command(...words), processes.patience());
   for (const { group, port, zone } of servers) {
     const isFirst = servers.find((server) => server.group === group)?.port === port;
-    if (isFirst) await operator.command('GROUP', 'CREATE', group);
-    await operator.command('GROUP', 'ADD', group, HOST, port, 'ZONE', zone);
+    if (isFirst) await ask('ONCE', randomUUID(), 'GROUP', 'CREATE', group);
+    await ask('ONCE', randomUUID(), 'GROUP', 'ADD', group, HOST, port, 'ZONE', zone);
   }
-  await operator.command('SLOTS', 'SPREAD', ...new Set(servers.map(({ group }) => group)));
+  await ask('ONCE', randomUUID(), 'SLOTS', 'SPREAD', ...new Set(servers.map(({ group }) => group)));
   await processes.start(proxy);
   await waitUntilServing(proxy.port, options.groups);
-  const view = ClusterView.parse(await operator.command('VIEW', 'GET'));
-  const status = (await operator.command('STATUS')) as Map<Reply, Reply>;
+  const view = ClusterView.parse(await ask('VIEW', 'GET'));
+  const status = (await ask('STATUS')) as Map<Reply, Reply>;
   await operator.close();
   print([
     ['node', 'listens on', 'process', 'zone', ''],
@@ -142,15 +145,14 @@ async function connectTo(port: number): Promise<Client> {
 /** Resolves when every group accepts writes. */
 async function waitUntilServing(port: number, groups: number): Promise<void> {
   const client = await connectTo(port);
-  const untilMs = Date.now() + SERVING_WITHIN_MS;
+  const pause = processes.patience();
   // With so many keys every group gets some, because they spread evenly over the slots.
   const keys = Array.from({ length: 16 * groups }, (_, i) => `start:${i}`);
   for (;;) {
     const outcomes = await Promise.allSettled(keys.map((key) => client.command('SET', key, '', 'PX', 1)));
     const refused = outcomes.find((outcome) => outcome.status === 'rejected');
     if (refused === undefined) break;
-    if (Date.now() > untilMs) throw new Error(`the cluster does not accept writes: ${String(refused.reason)}`);
-    await sleep(realTimers, POLL_MS);
+    await pause(`the cluster does not accept writes: ${String(refused.reason)}`);
   }
   await client.close();
 }

@@ -5,7 +5,7 @@
  * Names, defaults and bounds are those of Redis. If Redis can change a setting at run time and we
  * cannot, it is immutable here.
  */
-import { integer, memory, MIB, octal, text, UINT32_MAX, words, yesNo, type Settings } from '../base';
+import { commaList, integer, memory, MIB, octal, text, UINT32_MAX, yesNo, type Settings } from '../base';
 import { defaultProtocolLimits, type ProtocolLimits } from '../resp';
 import { tlsSettings } from './tls-settings';
 
@@ -18,7 +18,7 @@ const BIND_ADDRESSES_MAX = 16;
 export function listenerSettings(port: number) {
   return {
     port: integer(port, { max: 65535, immutable: true, does: 'TCP port to listen on; 0 for none.' }),
-    bind: words(['*', '-::*'], {
+    bind: commaList(['*', '-::*'], {
       immutable: true,
       check: (addresses) => (addresses.length > BIND_ADDRESSES_MAX ? 'Too many bind addresses specified.' : null),
       does: 'Addresses to listen on; one that begins with "-" may be missing on the machine.',

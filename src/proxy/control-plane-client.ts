@@ -91,6 +91,11 @@ export class ControlPlaneClient implements ViewFollower {
     return this.link.connectedTo;
   }
 
+  /** The end of an error reply that says why no config server answers; else ''. @internal */
+  get outageNote(): string {
+    return this.link.outageNote;
+  }
+
   /** The version of the view in force; −1 for none. */
   get versionInForce(): number {
     return this.link.versionInForce;

@@ -328,7 +328,7 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   /** The error for a command whose slot has no server. @internal */
   get noOwner(): string {
-    return this.hasView ? SLOT_NOT_SERVED : VIEW_UNKNOWN;
+    return this.hasView ? SLOT_NOT_SERVED : VIEW_UNKNOWN + (this.controlPlane?.outageNote ?? '');
   }
 
   // ── the lease ────────────────────────────────────────────────────────────────────────────────────────────────

@@ -7,8 +7,10 @@
  */
 import { ACCESS_SETTINGS } from '../acl';
 import {
+  commaList,
   daemonSettings,
   integer,
+  listItems,
   LONG_MAX,
   memory,
   MIB,
@@ -23,7 +25,7 @@ import {
 } from '../base';
 import { addressOf, clientSettings, listenerSettings } from '../net';
 import { ClusterView, SlotRules, spread, type GroupParts } from '../slots';
-import { followerSettings, guardConfigServers, isAddress, serverAccessSettings } from '../views';
+import { checkAddresses, followerSettings, guardConfigServers, isAddress, serverAccessSettings } from '../views';
 import { databaseModeSetting } from './routing/fixed-modes';
 
 /** A group of the static view: its number, and its members as `host:port`, the master first. */
@@ -57,8 +59,8 @@ const FEATURE_SETTINGS = {
     does: 'What happens to subscribers that may have missed messages.',
   }),
   'cluster-protocol': yesNo(false, { does: 'Answers as a node of a Redis Cluster.' }),
-  siblings: words([], {
-    check: (addresses) => (addresses.every(isAddress) ? null : 'argument must be host:port, separated by blanks'),
+  siblings: commaList([], {
+    check: checkAddresses,
     does: 'Other proxies for clients of Cluster and Sentinel, besides those that the config servers know.',
   }),
   'sentinel-master-name': text('mymaster', { does: 'The names that SENTINEL MASTERS shows, separated by blanks.' }),
@@ -219,10 +221,13 @@ function staticGroups(traits: Traits): Setting<readonly StaticGroup[]> {
     takesWords: true,
     parse: (given, before, repeated) => {
       const groups: { id: number; members: string[] }[] = [];
-      for (const word of given.flatMap((text) => text.split(' ').filter((part) => part !== ''))) {
+      const items = listItems(given);
+      const wrong = checkAddresses(items.filter((word) => !/^\d{1,4}$/.test(word)));
+      if (wrong !== null) return new Refusal(`after the number of a group, each ${wrong}`);
+      for (const word of items) {
         const last = groups.at(-1);
         if (/^\d{1,4}$/.test(word)) groups.push({ id: Number(word), members: [] });
-        else if (last !== undefined && isAddress(word)) last.members.push(word);
+        else if (last !== undefined) last.members.push(word);
         else return new Refusal('argument must be the number of a group and then host:port of its members');
       }
       if (groups.some(({ members }) => members.length === 0)) return new Refusal('a group needs a master');

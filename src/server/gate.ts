@@ -34,6 +34,8 @@ export class Gate {
   quorumRefusal: string | null = null;
   /** The error reply to writes while the node needs a lease and has none; else null. */
   leaseRefusal: string | null = null;
+  /** Tells clients, after `leaseRefusal`, why no config server answers. @internal */
+  outageNote = '';
   /** The error reply to reads while a master that has no lease must not answer them; else null. */
   readRefusal: string | null = null;
   /** The node is a replica that refuses writes of clients. */
@@ -78,6 +80,8 @@ export class Gate {
   get reasonAgainstWrites(): string | null {
     if (this.misconfiguration !== null) return this.misconfiguration;
     if (this.lacksReplicas) return TOO_FEW_REPLICAS;
-    return this.quorumRefusal ?? (this.isReadOnly ? READ_ONLY : this.leaseRefusal);
+    return (
+      this.quorumRefusal ?? (this.isReadOnly ? READ_ONLY : this.leaseRefusal && this.leaseRefusal + this.outageNote)
+    );
   }
 }

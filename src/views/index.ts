@@ -44,9 +44,11 @@ export {
   followerSettings,
   guardConfigServers,
   isAddress,
+  checkAddresses,
   serverAccessSettings,
   type ServerCredentials,
 } from './settings';
 export { StoredView } from './stored-view';
 export { ViewLink, type ViewFollower } from './view-link';
 export { CrossSlotUses, EXAMPLE_CHARS_MAX } from './cross-slot-uses';
+export { requestPatiently } from './patient-request';

@@ -1,15 +1,15 @@
 /**
  * The settings by which a node connects to the config servers, and to the servers of a view.
  */
-import { text, words, yesNo, type Settings, type SettingsValues } from '../base';
+import { commaList, shownWord, text, yesNo, type Settings, type SettingsValues } from '../base';
 import { addressOf, clientTls, systemNetwork, type Network, type TlsSettings } from '../net';
 import type { Connect } from './config-connection';
 
 /** Returns the settings: addresses of the config servers, password, TLS. */
 export function followerSettings() {
   return {
-    'config-servers': words([], {
-      check: (addresses) => (addresses.every(isAddress) ? null : 'argument must be host:port, separated by blanks'),
+    'config-servers': commaList([], {
+      check: checkAddresses,
       does: 'Addresses of the config servers, as host:port; empty to work without them.',
     }),
     'config-password': text('', { sensitive: true, does: 'Password for the config servers; empty for none.' }),
@@ -34,7 +34,18 @@ export function guardConfigServers<Table extends ReturnType<typeof followerSetti
 /** Whether the text is host:port with a valid port, 1 … 65535. */
 export function isAddress(text: string): boolean {
   const { host, port } = addressOf(text);
-  return text.includes(':') && host !== '' && Number.isInteger(port) && port >= 1 && port <= 65535;
+  return text.includes(':') && /^[^\s/,;@]+$/.test(host) && Number.isInteger(port) && port >= 1 && port <= 65535;
+}
+
+/** Returns why this is not a list of addresses, or null. */
+export function checkAddresses(addresses: readonly string[]): string | null {
+  // A comma in the password of a URL has split it, so no part of it may be shown.
+  if (addresses.some((address) => address.includes('@')))
+    return 'argument must be host:port, without user and password';
+  const wrong = addresses.find((address) => !isAddress(address));
+  return wrong === undefined
+    ? null
+    : `argument must be host:port, separated by blanks or commas, not ${shownWord(wrong)}`;
 }
 
 /** Returns a function that opens connections to config servers, with TLS if the settings say so at that time. */

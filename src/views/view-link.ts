@@ -52,6 +52,9 @@ const UNNAMED = 'unnamed';
 /** The word of a renewal that says that the follower knows whole databases. Older config servers refuse it. */
 const KNOWS_HOMES = 'HOMES';
 
+/** Why a config server has failed is told in at most so many characters. */
+const REASON_LENGTH_MAX = 300;
+
 /** How long the answer to the last command is awaited, ms. */
 const FAREWELL_MS_MAX = 200;
 
@@ -91,7 +94,11 @@ export interface ViewFollower {
 export class ViewLink {
   /** The cluster of the config servers if it is not that of the follower; else ''. */
   foreignCluster = '';
+  /** The end of an error reply that says which config servers have failed, and why; '' while one answers. @internal */
+  outageNote = '';
 
+  /** The last failure of each address since a config server has answered. */
+  private readonly reasons = new Map<string, string>();
   private connection: ConfigConnection | null = null;
   /** Connections to silent servers, which may still answer; the oldest first, at most one per config server. */
   private silent: ConfigConnection[] = [];
@@ -128,6 +135,7 @@ export class ViewLink {
   /** Sets the servers for the next connection. The present one stays while it works. */
   useServers(servers: readonly Address[]): void {
     this.servers = servers;
+    this.reasons.clear();
     this.next %= servers.length;
   }
 
@@ -255,7 +263,7 @@ export class ViewLink {
    */
   private switchServer(connection: ConfigConnection, reason: string, mayAnswer = false): void {
     if (connection !== this.connection || this.isStopped) return;
-    this.log(connection, reason, this.failures > 0);
+    this.noteFailure(addressText(connection.address), reason);
     this.connection = null;
     this.isConnected = false;
     if (mayAnswer) this.silent.push(connection);
@@ -264,6 +272,26 @@ export class ViewLink {
     this.next = (this.next + 1) % this.servers.length;
     this.cancelPause = this.world.timers.after(this.pauseMs(), () => this.dial());
     this.failures++;
+  }
+
+  /** An outage gets one warning, and a notice for each further address. */
+  private noteFailure(address: string, error: string): void {
+    // The reply to an unknown command repeats its arguments, which may include the password.
+    const reason = error.startsWith('ERR unknown command')
+      ? 'it is not a config server'
+      : error.slice(0, REASON_LENGTH_MAX);
+    const level = this.failures === 0 ? 'warning' : this.reasons.has(address) ? 'verbose' : 'notice';
+    this.world.log(level, `Config server ${address}: ${reason}`);
+    this.reasons.set(address, reason);
+    const all = Array.from(this.reasons, ([server, why]) => `config server ${server}: ${why}`);
+    this.outageNote = ` (${all.join('; ').replace(/[^ -~]/g, ' ')})`;
+  }
+
+  private forgetFailures(): void {
+    if (this.failures === 0) return;
+    this.failures = 0;
+    this.reasons.clear();
+    this.outageNote = '';
   }
 
   /** Closes the silent connections that are older than this one; all of them if it is not silent. */
@@ -284,7 +312,11 @@ export class ViewLink {
     this.ticks++;
     this.silentTicks++;
     if (this.silentTicks > SILENT_TICKS_MAX)
-      this.switchServer(connection, this.isConnected ? 'it does not answer' : 'no connection', this.isConnected);
+      this.switchServer(
+        connection,
+        this.isConnected ? 'it does not answer' : 'no connection in time',
+        this.isConnected,
+      );
     else if (this.isConnected && this.ticks % TICKS_PER_RENEWAL === 0) this.renew();
   }
 
@@ -304,7 +336,7 @@ export class ViewLink {
       if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
       this.closeSilentBefore(connection);
-      this.failures = 0;
+      this.forgetFailures();
       this.lastRefusal = '';
       if (!Array.isArray(answer)) return;
       const mustBeNamed = ownCluster !== '' && follower.kind !== 'MIRROR';
@@ -335,7 +367,7 @@ export class ViewLink {
   private refused(connection: ConfigConnection, reason: string): void {
     if (connection !== this.connection) return;
     if (reason.startsWith('NOQUORUM')) return this.switchServer(connection, reason);
-    this.failures = 0;
+    this.forgetFailures();
     if (reason.startsWith('ERR syntax')) this.oldConnection = connection;
     if (reason.startsWith('UNREGISTERED')) this.isRegistered = false;
     else this.log(connection, reason, reason === this.lastRefusal);

@@ -173,7 +173,10 @@ describe('command lines', () => {
   it('apply after the file and standard input, as further lines', () => {
     const files = { a: 'port 1\ntimeout 1\nlogfile a\n', '-': 'timeout 2' };
     expect(load(['a', '--port', '3', '-'], files)).toMatchObject({ port: 3, timeout: 2, logfile: 'a' });
-    expect(load(['--foo', 'bar'])).toBe(report(2, 'foo "bar"', 'Bad directive or wrong number of arguments'));
+    expect(load(['--foo', 'bar'])).toBe(
+      report(2, 'foo "bar"', 'Bad directive or wrong number of arguments') +
+        "\nThe command line has the unknown flag '--foo'. Flags are --name value; --help lists them",
+    );
     expect(load(['--port', '1', '--timeout', 'abc'])).toBe(
       report(3, 'timeout "abc"', "argument couldn't be parsed into an integer"),
     );

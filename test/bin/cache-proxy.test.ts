@@ -2,7 +2,8 @@
  * cache-proxy as a process, while it has no view of the cluster.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { build, connectTo, Daemon, endAll, freePort } from './daemon';
+import { runProgram } from '../../src/ctl/program';
+import { build, startServer, connectTo, Daemon, endAll, freePort } from './daemon';
 
 beforeAll(build);
 afterAll(endAll);
@@ -13,7 +14,22 @@ test('a proxy starts even if its config servers are down, and reports that', asy
   await proxy.says(/Ready to accept connections/);
   const client = await connectTo(port);
   expect(await client.command('PING')).toBe('PONG');
-  await expect(client.command('GET', 'a')).rejects.toThrow('CLUSTERDOWN The cluster view is not known yet');
+  await expect(client.command('GET', 'a')).rejects.toThrow(
+    'CLUSTERDOWN The cluster view is not known yet (config server 127.0.0.1:1: ',
+  );
   await client.close();
   expect(proxy.stdout).toContain('No config server has sent a view yet');
+});
+
+test('a data node says why it has no config server, and is not taken for one', async () => {
+  const [port, absent] = [await freePort(), `127.0.0.1:${await freePort()}`];
+  await startServer(port, `--config-servers=${absent}`);
+  const client = await connectTo(port);
+  await expect
+    .poll(() => client.command('SET', 'a', 1).catch(String), { timeout: 20_000 })
+    .toContain(`(config server ${absent}: `);
+  let text = '';
+  const add = (more: string): string => (text += more);
+  await runProgram(['--servers', `127.0.0.1:${port} ${absent}`, 'status'], { out: add, err: add });
+  expect(text).toContain(`127.0.0.1:${port} is not a config server`);
 });

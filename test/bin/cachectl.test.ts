@@ -53,6 +53,12 @@ async function run(...args: string[]): Promise<{ code: number; stdout: string; s
   return { code, stdout, stderr };
 }
 
+test('mistakes on the command line get the right form, and no password is repeated', async () => {
+  expect((await run('users', 'set', 'app', 'on', '-@admin')).stderr).toContain('rules come after --');
+  const { code, stderr } = await run('--servers', 'redis://app:secret@127.0.0.1', 'status');
+  expect([code, stderr.includes('secret'), stderr.includes('host:port')]).toEqual([2, false, true]);
+});
+
 describe('the output', () => {
   const groups = [
     {

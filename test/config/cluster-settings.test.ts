@@ -12,7 +12,7 @@ test('a shorter lease stays as it is, unless it becomes too long', () => {
 });
 
 test.each([
-  ['lease-ms', 801, 'lease-ms is at most 0.8 × down-after-ms, 800'],
+  ['lease-ms', 801, 'lease-ms is at most 0.8 times down-after-ms, 800'],
   ['down-after-ms', 299, 'down-after-ms is 300 to 600000'],
   ['down-after-ms', 1.5, 'down-after-ms is 300 to 600000'],
 ] as const)('refuses %s %d', (name, value, message) => {

@@ -174,11 +174,11 @@ describe('the commands', () => {
       GROUP ADD 1 localhost port
         "-ERR value is not an integer or out of range"
       SLOTS ASSIGN 0-99999 1
-        "-ERR slots are written as one number or as from-to"
+        "-ERR slots are written as one number or as from-to, and are 0 to 1023"
       SLOTS ASSIGN 5-1 1
         "-REFUSED slots are 0 to 1023 in ascending order, not 5 to 1"
       SLOTS ASSIGN all 1
-        "-ERR slots are written as one number or as from-to"
+        "-ERR slots are written as one number or as from-to, and are 0 to 1023"
       SLOTS ASSIGN 0-1 1
         "-REFUSED there is no group 1"
       SLOTS SPREAD

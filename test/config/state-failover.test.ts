@@ -127,7 +127,7 @@ test('a lease is at most 0.8 of down-after-ms, and follows it', () => {
   const short = play(group, set('lease-ms', 300));
   expect(play(short, set('down-after-ms', 2000)).settings['lease-ms']).toBe(300);
   expect(play(short, set('down-after-ms', 300)).settings['lease-ms']).toBe(240);
-  expect(why(group, set('lease-ms', 801))).toBe('lease-ms is at most 0.8 × down-after-ms, 800');
+  expect(why(group, set('lease-ms', 801))).toBe('lease-ms is at most 0.8 times down-after-ms, 800');
   expect(why(group, set('down-after-ms', 299))).toBe('down-after-ms is 300 to 600000');
   expect(why(group, set('__proto__' as 'lease-ms', 1))).toBe("there is no setting '__proto__'");
 });

@@ -152,3 +152,9 @@ test('guessing passwords is limited', async () => {
   expect(outcomes.filter(({ err }) => err.includes('too many failed attempts'))).toHaveLength(2);
   expect(await testbed.cachectl('audit')).toContain('failed: wrong name or password');
 });
+
+test('a deeply nested body is invalid', async () => {
+  const body = `{"name":"a","drills":${'['.repeat(100_000)}${']'.repeat(100_000)}}`;
+  const headers = { authorization: `Bearer ${testbed.token}` };
+  expect((await http('/api/v1/plans/apply', { method: 'POST', headers, body })).status).toBe(400);
+});

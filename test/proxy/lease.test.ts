@@ -8,7 +8,8 @@ import { LOWER, FakeCluster, withFailpoint, type FakeGroup } from './fake-cluste
 /** Unlike a read, it is not sent again. */
 const WRITE = `INCR ${LOWER}\r\n`;
 const GET = `GET ${LOWER}\r\n`;
-const NO_LEASE = '-CLUSTERDOWN the proxy has no lease of the config servers\r\n';
+const NO_LEASE =
+  '-CLUSTERDOWN the proxy has no lease of the config servers (config server config:6390: it does not answer)\r\n';
 const LAPSED =
   '-UNKNOWNOUTCOME the lease of the proxy lapsed before server a:6379 answered; whether the command was carried out is unknown\r\n';
 

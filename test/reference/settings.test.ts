@@ -107,11 +107,12 @@ Every setting of each daemon, with its allowed values and its default. \`npm run
 
 ${DAEMONS.map(({ name }) => `[${name}](#${name})`).join(' · ')} · [the whole cluster](#the-whole-cluster)
 
-Give a setting in the configuration file as \`maxmemory 4gb\`, or on the command line as \`--maxmemory 4gb\`. The command line
-wins. \`--help\` lists the settings too.
+Give a setting in the configuration file as \`maxmemory 4gb\`, or on the command line as \`--maxmemory 4gb\` or
+\`--maxmemory=4gb\`. The command line wins. \`--help\` lists the settings too.
 
 - A **size** is a number of bytes, and may have a unit: \`1k\` is 1000 and \`1kb\` is 1024; likewise \`m\`, \`mb\`, \`g\` and \`gb\`.
-- **Words** are separated by blanks. \`""\` is the empty value.
+  Files and flags also take \`1.5gb\`, \`512Mi\` and \`2GiB\`; CONFIG SET does not, as in Redis.
+- **Words** are separated by blanks, and addresses also by commas. \`""\` is the empty value.
 - The column **CONFIG SET** says whether that command changes the setting while the daemon runs. For a protected setting,
   \`enable-protected-configs\` must allow it.
 

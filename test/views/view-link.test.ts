@@ -161,9 +161,12 @@ test('while no server answers it keeps trying, with growing pauses and one warni
   const attempts = setup.time.log.filter(([, message]) => message.includes('refused')).length;
   expect(attempts).toBeGreaterThan(40);
   expect(attempts).toBeLessThan(160);
+  expect(setup.time.log.filter(([level]) => level === 'notice')).toHaveLength(2);
+  expect(setup.link.outageNote.match(/config server config\d:6390: [^;]*refused/g)).toHaveLength(3);
   setup.servers[1].state = 'up';
   setup.time.pass(800);
   expect(setup.link.connectedTo).toBe('config2:6390');
+  expect(setup.link.outageNote).toBe('');
 });
 
 test('a server that does not answer a connection attempt is given up', () => {

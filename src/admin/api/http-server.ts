@@ -11,6 +11,8 @@ import { RawAnswer } from './answers';
 import type { Request } from './router';
 
 const BODY_BYTES_MAX = 256 * 1024;
+/** Checks and the audit log walk an input by recursion, so a much deeper one would overflow the stack. */
+const BODY_DEPTH_MAX = 32;
 const CONNECTIONS_MAX = 8192;
 /** This is longer than the pause between two polls of an agent, so that its connection stays. */
 const KEEP_ALIVE_MS = 30_000;
@@ -68,7 +70,14 @@ async function readRequest(message: IncomingMessage, service: Service): Promise<
     method === 'GET'
       ? Object.fromEntries(new URLSearchParams(query))
       : await readJson(message, service.bodyBytesMaxOf(token) ?? BODY_BYTES_MAX);
+  if (isDeeperThan(BODY_DEPTH_MAX, input))
+    throw new Problem('invalid', `the body is nested deeper than ${BODY_DEPTH_MAX} levels`);
   return { method, path, token, from, input };
+}
+
+function isDeeperThan(levels: number, value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return levels === 0 || Object.values(value).some((inner) => isDeeperThan(levels - 1, inner));
 }
 
 function readJson(message: IncomingMessage, bytesMax: number): Promise<unknown> {

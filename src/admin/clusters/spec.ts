@@ -2,7 +2,7 @@
  * The spec of a cluster as users write it, in a YAML file or as flags: its fields, limits and defaults.
  */
 import * as v from 'valibot';
-import { formatMemory, GIB, MIB, parseMemory } from '../../base';
+import { formatMemory, GIB, inRedisUnits, MIB, parseMemory } from '../../base';
 import { serverSettings } from '../../server';
 import { DATABASE_MODES, GROUP_MEMBERS_MAX } from '../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
@@ -39,15 +39,15 @@ const OPEN_SETTING =
   /^(maxmemory-.+|lfu-.+|lazyfree-.+|slowlog-.+|min-replicas-.+|write-quorum.*|auto-aof-.+|active-?defrag.*|(hash|list|set|zset|stream)-.*max.+|appendonly|appendfsync|save|maxclients|timeout|tcp-keepalive|loglevel|notify-keyspace-events|busy-reply-threshold|client-output-buffer-limit|proto-max-bulk-len|repl-(backlog-size|backlog-ttl|timeout|diskless-sync-delay))$/;
 
 const lowerCase = (given: unknown): unknown => (typeof given === 'string' ? given.trim().toLowerCase() : given);
-const MEMORY_MESSAGE = 'must be a size from 16mb to 32gb, such as 512mb';
+const MEMORY_MESSAGE = 'must be a size from 16mb to 32gb, such as 512mb, 1.5gb or 512Mi';
 const MEMORY = v.pipe(
   v.union([v.number(), v.string()], MEMORY_MESSAGE),
-  v.transform((given) => Number(parseMemory(String(given).replaceAll(' ', '').replace(/ib$/i, 'b')) ?? 0)),
+  v.transform((given) => Number(parseMemory(inRedisUnits(String(given).replaceAll(' ', ''))) ?? 0)),
   v.minValue(16 * MIB, MEMORY_MESSAGE),
   v.maxValue(32 * GIB, MEMORY_MESSAGE),
 );
 const YES_OR_NO = v.pipe(
-  v.unknown(),
+  v.union([v.string(), v.boolean()], 'must be yes or no'),
   v.transform((given) => lowerCase(String(given))),
   v.picklist(['yes', 'true', 'no', 'false'], 'must be yes or no'),
   v.transform((word) => word === 'yes' || word === 'true'),
@@ -57,10 +57,23 @@ const SETTING_VALUE = v.pipe(
   v.transform((given) =>
     String(given)
       .trim()
+      .replace(/\S+/g, inRedisUnits)
       .replace(/^true$/i, 'yes')
       .replace(/^false$/i, 'no'),
   ),
   v.maxLength(200),
+);
+const SETTINGS = v.pipe(
+  v.record(v.string(), SETTING_VALUE, 'must be a map of directives to values'),
+  v.rawTransform(({ addIssue, dataset }) => {
+    const settings = new Map<string, string>();
+    for (const [given, value] of Object.entries(dataset.value)) {
+      const name = given.toLowerCase();
+      if (settings.has(name)) addIssue({ message: `has '${name}' twice` });
+      settings.set(name, value);
+    }
+    return Object.fromEntries(settings);
+  }),
 );
 const DATABASE = v.picklist(
   Array.from({ length: DATABASE_COUNT }, (_, number) => String(number)),
@@ -93,9 +106,7 @@ export const SPEC_FIELDS = {
     v.pipe(v.string('must be text'), v.regex(/^[\w.+-]{0,64}$/, 'is not the name of a release')),
   ),
   drills: v.exactOptional(YES_OR_NO),
-  settings: v.exactOptional(
-    v.record(v.pipe(v.string(), v.toLowerCase()), SETTING_VALUE, 'must be a map of directives to values'),
-  ),
+  settings: v.exactOptional(SETTINGS),
   databases: v.exactOptional(MODES),
 };
 export const SPEC = fields(SPEC_FIELDS);
@@ -115,6 +126,8 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput): Clust
     ...(given.settings ?? base.settings),
   };
   for (const [name, value] of Object.entries(settings)) {
+    if (Object.hasOwn(SPEC_FIELDS, name))
+      throw new Problem('invalid', `settings.${name}: is a field of its own; write it at the top level, beside name`);
     const isOpen = OPEN_SETTING.test(name) && known.canonicalName(name) !== null;
     const reason = isOpen
       ? known.change([name, value], false)?.split(' - ').at(-1)

@@ -61,8 +61,10 @@ export function assignmentLine(name: string, words: readonly string[]): string {
   return [name, ...words.map((word) => quote(Buffer.from(word)))].join(' ');
 }
 
-/** Name and value may be one argument, such as `--port 7000` in quotes. */
+/** Name and value may be one argument, such as `--port=7000`, or `--port 7000` in quotes. */
 function splitOption(option: string): [string, string[]] {
+  const joined = /^([\w-]+)=(.*)$/s.exec(option);
+  if (joined !== null) return [joined[1], [joined[2]]];
   const parts = splitArguments(Buffer.from(option));
   if (parts === null || parts.length === 0) return [option, []];
   const [name, ...words] = parts.map((part) => part.toString());

@@ -5,17 +5,20 @@
  * comments. `include` inserts other files at that position. A directive is a setting of the table, or one
  * that the program handles itself (`directives`). The first invalid line stops the loading, with Redis'
  * report of line number and reason, because starting with half of a configuration is worse than not starting.
+ * The report hides the values of sensitive settings and the passwords of URLs, because it ends up in logs.
  *
  * A relative path of `include` is looked up in `dir`, if an earlier line has set it, as in Redis, and then in the
  * working directory.
  */
 import { isAbsolute, join } from 'node:path';
+import { adviceOn, doubtAbout } from './advice';
 import { assignmentLine, type CommandLine } from './command-line';
 import { CacheError } from '../errors';
 import { isGlob } from '../glob';
 import { splitArguments } from '../quoting';
 import { BAD_DIRECTIVE, type Settings, type SettingSource, type SettingsTable } from './settings';
 import { UNKNOWN_CHARACTER } from '../text-encoding';
+import { withoutCredentials } from './typed';
 
 /** Deepest nesting of `include`; deeper nesting is taken for a cycle. */
 const INCLUDE_DEPTH_MAX = 16;
@@ -39,6 +42,8 @@ export interface LoadOptions {
   readonly directives?: Directives;
   /** The version that error reports show. */
   readonly version?: string;
+  /** Is called for each valid line that looks like a mistake. */
+  readonly warn?: (message: string) => void;
 }
 
 /**
@@ -51,7 +56,7 @@ export function loadSettings<Table extends SettingsTable>(
   reader: SettingsReader,
   options: LoadOptions = {},
 ): void {
-  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? '7.2.5');
+  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? '7.2.5', options.warn);
   let text = commandLine.file === null ? '' : loader.open(commandLine.file);
   if (commandLine.readStdin) text += reader.readStdin();
   const lines = text.split('\n');
@@ -67,7 +72,7 @@ export function loadSettingsText<Table extends SettingsTable>(
   reader: SettingsReader,
   options: LoadOptions = {},
 ): void {
-  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? '7.2.5');
+  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? '7.2.5', options.warn);
   loader.load(text.split('\n'), 1, 'file', 0);
 }
 
@@ -77,6 +82,7 @@ class Loader<Table extends SettingsTable> {
     private readonly reader: SettingsReader,
     private readonly directives: Directives,
     private readonly version: string,
+    private readonly warn: LoadOptions['warn'],
   ) {}
 
   /** @param path of an included file; null for the main file and the command line */
@@ -89,16 +95,30 @@ class Loader<Table extends SettingsTable> {
   ): void {
     lines.forEach((raw, index) => {
       const line = raw.replace(/^[ \t\r]+|[ \t\r]+$/g, '');
-      if (line === '' || line.startsWith('#')) return;
-      const reason = this.apply(line, source, depth);
-      if (reason !== null) {
-        throw new CacheError(
-          'BAD_SETTING',
-          `*** FATAL CONFIG FILE ERROR (Redis ${this.version}) ***\n` +
-            `Reading the configuration file${path === null ? '' : ` ${path}`}, at line ${firstNumber + index}\n` +
-            `>>> '${line}'\n${reason}`,
+      const { settings } = this;
+      const reason = line === '' || line.startsWith('#') ? null : this.apply(line, source, depth);
+      const place = `Reading the configuration file${path === null ? '' : ` ${path}`}, at line ${firstNumber + index}`;
+      const isFlag = source === 'line' && path === null;
+      const [start, name] = /^\W*([\w-]*)/.exec(line)!;
+      if (reason === null) {
+        const known = settings.canonicalName(name);
+        const doubt = doubtAbout(
+          line,
+          known !== null && settings.table[known].traits.takes?.startsWith('size') === true,
         );
+        if (doubt !== null) this.warn?.(`${isFlag ? 'Reading the command line' : place}: ${doubt}`);
+        return;
       }
+      const shown = settings.isSensitive(name) && line !== start ? `${start} ***` : withoutCredentials(line);
+      const advice = adviceOn(line, reason, isFlag, settings.names);
+      const report = [
+        `*** FATAL CONFIG FILE ERROR (Redis ${this.version}) ***`,
+        place,
+        `>>> '${shown}'`,
+        reason,
+        advice,
+      ];
+      throw new CacheError('BAD_SETTING', report.filter(Boolean).join('\n'));
     });
   }
 
@@ -106,9 +126,13 @@ class Loader<Table extends SettingsTable> {
     try {
       return this.reader.readFile(path);
     } catch (cause) {
-      throw new CacheError('BAD_SETTING', `Fatal error, can't open config file '${path}': ${systemReason(cause)}`, {
-        cause,
-      });
+      throw new CacheError(
+        'BAD_SETTING',
+        `Fatal error, can't open config file '${withoutCredentials(path)}': ${systemReason(cause)}`,
+        {
+          cause,
+        },
+      );
     }
   }
 

@@ -12,6 +12,7 @@
 import { CacheError } from '../errors';
 import { globMatch, isGlob } from '../glob';
 import { Refusal, type Setting } from './kinds';
+import { inRedisUnits } from './typed';
 
 export type SettingsTable = Readonly<Record<string, Setting<unknown>>>;
 
@@ -133,7 +134,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     const repeated = entry.source === 'file' || entry.source === 'line';
     // One quoted word may contain several: `save "900 1"`.
     const given = entry.setting.takesWords && words.length === 1 && words[0] !== '' ? words[0].split(' ') : words;
-    const value = entry.setting.parse(given, this.store[entry.name], repeated);
+    const value = parseTyped(entry.setting, given, this.store[entry.name], repeated);
     if (value instanceof Refusal) return value.reason;
     if (source === 'default') entry.initial = value;
     this.place(entry, value, source);
@@ -151,7 +152,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
       if (entry === undefined) throw new CacheError('BAD_SETTING', `there is no setting '${name}'`);
       const isText = typeof (Array.isArray(value) ? value[0] : value) === 'string';
       const shown = isText ? [value].flat().join(' ') : entry.setting.format(value);
-      const parsed = this.parseText(entry, shown);
+      const parsed = parseTyped(entry.setting, wordsOf(entry, shown), this.store[entry.name], false);
       if (parsed instanceof Refusal) throw new CacheError('BAD_SETTING', `setting '${name}': ${parsed.reason}`);
       this.place(entry, parsed, 'line');
     }
@@ -181,7 +182,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     }
     const values: unknown[] = [];
     for (const { entry, shownName, text } of changes) {
-      const value = this.parseText(entry, text);
+      const value = entry.setting.parse(wordsOf(entry, text), this.store[entry.name], false);
       if (value instanceof Refusal) return changeFailed(shownName, value.reason);
       values.push(value);
     }
@@ -286,18 +287,23 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     return entry;
   }
 
-  /** Parses one text like CONFIG SET: single blanks separate words, and quotes have no special meaning. */
-  private parseText(entry: Entry, text: string): unknown {
-    const words = !entry.setting.takesWords ? [text] : text === '' ? [] : text.split(' ');
-    return entry.setting.parse(words, this.store[entry.name], false);
-  }
-
   private place(entry: Entry, value: unknown, source: SettingSource): void {
     const before = this.store[entry.name];
     this.store[entry.name] = value;
     entry.source = source;
     announce(entry, value, before);
   }
+}
+
+/** Splits one text like CONFIG SET: single blanks separate words, and quotes have no special meaning. */
+function wordsOf({ setting }: Entry, text: string): string[] {
+  return !setting.takesWords ? [text] : text === '' ? [] : text.split(' ');
+}
+
+/** Also accepts sizes such as `1.5gb`. CONFIG SET does not, because it answers as Redis does. */
+function parseTyped(setting: Setting<unknown>, words: readonly string[], before: unknown, repeated: boolean): unknown {
+  const value = setting.parse(words, before, repeated);
+  return value instanceof Refusal ? setting.parse(words.map(inRedisUnits), before, repeated) : value;
 }
 
 function announce(entry: Entry, value: unknown, before: unknown): void {

@@ -423,7 +423,7 @@ function renewLease({ args: [kind, runId, versionText], options }: Call): Config
 
 function assignSlots({ args, options }: Call): ConfigReply {
   const range = /^([0-9]{1,4})(?:-([0-9]{1,4}))?$/.exec(args[0]);
-  if (range === null) return error('ERR slots are written as one number or as from-to');
+  if (range === null) return error('ERR slots are written as one number or as from-to, and are 0 to 1023');
   const from = Number(range[1]);
   const to = Number(range[2] ?? range[1]);
   const force = options.has('FORCE');

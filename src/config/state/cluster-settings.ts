@@ -151,7 +151,7 @@ export function withSetting(settings: ClusterSettings, name: ClusterSettingName,
   }
   const leaseMsMax = longestLeaseMs(name === 'down-after-ms' ? value : settings['down-after-ms']);
   if (name === 'lease-ms' && value > leaseMsMax) {
-    throw new CacheError('BAD_VIEW', `lease-ms is at most 0.8 × down-after-ms, ${leaseMsMax}`);
+    throw new CacheError('BAD_VIEW', `lease-ms is at most 0.8 times down-after-ms, ${leaseMsMax}`);
   }
   if (name !== 'down-after-ms') return { ...settings, [name]: value };
   const wasLongest = settings['lease-ms'] === longestLeaseMs(settings['down-after-ms']);

@@ -120,7 +120,7 @@ export class Backend extends Pipeline implements LinkOwner {
   }
 
   private whyNotReady(): string {
-    if (!this.node.fence.allows(this.id)) return NO_LEASE;
+    if (!this.node.fence.allows(this.id)) return NO_LEASE + (this.node.controlPlane?.outageNote ?? '');
     if (this.failure.startsWith('WRONGNODE')) return wrongNode(this.id, this.group.id, this.failure);
     if (this === this.node.backends.held(this.protocol)) return SLOT_MOVING;
     return this.group.state === 'serving' ? unreachable(this.id) : masterChanging(this.group.id);

@@ -166,6 +166,7 @@ export class ControlPlaneClient implements ViewFollower {
   private tick(): void {
     const { identity } = this;
     const nowMs = this.node.world.clock.monotonicMs();
+    this.node.states.outageNote = this.link?.outageNote ?? '';
     this.guard.checkLease(nowMs);
     if (this.replicasAwaitedMs > 0) this.awaitReplicas(this.replicasAwaitedMs - TICK_MS);
     this.groupLease.tick(nowMs, identity.node);

@@ -1,12 +1,13 @@
 /**
  * Formation: the nodes of a test cluster, how they are started, and their present roles.
  */
-import { CacheError, realClock, realTimers, sleep, type SettingsInput, type World } from '../../base';
+import { AwakeClock, CacheError, realClock, realTimers, sleep, type SettingsInput, type World } from '../../base';
 import { ConfigNode, configSettings, type ClusterSettings, type ControlAnswer } from '../../config';
 import { addressText } from '../../net';
 import { ProxyNode, proxySettings, type ProxySettings } from '../../proxy';
 import { DataNode, serverSettings, type ServerSettings } from '../../server';
 import type { ClusterView, DatabaseMode, Role } from '../../slots';
+import { requestPatiently } from '../../views';
 import type { Faults } from '../faults';
 import { HOST } from '../runtime/endpoint';
 import type { CommonOptions } from '../test-bed';
@@ -33,6 +34,10 @@ const ZONES = ['a', 'b', 'c'];
 const COUNT_MAX = 32;
 const POLL_MS = 2;
 const WAIT_MS_MAX = 15_000;
+/** Of a longer time between two polls only this much counts, because the nodes in this process have not run either. */
+const POLL_GAP_MS_MAX = 20;
+/** Each attempt may take seconds, so only a cluster that is broken needs more. */
+const ATTEMPTS_MAX = 30;
 /** The limits on failovers protect a production cluster from flapping. A test causes them on purpose. */
 const SETTINGS = { 'down-after-ms': 1000, 'failover-interval-ms': 0, 'failovers-at-once-percent': 100 };
 
@@ -40,6 +45,7 @@ export class Formation {
   readonly configs: ClusterNode<ConfigNode>[] = [];
   readonly servers: ClusterNode<DataNode>[] = [];
   readonly proxies: ClusterNode<ProxyNode>[] = [];
+  private requestCount = 0;
 
   constructor(
     private readonly context: NodeContext,
@@ -77,12 +83,12 @@ export class Formation {
     }
     await this.startConfigs(configs);
     for (const [name, value] of Object.entries({ ...SETTINGS, ...options.settings }))
-      await this.request('SET', name, value);
+      await this.setUp('SET', name, value);
     for (const group of numbersUpTo(groups)) {
-      await this.request('GROUP', 'CREATE', group);
+      await this.setUp('GROUP', 'CREATE', group);
       for (const number of numbersUpTo(1 + replicas)) await this.addServer(group, number, options.serverSettings);
     }
-    await this.request('SLOTS', 'SPREAD', ...numbersUpTo(groups));
+    await this.setUp('SLOTS', 'SPREAD', ...numbersUpTo(groups));
     for (const number of numbersUpTo(proxies)) {
       await this.add(this.proxies, `proxy ${number}`, (world, common) => {
         const settings = proxySettings();
@@ -109,6 +115,23 @@ export class Formation {
     cancel();
     if (answer.kind === 'error') throw new CacheError('REPLY', answer.text);
     return answer.value;
+  }
+
+  /** Sends a change that is part of the start, and repeats it if the machine was too slow for it. */
+  setUp(...words: readonly (string | number)[]): Promise<unknown> {
+    this.requestCount++;
+    const id = `start-${this.requestCount}`;
+    let attempts = 0;
+    const pause = async (reason: string): Promise<void> => {
+      attempts++;
+      if (attempts === ATTEMPTS_MAX)
+        throw new CacheError(
+          'TIMEOUT',
+          `the cluster did not start: ${reason}. If the machine is overloaded, run fewer tests at once`,
+        );
+      await waitFor(() => (this.leader === undefined ? 'the config servers have no leader' : ''));
+    };
+    return requestPatiently(() => this.request('ONCE', id, ...words), pause);
   }
 
   private get follower(): { 'config-servers': string[] } {
@@ -148,7 +171,7 @@ export class Formation {
       node.dispatch.interceptor = this.faults.intercept;
       return node;
     });
-    await this.request('GROUP', 'ADD', group, HOST, port, 'ZONE', zoneOf(group + number - 1));
+    await this.setUp('GROUP', 'ADD', group, HOST, port, 'ZONE', zoneOf(group + number - 1));
   }
 
   private async add<Node extends AnyNode>(
@@ -164,11 +187,16 @@ export class Formation {
   }
 }
 
-/** Waits until there is no obstacle. @throws CacheError TIMEOUT (rejects) with the last one */
-export async function waitFor(obstacle: () => string, timeoutMs = WAIT_MS_MAX): Promise<void> {
-  const untilMs = realClock.monotonicMs() + timeoutMs;
+/**
+ * Waits until there is no obstacle. The default limit leaves out the time in which this process was stalled.
+ * @throws CacheError TIMEOUT (rejects) with the last obstacle
+ */
+export async function waitFor(obstacle: () => string, givenMs?: number): Promise<void> {
+  const clock = new AwakeClock(realClock, givenMs === undefined ? POLL_GAP_MS_MAX : Infinity);
+  const timeoutMs = givenMs ?? WAIT_MS_MAX;
+  const untilMs = clock.nowMs() + timeoutMs;
   for (let reason; (reason = obstacle()) !== ''; await sleep(realTimers, POLL_MS)) {
-    if (realClock.monotonicMs() > untilMs)
+    if (clock.nowMs() > untilMs)
       throw new CacheError('TIMEOUT', `the cluster has not settled within ${timeoutMs} ms: ${reason}`);
   }
 }

@@ -47,8 +47,10 @@ export class TestCluster extends TestBed {
       await cluster.formation.start(options);
       cluster.port = cluster.node('proxy').port;
       await cluster.settled();
-      for (const [database, mode] of Object.entries(options.databases ?? {}))
-        await cluster.setMode(Number(database), mode);
+      for (const [database, mode] of Object.entries(options.databases ?? {})) {
+        await cluster.formation.setUp('DATABASES', 'SET', database, mode);
+        await cluster.settled();
+      }
       cluster.seed(options.data ?? {});
       await cluster.settled();
     });
