@@ -32,6 +32,7 @@ import { benchSnapshot } from './snapshot';
 import { renderSummary, writeHeadlines } from './summary';
 import { type Options, renderReport, type Report, writeSection } from './table';
 import { benchTestKit } from './test-kit';
+import { benchWide } from './wide';
 
 const PAGE = 'docs/BENCHMARKS.md';
 
@@ -52,6 +53,7 @@ Questions
   features     CPU of PUBLISH, and of GET with tracking or key patterns: cache-server and redis-server
   scripts      CPU per script and per job of BullMQ: cache-server and redis-server; pure computing: lua5.1
   large        memory and pauses of collections of millions of elements: cache-server and redis-server
+  wide         memory and CPU of ZUNION of a million keys: cache-server and the newest Redis
   snapshot     saving under load, loading, the append-only file: cache-server and redis-server
   replication  a master's cost, a full sync, what a replica can do: cache-server and redis-server
   control      the control plane: views, changes, leases, reads, loss of the leader; its idle cost compared with redis-sentinel
@@ -89,6 +91,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['features', benchFeatures],
   ['scripts', benchScripts],
   ['large', benchLarge],
+  ['wide', benchWide],
   ['snapshot', benchSnapshot],
   ['replication', benchReplication],
   ['testing', benchTestKit],

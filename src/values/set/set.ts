@@ -30,6 +30,7 @@ import { findInListpack } from '../../storage/structures/listpack-kernel';
 import { Members } from '../../storage/structures/members';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../storage/memory/records';
+import type { Operands } from './operands';
 import { addPage, BATCH_MAX, findInTable, FOUND, keepFound, POSITIONS } from './set-batch';
 import { TableRoots } from '../../storage/structures/table-roots';
 import { TableWalk } from '../../storage/tables/table-walk';
@@ -199,7 +200,7 @@ export class MemberSet extends Collection {
    * The positions of this set's members that are in all other sets (`shared`) or in none of them, in the order of a
    * walk. `sets` begins with this one. Null if a page is too large for a batch, which takes billions of members.
    */
-  positionsWhere(sets: readonly MemberSet[], shared: boolean): number[] | null {
+  positionsWhere(sets: Operands<MemberSet>, shared: boolean): number[] | null {
     const positions: number[] = [];
     const { tables } = this;
     this.start();
@@ -218,7 +219,7 @@ export class MemberSet extends Collection {
         if (to === from) return null;
       }
       for (let i = 1; i < sets.length && count > 0; i++) {
-        sets[i].findBatch(this, count, from, to);
+        sets.at(i)!.findBatch(this, count, from, to);
         count = keepFound(count, shared);
       }
       // One allocation for the batch; `push` would copy the array several times.

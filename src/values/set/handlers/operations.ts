@@ -10,16 +10,15 @@
  * built in a draft.
  */
 import { Bytes, isInt64 } from '../../../base';
-import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, type Call, type Handler } from '../../../call';
+import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
-import { ENCODING_INTSET, ENCODING_LISTPACK } from '../../../storage';
+import { ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../../storage';
 import type { set } from '../commands';
+import { bySize, CURSORS_MAX, ManyOperands, type Operands } from '../operands';
 import { MemberSet } from '../set';
 
 const TOO_MANY_KEYS = "ERR Number of keys can't be greater than number of args";
 
-/** Number of cursors kept for later commands. */
-const CURSORS_KEPT = 16;
 /** Looking up a member in this many sets costs about as much as adding it to a draft and freeing it (measured). */
 const UNION_LOOKUPS_MAX = 4;
 
@@ -43,7 +42,7 @@ export const setOperationHandlers = {
       if (isRemovingCheaper(sets)) return subtract(sets, result);
       const positions = positionsWhere(likeliestFirst(sets), false);
       result.startAs(ENCODING_INTSET, positions.length);
-      addAll(result, sets[0], positions);
+      addAll(result, sets.at(0)!, positions);
     });
   },
 
@@ -67,7 +66,7 @@ export const setOperationHandlers = {
     if (sets === null) return;
     const ordered = smallestFirst(sets);
     let found = 0;
-    for (ordered[0].start(); (limit === 0 || found < limit) && nextWhere(ordered, true);) found++;
+    for (ordered.at(0)!.start(); (limit === 0 || found < limit) && nextWhere(ordered, true);) found++;
     call.reply.integer(found);
   },
 
@@ -107,26 +106,44 @@ export const setOperationHandlers = {
 const member = new Bytes();
 
 /** Opens the sets of `count` keys, beginning with argument `first`; null after the error reply. */
-function openAll(call: Call, first: number, count: number): MemberSet[] | null {
+function openAll(call: Call, first: number, count: number): Operands<MemberSet> | null {
   const { sets } = call;
-  if (sets.length > CURSORS_KEPT) sets.length = CURSORS_KEPT;
+  if (count > CURSORS_MAX) return openMany(call, first, count);
   while (sets.length < count) sets.push(new MemberSet(call.keyspace));
   for (let i = 0; i < count; i++) if (call.readable(sets[i], first + i) === null) return null;
   return sets.slice(0, count);
 }
 
-function smallestFirst(sets: readonly MemberSet[]): readonly MemberSet[] {
+function openMany(call: Call, first: number, count: number): Operands<MemberSet> | null {
+  const { database, keyspace, sets } = call;
+  const records = new Uint32Array(count);
+  for (let key = 0; key < count; key++) {
+    records[key] = call.lookup(first + key);
+    if (records[key] === 0 || keyspace.records.type(records[key]) === TYPE_SET) continue;
+    call.reply.error(WRONG_TYPE);
+    return null;
+  }
+  while (sets.length < 2) sets.push(new MemberSet(keyspace));
+  return new ManyOperands(count, (key, cursor) => {
+    sets[cursor].open(database, call.arg(first + key), records[key]);
+    return sets[cursor];
+  });
+}
+
+function smallestFirst(sets: Operands<MemberSet>): Operands<MemberSet> {
   // `sort` takes longer than the intersection of two small sets.
-  if (sets.length === 2) return sets[0].length <= sets[1].length ? sets : [sets[1], sets[0]];
-  return [...sets].sort((a, b) => a.length - b.length);
+  if (sets.length === 2) return sets.at(0)!.length <= sets.at(1)!.length ? sets : [sets.at(1)!, sets.at(0)!];
+  return bySize(sets, 1);
 }
 
-function largestFirst(sets: readonly MemberSet[]): MemberSet[] {
-  return [...sets].sort((a, b) => b.length - a.length);
+function largestFirst(sets: Operands<MemberSet>): Operands<MemberSet> {
+  return bySize(sets, -1);
 }
 
-/** The first set, then the others, the largest first: a large set is more likely to have a member. */
-function likeliestFirst([first, ...others]: readonly MemberSet[]): MemberSet[] {
+/** The first set, then the others, of a few the largest first: a large set is more likely to have a member. */
+function likeliestFirst(sets: Operands<MemberSet>): Operands<MemberSet> {
+  if (sets.length > CURSORS_MAX) return sets;
+  const [first, ...others] = sets;
   return [first, ...largestFirst(others)];
 }
 
@@ -134,26 +151,26 @@ function likeliestFirst([first, ...others]: readonly MemberSet[]): MemberSet[] {
  * Moves to the next member of the first set that is in all others (`shared`) or in none of them; false after the
  * last one.
  */
-function nextWhere(sets: readonly MemberSet[], shared: boolean): boolean {
-  const [walked] = sets;
+function nextWhere(sets: Operands<MemberSet>, shared: boolean): boolean {
+  const walked = sets.at(0)!;
   search: while (walked.next()) {
-    for (let i = 1; i < sets.length; i++) if (sets[i].hasMemberOf(walked) !== shared) continue search;
+    for (let i = 1; i < sets.length; i++) if (sets.at(i)!.hasMemberOf(walked) !== shared) continue search;
     return true;
   }
   return false;
 }
 
 /** Replies the members of the first set that are in all others (`shared`) or in none of them. */
-function replyWhere(call: Call, sets: readonly MemberSet[], shared: boolean): void {
-  if (sets.length === 1) return replyAll(call, sets[0]);
+function replyWhere(call: Call, sets: Operands<MemberSet>, shared: boolean): void {
+  if (sets.length === 1) return replyAll(call, sets.at(0)!);
   const positions = positionsWhere(sets, shared);
   call.reply.set(positions.length);
-  sets[0].writeMembersAt(call.reply.out, positions);
+  sets.at(0)!.writeMembersAt(call.reply.out, positions);
 }
 
 /** Positions of the members of the first set that are in all others (`shared`) or in none of them. */
-function positionsWhere(sets: readonly MemberSet[], shared: boolean): number[] {
-  const [walked] = sets;
+function positionsWhere(sets: Operands<MemberSet>, shared: boolean): number[] {
+  const walked = sets.at(0)!;
   const batched = walked.positionsWhere(sets, shared);
   if (batched !== null) return batched;
   const positions: number[] = [];
@@ -167,11 +184,11 @@ function replyAll(call: Call, set: MemberSet): void {
 }
 
 /** Replies the members of the largest set, then those of each other set that no earlier set has. */
-function replyUnion(call: Call, sets: readonly MemberSet[]): void {
-  const ordered = largestFirst(sets);
+function replyUnion(call: Call, sets: Operands<MemberSet>): void {
+  const ordered = [...largestFirst(sets)];
   const positions = ordered.map((set, i) => (i === 0 ? [] : positionsWhere([set, ...ordered.slice(0, i)], false)));
-  call.reply.set(positions.reduce((count, { length }) => count + length, ordered[0].length));
-  ordered[0].writeMembers(call.reply.out);
+  call.reply.set(positions.reduce((count, { length }) => count + length, ordered.at(0)!.length));
+  ordered.at(0)!.writeMembers(call.reply.out);
   ordered.forEach((set, i) => set.writeMembersAt(call.reply.out, positions[i]));
 }
 
@@ -192,8 +209,10 @@ function addAll(result: MemberSet, set: MemberSet, positions: readonly number[])
  * Adds all members of all sets to `result`. The set that is added first determines the encoding; otherwise the
  * order is that of the arguments.
  */
-function unite(sets: readonly MemberSet[], result: MemberSet): void {
-  result.startAs(ENCODING_INTSET, Math.max(...sets.map(({ length }) => length)));
+function unite(sets: Operands<MemberSet>, result: MemberSet): void {
+  let largest = 0;
+  for (const { length } of sets) largest = Math.max(largest, length);
+  result.startAs(ENCODING_INTSET, largest);
   for (const set of isAllIntsets(sets) ? largestFirst(sets) : sets) {
     if (!result.exists && set.isIntset) {
       result.copyIntset(set);
@@ -203,8 +222,9 @@ function unite(sets: readonly MemberSet[], result: MemberSet): void {
   }
 }
 
-function isAllIntsets(sets: readonly MemberSet[]): boolean {
-  return sets.every((set) => set.isIntset || !set.exists);
+function isAllIntsets(sets: Operands<MemberSet>): boolean {
+  for (const set of sets) if (set.exists && !set.isIntset) return false;
+  return true;
 }
 
 /** Whether the key in argument `first` is repeated in a later argument; then the difference is empty. */
@@ -214,12 +234,12 @@ function isFirstKeyRepeated(call: Call, first: number): boolean {
 }
 
 /** Whether removing the members of all other sets is less work than looking up each member of the first set in them. */
-function isRemovingCheaper(sets: readonly MemberSet[]): boolean {
+function isRemovingCheaper(sets: Operands<MemberSet>): boolean {
   let lookups = 0;
   let removals = 0;
   for (const set of sets) {
     if (!set.exists) continue;
-    lookups += sets[0].length;
+    lookups += sets.at(0)!.length;
     removals += set.length;
   }
   // A lookup is cheaper than a removal, and lookups end early if sets share members.
@@ -227,9 +247,10 @@ function isRemovingCheaper(sets: readonly MemberSet[]): boolean {
 }
 
 /** Computes a difference by removing the members of the other sets from a copy of the first. */
-function subtract([first, ...others]: readonly MemberSet[], result: MemberSet): void {
-  unite([first], result);
-  for (const set of others) {
+function subtract(sets: Operands<MemberSet>, result: MemberSet): void {
+  unite([sets.at(0)!], result);
+  for (let i = 1; i < sets.length; i++) {
+    const set = sets.at(i)!;
     for (set.start(); result.exists && set.next();) result.delete(set.name(member));
   }
 }

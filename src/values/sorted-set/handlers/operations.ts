@@ -2,7 +2,7 @@
  * Unions, intersections and differences of sorted sets, which are replied, counted or stored. Members of plain sets
  * take part with the score 1.
  *
- * Each source has a cursor of its own. Results are built in a draft outside the JavaScript heap: they must be
+ * Many sources share cursors (set/operands.ts). Results are built in a draft outside the JavaScript heap: they must be
  * sorted before the first member can be replied, and complete before the destination is changed, because that may
  * be one of the sources. A draft uses the encoding for large sets from the start, because its members arrive in any
  * order. If the result is stored and small enough, it is packed at the end. All of this happens within one command,
@@ -15,6 +15,7 @@ import { Bytes, parseDouble } from '../../../base';
 import { LIMIT_NEGATIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
 import { replyName, type Handlers } from '../../../commands';
 import { TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
+import { bySize, CURSORS_MAX, ManyOperands, type Operands } from '../../set/operands';
 import { MemberSet } from '../../set/set';
 import type { sortedSet } from '../commands';
 import { SortedSet } from '../sorted-set';
@@ -33,7 +34,9 @@ const greatest: Aggregate = (score, other) => (other > score ? other : score);
 /** The arguments of a command that combines sets. */
 interface Combination {
   /** In the order of the arguments. */
-  readonly sources: Source[];
+  readonly sources: Operands<Source>;
+  /** The weight of each key; null if all are 1. */
+  weights: Float64Array | null;
   aggregate: Aggregate;
   withScores: boolean;
   /** The limit of ZINTERCARD; 0 for none. */
@@ -53,9 +56,6 @@ const COMBINED_AND_STORED: Options = { weights: true };
 
 type Make = (combination: Combination, result: SortedSet) => void;
 
-/** Number of cursors kept for later commands. */
-const CURSORS_KEPT = 16;
-
 export const sortedSetOperationHandlers = {
   ZDIFF: (call) => replyResult(call, DIFFERENCE, subtract),
   ZDIFFSTORE: (call) => storeResult(call, {}, subtract),
@@ -65,10 +65,11 @@ export const sortedSetOperationHandlers = {
     const combination = parse(call, 1, { limit: true });
     if (combination === null) return;
     const { limit } = combination;
-    const [smallest, ...others] = smallestFirst(combination.sources);
+    const ordered = smallestFirst(combination.sources);
+    const smallest = ordered.at(0)!;
     let found = 0;
     for (smallest.start(); (limit === 0 || found < limit) && smallest.next();) {
-      if (isInAll(smallest.name(member), others)) found++;
+      if (isInAllOthers(smallest.name(member), ordered)) found++;
     }
     call.reply.integer(found);
   },
@@ -83,9 +84,11 @@ const member = new Bytes();
 
 /** A set or sorted set that is combined with others. */
 class Source {
-  weight = 1;
-
-  constructor(private readonly set: MemberSet | SortedSet) {}
+  constructor(
+    private readonly set: MemberSet | SortedSet,
+    /** The number of its key in the command. */
+    readonly key: number,
+  ) {}
 
   get length(): number {
     return this.set.length;
@@ -119,11 +122,11 @@ class Source {
   }
 }
 
-function unite({ sources, aggregate }: Combination, result: SortedSet): void {
+function unite({ sources, aggregate, weights }: Combination, result: SortedSet): void {
   for (const source of smallestFirst(sources)) {
     for (source.start(); source.next();) {
       const name = source.name(member);
-      const score = orZero(source.score * source.weight);
+      const score = orZero(source.score * (weights?.[source.key] ?? 1));
       const known = result.scoreOf(name);
       const merged = Number.isNaN(known) ? score : aggregate(known, score);
       // `add` treats -0 and 0 as equal and would keep -0. Clients see the sign, and the sum of -0 and 0 is 0.
@@ -133,39 +136,42 @@ function unite({ sources, aggregate }: Combination, result: SortedSet): void {
   }
 }
 
-function intersect({ sources, aggregate }: Combination, result: SortedSet): void {
-  const [smallest, ...others] = smallestFirst(sources);
+function intersect({ sources, aggregate, weights }: Combination, result: SortedSet): void {
+  const ordered = smallestFirst(sources);
+  const smallest = ordered.at(0)!;
   search: for (smallest.start(); smallest.next();) {
     const name = smallest.name(member);
-    let score = orZero(smallest.score * smallest.weight);
-    for (const source of others) {
+    let score = orZero(smallest.score * (weights?.[smallest.key] ?? 1));
+    for (let i = 1; i < sources.length; i++) {
+      const source = ordered.at(i)!;
       const other = source.scoreOf(name);
       if (Number.isNaN(other)) continue search;
-      score = aggregate(score, other * source.weight);
+      score = aggregate(score, other * (weights?.[source.key] ?? 1));
     }
     result.add(score, name);
   }
 }
 
-function subtract({ sources: [first, ...others] }: Combination, result: SortedSet): void {
+function subtract({ sources }: Combination, result: SortedSet): void {
+  const first = sources.at(0)!;
   for (first.start(); first.next();) {
     const name = first.name(member);
-    if (!isInAny(name, others)) result.add(first.score, name);
+    if (!isInAnyOther(name, sources)) result.add(first.score, name);
   }
 }
 
-function isInAll(name: Bytes, sources: readonly Source[]): boolean {
-  for (const source of sources) if (!source.has(name)) return false;
+function isInAllOthers(name: Bytes, sources: Operands<Source>): boolean {
+  for (let i = 1; i < sources.length; i++) if (!sources.at(i)!.has(name)) return false;
   return true;
 }
 
-function isInAny(name: Bytes, sources: readonly Source[]): boolean {
-  for (const source of sources) if (source.has(name)) return true;
+function isInAnyOther(name: Bytes, sources: Operands<Source>): boolean {
+  for (let i = 1; i < sources.length; i++) if (sources.at(i)!.has(name)) return true;
   return false;
 }
 
-function smallestFirst(sources: readonly Source[]): Source[] {
-  return [...sources].sort((a, b) => a.length - b.length);
+function smallestFirst(sources: Operands<Source>): Operands<Source> {
+  return bySize(sources, 1);
 }
 
 function orZero(score: number): number {
@@ -210,7 +216,7 @@ function parse(call: Call, i: number, options: Options): Combination | null {
   }
   const sources = openAll(call, i + 1, count);
   if (sources === null) return null;
-  const combination: Combination = { sources, aggregate: sum, withScores: false, limit: 0 };
+  const combination: Combination = { sources, weights: null, aggregate: sum, withScores: false, limit: 0 };
   for (let at = i + 1 + count; at < call.argc;) {
     const taken = parseOption(call, at, options, combination);
     if (taken === 0) return null;
@@ -224,9 +230,10 @@ function parseOption(call: Call, i: number, options: Options, combination: Combi
   const { sources } = combination;
   const left = call.argc - i;
   if (options.weights === true && left > sources.length && call.is(i, 'weights')) {
-    for (const [index, source] of sources.entries()) {
-      source.weight = parseDouble(call.arg(i + 1 + index));
-      if (!Number.isNaN(source.weight)) continue;
+    const weights = (combination.weights = new Float64Array(sources.length));
+    for (let index = 0; index < weights.length; index++) {
+      weights[index] = parseDouble(call.arg(i + 1 + index));
+      if (!Number.isNaN(weights[index])) continue;
       call.reply.error(BAD_WEIGHT);
       return 0;
     }
@@ -259,10 +266,9 @@ function aggregateAt(call: Call, i: number): Aggregate | null {
 }
 
 /** Opens the sources under `count` keys, beginning with argument `first`; null after the error reply. */
-function openAll(call: Call, first: number, count: number): Source[] | null {
+function openAll(call: Call, first: number, count: number): Operands<Source> | null {
   const { sets, sortedSets, keyspace } = call;
-  if (sets.length > CURSORS_KEPT) sets.length = CURSORS_KEPT;
-  if (sortedSets.length > CURSORS_KEPT) sortedSets.length = CURSORS_KEPT;
+  const records = count > CURSORS_MAX ? new Uint32Array(count) : null;
   const sources: Source[] = [];
   let setCount = 0;
   for (let i = first; i < first + count; i++) {
@@ -272,14 +278,30 @@ function openAll(call: Call, first: number, count: number): Source[] | null {
       call.reply.error(WRONG_TYPE);
       return null;
     }
+    if (records !== null) {
+      records[i - first] = record;
+      continue;
+    }
     const collection =
       type === TYPE_SET
         ? (sets[setCount++] ??= new MemberSet(keyspace))
         : (sortedSets[sources.length - setCount] ??= new SortedSet(keyspace));
     collection.open(call.database, call.arg(i), record);
-    sources.push(new Source(collection));
+    sources.push(new Source(collection, i - first));
   }
-  return sources;
+  return records === null ? sources : manySources(call, first, records);
+}
+
+function manySources(call: Call, first: number, records: Uint32Array): Operands<Source> {
+  const { database, keyspace, sets, sortedSets } = call;
+  while (sets.length < 2) sets.push(new MemberSet(keyspace));
+  while (sortedSets.length < 2) sortedSets.push(new SortedSet(keyspace));
+  return new ManyOperands(records.length, (key, cursor) => {
+    const record = records[key];
+    const collection = record !== 0 && keyspace.records.type(record) === TYPE_SET ? sets[cursor] : sortedSets[cursor];
+    collection.open(database, call.arg(first + key), record);
+    return new Source(collection, key);
+  });
 }
 
 function noInputKey(name: string): string {
