@@ -24,7 +24,7 @@ const TAG = '{10}';
 /** No further start begins after this time. */
 const BUDGET_MS = 190_000;
 /** Code that runs once per turn of the event loop is optimized only after thousands of turns, so few clients make many. */
-const WARM_UP = { clients: 4, batches: 12_000 };
+const WARM_UP = { firstBatches: 400, clients: 4, batches: 24_000 };
 /** These rounds are not counted, because V8 still compiles. */
 const WARM_UPS = 30;
 /** Rounds are short and many, so that most of them are not disturbed. */
@@ -136,6 +136,9 @@ async function measureStart(roots: readonly string[]): Promise<Sample[]> {
       proxied: await Promise.all(sides.map(({ proxy }) => Lockstep.open(proxy.port, 'key', pipeline))),
     })),
   );
+  const loads = cases.flatMap(({ direct, proxied }) => [...direct, ...proxied]);
+  // V8 must have seen each load before it optimizes, or it starts over within the rounds.
+  for (const load of loads) await load.send(WARM_UP.firstBatches);
   await Promise.all(sides.map(warmUp));
   const measured = sides.flatMap(({ servers, proxy }) => [...servers, proxy]);
   await onOneCore(
@@ -153,7 +156,7 @@ async function measureStart(roots: readonly string[]): Promise<Sample[]> {
       }
     },
   );
-  for (const load of cases.flatMap(({ direct, proxied }) => [...direct, ...proxied])) load.close();
+  for (const load of loads) load.close();
   await Promise.all([...measured, ...sides.map(({ config }) => config)].map((each) => each.kill()));
   return samples;
 }

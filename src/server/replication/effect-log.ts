@@ -14,9 +14,10 @@
 import { copyBytes, widen, wordsOf } from '../../base';
 
 const HEAD_BYTES = 18;
+const FIRST_BYTES = 8192;
 export const RECORD_REPLY_BYTES_MAX = 0xffff;
 /** At least so many bytes of the newest records are kept. */
-const KEPT_BYTES = 512 * 1024;
+const KEPT_BYTES = 128 * 1024;
 const CONNECTIONS_MAX = 64 * 1024;
 
 /** The commands from `first` up to, and not including, `end`. The replies are empty if they are not known. */
@@ -27,7 +28,8 @@ export interface Effect {
 }
 
 export class Records {
-  bytes: Uint8Array = widen(new Uint8Array(64));
+  /** It is a Buffer like those of connections, so that the code that copies between them sees one kind of array. */
+  bytes: Uint8Array = widen(Buffer.alloc(FIRST_BYTES));
   length = 0;
   private words = wordsOf(this.bytes)!;
 
@@ -84,7 +86,7 @@ export class Records {
   private reserve(count: number): void {
     const { bytes, length } = this;
     if (length + count <= bytes.length) return;
-    this.bytes = widen(new Uint8Array(2 * (length + count)));
+    this.bytes = widen(Buffer.alloc(2 * (length + count)));
     this.words = wordsOf(this.bytes)!;
     this.bytes.set(bytes);
   }

@@ -106,7 +106,8 @@ export class Numbering {
 
   /** Adds a record without commands, from which on a log knows this connection. */
   announce(): void {
-    this.term.pending.add(this.connection, this.finished, 0, EMPTY_BUFFER, 0, 0);
+    const { pending } = this.term;
+    pending.add(this.connection, this.finished, 0, pending.bytes, 0, 0);
   }
 
   /** A blocked command has its effect when it runs again. */
@@ -165,7 +166,7 @@ export class Marks {
     if (own === null || own.openRuns > 0 || !this.feeds.isMasterStream) return 0;
     const { bytes, length } = own.pending;
     if (this.mark.length < FRAME_BYTES_MAX + length) {
-      this.mark = widen(new Uint8Array(FRAME_BYTES_MAX + bytes.length));
+      this.mark = widen(Buffer.alloc(FRAME_BYTES_MAX + bytes.length));
       this.mark.set(PING);
     }
     const { mark } = this;
