@@ -32,6 +32,7 @@ export class Process<Node extends RealNode = RealNode> {
   aheadMs = 0;
   /** The runs that have ended, with the memory that they had then. */
   readonly ended: { readonly node: Node; readonly ending: Ending; readonly atMs: number }[] = [];
+  private readonly pauses: { readonly fromMs: number; readonly toMs: number }[] = [];
   private readonly clockRate: number;
 
   constructor(
@@ -93,6 +94,18 @@ export class Process<Node extends RealNode = RealNode> {
     this.host.kill(kind);
     this.disk = this.disk.crash(random, kind);
     if (ending === 'disk') this.loseDisk();
+  }
+
+  pause(durationMs: number): void {
+    const { nowMs } = this.cluster.time;
+    this.pauses.push({ fromMs: nowMs, toMs: nowMs + durationMs });
+    this.machine.pause(durationMs);
+  }
+
+  /** The time between two moments without the pauses, in which the process could not sync its files. */
+  awakeMs(fromMs: number, toMs: number): number {
+    const overlaps = this.pauses.map((each) => Math.max(0, Math.min(toMs, each.toMs) - Math.max(fromMs, each.fromMs)));
+    return overlaps.reduce((leftMs, pausedMs) => leftMs - pausedMs, toMs - fromMs);
   }
 
   /** Sends SIGTERM. */

@@ -80,7 +80,7 @@ export const FAULTS = {
       else availability.harm(victim);
       // Half of the pauses begin between the commands of a turn and their replies.
       if (cluster.random.below(2) === 0) victim.machine.freezeNextTurnMs = forMs;
-      else victim.machine.pause(forMs);
+      else victim.pause(forMs);
       scene.atEnd(() => undefined);
       scene.expectFailover('down-after-ms');
     },
@@ -248,7 +248,7 @@ function misconfigure(scene: Scene): void {
 
 function stall(scene: Scene, victim: Process, durationMs: number): void {
   scene.availability.delay(victim, durationMs);
-  victim.machine.pause(durationMs);
+  victim.pause(durationMs);
   scene.atEnd(() => undefined);
 }
 
@@ -258,7 +258,7 @@ function starve(scene: Scene, victims: readonly Process[]): void {
     scene.availability.delay(victim, scene.forMs);
     scene.repeat(() => {
       const stallMs = random.fraction() ** 2 * STALL_SHARE_MAX * state.settings['down-after-ms'];
-      if (victim.machine.isWell) victim.machine.pause(stallMs);
+      if (victim.machine.isWell) victim.pause(stallMs);
       return stallMs + 5 + random.below(30);
     });
   }

@@ -130,7 +130,7 @@ export class Takeovers {
     if (keepers.includes(next)) return 'durability';
     // A loss of power may have taken the last writes of the new master. Then only the choice of it is judged.
     const end = next.ended.at(-1);
-    const wasUnsynced = end?.ending === 'power' && Math.abs(end.atMs - write.settledMs) < UNSYNCED_MS_MAX;
+    const wasUnsynced = end?.ending === 'power' && Math.abs(next.awakeMs(write.settledMs, end.atMs)) < UNSYNCED_MS_MAX;
     if (write.settledMs < Infinity && (!wasUnsynced || keepers.includes(former))) return 'F4';
     const isBetter = (server: Server): boolean =>
       server !== former &&
@@ -145,13 +145,14 @@ function runsOf(server: Server): Run[] {
 }
 
 /** Whether a server that once had a write must still have it, in memory or on its disk. */
-function mustKeep({ ended, layout, machine, node }: Server, write: Write, has: (node: DataNode) => boolean): boolean {
+function mustKeep(server: Server, write: Write, has: (node: DataNode) => boolean): boolean {
+  const { ended, layout, machine, node } = server;
   if (machine.isUp && has(node)) return true;
   const lastHolder = ended.map((run) => has(run.node)).lastIndexOf(true);
   return ended.slice(lastHolder).every(({ atMs, ending }) => {
     if (ending === 'disk' || layout.files === 'none') return false;
     if (ending === 'exit' || layout.files === 'always' || write.arrival === 'move') return true;
     if (layout.files === 'rdb') return write.settledMs <= atMs;
-    return ending === 'process' || write.settledMs + UNSYNCED_MS_MAX <= atMs;
+    return ending === 'process' || server.awakeMs(write.settledMs, atMs) >= UNSYNCED_MS_MAX;
   });
 }
