@@ -18,5 +18,6 @@ if (isMainThread) {
       process.kill(process.pid, 'SIGKILL');
     }
   });
-  process.stdin.resume();
+  // The pipe must not keep a daemon running whose start has failed.
+  process.stdin.resume().unref();
 }

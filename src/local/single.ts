@@ -24,6 +24,8 @@ const STOP_WITHIN_MS = 1500;
 const POLL_MS = 25;
 const ZONES = ['a', 'b', 'c'];
 const PEER_PORT_DISTANCE = 10_000;
+/** From here on Linux gives ports to outgoing connections, so a port that was free may be taken a moment later. */
+const FIRST_EPHEMERAL_PORT = 32_768;
 const SERVER_ARGS = ['--save', '', '--appendonly', 'yes', '--repl-diskless-sync-delay', '0'];
 
 const options = readOptions();
@@ -48,11 +50,8 @@ async function planConfigs(): Promise<Plan[]> {
   const peerPorts: number[] = [];
   for (let i = 0; i < howMany; i++) {
     ports.push(await processes.freePort(options['config-port']));
-    peerPorts.push(
-      await processes.freePort(
-        ports[i] + (ports[i] < 5 * PEER_PORT_DISTANCE ? PEER_PORT_DISTANCE : -PEER_PORT_DISTANCE),
-      ),
-    );
+    const above = ports[i] + PEER_PORT_DISTANCE;
+    peerPorts.push(await processes.freePort(above < FIRST_EPHEMERAL_PORT ? above : ports[i] - PEER_PORT_DISTANCE));
   }
   const peers = howMany === 1 ? [] : ['--peers', ...peerPorts.map((port, i) => `${i + 1}@${HOST}:${port}`)];
   return ports.map((port, i) => ({

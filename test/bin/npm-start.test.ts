@@ -4,7 +4,10 @@
 import { execSync } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { Client } from '../../src/net';
 import { build, connectTo, Daemon, endAll, freePort, ROOT } from './daemon';
@@ -111,6 +114,22 @@ test('names the program on a port that is in use, and leaves no process behind a
   expect(processes.map(isAlive)).toEqual([true, true, true, true]);
   await cluster.kill('SIGKILL');
   await vi.waitFor(() => expect(processes.filter(isAlive)).toEqual([]), PATIENCE);
+});
+
+test('a daemon that cannot start ends, although its pipe to the parent is open', async () => {
+  const port = await freePort();
+  const other = createServer().listen(port, '127.0.0.1');
+  const directory = mkdtempSync(join(tmpdir(), 'slotcache-'));
+  const folder = mkdtempSync(join(directory, 'config-'));
+  await once(other, 'listening');
+  const program = ['--import', './dist/bin/cluster/end-with-parent.js', 'dist/bin/cache-config.js'];
+  const daemon = spawn(process.execPath, [...program, '--port', String(port), '--dir', folder], { cwd: ROOT });
+  onTestFinished(() => {
+    daemon.kill('SIGKILL');
+    other.close();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  await vi.waitFor(() => expect(daemon.exitCode).toBe(1), PATIENCE);
 });
 
 test('ends during its start on Ctrl-C, also if that comes twice', async () => {
