@@ -97,7 +97,9 @@ export class SimulatedSocket {
         this.network.messagesCut++;
         // A machine that is off loses its connections. Resending ends when this socket is closed.
         if (!this.isClosed || this.remote.isPowered) this.lastAtMs = Math.max(this.lastAtMs, time.nowMs + RESEND_MS);
-        if (!this.isClosed) time.after(RESEND_MS, attempt);
+        // The end of the stream is lost then. It must not arrive later in place of a reset.
+        if (this.isClosed) this.inTransit.pop();
+        else time.after(RESEND_MS, attempt);
         return;
       }
       this.inTransit.shift()!();
