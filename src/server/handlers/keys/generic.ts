@@ -29,7 +29,7 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
   ...sortHandlers,
   ...waitingHandlers,
   MIGRATE: migrate,
-  'RESTORE-ASKING': dumpHandlers.RESTORE,
+  'RESTORE-ASKING': (call) => dumpHandlers.RESTORE(call),
 
   COPY(call) {
     let target = call.database;
