@@ -9,15 +9,15 @@
  * or copies may have been lost on either side, a new full copy begins. Both sides are followed all the time, so that a
  * switch needs no new connection.
  */
-import { CacheError, pause } from '../base';
-import { addressText } from '../net';
+import { pause } from '../base';
 import { ClusterView, isExternalPrimary, spread, type DualWrite } from '../slots';
 import type { MirrorReport } from '../views';
+import { checkSides } from './check';
 import { Comparison, NO_VERIFICATION, Verifier } from './comparison';
 import { Copier, copyFunctions } from './copier';
 import type { MirrorNode } from './mirror-node';
 import type { MirroredServer } from './servers/mirrored-server';
-import { allEnded, databasesIn } from './servers/server-client';
+import { allEnded } from './servers/server-client';
 import { Side } from './servers/side';
 
 /** The text of a problem comes from a server, and config servers refuse long requests. */
@@ -227,26 +227,5 @@ export class Mirror {
     await allEnded(secondary.servers.map((server) => server.refresh()));
     this.problem = '';
     this.drainedVersion = version;
-  }
-}
-
-/** Rejects if a dual write must not begin. A wrong address or direction would otherwise delete data. */
-async function checkSides({ dualWrite, external, node, own, secondary }: Mirror): Promise<void> {
-  const [{ client }] = external.servers;
-  const info = await client.info();
-  const ownInfos = await allEnded(own.servers.map((server) => server.client.info()));
-  const ownRuns = [...ownInfos.map((each) => each.get('run_id')), ...(await node.proxyRunIds())];
-  if (ownRuns.includes(info.get('run_id'))) throw client.failure('it belongs to this cluster');
-  if (info.get('role') === 'slave') throw client.failure('it is a replica');
-  if (info.get('cluster_enabled') === '1' && info.get('slotcache_role') !== 'proxy')
-    throw client.failure('it is a node of a Redis Cluster, and has only some of the keys');
-  await client.ask('DUMP', '__slotcache:check');
-  const hasKeys = (secondary === own ? ownInfos : [info]).some((each) => databasesIn(each).length > 0);
-  if (hasKeys && !dualWrite.isForced) {
-    const target = secondary === own ? 'this cluster' : addressText(dualWrite);
-    throw new CacheError(
-      'REPLY',
-      `${target} has keys, which would be replaced by those of the source; FORCE does it anyway`,
-    );
   }
 }

@@ -4,10 +4,10 @@
 import type { Member } from '../../slots';
 import { credentialsOf } from '../../views';
 import type { Mirror } from '../mirror';
-import { ReplicationFeed } from './replication-feed';
+import { ReplicationFeed } from '../feeds/replication-feed';
 import { databasesIn, ServerClient } from './server-client';
 import type { Side } from './side';
-import { TrackingFeed } from './tracking-feed';
+import { TrackingFeed } from '../feeds/tracking-feed';
 
 /**
  * Reports the keys that change at a server. If it may have missed some, it calls `copyAll` before it is connected

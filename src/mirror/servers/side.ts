@@ -8,7 +8,7 @@ import { databaseOf, keyOf, type KeyName } from '../key-name';
 import type { Mirror } from '../mirror';
 import { MirroredServer } from './mirrored-server';
 import { allEnded, type CommandWords, type Outcome, type ServerClient } from './server-client';
-import { TrackingFeed } from './tracking-feed';
+import { TrackingFeed } from '../feeds/tracking-feed';
 
 export class Side {
   servers: readonly MirroredServer[] = [];

@@ -7,8 +7,8 @@
  */
 import type { Reply } from '../../resp';
 import { keyNameOf } from '../key-name';
-import type { ChangeFeed, MirroredServer } from './mirrored-server';
-import { ServerClient } from './server-client';
+import type { ChangeFeed, MirroredServer } from '../servers/mirrored-server';
+import { ServerClient } from '../servers/server-client';
 
 export class TrackingFeed implements ChangeFeed {
   isConnected = false;

@@ -20,7 +20,7 @@ import { networkOf } from '../../net';
 import { ANNOUNCED_VERSION, MasterLink, STREAM_LIMITS, type Introduction, type LinkUser } from '../../replication';
 import { COMMAND, CommandParser, NEED_MORE } from '../../resp';
 import { keyNameOf } from '../key-name';
-import type { ChangeFeed, MirroredServer } from './mirrored-server';
+import type { ChangeFeed, MirroredServer } from '../servers/mirrored-server';
 
 const TICK_MS = 100;
 const SILENT_SECONDS_MAX = 60;
