@@ -16,11 +16,37 @@ export type DualWriteMode = (typeof DUAL_WRITE_MODES)[number];
  */
 export const DUAL_WRITE_PHASES = ['starting', 'running', 'switching', 'forcing', 'stopping'] as const;
 
-export interface DualWrite {
-  /** Random; the same from start to stop. */
-  readonly id: string;
+/** The ways in which a mirror learns of changes, best first. `none` is a plain copy, and is used only on request. */
+export const FEEDS = ['replication', 'tracking', 'notifications', 'none'] as const;
+export type FeedName = (typeof FEEDS)[number];
+
+/** The kinds of external server that have more than one address. */
+export const EXTERNAL_KINDS = ['sentinel', 'cluster'] as const;
+
+/** Where an external server is. */
+export interface ExternalTarget {
+  /** Host and port are those that the user gave. */
   readonly host: string;
   readonly port: number;
+  /** It is absent if that address has all keys. */
+  readonly kind?: (typeof EXTERNAL_KINDS)[number];
+  /** The name of the master at its Sentinels. */
+  readonly masterName?: string;
+  /** Further Sentinels or nodes, as host:port. They are asked for the masters if the first address is lost. */
+  readonly seeds?: readonly string[];
+}
+
+export interface DualWrite extends ExternalTarget {
+  /** Random; the same from start to stop. */
+  readonly id: string;
+  /** The feed that the user has chosen for the external server. Without it, the first that works is used. */
+  readonly feed?: FeedName;
+  /** Whether keys of types that the other side lacks are left out. */
+  readonly skipsUnknownKeys?: boolean;
+  /** User, password and TLS for the external server, sealed (external/access.ts). Without it, settings give them. */
+  readonly access?: string;
+  /** Whether TLS checks the name of the external server. An upgrade must not stop a dual write that began without. */
+  readonly checksName?: boolean;
   /** The part that the external server has in the move. */
   readonly external: 'source' | 'target';
   /** Whether the target may have keys at the start. They are replaced. */

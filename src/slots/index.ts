@@ -40,4 +40,8 @@ export {
   routesOutside,
   type DualWrite,
   type DualWriteMode,
+  EXTERNAL_KINDS,
+  FEEDS,
+  type ExternalTarget,
+  type FeedName,
 } from './dual-write';

@@ -8,7 +8,7 @@
  */
 import { COMMON_ENTRIES_MAX, COMMON_KINDS, type CommonEntry } from './common';
 import { CROSS_SLOT_USES, DATABASE_MODES, type DatabaseEntry, type DatabaseMode } from './databases';
-import { DUAL_WRITE_MODES, DUAL_WRITE_PHASES, type DualWrite } from './dual-write';
+import { DUAL_WRITE_MODES, DUAL_WRITE_PHASES, EXTERNAL_KINDS, FEEDS, type DualWrite } from './dual-write';
 import type { Departure, Leftovers, SlotMove } from './moves';
 import { parseSlots, slotsText } from './slot-list';
 import { SLOT_COUNT } from './slot-of';
@@ -167,6 +167,13 @@ function readDualWrite(fields: Record<string, unknown>): DualWrite {
     epoch: number(fields['epoch'], 'dualWrite.epoch'),
     verification: number(fields['verification'], 'dualWrite.verification'),
     version: number(fields['version'], 'dualWrite.version'),
+    ...('kind' in fields && { kind: word('kind', EXTERNAL_KINDS) }),
+    ...('masterName' in fields && { masterName: text(fields['masterName'], 'dualWrite.masterName') }),
+    ...('seeds' in fields && { seeds: texts(fields['seeds'], 'dualWrite.seeds') }),
+    ...('feed' in fields && { feed: word('feed', FEEDS) }),
+    ...('skipsUnknownKeys' in fields && { skipsUnknownKeys: word('skipsUnknownKeys', [true, false]) }),
+    ...('access' in fields && { access: text(fields['access'], 'dualWrite.access') }),
+    ...('checksName' in fields && { checksName: word('checksName', [true, false]) }),
   };
 }
 

@@ -36,6 +36,7 @@ export {
   type ExportReport,
   type LeftoversReport,
   type MirrorReport,
+  reachableReport,
   type Verification,
 } from './reports';
 export {

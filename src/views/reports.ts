@@ -1,6 +1,7 @@
 /**
  * What data nodes, proxies and mirrors tell the config servers besides the renewal of a lease. Reports are JSON.
  */
+import type { DualWrite, ExternalTarget } from '../slots';
 
 /** While its view has a move, a proxy says in each renewal that it can hold slots back. Older proxies do not. */
 export const HOLDS_SLOTS = 'holds-slots';
@@ -85,9 +86,20 @@ export interface MirrorReport {
   readonly failed: number;
   readonly dropped: number;
   readonly verification: Verification;
+  /** The number of keys at the primary. Older mirrors report none of the last three fields. */
+  readonly total?: number;
+  /** The keys that are left out because the secondary lacks their type, counted by that type. */
+  readonly skipped?: Readonly<Record<string, number>>;
+  /** What the external server has turned out to be. */
+  readonly topology?: Omit<ExternalTarget, 'host' | 'port'>;
 }
 
 export const MIRROR_STATES = ['checking', 'checked', 'refused', 'connecting', 'copying', 'following'] as const;
 
 /** The report of a proxy whose connection to the external server works. Any other text is the reason why not. */
 export const EXTERNAL_REACHABLE = 'reachable';
+
+/** The same for this dual write. An older proxy ignores some of its fields, so its report must not count then. */
+export function reachableReport({ access, kind }: DualWrite): string {
+  return access === undefined && kind === undefined ? EXTERNAL_REACHABLE : `${EXTERNAL_REACHABLE} ${kind ?? 'single'}`;
+}
