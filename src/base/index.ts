@@ -75,3 +75,5 @@ export { appendTo, groupBy, sum } from './lists';
 export { removeFileLater, replaceFile, replaceFileLater, type Saved } from './replace-file';
 export { DAY_MS, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS } from './units';
 export { nextTurn, pause, sleep, within } from './wait';
+export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
+export { NameMap, NameSet } from './name-map';
