@@ -64,6 +64,11 @@ export class MirroredServer {
     await this.feed.open();
   }
 
+  /** Whether a key that was found at this server belongs to the data of its side. */
+  holds(database: number, key: Uint8Array): boolean {
+    return this.side.ownerOf(database, key) === this;
+  }
+
   /** The server has refused PSYNC. */
   useTracking(): void {
     this.feed.close();

@@ -20,6 +20,7 @@ export type InfoFields = ReadonlyMap<string, string>;
 export class ServerClient {
   /** The server's clock minus ours. */
   clockOffsetMs = 0;
+  knowsClock = false;
   private client: Client | null = null;
   private database = 0;
   private isClosed = false;
@@ -133,6 +134,7 @@ export class ServerClient {
     ]);
     const time = outcomes.at(-1);
     const serverMs = Array.isArray(time) ? Number(time[0]) * 1000 + Number(time[1]) / 1000 : NaN;
+    this.knowsClock = !Number.isNaN(serverMs);
     this.clockOffsetMs = Math.round(serverMs - this.node.world.clock.wallMs()) || 0;
   }
 }
