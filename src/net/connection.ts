@@ -53,6 +53,8 @@ export interface ConnectionHandler {
 /** Where to listen or connect. */
 export type Address = { readonly host: string; readonly port: number } | { readonly path: string };
 
+export type TcpAddress = Extract<Address, { readonly host: string }>;
+
 export interface Listener {
   /** The transport, as INFO names it. */
   readonly kind: 'tcp' | 'unix' | 'tls';

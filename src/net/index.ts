@@ -7,6 +7,7 @@ export {
   type Connection,
   type ConnectionHandler,
   type Listener,
+  type TcpAddress,
 } from './connection';
 export { Listeners } from './listeners';
 export { clientSettings, listenerSettings, protocolLimitsOf, REDIS_VERSION } from './listener-settings';
@@ -17,7 +18,8 @@ export { connect, listen, networkOf, systemNetwork, type Network } from './trans
 export { makeBatchThreads } from './native/addon';
 export { currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, TlsGate } from './tls';
-export { clientTls, clientTlsOptions, serverTls, type TlsContext } from './tls-context';
+export { clientTls, clientTlsOptions, externalTls, serverTls, type TlsContext } from './tls-context';
+export { readCertificates } from './tls-files';
 export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';

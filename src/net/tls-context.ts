@@ -5,10 +5,20 @@
  * As in Redis, a certificate is valid if an authority of `tls-ca-cert-file` or `tls-ca-cert-dir` has
  * signed it. The chain is checked, but the name in the certificate is not compared with the host,
  * because the addresses of nodes change. Therefore use authorities of your own that sign only
- * certificates of nodes and clients. Node's built-in authorities are never trusted.
+ * certificates of nodes and clients. Node's built-in authorities are not trusted.
+ *
+ * The external server of a dual write is the exception: its authority may sign for anyone, so its name is checked.
  */
 import { constants } from 'node:crypto';
-import { createSecureContext, type SecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
+import { isIP } from 'node:net';
+import tls, {
+  checkServerIdentity,
+  type ConnectionOptions,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  type TlsOptions,
+} from 'node:tls';
 import { CacheError, type Settings } from '../base';
 import type { Connection, ConnectionHandler } from './connection';
 import {
@@ -26,6 +36,8 @@ import { tlsSettings, type TlsSettings } from './tls-settings';
 /** The context of outgoing connections; one serves any number of them. */
 export interface TlsContext {
   readonly secureContext: SecureContext;
+  /** Returns the options that send and check the name for a host. Without it, no name is used. @internal */
+  readonly naming?: (host: string) => Pick<ConnectionOptions, 'servername' | 'checkServerIdentity'>;
 }
 
 /** The options that the native transport applies too. A new one must also be added to native/tls-addon.ts. */
@@ -51,6 +63,7 @@ export interface TlsGateEvents {
   fellBack?(reason: string): void;
 }
 
+const SHOWN_NAMES_CHARS_MAX = 100;
 const SERVER_IDENTITY = { cert: 'tls-cert-file', key: 'tls-key-file', pass: 'tls-key-file-pass' } as const;
 const CLIENT_IDENTITY = {
   cert: 'tls-client-cert-file',
@@ -96,11 +109,47 @@ export function clientTls(settings: TlsSettings): TlsContext {
 
 /** The options of {@link clientTls} as plain data, which can be sent to another thread. */
 export function clientTlsOptions(settings: TlsSettings): SecureContextOptions {
-  const names = settings['tls-client-cert-file'] === '' ? SERVER_IDENTITY : CLIENT_IDENTITY;
-  const identity = settings[names.cert] === '' ? {} : readIdentity(names, settings);
+  const identity = clientIdentityOf(settings);
   const ca = authoritiesOf(settings);
   if (ca === null) throw missingAuthorities('connections to other nodes are under TLS');
   return checked({ ...identity, ...commonOptions(settings), ca });
+}
+
+/**
+ * Builds the context for a server of somebody else, which is known by `name`. A cluster or a Sentinel names further hosts,
+ * often by their IP addresses. Such a host may have a certificate for `name`, or for itself unless `isOnlyName` is set.
+ * @param authorities PEM; null for Node's built-in ones and those of the settings
+ * @throws CacheError BAD_SETTING
+ */
+export function externalTls(
+  settings: TlsSettings,
+  authorities: string | null,
+  name: string,
+  isOnlyName: boolean,
+): TlsContext {
+  const ca = authorities ?? authoritiesOf(settings)?.concat(tls.rootCertificates);
+  const options = { ...clientIdentityOf(settings), ...commonOptions(settings) };
+  return {
+    secureContext: createSecureContext({ ...checked(options), ...(ca !== undefined && { ca }) }),
+    naming: (host) => namingOf(isOnlyName ? [name] : [...new Set([host, name])]),
+  };
+}
+
+function namingOf(names: readonly string[]): ReturnType<NonNullable<TlsContext['naming']>> {
+  return {
+    // TLS does not allow an IP address here.
+    servername: names.find((name) => isIP(name) === 0) ?? '',
+    checkServerIdentity(_, certificate) {
+      if (names.some((name) => checkServerIdentity(name, certificate) === undefined)) return undefined;
+      const owner = String(certificate.subjectaltname ?? certificate.subject?.CN).slice(0, SHOWN_NAMES_CHARS_MAX);
+      return new Error(`its certificate is for ${owner.replace(/[^ -~]/g, '?')}, not for ${names.join(' or ')}`);
+    },
+  };
+}
+
+function clientIdentityOf(settings: TlsSettings): Partial<Identity> {
+  const names = settings['tls-client-cert-file'] === '' ? SERVER_IDENTITY : CLIENT_IDENTITY;
+  return settings[names.cert] === '' ? {} : readIdentity(names, settings);
 }
 
 /**

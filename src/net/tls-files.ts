@@ -143,7 +143,8 @@ function areKnown(ciphers: string): boolean {
   return faultOf({ ciphers }) === null;
 }
 
-function readCertificates(setting: string, path: string): string {
+/** @throws CacheError BAD_SETTING */
+export function readCertificates(setting: string, path: string): string {
   const text = readText(setting, path);
   const blocks = text.match(CERTIFICATE);
   if (blocks === null) throw fault(setting, path, 'no certificate in it');

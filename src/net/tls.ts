@@ -171,6 +171,7 @@ export function connectUnderTls(
     secureContext: context.secureContext,
     rejectUnauthorized: true,
     checkServerIdentity: () => undefined,
+    ...('host' in address && context.naming?.(address.host)),
     onread: {
       buffer: readBuffer,
       callback: (count, buffer) => {

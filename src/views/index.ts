@@ -46,6 +46,7 @@ export {
   guardConfigServers,
   isAddress,
   checkAddresses,
+  loginWith,
   serverAccessSettings,
   type ServerCredentials,
 } from './settings';

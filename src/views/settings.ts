@@ -69,6 +69,12 @@ export function serverAccessSettings() {
     }),
     'dualwrite-password': text('', { sensitive: true, does: 'Password for the external server of a dual write.' }),
     'tls-dualwrite': yesNo(false, { does: 'Speaks TLS with the external server of a dual write.' }),
+    'tls-dualwrite-ca-cert-file': text('', {
+      does: "File of the authorities that are trusted for the external server alone, PEM; empty for Node's and this daemon's.",
+    }),
+    'tls-dualwrite-name': text('', {
+      does: 'Name that the certificate of the external server must have; empty for its host.',
+    }),
   };
 }
 
@@ -82,11 +88,19 @@ export interface ServerCredentials {
 
 /** The password of the cluster is never sent to an external server. */
 export function credentialsOf(
-  values: SettingsValues<ReturnType<typeof serverAccessSettings>>,
+  values: Omit<SettingsValues<ReturnType<typeof serverAccessSettings>>, `tls-dualwrite-${string}`>,
   isExternal: boolean,
 ): ServerCredentials {
   const prefix = isExternal ? 'dualwrite' : 'server';
   const [user, password] = [values[`${prefix}-username`], values[`${prefix}-password`]];
-  const login = password === '' ? [] : [user === '' ? ['AUTH', password] : ['AUTH', user, password]];
-  return { user, password, login, usesTls: values[isExternal ? 'tls-dualwrite' : 'tls-servers'] };
+  return {
+    user,
+    password,
+    login: loginWith(user, password),
+    usesTls: values[isExternal ? 'tls-dualwrite' : 'tls-servers'],
+  };
+}
+
+export function loginWith(user: string, password: string): ServerCredentials['login'] {
+  return password === '' ? [] : [user === '' ? ['AUTH', password] : ['AUTH', user, password]];
 }

@@ -10,7 +10,7 @@ export class InstalledPeer {
   readonly cli: string;
   /** The version of Redis whose features it has, as far as the tests depend on them. */
   readonly level: number;
-  private readonly server: string;
+  readonly server: string;
 
   constructor(
     directory: string,

@@ -18,7 +18,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['storage', 'net', 'commands'],
   ['values'],
   ['replication', 'acl', 'sessions', 'views', 'analysis'],
-  ['call'],
+  ['call', 'external'],
   ['handlers of values'],
   ['server', 'proxy', 'config', 'mirror', 'agent'],
   ['admin', 'sim', 'testing'],
