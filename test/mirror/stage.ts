@@ -30,6 +30,16 @@ export function startMirror(given: Settings) {
   return run(new MirrorNode(realWorld(), settings));
 }
 
+/** Returns a cachectl that resolves with the exit code and all output. */
+export function ctlOf(servers: string) {
+  return async (line: string): Promise<string> => {
+    let text = '';
+    const add = (part: string): void => void (text += part);
+    const code = await runProgram(['--servers', servers, ...line.split(' ')], { out: add, err: add });
+    return `${code} ${text.trim()}`;
+  };
+}
+
 /** A config server, and cachectl for it. */
 export async function startControl(given: { proxy?: Settings; isPatient?: boolean } = {}) {
   const [ofConfig, configPort] = [configSettings(), await freePort()];
@@ -37,13 +47,7 @@ export async function startControl(given: { proxy?: Settings; isPatient?: boolea
   const config = await run(new ConfigNode(realWorld(), ofConfig));
   const follows = { 'config-servers': addressOf({ port: configPort }) };
 
-  /** Resolves with the exit code and all output. */
-  async function ctl(line: string): Promise<string> {
-    let text = '';
-    const add = (part: string): void => void (text += part);
-    const code = await runProgram(['--servers', follows['config-servers'], ...line.split(' ')], { out: add, err: add });
-    return `${code} ${text.trim()}`;
-  }
+  const ctl = ctlOf(follows['config-servers']);
   const must = async (line: string) => expect(await ctl(line)).toMatch(/^0 /);
 
   async function startProxy() {
