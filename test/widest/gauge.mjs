@@ -1,0 +1,44 @@
+/**
+ * Is loaded into a daemon with `--import gauge.mjs?port=N`, and tells each connection to that port two sums: the CPU time
+ * of the main thread, and the bytes that have reached the old generation or were allocated as large objects.
+ * The figures of INFO would not do: they include the threads of the compiler, and forget what has been collected.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { GCProfiler, getHeapSpaceStatistics } from 'node:v8';
+import { isMainThread } from 'node:worker_threads';
+
+const LASTING_SPACES = ['old_space', 'large_object_space', 'new_large_object_space'];
+const SCHEDULER_FILE = '/proc/self/schedstat';
+const profiler = new GCProfiler();
+let collectedBytes = 0;
+
+function lastingBytes(spaces) {
+  return spaces
+    .filter((space) => LASTING_SPACES.includes(space.spaceName ?? space.space_name))
+    .reduce((sum, space) => sum + (space.spaceUsedSize ?? space.space_used_size), 0);
+}
+
+function cpuMs() {
+  if (existsSync(SCHEDULER_FILE)) return parseInt(readFileSync(SCHEDULER_FILE, 'latin1'), 10) / 1e6;
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
+function heapBytes() {
+  const usedBytes = lastingBytes(getHeapSpaceStatistics());
+  for (const { beforeGC, afterGC } of profiler.stop().statistics)
+    collectedBytes += Math.max(
+      0,
+      lastingBytes(beforeGC.heapSpaceStatistics) - lastingBytes(afterGC.heapSpaceStatistics),
+    );
+  profiler.start();
+  return usedBytes + collectedBytes;
+}
+
+if (isMainThread) {
+  profiler.start();
+  createServer((socket) => socket.resume().end(JSON.stringify({ cpuMs: cpuMs(), heapBytes: heapBytes() })))
+    .listen(Number(new URL(import.meta.url).searchParams.get('port')), '127.0.0.1')
+    .unref();
+}
