@@ -153,6 +153,7 @@ export class Dispatch {
     this.countSlots(spec, command, decision, session.database);
     if (reply.errors !== errors) statistics.failedCalls[spec.id]++;
     if (session.tracker !== null) tracing.tracking.afterCommand(session, spec);
+    if (session.tracker !== null && !session.hasTask) tracing.tracking.afterReply(session);
     if (tracing.monitors.isAny) tracing.monitors.show(session, spec, command);
   }
 

@@ -8,7 +8,15 @@ export { BatchedCommand, findFirstArgument, makeBatch, type CommandBatch, type R
 export { CommandParser } from './command-parser';
 export { decodeReply, PushReply, ReplyError, type DecodeOptions, type Reply } from './decode';
 export { DOUBLE_TEXT_MAX, doubleText, writeDouble } from './double';
-export { encodeCommand, HEAD_BYTES_MAX, writeBulk, writeCommand, writeHead, type CommandArgument } from './encode';
+export {
+  encodeCommand,
+  HEAD_BYTES_MAX,
+  headLength,
+  writeBulk,
+  writeCommand,
+  writeHead,
+  type CommandArgument,
+} from './encode';
 export { COMMAND, defaultProtocolLimits, NEED_MORE, REPLY, type ProtocolLimits } from './limits';
 export { ReplyParser } from './reply-parser';
 export { AggregateHead, replyEnd } from './reply-ranges';

@@ -3,6 +3,8 @@
  */
 export {
   channelsFrom,
+  checkChannels,
+  eachChannel,
   FOR_SUBSCRIBERS,
   HEAP_BYTES_PER_SUBSCRIPTION,
   NAME_BYTES_MAX,

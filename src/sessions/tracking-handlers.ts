@@ -4,7 +4,7 @@
  * CLIENT TRACKING ON may be repeated to add prefixes or to change the redirection, but not to switch BCAST, or between
  * OPTIN and OPTOUT. All options are checked first, so a refused command leaves the tracking as it was.
  */
-import { parseInteger } from '../base';
+import { HEAP, noHeapRoomFor, parseInteger, sum } from '../base';
 import {
   argumentString,
   NOT_AN_INTEGER,
@@ -21,6 +21,7 @@ const SWITCHES = ['bcast', 'optin', 'optout', 'noloop'] as const;
 /** Each write is compared with each prefix. */
 const PREFIXES_MAX = 1000;
 const PREFIX_BYTES_MAX = 4096;
+const HEAP_BYTES_PER_PREFIX = 500;
 const TOO_MANY_PREFIXES = `ERR a client may track ${PREFIXES_MAX} prefixes of ${PREFIX_BYTES_MAX} bytes at most`;
 const DISABLE_FIRST = 'before disabling tracking for this client, and then re-enabling it with a different mode.';
 
@@ -64,6 +65,8 @@ export const trackingHandlers = {
     if (isOn === null) return;
     const conflict = isOn ? conflictOf(options, session.tracker) : null;
     if (conflict !== null) return replyError(reply, conflict);
+    const bytes = isOn ? sum(options.prefixes, ({ length }) => HEAP_BYTES_PER_PREFIX + length) : 0;
+    if (bytes > 0 && !HEAP.admits(bytes)) return reply.error(noHeapRoomFor('these prefixes'));
     if (isOn && !session.closing) tracking.start(session, trackerOf(options, session.tracker));
     else tracking.stop(session);
     reply.ok();

@@ -5,7 +5,7 @@
  * nothing, and sends all changed keys of a prefix at the end of the turn. As in Redis, the database of a key is
  * ignored.
  */
-import { stringOfBytes, type Bytes, type Setting, type Settings } from '../base';
+import { HEAP, NameMap, stringOfBytes, type Bytes, type Setting, type Settings } from '../base';
 import {
   argumentString,
   findKeys,
@@ -21,6 +21,8 @@ import type { ReplyWriter } from '../resp';
 
 /** The table is on the V8 heap, so its size is limited whatever `tracking-table-max-keys` says. */
 const TABLE_BYTES_MAX = 128 * 1024 * 1024;
+/** Of a small heap, it takes this part of what clients may fill. */
+const TABLE_HEAP_PART = 0.25;
 const BYTES_PER_KEY = 60;
 const BYTES_PER_READER = 20;
 const BYTES_PER_SET = 150;
@@ -28,6 +30,7 @@ const BYTES_PER_SET = 150;
 const KEY_BYTES_MAX = 1024 * 1024;
 /** More keys are broadcast before the end of the turn. */
 const PENDING_KEYS_MAX = 10_000;
+const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 const NO_CLIENT = 0;
 
 export interface TrackingClient extends CallSession {
@@ -51,10 +54,14 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
   inTurn = false;
   readonly clients = new Set<Client>();
   /** The ids of the clients that have read each key. Some may have left since. */
-  readonly readers = new Map<string, number | Set<number>>();
+  readonly readers: Map<string, number | Set<number>> = new NameMap();
   readerCount = 0;
   readonly broadcasts = new Map<string, Broadcast<Client>>();
   private tableBytes = 0;
+  private readonly tableBytesMax = Math.min(TABLE_BYTES_MAX, HEAP.usableBytes * TABLE_HEAP_PART);
+  private pendingBytes = 0;
+  /** The clients whose last read was not remembered, and who have not been told yet. */
+  private readonly unremembered = new WeakSet<Client>();
   private readonly keys = new KeyPositions();
 
   constructor(private readonly host: TableHost<Client>) {
@@ -74,7 +81,7 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
     session.tracker = tracker;
     this.clients.add(session);
     for (const prefix of tracker.prefixes) {
-      if (!this.broadcasts.has(prefix)) this.broadcasts.set(prefix, { clients: new Set(), pending: new Map() });
+      if (!this.broadcasts.has(prefix)) this.broadcasts.set(prefix, { clients: new Set(), pending: new NameMap() });
       this.broadcasts.get(prefix)!.clients.add(session);
     }
     this.clientsChanged();
@@ -100,11 +107,27 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
     else if (!spec.name.startsWith('CLIENT ')) tracker.caching = 'current';
   }
 
-  afterRead({ id, tracker }: Client, spec: CommandSpec, args: CommandArguments): void {
+  afterRead(session: Client, spec: CommandSpec, args: CommandArguments): void {
+    this.noteRead(session, spec, args);
+    this.afterReply(session);
+  }
+
+  /** A client that has read more keys than the table can hold must drop all that it has cached. @internal */
+  afterReply(session: Client): void {
+    if (session.tracker !== null && this.unremembered.delete(session)) this.send(session, null);
+  }
+
+  /** `afterReply` must follow as soon as an invalidation cannot overtake the reply. @internal */
+  noteRead(session: Client, spec: CommandSpec, args: CommandArguments): void {
+    const { id, tracker } = session;
     if (tracker === null || tracker.mode === 'bcast') return;
     if (tracker.mode === (tracker.caching === 'none' ? 'optin' : 'optout')) return;
     const { readerCount } = this;
-    for (let i = findKeys(spec, args, this.keys) - 1; i >= 0; i--) {
+    const count = findKeys(spec, args, this.keys);
+    let bytes = count * BYTES_PER_KEY;
+    for (let i = 0; i < count; i++) bytes += args.ends[this.keys.positions[i]] - args.starts[this.keys.positions[i]];
+    if (bytes > this.tableBytesMax / 4) return void this.unremembered.add(session);
+    for (let i = count - 1; i >= 0; i--) {
       const at = this.keys.positions[i];
       if (args.ends[at] - args.starts[at] <= KEY_BYTES_MAX) this.remember(argumentString(args, at), id);
     }
@@ -125,7 +148,7 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
   private evict(): void {
     const keysMax = this.host.settings.values['tracking-table-max-keys'] || Infinity;
     const fits = (part: number): boolean =>
-      this.readers.size <= Math.ceil(keysMax * part) && this.tableBytes <= TABLE_BYTES_MAX * part;
+      this.readers.size <= Math.ceil(keysMax * part) && this.tableBytes <= this.tableBytesMax * part;
     if (fits(1)) return;
     for (const key of this.readers.keys()) {
       if (fits(0.999)) return;
@@ -149,12 +172,14 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
     for (const [prefix, { pending }] of this.broadcasts) {
       if (!key.startsWith(prefix)) continue;
       pending.set(key, (pending.get(key) ?? writer) === writer ? writer : NO_CLIENT);
-      if (pending.size > PENDING_KEYS_MAX) this.flush();
+      this.pendingBytes += BYTES_PER_KEY + key.length;
+      if (pending.size > PENDING_KEYS_MAX || this.pendingBytes > PENDING_BYTES_MAX) this.flush();
       else this.host.turn.join(this);
     }
   }
 
   flush(): void {
+    this.pendingBytes = 0;
     for (const { clients, pending } of this.broadcasts.values()) {
       if (pending.size === 0) continue;
       const all = [...pending.keys()].sort();

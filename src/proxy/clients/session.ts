@@ -302,6 +302,7 @@ export class Session extends ClientState implements ConnectionHandler {
     const bytesBefore = this.out.length;
     this.writeResult(reply);
     this.sawReply(this.out.length - bytesBefore);
+    if (this.transaction === null) this.node.tracing.tracking.afterReply(this);
     this.wake();
   }
 

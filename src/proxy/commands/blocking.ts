@@ -5,27 +5,31 @@
  * connection is lost, a write may have taken an element, so it is sent again only if the next master says that it has not.
  * An element that arrives for a client that has just disconnected is put back.
  */
-import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn, stringOfBytes } from '../../base';
-import { timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';
-import { BatchedCommand, replyTypes, type CommandArgument, type ReceivedCommand } from '../../resp';
+import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn, parseIntegerAt } from '../../base';
+import { findKeys, KeyPositions, timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';
+import { BatchedCommand, encodeCommand, replyTypes, type ReceivedCommand } from '../../resp';
 import type { Group } from '../../slots';
 import type { BlockingTask, Session } from '../clients/session';
-import { argumentsOf } from '../clients/well-formed';
+import type { ReplyReceiver } from '../clients/ticket';
+import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import { blockTimeoutAt } from '../routing/argument-checks';
-import { keyNamesOf } from '../routing/command-facts';
 import { placesOf, type Place } from '../routing/places';
 import { groupBitOf, mayHaveFailedOver } from '../servers/backend';
 import { afterAwake } from '../servers/patience';
 import type { Locator, PinnedLink } from '../servers/pinned-pool';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { mayPass, NOT_RUN, RETRY_AFTER_MS } from '../servers/retries';
+import { eachElement } from './elements';
 import type { LocalCall } from './local-call';
 
 /** How long the reply for a client that has disconnected is awaited. */
 const ABANDONED_MS_MAX = 1000;
-/** To undo a pop, only the name of the command, a number and LEFT are read. */
-const WORD_BYTES_MAX = 16;
+/** A pop may have more elements than a command may have arguments. So they are put back in commands of so many words. */
+const RESTORED_WORDS_MAX = 4096;
+/** One byte for the length, and the longest id of a stream entry. */
+const ID_BYTES = 42;
+const keyPositions = new KeyPositions();
 
 export function block(call: LocalCall): void {
   const { args, node, session, spec } = call;
@@ -48,7 +52,7 @@ class BlockedCommand implements BlockingTask {
   private readonly session: Session;
   private readonly spec: CommandSpec;
   private readonly args: ReceivedCommand;
-  private readonly words: Uint8Array[];
+  private readonly lastIds: LastIds | null;
   private places: readonly Place[];
   /** The version of the view by whose slot rules the places were found. */
   private version: number;
@@ -68,7 +72,7 @@ class BlockedCommand implements BlockingTask {
   ) {
     ({ node: this.node, session: this.session, spec: this.spec } = call);
     this.args = BatchedCommand.copyOf(call.args);
-    this.words = argumentsOf(this.args);
+    this.lastIds = this.spec.name === 'XREAD' ? new LastIds(this.spec, this.args) : null;
     this.places = placesOf(this.node.route.rules, this.session.database, this.spec, call.args, this.args);
     this.version = this.node.knownVersion;
   }
@@ -109,34 +113,23 @@ class BlockedCommand implements BlockingTask {
   }
 
   private send(link: PinnedLink): void {
-    const { lost, node, spec, words } = this;
+    const { args, lastIds, lost, node, spec, timeoutAt } = this;
     if (lost !== null && (link.group.id !== lost.absentIn.id || link.group.epoch !== lost.absentIn.epoch)) {
       node.pinned.release(link);
       return this.session.endTask(lost.error);
     }
+    let timeout: Uint8Array | null = null;
     if (this.attempts++ > 0 && this.untilMs < Infinity) {
       // Some versions of Redis round 0.001 s down to 0, which means no timeout.
       const leftMs = Math.max(2, Math.ceil(this.untilMs - this.node.beginTurn()));
-      words[this.timeoutAt] = ascii(String(spec.family === 'stream' ? leftMs : leftMs / 1000));
+      timeout = ascii(String(spec.family === 'stream' ? leftMs : leftMs / 1000));
     }
-    if (spec.name === 'XREAD') this.resolveLastIds(link);
+    const message = reencode(args, (at) => (at === timeoutAt ? timeout : (lastIds?.at(at) ?? null)));
+    lastIds?.resolve(link);
     this.link = link;
     link.isBlocked = true;
-    if (spec.isWrite) node.retries.write(link, words, (reply, absentIn) => this.answered(link, reply, absentIn));
-    else link.request(words, (reply) => this.answered(link, reply, null));
-  }
-
-  /** Replaces each `$` for later attempts, which would otherwise miss the entries in between. */
-  private resolveLastIds(link: PinnedLink): void {
-    const keys = keyNamesOf(this.spec, this.args);
-    for (const [i, key] of keys.entries()) {
-      const at = this.words.length - keys.length + i;
-      if (!new Bytes(this.words[at]).is('$')) continue;
-      link.request(['XREVRANGE', ascii(key), '+', '-', 'COUNT', 1], (reply) => {
-        const [id] = elementsOf(elementsOf(reply)[0]);
-        if (!isError(reply)) this.words[at] = id === undefined ? ascii('0') : contentOf(id);
-      });
-    }
+    if (spec.isWrite) node.retries.write(link, message, (reply, absentIn) => this.answered(link, reply, absentIn));
+    else link.request(message, (reply) => this.answered(link, reply, null));
   }
 
   private answered(link: PinnedLink, reply: Buffer, absentIn: Group | null): void {
@@ -152,7 +145,7 @@ class BlockedCommand implements BlockingTask {
     this.link = null;
     if (session.isClosed) {
       link.close();
-      return restorePopped(node, this.places, session, this.words, reply);
+      return restorePopped(node, this.places, session, reply, inverseOf(this.spec, this.args, reply));
     }
     node.pinned.release(link);
     if (!mayRepeat) {
@@ -180,33 +173,77 @@ class BlockedCommand implements BlockingTask {
   }
 }
 
+/** What each `$` of an XREAD has stood for. Later attempts would otherwise miss the entries in between. */
+class LastIds {
+  private readonly count: number;
+  /** The position of the first id in the command. */
+  private readonly first: number;
+  private readonly ids: Buffer;
+
+  constructor(
+    spec: CommandSpec,
+    private readonly args: ReceivedCommand,
+  ) {
+    this.count = Math.max(0, findKeys(spec, args, keyPositions));
+    this.first = args.argc - this.count;
+    this.ids = Buffer.alloc(this.count * ID_BYTES);
+  }
+
+  /** The id that replaces the word at this position, or null. */
+  at(position: number): Uint8Array | null {
+    const start = (position - this.first) * ID_BYTES;
+    return start < 0 || this.ids[start] === 0 ? null : this.ids.subarray(start + 1, start + 1 + this.ids[start]);
+  }
+
+  resolve(link: PinnedLink): void {
+    const { args, count, first, ids } = this;
+    const answered = this.unresolved();
+    const take = (reply: Buffer): void => {
+      const start = (answered.next().value! - first) * ID_BYTES;
+      const [id] = elementsOf(elementsOf(reply)[0]);
+      if (isError(reply)) return;
+      ids[start] = id === undefined ? ids.write('0', start + 1) : contentOf(id).copy(ids, start + 1, 0, ID_BYTES - 1);
+    };
+    for (const at of this.unresolved()) {
+      const key = args.buffer.subarray(args.starts[at - count], args.ends[at - count]);
+      link.request(['XREVRANGE', key, '+', '-', 'COUNT', 1], take);
+    }
+  }
+
+  private *unresolved(): Generator<number, undefined> {
+    for (let at = this.first; at < this.args.argc; at++)
+      if (isWord(this.args, at, '$') && this.at(at) === null) yield at;
+  }
+}
+
 /**
  * Puts back what a blocking command has popped for a client that disconnected before it could get the reply.
  *
  * BLMOVE and XREADGROUP need nothing: their elements are still in the other list, or pending.
- * @param words of the command
  */
 function restorePopped(
   node: ProxyNode,
   places: readonly Place[],
   { database, reply: { protocol } }: Session,
-  words: readonly Uint8Array[],
   reply: Uint8Array,
+  inverse: readonly Uint8Array[],
 ): void {
-  const inverse = inverseOf(
-    words.map((word) => stringOfBytes(word.subarray(0, WORD_BYTES_MAX)).toUpperCase()),
-    elementsOf(reply),
-  );
-  if (inverse === null) return;
+  if (inverse.length === 0) return;
   const key = contentOf(elementsOf(reply)[0]);
-  const own = places.filter(({ at }) => key.equals(words[at]));
+  const slot = node.route.rules.slotOf(key, 0, key.length);
+  // A custom gateway may have chosen another slot, which all keys then share.
+  const own = [places.find((place) => place.slot === slot) ?? places[0]];
   const report = (reason: string): void =>
     node.world.log('warning', `An element that was popped for a client that has left is lost: ${reason}`);
+  const take: ReplyReceiver['take'] = (_part, buffer, start, end) => {
+    if (buffer[start] === replyTypes.ERROR) report(errorTextOf(buffer.subarray(start, end)));
+  };
   const send = (): void => {
     const master = node.dispatch.placement.serverOf(own, database, protocol);
     if (master?.isReady === true) {
       master.begin(database);
-      master.request(inverse, (result) => isError(result) && report(errorTextOf(result)));
+      master.expectFor({ session: null, take }, 0, 0, inverse.length);
+      for (const message of inverse) master.out.constant(message);
     } else if (master?.isParking === true) {
       master.commandWaits();
       node.world.timers.after(RETRY_AFTER_MS, send);
@@ -217,17 +254,34 @@ function restorePopped(
   send();
 }
 
-function inverseOf(words: readonly string[], [key, ...popped]: readonly Uint8Array[]): CommandArgument[] | null {
-  const [name, , keyCount] = words;
-  if (popped.length === 0 || !/POP(?:MIN|MAX)?$/.test(name)) return null;
+/** The commands that undo a pop with this reply; none if nothing was popped. */
+function inverseOf({ name }: CommandSpec, args: ReceivedCommand, reply: Uint8Array): Uint8Array[] {
+  const [key, ...popped] = /POP(?:MIN|MAX)?$/.test(name) ? elementsOf(reply) : [];
+  if (popped.length === 0) return [];
+  const isLeft =
+    name === 'BLMPOP'
+      ? isWord(args, 3 + parseIntegerAt(args.buffer, args.starts[2], args.ends[2]), 'left')
+      : name === 'BLPOP';
+  const head = name.startsWith('BZ') ? ['ZADD', contentOf(key), 'NX'] : [isLeft ? 'LPUSH' : 'RPUSH', contentOf(key)];
+  const messages: Uint8Array[] = [];
+  const values: Buffer[] = [];
   // In reverse order, a score comes before its member.
-  const values = leavesOf(popped).reverse();
-  if (name.startsWith('BZ')) return ['ZADD', contentOf(key), 'NX', ...values];
-  const isLeft = name === 'BLMPOP' ? words[3 + Number(keyCount)] === 'LEFT' : name === 'BLPOP';
-  return [isLeft ? 'LPUSH' : 'RPUSH', contentOf(key), ...values];
+  const encode = (): void => void messages.push(encodeCommand([...head, ...values.splice(0).reverse()]));
+  for (const value of leavesOf(popped)) {
+    values.push(value);
+    if (values.length === RESTORED_WORDS_MAX) encode();
+  }
+  if (values.length > 0) encode();
+  return messages.reverse();
 }
 
-function leavesOf(replies: readonly Uint8Array[]): Buffer[] {
-  const open = (reply: Uint8Array): Uint8Array[] => (reply[0] === replyTypes.ARRAY ? elementsOf(reply) : [reply]);
-  return replies.flatMap(open).flatMap(open).map(contentOf);
+function* leavesOf(replies: Iterable<Uint8Array>, depth = 2): Generator<Buffer> {
+  for (const reply of replies) {
+    if (depth > 0 && reply[0] === replyTypes.ARRAY) yield* leavesOf(eachElement(reply), depth - 1);
+    else yield contentOf(reply);
+  }
+}
+
+function isWord({ buffer, ends, starts }: ReceivedCommand, at: number, word: string): boolean {
+  return new Bytes(buffer, starts[at], ends[at]).is(word);
 }

@@ -1,11 +1,13 @@
 /**
  * Subscribing, publishing, and PUBSUB; see ../pushes/broker.ts.
  */
-import { ascii, stringOfBytes, type Bytes } from '../../base';
-import { replyBulk, replyBulks, type CommandSpec } from '../../commands';
-import { encodeCommand } from '../../resp';
+import { NameSet, Output, stringOfBytes, type Bytes } from '../../base';
+import { replyBulk, type CommandSpec } from '../../commands';
+import { BatchedCommand, ReplyWriter } from '../../resp';
 import {
   channelsFrom,
+  checkChannels,
+  eachChannel,
   HEAP_BYTES_PER_SUBSCRIPTION,
   NAME_BYTES_MAX,
   writeConfirmation,
@@ -14,7 +16,8 @@ import {
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { MARKER_BITS, markerOf, OWN_PREFIX } from '../pushes/broker';
-import { contentOf, elementsOf, integerOf } from '../servers/replies';
+import { integerOf } from '../servers/replies';
+import { arrayWhere, eachElement } from './elements';
 import { ask, toAnyGroup, unlessError } from './fan-out';
 import { afterBarrier, type LocalCall, type LocalCommands } from './local-call';
 import type { Merger } from './split';
@@ -45,12 +48,12 @@ function subscribe(call: LocalCall, kind: TopicKind): void {
   const { node, session, spec } = call;
   const names = channelsFrom(call, 1, HEAP_BYTES_PER_SUBSCRIPTION);
   if (names === null) return;
-  const added = [...new Set(names)].filter((name) => session.subscriptions?.[kind].has(name) !== true);
+  const added = [...new NameSet(names)].filter((name) => session.subscriptions?.[kind].has(name) !== true);
   session.beginTask();
   node.broker.reserve(kind, added, (refusal) => {
     // The rules may have changed meanwhile.
     if (!added.every((name) => session.user.maySubscribe(name, kind === 'pattern'))) session.kill();
-    if (refusal !== null || session.isClosed) for (const name of added) node.broker.release(kind, name);
+    if (refusal === null && session.isClosed) for (const name of added) node.broker.release(kind, name);
     session.endTask(
       refusal ??
         (() => {
@@ -66,16 +69,22 @@ function subscribe(call: LocalCall, kind: TopicKind): void {
 function unsubscribe(call: LocalCall, kind: TopicKind): void {
   const { node, session, spec } = call;
   const count = (): number => session.subscriptions?.countFor(kind) ?? 0;
-  const names = call.argc > 1 ? channelsFrom(call, 1) : [...(session.subscriptions?.[kind] ?? [])];
-  if (names === null) return;
-  if (names.length === 0) return confirm(session, spec, null, count());
-  const counts = names.map((name) => {
+  const all = call.argc > 1 ? null : [...(session.subscriptions?.[kind] ?? [])];
+  if (all?.length === 0) return confirm(session, spec, null, count());
+  if (!checkChannels(call, 1)) return;
+  const args = BatchedCommand.copyOf(call.args);
+  const counts = new Int32Array(all?.length ?? args.argc - 1);
+  let removed = 0;
+  for (const name of all ?? eachChannel(args, 1)) {
     node.broker.unsubscribe(session, kind, name);
-    return count();
-  });
+    counts[removed++] = count();
+  }
   session.beginTask();
   node.broker.upstream.sync(() =>
-    session.endTask(() => names.forEach((name, i) => confirm(session, spec, name, counts[i]))),
+    session.endTask(() => {
+      let confirmed = 0;
+      for (const name of all ?? eachChannel(args, 1)) confirm(session, spec, name, counts[confirmed++]);
+    }),
   );
 }
 
@@ -107,41 +116,42 @@ export function withUncounted({ broker }: ProxyNode, command: string, channel: B
 }
 
 function listChannels({ node, reply: { protocol }, session }: LocalCall): void {
+  const isShown = (name: Buffer): boolean => stringOfBytes(name.subarray(0, OWN_PREFIX.length)) !== OWN_PREFIX;
   ask(
     session,
     [node.backends.any(protocol)],
-    unlessError(([list], reply) => {
-      replyBulks(
-        reply,
-        elementsOf(list)
-          .map((name) => stringOfBytes(contentOf(name)))
-          .filter((name) => !name.startsWith(OWN_PREFIX)),
-      );
-    }),
+    unlessError((lists, reply) => reply.raw(arrayWhere(lists, isShown))),
   );
 }
 
 function countSubscribers(call: LocalCall): void {
   const { args, node, session, spec } = call;
-  if (call.argc > COUNTED_CHANNELS_MAX || args.commandEnd - args.commandStart > NAME_BYTES_MAX)
-    return session.refuse('ERR too many channels for one command');
-  const names = call.byteStringsFrom(2);
-  const bits = Array.from({ length: MARKER_BITS }, (_, bit) => bit);
-  const asked = names.flatMap((name) => [name, ...bits.map((bit) => markerOf(name, bit))]);
+  if (call.argc - 2 >= COUNTED_CHANNELS_MAX || args.commandEnd - args.commandStart > NAME_BYTES_MAX)
+    return session.refuse(
+      `ERR too many channels for one command; ask for fewer than ${COUNTED_CHANNELS_MAX}, with 1 MiB of names`,
+    );
+  const count = call.argc - 2;
+  const question = new ReplyWriter(new Output());
+  question.array(2 + count * (1 + MARKER_BITS));
+  for (const word of spec.name.split(' ')) replyBulk(question, word);
+  for (const name of eachChannel(args, 2)) {
+    replyBulk(question, name);
+    for (let bit = 0; bit < MARKER_BITS; bit++) replyBulk(question, markerOf(name, bit));
+  }
+  const asked = BatchedCommand.copyOf(args);
   const merge: Merger = ([list], reply) => {
-    const elements = elementsOf(list);
-    const countOf = (name: number, part: number): number =>
-      integerOf(elements[2 * (name * (1 + MARKER_BITS) + part) + 1]) ?? 0;
-    reply.array(2 * names.length);
-    for (const [i, name] of names.entries()) {
+    const elements = eachElement(list);
+    const nextCount = (): number => {
+      elements.next();
+      return integerOf(elements.next().value) ?? 0;
+    };
+    reply.array(2 * count);
+    for (const name of eachChannel(asked, 2)) {
+      let subscribers = nextCount();
+      for (let bit = 0; bit < MARKER_BITS; bit++) subscribers += nextCount() * 2 ** bit;
       replyBulk(reply, name);
-      reply.integer(bits.reduce((sum, bit) => sum + countOf(i, 1 + bit) * 2 ** bit, countOf(i, 0)));
+      reply.integer(subscribers);
     }
   };
-  ask(
-    session,
-    [node.backends.any(call.reply.protocol)],
-    unlessError(merge),
-    encodeCommand([...spec.name.split(' '), ...asked].map(ascii)),
-  );
+  ask(session, [node.backends.any(call.reply.protocol)], unlessError(merge), question.out.take());
 }

@@ -4,7 +4,8 @@
 import type { ReplyWriter } from '../../resp';
 import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
-import { elementsOf, errorTextOf, integerOf, isError } from '../servers/replies';
+import { errorTextOf, integerOf, isError } from '../servers/replies';
+import { eachElement, elementCount } from './elements';
 import { admitsAll, ask, askAll, unlessError } from './fan-out';
 import { functionCommands } from './functions';
 import { afterBarrier, type LocalCall, type LocalCommands } from './local-call';
@@ -71,7 +72,9 @@ export function forgetScripts({ backends, scripts }: ProxyNode): void {
 }
 
 function mergeExistence(parts: PartReplies, reply: ReplyWriter): void {
-  const lists = parts.map(elementsOf);
-  reply.array(lists[0].length);
-  for (const i of lists[0].keys()) reply.integer(Number(lists.every((list) => integerOf(list[i]) === 1)));
+  const lists = parts.map((part) => eachElement(part));
+  const count = elementCount(parts[0]);
+  reply.array(count);
+  for (let i = 0; i < count; i++)
+    reply.integer(Number(lists.map((list) => integerOf(list.next().value)).every((exists) => exists === 1)));
 }

@@ -9,9 +9,11 @@
  * Before the first byte of any part is written, each server is asked whether it takes commands.
  */
 import { copyBytes, widen } from '../../base';
-import type { CommandArguments, Merge } from '../../commands';
-import { writeBulk, writeHead, type ReplyWriter } from '../../resp';
+import type { CommandArguments, CommandSpec, Merge } from '../../commands';
+import { writeBulk, writeHead, type ReceivedCommand, type ReplyWriter } from '../../resp';
 import type { Session } from '../clients/session';
+import { commandOf } from '../clients/well-formed';
+import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { RETRIES_MAX } from '../servers/retries';
 import { mergeReplies, type PartReplies } from './merge';
@@ -102,6 +104,17 @@ export class Division {
     this.owners = new Int16Array(keyCount);
   }
 
+  /** Divides a command that has waited, by the present view. Each of its keys must have a server. */
+  static of(node: ProxyNode, database: number, protocol: 2 | 3, spec: CommandSpec, args: CommandArguments): Division {
+    const division = new Division(Math.floor((args.argc - spec.firstKey) / spec.keyStep));
+    for (let key = 0; key < division.owners.length; key++) {
+      const at = spec.firstKey + key * spec.keyStep;
+      const slot = node.route.rules.slotOf(args.buffer, args.starts[at], args.ends[at]);
+      division.give(key, node.dispatch.placement.serverAt({ database, slot, args, at }, protocol)!);
+    }
+    return division;
+  }
+
   /** Assigns the key with index `key` to `backend`. */
   give(key: number, backend: Backend): void {
     let part = backend.part;
@@ -113,6 +126,15 @@ export class Division {
     }
     this.owners[key] = part;
     this.keyCounts[part]++;
+  }
+
+  /** Returns each part as a command of its own. */
+  pieces({ firstKey, keyStep }: CommandSpec, args: CommandArguments): ReceivedCommand[] {
+    const positions = this.keyCounts.map((count) => new Int32Array(1 + count * keyStep));
+    const filled = positions.map(() => 1);
+    let at = firstKey;
+    for (const part of this.owners) for (let i = 0; i < keyStep; i++) positions[part][filled[part]++] = at++;
+    return positions.map((own) => commandOf(args, own));
   }
 
   /** Appends each part to its backend's output: the command's name, then its keys with their values. */

@@ -8,8 +8,8 @@
  * What always holds: the reply is EXECABORT only if no part has run. If one has, each command of a part that was refused or
  * lost has that error as its element of the reply.
  */
-import { appendTo, ascii, Bytes, groupBy, Output } from '../../base';
-import { BatchedCommand, encodeCommand, replyTypes, ReplyWriter } from '../../resp';
+import { appendTo, Bytes, Output } from '../../base';
+import { encodeCommand, replyTypes, ReplyWriter } from '../../resp';
 import { EXEC_ABORTED, execAborted } from '../../sessions';
 import type { Session } from '../clients/session';
 import type { ReplyReceiver } from '../clients/ticket';
@@ -20,12 +20,13 @@ import type { Backend } from '../servers/backend';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { NOT_RUN } from '../servers/retries';
+import { eachElement } from './elements';
 import { mergeReplies } from './merge';
 import { withUncounted } from './pubsub';
 import { ownKeysMerger, pageRequestOf } from './scan';
 import { digestIn } from './script-cache';
 import { forgetScriptsInAllWorkers } from './scripts';
-import { NO_OWNERS, type Merger } from './split';
+import { Division, NO_OWNERS, type Merger } from './split';
 import { kindOf, StepChecker, type Step } from './transaction-steps';
 
 export const MULTI = encodeCommand(['MULTI']);
@@ -87,7 +88,7 @@ export class TransactionPart {
     return servers.length > 0 ? servers : [backends.at(database, backends.firstSlot, this.protocol)];
   }
 
-  /** A command such as MGET has a server for each key. One that any server can run has none. */
+  /** A command such as MGET has a server for each place. One that any server can run has none. */
   private serversOf({ args, database, group, places, spec }: Step): readonly (Backend | null)[] {
     const { node, protocol } = this;
     const { backends } = node;
@@ -196,10 +197,12 @@ export class TransactionPart {
     const { spec } = step;
     const own = spec.name === 'SELECT' ? all : (this.serversOf(step) as readonly Backend[]);
     if (spec.fanout === 'by key' && own.some((server) => server !== own[0])) {
-      const pieces = groupBy(step.places.keys(), (key) => own[key]);
-      const servers = [...pieces.keys()];
-      const owners = Int16Array.from(own, (server) => servers.indexOf(server));
-      for (const [server, keys] of pieces) appendTo(shares, server, this.pieceOf(step, keys));
+      const division = Division.of(this.node, step.database, this.protocol, spec, step.args);
+      const { backends: servers, owners } = division;
+      for (const [i, args] of division.pieces(spec, step.args).entries()) {
+        const places = placesOf(this.node.route.rules, step.database, spec, args);
+        appendTo(shares, servers[i], { ...step, args, message: args.buffer, places });
+      }
       return { servers, merge: (parts, reply) => mergeReplies(spec.merge!, parts, owners, reply) };
     }
     if (spec.fanout === 'by key' || own.length <= 1) {
@@ -211,22 +214,6 @@ export class TransactionPart {
     if (own === all) return { servers: own, merge: firstSuccess };
     if (spec.name === 'RANDOMKEY') return { servers: own, merge: (keys, reply) => reply.raw(this.anyOf(keys)) };
     return { servers: own, merge: (parts, reply) => mergeReplies(spec.merge ?? 'all ok', parts, NO_OWNERS, reply) };
-  }
-
-  /** Returns a command such as MSET with some of its keys. */
-  private pieceOf(step: Step, keys: readonly number[]): Step {
-    const { buffer, ends, starts } = step.args;
-    const places = keys.map((key) => step.places[key]);
-    const words: Uint8Array[] = [ascii(step.spec.name)];
-    for (const { at } of places)
-      for (let i = at; i < at + step.spec.keyStep; i++) words.push(buffer.subarray(starts[i], ends[i]));
-    const args = commandOf(words);
-    return {
-      ...step,
-      args,
-      message: args.buffer,
-      places: placesOf(this.node.route.rules, step.database, step.spec, args),
-    };
   }
 
   private anyOf(replies: readonly Uint8Array[]): Uint8Array {
@@ -264,23 +251,8 @@ const firstSuccess: Merger = (parts, reply) => reply.raw(parts.find((part) => !i
 
 /** Returns a function that gives the replies of a part in turn. If the part has failed, each is the reason. */
 function elementReader(result: Uint8Array): () => Uint8Array {
-  const elements = elementsOf(result);
+  const elements = eachElement(result);
   const reason = errorTextOf(result).replace(EXEC_ABORTED, '').replace(execAborted(''), '').trim();
   const error = errorLine(reason || BAD_PART);
-  let next = 0;
-  return () => elements[next++] ?? error;
-}
-
-function commandOf(words: readonly Uint8Array[]): BatchedCommand {
-  const command = new BatchedCommand(words.length);
-  command.buffer = encodeCommand(words);
-  command.argc = words.length;
-  let at = `*${words.length}\r\n`.length;
-  for (const [i, { length }] of words.entries()) {
-    command.starts[i] = at + `$${length}\r\n`.length;
-    command.ends[i] = command.starts[i] + length;
-    at = command.ends[i] + '\r\n'.length;
-  }
-  command.commandEnd = at;
-  return command;
+  return () => elements.next().value ?? error;
 }

@@ -49,6 +49,7 @@ export class TransactionRest {
     session.endTransaction();
     // An invalidation may have overtaken the reply.
     for (const { spec, args } of this.sent) node.tracing.tracking.afterPinned(session, spec, args);
+    node.tracing.tracking.afterReply(session);
   }
 
   private write(element: Uint8Array): void {

@@ -6,7 +6,7 @@
  * The proxy has already answered QUEUED if the server refuses a command (OOM, READONLY). Its reason is added to
  * EXECABORT, unless the whole transaction can be repeated (servers/refusals.ts).
  */
-import { parseIntegerAt } from '../../base';
+import { HEAP, noHeapRoomFor, parseIntegerAt } from '../../base';
 import type { CommandSpec } from '../../commands';
 import { BatchedCommand, encodeCommand } from '../../resp';
 import {
@@ -37,6 +37,8 @@ const RUN_AT_ONCE = /^(?:DISCARD|EXEC|MULTI|QUIT|RESET|WATCH)$/;
 /** What a queued command counts in addition to its bytes. */
 const COMMAND_OVERHEAD_BYTES = 1024;
 const KEY_OVERHEAD_BYTES = 64;
+/** A transaction asks for room on the heap each time that it has grown by so much. So a small one is never refused. */
+const HEAP_STEP_BYTES = 256 * 1024;
 /** It replaces the SELECT of a database that a server may have, but the proxy does not offer. */
 const FAILING_SELECT = encodeCommand(['SELECT', -1]);
 
@@ -46,6 +48,7 @@ export class Transaction {
   memoryBytes = 0;
   /** It is null until the servers have run their commands and others remain. */
   rest: TransactionRest | null = null;
+  private heapBytes = 0;
   private readonly queued: Step[] = [];
   private readonly checker: StepChecker;
   /** The version of the view at MULTI. */
@@ -78,14 +81,14 @@ export class Transaction {
     const isValid = spec.name !== 'SELECT' || this.select(parseIntegerAt(args.buffer, args.starts[1], args.ends[1]));
     const message = !isValid ? FAILING_SELECT : isWellFormed(args) ? args.buffer : reencode(args);
     const step = { spec, args, message, database, places, group: null };
-    const refusal = checker.refusalOf(step);
+    const heapBytes = COMMAND_OVERHEAD_BYTES + Math.max(0, places.length - 1) * KEY_OVERHEAD_BYTES;
+    const refusal = checker.refusalOf(step) ?? this.growBy(heapBytes);
     if (refusal !== null) {
       this.isFailed = true;
       return session.refuse(refusal);
     }
     if (!this.isFailed) this.queued.push(step);
-    this.memoryBytes +=
-      args.buffer.length + COMMAND_OVERHEAD_BYTES + Math.max(0, places.length - 1) * KEY_OVERHEAD_BYTES;
+    this.memoryBytes += args.buffer.length + (this.isFailed ? 0 : heapBytes);
     if (this.memoryBytes > node.limits.queryBytesMax) return session.closeForInput();
     session.beginReply();
     session.reply.queued();
@@ -114,10 +117,20 @@ export class Transaction {
     if ((isTask || (publishes && session.soleBackend !== servers[0])) && !session.passesBarrier()) return;
     const { tracking } = node.tracing;
     if (session.tracker !== null)
-      for (const { spec, args } of queued) if (!spec.isWrite) tracking.afterRead(session, spec, args);
+      for (const { spec, args } of queued) if (!spec.isWrite) tracking.noteRead(session, spec, args);
     if (watch !== null) this.sendPinned(part, watch);
     else if (servers.every((server) => session.admits(server))) this.sendShared(part, servers, isTask);
     if (session.parkedCommand === null && !(hasRest && session.hasTask)) session.endTransaction();
+  }
+
+  /** Returns an error if the heap has no room. To divide or repeat the commands takes as much again as they have. */
+  private growBy(bytes: number): string | null {
+    const isDue = (this.heapBytes % HEAP_STEP_BYTES) + bytes >= HEAP_STEP_BYTES;
+    this.heapBytes += bytes;
+    if (this.isFailed || !isDue || HEAP.hasRoom(this.heapBytes)) return null;
+    this.queued.length = 0;
+    this.checker.lesson = noHeapRoomFor('this transaction');
+    return this.checker.lesson;
   }
 
   private refusal(): string | null {

@@ -41,7 +41,8 @@ function changeSubscriptions(call: LocalCall): void {
   const isAdding = !spec.name.includes('UN');
   if (isAdding && call.argc === 1) return call.wrongArity();
   const subscriptions = session.subscriptions ?? new Subscriptions();
-  const names = call.argc > 1 ? channelsFrom(call, 1, HEAP_BYTES_PER_SUBSCRIPTION) : [...subscriptions[kind]];
+  const names =
+    call.argc > 1 ? channelsFrom(call, 1, isAdding ? HEAP_BYTES_PER_SUBSCRIPTION : 0) : [...subscriptions[kind]];
   if (names?.length === 0) writeConfirmation(reply, spec, null, subscriptions.countFor(kind));
   for (const name of names ?? []) {
     if (isAdding) subscriptions[kind].add(name);

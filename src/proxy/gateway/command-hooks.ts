@@ -4,7 +4,7 @@
  * A key that is routed to a server counts as being in that server's first slot. So the rest of the proxy divides, orders
  * and pins commands as usual.
  */
-import { asBuffer } from '../../base';
+import { asBuffer, HEAP, noHeapRoomFor } from '../../base';
 import { findKeys, KeyPositions, type CommandSpec } from '../../commands';
 import { SlotRules, type SlotId } from '../../slots';
 import type { Session } from '../clients/session';
@@ -28,6 +28,9 @@ export interface HookOptions {
 }
 
 const WORD_BYTES_MAX = 64 * 1024;
+const HEAP_BYTES_PER_WORD = 150;
+/** A command that needs less of the heap is never refused. */
+const SMALL_HEAP_BYTES = 1024 * 1024;
 
 export class CommandHooks extends SlotRules {
   private readonly positions = new KeyPositions();
@@ -51,6 +54,12 @@ export class CommandHooks extends SlotRules {
   /** Returns an error for the client, or null. */
   before({ command: args }: Session, spec: CommandSpec): string | null {
     const { buffer, starts, ends } = args;
+    const textBytes = Math.min(args.commandEnd - args.commandStart, args.argc * WORD_BYTES_MAX);
+    const heapBytes = 2 * textBytes + args.argc * HEAP_BYTES_PER_WORD;
+    if (heapBytes > SMALL_HEAP_BYTES && !HEAP.hasRoom(heapBytes)) {
+      this.current = { name: spec.name, args: [], keys: [], isWrite: spec.isWrite };
+      return noHeapRoomFor('the words that the hooks of this gateway get');
+    }
     const words = Array.from({ length: args.argc }, (_, i) =>
       asBuffer(buffer).toString('utf8', starts[i], Math.min(ends[i], starts[i] + WORD_BYTES_MAX)),
     );

@@ -9,20 +9,29 @@
  * So a proxy states how many more subscribers it has, as a binary number: for each bit that is set, it subscribes to a
  * *marker* channel. Any proxy can then add them up, and the count of a proxy ends with its connection.
  */
-import { ascii, globMatch, stringOfBytes, type Bytes } from '../../base';
+import Denque from 'denque';
+import { ascii, globMatch, HEAP, NameMap, noHeapRoomFor, stringOfBytes, type Bytes } from '../../base';
 import { replyTypes, type ReplyParser } from '../../resp';
-import { NAME_BYTES_MAX, Subscriptions, TOPIC_KINDS, type TopicKind } from '../../sessions';
+import {
+  HEAP_BYTES_PER_SUBSCRIPTION,
+  NAME_BYTES_MAX,
+  Subscriptions,
+  TOPIC_KINDS,
+  type TopicKind,
+} from '../../sessions';
 import { WAIT_KEY } from '../../views';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { PushLinks, type PushUser } from '../servers/push-links';
-import { contentOf, elementsOf, errorTextOf } from '../servers/replies';
+import { contentOf, elementsOf, errorLine, errorTextOf } from '../servers/replies';
 import type { SideLink } from '../servers/side-link';
 
 /** The beginning of the names of the proxy's own channels and keys. */
 export const OWN_PREFIX = '__slotcache:';
 export const MARKER_BITS = 18;
 
+/** More names are subscribed to in several steps, so that other clients are served in between. */
+const NAMES_PER_STEP = 4096;
 const LETTERS = { channel: '', pattern: 'P', shard: 'S' };
 const KINDS_OF_MESSAGES = new Map<string, TopicKind>([
   ['message', 'channel'],
@@ -40,13 +49,15 @@ class Topic {
   count = 0;
   /** Why a server has refused the subscription. */
   refusal: Buffer | null = null;
+
+  constructor(readonly name: string) {}
 }
 
 export class Broker implements PushUser {
   readonly topics = {
-    channel: new Map<string, Topic>(),
-    pattern: new Map<string, Topic>(),
-    shard: new Map<string, Topic>(),
+    channel: new NameMap<string, Topic>(),
+    pattern: new NameMap<string, Topic>(),
+    shard: new NameMap<string, Topic>(),
   };
   readonly upstream: PushLinks;
   /** How often messages may have been missed. */
@@ -56,11 +67,20 @@ export class Broker implements PushUser {
     this.upstream = new PushLinks(node, this);
   }
 
-  /** Subscribes at the servers. Within `done`, the caller may call `subscribe` for these names. */
-  reserve(kind: TopicKind, names: readonly string[], done: (refusal: Buffer | null) => void): void {
+  /** Subscribes at the servers, to all names or none. Within `done`, the caller must call `subscribe` or `release` for them. */
+  reserve(kind: TopicKind, names: readonly string[], done: (refusal: Buffer | null) => void, first = 0): void {
     this.upstream.setWanted(true);
-    const topics = names.map((name) => this.setCount(kind, name, (count) => count + 1));
-    this.upstream.sync(() => done(topics.find(({ refusal }) => refusal !== null)?.refusal ?? null));
+    const end = Math.min(names.length, first + NAMES_PER_STEP);
+    const topics = names.slice(first, end).map((name) => this.setCount(kind, name, (count) => count + 1));
+    this.upstream.sync(() => {
+      let refusal = topics.find((topic) => topic.refusal !== null)?.refusal ?? null;
+      // Other clients may have taken the room meanwhile.
+      if (end < names.length && !HEAP.hasRoom((names.length - end) * HEAP_BYTES_PER_SUBSCRIPTION))
+        refusal ??= errorLine(noHeapRoomFor('these channels'));
+      if (refusal === null && end < names.length) return this.reserve(kind, names, done, end);
+      if (refusal !== null) for (let i = 0; i < end; i++) this.release(kind, names[i]);
+      done(refusal);
+    });
   }
 
   /** Ends a reservation without a subscription. */
@@ -93,8 +113,8 @@ export class Broker implements PushUser {
         ? 0
         : (topics[kind].get(stringOfBytes(buffer, start, end))?.count ?? 1) - 1;
     if (kind === 'shard') return count;
-    for (const [pattern, topic] of topics.pattern) {
-      if (topic.count > 1 && globMatch(ascii(pattern), 0, pattern.length, buffer, start, end, false))
+    for (const topic of topics.pattern.values()) {
+      if (topic.count > 1 && globMatch(ascii(topic.name), 0, topic.name.length, buffer, start, end, false))
         count += topic.count - 1;
     }
     return count;
@@ -102,7 +122,7 @@ export class Broker implements PushUser {
 
   prepare(link: SideLink): void {
     for (const kind of TOPIC_KINDS) {
-      for (const [name, topic] of this.topics[kind]) update(link, kind, name, topic, 0);
+      for (const topic of this.topics[kind].values()) update(link, kind, topic, 0);
     }
   }
 
@@ -129,25 +149,47 @@ export class Broker implements PushUser {
   }
 
   private setCount(kind: TopicKind, name: string, change: (count: number) => number): Topic {
-    const topic = this.topics[kind].get(name) ?? new Topic();
+    const topic = this.topics[kind].get(name) ?? new Topic(name);
     const before = topic.count;
     topic.count = change(before);
     if (topic.count === 0) this.topics[kind].delete(name);
     else this.topics[kind].set(name, topic);
-    for (const link of this.upstream.links.values()) update(link, kind, name, topic, before);
+    for (const link of this.upstream.links.values()) update(link, kind, topic, before);
     return topic;
   }
 }
 
+/** The requests of one link share a callback, because each server gets one for each topic. */
+class Requester {
+  private static readonly byLink = new WeakMap<SideLink, Requester>();
+  private readonly unanswered = new Denque<Topic>();
+
+  private constructor(private readonly link: SideLink) {}
+
+  static of(link: SideLink): Requester {
+    if (!this.byLink.has(link)) this.byLink.set(link, new Requester(link));
+    return this.byLink.get(link)!;
+  }
+
+  request(command: string, channel: string, topic: Topic): void {
+    this.unanswered.push(topic);
+    this.link.request([command, ascii(channel)], this.answered);
+  }
+
+  private readonly answered = (reply: Buffer): void => {
+    const topic = this.unanswered.shift()!;
+    const error = errorTextOf(reply);
+    if (/^(?:ERR|NOPERM|OOM) /.test(error)) topic.refusal = reply;
+    // The next link subscribes again.
+    else if (error !== '') this.link.giveUp(error);
+  };
+}
+
 /** Changes the subscriptions of a link from those for `before` clients to those for the topic's count. */
-function update(link: SideLink, kind: TopicKind, name: string, topic: Topic, before: number): void {
+function update(link: SideLink, kind: TopicKind, topic: Topic, before: number): void {
+  const { name } = topic;
   const send = (channel: string, isOn: boolean): void =>
-    link.request([`${LETTERS[kind]}${isOn ? '' : 'UN'}SUBSCRIBE`, ascii(channel)], (reply) => {
-      const error = errorTextOf(reply);
-      if (/^(?:ERR|NOPERM|OOM) /.test(error)) topic.refusal = reply;
-      // The next link subscribes again.
-      else if (error !== '') link.giveUp(error);
-    });
+    Requester.of(link).request(`${LETTERS[kind]}${isOn ? '' : 'UN'}SUBSCRIBE`, channel, topic);
   if (before === 0 || topic.count === 0) send(name, before === 0);
   const more = Math.max(0, topic.count - 1);
   const changed = kind === 'pattern' ? 0 : more ^ Math.max(0, before - 1);

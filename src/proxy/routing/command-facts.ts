@@ -32,3 +32,10 @@ export function keyNamesOf(spec: CommandSpec, args: CommandArguments): string[] 
   }
   return names;
 }
+
+/** The keys of a command, one at a time, with one character per byte. Longer names are cut. */
+export function* eachKeyName(spec: CommandSpec, args: CommandArguments, bytesMax = NAME_BYTES_MAX): Generator<string> {
+  const count = Math.max(0, findKeys(spec, args, positions));
+  for (const at of positions.positions.slice(0, count))
+    yield stringOfBytes(args.buffer, args.starts[at], Math.min(args.ends[at], args.starts[at] + bytesMax));
+}
