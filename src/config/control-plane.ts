@@ -15,6 +15,7 @@
  * `isLeader` is true only after this node has applied everything that its predecessors decided, because its state may
  * be old before. `leaderSinceMs` counts from the election nevertheless, because leases are counted from there.
  */
+import { CONTENT_BYTES_MAX } from './peers/frames';
 import { CacheError, type World } from '../base';
 import {
   membersOf,
@@ -265,6 +266,8 @@ export class ControlPlane implements ControlHost {
       const isAnswer = reply.kind === 'value' || reply.kind === 'error';
       return done(isAnswer ? reply : { kind: 'error', text: 'ERR this command works only on a client connection' });
     }
+    if (Buffer.byteLength(JSON.stringify(words)) > CONTENT_BYTES_MAX)
+      return done({ kind: 'error', text: `ERR a request may have ${CONTENT_BYTES_MAX} bytes as JSON` });
     const name = isRead || requestId !== '' ? requestId : this.world.random.identifier();
     this.forwarder.ask({ words, by, requestId: name }, isRead, patienceMs, done);
   }
@@ -295,6 +298,10 @@ export class ControlPlane implements ControlHost {
       return done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });
     }
     const data = encodeCommand({ command, by, requestId, atMs: this.world.clock.wallMs() });
+    if (data.length > CONTENT_BYTES_MAX) {
+      const message = `a change may have ${CONTENT_BYTES_MAX} bytes as JSON`;
+      return done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });
+    }
     this.raft.propose(data, (outcome) => {
       if (outcome.kind === 'applied') done(outcome.result as Applied);
       else done(outcome.kind);

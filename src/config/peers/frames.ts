@@ -21,6 +21,8 @@ export const FRAME_HEAD_BYTES = 9;
  * a listing command.
  */
 export const PAYLOAD_BYTES_MAX = 4 * 1024 * 1024;
+/** What a client may put into one payload, as JSON. A longer entry could not be replicated, and would stop the log. */
+export const CONTENT_BYTES_MAX = 3 * 1024 * 1024;
 /** The longest payload from a peer that has not proved its identity. */
 export const HANDSHAKE_BYTES_MAX = 512;
 
