@@ -40,6 +40,7 @@ import { SentinelPort } from './discovery/sentinel-port';
 import { Dispatch } from './dispatch';
 import { ExternalServer, routingViewOf } from './dual-write';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
+import { adaptedDial } from './external/adapted-dial';
 import { followView } from './follow-view';
 import { HeldSlots } from './held-slots';
 import { LeaseFence } from './lease-fence';
@@ -156,7 +157,9 @@ export class ProxyNode extends DeprecatedProxyNode {
     dialConfig: Connect | null = null,
   ) {
     super();
-    this.dial = dial ?? dialAsSet(this);
+    const plain = dial ?? dialAsSet(this);
+    this.dial = (address, ...rest) =>
+      (this.external.isAt(address) ? adaptedDial(this, plain) : plain)(address, ...rest);
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
     this.serverSockets = new Listeners(world, (connection) => this.accept(connection));

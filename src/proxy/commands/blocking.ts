@@ -4,6 +4,8 @@
  * If the server has certainly unblocked or refused the command, it is sent again with the time that is left. If the
  * connection is lost, a write may have taken an element, so it is sent again only if the next master says that it has not.
  * An element that arrives for a client that has just disconnected is put back.
+ *
+ * Where a server cannot unblock a command, the wait is divided into *slices*, each of which is a command with a short timeout.
  */
 import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn, parseIntegerAt } from '../../base';
 import { findKeys, KeyPositions, timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../commands';
@@ -29,6 +31,8 @@ const ABANDONED_MS_MAX = 1000;
 const RESTORED_WORDS_MAX = 4096;
 /** One byte for the length, and the longest id of a stream entry. */
 const ID_BYTES = 42;
+/** A switch of a dual write waits for the end of a slice. */
+const SLICE_MS = 250;
 const keyPositions = new KeyPositions();
 
 export function block(call: LocalCall): void {
@@ -39,10 +43,9 @@ export function block(call: LocalCall): void {
   const timeoutAt = isStream ? blockTimeoutAt(args) : spec.name.endsWith('MPOP') ? 1 : args.argc - 1;
   if (timeoutAt === 0) return node.dispatch.forward(session, master);
   if (!session.passesBarrier()) return;
-  // The server reports an invalid timeout.
-  const timeoutMs =
-    Number((isStream ? timeoutMsOf : timeoutMsOfSeconds)(call.arg(timeoutAt), node.world.clock.wallMs())) || Infinity;
-  const command = new BlockedCommand(call, timeoutAt, node.beginTurn() + timeoutMs);
+  const timeoutMs = (isStream ? timeoutMsOf : timeoutMsOfSeconds)(call.arg(timeoutAt), node.world.clock.wallMs());
+  const untilMs = node.beginTurn() + (Number(timeoutMs) || Infinity);
+  const command = new BlockedCommand(call, typeof timeoutMs === 'string' ? null : timeoutAt, untilMs);
   session.beginTask(command);
   command.attempt();
 }
@@ -67,7 +70,8 @@ class BlockedCommand implements BlockingTask {
 
   constructor(
     call: LocalCall,
-    private readonly timeoutAt: number,
+    /** It is null if the timeout is invalid, which the server reports. */
+    private readonly timeoutAt: number | null,
     private readonly untilMs: number,
   ) {
     ({ node: this.node, session: this.session, spec: this.spec } = call);
@@ -118,12 +122,9 @@ class BlockedCommand implements BlockingTask {
       node.pinned.release(link);
       return this.session.endTask(lost.error);
     }
-    let timeout: Uint8Array | null = null;
-    if (this.attempts++ > 0 && this.untilMs < Infinity) {
-      // Some versions of Redis round 0.001 s down to 0, which means no timeout.
-      const leftMs = Math.max(2, Math.ceil(this.untilMs - this.node.beginTurn()));
-      timeout = ascii(String(spec.family === 'stream' ? leftMs : leftMs / 1000));
-    }
+    const keepsTimeout = this.attempts === 0 && !link.blocksInSlices && !link.needsWholeSeconds;
+    const timeout = keepsTimeout ? null : ascii(String(this.timeoutFor(link)));
+    this.attempts++;
     const message = reencode(args, (at) => (at === timeoutAt ? timeout : (lastIds?.at(at) ?? null)));
     lastIds?.resolve(link);
     this.link = link;
@@ -132,12 +133,27 @@ class BlockedCommand implements BlockingTask {
     else link.request(message, (reply) => this.answered(link, reply, null));
   }
 
+  /** The time that is left, or a slice of it, in the unit of the command. */
+  private timeoutFor({ blocksInSlices, needsWholeSeconds }: PinnedLink): number {
+    // Some versions of Redis round 0.001 s down to 0, which means no timeout.
+    const leftMs = Math.max(2, Math.ceil(this.untilMs - this.node.beginTurn()));
+    const timeoutMs = blocksInSlices ? Math.min(leftMs, SLICE_MS) : leftMs;
+    if (timeoutMs === Infinity) return 0;
+    if (this.spec.family === 'stream') return timeoutMs;
+    return needsWholeSeconds ? Math.ceil(timeoutMs / 1000) : timeoutMs / 1000;
+  }
+
   private answered(link: PinnedLink, reply: Buffer, absentIn: Group | null): void {
     const { node, session } = this;
     const error = errorTextOf(reply);
     if (!NOT_RUN.test(error)) this.lost = absentIn === null ? null : { absentIn, error: reply };
     this.refusals = error !== '' && !link.isClosed ? this.refusals + 1 : 0;
+    const refusesFraction =
+      this.timeoutAt !== null && !link.needsWholeSeconds && error.startsWith('ERR timeout is not an integer');
+    link.needsWholeSeconds ||= refusesFraction;
+    const goesOn = refusesFraction || (link.blocksInSlices && isNull(reply));
     const mayRepeat =
+      goesOn ||
       absentIn !== null ||
       (link.isClosed && (!this.spec.isWrite || NOT_RUN.test(error) || isFailpointOn('blocked-write-repeated'))) ||
       (link.isRetired && isNull(reply)) ||
@@ -152,8 +168,10 @@ class BlockedCommand implements BlockingTask {
       if (this.spec.isWrite && !isNull(reply)) this.noteWrite(link);
       session.endTask(reply);
       node.tracing.tracking.afterPinned(session, this.spec, this.args);
-    } else if (this.unblocked !== null || node.beginTurn() >= this.untilMs) {
+    } else if (this.unblocked !== null || (node.beginTurn() >= this.untilMs && !refusesFraction)) {
       this.endWithoutData();
+    } else if (goesOn) {
+      this.attempt();
     } else {
       node.world.timers.after(RETRY_AFTER_MS, () => this.attempt());
     }

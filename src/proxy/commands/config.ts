@@ -19,6 +19,8 @@ import type { LocalCommand } from './local-call';
 const ALWAYS_READABLE = ['appendonly', 'maxmemory', 'maxmemory-policy', 'save'];
 /** How long other members are awaited after one has judged a setting. */
 const STRAGGLER_MS_MAX = 500;
+/** For more patterns, the server is asked once for all its settings. */
+const QUESTIONS_MAX = 16;
 /** These errors say nothing about the setting. */
 const AWAY = /^(?:CLUSTERDOWN|UNKNOWNOUTCOME|LOADING|BUSY|MASTERDOWN) /;
 
@@ -35,9 +37,13 @@ export function orGetFromServer(own: LocalCommand): LocalCommand {
     const ownWords = elementsOf(call.capture(own));
     session.beginTask();
     // Redis 6 takes one pattern at a time. If the server does not answer, the proxy's own settings are still shown.
-    const questions = asked.map((pattern) => tell(node, master.member, ['CONFIG', 'GET', encodeUtf8(pattern)]));
+    const questions = (asked.length > QUESTIONS_MAX ? ['*'] : asked).map((pattern) =>
+      tell(node, master.member, ['CONFIG', 'GET', encodeUtf8(pattern)]),
+    );
     void Promise.all(questions).then((replies) => {
-      const found = new Map(replies.flatMap(pairsOf).filter(([name]) => isShown(name)));
+      const found = new Map(
+        replies.flatMap(pairsOf).filter(([name]) => isShown(name) && matchesAny(asked, ascii(name))),
+      );
       session.endTask((writer) => {
         writer.map(ownWords.length / 2 + found.size);
         for (const word of ownWords) writer.raw(word);
@@ -45,6 +51,10 @@ export function orGetFromServer(own: LocalCommand): LocalCommand {
       });
     });
   };
+}
+
+function matchesAny(patterns: readonly string[], name: Uint8Array): boolean {
+  return patterns.some((pattern) => globMatch(ascii(pattern), 0, pattern.length, name, 0, name.length, true));
 }
 
 export function orSetAtServers(own: LocalCommand): LocalCommand {

@@ -74,8 +74,7 @@ function withTracking(handler: LocalCommand): LocalCommand {
     const reply = call.capture(handler);
     if (session.tracker === null) return call.reply.raw(reply);
     session.beginTask();
-    node.tracing.tracking.clientsChanged();
-    node.tracing.tracking.broadcastLinks.sync(() => session.endTask(reply));
+    node.tracing.tracking.confirm(session, (error) => session.endTask(error ?? reply));
   });
 }
 

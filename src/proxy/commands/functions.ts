@@ -7,7 +7,7 @@ import { replyTypes, type ReplyWriter } from '../../resp';
 import type { Member } from '../../slots';
 import { mayBeCommon, type CommonValue } from '../../views';
 import type { Ticket } from '../clients/ticket';
-import { argumentsOf, reencode } from '../clients/well-formed';
+import { reencode } from '../clients/well-formed';
 import { inventoryOf } from '../common/server-requests';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
@@ -50,7 +50,11 @@ function library(name: string, content: string): CommonValue {
 }
 
 function lastWordOf({ args }: LocalCall): string {
-  return asBuffer(argumentsOf(args).at(-1)!).toString('latin1', 0, CODE_BYTES_MAX);
+  return asBuffer(args.buffer.subarray(args.starts[args.argc - 1], args.ends[args.argc - 1])).toString(
+    'latin1',
+    0,
+    CODE_BYTES_MAX,
+  );
 }
 
 function deletionOfAll({ common }: ProxyNode): CommonValue[] {

@@ -122,7 +122,11 @@ export class Broker implements PushUser {
 
   prepare(link: SideLink): void {
     for (const kind of TOPIC_KINDS) {
-      for (const topic of this.topics[kind].values()) update(link, kind, topic, 0);
+      for (const topic of this.topics[kind].values()) {
+        // The server that has refused it may be the one that this link replaces.
+        topic.refusal = null;
+        update(link, kind, topic, 0);
+      }
     }
   }
 

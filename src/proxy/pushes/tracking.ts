@@ -7,18 +7,28 @@
  *
  * If one of these connections is lost, all clients are told to drop everything. A server cannot say which client has
  * written a key, so NOLOOP has no effect.
+ *
+ * A server may refuse tracking, as many cloud services do. Then a client is told to drop everything after each of its
+ * reads, so it works without a cache. That is no help with BCAST, which is refused, and whose clients are disconnected.
  */
 import { ascii, Bytes, EMPTY_BUFFER, stringOfBytes } from '../../base';
 import { FLAG_READONLY, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../../commands';
 import type { ReplyParser, ReplyWriter } from '../../resp';
-import { TrackingTable } from '../../sessions';
+import { NAME_BYTES_MAX, TrackingTable } from '../../sessions';
 import type { Session } from '../clients/session';
+import { eachElement } from '../commands/elements';
 import type { ProxyNode } from '../proxy-node';
-import { keyNamesOf } from '../routing/command-facts';
+import { eachKeyName } from '../routing/command-facts';
+import { UNSUPPORTED } from '../servers/link';
 import type { Pipeline } from '../servers/pipeline';
 import { PushLinks } from '../servers/push-links';
-import { contentOf, elementsOf, errorTextOf, isError, isNull } from '../servers/replies';
+import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
+import type { SideLink } from '../servers/side-link';
 import { OWN_PREFIX } from './broker';
+
+const READS = FLAG_READONLY | FLAG_RUNS_SCRIPT;
+const REPEAT_FLUSH_MS = 10;
+const NO_BROADCASTS = 'ERR a server behind the proxy refuses CLIENT TRACKING; turn tracking on without BCAST';
 
 export class Tracking extends TrackingTable<Session> {
   readonly broadcastLinks: PushLinks;
@@ -26,6 +36,12 @@ export class Tracking extends TrackingTable<Session> {
   private isTrackedRead = false;
   /** Each group reports a FLUSHALL, but clients need only one invalidation. */
   private hasReadSinceFlush = false;
+  /** The broadcast links whose servers have refused tracking. Some may have closed since. */
+  private readonly refusedLinks = new Set<SideLink>();
+  /** The clients that wait in `confirm`. */
+  private readonly unconfirmed = new Set<Session>();
+  /** The clients with an untracked read that will be told once more to drop everything. */
+  private readonly untracked = new Set<Session>();
 
   constructor(private readonly node: ProxyNode) {
     super(node);
@@ -33,20 +49,34 @@ export class Tracking extends TrackingTable<Session> {
       prepare: (link) =>
         link.request(
           ['CLIENT', 'TRACKING', 'ON', 'BCAST'],
-          (reply) => isError(reply) && link.giveUp(errorTextOf(reply)),
+          (reply) => isError(reply) && this.refused(link, errorTextOf(reply)),
         ),
       pushed: (parser) => this.broadcast(invalidatedKeysOf(parser)),
       interrupted: () => this.invalidateAll(),
     });
   }
 
-  beforeRead(session: Session, spec: CommandSpec, args: CommandArguments): void {
-    session.endRun();
-    this.isTrackedRead = (spec.flags & (FLAG_READONLY | FLAG_RUNS_SCRIPT)) !== 0;
-    if (this.isTrackedRead) this.afterRead(session, spec, args);
+  /** Calls `done` when the servers report changes for this client, or with an error after turning its tracking off. */
+  confirm(session: Session, done: (error: Buffer | null) => void): void {
+    this.unconfirmed.add(session);
+    this.clientsChanged();
+    this.broadcastLinks.sync(() => {
+      this.unconfirmed.delete(session);
+      if (session.tracker?.mode !== 'bcast' || !this.lacksBroadcasts()) return done(null);
+      this.stop(session);
+      done(errorLine(NO_BROADCASTS));
+    });
   }
 
-  afterCommand({ tracker, transaction }: Session, { name }: CommandSpec): void {
+  beforeRead(session: Session, spec: CommandSpec, args: CommandArguments): void {
+    session.endRun();
+    this.isTrackedRead = (spec.flags & READS) !== 0;
+    if (this.isTrackedRead) this.noteRead(session, spec, args);
+  }
+
+  afterCommand(session: Session, { flags, name }: CommandSpec): void {
+    const { tracker, transaction } = session;
+    if ((flags & READS) !== 0 && needsBroadcasts(session) && this.lacksBroadcasts()) this.afterUntrackedRead(session);
     if (transaction === null && !name.startsWith('CLIENT ')) tracker!.caching = 'none';
   }
 
@@ -55,10 +85,12 @@ export class Tracking extends TrackingTable<Session> {
     if (!this.isTrackedRead || needsBroadcasts(session)) return;
     const check = (reply: Buffer): void => {
       if (!isError(reply)) return;
+      this.afterUntrackedRead(session);
+      if (UNSUPPORTED.test(errorTextOf(reply))) return;
       server.isTracking = false;
       this.invalidateAll();
     };
-    if (!server.isTracking) server.request(['CLIENT', 'TRACKING', 'ON', 'OPTIN']);
+    if (!server.isTracking) server.request(['CLIENT', 'TRACKING', 'ON', 'OPTIN'], check);
     server.isTracking = this.hasReadSinceFlush = true;
     server.request(['CLIENT', 'CACHING', 'YES'], check);
   }
@@ -66,7 +98,7 @@ export class Tracking extends TrackingTable<Session> {
   /** A pinned connection does not track, so what was read over it must not be cached. */
   afterPinned(session: Session, spec: CommandSpec, args: CommandArguments): void {
     if (session.tracker === null || spec.isWrite) return;
-    for (const key of keyNamesOf(spec, args)) this.tellReaders(key);
+    for (const key of eachKeyName(spec, args)) this.tellReaders(key);
   }
 
   /** Handles a push that has come over a shared connection. */
@@ -97,7 +129,47 @@ export class Tracking extends TrackingTable<Session> {
     receiver.endPush();
   }
 
-  private broadcast(keys: readonly string[] | null): false {
+  private refused(link: SideLink, error: string): void {
+    if (!UNSUPPORTED.test(error)) return link.giveUp(error);
+    if (!this.lacksBroadcasts())
+      this.node.world.log('notice', `Server ${link.member.id} does not track keys: ${error}`);
+    this.refusedLinks.add(link);
+    for (const session of this.clients) {
+      const { mode, redirect } = session.tracker!;
+      if (mode !== 'bcast') this.afterUntrackedRead(session);
+      if (mode !== 'bcast' || this.unconfirmed.has(session)) continue;
+      // The receiver may be a client of another worker.
+      this.deliver(redirect, null);
+      this.node.sessions.get(redirect)?.kill();
+      session.kill();
+    }
+  }
+
+  private lacksBroadcasts(): boolean {
+    const { refusedLinks } = this;
+    if (refusedLinks.size === 0) return false;
+    for (const link of refusedLinks) if (link.isClosed) refusedLinks.delete(link);
+    return refusedLinks.size > 0;
+  }
+
+  /** A flush overtakes the reply if it is redirected, or if the command is a task. So it is repeated after the reply. */
+  private afterUntrackedRead(session: Session): void {
+    const { node, untracked } = this;
+    const flush = (): unknown => session.tracker !== null && this.deliver(session.tracker.redirect || session.id, null);
+    const repeat = (): void => {
+      node.beginTurn();
+      const isAnswered = session.head === null && !session.hasTask && session.transaction?.rest == null;
+      flush();
+      // A blocked command is followed by `afterPinned`.
+      if (isAnswered || session.isClosed || session.blocked !== null) untracked.delete(session);
+      else node.world.timers.after(REPEAT_FLUSH_MS, repeat);
+    };
+    flush();
+    if (!untracked.has(session)) node.world.timers.after(REPEAT_FLUSH_MS, repeat);
+    untracked.add(session);
+  }
+
+  private broadcast(keys: Iterable<string> | null): false {
     if (keys === null) this.invalidateAll();
     for (const key of keys ?? []) if (!key.startsWith(OWN_PREFIX)) this.invalidate(new Bytes(ascii(key)));
     return false;
@@ -109,8 +181,13 @@ function needsBroadcasts({ reply, tracker }: Session): boolean {
 }
 
 /** The keys that a push invalidates; null for all. */
-export function invalidatedKeysOf({ buffer, start, end }: ReplyParser): string[] | null {
+export function invalidatedKeysOf({ buffer, start, end }: ReplyParser): Iterable<string> | null {
   const [type, keys = EMPTY_BUFFER] = elementsOf(buffer.subarray(start, end));
   if (String(contentOf(type)) !== 'invalidate') return [];
-  return isNull(keys) ? null : elementsOf(keys).map((key) => stringOfBytes(contentOf(key)));
+  return isNull(keys) ? null : namesIn(keys);
+}
+
+/** A name that is cut is still too long for the table, so it invalidates everything. */
+function* namesIn(keys: Uint8Array): Generator<string> {
+  for (const key of eachElement(keys)) yield stringOfBytes(contentOf(key).subarray(0, NAME_BYTES_MAX + 1));
 }

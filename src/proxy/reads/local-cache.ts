@@ -249,7 +249,7 @@ export class CacheLink {
     this.link = new SideLink(node, group.master!, {
       greeting: [...loginOf(node, 3, group.master!), ...epochOf(group), ['CLIENT', 'TRACKING', 'ON']],
       pushed: (parser) => {
-        cache.invalidate(invalidatedKeysOf(parser));
+        for (const key of invalidatedKeysOf(parser) ?? [null]) cache.invalidate(key === null ? null : [key]);
         return false;
       },
       closed: () => cache.invalidate(null),

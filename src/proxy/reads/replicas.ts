@@ -10,7 +10,7 @@ import { encodeCommand } from '../../resp';
 import type { ClusterView, Group, Member, SlotId } from '../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
-import { isPlainRead, keyNamesOf } from '../routing/command-facts';
+import { eachKeyName, isPlainRead } from '../routing/command-facts';
 import { FORWARD, SPLIT } from '../routing/route';
 import { Backend } from '../servers/backend';
 import { ReplicaReader } from './replica-reader';
@@ -103,7 +103,9 @@ export class Replicas {
     if (policy !== null) return policy === 'nearest';
     const matches = (key: Uint8Array): boolean =>
       this.patterns.some((pattern) => globMatch(pattern, 0, pattern.length, key, 0, key.length, false));
-    return this.node.settings.values['read-from'] === 'nearest' || keyNamesOf(spec, args).map(ascii).every(matches);
+    if (this.node.settings.values['read-from'] === 'nearest') return true;
+    for (const key of eachKeyName(spec, args)) if (!matches(ascii(key))) return false;
+    return true;
   }
 
   private add(group: Group): ReplicaGroup {

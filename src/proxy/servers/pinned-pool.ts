@@ -4,6 +4,7 @@
  * They are fenced like shared connections. If a master is lost, they are closed at once. Before a planned change, before
  * their keys move or change their mode, and before a lease that they rely on ends, they are *retired*: a command in flight may finish, and a
  * blocked one is interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an element.
+ * At an external server without that command, clients block for a short time, again and again.
  */
 import type { Group, Member } from '../../slots';
 import type { Session } from '../clients/session';
@@ -23,6 +24,8 @@ const IDLE_MS_MAX = 60_000;
 const SURPLUS_MS_MAX = 1000;
 /** The limit for a command in flight, if a change of the view must wait for this proxy. */
 const RETIRE_MS_MAX = 1000;
+/** The same limit if a command blocks for a whole second and cannot be interrupted. */
+const RETIRE_SLOW_MS_MAX = 1800;
 
 /** Returns the master for the keys of a client by the present view, or why they cannot be used together. */
 export type Locator = () => Backend | string | null;
@@ -32,6 +35,10 @@ export class PinnedLink extends SideLink {
   clientId: number | null = null;
   /** The control link over which that id is known to mean this connection. A server that restarts uses it again. */
   control: SideLink | null = null;
+  /** The server cannot unblock it, so a command with keys must end soon by itself. */
+  blocksInSlices = false;
+  /** The server has refused a timeout with a fraction, as Redis 5 does. */
+  needsWholeSeconds = false;
   /** It is closed when it is released. */
   isRetired = false;
   /** The view is not in force until it is closed. */
@@ -112,7 +119,8 @@ export class PinnedLink extends SideLink {
     const { id } = this.member;
     const mayWait = (waitedMs: number): boolean =>
       !this.isClosed && (this.isWithheld || mayBeBusy(this.node, id, waitedMs));
-    afterAwake(this.node.world.timers, RETIRE_MS_MAX, () => this.close(), mayWait);
+    const limitMs = this.blocksInSlices && this.needsWholeSeconds ? RETIRE_SLOW_MS_MAX : RETIRE_MS_MAX;
+    afterAwake(this.node.world.timers, limitMs, () => this.close(), mayWait);
   }
 
   override close(): void {
@@ -208,7 +216,7 @@ export class PinnedPool {
     link.isRetired = true;
     // It is repeated, because it may arrive before the command.
     const unblock = (): void => {
-      if (link.isClosed || !link.isBlocked) return;
+      if (link.isClosed || !link.isBlocked || (link.blocksInSlices && link.locate !== null)) return;
       if (link.clientId === null) return link.finish();
       const control = sideLinks.controlOf(link.member);
       const again = (): unknown => world.timers.after(RETRY_AFTER_MS, unblock);
@@ -280,9 +288,14 @@ export class PinnedPool {
     link.isAtRest = true;
     // The shared connection finds out whether the server is down.
     backend.open();
+    const isExternal = this.node.external.isAt(link.member);
+    let mayUnblock = true;
+    // No client has the id 0.
+    if (isExternal) link.request(['CLIENT', 'UNBLOCK', 0], (reply) => (mayUnblock = !isError(reply)));
     link.request(['CLIENT', 'ID'], (reply) => {
       if (link.isClosed) return found(unreachable(backend.id));
-      link.clientId = integerOf(reply);
+      link.clientId = mayUnblock ? integerOf(reply) : null;
+      link.blocksInSlices = isExternal && link.clientId === null;
       link.control = this.node.sideLinks.controlOf(link.member);
       found(link);
     });
