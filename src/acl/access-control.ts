@@ -15,6 +15,7 @@ const GROUPED_ENTRIES = 10;
 const GROUPED_MS = 60_000;
 const ENTRIES_MAX = 10_000;
 const SHOWN_BYTES_MAX = 1024;
+const DECODED_BYTES_MAX = 1024 * 1024;
 /** This user is checked for an unknown name, so that the time of the reply does not show which users exist. */
 const NO_USER = new User('');
 
@@ -51,7 +52,9 @@ export class AccessControl implements CallAccess {
   authenticate(session: AclSession, { user: name, password }: Credentials, command: string): boolean {
     const user = this.node.users.get(name) ?? NO_USER;
     // `requirepass` is text, in which bytes that are not UTF-8 have been replaced.
-    const isAccepted = user.accepts(password) || user.accepts(encodeUtf8(decodeUtf8(password)));
+    const isAccepted =
+      user.accepts(password) ||
+      (password.length <= DECODED_BYTES_MAX && user.accepts(encodeUtf8(decodeUtf8(password))));
     if (isAccepted) session.user = user;
     else
       this.record(session, { reason: 'auth', context: contextOf(session), object: command, username: shortened(name) });
@@ -66,7 +69,7 @@ export class AccessControl implements CallAccess {
     const { reason } = denial;
     const context = isInScript ? 'lua' : contextOf(session);
     this.node.statistics.denials[reason]++;
-    this.record(session, { reason, context, object: objectOf(denial, spec, args), username: user.name });
+    this.record(session, { reason, context, object: objectOf(denial, spec, args), username: shortened(user.name) });
     return reason === 'command'
       ? decodeUtf8(explain(user, denial, spec, args))
       : `No permissions to access a ${reason}`;

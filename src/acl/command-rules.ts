@@ -4,7 +4,7 @@
  * Rules apply in their order, and a later one wins. Each is applied at once to a table by command id, so that a check
  * is one array access. The texts are kept only to show and save the user; applied again, they give the same table.
  */
-import { Bytes } from '../base';
+import { Bytes, NameMap, NameSet } from '../base';
 import { categoryBit, commands, type CommandArguments, type CommandSpec } from '../commands';
 
 export const UNKNOWN_NAME = 'Unknown command or category name in ACL';
@@ -14,9 +14,11 @@ export class CommandRules {
   /** It has a 1 at the id of each command that is allowed. */
   private readonly allowed = new Uint8Array(commands.all.length);
   /** Commands that are allowed only with one of these first arguments. */
-  private firstArguments = new Map<number, readonly string[]>();
-  /** The rules are in lower case. The first one is about `@all`. */
-  private rules: readonly string[] = ['-@all'];
+  private readonly firstArguments = new Map<number, NameSet>();
+  /** The rules, in lower case and in their order, by what follows the sign. The first one is about `@all`. */
+  private readonly rules = new NameMap([['@all', '-@all']]);
+  /** The names with a bar, by the command before it. A rule about that command replaces theirs. */
+  private readonly namesWithin = new Map<string, NameSet>();
 
   get allowsAll(): boolean {
     return !this.allowed.includes(0);
@@ -49,21 +51,37 @@ export class CommandRules {
       this.allowed[id] = Number(allows);
       this.firstArguments.delete(id);
     }
-    const isReplaced = (other: string): boolean => name === '@all' || `${other}|`.startsWith(`${name}|`, 1);
-    this.rules = [...this.rules.filter((other) => !isReplaced(other)), rule];
+    this.record(rule);
     return null;
   }
 
   copy(): CommandRules {
     const copy = new CommandRules();
     copy.allowed.set(this.allowed);
-    copy.firstArguments = new Map(this.firstArguments);
-    copy.rules = this.rules;
+    for (const [id, words] of this.firstArguments) copy.firstArguments.set(id, new NameSet(words));
+    for (const rule of this.rules.values()) copy.record(rule);
     return copy;
   }
 
   toString(): string {
-    return this.rules.join(' ');
+    return [...this.rules.values()].join(' ');
+  }
+
+  private record(rule: string): void {
+    const { namesWithin, rules } = this;
+    const name = rule.slice(1);
+    const [command] = name.split('|', 1);
+    if (name === '@all') {
+      rules.clear();
+      namesWithin.clear();
+    } else if (name === command) {
+      for (const within of namesWithin.get(command) ?? []) rules.delete(within);
+      namesWithin.delete(command);
+    } else {
+      namesWithin.set(command, (namesWithin.get(command) ?? new NameSet()).add(name));
+    }
+    rules.delete(name);
+    rules.set(name, rule);
   }
 
   private allowFirstArgument(name: string): string | null {
@@ -74,7 +92,7 @@ export class CommandRules {
     if (spec.name.includes(' ')) return 'Allowing first-arg of a subcommand is not supported';
     if (!isOneWord(word) || word === '') return BAD_SYNTAX;
     if (spec.subcommands !== null && spec.container?.hidesSubcommands !== true) return UNKNOWN_NAME;
-    this.firstArguments.set(spec.id, [...new Set(this.firstArguments.get(spec.id)).add(word)]);
+    this.firstArguments.set(spec.id, (this.firstArguments.get(spec.id) ?? new NameSet()).add(word));
     return null;
   }
 }

@@ -2,6 +2,7 @@
  * The subcommands of ACL.
  */
 import { randomBytes } from 'node:crypto';
+import { noHeapRoomFor, stringOfBytes } from '../base';
 import {
   categoryBit,
   categoryNames,
@@ -14,6 +15,7 @@ import {
   resolve,
   unknownSubcommandOrArity,
   wrongArity,
+  type CommandArguments,
   type Handlers,
   type server,
 } from '../commands';
@@ -21,11 +23,16 @@ import type { ReplyWriter } from '../resp';
 import { explain, type AccessLogEntry } from './access-control';
 import type { Selector } from './selector';
 import { User } from './user';
-import type { AclHandler } from './users';
+import type { AclHandler, Users } from './users';
 
 const PASSWORD_BITS = 256;
 const PASSWORD_BITS_MAX = 4096;
 const LOG_ENTRIES_DEFAULT = 10;
+/** The longest name or rule. */
+const WORD_BYTES_MAX = 1024 * 1024;
+/** These rules need no room, so a user can always be switched off or made smaller. */
+const ADDS_NOTHING = /^(?:on|off|reset[a-z]*|clearselectors|nocommands)$/i;
+const FEW_WORDS = 16;
 const NO_FILE =
   'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER ' +
   'command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users ' +
@@ -34,7 +41,7 @@ const NO_FILE =
 export const aclHandlers = {
   'ACL CAT': withOneOption((call) => {
     if (call.argc === 2) return replyBulks(call.reply, categoryNames(-1));
-    const [name] = call.byteStringsFrom(2);
+    const name = wordAt(call.args, 2);
     const bit = categoryBit(name);
     if (bit === 0) return replyError(call.reply, `ERR Unknown category '${name.slice(0, 128)}'`);
     const specs = commands.all.filter((spec) => (spec.categories & bit) !== 0 && !spec.name.startsWith('DEBUG '));
@@ -42,15 +49,16 @@ export const aclHandlers = {
   }),
 
   'ACL DELUSER'(call) {
-    const names = call.byteStringsFrom(2);
-    if (names.includes('default')) call.reply.error("ERR The 'default' user cannot be removed");
-    else call.reply.integer(call.node.users.delete(names, call.session));
+    for (const name of wordsFrom(call.args, 2))
+      if (name === 'default') return call.reply.error("ERR The 'default' user cannot be removed");
+    call.reply.integer(call.node.users.delete(wordsFrom(call.args, 2), call.session));
   },
 
   'ACL DRYRUN'(call) {
     const { argc, buffer, starts, ends } = call.args;
-    const args = { buffer, argc: argc - 3, starts: Array.from(starts).slice(3), ends: Array.from(ends).slice(3) };
-    const [name, command] = call.byteStringsFrom(2);
+    const rest = (all: ArrayLike<number>): Int32Array => new Int32Array(argc - 3).map((_, i) => all[3 + i]);
+    const args = { buffer, argc: argc - 3, starts: rest(starts), ends: rest(ends) };
+    const [name, command] = wordsFrom(call.args, 2);
     const user = call.node.users.get(name);
     const spec = resolve(commands, args);
     if (user === undefined) return replyError(call.reply, `ERR User '${name}' not found`);
@@ -76,7 +84,7 @@ export const aclHandlers = {
 
   'ACL GETUSER'(call) {
     const { reply } = call;
-    const user = call.node.users.get(call.byteStringsFrom(2)[0]);
+    const user = call.node.users.get(wordAt(call.args, 2));
     if (user === undefined) return reply.null();
     const [root, ...others] = user.selectors;
     reply.map(6);
@@ -129,7 +137,10 @@ export const aclHandlers = {
   },
 
   'ACL SETUSER'(call) {
-    const [name, ...rules] = call.byteStringsFrom(2);
+    if (!hasRoom(call.node.users, call.args)) return call.reply.error(noHeapRoomFor('more rules of users'));
+    const [name, ...rules] = wordsFrom(call.args, 2);
+    if (name.length > WORD_BYTES_MAX || rules.some(({ length }) => length > WORD_BYTES_MAX))
+      return call.reply.error('ERR the name or a rule of a user is longer than 1 MiB');
     if (!User.isValidName(name)) return call.reply.error("ERR Usernames can't contain spaces or null characters");
     const error = call.node.users.change(name, rules, call.session);
     if (error === null) call.reply.ok();
@@ -145,6 +156,21 @@ export const aclHandlers = {
     ),
   'ACL WHOAMI': ({ reply, session }) => replyBulk(reply, session.user.name),
 } satisfies Partial<Handlers<typeof server, AclHandler>>;
+
+/** A word that is cut is still too long to be any name. */
+function wordAt({ buffer, ends, starts }: CommandArguments, at: number): string {
+  return stringOfBytes(buffer, starts[at], Math.min(ends[at], starts[at] + WORD_BYTES_MAX + 1));
+}
+
+function* wordsFrom(args: CommandArguments, first: number): Generator<string> {
+  for (let at = first; at < args.argc; at++) yield wordAt(args, at);
+}
+
+function hasRoom(users: Users, args: CommandArguments): boolean {
+  if (users.hasRoomFor(args.buffer.subarray(args.starts[2], args.ends[args.argc - 1]), args.argc)) return true;
+  if (args.argc > FEW_WORDS || users.get(wordAt(args, 2)) === undefined) return false;
+  return [...wordsFrom(args, 3)].every((rule) => ADDS_NOTHING.test(rule));
+}
 
 function withOneOption(handler: AclHandler): AclHandler {
   return (call) => (call.argc > 3 ? call.reply.error(unknownSubcommandOrArity(call.args, 'ACL')) : handler(call));

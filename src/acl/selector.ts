@@ -4,7 +4,7 @@
  * The key specs of a command say whether it reads or writes each key, and one pattern must grant all of that access. A
  * user's selectors are checked for every command, so what each command needs is computed once, at the start.
  */
-import { ascii, globMatch, isGlob, sameBytes } from '../base';
+import { ascii, globMatch, isGlob, NameMap, sameBytes } from '../base';
 import {
   commands,
   findKeys,
@@ -71,20 +71,41 @@ class Pattern {
   }
 }
 
+/** Patterns in their order, each text once. */
+class Patterns {
+  readonly all: Pattern[] = [];
+  private readonly positions = new NameMap<string, number>();
+
+  add(text: string, access: number): void {
+    const at = this.positions.get(text) ?? this.all.length;
+    this.positions.set(text, at);
+    this.all[at] = new Pattern(text, (this.all.at(at)?.access ?? 0) | access);
+  }
+
+  copy(): Patterns {
+    const copy = new Patterns();
+    for (const [at, pattern] of this.all.entries()) {
+      copy.all.push(pattern);
+      copy.positions.set(pattern.text, at);
+    }
+    return copy;
+  }
+}
+
 export class Selector {
   /** Null stands for all keys, or all channels. */
   private constructor(
     private readonly commandRules: CommandRules,
-    private keys: readonly Pattern[] | null,
-    private channels: readonly Pattern[] | null,
+    private keys: Patterns | null,
+    private channels: Patterns | null,
   ) {}
 
   static empty(hasAllChannels: boolean): Selector {
-    return new Selector(new CommandRules(), [], hasAllChannels ? null : []);
+    return new Selector(new CommandRules(), new Patterns(), hasAllChannels ? null : new Patterns());
   }
 
   copy(): Selector {
-    return new Selector(this.commandRules.copy(), this.keys, this.channels);
+    return new Selector(this.commandRules.copy(), this.keys?.copy() ?? null, this.channels?.copy() ?? null);
   }
 
   get allowsAll(): boolean {
@@ -98,7 +119,7 @@ export class Selector {
   }
 
   get mayReadAllKeys(): boolean {
-    return this.keys?.some(({ text, access }) => text === '*' && (access & READ) !== 0) ?? true;
+    return this.keys?.all.some(({ text, access }) => text === '*' && (access & READ) !== 0) ?? true;
   }
 
   // ── checks ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -108,8 +129,8 @@ export class Selector {
     if (spec.family === 'pubsub') return this.denialOfChannels(spec, args);
     if (this.keys === null) return null;
     const hasOneKey = spec.firstKey > 0 && spec.firstKey === spec.lastKey && !spec.movableKeys;
-    if (hasOneKey && allowsKey(this.keys, MOST_ACCESS[spec.id], args, spec.firstKey)) return null;
-    return this.denialOfKeys(this.keys, spec, args);
+    if (hasOneKey && allowsKey(this.keys.all, MOST_ACCESS[spec.id], args, spec.firstKey)) return null;
+    return this.denialOfKeys(this.keys.all, spec, args);
   }
 
   private denialOfKeys(keys: readonly Pattern[], spec: CommandSpec, args: CommandArguments): Denial | null {
@@ -127,8 +148,9 @@ export class Selector {
   /** A subscription to a pattern needs a rule with exactly that pattern. */
   allowsChannel(buffer: Uint8Array, start: number, end: number, isPattern: boolean): boolean {
     return (
-      this.channels?.some((each) => (isPattern ? each.equals(buffer, start, end) : each.matches(buffer, start, end))) ??
-      true
+      this.channels?.all.some((each) =>
+        isPattern ? each.equals(buffer, start, end) : each.matches(buffer, start, end),
+      ) ?? true
     );
   }
 
@@ -146,8 +168,8 @@ export class Selector {
   apply(given: string): string | null {
     const word = given.toLowerCase();
     const rule = ALIASES.get(word) ?? given;
-    if (rule === '~*' || word === 'resetkeys') this.keys = rule === '~*' ? null : [];
-    else if (rule === '&*' || word === 'resetchannels') this.channels = rule === '&*' ? null : [];
+    if (rule === '~*' || word === 'resetkeys') this.keys = rule === '~*' ? null : new Patterns();
+    else if (rule === '&*' || word === 'resetchannels') this.channels = rule === '&*' ? null : new Patterns();
     else if (rule[0] === '~' || rule[0] === '%') return this.addKeys(rule);
     else if (rule[0] === '&') return this.addChannels(rule.slice(1));
     else return rule[0] === '+' || rule[0] === '-' ? this.commandRules.apply(rule) : BAD_SYNTAX;
@@ -156,10 +178,10 @@ export class Selector {
 
   /** The rules, in the parts that ACL GETUSER shows. */
   describe(): { commands: string; keys: string; channels: string } {
-    const keys = this.keys?.map(
+    const keys = this.keys?.all.map(
       ({ text, access }) => `${access === READ ? '%R' : access === WRITE ? '%W' : ''}~${text}`,
     );
-    const channels = this.channels?.map(({ text }) => `&${text}`);
+    const channels = this.channels?.all.map(({ text }) => `&${text}`);
     // After `~*` no other pattern could be read back.
     const hasAllKeys = keys === undefined || keys.includes('~*');
     return {
@@ -180,18 +202,14 @@ export class Selector {
     if (this.keys === null) return afterAll('keys', 'patterns');
     const [head, letters = 'RW'] = KEY_RULE.exec(rule) ?? [];
     if (head === undefined || !isOneWord(rule)) return BAD_SYNTAX;
-    this.keys = withPattern(
-      this.keys,
-      rule.slice(head.length),
-      (/r/i.test(letters) ? READ : 0) | (/w/i.test(letters) ? WRITE : 0),
-    );
+    this.keys.add(rule.slice(head.length), (/r/i.test(letters) ? READ : 0) | (/w/i.test(letters) ? WRITE : 0));
     return null;
   }
 
   private addChannels(text: string): string | null {
     if (this.channels === null) return afterAll('channels', 'channels');
     if (!isOneWord(text)) return BAD_SYNTAX;
-    this.channels = withPattern(this.channels, text, READ_WRITE);
+    this.channels.add(text, READ_WRITE);
     return null;
   }
 }
@@ -206,11 +224,6 @@ function allowsKey(
     if ((keys[i].access & needed) === needed && keys[i].matches(buffer, starts[at], ends[at])) return true;
   }
   return false;
-}
-
-function withPattern(patterns: readonly Pattern[], text: string, access: number): Pattern[] {
-  if (patterns.every((each) => each.text !== text)) return [...patterns, new Pattern(text, access)];
-  return patterns.map((each) => (each.text === text ? new Pattern(text, each.access | access) : each));
 }
 
 function accessOf(flags: readonly string[]): number {

@@ -17,6 +17,12 @@ export interface RuleError {
   readonly reason: string | null;
 }
 
+/** The lists of a user while rules are applied to them. */
+interface Lists {
+  readonly hashes: Set<string>;
+  readonly selectors: Selector[];
+}
+
 const BAD_HASH = 'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters';
 
 export class User {
@@ -94,16 +100,18 @@ export class User {
   /** Applies all rules, or none. A selector may span several words. */
   change(words: readonly string[], hasAllChannels = false): RuleError | null {
     const draft: User = Object.assign(new User(this.name), this);
-    draft.selectors = this.selectors.map((selector) => selector.copy());
+    const lists = { hashes: new Set(this.passwordHashes), selectors: this.selectors.map((each) => each.copy()) };
     for (let i = 0; i < words.length; i++) {
       const first = i;
       while (words[first].startsWith('(') && !words[i].endsWith(')')) {
         if (++i === words.length) return { rule: words[first], reason: null };
       }
       const rule = words.slice(first, i + 1).join(' ');
-      const reason = rule === '' ? null : draft.apply(rule, hasAllChannels);
+      const reason = rule === '' ? null : draft.apply(rule, lists, hasAllChannels);
       if (reason !== null) return { rule, reason };
     }
+    draft.passwordHashes = [...lists.hashes];
+    draft.selectors = lists.selectors;
     draft.isUnrestricted = draft.selectors.some(({ allowsAll }) => allowsAll);
     draft.mayRunAnyScript = draft.selectors.some(({ allowsAnyScript }) => allowsAnyScript);
     Object.assign(this, draft);
@@ -120,38 +128,45 @@ export class User {
     return ['user', this.name, ...this.flags, ...this.passwordHashes.map((hash) => `#${hash}`), ...selectors].join(' ');
   }
 
-  private apply(rule: string, hasAllChannels: boolean): string | null {
+  private apply(rule: string, { hashes, selectors }: Lists, hasAllChannels: boolean): string | null {
     const word = rule.toLowerCase();
-    if ('><#!'.includes(rule[0])) return this.changePassword(rule[0], rule.slice(1));
-    if (rule[0] === '(') return this.addSelector(rule.slice(1, -1), Selector.empty(hasAllChannels));
-    if (word === 'on' || word === 'off') this.isEnabled = word === 'on';
-    else if (word === 'nopass' || word === 'resetpass')
-      [this.acceptsAnyPassword, this.passwordHashes] = [word === 'nopass', []];
-    else if (word === 'sanitize-payload' || word === 'skip-sanitize-payload') this.payloadRule = word;
-    else if (word === 'clearselectors') this.selectors = this.selectors.slice(0, 1);
-    else if (word === 'reset') Object.assign(this, new User(this.name, hasAllChannels));
-    else return this.selectors[0].apply(rule);
+    if ('><#!'.includes(rule[0])) return this.changePassword(hashes, rule[0], rule.slice(1));
+    if (rule[0] === '(') return this.addSelector(selectors, rule.slice(1, -1), Selector.empty(hasAllChannels));
+    if (word === 'on' || word === 'off') {
+      this.isEnabled = word === 'on';
+    } else if (word === 'nopass' || word === 'resetpass') {
+      this.acceptsAnyPassword = word === 'nopass';
+      hashes.clear();
+    } else if (word === 'sanitize-payload' || word === 'skip-sanitize-payload') {
+      this.payloadRule = word;
+    } else if (word === 'clearselectors') {
+      selectors.length = 1;
+    } else if (word === 'reset') {
+      Object.assign(this, new User(this.name, hasAllChannels));
+      hashes.clear();
+      selectors.splice(0, selectors.length, this.selectors[0]);
+    } else {
+      return selectors[0].apply(rule);
+    }
     return null;
   }
 
-  private changePassword(sign: string, text: string): string | null {
+  private changePassword(hashes: Set<string>, sign: string, text: string): string | null {
     const hash = sign === '>' || sign === '<' ? hashOf(text) : text;
-    const hashes = new Set(this.passwordHashes);
     if (!/^[0-9a-f]{64}$/.test(hash)) return BAD_HASH;
     if (sign === '>' || sign === '#') hashes.add(hash);
     else if (!hashes.delete(hash)) return 'The password you are trying to remove from the user does not exist';
-    this.passwordHashes = [...hashes];
     this.acceptsAnyPassword = false;
     return null;
   }
 
-  private addSelector(rules: string, selector: Selector): string | null {
+  private addSelector(selectors: Selector[], rules: string, selector: Selector): string | null {
     for (const rule of rules.split(' ').filter(Boolean)) {
       // In a file, such a rule would close the selector.
       const reason = rule.endsWith(')') ? BAD_SYNTAX : selector.apply(rule);
       if (reason !== null) return reason;
     }
-    this.selectors = [...this.selectors, selector];
+    selectors.push(selector);
     return null;
   }
 }

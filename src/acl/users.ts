@@ -6,10 +6,14 @@
  */
 import { resolve } from 'node:path';
 import {
+  ascii,
   CacheError,
   encodeUtf8,
+  HEAP,
+  NameMap,
   readSettingsBytes,
   Settings,
+  sum,
   systemReason,
   writeSettingsBytes,
   type Setting,
@@ -23,10 +27,18 @@ import { ACCESS_SETTINGS } from './settings';
 import { User } from './user';
 
 const DEFAULT = 'default';
+/** Whatever the heap is, the text of all users must fit into one string of V8, for ACL SAVE and CONFIG REWRITE. */
+const HEAP_BYTES_MAX = 768 * 1024 * 1024;
+/** These include the copies that a change and ACL LIST make. */
+const HEAP_BYTES_PER = { byte: 8, word: 300, selector: 2500 };
+const SPACE = 32;
+const OPEN = 40;
 
 export class Users {
   readonly defaultUser: User;
-  private byName = new Map<string, User>();
+  private byName = new NameMap<string, User>();
+  /** What the rules of all users take of the heap, by `heapBytesOf`. */
+  private heapBytes = 0;
   private adoptedNames: readonly string[] = [];
   private hidden: readonly User[] = [];
 
@@ -34,6 +46,7 @@ export class Users {
     const { settings } = node;
     this.defaultUser = this.userOfRequirepass();
     this.byName.set(DEFAULT, this.defaultUser);
+    this.heapBytes = weightOf(this.defaultUser);
     for (const [name, ...rules] of settings.values['user']) {
       // The line was checked without `acl-pubsub-default`. If it fails now, the user stays off.
       this.change(name, ['reset']);
@@ -58,21 +71,32 @@ export class Users {
     return this.byName.get(name);
   }
 
+  /** Whether there is room for the rules in these bytes of a command. @internal */
+  hasRoomFor(rules: Uint8Array, wordCount: number): boolean {
+    return this.heapBytes + heapBytesOf(rules, wordCount) <= Math.min(HEAP_BYTES_MAX, HEAP.usableBytes / 2);
+  }
+
   /** Creates or changes a user. */
   change(name: string, rules: readonly string[], caller: AclSession | null = null): ReturnType<User['change']> {
     const user = this.byName.get(name) ?? new User(name, this.hasAllChannels);
+    const bytesBefore = weightOf(this.byName.get(name));
     const error = user.change(rules, this.hasAllChannels);
     if (error !== null) return error;
     this.byName.set(name, user);
+    this.heapBytes += weightOf(user) - bytesBefore;
     this.reviewSessions(caller);
     return null;
   }
 
   /** Returns how many of these users existed. */
-  delete(names: readonly string[], caller: AclSession): number {
-    const count = names.filter((name) => this.byName.delete(name)).length;
+  delete(names: Iterable<string>, caller: AclSession): number {
+    const { size } = this.byName;
+    for (const name of names) {
+      this.heapBytes -= weightOf(this.byName.get(name));
+      this.byName.delete(name);
+    }
     this.reviewSessions(caller);
-    return count;
+    return size - this.byName.size;
   }
 
   /**
@@ -125,7 +149,8 @@ export class Users {
   private replace(all: readonly User[], caller: AclSession | null): void {
     // The objects of existing users stay, so that their clients stay connected.
     const users = all.map((user) => Object.assign(this.byName.get(user.name) ?? user, user));
-    this.byName = new Map(users.map((user) => [user.name, user]));
+    this.byName = new NameMap(users.map((user) => [user.name, user] as const));
+    this.heapBytes = sum([...this.byName.values()], weightOf);
     this.reviewSessions(caller);
   }
 
@@ -186,6 +211,19 @@ export class Users {
       else session.kill();
     }
   }
+}
+
+function weightOf(user: User | undefined): number {
+  return user === undefined ? 0 : heapBytesOf(ascii(String(user)), 1);
+}
+
+function heapBytesOf(rules: Uint8Array, wordCount: number): number {
+  let bytes = rules.length * HEAP_BYTES_PER.byte + wordCount * HEAP_BYTES_PER.word;
+  for (let at = 0; at < rules.length && bytes <= HEAP_BYTES_MAX; at++) {
+    if (rules[at] === SPACE) bytes += HEAP_BYTES_PER.word;
+    else if (rules[at] === OPEN) bytes += HEAP_BYTES_PER.selector;
+  }
+  return bytes;
 }
 
 export interface AclSession extends CallSession {

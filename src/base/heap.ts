@@ -17,6 +17,7 @@ export const COLLECT_FACTOR = 1.25;
 /** While the heap is full, garbage is collected at most so often. */
 const COLLECT_AGAIN_MS = 5000;
 const UNMEASURED_BYTES_MAX = 256 * 1024;
+const STATED_OLD_BYTES = statedOldBytes();
 
 class Heap {
   /** The last measurement found no room at all. */
@@ -29,12 +30,12 @@ class Heap {
     return getHeapStatistics().used_heap_size;
   }
 
-  /** How full the heap may be made by clients. */
+  /** How full the heap may be made by clients. @internal */
   get usableBytes(): number {
     return usablePartOf(getHeapStatistics().heap_size_limit);
   }
 
-  /** As `hasRoom`, but cheap enough for each command: small amounts are added up before the heap is measured. */
+  /** As `hasRoom`, but cheap enough for each command: small amounts are added up before the heap is measured. @internal */
   admits(bytes: number): boolean {
     this.unmeasuredBytes += bytes;
     if (this.unmeasuredBytes < UNMEASURED_BYTES_MAX) return true;
@@ -76,7 +77,14 @@ export function noHeapRoomFor(what: string): string {
 }
 
 function usablePartOf(limitBytes: number): number {
-  return Math.max(limitBytes / 3, limitBytes - YOUNG_BYTES_MAX) * USABLE_PART;
+  const oldBytesMin = Math.max(limitBytes / 3, limitBytes - YOUNG_BYTES_MAX);
+  return Math.max(oldBytesMin, STATED_OLD_BYTES < limitBytes ? STATED_OLD_BYTES : 0) * USABLE_PART;
+}
+
+/** The size of the old generation by the options of Node, or 0. V8 tells only the sum of both generations. */
+function statedOldBytes(): number {
+  const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+  return Number([...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1] ?? 0) * 1024 * 1024;
 }
 
 function findCollector(): () => void {

@@ -71,18 +71,19 @@ export function unquoteArguments(
 /** Formats bytes as redis-cli does: in double quotes, with all characters escaped that are not printable ASCII. */
 export function quote(bytes: Bytes | Uint8Array): string {
   const view = bytes instanceof Uint8Array ? bytes : bytes.buffer.subarray(bytes.start, bytes.end);
-  let text = '"';
-  for (const byte of view) {
-    if (byte === BACKSLASH || byte === DOUBLE_QUOTE) text += '\\' + String.fromCharCode(byte);
-    else if (byte === 10) text += '\\n';
-    else if (byte === 13) text += '\\r';
-    else if (byte === 9) text += '\\t';
-    else if (byte === 7) text += '\\a';
-    else if (byte === 8) text += '\\b';
-    else if (byte >= SPACE && byte < 127) text += String.fromCharCode(byte);
-    else text += '\\x' + byte.toString(16).padStart(2, '0');
-  }
-  return text + '"';
+  // With `+=`, V8 would keep an object for each byte until the text is read.
+  return `"${Array.from(view, escapeByte).join('')}"`;
+}
+
+function escapeByte(byte: number): string {
+  if (byte === BACKSLASH || byte === DOUBLE_QUOTE) return '\\' + String.fromCharCode(byte);
+  if (byte >= SPACE && byte < 127) return String.fromCharCode(byte);
+  if (byte === 10) return '\\n';
+  if (byte === 13) return '\\r';
+  if (byte === 9) return '\\t';
+  if (byte === 7) return '\\a';
+  if (byte === 8) return '\\b';
+  return '\\x' + byte.toString(16).padStart(2, '0');
 }
 
 function isBlank(byte: number): boolean {

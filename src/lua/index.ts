@@ -6,7 +6,6 @@ export { Cursor } from './runtime/cursor';
 export { fail, LuaError, MemoryError } from './runtime/errors';
 export { type Execution, type ExecutionLimits } from './runtime/execution';
 export { charge, enter, mustPause, paced, reserve } from './runtime/machine';
-export { HEAP } from './runtime/memory';
 export { numberText, toInteger, toNumber, toText } from './runtime/numbers';
 export { untilZero } from './runtime/strings';
 export { Table } from './runtime/table';

@@ -6,6 +6,8 @@ import type { CommandArguments, CommandSpec } from '../commands';
 
 const REDACTED = '(redacted)';
 const MONITOR_LIMITS = { words: 1024, bytesPerWord: 16 * 1024 };
+/** The words of a longer command are cut so that about so many bytes remain. */
+const MONITOR_BYTES_MAX = 1024 * 1024;
 
 export interface WordLimits {
   readonly words: number;
@@ -35,7 +37,10 @@ export function monitorLine(
   spec: CommandSpec,
   args: CommandArguments,
 ): string {
-  const words = shownWords(spec, args, MONITOR_LIMITS, settings).map((word) => quote(Buffer.from(word, 'latin1')));
+  const isLong = args.ends[args.argc - 1] - args.starts[0] > MONITOR_BYTES_MAX;
+  const share = isLong ? Math.floor(MONITOR_BYTES_MAX / Math.min(args.argc, MONITOR_LIMITS.words)) : Infinity;
+  const limits = { ...MONITOR_LIMITS, bytesPerWord: Math.min(MONITOR_LIMITS.bytesPerWord, share) };
+  const words = shownWords(spec, args, limits, settings).map((word) => quote(Buffer.from(word, 'latin1')));
   return `${(world.clock.wallMs() / 1000).toFixed(6)} [${origin}] ${words.join(' ')}`;
 }
 

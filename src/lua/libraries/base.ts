@@ -2,6 +2,7 @@
  * The basic functions (Lua 5.1 manual, 5.1), without those for files and environments: `print`, `dofile`, `loadfile`,
  * `require`, `module`, `getfenv`, `setfenv` and `newproxy`. `loadstring` takes only source.
  */
+import { HEAP } from '../../base';
 import {
   anyAt,
   failOnArgument,
@@ -17,7 +18,6 @@ import { catchable, fail, LuaError, READ_ONLY } from '../runtime/errors';
 import { setRaw } from '../runtime/indexing';
 import { next, nextIndex } from '../runtime/iteration';
 import { charge, enter, mustPause, paced, STEPS_PER_CHECK, VM } from '../runtime/machine';
-import { HEAP } from '../runtime/memory';
 import { isBlankFrom, skipSpaces, toNumber, toText } from '../runtime/numbers';
 import { NATIVE_SITE } from '../runtime/site';
 import { chargeIfLong, StringBuilder, untilZero } from '../runtime/strings';

@@ -4,11 +4,11 @@
  * `start` and `resume` return when the call has ended or the slice is over. A paused call is ended by `abort`, which
  * drops its frames; so no script can catch that. One Execution can run many calls, one after the other.
  */
-import { assert } from '../../base';
+import { assert, HEAP } from '../../base';
 import { apply } from './calls';
 import { catchable, LuaError, MemoryError } from './errors';
 import { BYTES_PER_STEP, charge, mustPause, STEPS_PER_CHECK, VM, type Context } from './machine';
-import { HEAP, MemoryBudget } from './memory';
+import { MemoryBudget } from './memory';
 import { NATIVE_SITE, type Site } from './site';
 import type { Table } from './table';
 import { Thread, type Frame } from './thread';

@@ -6,6 +6,7 @@
  * costs more than most scripts do with a table. A key that is set to nil stays until a new key is inserted, so that
  * `next` can continue from it.
  */
+import { NameMap } from '../../base';
 import { MemoryError } from './errors';
 import { charge, reserve } from './machine';
 import type { LuaValue } from './values';
@@ -166,7 +167,7 @@ export class Table {
       return;
     }
     if (this.index === null && entries.length >= 2 * UNINDEXED_ENTRIES_MAX) {
-      this.index = new Map();
+      this.index = new NameMap();
       for (let i = 0; i < entries.length; i += 2) this.index.set(entries[i], i);
     }
     this.index?.set(key, entries.length);

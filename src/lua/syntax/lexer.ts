@@ -3,9 +3,8 @@
  *
  * The type of a keyword or a symbol is its text. The other types are `<name>`, `<number>`, `<string>` and `<eof>`.
  */
-import { stringOfBytes } from '../../base';
+import { HEAP, stringOfBytes } from '../../base';
 import { LuaError, MemoryError } from '../runtime/errors';
-import { HEAP } from '../runtime/memory';
 import { parseNumber } from '../runtime/numbers';
 import { shortChunkName, SYNTAX_NAME_BYTES } from '../runtime/site';
 import { untilZero } from '../runtime/strings';

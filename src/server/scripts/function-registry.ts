@@ -4,8 +4,7 @@
  * `persistence.functions` says which libraries exist. Files and the master change only that list, and the registry
  * follows it at its next use. A change by a client is checked first, and has no effect if it fails.
  */
-import { decodeUtf8 } from '../../base';
-import { HEAP } from '../../lua';
+import { decodeUtf8, HEAP, NameMap, NameSet } from '../../base';
 import type { ScriptHost } from './host';
 import { libraryName, type Libraries } from './library-codes';
 import type { Library, LibraryLoader } from './library-loader';
@@ -20,7 +19,7 @@ export type RestorePolicy = 'append' | 'replace' | 'flush';
 export class FunctionRegistry {
   private codes: Libraries = [];
   private compiled: readonly Library[] = [];
-  private functions = new Map<string, Script>();
+  private functions = new NameMap<string, Script>();
   private loader: LibraryLoader | null = null;
 
   constructor(
@@ -45,26 +44,29 @@ export class FunctionRegistry {
   }
 
   load(code: Uint8Array, replaces: boolean): Library | string {
-    const library = this.compile(code, LOAD_MS_MAX, replaces ? [] : this.libraries);
+    const library = this.compile(code, LOAD_MS_MAX, namesOf(replaces ? [] : this.libraries));
     return typeof library === 'string' ? library : (this.merge(this.libraries, [library]) ?? library);
   }
 
   /** Returns an error reply, or null. */
   restore(codes: Libraries, policy: RestorePolicy): string | null {
     const added: Library[] = [];
+    const names = new NameSet();
     for (const code of codes) {
-      const library = this.compile(code, LOAD_MS_MAX, added);
+      const library = this.compile(code, LOAD_MS_MAX, names);
       if (typeof library === 'string') return library;
       added.push(library);
+      names.add(library.name);
     }
-    const existing = policy === 'append' ? added.find(({ name }) => has(this.libraries, name)) : undefined;
+    const present = namesOf(this.libraries);
+    const existing = policy === 'append' ? added.find(({ name }) => present.has(name)) : undefined;
     if (existing !== undefined) return `ERR Library ${existing.name} already exists`;
     return this.merge(policy === 'flush' ? [] : this.libraries, added);
   }
 
   /** Returns whether the library existed. */
   delete(name: string): boolean {
-    if (!has(this.libraries, name)) return false;
+    if (!namesOf(this.libraries).has(name)) return false;
     this.adopt(this.libraries.filter((library) => library.name !== name));
     return true;
   }
@@ -73,14 +75,15 @@ export class FunctionRegistry {
     this.adopt([]);
   }
 
-  private compile(code: Uint8Array, timeoutMs: number, others: readonly Library[]): Library | string {
-    return (this.loader ??= this.newLoader()).load(code, timeoutMs, (name) => has(others, name));
+  private compile(code: Uint8Array, timeoutMs: number, taken: NameSet): Library | string {
+    return (this.loader ??= this.newLoader()).load(code, timeoutMs, (name) => taken.has(name));
   }
 
   /** Adds libraries in place of those with the same names. Returns an error reply, or null. */
   private merge(present: readonly Library[], added: readonly Library[]): string | null {
-    const libraries = [...present.filter(({ name }) => !has(added, name)), ...added];
-    const names = new Set<string>();
+    const replaced = namesOf(added);
+    const libraries = [...present.filter(({ name }) => !replaced.has(name)), ...added];
+    const names = new NameSet();
     for (const [key, { name }] of functionsOf(libraries)) {
       if (names.has(key)) return `ERR Function ${name} already exists`;
       names.add(key);
@@ -91,7 +94,7 @@ export class FunctionRegistry {
 
   private adopt(libraries: readonly Library[]): void {
     this.compiled = libraries;
-    this.functions = new Map(functionsOf(libraries));
+    this.functions = new NameMap(functionsOf(libraries));
     this.codes = this.node.persistence.functions = libraries.map(({ code }) => code);
     HEAP.released();
   }
@@ -105,7 +108,7 @@ export class FunctionRegistry {
 
   /** A library that fails here is kept without functions. */
   private compileStored(code: Uint8Array): Library {
-    const library = this.compile(code, RELOAD_MS_MAX, []);
+    const library = this.compile(code, RELOAD_MS_MAX, new NameSet());
     if (typeof library !== 'string') return library;
     const name = libraryName(code) ?? '';
     const [shownName, reason] = [name, library].map((text) => JSON.stringify(decodeUtf8(text.slice(0, 200))));
@@ -114,8 +117,8 @@ export class FunctionRegistry {
   }
 }
 
-function has(libraries: readonly Library[], name: string): boolean {
-  return libraries.some((library) => library.name === name);
+function namesOf(libraries: readonly Library[]): NameSet {
+  return new NameSet(libraries.map(({ name }) => name));
 }
 
 function functionsOf(libraries: readonly Library[]): [string, Script][] {

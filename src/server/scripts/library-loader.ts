@@ -4,7 +4,7 @@
  * Meanwhile the only global is a small `redis`, as in Redis. A library that used more could not be loaded by a Redis
  * that is our replica.
  */
-import { flatCopy, stringOfBytes, type Clock } from '../../base';
+import { flatCopy, NameMap, stringOfBytes, type Clock } from '../../base';
 import {
   charge,
   Cursor,
@@ -78,7 +78,7 @@ export class LibraryLoader {
     if (isTaken(name)) return `ERR Library '${name}' already exists`;
     const main = compileScript(this.environment, source, '@user_function', 'ERR Error compiling function: ');
     if (typeof main === 'string') return main;
-    const functions = new Map<string, Script>();
+    const functions = new NameMap<string, Script>();
     const error = this.run(main, functions, timeoutMs);
     if (error !== null) return `ERR Error registering functions: ${error}`;
     return functions.size === 0 ? 'ERR No functions registered' : { name, code, functions };

@@ -4,11 +4,11 @@
  * Most scripts end within their command. One that is still running 10 ms after the start of the turn is handed to
  * Suspension, which continues it in later turns.
  */
+import { HEAP } from '../../base';
 import { argumentString, replyError, type CommandSpec } from '../../commands';
 import {
   enter,
   firstOf,
-  HEAP,
   LuaError,
   MemoryError,
   NO_RESULTS,

@@ -4,9 +4,8 @@
  * Those of SCRIPT LOAD stay until SCRIPT FLUSH. Of the others, the 500 that were used last stay, as in Redis 7.4:
  * a client that writes its data into the source would otherwise fill the heap.
  */
-import { sameBytes, widen } from '../../base';
+import { HEAP, NameMap, sameBytes, widen } from '../../base';
 import { argumentString, type CommandArguments } from '../../commands';
-import { HEAP } from '../../lua';
 import type { Environment } from './environment';
 import { sha1Of } from './redis-api';
 import { compileScript, Script, SOURCE_BYTES_MAX, SOURCE_TOO_LONG } from './script';
@@ -28,7 +27,7 @@ export class ScriptCache {
   private environment: Environment | null = null;
   private readonly bySha = new Map<string, Entry>();
   /** Saves EVAL the SHA-1. */
-  private readonly bySource = new Map<string, Entry>();
+  private readonly bySource = new NameMap<string, Entry>();
   /** By the first digits of the SHA-1. Saves EVALSHA making a string. */
   private readonly recent = Array.from({ length: RECENT_SLOTS }, (): Entry | undefined => undefined);
   private readonly evictable = new Set<Entry>();
