@@ -14,12 +14,13 @@ import { ascii, stringOfBytes } from '../../base';
 import type { CommandArguments } from '../../commands';
 import { encodeCommand, type ReplyWriter } from '../../resp';
 import type { ClusterView, Group, SlotId } from '../../slots';
-import { argumentsOf } from '../clients/well-formed';
+import { reencode } from '../clients/well-formed';
 import { BAD_PART, INVALID_CURSOR } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { contentOf, elementsOf, errorTextOf, isError } from '../servers/replies';
 import { NOT_RUN } from '../servers/retries';
+import { arrayWhere } from './elements';
 import { ask, unlessError } from './fan-out';
 import type { LocalCall } from './local-call';
 import type { Merger } from './split';
@@ -64,8 +65,7 @@ export function scan({ args, node, reply, session }: LocalCall): void {
 export function pageRequestOf(node: ProxyNode, database: number, protocol: 2 | 3, args: CommandArguments): PageRequest {
   const { view } = node.router;
   const { layout } = node.backends;
-  const words = argumentsOf(args);
-  const cursor = cursorOf(words[1], CURSORS);
+  const cursor = cursorOf(args.buffer.subarray(args.starts[1], args.ends[1]), CURSORS);
   const owners = node.backends.ownersOf(database, protocol);
   const known = (merge: Merger): PageRequest => ({ server: owners.at(0) ?? null, message: PING, merge });
   if (cursor === null || owners.length === 0) {
@@ -98,9 +98,9 @@ export function pageRequestOf(node: ProxyNode, database: number, protocol: 2 | 3
     if (next === null || keys === undefined) return writer.error(BAD_PART);
     const isLast = next === 0n || next >= end;
     const isFiltered = includes !== null && (isLast || !areAllOurs);
-    replyPage(writer, isLast ? after : start + next, isFiltered ? arrayOf(keysWhere(view, keys, includes)) : keys);
+    replyPage(writer, isLast ? after : start + next, isFiltered ? keysWhere(view, [keys], includes) : keys);
   };
-  return { server, merge, message: encodeCommand(['SCAN', String(from), ...words.slice(2)]) };
+  return { server, merge, message: reencode(args, (at) => (at === 1 ? ascii(String(from)) : null)) };
 }
 
 /** Returns the consecutive slots of one group at which the cursor stands. */
@@ -178,16 +178,13 @@ function showsForeignKeys({ leftovers, moves }: ClusterView, { engine, id }: Gro
   );
 }
 
-/** @param keys an array of keys in RESP. Returns the elements that pass */
-function keysWhere({ rules }: ClusterView, keys: Uint8Array, test: (slot: SlotId) => boolean): Uint8Array[] {
-  return elementsOf(keys).filter((element) => {
-    const key = contentOf(element);
-    return test(rules.slotOf(key, 0, key.length));
-  });
-}
-
-function arrayOf(elements: readonly Uint8Array[]): Uint8Array {
-  return Buffer.concat([ascii(`*${elements.length}\r\n`), ...elements]);
+/** Returns one array with those keys of the arrays that pass. */
+function keysWhere(
+  { rules }: ClusterView,
+  arrays: readonly Uint8Array[],
+  test: (slot: SlotId, array: number) => boolean,
+): Uint8Array {
+  return arrayWhere(arrays, (key, i) => test(rules.slotOf(key, 0, key.length), i));
 }
 
 export function listKeys({ node, reply: { protocol }, session, spec }: LocalCall): void {
@@ -200,7 +197,6 @@ export function listKeys({ node, reply: { protocol }, session, spec }: LocalCall
 export function ownKeysMerger(view: ClusterView, database: number, groups: readonly Group[]): Merger | null {
   if (view.databases.modeOf(database) === 'whole' || !groups.some((group) => showsForeignKeys(view, group)))
     return null;
-  const own = (part: Uint8Array, i: number): Uint8Array[] =>
-    keysWhere(view, part, (slot) => view.ownerOf(slot)?.id === groups[i].id);
-  return unlessError((parts, reply) => reply.raw(arrayOf(parts.flatMap(own))));
+  const isOwn = (slot: SlotId, i: number): boolean => view.ownerOf(slot)?.id === groups[i].id;
+  return unlessError((parts, reply) => reply.raw(keysWhere(view, parts, isOwn)));
 }

@@ -30,7 +30,8 @@ export function isAboutDatabase({ name }: CommandSpec): boolean {
 }
 
 /**
- * Returns a place for each key, in their order, and then those that no key names.
+ * Returns a place for the first key of each slot, in their order, and then those that no key names. So a million keys
+ * have no more places than there are slots.
  * @param args a copy of the command, if the places are kept. A custom gateway knows only the keys of the original
  */
 export function placesOf(
@@ -44,9 +45,14 @@ export function placesOf(
   if (spec.name === 'SWAPDB')
     return [1, 2].map((at) => ({ database: databaseAt(args, at, database), slot: ALL_SLOTS, args, at: 0 }));
   const places: Place[] = [];
-  for (let i = 0, count = findKeys(spec, command, positions); i < count; i++) {
+  const count = findKeys(spec, command, positions);
+  // The second key of COPY may be in another database.
+  const seen = count > 1 && spec.name !== 'COPY' ? new Set<number>() : null;
+  for (let i = 0; i < count; i++) {
     const at = positions.positions[i];
-    places.push({ database, slot: rules.slotOf(command.buffer, command.starts[at], command.ends[at]), args, at });
+    const slot = rules.slotOf(command.buffer, command.starts[at], command.ends[at]);
+    if (seen?.has(slot) !== true) places.push({ database, slot, args, at });
+    seen?.add(slot);
   }
   if (places.length === 0)
     return spec.family === 'scripting' && spec.movableKeys ? [{ database, slot: ANY_SLOT, args, at: 0 }] : [];

@@ -10,6 +10,9 @@ import { replyEnd, replyTypes, type ReceivedCommand } from '../../resp';
 import type { ProxyNode } from '../proxy-node';
 import { contentOf, elementsOf, integerOf, isNull } from './replies';
 
+/** A longer script is taken to publish. */
+const SEARCHED_BYTES_MAX = 64 * 1024 * 1024;
+
 /** A command by the name of its connection and its number there. */
 export interface CommandPlace {
   readonly connection: string;
@@ -59,5 +62,5 @@ export function mayPublish({ retries, scripts }: ProxyNode, spec: CommandSpec, c
   if (!spec.name.startsWith('EVAL')) return spec.family === 'pubsub';
   const { buffer, ends, starts } = command;
   const body = spec.name.startsWith('EVALSHA') ? scripts.bodyFor(spec, command) : buffer.subarray(starts[1], ends[1]);
-  return body === undefined || /publish/i.test(asBuffer(body).toString('latin1'));
+  return body === undefined || body.length > SEARCHED_BYTES_MAX || /publish/i.test(asBuffer(body).toString('latin1'));
 }

@@ -8,14 +8,14 @@
  * What always holds: a command is not repeated if a later write of its client in the same slot may have run. Then the
  * client gets the refusal.
  */
-import { groupBy, Output } from '../../base';
+import { Output } from '../../base';
 import { commands, needsAllSlots, resolve, type CommandSpec } from '../../commands';
-import { BatchedCommand, encodeCommand, ReplyWriter, type ReceivedCommand, type ReplyParser } from '../../resp';
+import { BatchedCommand, ReplyWriter, type ReceivedCommand, type ReplyParser } from '../../resp';
 import type { Session } from '../clients/session';
 import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
-import { argumentsOf } from '../clients/well-formed';
 import { mergeReplies } from '../commands/merge';
 import { digestIn } from '../commands/script-cache';
+import { Division } from '../commands/split';
 import type { ProxyNode } from '../proxy-node';
 import { isPlainRead } from '../routing/command-facts';
 import { isAboutDatabase, placesOf, type Place } from '../routing/places';
@@ -188,7 +188,7 @@ class Repetition {
     return slots.some((slot) => slot < 0) || attempt.transaction?.isForAllGroups === true ? [] : slots;
   }
 
-  /** The servers of a transaction, one for each key of a command such as MGET, or else one. Null means that it cannot be repeated. */
+  /** The servers of a transaction or of a command such as MGET, or else one. Null means that it cannot be repeated. */
   private serversOf(attempt: Attempt): (Backend | null)[] {
     const { backends } = this.node;
     const { placement } = this.node.dispatch;
@@ -196,7 +196,7 @@ class Repetition {
     const { spec, ticket, transaction } = attempt;
     const places = this.placesOf(attempt);
     if (this.session.isClosed) return [null];
-    if (spec.fanout === 'by key') return places.map((place) => placement.serverAt(place, protocol));
+    if (spec.fanout === 'by key') return [...new Set(places.map((place) => placement.serverAt(place, protocol)))];
     const refusal = transaction === undefined ? placement.refusalOf(spec, places) : transaction.review();
     if (refusal !== null) {
       attempt.reply = errorLine(refusal);
@@ -224,7 +224,7 @@ class Repetition {
       attempt.isDivided = servers.length > 1;
       return transaction.send(servers, ticket.database, attempt);
     }
-    if (spec.fanout === 'by key' && servers.some((other) => other !== server)) return this.divide(attempt, servers);
+    if (spec.fanout === 'by key' && servers.some((other) => other !== server)) return this.divide(attempt);
     if (spec.name.startsWith('EVALSHA')) this.node.scripts.load(digestIn(command, 1), server);
     server.begin(ticket.database);
     server.expectFor(attempt, 0, RETRIES_MAX);
@@ -232,13 +232,12 @@ class Repetition {
   }
 
   /** Sends a command such as MGET whose keys have different owners by now. */
-  private divide(attempt: Attempt, servers: readonly Backend[]): void {
+  private divide(attempt: Attempt): void {
     const { command, session, spec, ticket } = attempt;
-    const [name, ...words] = argumentsOf(command);
-    const parts = [...groupBy(servers.keys(), (key) => servers[key])];
-    const owners = Int16Array.from(servers, (server) => parts.findIndex(([owner]) => owner === server));
+    const division = Division.of(this.node, ticket.database, this.origin.protocol, spec, command);
+    const { backends, owners } = division;
     const replies: Uint8Array[] = [];
-    let missing = parts.length;
+    let missing = backends.length;
     const take: ReplyReceiver['take'] = (part, buffer, start, end) => {
       replies[part] = Buffer.from(buffer.subarray(start, end));
       if (--missing > 0) return;
@@ -249,11 +248,11 @@ class Repetition {
       attempt.isDivided = true;
       this.answered();
     };
-    for (const [part, [server, keys]] of parts.entries()) {
-      const own = keys.flatMap((key) => words.slice(key * spec.keyStep, (key + 1) * spec.keyStep));
+    for (const [part, piece] of division.pieces(spec, command).entries()) {
+      const server = backends[part];
       server.begin(ticket.database);
       server.expectFor({ session, take }, part, RETRIES_MAX);
-      server.out.constant(encodeCommand([name, ...own]));
+      server.out.constant(piece.buffer);
     }
   }
 }

@@ -4,6 +4,8 @@
 import { asBuffer, EMPTY_BUFFER, parseIntegerAt, stringOfBytes } from '../../base';
 import { AggregateHead, replyEnd, replyTypes } from '../../resp';
 
+/** A script can return an error of any length. */
+const ERROR_BYTES_MAX = 64 * 1024;
 const head = new AggregateHead();
 
 export function isError(reply: Uint8Array): boolean {
@@ -12,7 +14,9 @@ export function isError(reply: Uint8Array): boolean {
 
 /** Returns the text of an error reply, and '' for other replies. */
 export function errorTextOf(reply: Uint8Array): string {
-  return reply[0] === replyTypes.ERROR ? asBuffer(reply).toString('utf8', 1, reply.length - 2) : '';
+  return reply[0] === replyTypes.ERROR
+    ? asBuffer(reply).toString('utf8', 1, Math.min(reply.length - 2, ERROR_BYTES_MAX))
+    : '';
 }
 
 export function errorLine(text: string): Buffer {

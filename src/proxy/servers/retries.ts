@@ -21,7 +21,7 @@ import type { Session } from '../clients/session';
 import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
 import { digestIn } from '../commands/script-cache';
 import type { ProxyNode } from '../proxy-node';
-import { isPlainRead, keyNamesOf } from '../routing/command-facts';
+import { eachKeyName, isPlainRead } from '../routing/command-facts';
 import type { Backend } from './backend';
 import { errorOf } from './link';
 import { isScript, mayFunctionsPublish, mayPublish, outcomesOf, type CommandPlace, type Outcome } from './outcomes';
@@ -36,6 +36,9 @@ export const RETRY_AFTER_MS = 25;
 const REPLICAS_MS_MAX = 1000;
 const LOGGED_WRITES_MAX = 100;
 const LOGGED_KEY_BYTES_MAX = 64;
+/** More keys count as any key, and longer ones as their beginning. That can only keep a read from being repeated. */
+const COMPARED_KEYS_MAX = 16 * 1024;
+const COMPARED_KEY_BYTES_MAX = 256;
 /** A master that is being replaced, or a new one that is not ready. */
 export const NOT_RUN = /^(?:READONLY|LOADING|CLUSTERDOWN|MASTERDOWN) /;
 
@@ -281,8 +284,8 @@ function logResent({ world }: ProxyNode, server: string, retries: readonly Retry
   if (resent.length === 0) return;
   const shown = resent.slice(0, LOGGED_WRITES_MAX).map(({ orphan: { command } }) => {
     const spec = resolve(commands, command)!;
-    const keys = keyNamesOf(spec, command).slice(0, 1);
-    return [spec.name, ...keys.map((key) => JSON.stringify(key.slice(0, LOGGED_KEY_BYTES_MAX)))].join(' ');
+    const [key] = eachKeyName(spec, command, LOGGED_KEY_BYTES_MAX);
+    return key === undefined ? spec.name : `${spec.name} ${JSON.stringify(key)}`;
   });
   const advice = 'Do not replay them from its file of lost writes';
   world.log('notice', `The last ${resent.length} writes for ${server} are sent again. ${advice}: ${shown.join(', ')}`);
@@ -320,7 +323,7 @@ function fatesOf(
       if (typeof outcome !== 'string') fates.set(orphan, outcome);
       if ((spec.flags & FLAG_READONLY) !== 0) continue;
       node.statistics.interruptedWrites[fates.has(orphan) ? 'answered' : 'unknown']++;
-      for (const key of keys) written.set(client, later.add(key));
+      for (const key of keys) written.set(client, later.add(later.size < COMPARED_KEYS_MAX ? key : null));
     }
   }
   return fates;
@@ -342,7 +345,8 @@ function changesOnlyData(node: ProxyNode, orphans: readonly Orphan[], index: num
 }
 
 function keysOf(spec: CommandSpec, command: ReceivedCommand): (string | null)[] {
-  const keys = spec.movableKeys ? [] : keyNamesOf(spec, command);
+  if (command.argc > COMPARED_KEYS_MAX && spec.firstKey !== spec.lastKey) return [null];
+  const keys = spec.movableKeys ? [] : [...eachKeyName(spec, command, COMPARED_KEY_BYTES_MAX)];
   return keys.length === 0 ? [null] : keys;
 }
 
