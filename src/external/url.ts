@@ -57,7 +57,9 @@ function addressIn(text: string, defaultPort: number): TcpAddress {
 /** One word alone is the password, as for redis-cli. */
 function credentialsIn(text: string): { user: string; password: string } {
   const colon = text.indexOf(':');
-  return { user: unescaped(text.slice(0, Math.max(colon, 0))), password: unescaped(text.slice(colon + 1)) };
+  const user = unescaped(text.slice(0, Math.max(colon, 0)));
+  // Redis 5 and the proxies of some services refuse AUTH with a user.
+  return { user: user === 'default' ? '' : user, password: unescaped(text.slice(colon + 1)) };
 }
 
 function unescaped(text: string): string {

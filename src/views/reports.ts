@@ -86,8 +86,10 @@ export interface MirrorReport {
   readonly failed: number;
   readonly dropped: number;
   readonly verification: Verification;
-  /** The number of keys at the primary. Older mirrors report none of the last three fields. */
+  /** The number of keys at the primary. Older mirrors report neither this nor the fields after it. */
   readonly total?: number;
+  /** Which large key keeps the mirror behind, and the remedy; else ''. */
+  readonly delay?: string;
   /** The keys that are left out because the secondary lacks their type, counted by that type. */
   readonly skipped?: Readonly<Record<string, number>>;
   /** What the external server has turned out to be. */

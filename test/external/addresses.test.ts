@@ -27,6 +27,7 @@ test.each([
   ['redis://ann:p%40ss@old.example:7000', { address, access: { user: 'ann', password: 'p@ss', usesTls: false } }],
   ['valkeys://:a/b+c=#?:@%@old.example:7000', { address, access: { user: '', password: 'a/b+c=#?:@%' } }],
   ['redis://secret@old.example:7000', { access: { user: '', password: 'secret' } }],
+  ['redis://default:secret@old.example', { access: { user: '', password: 'secret' } }],
   ['redis+sentinel://a,b:1/shop/0', { address: { host: 'a', port: 26_379 }, seeds: ['b:1'], masterName: 'shop' }],
 ])('the URL %j is read', (text, expected) => {
   expect(parseExternalUrl(text)).toMatchObject(expected);
