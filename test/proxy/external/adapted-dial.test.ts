@@ -37,7 +37,7 @@ function open() {
   dial({ host: 'external', port: 1 }, proxy, (opened) => (connection = opened));
   return {
     losses,
-    send(...lines: string[]): void {
+    send: (...lines: string[]): void => {
       for (const line of lines) for (const byte of encodeCommand(line.split(' '))) connection.write(Buffer.of(byte));
     },
     /** The words that have reached the server since the last call. */
@@ -46,7 +46,7 @@ function open() {
         .replaceAll(/(?:[*$]\d+\r\n|\r\n)+/g, ' ')
         .trim(),
     /** Returns what the proxy gets. */
-    answer(lines: string): string {
+    answer: (lines: string): string => {
       received = '';
       for (const byte of Buffer.from(`${lines}|`.replaceAll('|', '\r\n'))) server.received(Buffer.of(byte), 0, 1);
       return received.trim().replaceAll('\r\n', '|');

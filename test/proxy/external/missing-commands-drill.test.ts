@@ -120,18 +120,19 @@ describe.skipIf(oracleVersion === null)('an external server', { timeout: 90_000 
   test.each(Object.entries(SERVERS))('with %s', async (_name, start) => {
     const redis = await start();
     const stage = await startStage({ isPatient: true, proxy: { 'local-cache': 'bounded', 'hot-key-rate': '1' } });
-    const [{ node, port, say }] = stage.proxies;
+    const [proxy] = stage.proxies;
+    const { node, port } = proxy;
     const caches = await startCaches(port);
     const serveOutside = await startWaiters(port, 'outside');
     const serveInside = await startWaiters(port, 'inside');
-    await caches.follow((value) => say('SET', 'cached', value));
+    await caches.follow((value) => proxy.say('SET', 'cached', value));
     await stage.begin('to', redis);
     await stage.must('dualwrite set-mode target-first');
 
     await caches.follow((value) => redis.say('SET', 'cached', value));
     await until(() => caches.broadcast.status === 'end', 'the end of the client with BCAST');
-    await expect(say('CLIENT', 'TRACKING', 'ON', 'BCAST')).rejects.toThrow('without BCAST');
-    const readOften = () => Promise.all(Array.from({ length: 1000 }, () => say('GET', 'cached')));
+    await expect(proxy.say('CLIENT', 'TRACKING', 'ON', 'BCAST')).rejects.toThrow('without BCAST');
+    const readOften = () => Promise.all(Array.from({ length: 1000 }, () => proxy.say('GET', 'cached')));
     while (node.localCache.entries.length === 0) await readOften();
     await readOften();
     expect(node.localCache.counts.hits).toBe(0);
@@ -146,8 +147,8 @@ describe.skipIf(oracleVersion === null)('an external server', { timeout: 90_000 
 
     await stage.must('dualwrite set-mode source-first');
     await serveInside();
-    await caches.follow((value) => say('SET', 'cached', value));
-    expect(await say('CLIENT', 'TRACKING', 'ON', 'BCAST')).toBe('OK');
+    await caches.follow((value) => proxy.say('SET', 'cached', value));
+    expect(await proxy.say('CLIENT', 'TRACKING', 'ON', 'BCAST')).toBe('OK');
     await stage.isVerified();
   });
 
