@@ -40,7 +40,6 @@ import { SentinelPort } from './discovery/sentinel-port';
 import { Dispatch } from './dispatch';
 import { ExternalServer, routingViewOf } from './dual-write';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
-import { adaptedDial } from './external/adapted-dial';
 import { followView } from './follow-view';
 import { HeldSlots } from './held-slots';
 import { LeaseFence } from './lease-fence';
@@ -108,7 +107,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly clientPause: Pause = new Pause(this);
   /** @internal */ readonly drain: Drain = new Drain(this);
   /** @internal */ readonly access: AccessControl = new AccessControl(this);
-  /** @internal */ readonly external: ExternalServer = new ExternalServer(this);
+  /** @internal */ readonly external: ExternalServer;
   /** @internal */ readonly dial: Dial;
   /** @internal */ readonly scripts = new ScriptCache();
   /** @internal */ readonly common: CommonStore;
@@ -157,9 +156,10 @@ export class ProxyNode extends DeprecatedProxyNode {
     dialConfig: Connect | null = null,
   ) {
     super();
-    const plain = dial ?? dialAsSet(this);
+    this.external = new ExternalServer(this, dial);
+    const inside = dial ?? dialAsSet(this);
     this.dial = (address, ...rest) =>
-      (this.external.isAt(address) ? adaptedDial(this, plain) : plain)(address, ...rest);
+      (this.external.isAt(address) ? this.external.route!.dial : inside)(address, ...rest);
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
     this.serverSockets = new Listeners(world, (connection) => this.accept(connection));

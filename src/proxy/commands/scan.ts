@@ -85,7 +85,7 @@ export function pageRequestOf(node: ProxyNode, database: number, protocol: 2 | 3
       : stretchByGroup(node, owners, cursor, isWhole);
   if (stretch === null) return known((_, reply) => replyPage(reply, 0n, NO_KEYS));
   const { after, end, first, from, includes, server } = stretch;
-  const start = startOf(server.group);
+  const start = startAt(node, server);
   const merge: Merger = ([part], writer) => {
     const [text, keys] = elementsOf(part);
     // An external server may be the proxy of another cluster.
@@ -126,18 +126,20 @@ function stretchBySlot({ backends, router }: ProxyNode, protocol: 2 | 3, cursor:
 
 /** Returns the group of the cursor as one stretch, or the next group if that one is gone. */
 function stretchByGroup(
-  { external, router: { view } }: ProxyNode,
+  node: ProxyNode,
   servers: readonly Backend[],
   cursor: bigint,
   isWhole: boolean,
 ): Stretch | null {
+  const { external } = node;
+  const { view } = node.router;
   const owners = [...servers].sort((a, b) => a.group.id - b.group.id);
   const found = owners.findIndex(({ group }) => group.id >= groupOf(cursor));
   if (found < 0 && external.group === null && !isWhole) return null;
   const at = Math.max(0, found);
   const server = owners[at];
-  const ofServer = cursor - startOf(server.group);
-  const end = external.isAt(server.member) ? CURSORS : SERVER_CURSORS;
+  const ofServer = cursor - startAt(node, server);
+  const end = external.isAt(server.member) && external.kind !== 'sentinel' ? CURSORS : SERVER_CURSORS;
   return {
     server,
     first: 0n,
@@ -155,6 +157,12 @@ function groupOf(cursor: bigint): number {
 
 function startOf({ epoch, id }: Group): bigint {
   return BigInt(id * STAMPS + (epoch % STAMPS)) * SERVER_CURSORS;
+}
+
+/** A failover by Sentinel changes no epoch, so the cursor has a stamp of the master in its place. */
+function startAt({ external }: ProxyNode, { group, member }: Backend): bigint {
+  const stamp = external.kind === 'sentinel' && external.isAt(member) ? external.topologyStamp : 0;
+  return startOf(group) + BigInt(stamp) * SERVER_CURSORS;
 }
 
 function cursorOf(bytes: Uint8Array, limit: bigint): bigint | null {

@@ -21,6 +21,7 @@ import { mayPass, RETRY_AFTER_MS } from '../servers/retries';
 import type { LocalCall } from './local-call';
 import { FIRST_MARK, type Mark } from './wait-marks';
 
+const NO_REPLICAS = Buffer.from(':0\r\n');
 /** The mark that the server has accepted over a connection. */
 const marks = new WeakMap<PinnedLink, Mark>();
 
@@ -96,7 +97,9 @@ class Wait implements BlockingTask {
     link.isBlocked = true;
     link.request(message, (reply) => {
       if (error !== undefined) marks.delete(link);
-      this.finish(link, error ?? reply, message);
+      // Without a client id, WAIT is interrupted by the end of its connection. No replica has confirmed anything then.
+      const isCut = link.isRetired && link.clientId === null && isError(reply);
+      this.finish(link, error ?? (isCut ? NO_REPLICAS : reply), message);
     });
     if (this.isUnblocked) this.node.pinned.retire(link);
   }

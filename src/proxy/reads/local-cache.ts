@@ -207,6 +207,8 @@ export class LocalCache {
     const master = backends.of(route.slot, reply.protocol);
     // Without a lease the keys may change at another server, which sends no invalidations.
     if (master === null || !master.isAllowed || !this.node.mayServe) return null;
+    // A reply of one master of a Redis Cluster confirms nothing about the invalidations of the others.
+    if (this.node.external.isCluster) return null;
     if (!this.links.has(master.id)) this.links.set(master.id, new CacheLink(this.node, this, master.group));
     const found = this.links.get(master.id)!;
     return found.link.isClosed ? null : found;

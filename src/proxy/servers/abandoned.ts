@@ -13,7 +13,7 @@ import { UNSUPPORTED, type ClientIdentity } from './link';
 import { errorTextOf } from './replies';
 
 interface Carrier {
-  readonly member: Member;
+  readonly member: Pick<Member, 'id' | 'node'>;
   request(words: readonly CommandArgument[], done: (reply: Buffer) => void): void;
 }
 

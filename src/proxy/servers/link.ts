@@ -7,7 +7,7 @@
  *
  * The link keeps replies that wait for a lease, and the end of the connection behind them (lease-fence.ts).
  */
-import { asBuffer } from '../../base';
+import { asBuffer, type World } from '../../base';
 import {
   clientTls,
   networkOf,
@@ -15,6 +15,7 @@ import {
   type Address,
   type Connection,
   type ConnectionHandler,
+  type TcpAddress,
   type TlsContext,
 } from '../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
@@ -70,7 +71,7 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
     super();
   }
 
-  open(dial: Dial, { host, port }: Member): void {
+  open(dial: Dial, { host, port }: TcpAddress): void {
     dial({ host, port }, this, (connection) => {
       if (!this.attach(connection)) return;
       if (this.greeting.length === 0) return this.owner.opened();
@@ -98,13 +99,15 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
     if (reply.kind === replyTypes.PUSH || this.owed === 0) return;
     const isOptional = this.oldest === IDENTIFY || this.oldest === NUMBER;
     if (reply.kind === replyTypes.ERROR && !(isOptional && UNSUPPORTED.test(errorOf(reply)))) {
-      const text = errorOf(reply);
+      // A server that does not know AUTH repeats its arguments.
+      const text =
+        this.oldest![0] === 'AUTH' ? beforeQuotes(errorOf(reply), String(this.oldest!.at(-1))) : errorOf(reply);
       return this.owner.giveUp(
         text.includes('DB index') ? "it has fewer databases than the setting 'databases' says" : text,
       );
     }
     if (this.oldest === NUMBER) this.name = nameIn(reply.buffer.subarray(reply.start, reply.end));
-    if (this.removeOldest() === IDENTIFY) this.identity = identityOf(reply);
+    if (this.removeOldest() === IDENTIFY) this.identity = identityIn(reply.buffer.subarray(reply.start, reply.end));
     if (this.owed === 0) this.owner.opened();
   }
 
@@ -122,8 +125,14 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
   }
 }
 
-function identityOf({ buffer, start, end }: ReplyParser): ClientIdentity | null {
-  const found = /\bid=(\d+) addr=(\S+)/.exec(asBuffer(buffer).toString('utf8', start, end));
+/** Cuts an error where it begins to quote arguments, or shows the password in another way. */
+function beforeQuotes(error: string, password: string): string {
+  return error.split(/ ['"`](?!auth['"`])/i)[0].replaceAll(` ${password}`, ' ***');
+}
+
+/** Reads the reply to `IDENTIFY`. */
+export function identityIn(reply: Uint8Array): ClientIdentity | null {
+  const found = /\bid=(\d+) addr=(\S+)/.exec(asBuffer(reply).toString('utf8', 0, ERROR_BYTES_MAX));
   return found && { id: found[1], address: found[2] };
 }
 
@@ -138,7 +147,9 @@ export function numberingOf({ node, role }: Member): Greeting {
 
 /** The first commands on each connection to a server. */
 export function loginOf({ external, router, settings }: ProxyNode, protocol: 2 | 3, server: Member): Greeting {
-  const { login } = credentialsOf(settings.values, external.isAt(server));
+  const { login } = external.isAt(server)
+    ? external.route!.endpoint.credentials
+    : credentialsOf(settings.values, false);
   return [...login, ...expectationOf(router.view, server.id), ...(protocol === 3 ? [['HELLO', 3]] : [])];
 }
 
@@ -164,19 +175,26 @@ export function errorOf({ buffer, start, end }: ReplyParser): string {
   return asBuffer(buffer).toString('utf8', start + 1, Math.min(end - 2, start + ERROR_BYTES_MAX));
 }
 
-/** Opens connections to servers, under TLS if the settings say so. */
-export function dialAsSet({ external, settings: { values }, world }: ProxyNode): Dial {
-  const [{ clock, timers }, { connect }] = [world, networkOf(world)];
+/** Opens connections to the servers of the cluster, under TLS if the settings say so. */
+export function dialAsSet({ settings: { values }, world }: ProxyNode): Dial {
   let known: { readonly context: TlsContext; readonly untilMs: number } | null = null;
+  return dialUnder(world, () => {
+    if (!credentialsOf(values, false).usesTls) return null;
+    const nowMs = world.clock.monotonicMs();
+    if (known === null || nowMs > known.untilMs)
+      known = { context: clientTls(values), untilMs: nowMs + CONTEXT_MS_MAX };
+    return known.context;
+  });
+}
+
+/** @param tlsNow returns null for a plain connection. If it throws, the attempt fails with that error */
+export function dialUnder(world: World, tlsNow: () => TlsContext | null): Dial {
+  const { connect } = networkOf(world);
   return (address, handler, opened) => {
-    if (!credentialsOf(values, external.isAt(address)).usesTls) return connect(address, handler, opened);
     try {
-      const nowMs = clock.monotonicMs();
-      if (known === null || nowMs > known.untilMs)
-        known = { context: clientTls(values), untilMs: nowMs + CONTEXT_MS_MAX };
-      connect(address, handler, opened, known.context);
+      connect(address, handler, opened, tlsNow());
     } catch (error) {
-      timers.endOfTurn(() => handler.closed(error as Error));
+      world.timers.endOfTurn(() => handler.closed(error as Error));
     }
   };
 }

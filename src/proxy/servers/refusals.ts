@@ -22,7 +22,7 @@ import { isAboutDatabase, placesOf, type Place } from '../routing/places';
 import type { Backend } from './backend';
 import { afterAwake } from './patience';
 import { errorLine, errorTextOf, isError } from './replies';
-import { NOT_RUN, RETRIES_MAX, RETRY_AFTER_MS } from './retries';
+import { NOT_RUN, NOT_RUN_OUTSIDE, RETRIES_MAX, RETRY_AFTER_MS } from './retries';
 
 /** Servers give these errors only before the first write of a script. Any other may be the script's own. */
 const SCRIPT_NOT_RUN = /^(?:READONLY (?:You can't write|Can not run)|CLUSTERDOWN The (?:lease|view) of this )/;
@@ -38,6 +38,7 @@ export function repeatIfRefused(node: ProxyNode, server: Backend, ticket: Ticket
   if (!node.isFollower || client === null || receiver?.isBeforeExec === true) return false;
   const command = server.log.commandAt(server.answered);
   if (!isRefusal(node, server, ticket, command, reply.buffer.subarray(reply.start, reply.end))) return false;
+  if (node.external.isAt(server.member)) node.external.route!.refresh();
   const repetition = new Repetition(node, client, server);
   client.needsBarrier = true;
   server.divert(
@@ -58,7 +59,7 @@ function isRefusal(
   const error = errorTextOf(reply);
   if (!NOT_RUN.test(error)) return false;
   const spec = resolve(commands, command)!;
-  if (spec.family !== 'scripting' || !spec.movableKeys) return true;
+  if (spec.family !== 'scripting' || !spec.movableKeys || error.startsWith(NOT_RUN_OUTSIDE)) return true;
   if (!SLOT_REFUSED.test(error)) return SCRIPT_NOT_RUN.test(error);
   const refused = Number(SLOT_REFUSED.exec(error)![1]);
   // A server that knows modes may have another one for the database than the proxy, and so names another slot.

@@ -1,7 +1,7 @@
 /**
  * Reads the few replies of servers that the proxy must understand. Nothing here throws, whatever a server has sent.
  */
-import { asBuffer, EMPTY_BUFFER, parseIntegerAt, stringOfBytes } from '../../base';
+import { asBuffer, ascii, EMPTY_BUFFER, parseIntegerAt, stringOfBytes } from '../../base';
 import { AggregateHead, replyEnd, replyTypes } from '../../resp';
 
 /** A script can return an error of any length. */
@@ -52,4 +52,13 @@ export function elementsOf(reply: Uint8Array | undefined): Uint8Array[] {
   )
     elements.push(reply.subarray(at, end));
   return elements;
+}
+
+/** @param elements whole replies */
+export function arrayOf(elements: readonly Uint8Array[]): Buffer {
+  return Buffer.concat([ascii(`*${elements.length}\r\n`), ...elements]);
+}
+
+export function bulkOf(text: string): Buffer {
+  return Buffer.from(`$${Buffer.byteLength(text)}\r\n${text}\r\n`);
 }

@@ -41,6 +41,8 @@ const COMPARED_KEYS_MAX = 16 * 1024;
 const COMPARED_KEY_BYTES_MAX = 256;
 /** A master that is being replaced, or a new one that is not ready. */
 export const NOT_RUN = /^(?:READONLY|LOADING|CLUSTERDOWN|MASTERDOWN) /;
+/** The beginning of the error for a command that an external Redis Cluster could not take. */
+export const NOT_RUN_OUTSIDE = 'CLUSTERDOWN the external Redis Cluster has not run the command: ';
 
 /** Whether a command of a pinned connection that has got this error so many times should be sent again. */
 export function mayPass({ isFollower, settings }: ProxyNode, error: string, count: number): boolean {

@@ -1,0 +1,149 @@
+/**
+ * Jobs: a command or a transaction for one slot of a Redis Cluster, and the division of commands such as MGET into jobs.
+ */
+import { groupBy, Output } from '../../../base';
+import {
+  commands,
+  findKeys,
+  FLAG_BLOCKING,
+  KeyPositions,
+  resolve,
+  type CommandSpec,
+  type Merge,
+} from '../../../commands';
+import { clusterSlotOf } from '../../../external';
+import { BatchedCommand, CommandParser, ReplyWriter, type ReceivedCommand } from '../../../resp';
+import { commandOf } from '../../clients/well-formed';
+import { mergeReplies } from '../../commands/merge';
+import { blockTimeoutAt } from '../../routing/argument-checks';
+import { errorLine, errorTextOf, isError } from '../../servers/replies';
+import { NOT_RUN } from '../../servers/retries';
+import type { MasterLink } from './master-link';
+
+/** The commands have passed the limits of the proxy already. */
+export const NO_LIMITS = {
+  bulkBytesMax: 2 ** 31,
+  argumentsMax: 2 ** 30,
+  inlineBytesMax: 1024,
+  queryBytesMax: Infinity,
+};
+const HAS_SHARD_CHANNEL = /^S(?:PUBLISH|SUBSCRIBE)$/;
+const positions = new KeyPositions();
+
+export interface Command {
+  readonly spec: CommandSpec;
+  /** Its buffer has exactly this command. */
+  readonly args: ReceivedCommand;
+}
+
+/** Where a job has run, and whether ASK had sent it there. */
+export interface Source {
+  readonly link: MasterLink;
+  readonly isAsked: boolean;
+}
+
+export type Done = (reply: Uint8Array, source?: Source) => void;
+
+export interface Job {
+  readonly kind: 'command' | 'transaction' | 'watch' | 'subscription';
+  readonly slot: number;
+  /** There is exactly one, except in a transaction, which is given without MULTI and EXEC. */
+  readonly commands: readonly Command[];
+  readonly done: Done;
+  /** Whether CLIENT CACHING YES came before it. */
+  readonly isTracked?: boolean;
+  /** Whether other parts may have run, so that the whole command cannot be repeated. */
+  readonly isPartOfWrite?: boolean;
+  /** Where the keys of a transaction are watched. It can run only there. */
+  readonly watch?: Source;
+  /** Whether it has been in flight on a connection that was lost. */
+  wasLost?: boolean;
+  /** Whether it is a script that seems to have been refused. Only within MULTI can that be told from its own error. */
+  isDoubted?: boolean;
+}
+
+export function commandFrom(message: Uint8Array): Command {
+  const parser = new CommandParser(NO_LIMITS);
+  parser.feed(message, 0, message.length);
+  parser.next();
+  return { spec: resolve(commands, parser)!, args: BatchedCommand.copyOf(parser) };
+}
+
+export function wordOf({ args: { buffer, ends, starts } }: Command, at: number): Uint8Array {
+  return buffer.subarray(starts[at], ends[at]);
+}
+
+export function mayBlock({ args, spec }: Command): boolean {
+  return (spec.flags & FLAG_BLOCKING) !== 0 && (spec.family !== 'stream' || blockTimeoutAt(args) > 0);
+}
+
+/** Returns the slot in a Redis Cluster of each key or shard channel. */
+export function slotsOf({ args, spec }: Command): number[] {
+  const slotAt = (at: number): number => clusterSlotOf(args.buffer, args.starts[at], args.ends[at]);
+  if (HAS_SHARD_CHANNEL.test(spec.name)) return [slotAt(1)];
+  const slots: number[] = [];
+  for (let i = 0, count = findKeys(spec, args, positions); i < count; i++) slots.push(slotAt(positions.positions[i]));
+  return slots;
+}
+
+/** Returns the function that takes the reply of each of `count` parts. */
+export function collector(
+  count: number,
+  done: (replies: Uint8Array[]) => void,
+): (part: number, reply: Uint8Array) => void {
+  const replies = Array.from<Uint8Array>({ length: count });
+  let missing = count;
+  return (part, reply) => {
+    replies[part] = reply;
+    missing--;
+    if (missing === 0) done(replies);
+  };
+}
+
+export function merged(merge: Merge, replies: readonly Uint8Array[], owners = new Int16Array()): Buffer {
+  const writer = new ReplyWriter(new Output());
+  mergeReplies(merge, replies, owners, writer);
+  return writer.out.take();
+}
+
+/** Returns the error for a command with these replies to its parts, or null. A write that has run in part is no refusal. */
+export function failureOf({ isWrite }: CommandSpec, replies: readonly Uint8Array[]): Uint8Array | null {
+  const failure = replies.find(isError);
+  const isRefusal = (reply: Uint8Array): boolean => NOT_RUN.test(errorTextOf(reply));
+  if (failure === undefined || !isWrite || !isRefusal(failure) || replies.every(isRefusal)) return failure ?? null;
+  return errorLine(`UNKNOWNOUTCOME only a part of the command was carried out: ${errorTextOf(failure)}`);
+}
+
+/**
+ * Divides a command such as MGET.
+ * @param labels one for each key. Keys with the same label stay together
+ */
+export function partsOf(job: Job, labels: readonly number[], slotOf: (label: number) => number): Job[] {
+  const [command] = job.commands;
+  const { spec } = command;
+  const groups = [...groupBy(labels.keys(), (key) => labels[key])];
+  const owners = new Int16Array(labels.length);
+  const take = collector(groups.length, (all) => job.done(failureOf(spec, all) ?? merged(spec.merge!, all, owners)));
+  return groups.map(([label, keys], part) => {
+    const words = new Int32Array(1 + keys.length * spec.keyStep);
+    for (const [i, key] of keys.entries()) {
+      owners[key] = part;
+      for (let at = 1; at <= spec.keyStep; at++) words[i * spec.keyStep + at] = key * spec.keyStep + at;
+    }
+    const done: Done = (reply) => take(part, reply);
+    return {
+      ...job,
+      slot: slotOf(label),
+      commands: [{ spec, args: commandOf(command.args, words) }],
+      isPartOfWrite: spec.isWrite,
+      done,
+    };
+  });
+}
+
+/** Returns null if the job cannot be divided. */
+export function halvesOf(job: Job): Job[] | null {
+  if (job.kind !== 'command' || job.commands[0].spec.fanout !== 'by key') return null;
+  const labels = slotsOf(job.commands[0]).map((_, key, all) => Number(key >= all.length / 2));
+  return labels.length > 1 ? partsOf(job, labels, () => job.slot) : null;
+}
