@@ -4,4 +4,4 @@
  */
 export { api, clientOf, controlRead, drillStart, inFormat } from './requests';
 export type { AdminClient, ApiRequest, ControlReplies, DrillKind } from './requests';
-export { CONTROL_WORDS, rebalanceStart, type ControlVerb } from './words';
+export { CONTROL_WORDS, dualWriteUpdate, rebalanceStart, type ControlVerb } from './words';

@@ -15,6 +15,8 @@ function command(name: string, ...optionNames: string[]): Words {
   };
 }
 
+const EXTERNAL_OPTIONS = ['feed', 'skipUnknownKeys', 'masterName'];
+
 export const CONTROL_WORDS = {
   status: command('STATUS'),
   'groups list': command('GROUP LIST'),
@@ -48,7 +50,7 @@ export const CONTROL_WORDS = {
   'users set': command('USER SET'),
   'users delete': command('USER DELETE'),
   'dualwrite show': command('DUALWRITE SHOW'),
-  'dualwrite start': command('DUALWRITE START', 'from', 'to', 'force'),
+  'dualwrite start': command('DUALWRITE START', 'from', 'to', 'force', ...EXTERNAL_OPTIONS),
   'dualwrite verify': command('DUALWRITE VERIFY'),
   'dualwrite set-mode': command('DUALWRITE SET-MODE', 'force'),
   'dualwrite stop': command('DUALWRITE STOP', 'force'),
@@ -81,7 +83,7 @@ export const CONTROL_WORDS = {
   'moves cancel': command('MOVE CANCEL'),
   'strays list': command('STRAYS LIST'),
   'strays move': command('STRAYS MOVE', 'keep'),
-  import: command('DUALWRITE START FROM', 'force'),
+  import: command('DUALWRITE START FROM', 'force', ...EXTERNAL_OPTIONS),
   raw: (words) => [...words],
 } satisfies Record<string, Words>;
 
@@ -89,6 +91,9 @@ export type ControlVerb = keyof typeof CONTROL_WORDS;
 
 /** The second step of `rebalance`. Its arguments are `basis` and `plan` of the first reply. */
 export const rebalanceStart = command('REBALANCE START', 'via', 'clear');
+
+/** What `import` sends in place of its start when it is repeated. */
+export const dualWriteUpdate = command('DUALWRITE UPDATE', ...EXTERNAL_OPTIONS);
 
 /**
  * Splits `host:port` and `[host]:port` into host and port. Any other text stays as it is; the config server

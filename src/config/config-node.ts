@@ -173,7 +173,7 @@ export class ConfigNode extends DeprecatedConfigNode {
     const plane = new ControlPlane(
       world,
       identity,
-      { storage, peers: mesh, dial, makeParts: controlParts },
+      { storage, peers: mesh, dial, makeParts: controlParts, logins: values },
       { ...times, ...(former !== null && { initialState: former }) },
     );
     plane.followers = () => [...this.sessions].filter((session) => session.followsView);

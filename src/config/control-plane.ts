@@ -49,6 +49,7 @@ import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';
 import { TOO_OLD_FOR_HOMES } from './databases/old-nodes';
 import { ProxyWatch } from './proxy-watch';
 import { LEVEL, levelOf } from './state/levels';
+import { NO_LOGINS, type Logins } from './dual-write/facts';
 import { KNOWS_MOVES } from './moves/requests';
 import { Operations } from './api/operations';
 import { RequestForwarder, type ControlAnswer, type Verdict } from './api/request-forwarder';
@@ -63,6 +64,7 @@ export interface ControlPorts {
   readonly peers: PeerNetwork;
   readonly dial: ServerDialer;
   readonly makeParts: PartsMaker;
+  /** @internal */ readonly logins?: Logins;
 }
 
 export interface ControlOptions {
@@ -222,6 +224,10 @@ export class ControlPlane implements ControlHost {
 
   get peers(): PeerNetwork {
     return this.ports.peers;
+  }
+
+  /** @internal */ get logins(): Logins {
+    return this.ports.logins ?? NO_LOGINS;
   }
 
   get dial(): ServerDialer {

@@ -28,6 +28,7 @@ export type {
   ConfigListRow,
   DatabaseListRow,
   DatabaseSetReply,
+  DualWriteFactsReply,
   DualWriteReply,
   EventRow,
   FailoverListRow,

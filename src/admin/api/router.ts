@@ -1,6 +1,7 @@
 /**
  * Router: finds the handler of a request, and runs it after the checks of token, role and input. It knows no sockets.
  */
+import { withoutCredentials } from '../../base';
 import { hasRole, type Account, type Accounts } from '../access/accounts';
 import { Attempts } from '../access/attempts';
 import type { Audit } from '../access/audit';
@@ -63,7 +64,7 @@ export class Router {
       succeeded?.();
       return answer;
     } catch (error) {
-      record(`failed: ${(error as Error).message}`);
+      record(`failed: ${withoutCredentials((error as Error).message)}`);
       throw error;
     }
   }

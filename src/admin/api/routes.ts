@@ -37,7 +37,12 @@ import { admin, anyone, auditor, operator, ROLES, viewer, type Handler, type Req
 
 const ANY_PASSWORD = v.pipe(v.string(), v.maxLength(1024));
 const PASSWORD = v.pipe(ANY_PASSWORD, v.minLength(10, 'must have at least 10 characters'));
-const WORDS = v.pipe(v.array(v.pipe(v.string(), v.maxLength(65_536))), v.minLength(1), v.maxLength(2000));
+/** The default message would repeat a wrong value, which may have a password. */
+const WORDS = v.pipe(
+  v.array(v.pipe(v.string('must be text'), v.maxLength(65_536)), 'must be a list of words'),
+  v.minLength(1),
+  v.maxLength(2000),
+);
 const NODE = v.pipe(v.string(), v.maxLength(100));
 /** How many of the last items a list shows. */
 const COUNT = v.optional(wholeNumber(1, 1_000_000), 20);

@@ -3,6 +3,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import { treatmentOf, type ProxyListRow } from '../../config';
+import { parseExternalUrl } from '../../external';
+import { addressText } from '../../net';
 import type { Handlers } from '../api/routes';
 import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
@@ -17,6 +19,9 @@ const WITHHELD =
 /** What an operator may need to let a task or a drill end. */
 const DURING_TASKS =
   /^(MOVE|SET|FAILOVER|GROUP FAILOVER|NODE ACCEPT|CLUSTER RECOVER|DATABASES (SET|DIVIDE|FORGET)|USER)\b/;
+
+const DUAL_WRITE_WORD =
+  /^(DUALWRITE|START|UPDATE|STOP|SHOW|FACTS|VERIFY|SET-MODE|\w+-first|FROM|TO|FORCE|FEED|replication|tracking|notifications|none|SKIPUNKNOWNKEYS|MASTERNAME|ACCESS)$/i;
 
 /** `taskOf` and `drillOf` return the id of what blocks a cluster. */
 export function clusterHandlers(
@@ -58,9 +63,7 @@ export function clusterHandlers(
       return { reply: await new Control(world.timers, call.cluster(params.cluster)).read(...words) };
     },
     'POST /clusters/{cluster}/control': {
-      audited: ({ words }) => ({
-        words: ['USER', 'CLUSTER'].includes(words[0].toUpperCase()) ? words.slice(0, 3) : words,
-      }),
+      audited: ({ words }) => ({ words: auditedWords(words) }),
       async run({ input: { words }, params, ...call }) {
         const cluster = call.cluster(params.cluster);
         const control = new Control(world.timers, cluster);
@@ -74,6 +77,21 @@ export function clusterHandlers(
       },
     },
   } satisfies Partial<Handlers>;
+}
+
+/** A mistyped URL can put a password into any word. So of a dual write, only known words and addresses are kept. */
+function auditedWords(words: readonly string[]): readonly string[] {
+  if (['USER', 'CLUSTER'].includes(words[0].toUpperCase())) return words.slice(0, 3);
+  if (!words.some((word) => /^DUALWRITE|^ACCESS$|:\/\/|:.*@/is.test(word))) return words;
+  return words.map((word, i) => {
+    if (DUAL_WRITE_WORD.test(word)) return word;
+    const isAddress = /^(FROM|TO|UPDATE)$/i.test(words[i - 1] ?? '') && DUAL_WRITE_WORD.test(words[i + 1] ?? 'FORCE');
+    try {
+      return isAddress ? addressText(parseExternalUrl(word).address) : '***';
+    } catch {
+      return '***';
+    }
+  });
 }
 
 /** Returns the name of the command. @throws Problem refused */

@@ -332,7 +332,11 @@ export function treatmentOf(words: readonly string[]): Treatment {
  */
 export function perform(state: ConfigState, words: readonly string[], status: ClusterStatus = NO_STATUS): ConfigReply {
   const name = commandOf(words);
-  if (name === null) return error(`ERR unknown command '${printable(words.slice(0, 2).join(' '))}', try HELP`);
+  // A misplaced URL may have a password.
+  if (name === null)
+    return error(
+      `ERR unknown command '${printable(words.slice(0, 2).join(' ')).replace(/\S*(?::\/|@).*/, '***')}', try HELP`,
+    );
   const { usage, run } = DECLARATIONS[name];
   const typed = matchWords(words.slice(name.split(' ').length), SIGNATURES.get(name)!);
   if (typed === null) return error(`ERR syntax error, usage: ${name} ${usage}`.trimEnd());

@@ -50,6 +50,7 @@ export type Operation =
   | { readonly does: 'list-databases' }
   | Extract<DatabaseCommand, { does: 'set-database-mode' }>
   | { readonly does: 'dual-write'; readonly request: DualWriteRequest }
+  | { readonly does: 'dual-write-facts' }
   | { readonly does: 'moves'; readonly request: MoveRequest }
   | { readonly does: 'recover'; readonly request: RecoveryRequest }
   | { readonly does: 'await-common'; readonly memberId: string | null }

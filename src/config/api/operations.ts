@@ -17,7 +17,8 @@ import { carryOutMoveRequest } from '../moves/requests';
 import type { LevelKeeper } from '../peers/level-keeper';
 import type { ProxyWatch } from '../proxy-watch';
 import { describeRecovery, recover } from '../recovery/request';
-import { levelOf } from '../state/levels';
+import { askMasters, describeLogins, type Logins } from '../dual-write/facts';
+import { levelOf, needsNewNodes } from '../state/levels';
 import type { RequestForwarder, Verdict } from './request-forwarder';
 import type { ConfigCommand, ConfigMember } from '../state/records';
 import type { ConfigState } from '../state/state';
@@ -31,6 +32,7 @@ export interface OperationsHost {
   readonly parts: ControlParts;
   readonly proxyWatch: ProxyWatch;
   readonly dial: ServerDialer;
+  readonly logins: Logins;
   /** Like `ControlHost.propose`, with a request id. */
   proposeNamed(
     command: ConfigCommand,
@@ -78,10 +80,12 @@ export class Operations {
       case 'dual-write':
         // A mirror that was started a moment ago has not renewed its lease yet.
         return this.waitUntil(
-          () => operation.request.verb !== 'START' || !this.host.parts.dualWrite?.startBlocker(),
+          () => !this.lacksMirror(operation.request),
           () => this.changeDualWrite(operation.request, by, requestId, answered),
           MIRROR_START_MS_MAX,
         );
+      case 'dual-write-facts':
+        return this.tellFacts(answered);
       case 'moves':
         return this.changeMoves(operation, by, requestId, answered);
       case 'list-databases':
@@ -145,7 +149,7 @@ export class Operations {
     const { holder, report, runId, version } = renewal;
     const { dualWrite, leases, modes, moves } = this.host.parts;
     if (holder === 'SERVER') return leases.renewServer(runId, version);
-    const refusal = modes?.oldFollowers.renewing(renewal) ?? null;
+    const refusal = modes?.oldFollowers.renewing(renewal) ?? dualWrite?.refuseOld(renewal) ?? null;
     if (refusal !== null) return refusal;
     if (holder === 'MIRROR') return dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
     this.host.proxyWatch.renewing(runId, version);
@@ -242,10 +246,35 @@ export class Operations {
     );
   }
 
+  private lacksMirror(request: DualWriteRequest): boolean {
+    if (request.verb !== 'START') return false;
+    return Boolean(
+      this.host.parts.dualWrite?.startBlocker(needsNewNodes({ ...request.fields, access: request.access })),
+    );
+  }
+
+  private tellFacts(answered: Answered): void {
+    const { dualWrite, modes } = this.host.parts;
+    if (dualWrite === undefined || modes === undefined) return answered({ kind: 'error', text: NO_DUAL_WRITE });
+    askMasters(modes.context, (masters) => {
+      const present = this.host.state.view.dualWrite;
+      const mirror = dualWrite.startBlocker(needsNewNodes(present)) === '' ? 'yes' : 'no';
+      answered({ kind: 'value', value: { mirror, ...describeLogins(this.host.logins, present), masters } });
+    });
+  }
+
   private changeDualWrite(request: DualWriteRequest, by: string, requestId: string, answered: Answered): void {
-    const { parts, state, world } = this.host;
-    const after =
-      parts.dualWrite === undefined ? NO_DUAL_WRITE : planDualWrite(state.view, request, parts.dualWrite, world.random);
+    const { logins, parts, state, world } = this.host;
+    if (parts.dualWrite === undefined) return answered({ kind: 'error', text: NO_DUAL_WRITE });
+    const after = planDualWrite(request, {
+      state,
+      obstacles: parts.dualWrite,
+      oldFollowerBlocker: parts.modes?.oldFollowers.blocker() ?? '',
+      configPassword: logins.requirepass,
+      random: world.random,
+    });
+    if (request.verb === 'UPDATE' && after === state.view.dualWrite)
+      return answered({ kind: 'value', value: state.view.version });
     if (typeof after === 'string') return answered({ kind: 'error', text: after });
     const before = state.view.dualWrite?.version ?? 0;
     const command = { does: 'set-dual-write', before, viewVersion: null, after, text: requestText(request) } as const;

@@ -68,10 +68,33 @@ export type DualWriteReply =
         mode: 'source-first' | 'target-first';
         state: MirrorReport['state'] | 'unknown';
         feed?: string;
+        /** It is missing if one address has all keys of the external server. */
+        kind?: 'sentinel' | 'cluster';
+        'master-name'?: string;
+        seeds?: readonly string[];
+        /** It is missing if the settings of proxies and mirror have the password for the external server. */
+        access?: 'stored';
+        /** The number of keys at the primary. */
+        total?: number;
+        /** The keys that are left out, counted by their type. It is missing unless that was requested. */
+        skipped?: Readonly<Record<string, number>>;
         verification?:
           | Readonly<{ state: 'waiting' }>
           | (Readonly<{ state: 'running' | 'complete' }> & Omit<Verification, 'number' | 'isComplete'>);
       }>);
+
+/** DUALWRITE FACTS. */
+export type DualWriteFactsReply = Readonly<{
+  mirror: 'yes' | 'no';
+  /** Whether the login at the external server of the running dual write may need more than a password. */
+  'needs-url': 'yes' | 'no';
+  'server-username': string;
+  /** Whether the data nodes have a password, and whether it is that of the config servers. */
+  'server-password': 'none' | 'same' | 'other';
+  'tls-servers': 'yes' | 'no';
+  /** `info` has some lines of INFO, and `databases` is that setting. */
+  masters: readonly (Texts<'id' | 'info'> & Readonly<{ databases: number | null }>)[];
+}>;
 
 /** Only a whole database has a `group`, and only when its home slot has an owner. */
 type DatabaseRow = Readonly<{ database: number; mode: DatabaseMode; group: number | null }>;

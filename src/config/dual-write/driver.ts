@@ -6,21 +6,29 @@
  *   3. The mirror copies the rest, stops writing, and reports the version of its view.
  *   4. The mode changes, unless the view has changed meanwhile: a failover may have lost a copy.
  *
+ * At the start the mirror checks both sides, and reports what kind of server the external one is. That is written into the
+ * view first, so that the proxies prove that they reach all its masters.
+ *
  * A phase that takes too long is abandoned. All progress comes from the state and from renewals, so any later leader
  * continues.
  */
 import { LeaseTable } from '../../failover';
 import { addressText } from '../../net';
 import { holdsCommands, routesOutside, type DualWrite } from '../../slots';
-import { EXTERNAL_REACHABLE, writeProxyAnswer, type MirrorReport } from '../../views';
-import { printable } from '../api/config-reply';
+import { EXTERNAL_REACHABLE, reachableReport, writeProxyAnswer, type MirrorReport } from '../../views';
+import { printable, type Operation } from '../api/config-reply';
 import type { ControlHost, ControlPart, LeaseAnswer } from '../control-host';
 import type { LeaseManager } from '../leases/lease-manager';
+import { needsNewNodes } from '../state/levels';
 import type { DualWriteBlockers } from './commands';
 import { NO_MIRROR, readMirrorReport } from './report';
 
 const TICK_MS = 50;
 const START_MS_MAX = 10_000;
+/** The mirror tries one feed after the other, and waits for an event of each. */
+const CHECK_MS_MAX = 20_000;
+/** Servers that disagree about their peers must not fill the log. */
+const SEEDS_KEPT_MS_MIN = 5000;
 /** The limit of a hold, in leases: 2 s by default. It must outlast the lease of a dead proxy. */
 const HOLD_LEASES_MAX = 2.5;
 const LAG_MS_MAX = 2000;
@@ -31,11 +39,13 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private readonly leases = new LeaseTable();
   /** The key is the run id of a proxy. */
   private readonly proxyReports = new Map<string, string>();
+  private reportedKind: DualWrite['kind'];
   private lastReport: { readonly report: MirrorReport | null; readonly atMs: number } = {
     report: null,
     atMs: -Infinity,
   };
   private anyMirrorMs = -Infinity;
+  private newMirrorMs = -Infinity;
   /** When this leader first saw this version of the dual write. */
   private seen = { version: -1, atMs: 0 };
   private isProposing = false;
@@ -63,6 +73,9 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   stateChanged(): void {
     const { isLeader, state, world } = this.host;
     const isActive = isLeader && this.present !== null;
+    // What the proxies have said of one address says nothing about the masters behind it.
+    if (this.present?.kind !== this.reportedKind) this.proxyReports.clear();
+    this.reportedKind = this.present?.kind;
     const runs = new Set(isActive ? Array.from(state.proxies.values(), ({ runId }) => runId) : []);
     for (const runId of this.proxyReports.keys()) if (!runs.has(runId)) this.proxyReports.delete(runId);
     if (isActive) this.cancelTick ??= world.timers.every(TICK_MS, () => this.advance());
@@ -74,18 +87,36 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     return this.isMirrorSilent ? null : this.lastReport.report;
   }
 
+  /**
+   * Must be called for each renewal of a proxy or mirror. Returns the answer for one that would ignore fields of this dual
+   * write, and else null. The versions that know whole databases know these fields too. @internal
+   */
+  refuseOld({ holder, knowsHomes, runId, version }: Extract<Operation, { does: 'renew' }>): LeaseAnswer | null {
+    const { present } = this;
+    if (knowsHomes && holder === 'MIRROR') this.newMirrorMs = this.nowMs;
+    if (knowsHomes || present === null || !needsNewNodes(present)) return null;
+    if (holder === 'PROXY') {
+      if (reachableReport(present) === EXTERNAL_REACHABLE) return null;
+      return this.renewProxy(runId, version, null);
+    }
+    // A new mirror does not say what it knows until it has a view.
+    return version < 0
+      ? this.mirrorAnswer(0, -1)
+      : { error: 'REFUSED this mirror is too old for this dual write; upgrade it' };
+  }
+
+  /** Returns null while a proxy does right without following the dual write. */
+  private refuseProxy(): LeaseAnswer | null {
+    if (!routesOutside(this.present) && !holdsCommands(this.present)) return null;
+    const { cluster, version } = this.host.state.view;
+    const refusal = 'this proxy does not follow the dual write; upgrade it if that lasts';
+    return { values: writeProxyAnswer(version, { leaseMs: 0, refusal, cluster }) };
+  }
+
   /** @param report null from a proxy that does not know of the dual write, and would use the wrong side */
   renewProxy(runId: string, version: number, report: string | null): LeaseAnswer {
-    if (report === null && (routesOutside(this.present) || holdsCommands(this.present))) {
-      const refusal = 'this proxy does not follow the dual write; upgrade it if that lasts';
-      return {
-        values: writeProxyAnswer(this.host.state.view.version, {
-          leaseMs: 0,
-          refusal,
-          cluster: this.host.state.view.cluster,
-        }),
-      };
-    }
+    const refusal = report === null ? this.refuseProxy() : null;
+    if (refusal !== null) return refusal;
     const answer = this.proxies.renewProxy(runId, version);
     if (report !== null && 'values' in answer && this.present !== null && version >= this.present.version)
       this.proxyReports.set(runId, printable(report));
@@ -117,15 +148,19 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     return { values: [leaseMs, version, heldVersion, ...(cluster === '' ? [] : [cluster])] };
   }
 
-  startBlocker(): string {
-    return this.nowMs - this.anyMirrorMs > MIRROR_SILENT_MS_MAX ? NO_MIRROR : '';
+  startBlocker(needsNewMirror = false): string {
+    if (this.nowMs - (needsNewMirror ? this.newMirrorMs : this.anyMirrorMs) <= MIRROR_SILENT_MS_MAX) return '';
+    const hasOld = this.nowMs - this.anyMirrorMs <= MIRROR_SILENT_MS_MAX;
+    return hasOld
+      ? `${NO_MIRROR} that is new enough for a URL or these options; upgrade it and the config servers`
+      : NO_MIRROR;
   }
 
   holdBlocker(): string {
     if (routesOutside(this.present)) return '';
     for (const { address, runId } of this.host.state.proxies.values()) {
-      const report = this.proxyReports.get(runId) ?? 'its version may be too old';
-      if (report !== EXTERNAL_REACHABLE && Number(this.proxies.describe(runId)['lease-left-ms']) > 0)
+      const report = this.proxyReports.get(runId) ?? 'its version may be too old; upgrade it';
+      if (report !== reachableReport(this.present!) && Number(this.proxies.describe(runId)['lease-left-ms']) > 0)
         return `proxy ${address} cannot use ${addressText(this.present!)}: ${report}`;
     }
     return '';
@@ -138,7 +173,11 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     if (report === null) return NO_MIRROR;
     if (report.problem !== '') return report.problem;
     if (report.state !== 'following') return `the mirror is still ${report.state}`;
-    return report.lagMs > LAG_MS_MAX ? `the mirror is ${report.lagMs} ms behind` : '';
+    return report.lagMs > LAG_MS_MAX ? `the mirror is ${report.lagMs} ms behind${this.delayNote}` : '';
+  }
+
+  private get delayNote(): string {
+    return this.report?.delay ? `: ${this.report.delay}` : '';
   }
 
   private get present(): DualWrite | null {
@@ -169,20 +208,40 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
 
   private advance(): void {
     const { nowMs, present } = this;
-    if (present === null || present.phase === 'running' || this.isProposing) return;
+    if (present === null || this.isProposing) return;
     if (this.seen.version !== present.version) this.seen = { version: present.version, atMs: nowMs };
     if (present.phase === 'starting') this.advanceStart(present, nowMs - this.seen.atMs);
-    else this.advanceHold(present, nowMs - this.seen.atMs);
+    else if (present.phase !== 'running') this.advanceHold(present, nowMs - this.seen.atMs);
+    else if (nowMs - this.seen.atMs > SEEDS_KEPT_MS_MIN) this.updateSeeds(present);
+  }
+
+  /** A proxy that starts later must find the external server, even if the nodes of the start are gone. */
+  private updateSeeds(present: DualWrite): void {
+    const { kind, seeds = [] } = this.report?.topology ?? {};
+    if (kind === present.kind && seeds.length > 0 && seeds.join() !== present.seeds?.join())
+      this.propose({ ...present, seeds }, `SEEDS ${seeds.join(' ')}`);
+  }
+
+  private adoptTopology(present: DualWrite, topology: NonNullable<MirrorReport['topology']>): void {
+    if (this.host.state.level === 0)
+      return this.propose(
+        null,
+        `ABANDON (${addressText(present)} is a ${topology.kind}; upgrade all config servers first)`,
+      );
+    this.propose({ ...present, ...topology }, `KIND ${topology.kind}`);
   }
 
   private advanceStart(present: DualWrite, elapsedMs: number): void {
     const report = this.report?.version === present.version ? this.report : null;
+    if (report?.state === 'checked' && report.topology?.kind !== undefined && present.kind === undefined)
+      return this.adoptTopology(present, report.topology);
+    const limitMs = report?.state === 'checking' ? CHECK_MS_MAX : START_MS_MAX;
     const obstacle =
       report?.state === 'checked'
         ? this.holdBlocker() || this.fenceBlocker(present)
         : (report?.problem ?? NO_MIRROR) || 'a server does not answer';
     if (obstacle === '') this.propose({ ...present, phase: 'running' }, `MODE ${present.mode}`);
-    else if (report?.state === 'refused' || elapsedMs > START_MS_MAX) this.propose(null, `ABANDON (${obstacle})`);
+    else if (report?.state === 'refused' || elapsedMs > limitMs) this.propose(null, `ABANDON (${obstacle})`);
   }
 
   /** A proxy that has missed the start goes on without a lease. Only a master that knows of the start refuses it. */
@@ -213,7 +272,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
       this.propose(null, 'MODE off');
     } else if (elapsedMs > HOLD_LEASES_MAX * settings['lease-ms']) {
       const reason = isHeld
-        ? this.switchBlocker() || 'the mirror did not finish in time'
+        ? this.switchBlocker() || `the mirror did not finish in time${this.delayNote}`
         : 'a proxy did not hold its commands in time';
       this.propose({ ...present, phase: 'running' }, `ABANDON (${reason})`);
     }

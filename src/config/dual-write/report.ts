@@ -3,13 +3,17 @@
  */
 import { CacheError } from '../../base';
 import { addressText } from '../../net';
-import type { DualWrite } from '../../slots';
-import { MIRROR_STATES, type MirrorReport } from '../../views';
-import { printable } from '../api/config-reply';
+import { EXTERNAL_KINDS, type DualWrite } from '../../slots';
+import { isAddress, MIRROR_STATES, type MirrorReport } from '../../views';
+import { printable, printableUpTo } from '../api/config-reply';
 import { JsonFields } from '../state/json-fields';
 import type { DualWriteReply } from '../api/reply-types';
 
 export const NO_MIRROR = 'no cache-mirror is running';
+/** A problem comes with its remedy. */
+const PROBLEM_CHARS_MAX = 1000;
+const SEEDS_MAX = 32;
+const SKIPPED_TYPES_MAX = 32;
 
 /** Returns null if the text is not a report. */
 export function readMirrorReport(text: string): MirrorReport | null {
@@ -29,8 +33,12 @@ export function readMirrorReport(text: string): MirrorReport | null {
         'dropped',
       ]),
       state: report.word('state', MIRROR_STATES) as MirrorReport['state'],
-      problem: printable(report.text('problem')),
+      problem: printableUpTo(report.text('problem'), PROBLEM_CHARS_MAX),
       feed: printable(report.text('feed')),
+      ...(report.has('delay') && { delay: printableUpTo(report.text('delay'), PROBLEM_CHARS_MAX) }),
+      ...(report.has('total') && integersOf(report, ['total'])),
+      ...(report.has('skipped') && { skipped: skippedIn(report) }),
+      ...(report.has('topology') && { topology: topologyOf(report.fields('topology')) }),
       verification: {
         ...integersOf(verification, ['number', 'checked', 'changing', 'differing']),
         isComplete: verification.any('isComplete') === true,
@@ -43,6 +51,26 @@ export function readMirrorReport(text: string): MirrorReport | null {
   }
 }
 
+function skippedIn(report: JsonFields): Record<string, number> {
+  const skipped = report.fields('skipped');
+  const counts = integersOf(skipped, Object.keys(report.any('skipped') as object).slice(0, SKIPPED_TYPES_MAX));
+  return Object.fromEntries(Object.entries(counts).map(([type, count]) => [printable(type), count]));
+}
+
+/** The external server has supplied these texts. The seeds are sorted, so that another order is no change. */
+function topologyOf(fields: JsonFields): NonNullable<MirrorReport['topology']> {
+  const kind = EXTERNAL_KINDS.find((each) => each === fields.any('kind'));
+  if (kind === undefined) return {};
+  const seeds = (fields.has('seeds') ? fields.texts('seeds') : []).filter(
+    (seed) => isAddress(seed) && printable(seed) === seed,
+  );
+  return {
+    kind,
+    ...(kind === 'sentinel' && { masterName: printable(fields.text('masterName')) }),
+    seeds: seeds.sort().slice(0, SEEDS_MAX),
+  };
+}
+
 function integersOf<Name extends string>(fields: JsonFields, names: readonly Name[]): Record<Name, number> {
   if (!names.every((name) => Number.isSafeInteger(fields.any(name))))
     throw new CacheError('BAD_MESSAGE', 'not an integer');
@@ -51,8 +79,18 @@ function integersOf<Name extends string>(fields: JsonFields, names: readonly Nam
 
 export function describeDualWrite(dualWrite: DualWrite | null, report: MirrorReport | null): DualWriteReply {
   if (dualWrite === null) return { mode: 'off' };
-  const { external, mode, phase } = dualWrite;
-  const decided = { mode, source: 'this cluster', target: 'this cluster', [external]: addressText(dualWrite), phase };
+  const { access, external, kind, masterName, mode, phase, seeds, skipsUnknownKeys } = dualWrite;
+  const decided = {
+    mode,
+    source: 'this cluster',
+    target: 'this cluster',
+    [external]: addressText(dualWrite),
+    phase,
+    ...(kind && { kind }),
+    ...(masterName && { 'master-name': masterName }),
+    ...(seeds && { seeds }),
+    ...(access && { access: 'stored' as const }),
+  };
   if (report === null) return { ...decided, state: 'unknown', problem: NO_MIRROR };
   const { state, problem, feed, lagMs, queued, spooledBytes, scanned, copied, failed, dropped } = report;
   const { number, isComplete, ...result } = report.verification;
@@ -68,6 +106,8 @@ export function describeDualWrite(dualWrite: DualWrite | null, report: MirrorRep
     copied,
     failed,
     dropped,
+    ...(report.total !== undefined && { total: report.total }),
+    ...(skipsUnknownKeys && { skipped: report.skipped ?? {} }),
     ...(dualWrite.verification > 0 && {
       verification:
         number < dualWrite.verification

@@ -18,6 +18,9 @@ import type { ConfigCommand } from './records';
 import { ConfigState, type Acceptance, type Refusal } from './state';
 import type { ConfigEvent, Stamp } from './state-parts';
 
+/** The state keeps many answers, and a refusal may repeat a long word. It is copied, because a slice keeps the whole. */
+const ANSWER_CHARS_MAX = 4096;
+
 /** A command as it is stored in the log. */
 export interface LoggedCommand extends Stamp {
   readonly command: ConfigCommand;
@@ -118,7 +121,9 @@ export class ConfigMachine implements StateMachine {
     const former = this.current.outcomeOf(requestId);
     if (former !== null) return { outcome: null, answer: former };
     const outcome = this.current.apply(command, { atMs, by });
-    const answer = outcome.accepted ? `:${outcome.event.version}` : `-${outcome.code} ${outcome.message}`;
+    const answer = outcome.accepted
+      ? `:${outcome.event.version}`
+      : `-${outcome.code} ${Buffer.from(outcome.message.slice(0, ANSWER_CHARS_MAX)).toString()}`;
     if (outcome.accepted) this.current = outcome.state;
     if (requestId !== '') this.current = this.current.withOutcome(requestId, answer);
     if (outcome.accepted) this.changed(outcome.event);

@@ -6,7 +6,7 @@
  * order.
  *
  *     level 1   identities of nodes, leases of groups, settings in the view, recovery, modes of databases,
- *               slot rules that cover braces
+ *               slot rules that cover braces, dual writes with a URL, a Sentinel, a Redis Cluster or options
  */
 import { CacheError } from '../../base';
 import { plainRule } from '../../slots';
@@ -37,9 +37,17 @@ const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['move-may-evict', 1],
 ]);
 
+const DUAL_WRITE_FIELDS = ['kind', 'masterName', 'seeds', 'feed', 'skipsUnknownKeys', 'access'] as const;
+
+/** Whether a dual write has fields without which an older node would do wrong. */
+export function needsNewNodes(dualWrite: Partial<Record<(typeof DUAL_WRITE_FIELDS)[number], unknown>> | null): boolean {
+  return DUAL_WRITE_FIELDS.some((name) => dualWrite?.[name] !== undefined);
+}
+
 /** The level that a cluster needs for this command. */
 export function levelOf(command: ConfigCommand): number {
   if (isDatabaseCommand(command)) return 1;
+  if (command.does === 'set-dual-write') return needsNewNodes(command.after) || command.after?.checksName ? 1 : 0;
   if (command.does === 'set-slot-rules') return command.rules.some((rule) => rule !== plainRule(rule)) ? 1 : 0;
   return (command.does === 'set' ? SETTING_LEVELS.get(command.name) : COMMAND_LEVELS[command.does]) ?? 0;
 }
