@@ -14,9 +14,6 @@ export async function checkSides({ dualWrite, external, node, own, secondary }: 
   const ownRuns = [...ownInfos.map((each) => each.get('run_id')), ...(await node.proxyRunIds())];
   if (ownRuns.includes(info.get('run_id'))) throw client.failure('it belongs to this cluster');
   if (info.get('role') === 'slave') throw client.failure('it is a replica');
-  if (info.get('cluster_enabled') === '1' && info.get('slotcache_role') !== 'proxy')
-    throw client.failure('it is a node of a Redis Cluster, and has only some of the keys');
-  await client.ask('DUMP', '__slotcache:check');
   const hasKeys = (secondary === own ? ownInfos : [info]).some((each) => databasesIn(each).length > 0);
   if (hasKeys && !dualWrite.isForced) {
     const target = secondary === own ? 'this cluster' : addressText(dualWrite);
