@@ -27,6 +27,8 @@ export class MirrorNode implements ViewFollower {
   /** @internal */ mirror: Mirror | null = null;
   /** The version of the hold that all proxies obey. @internal */
   heldVersion = -1;
+  /** The length of the last lease that was granted. @internal */
+  leaseMs = 0;
   private readonly link: ViewLink;
   private readonly lease = new Lease();
   private version = -1;
@@ -145,6 +147,7 @@ export class MirrorNode implements ViewFollower {
   /** @internal */ renewed(sentMs: number, arrivedMs: number, [leaseMs, , heldVersion]: readonly Reply[]): void {
     if (typeof leaseMs !== 'number' || typeof heldVersion !== 'number') return;
     this.onAnswer?.();
+    if (leaseMs > 0) this.leaseMs = leaseMs;
     this.lease.renewed(sentMs, leaseMs * (1 - RESERVED_FRACTION), arrivedMs);
     this.heldVersion = Math.max(this.heldVersion, heldVersion);
   }

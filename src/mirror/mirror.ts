@@ -7,28 +7,36 @@
  *
  * What always holds: a key that differs is queued, or a full copy is running that has not reached it. So whenever changes
  * or copies may have been lost on either side, a new full copy begins. Both sides are followed all the time, so that a
- * switch needs no new connection.
+ * switch needs no new connection. Without a feed this holds only while nothing writes, so a switch first makes sure of that.
  */
-import { pause } from '../base';
-import { ClusterView, isExternalPrimary, spread, type DualWrite } from '../slots';
+import { CacheError, pause } from '../base';
+import type { Endpoint, Topology } from '../external';
+import { isExternalPrimary, type ClusterView, type DualWrite } from '../slots';
 import type { MirrorReport } from '../views';
 import { checkSides } from './check';
 import { Comparison, NO_VERIFICATION, Verifier } from './comparison';
 import { Copier, copyFunctions } from './copier';
+import { NoFeed } from './feeds/no-feed';
 import type { MirrorNode } from './mirror-node';
+import { ExternalSide } from './servers/external-side';
 import type { MirroredServer } from './servers/mirrored-server';
 import { allEnded } from './servers/server-client';
-import { Side } from './servers/side';
+import { OwnSide, type Side } from './servers/side';
 
 /** The text of a problem comes from a server, and config servers refuse long requests. */
-const PROBLEM_CHARS_MAX = 256;
+const PROBLEM_CHARS_MAX = 1000;
 const IDLE_MS = 5;
 const RETRY_MS = 250;
 const REFRESH_EVERY_MS = 1000;
+const REFRESH_WHILE_CONNECTING_MS = 100;
+const WRITTEN_WITHOUT_FEED =
+  'the external server has been written to or has saved, and has no feed, so all keys are compared again; stop all writes and switch again';
+const UNKNOWN_WITHOUT_FEED =
+  'the external server has no feed and does not count its writes, and has too many keys to compare during a switch; stop all writes, verify, and switch with FORCE';
 
 export class Mirror {
-  readonly own: Side;
-  readonly external: Side;
+  readonly own: OwnSide;
+  readonly external: ExternalSide;
   readonly copier: Copier;
   /** The databases that have had keys on either side. */
   readonly databases = new Set([0]);
@@ -47,10 +55,10 @@ export class Mirror {
 
   constructor(
     readonly node: MirrorNode,
-    private view: ClusterView,
+    public view: ClusterView,
   ) {
-    this.own = new Side(this);
-    this.external = new Side(this);
+    this.own = new OwnSide(this);
+    this.external = new ExternalSide(this);
     this.copier = new Copier(this);
     this.fullCopy = new Comparison(this);
     this.followingMs = this.nowMs;
@@ -59,6 +67,15 @@ export class Mirror {
 
   get dualWrite(): DualWrite {
     return this.view.dualWrite!;
+  }
+
+  get endpoint(): Endpoint {
+    return this.external.access;
+  }
+
+  /** No step is taken before it is known. */
+  get topology(): Topology {
+    return this.external.topology!;
   }
 
   get primary(): Side {
@@ -77,13 +94,13 @@ export class Mirror {
     const { mode } = this.dualWrite;
     this.view = view;
     this.own.follow(view);
-    this.external.follow(new ClusterView({ version: 0, groups: [view.external!], slots: spread([view.external!.id]) }));
     if (mode !== this.dualWrite.mode) this.forgetProgress();
   }
 
   stop(): void {
     this.isStopped = true;
-    for (const server of this.servers) server.close();
+    this.own.close();
+    this.external.close();
     this.copier.queue.close();
   }
 
@@ -96,6 +113,7 @@ export class Mirror {
   copyAll(reason: string): void {
     if (this.fullCopy?.checked !== 0) this.node.world.log('notice', `All keys are compared again: ${reason}`);
     this.fullCopy = new Comparison(this);
+    this.external.movedSlots.clear();
     this.forgetProgress();
   }
 
@@ -106,8 +124,11 @@ export class Mirror {
     return {
       version: dualWrite.version,
       state: dualWrite.phase === 'starting' ? this.check : progress,
-      problem: (this.problem || copier.problem || this.functionsProblem).slice(0, PROBLEM_CHARS_MAX),
-      feed: this.primary.isTracked ? 'tracking' : 'replication',
+      problem: (this.feedProblem || this.problem || copier.problem || this.functionsProblem).slice(
+        0,
+        PROBLEM_CHARS_MAX,
+      ),
+      feed: this.primary.feed,
       drained: this.isDrained && isFollowing ? this.view.version : -1,
       lagMs: Math.round(nowMs - Math.min(this.followingMs, copier.oldestMs)),
       queued: copier.pendingCount,
@@ -115,6 +136,8 @@ export class Mirror {
       scanned: this.fullCopy?.checked ?? 0,
       ...copier.counts,
       verification: this.verifier?.result ?? NO_VERIFICATION,
+      total: this.primary.keyCount,
+      ...(this.external.report && { topology: this.external.report }),
     };
   }
 
@@ -133,7 +156,13 @@ export class Mirror {
   }
 
   private get isConnected(): boolean {
-    return this.servers.every(({ feed }) => feed.isConnected);
+    const { external, feedProblem, servers } = this;
+    return external.topology !== null && feedProblem === '' && servers.every(({ feed }) => feed.isConnected);
+  }
+
+  /** An external secondary needs no feed. */
+  private get feedProblem(): string {
+    return this.primary.feedProblem || this.own.feedProblem;
   }
 
   private get isFollowing(): boolean {
@@ -166,10 +195,12 @@ export class Mirror {
 
   /** Returns whether more work is waiting. */
   private async step(): Promise<boolean> {
+    if (this.external.topology === null) await this.external.find();
     const { phase, version } = this.dualWrite;
     if (phase === 'running') return this.keepUp();
     if (phase === 'starting' && this.check === 'checking') {
       await checkSides(this);
+      await this.checkFeeds();
       this.check = 'checked';
     } else if (phase === 'switching' && !this.isDrained) {
       if (this.node.heldVersion === version) await this.drain(version);
@@ -178,8 +209,22 @@ export class Mirror {
     return false;
   }
 
+  /** Rejects if the external server has no feed, although it is the source or the user has named one. */
+  private async checkFeeds(): Promise<void> {
+    const { external } = this;
+    if (external !== this.primary && this.dualWrite.feed === undefined) return;
+    await external.refresh();
+    while (!external.servers.every(({ choice }) => choice.isDecided)) {
+      await this.pause(REFRESH_WHILE_CONNECTING_MS);
+      await external.refresh();
+    }
+    if (external.feedProblem !== '') throw new CacheError('REPLY', external.feedProblem);
+  }
+
   private async keepUp(): Promise<boolean> {
-    if (this.nowMs - this.refreshedMs > REFRESH_EVERY_MS) await this.refresh();
+    const isConnecting = this.external.servers.some(({ feed }) => !feed.isConnected);
+    if (this.nowMs - this.refreshedMs > (isConnecting ? REFRESH_WHILE_CONNECTING_MS : REFRESH_EVERY_MS))
+      await this.refresh();
     const hasMore = await this.copier.copyBatch();
     const hasCompared = this.isConnected && (await this.compare());
     this.problem = '';
@@ -189,7 +234,8 @@ export class Mirror {
   private async compare(): Promise<boolean> {
     const { dualWrite, fullCopy } = this;
     if (fullCopy !== null) {
-      await fullCopy.step();
+      if (!fullCopy.isComplete) await fullCopy.step();
+      if (this.fullCopy!.isComplete) await this.external.queueMovedKeys();
       if (this.fullCopy!.isComplete) {
         this.fullCopy = null;
         this.node.world.log('notice', `All ${fullCopy.checked} keys are compared`);
@@ -207,7 +253,7 @@ export class Mirror {
 
   /** Connects the feeds, and looks for changes that they do not report. */
   private async refresh(): Promise<void> {
-    await allEnded(this.servers.map((server) => server.refresh()));
+    await allEnded([this.own.refresh(), this.external.refresh()]);
     this.functionsProblem = await copyFunctions(this.primary, this.secondary);
     this.refreshedMs = this.nowMs;
   }
@@ -217,6 +263,7 @@ export class Mirror {
     const { copier, primary, secondary } = this;
     await this.refresh();
     await primary.sync();
+    if (primary.feed === 'none' && !(await this.compareIfWritten(version))) return;
     copier.queueStreams();
     while (copier.pendingCount > 0) {
       await copier.copyBatch(true);
@@ -224,8 +271,34 @@ export class Mirror {
     }
     // The mirror's own writes must not be taken for those of clients.
     await secondary.sync();
-    await allEnded(secondary.servers.map((server) => server.refresh()));
+    await secondary.refresh();
+    await takeWrites(secondary);
     this.problem = '';
     this.drainedVersion = version;
   }
+
+  /**
+   * Compares all keys, unless a primary without a feed shows that nothing has written. Returns false if the switch is
+   * abandoned meanwhile. The comparison then goes on, so the next switch need not repeat it.
+   */
+  private async compareIfWritten(version: number): Promise<boolean> {
+    for (let isFirst = true; ; isFirst = false) {
+      const writes = await takeWrites(this.primary).catch((error: unknown) => {
+        this.copyAll('the writes of some masters could not be counted');
+        throw error;
+      });
+      if (!writes.includes(true) && !(isFirst && writes.includes(null))) return true;
+      this.problem = writes.includes(null) ? UNKNOWN_WITHOUT_FEED : WRITTEN_WITHOUT_FEED;
+      this.copyAll('a server without a feed may have been written to');
+      while (this.fullCopy !== null) {
+        if (this.dualWrite.version !== version) return false;
+        await this.compare();
+      }
+    }
+  }
+}
+
+/** Returns for each server whether it was written to without a report since the last call; null if it does not tell. */
+function takeWrites({ servers }: Side): Promise<(boolean | null)[]> {
+  return allEnded(servers.map(async ({ feed }) => feed instanceof NoFeed && feed.takeWrites()));
 }

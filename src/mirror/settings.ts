@@ -14,8 +14,8 @@ const table = {
   ...tlsSettings(),
   ...processSettings,
   'server-timeout': integer(30_000, { min: 1, does: 'Milliseconds that a server has for one batch of commands.' }),
-  'mirror-feed': oneOf('auto', ['auto', 'tracking'], {
-    does: 'How changes at the external server are noticed. auto: by PSYNC, and by CLIENT TRACKING if that is refused.',
+  'mirror-feed': oneOf('auto', ['auto', 'tracking', 'notifications'], {
+    does: 'How changes at the external server are noticed, unless the dual write names a feed. auto: by the first that works of PSYNC, CLIENT TRACKING and keyspace notifications.',
   }),
   'mirror-queue-bytes': memory(64 * MIB, {
     min: 1024,

@@ -69,6 +69,8 @@ export class MasterLink {
   downSinceMs: number;
   /** Whether it has ever been connected. @internal */
   wasConnected = false;
+  /** Whether the master answers PSYNC with empty lines, because it cannot begin the snapshot yet. @internal */
+  isKeptWaiting = false;
   /** The snapshot that is being received; null for none. */
   transfer: Transfer | null = null;
   /** Bytes received over all connections. */
@@ -163,7 +165,8 @@ export class MasterLink {
 
   private open(address: Address): void {
     const { user, world } = this;
-    this.attempt = new LinkAttempt(new Handshake(user.introduce()), {
+    const handshake = new Handshake(user.introduce());
+    this.attempt = new LinkAttempt(handshake, {
       opened: () => {
         world.log('notice', 'Non blocking connect for SYNC fired the event.');
         this.enter('handshake');
@@ -171,6 +174,7 @@ export class MasterLink {
       received: (bytes) => {
         this.lastIoMs = world.clock.monotonicMs();
         this.receivedBytes += bytes;
+        this.isKeptWaiting = this.state === 'handshake' && handshake.command[0] === 'PSYNC';
       },
       handshakeEnded: (end) => this.agreed(end),
       announced: (transfer, line) => this.announced(transfer, line),
@@ -208,6 +212,7 @@ export class MasterLink {
     if (this.state === 'connected') this.downSinceMs = this.world.clock.monotonicMs();
     this.wasConnected ||= state === 'connected';
     this.state = state;
+    this.isKeptWaiting = false;
     this.user.changed();
   }
 

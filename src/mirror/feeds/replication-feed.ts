@@ -3,8 +3,11 @@
  *
  * The snapshot is discarded, because values are copied by DUMP. The feed always acknowledges the offset 0, so WAIT and
  * `write-quorum` never take it for a copy of a write.
+ *
+ * A foreign server may refuse PSYNC by any error, by closing or by silence, and a cloud's proxy may pass it to only one
+ * of its shards. So there the feed counts as connected only when markers have come through the stream.
  */
-import { ascii, Bytes, parseIntegerAt, type Log } from '../../base';
+import { ascii, Bytes, parseIntegerAt, pause, type Log } from '../../base';
 import {
   commands,
   findKeys,
@@ -19,13 +22,21 @@ import {
 import { networkOf } from '../../net';
 import { ANNOUNCED_VERSION, MasterLink, STREAM_LIMITS, type Introduction, type LinkUser } from '../../replication';
 import { COMMAND, CommandParser, NEED_MORE } from '../../resp';
-import { keyNameOf } from '../key-name';
-import type { ChangeFeed, MirroredServer } from '../servers/mirrored-server';
+import type { ChangeFeed, FeedSite } from './change-feed';
+import { Markers, MARKERS_FOR_ALL_SHARDS } from './markers';
 
 const TICK_MS = 100;
 const SILENT_SECONDS_MAX = 60;
+/** A master that prepares a snapshot sends an empty line each second. */
+const IGNORED_AFTER_MS = 3000;
+const STALLED_AFTER_MS = 10_000;
+/** A longer time between two checks does not count as silence, because either end may have been stopped. */
+const CHECK_GAP_MS_MAX = 1000;
+const FAILURES_MAX = 3;
 
 export class ReplicationFeed implements ChangeFeed, LinkUser {
+  readonly name = 'replication';
+  private readonly markers: Markers;
   private readonly link: MasterLink;
   private parser = new CommandParser(STREAM_LIMITS);
   /** The position after the last whole command; null without a complete synchronisation. */
@@ -33,12 +44,24 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
   private promisedPlace = this.place;
   private database = 0;
   private cancelTick: (() => void) | null = null;
+  private isProven = false;
+  private refusal: string | null = null;
+  private lastWarning = '';
+  private hasFailed = false;
+  /** The checks in a row before which a connection has ended. */
+  private failures = 0;
+  private lastCheck = { atMs: 0, receivedBytes: -1, silentMs: 0 };
 
-  constructor(private readonly server: MirroredServer) {
-    const { client, mirror } = server;
-    const { world } = mirror.node;
-    const log: Log = (level, message) =>
-      world.log(level === 'notice' ? 'verbose' : level, `${client.member.id}: ${message}`);
+  constructor(private readonly site: FeedSite) {
+    const { client } = site;
+    const { world } = client.host;
+    const log: Log = (level, message) => {
+      // A server that does not know AUTH repeats its arguments.
+      const text = client.host.access.withoutSecrets?.(message) ?? message;
+      if (level === 'warning') this.lastWarning = text;
+      world.log(level === 'notice' ? 'verbose' : level, `${client.member.id}: ${text}`);
+    };
+    this.markers = new Markers(site);
     this.link = new MasterLink(
       { ...world, log },
       this,
@@ -47,28 +70,70 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
   }
 
   get isConnected(): boolean {
-    return this.link.state === 'connected';
+    return this.isStreaming && (this.isProven || !this.isForeign);
+  }
+
+  get isPromised(): boolean {
+    const { link } = this;
+    return this.failures === 0 && (link.state === 'sync' || link.isKeptWaiting);
   }
 
   async open(): Promise<void> {
-    if (this.cancelTick !== null) return;
-    this.cancelTick = this.server.mirror.node.world.timers.every(TICK_MS, () => this.tick());
-    this.link.start(this.server.client.member);
+    const { client } = this.site;
+    if (this.cancelTick === null) {
+      this.link.start(client.member);
+      this.cancelTick = client.host.world.timers.every(TICK_MS, () => this.tick());
+    }
+    if (this.hasFailed) this.failures++;
+    else if (this.isConnected) this.failures = 0;
+    this.hasFailed = false;
+    if (this.isConnected) return;
+    if (this.isStreaming) {
+      await this.markers.prove(MARKERS_FOR_ALL_SHARDS, () => this.sync());
+      this.isProven = true;
+      return;
+    }
+    if (this.refusal !== null) throw client.failure(this.refusal);
+    if (this.failures >= FAILURES_MAX) throw client.failure(this.lastWarning);
+    if (this.isForeign && this.silentMs() > (this.isPromised ? STALLED_AFTER_MS : IGNORED_AFTER_MS))
+      throw client.failure('it does not answer PSYNC');
   }
 
   async sync(): Promise<void> {
-    const { client, mirror } = this.server;
+    const { client } = this.site;
     const info = await client.info('replication');
-    for (; this.isConnected && this.place!.id === info.get('master_replid'); await mirror.pause(1)) {
+    while (this.isStreaming && this.place!.id === info.get('master_replid')) {
       if (this.place!.offset >= Number(info.get('master_repl_offset'))) return;
+      if (!this.isConnected && this.silentMs() > IGNORED_AFTER_MS)
+        throw client.failure('its replication stream is silent');
+      await pause(client.host.world.timers, 1);
     }
-    if (this.isConnected) this.link.fail('Its replication stream has another id now');
+    if (this.isStreaming) this.link.fail('Its replication stream has another id now');
     throw client.failure('its replication stream is interrupted');
   }
 
   close(): void {
     this.cancelTick?.();
     this.link.stop();
+  }
+
+  private get isStreaming(): boolean {
+    return this.link.state === 'connected';
+  }
+
+  private get isForeign(): boolean {
+    return !this.site.isOwn && !this.site.client.isSlotcache;
+  }
+
+  /** For how long the calls of this method have seen nothing arrive. */
+  private silentMs(): number {
+    const { lastCheck } = this;
+    const { receivedBytes, state } = this.link;
+    const atMs = this.site.client.host.world.clock.monotonicMs();
+    const isSilent = receivedBytes === lastCheck.receivedBytes && state !== 'connect';
+    const silentMs = isSilent ? lastCheck.silentMs + Math.min(CHECK_GAP_MS_MAX, atMs - lastCheck.atMs) : 0;
+    this.lastCheck = { atMs, receivedBytes, silentMs };
+    return silentMs;
   }
 
   private tick(): void {
@@ -78,7 +143,7 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
   }
 
   introduce(): Introduction {
-    const { password, user } = this.server.client.credentials;
+    const { password, user } = this.site.client.credentials;
     return {
       user,
       password,
@@ -88,7 +153,7 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
       place: this.place,
       handsOver: false,
       isObserver: true,
-      expectation: this.server.client.expectation,
+      expectation: this.site.client.expectation,
     };
   }
 
@@ -106,12 +171,13 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
   }
 
   refused(reason: string): void {
-    if (/PSYNC from master: -(?:ERR|NOPERM)/.test(reason)) this.server.useTracking();
+    const error = /PSYNC from master: -(.*)/.exec(reason)?.[1] ?? '';
+    if (/^(?:ERR|NOPERM)/.test(error)) this.refusal = error;
   }
 
   whole(): void {
     this.place = this.promisedPlace;
-    this.server.missed('its replication stream has begun anew');
+    this.site.missed('its replication stream has begun anew');
     this.link.synchronized();
     this.link.release();
   }
@@ -121,12 +187,11 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
     if (id === null || id === this.place.id) return;
     // Values may have been read from the former master that this one never had.
     this.place.id = id;
-    this.server.missed('it has replaced another master');
+    this.site.missed('it has replaced another master');
   }
 
   stream(buffer: Uint8Array, start: number, end: number): void {
     const { parser, place } = this;
-    const { nowMs } = this.server.mirror;
     parser.feed(buffer, start, end);
     for (let answer; (answer = parser.next()) !== NEED_MORE;) {
       if (answer !== COMMAND) {
@@ -134,34 +199,53 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
         return this.link.fail(`Its replication stream is invalid: ${parser.errorText}`);
       }
       place!.offset += parser.commandEnd - parser.commandStart;
-      this.take(parser, place!.offset, nowMs);
+      this.take(parser, place!.offset);
     }
   }
 
   lost(): void {
+    this.hasFailed = true;
     this.parser = new CommandParser(STREAM_LIMITS);
   }
 
   arriving(): void {}
   piece(): void {}
-  changed(): void {}
 
-  private take(args: CommandArguments, offset: number, nowMs: number): void {
-    const { mirror, side } = this.server;
+  changed(): void {
+    if (this.link.state === 'sync' || this.isStreaming) this.refusal = null;
+  }
+
+  private take(args: CommandArguments, offset: number): void {
+    const { markers, site } = this;
     const { buffer, starts, ends } = args;
     const spec = resolve(commands, args);
-    if (spec?.name === 'SELECT') this.database = parseIntegerAt(buffer, starts[1], ends[1]);
-    else if (changesAllKeys(spec)) this.server.missed(spec!.name);
-    else if (mirror.listensTo(side)) {
-      forEachChangedKey(spec, args, this.database, (database, at) => {
-        if (side.ownerOf(database, buffer, starts[at], ends[at]) !== this.server) return;
-        const name = keyNameOf(database, buffer, starts[at], ends[at]);
-        const { large, queue } = mirror.copier;
-        if (large.has(name)) large.changed(name, side === mirror.primary ? replayOf(spec, args, at) : null, offset);
-        mirror.databases.add(database);
-        queue.add(name, nowMs);
-      });
+    if (spec?.name === 'SELECT') {
+      this.database = parseIntegerAt(buffer, starts[1], ends[1]);
+      return;
     }
+    if (changesAllKeys(spec)) return site.missed(spec!.name);
+    if ((spec === null || spec.subcommands !== null) && this.takeSlotCommand(args)) return;
+    const { wantsChanges } = site;
+    if (!wantsChanges && !markers.areAwaited) return;
+    forEachChangedKey(spec, args, this.database, (database, at) => {
+      if (markers.take(buffer, starts[at], ends[at]) || !wantsChanges) return;
+      site.changed(database, buffer, starts[at], ends[at], { offset, replay: () => replayOf(spec, args, at) });
+    });
+  }
+
+  /** Returns whether this is one of the commands with which a Redis Cluster moves or empties whole slots. */
+  private takeSlotCommand(args: CommandArguments): boolean {
+    const name = argument(args, 0);
+    const numberAt = (i: number): number => Number(argument(args, i).toString());
+    if (name.is('cluster')) {
+      if (args.argc > 2 && argument(args, 1).is('flushslot')) this.site.emptied(numberAt(2), numberAt(2));
+      return true;
+    }
+    if (!name.is('trimslots') && !name.is('sflush')) return false;
+    // The ranges of TRIMSLOTS follow the word RANGES and their number.
+    for (let at = name.is('sflush') ? 1 : 3; at + 1 < args.argc; at += 2)
+      this.site.emptied(numberAt(at), numberAt(at + 1));
+    return true;
   }
 }
 

@@ -1,56 +1,91 @@
 /**
- * MirroredServer: one server of a side, with a connection for commands and a feed of its changes.
+ * MirroredServer: one master of a side, with a connection for commands and a feed of its changes.
  */
-import type { Member } from '../../slots';
-import { credentialsOf } from '../../views';
+import { sum } from '../../base';
+import { CLUSTER_SLOT_COUNT } from '../../external';
+import type { ChangeFeed, FeedSite, StreamChange } from '../feeds/change-feed';
+import { FeedChoice, noFeedText } from '../feeds/feed-choice';
+import { isMarker } from '../feeds/markers';
+import { keyNameOf } from '../key-name';
 import type { Mirror } from '../mirror';
-import { ReplicationFeed } from '../feeds/replication-feed';
-import { databasesIn, ServerClient } from './server-client';
+import { parseClusterNode, slotsOfMaster, type ClusterNode } from './cluster-node';
+import { keyCountsIn, serverAt, ServerClient, type InfoFields, type ServerIdentity } from './server-client';
 import type { Side } from './side';
-import { TrackingFeed } from '../feeds/tracking-feed';
 
-/**
- * Reports the keys that change at a server. If it may have missed some, it calls `copyAll` before it is connected
- * again.
- */
-export interface ChangeFeed {
-  readonly isConnected: boolean;
-  /** Begins to connect if necessary. */
-  open(): Promise<void>;
-  /** Resolves when it has reported all changes that were made before this call. */
-  sync(): Promise<void>;
-  close(): void;
-}
+/** A key that migrates is deleted at one master and restored at another, and neither is a change of its value. */
+const MIGRATES = /^(?:DEL|UNLINK|RESTORE(?:-ASKING)?)$/i;
 
-export class MirroredServer {
+export class MirroredServer implements FeedSite {
   readonly client: ServerClient;
-  feed: ChangeFeed;
+  readonly choice: FeedChoice;
+  readonly isOwn: boolean;
+  /** The number of its keys at the last refresh. */
+  keyCount = 0;
+  /** It is null except at a master of a Redis Cluster that allows CLUSTER NODES. */
+  clusterNode: ClusterNode | null = null;
+  private readonly emptiedSlots = new Set<number>();
   private evictions: string | undefined;
   private isClosed = false;
 
   constructor(
     readonly mirror: Mirror,
     readonly side: Side,
-    member: Member,
+    member: ServerIdentity,
     expectation: readonly string[][],
   ) {
-    const { values } = mirror.node.settings;
-    const isExternal = side === mirror.external;
-    this.client = new ServerClient(
-      mirror.node,
-      member,
-      credentialsOf(values, isExternal),
-      expectation,
-      `slotcache-mirror-${mirror.dualWrite.id}`,
-    );
-    this.feed = isExternal && values['mirror-feed'] === 'tracking' ? new TrackingFeed(this) : new ReplicationFeed(this);
+    const { dualWrite, node } = mirror;
+    const host = {
+      world: node.world,
+      access: side.access,
+      timeoutMs: node.settings.values['server-timeout'],
+      hasPredecessor: dualWrite.epoch > 1 && dualWrite.phase !== 'starting',
+      hasLease: () => node.hasLease,
+      isWrittenTo: () => side === mirror.secondary,
+    };
+    this.isOwn = side === mirror.own;
+    this.client = new ServerClient(host, member, expectation, `slotcache-mirror-${dualWrite.id}`);
+    this.choice = new FeedChoice(this, side.feeds);
+  }
+
+  get feed(): ChangeFeed {
+    return this.choice.feed;
+  }
+
+  /** Why it has no feed; '' if it has one, or none is wanted. */
+  get feedProblem(): string {
+    return this.choice.refusals === null ? '' : noFeedText(this.choice.refusals);
+  }
+
+  get wantsChanges(): boolean {
+    return this.mirror.listensTo(this.side);
+  }
+
+  get databases(): ReadonlySet<number> {
+    return this.mirror.databases;
+  }
+
+  get clusterSlots(): readonly number[] | null {
+    const { clusterNode, mirror } = this;
+    if (!this.side.isCluster) return null;
+    if (clusterNode !== null) return [...(clusterNode.owned.size > 0 ? clusterNode.owned : clusterNode.importing)];
+    const index = mirror.topology.masters.findIndex((address) => serverAt(address).id === this.client.member.id);
+    return slotsOfMaster(mirror.topology, index);
   }
 
   async refresh(): Promise<void> {
     const { client, mirror, side } = this;
     const info = await client.info();
     if (this.isClosed) return;
-    for (const database of databasesIn(info)) {
+    if (!this.isOwn && info.get('role') === 'slave') {
+      // The same address may lead to the new master on a new connection.
+      client.disconnect();
+      this.choice.restart();
+      throw client.failure('it is a replica');
+    }
+    if (side.isCluster) await this.readClusterNode();
+    const counts = await this.keyCounts(info);
+    this.keyCount = sum([...counts.values()]);
+    for (const database of counts.keys()) {
       if (!mirror.databases.has(database) && mirror.primary.isTracked)
         this.missed(`database ${database} is in use now`);
       mirror.databases.add(database);
@@ -61,27 +96,75 @@ export class MirroredServer {
       this.missed('it has evicted keys');
       throw client.failure('it evicts keys; raise its maxmemory');
     }
-    await this.feed.open();
+    await this.choice.open(info);
   }
 
-  /** Whether a key that was found at this server belongs to the data of its side. */
+  /** Returns the number of keys in each database that has any. */
+  async keyCounts(info?: InfoFields): Promise<Map<number, number>> {
+    const { client, feed } = this;
+    const listed = keyCountsIn(info ?? (await client.info()));
+    const isComplete = this.isOwn || client.isSlotcache || (feed.name === 'replication' && listed.size > 0);
+    return isComplete ? listed : new Map([...listed, ...(await client.countKeys())]);
+  }
+
+  /**
+   * Whether a key that was found at this server belongs to the data of its side. In a Redis Cluster any key may, because
+   * it is read wherever the redirections lead.
+   */
   holds(database: number, key: Uint8Array): boolean {
-    return this.side.ownerOf(database, key) === this;
+    return this.isOwn ? this.side.ownerOf(database, key) === this : !isMarker(key);
   }
 
-  /** The server has refused PSYNC. */
-  useTracking(): void {
-    this.feed.close();
-    this.feed = new TrackingFeed(this);
+  changed(database: number | null, buffer: Uint8Array, start: number, end: number, change?: StreamChange): void {
+    const { mirror, side } = this;
+    const { copier, databases, nowMs } = mirror;
+    if (database === null) {
+      for (const each of databases) copier.changed(keyNameOf(each, buffer, start, end), nowMs);
+      return;
+    }
+    const isOwner = side.ownerOf(database, buffer, start, end) === this;
+    if (this.isOwn && !isOwner) return;
+    const name = keyNameOf(database, buffer, start, end);
+    // The feed of another master may not name databases, or the database may be flushed before it has a canary.
+    if (!databases.has(database) && side.isTracked) this.missed(`database ${database} is in use now`);
+    databases.add(database);
+    if (change === undefined) return copier.changed(name, nowMs);
+    if (copier.large.has(name)) {
+      const words = isOwner && side === mirror.primary ? change.replay() : null;
+      const mayMigrate = side.isCluster && words !== null && MIGRATES.test(Buffer.from(words[0]).toString());
+      copier.large.changed(name, mayMigrate ? null : words, change.offset);
+    }
+    copier.queue.add(name, nowMs);
+  }
+
+  emptied(from: number, to: number): void {
+    for (let slot = Math.max(0, from); slot <= to && slot < CLUSTER_SLOT_COUNT; slot++) this.emptiedSlots.add(slot);
   }
 
   missed(reason: string): void {
-    this.mirror.copyAll(`${this.client.member.id}: ${reason}`);
+    if (!this.isClosed) this.mirror.copyAll(`${this.client.member.id}: ${reason}`);
   }
 
   close(): void {
     this.isClosed = true;
-    this.feed.close();
+    this.choice.close();
     this.client.close();
+  }
+
+  private async readClusterNode(): Promise<void> {
+    const emptied = [...this.emptiedSlots];
+    const [text] = await this.client.send([['CLUSTER', 'NODES']]);
+    if (text instanceof Error && this.clusterNode !== null) throw this.client.failure(text.message);
+    const before = this.clusterNode;
+    const node = parseClusterNode(String(text));
+    this.clusterNode = node;
+    // A master also empties the slots that it has given away, and that changes no key.
+    if (emptied.some((slot) => node?.owned.has(slot) ?? true)) this.missed('it has flushed slots');
+    for (const slot of emptied) this.emptiedSlots.delete(slot);
+    if (node === null) return;
+    const { movedSlots } = this.mirror.external;
+    for (const slot of node.importing) movedSlots.add(slot);
+    for (const slot of node.owned) if (before?.owned.has(slot) === false) movedSlots.add(slot);
+    for (const slot of before?.owned ?? []) if (!node.owned.has(slot)) movedSlots.add(slot);
   }
 }
