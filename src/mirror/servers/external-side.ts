@@ -65,7 +65,11 @@ export class ExternalSide extends Side {
   async find(): Promise<void> {
     const { dualWrite } = this.mirror;
     if (this.found === null) {
-      this.found = dualWrite.phase === 'starting' ? (await this.access.discover()).found : {};
+      const found = dualWrite.phase === 'starting' ? (await this.access.discover()).found : {};
+      // Config servers that do not set this field would drop the kind too, and the proxies would use one address.
+      if (found.kind !== undefined && dualWrite.checksName !== true)
+        throw new CacheError('BAD_VIEW', 'a Redis Cluster or a Sentinel needs newer config servers; upgrade them all');
+      this.found = found;
       if (!this.isClosed) this.watcher.start();
     }
     if (this.topology === null) await this.watcher.refresh();

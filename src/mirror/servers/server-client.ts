@@ -57,9 +57,6 @@ const WHEN_EMPTY: Readonly<Record<string, Reply>> = {
   UNLINK: 0,
 };
 
-/** The outcome of a command for a database that the server does not have. */
-export class NoDatabase extends CacheError {}
-
 export class ServerClient {
   /** The server's clock minus ours. */
   clockOffsetMs = 0;
@@ -236,7 +233,7 @@ export class ServerClient {
   private withoutDatabase(commands: readonly CommandWords[], database: number, { message }: Error): Outcome[] {
     const reason = `it refuses database ${database}: ${message}`;
     if (this.usedDatabases.has(database) || !NOT_OFFERED.test(message)) throw new CacheError('REPLY', reason);
-    const error = new NoDatabase('REPLY', `${this.member.id} has no database ${database}`);
+    const error = new CacheError('REPLY', `${this.member.id} has no database ${database}`);
     return commands.map(([name]) => (String(name) in WHEN_EMPTY ? WHEN_EMPTY[String(name)] : error));
   }
 
