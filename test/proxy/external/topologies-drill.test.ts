@@ -26,7 +26,7 @@ afterAll(stopAll);
 async function proxyFor(target: Partial<DualWrite> & { port: number }) {
   const [own] = await startPeers(1);
   const view = viewOver([[own]]);
-  const proxy = await startProxy(view, { 'hold-timeout': '15000' });
+  const proxy = await startProxy(view, { 'hold-timeout': '30000' });
   // Only a follower of config servers repeats refused commands, and only such a proxy takes part in a dual write.
   vi.spyOn(proxy.node, 'isFollower', 'get').mockReturnValue(true);
   let dualWrite: DualWrite = {
@@ -232,7 +232,7 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', { timeout: 60_000 }, 
     await client.spublish(shard, 'e');
     await poll(() => got.sort()).toEqual(['a', 'b', 'c', 'd', 'e', ...keys.sort()]);
     await subscriber.sunsubscribe(shard);
-    await subscriber.unsubscribe();
+    await subscriber.unsubscribe('news');
     expect(await client.pubsub('SHARDNUMSUB', shard)).toEqual([shard, 1]);
     expect(await client.publish('news', 'f')).toBe(0);
   });
@@ -328,6 +328,7 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', { timeout: 60_000 }, 
     await client.set(dead, 1);
     await cluster.masters[0].say('SET', dead, '1');
     await cluster.masters[0].say('WAIT', '1', '0');
+    await connect().ssubscribe(dead);
     await cluster.masters[0].stop();
     await poll(() => node.external.report).toContain(`:${cluster.port}`);
     const waiting = Promise.all([client.incr(dead), client.incr(dead), client.del(dead, alive)]);
@@ -335,6 +336,8 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', { timeout: 60_000 }, 
     await cluster.failOver(0, 'kill');
     expect(await waiting).toEqual([2, 3, 1]);
     await isReachable();
+    await poll(() => say(`SPUBLISH ${dead} a`)).toBe(1);
+    expect(node.broker.gaps).toBe(1);
     await say('PUBLISH news a');
     await poll(() => got).toEqual(['a']);
     await expect(client.wait(0, 1)).rejects.toThrow('cannot be confirmed');

@@ -86,6 +86,12 @@ export function slotsOf({ args, spec }: Command): number[] {
   return slots;
 }
 
+/** Returns the keys as an array in RESP. */
+export function keysOf({ args, spec }: Command): Uint8Array {
+  const count = Math.max(0, findKeys(spec, args, positions));
+  return commandOf(args, positions.positions.subarray(0, count)).buffer;
+}
+
 /** Returns the function that takes the reply of each of `count` parts. */
 export function collector(
   count: number,

@@ -22,7 +22,7 @@ import { isPlainRead } from '../../routing/command-facts';
 import { UNSUPPORTED } from '../../servers/link';
 import { arrayOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../../servers/replies';
 import { NO_SLOT } from './cluster-map';
-import { halvesOf, mayBlock, type Job } from './jobs';
+import { halvesOf, keysOf, mayBlock, type Job } from './jobs';
 import type { MasterLink, Message } from './master-link';
 import type { Masters } from './masters';
 
@@ -135,7 +135,7 @@ export class Lanes {
       batch.length > 1 || batch[0].kind === 'transaction' || (batch[0].isDoubted === true && this.mayBatch);
     const answered = (replies: Buffer[]): void => {
       // ASKING and CLIENT CACHING each hold only for the next command, so this read was not tracked.
-      if (isTracked && isAsked) this.masters.invalidateAll();
+      if (isTracked && isAsked) for (const command of commands) this.masters.invalidate(keysOf(command));
       if (isWrapped) this.executed(lane, link, batch, replies);
       else this.answered(lane, link, batch[0], replies[0]);
     };

@@ -20,7 +20,8 @@ import { MasterLink, type MasterEvents, type Message } from './master-link';
 const RECONNECT_MS = 100;
 /** After a planned failover, the former master needs a moment to redirect the commands that it has held back. */
 const RETIRE_MS = 1000;
-const INVALIDATE_ALL = ascii('>2\r\n$10\r\ninvalidate\r\n_\r\n');
+const INVALIDATE = ascii('>2\r\n$10\r\ninvalidate\r\n');
+const ALL_KEYS = ascii('_\r\n');
 const KEYSPACE_CHANNEL = /^__(?:sub)?key\w+@\d+__:/;
 const CHANNEL_PREFIX_BYTES_MAX = 40;
 
@@ -81,7 +82,11 @@ export class Masters implements MasterEvents {
   }
 
   invalidateAll(): void {
-    if (this.tracking !== null) this.owner.push(INVALIDATE_ALL);
+    this.invalidate(ALL_KEYS);
+  }
+
+  invalidate(keys: Uint8Array): void {
+    if (this.tracking !== null) this.owner.push(Buffer.concat([INVALIDATE, keys]));
   }
 
   opened({ id }: MasterLink): void {

@@ -9,14 +9,15 @@ import { EXEC_ABORTED } from '../../../sessions';
 import { argumentsOf, reencode } from '../../clients/well-formed';
 import { CROSS_SLOT, notSupported } from '../../error-replies';
 import { isAboutDatabase } from '../../routing/places';
-import { arrayOf, elementsOf, errorLine, isError, isNull } from '../../servers/replies';
-import { NOT_RUN_OUTSIDE } from '../../servers/retries';
+import { arrayOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../../servers/replies';
+import { NOT_RUN, NOT_RUN_OUTSIDE } from '../../servers/retries';
 import { changeState, handlerForAll, isMark, markAll } from './all-masters';
 import { NO_SLOT } from './cluster-map';
 import { commandFrom, partsOf, slotsOf, wordOf, type Command, type Done, type Job, type Source } from './jobs';
 import type { Lanes } from './lanes';
 import type { Masters } from './masters';
 
+const RESUBSCRIBE_MS = 100;
 const OK = ascii('+OK\r\n');
 const QUEUED = ascii('+QUEUED\r\n');
 const EXISTS = ascii('EXISTS');
@@ -146,9 +147,20 @@ export class Translator {
     return { order: 'free', run: (done) => changeState(masters, command, keep, done) };
   }
 
+  /** While the master is away, this goes on in the background, because an error would end the other subscriptions too. */
   subscribeShard(command: Command, done: Done): void {
-    this.masters.shardChannels.add(stringOfBytes(wordOf(command, 1)));
-    this.lanes.add({ kind: 'subscription', slot: slotsOf(command)[0], commands: [command], done });
+    const { lanes, masters } = this;
+    const channel = stringOfBytes(wordOf(command, 1));
+    const again = (): void => {
+      if (!masters.isClosed && masters.shardChannels.has(channel)) this.subscribeShard(command, () => undefined);
+    };
+    const answered: Done = (reply) => {
+      if (!NOT_RUN.test(errorTextOf(reply))) return done(reply);
+      masters.node.world.timers.after(RESUBSCRIBE_MS, again);
+      done(OK);
+    };
+    masters.shardChannels.add(channel);
+    lanes.add({ kind: 'subscription', slot: slotsOf(command)[0], commands: [command], done: answered });
   }
 
   private watch(command: Command, done: Done): void {
