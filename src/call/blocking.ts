@@ -15,10 +15,11 @@
  * A queue belongs to a database number, like a watched key: SWAPDB exchanges contents, and clients keep their numbers.
  * The keyspace is observed only while a command waits for a key; then a write to another key costs one table lookup.
  */
-import { Bytes } from '../base';
+import { Output, type Bytes } from '../base';
 import type { CommandSpec } from '../commands';
 import { BatchedCommand, type ReceivedCommand, type ReplyWriter } from '../resp';
-import type { Database, Keyspace, KeyspaceObserver } from '../storage';
+import { NumberList, type Database, type Keyspace, type KeyspaceObserver } from '../storage';
+import { KeyQueues, type KeyOwner } from './key-queues';
 
 /** The type of a missing key. */
 const NO_TYPE = -1;
@@ -34,10 +35,8 @@ export interface Wait {
   readonly type: number;
   /** The command also runs again when a key was deleted or has another type now, to reply that (XREADGROUP). */
   readonly wakesOnDeletion?: boolean;
-  /**
-   * Arguments that replace the original ones when the command runs again, by index: the ID that "$" stood for (XREAD).
-   */
-  readonly replaced?: ReadonlyMap<number, Uint8Array>;
+  /** Returns the word that replaces argument i when the command runs again, or null: the ID that "$" stood for (XREAD). */
+  readonly replacementOf?: (i: number) => Bytes | null;
   /** Writes the reply after the timeout; by default a null array. */
   readonly replyTimeout?: (reply: ReplyWriter) => void;
   /** Called when the wait ends for any reason. */
@@ -60,8 +59,9 @@ export interface BlockingSession {
 }
 
 /** A blocked command, and its entries in the queues of its keys. */
-export class Parked {
-  readonly entries: QueueEntry[] = [];
+export class Parked implements KeyOwner {
+  lastEntry = 0;
+  readonly names: Uint8Array;
   readonly type: number;
   readonly wakesOnDeletion: boolean;
   readonly replyTimeout: (reply: ReplyWriter) => void;
@@ -76,6 +76,7 @@ export class Parked {
     readonly args: BatchedCommand,
     wait: Wait,
   ) {
+    this.names = args.buffer;
     this.type = wait.type;
     this.wakesOnDeletion = wait.wakesOnDeletion === true;
     this.replyTimeout = wait.replyTimeout ?? replyNullArray;
@@ -86,34 +87,33 @@ export class Parked {
 
 /** The longest delay of a timer of Node. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
-/** Number of different fingerprints of keys; a power of two. */
-const FINGERPRINTS = 1024;
+/** The tag of a queue is the sum of READY, if it is to be served, and of DELETION_WAITER for each such command in it. */
+const READY = 1;
+const DELETION_WAITER = 2;
 
 export class Blocking implements KeyspaceObserver {
   /** Number of blocked commands. */
   count = 0;
   /** Number of blocked commands with a timeout. */
   timedCount = 0;
-  /** Number of keys that commands wait for. */
-  keyCount = 0;
   /** Number of keys whose deletion ends a wait. */
   deletionKeyCount = 0;
 
-  /** The queues of each database, by key. */
-  private readonly queuesOf: Map<string, WaitQueue>[];
-  private readonly ready: WaitQueue[] = [];
-  /**
-   * How many queues have a key with a certain fingerprint, in all databases. Lets most writes skip the lookup by name.
-   */
-  private readonly queuesPerFingerprint = new Int32Array(FINGERPRINTS);
-  private readonly key = new Bytes();
+  private readonly queues: KeyQueues<Parked>;
+  /** It may also have queues that are gone by now. Their tags tell them apart. */
+  private readonly ready = new NumberList();
 
   constructor(
     private readonly keyspace: Keyspace,
     /** Runs `task` once after `delayMs` unless the returned function is called first. */
     private readonly after: (delayMs: number, task: () => void) => () => void,
   ) {
-    this.queuesOf = Array.from({ length: keyspace.databaseCount }, () => new Map<string, WaitQueue>());
+    this.queues = new KeyQueues(keyspace.hash);
+  }
+
+  /** Number of keys that commands wait for. */
+  get keyCount(): number {
+    return this.queues.queueCount;
   }
 
   /** Whether `serve` has anything to do. */
@@ -123,16 +123,17 @@ export class Blocking implements KeyspaceObserver {
 
   /** Blocks a command of `session`. */
   park(session: BlockingSession, spec: CommandSpec, command: ReceivedCommand, wait: Wait): Parked {
-    const parked = new Parked(session, spec, BatchedCommand.copyOf(command, wait.replaced), wait);
-    const { args, entries } = parked;
-    const queues = this.queuesOf[session.database.index];
-    for (let i = wait.firstKey; i < wait.firstKey + wait.keyCount; i++) {
-      const name = this.key.set(args.buffer, args.starts[i], args.ends[i]).toLatin1();
-      const queue = queues.get(name) ?? this.openQueue(session.database.index, name);
-      // The same key again. No other command can have been added since.
-      if (queue.last?.parked === parked) continue;
-      entries.push(queue.append(parked));
-      if (parked.wakesOnDeletion && queue.wakingOnDeletion === 1) this.deletionKeyCount++;
+    const parked = new Parked(session, spec, copyOf(command, wait), wait);
+    const { starts, ends } = parked.args;
+    if (this.keyCount === 0 && wait.keyCount > 0) this.keyspace.observe(this);
+    try {
+      for (let i = wait.firstKey; i < wait.firstKey + wait.keyCount; i++) {
+        const queue = this.queues.add(parked, session.database.index, starts[i], ends[i]);
+        if (queue !== 0 && parked.wakesOnDeletion) this.countDeletionWaiter(queue, 1);
+      }
+    } catch (error) {
+      this.leaveQueues(parked);
+      throw error;
     }
     this.count++;
     if (parked.remainingMs > 0) {
@@ -144,13 +145,7 @@ export class Blocking implements KeyspaceObserver {
 
   /** Removes a command from all queues and stops its timer. */
   remove(parked: Parked): void {
-    for (const entry of parked.entries) {
-      const { queue } = entry;
-      queue.remove(entry);
-      if (parked.wakesOnDeletion && queue.wakingOnDeletion === 0) this.deletionKeyCount--;
-      if (queue.first === null) this.closeQueue(queue);
-    }
-    parked.entries.length = 0;
+    this.leaveQueues(parked);
     parked.onEnd?.();
     this.count--;
     if (parked.cancelTimer !== null) {
@@ -164,51 +159,62 @@ export class Blocking implements KeyspaceObserver {
   serve(): void {
     const { ready } = this;
     for (let i = 0; i < ready.length; i++) {
-      ready[i].isReady = false;
-      this.serveQueue(ready[i]);
+      const queue = ready.at(i);
+      if (!this.isReady(queue)) continue;
+      this.queues.addToTag(queue, -READY);
+      this.serveQueue(queue);
     }
-    ready.length = 0;
+    ready.truncate(0);
+  }
+
+  /** Gives back the memory that wide commands have needed. Must be called between commands. */
+  trim(): void {
+    if (!this.isAnyReady) this.queues.trim();
   }
 
   // ── changes of keys ──────────────────────────────────────────────────────────────────────────────────────────
 
   keyChanging(database: Database, key: Bytes): void {
-    if (this.queuesPerFingerprint[fingerprint(key.buffer, key.start, key.end)] === 0) return;
-    const queue = this.queuesOf[database.index].get(key.toLatin1());
-    if (queue !== undefined) this.makeReady(queue);
+    const queue = this.queues.find(database.index, key);
+    if (queue !== 0) this.makeReady(queue);
   }
 
-  emptying(database: Database): void {
-    for (const queue of this.queuesOf[database.index].values()) if (queue.wakingOnDeletion > 0) this.makeReady(queue);
+  emptying({ index }: Database): void {
+    if (this.deletionKeyCount === 0) return;
+    for (const queue of this.queues.all())
+      if (this.queues.databaseOf(queue) === index && this.wakesOnDeletion(queue)) this.makeReady(queue);
   }
 
   swapping(a: Database, b: Database): void {
-    const { keyspace } = this;
+    const { keyspace, queues } = this;
     const { expiredKeyPolicy } = keyspace;
     keyspace.expiredKeyPolicy = 'hide';
     for (const { index } of [a, b]) {
-      for (const queue of this.queuesOf[index].values()) {
-        const key = new Bytes(queue.key);
+      for (const queue of queues.all()) {
+        if (queues.databaseOf(queue) !== index) continue;
+        const key = queues.keyOf(queue);
         if (a.peek(key) !== 0 || b.peek(key) !== 0) this.makeReady(queue);
       }
     }
     keyspace.expiredKeyPolicy = expiredKeyPolicy;
   }
 
-  private makeReady(queue: WaitQueue): void {
-    if (queue.isReady) return;
-    queue.isReady = true;
+  private makeReady(queue: number): void {
+    if (this.isReady(queue)) return;
     this.ready.push(queue);
+    this.queues.addToTag(queue, READY);
   }
 
   // ── serving ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  private serveQueue(queue: WaitQueue): void {
-    for (let entry = queue.first; entry !== null; entry = entry.next) {
-      const { parked } = entry;
+  private serveQueue(queue: number): void {
+    const { queues } = this;
+    for (let entry = queues.first(queue); entry !== 0; entry = queues.next(entry)) {
+      const parked = queues.ownerOf(entry);
+      if (parked === null) continue;
       const type = this.typeOf(queue);
       // Earlier commands have taken everything. The others, however many, need not run.
-      if (type === NO_TYPE && queue.wakingOnDeletion === 0) return;
+      if (type === NO_TYPE && !this.wakesOnDeletion(queue)) return;
       if (type === parked.type || parked.wakesOnDeletion) this.retry(parked);
     }
   }
@@ -218,35 +224,48 @@ export class Blocking implements KeyspaceObserver {
    * would run for ever.
    */
   private retry(parked: Parked): void {
-    const readyBefore = this.ready.length;
+    const { ready } = this;
+    const readyBefore = ready.length;
     if (parked.session.retry(parked)) return;
-    for (const queue of this.ready.splice(readyBefore)) {
-      queue.isReady = false;
+    const madeReady = ready.all.slice(readyBefore);
+    ready.truncate(readyBefore);
+    for (const queue of madeReady) {
+      if (this.isReady(queue)) this.queues.addToTag(queue, -READY);
       // The command may have removed an expired key. No later change reports that deletion.
-      if (queue.wakingOnDeletion > 0 && this.typeOf(queue) === NO_TYPE) this.makeReady(queue);
+      if (this.wakesOnDeletion(queue) && this.typeOf(queue) === NO_TYPE) this.makeReady(queue);
     }
   }
 
   /** The type of the value at the key of a queue, or NO_TYPE. */
-  private typeOf({ databaseIndex, key }: WaitQueue): number {
-    const record = this.keyspace.database(databaseIndex).peek(this.key.set(key, 0, key.length));
+  private typeOf(queue: number): number {
+    const record = this.keyspace.database(this.queues.databaseOf(queue)).peek(this.queues.keyOf(queue));
     return record === 0 ? NO_TYPE : this.keyspace.records.type(record);
   }
 
   // ── queues and timers ────────────────────────────────────────────────────────────────────────────────────────
 
-  private openQueue(databaseIndex: number, name: string): WaitQueue {
-    const queue = new WaitQueue(databaseIndex, name);
-    this.queuesOf[databaseIndex].set(name, queue);
-    this.queuesPerFingerprint[fingerprint(queue.key, 0, queue.key.length)]++;
-    if (this.keyCount++ === 0) this.keyspace.observe(this);
-    return queue;
+  private isReady(queue: number): boolean {
+    return (this.queues.tagOf(queue) & READY) !== 0;
   }
 
-  private closeQueue({ databaseIndex, name, key }: WaitQueue): void {
-    this.queuesOf[databaseIndex].delete(name);
-    this.queuesPerFingerprint[fingerprint(key, 0, key.length)]--;
-    if (--this.keyCount === 0) this.keyspace.unobserve(this);
+  private wakesOnDeletion(queue: number): boolean {
+    return this.queues.tagOf(queue) >= DELETION_WAITER;
+  }
+
+  private countDeletionWaiter(queue: number, change: 1 | -1): void {
+    if (this.wakesOnDeletion(queue)) this.deletionKeyCount--;
+    this.queues.addToTag(queue, change * DELETION_WAITER);
+    if (this.wakesOnDeletion(queue)) this.deletionKeyCount++;
+  }
+
+  private leaveQueues(parked: Parked): void {
+    const { queues } = this;
+    if (parked.wakesOnDeletion) {
+      for (let entry = parked.lastEntry; entry !== 0; entry = queues.earlierOfOwner(entry))
+        this.countDeletionWaiter(queues.queueOf(entry), -1);
+    }
+    queues.remove(parked);
+    if (this.keyCount === 0) this.keyspace.unobserve(this);
   }
 
   private startTimer(parked: Parked): void {
@@ -259,69 +278,22 @@ export class Blocking implements KeyspaceObserver {
   }
 }
 
-/** A number below FINGERPRINTS. Equal keys have the same one. It is made for speed, not for an even distribution. */
-function fingerprint(buffer: Uint8Array, start: number, end: number): number {
-  if (start === end) return 0;
-  const middle = buffer[(start + end) >>> 1];
-  return ((end - start) * 7 + buffer[start] * 31 + middle * 131 + buffer[end - 1] * 517) & (FINGERPRINTS - 1);
+/** The replaced arguments follow the message, whose bytes stay as they are. */
+function copyOf(command: ReceivedCommand, { replacementOf }: Wait): BatchedCommand {
+  const copy = BatchedCommand.copyOf(command);
+  if (replacementOf === undefined) return copy;
+  const words = new Output();
+  for (let i = 0; i < copy.argc; i++) {
+    const word = replacementOf(i);
+    if (word === null) continue;
+    copy.starts[i] = copy.commandEnd + words.length;
+    copy.ends[i] = copy.starts[i] + word.length;
+    words.bytes(word.buffer, word.start, word.end);
+  }
+  if (words.length > 0) copy.buffer = Buffer.concat([copy.buffer, words.take()]);
+  return copy;
 }
 
 function replyNullArray(reply: ReplyWriter): void {
   reply.nullArray();
-}
-
-class QueueEntry {
-  previous: QueueEntry | null = null;
-  next: QueueEntry | null = null;
-
-  constructor(
-    readonly parked: Parked,
-    readonly queue: WaitQueue,
-  ) {}
-}
-
-/**
- * The blocked commands that wait for one key, in the order in which they came.
- *
- * It is a doubly linked list, because a hundred thousand commands may wait for one key and leave from any position: a
- * command that is served through another key, times out or loses its client is removed in O(1). A command has a
- * QueueEntry in the queue of each of its keys.
- */
-class WaitQueue {
-  first: QueueEntry | null = null;
-  last: QueueEntry | null = null;
-  /** How many of the commands also run again when the key is deleted. */
-  wakingOnDeletion = 0;
-  /** The queue is in the list of queues to be served. */
-  isReady = false;
-  readonly key: Buffer;
-
-  constructor(
-    readonly databaseIndex: number,
-    /** The key, one character per byte. */
-    readonly name: string,
-  ) {
-    this.key = Buffer.from(name, 'latin1');
-  }
-
-  /** Adds a command at the end. */
-  append(parked: Parked): QueueEntry {
-    const entry = new QueueEntry(parked, this);
-    entry.previous = this.last;
-    if (this.last === null) this.first = entry;
-    else this.last.next = entry;
-    this.last = entry;
-    if (parked.wakesOnDeletion) this.wakingOnDeletion++;
-    return entry;
-  }
-
-  /** Removes an entry of this queue. The entry keeps its `next`, so that a loop over the queue can continue. */
-  remove(entry: QueueEntry): void {
-    const { previous, next, parked } = entry;
-    if (previous === null) this.first = next;
-    else previous.next = next;
-    if (next === null) this.last = previous;
-    else next.previous = previous;
-    if (parked.wakesOnDeletion) this.wakingOnDeletion--;
-  }
 }

@@ -17,10 +17,12 @@ import {
   parseInt64,
   parseInteger,
   widen,
+  type Output,
   type World,
 } from '../base';
 import {
   CommandCall,
+  LimitReached,
   timeoutMsOf,
   timeoutMsOfSeconds,
   type CallNode,
@@ -58,7 +60,10 @@ const KEPT_BYTES_MIN = 65_536;
 /** A larger buffer is released after the command. */
 const KEPT_BYTES_MAX = 1024 * 1024;
 
+const RESULT_BYTES_UNCHECKED = 1024 * 1024;
+
 interface DataSettings {
+  readonly 'client-output-buffer-limit': { readonly normal: { readonly hardBytes: number } };
   readonly 'hll-sparse-max-bytes': number;
   readonly 'rdb-version': number;
   readonly rdbcompression: boolean;
@@ -88,6 +93,7 @@ export interface DataSession extends CallSession, BlockingSession {
   /** CLIENT NO-TOUCH: reads do not mark keys as used. */
   readonly noTouch: boolean;
   readonly user: User;
+  readonly out: Output;
   parked: Parked | null;
 }
 
@@ -170,6 +176,15 @@ export class Call extends CommandCall {
   timeAlone(): void {
     this.isTimedAlone = true;
     this.node.statistics.beginTimed(this.node.world.clock.monotonicMs);
+  }
+
+  /** @internal */
+  override checkResultSize(bytes: number, laterBytesMin = 0): void {
+    if (bytes <= RESULT_BYTES_UNCHECKED || this.isReplay) return;
+    const { hardBytes } = this.node.settings.values['client-output-buffer-limit'].normal;
+    if (hardBytes > 0 && this.session.out.length >= hardBytes && !this.spec.isWrite && !this.isInScript)
+      throw new LimitReached('ERR the reply exceeds client-output-buffer-limit');
+    super.checkResultSize(bytes - this.keyspace.arena.usedBytes, laterBytesMin);
   }
 
   /** Argument i as an integer of at least 0, limited to 2^53 − 1. NaN after the error reply. */

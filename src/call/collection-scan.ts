@@ -8,7 +8,7 @@
  * and the elements are written from these positions.
  */
 import { Bytes } from '../base';
-import { TYPE_HASH, type Collection } from '../storage';
+import { NumberList, TYPE_HASH, type Collection } from '../storage';
 import type { Call } from './call';
 import { parseCursor, ScanOptions } from './scan-arguments';
 
@@ -41,7 +41,7 @@ export function replyScan<T extends Scannable>(call: Call, type: T, replyTail: (
   if (!options.parse(call, 3, collection.type === TYPE_HASH ? 'HSCAN' : 'other')) return;
   const { pattern } = options;
   const tail = options.hasNoValues ? null : replyTail;
-  const found: number[] = [];
+  const found = new NumberList();
   const name = new Bytes();
   const next = collection.scan(cursor, options.count, () => {
     if (pattern.matchesAll || pattern.matches(collection.name(name))) found.push(collection.position);
@@ -49,7 +49,7 @@ export function replyScan<T extends Scannable>(call: Call, type: T, replyTail: (
   reply.array(2);
   reply.bulkInteger(next);
   reply.array(tail === null ? found.length : found.length * 2);
-  for (collection.position of found) {
+  for (collection.position of found.all) {
     reply.bulk(collection.name(name));
     tail?.(collection);
   }

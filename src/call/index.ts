@@ -31,6 +31,7 @@ export {
 } from './error-replies';
 export { floatSum } from './float-sum';
 export { KeyEvents } from './key-events';
+export { KeyQueues, type KeyOwner } from './key-queues';
 export { visitKeys } from './many-keys';
-export { sample } from './sampling';
+export { replyRandomElements, sample } from './sampling';
 export { NamePattern, parseCursor, ScanOptions } from './scan-arguments';

@@ -20,11 +20,14 @@ export function visitKeys(call: Call, step: number, visit: (call: Call, i: numbe
     for (let i = 1; i < argc; i += step) if (visit(call, i)) count++;
     return count;
   }
+  const { out } = call.reply;
+  const replyStart = out.length;
   try {
     for (let i = 1, row = 0; i < argc; i += step, row = (row + 1) % LOOKAHEAD_MAX) {
       if (row === 0) lookahead.fetchArguments(call.database, call.args, i, step);
       lookahead.at = row;
       if (visit(call, i)) count++;
+      call.checkResultSize(out.length - replyStart);
     }
   } finally {
     lookahead.clear();

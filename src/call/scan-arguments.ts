@@ -81,7 +81,7 @@ const UINT64_MAX = 2n ** 64n - 1n;
 export function parseCursor(call: Call, i: number): number {
   const cursor = parseInteger(call.arg(i));
   if (cursor >= 0) return cursor;
-  const digits = /^([+-]?)([0-9]+)$|^$/.exec(call.arg(i).toLatin1());
+  const digits = /^([+-]?)0*([1-9][0-9]{0,19}|0)$|^$/.exec(call.arg(i).toLatin1());
   const value = BigInt(digits?.[2] ?? 0);
   if (digits === null || value > UINT64_MAX) {
     call.reply.error(INVALID_CURSOR);

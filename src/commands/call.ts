@@ -4,14 +4,14 @@
  * A node uses one call object for all its commands; `take` points it at the next command. Arguments are borrowed
  * views of the received bytes, numbered from the command's name (0), and valid until the handler returns. Helpers
  * that can fail write the error reply themselves and return NaN or null; the handler then returns, and nothing is
- * thrown.
+ * thrown. The exception is LimitReached, for texts that would fill the heap and replies that would fill the machine.
  *
  * The data node and the proxy share some handlers (common-*.ts, introspection.ts). These see only what CallNode and
  * CallSession declare. A node's own handlers see the subclass.
  */
-import { Bytes, parseInt64, parseInteger, type Clock } from '../base';
+import { Bytes, HEAP, noHeapRoomFor, parseInt64, parseInteger, type Clock } from '../base';
 import type { ReplyWriter } from '../resp';
-import { NOT_AN_INTEGER, OUT_OF_INT32, SYNTAX_ERROR, wrongArity } from './errors';
+import { LimitReached, NOT_AN_INTEGER, OUT_OF_INT32, SYNTAX_ERROR, wrongArity } from './errors';
 import type { Credentials } from './hello';
 import type { CommandArguments } from './keys';
 import { isOnlyInProxy } from './families/proxy';
@@ -78,6 +78,14 @@ export type CommonHandler = (call: CommandCall) => void;
 
 /** Number of argument views that are reused; a command with more arguments allocates the others. */
 const VIEWS_KEPT = 64;
+/** Texts of up to this size are made even if the heap is full, so that a client can still log in and mend that. */
+const SHORT_TEXT_BYTES = 4096;
+/** A character may take two bytes, and a handler may make a copy, such as one in lower case. */
+const HEAP_BYTES_PER_BYTE = 4;
+const HEAP_BYTES_PER_TEXT = 64;
+/** By how much a reply may be larger than all the data from which it is made. */
+const REPEATED_BYTES_MAX = 2 ** 30;
+const RESULT_TOO_LARGE = 'ERR the result would be over 1 GiB larger than all stored data; ask for fewer elements';
 
 export abstract class CommandCall {
   abstract readonly node: CallNode;
@@ -123,18 +131,47 @@ export abstract class CommandCall {
 
   /** Argument i as text (UTF-8); allocates. */
   text(i: number): string {
+    this.checkRoomForTexts(i, i + 1);
     return this.arg(i).toString();
   }
 
+  /** @internal The beginning of argument i: enough to quote it in an error, or to compare it with known words. */
+  shortText(i: number): string {
+    const { buffer, start, end } = this.arg(i);
+    return new Bytes(buffer, start, Math.min(end, start + SHORT_TEXT_BYTES)).toString();
+  }
+
+  /** @internal The same for the arguments from `first` on, one at a time. */
+  *shortTextsFrom(first: number): Generator<string> {
+    for (let i = first; i < this.argc; i++) yield this.shortText(i);
+  }
+
   textsFrom(first: number): string[] {
+    this.checkRoomForTexts(first, this.argc);
     const texts: string[] = [];
-    for (let i = first; i < this.argc; i++) texts.push(this.text(i));
+    for (let i = first; i < this.argc; i++) texts.push(this.arg(i).toString());
     return texts;
   }
 
   /** The same with one character per byte. */
   byteStringsFrom(first: number): string[] {
+    this.checkRoomForTexts(first, this.argc);
     return Array.from({ length: this.argc - first }, (_, i) => this.arg(first + i).toLatin1());
+  }
+
+  private checkRoomForTexts(first: number, end: number): void {
+    const bytes = first < end ? this.args.ends[end - 1] - this.args.starts[first] : 0;
+    if (bytes > SHORT_TEXT_BYTES && !HEAP.admits(bytes * HEAP_BYTES_PER_BYTE + (end - first) * HEAP_BYTES_PER_TEXT))
+      throw new LimitReached(noHeapRoomFor('these arguments'));
+  }
+
+  /**
+   * @internal For loops that can repeat an element, so that a short command could ask for terabytes.
+   * @param bytes the size of the result so far
+   * @param laterBytesMin the least size of its rest
+   */
+  checkResultSize(bytes: number, laterBytesMin = 0): void {
+    if (bytes + laterBytesMin > REPEATED_BYTES_MAX) throw new LimitReached(RESULT_TOO_LARGE);
   }
 
   /** Argument i as an integer within ±(2^53 − 1); NaN after the error reply. */

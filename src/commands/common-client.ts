@@ -1,7 +1,8 @@
 /**
  * CLIENT subcommands that all nodes share: names, descriptions and termination of connections.
  */
-import { parseInt64 } from '../base';
+import { Output, parseInt64 } from '../base';
+import { HEAD_BYTES_MAX, replyTypes, writeHead } from '../resp';
 import type { CallSession, CommandCall, CommonHandler } from './call';
 import { BAD_CLIENT_NAME } from './errors';
 import { isPrintable } from './hello';
@@ -41,7 +42,7 @@ export const commonClientHandlers = {
 
   'CLIENT KILL'(call) {
     if (call.argc === 3) {
-      const filter: KillFilter = { ...ALL_CLIENTS, address: call.text(2), skipMe: false };
+      const filter: KillFilter = { ...ALL_CLIENTS, address: call.shortText(2), skipMe: false };
       if (kill(call, filter) === 0) call.reply.error(NO_SUCH_CLIENT);
       else call.reply.ok();
       return;
@@ -57,23 +58,20 @@ export const commonClientHandlers = {
       if (type === null) return;
       chosen = [...chosen].filter((session) => typeOf(session) === type);
     } else if (call.argc > 3 && call.is(2, 'id')) {
-      const sessions = sessionsById(call, 3);
-      if (sessions === null) return;
-      chosen = sessions;
+      for (let i = 3; i < call.argc; i++) if (call.int64(i, BAD_CLIENT_ID) === null) return;
+      chosen = sessionsById(call, 3);
     } else if (call.argc !== 2) {
       return call.syntaxError();
     }
-    let lines = '';
-    for (const session of chosen) lines += `${session.describe()}\n`;
-    call.reply.verbatim(lines);
+    replyLines(call, chosen);
   },
 
   'CLIENT SETINFO'(call) {
     const isName = call.is(2, 'lib-name');
-    if (!isName && !call.is(2, 'lib-ver')) return call.reply.error(`ERR Unrecognized option '${call.text(2)}'`);
+    if (!isName && !call.is(2, 'lib-ver')) return call.reply.error(`ERR Unrecognized option '${call.shortText(2)}'`);
     const text = call.text(3);
     if (!isPrintable(text)) {
-      return call.reply.error(`ERR ${call.text(2)} cannot contain spaces, newlines or special characters.`);
+      return call.reply.error(`ERR ${call.shortText(2)} cannot contain spaces, newlines or special characters.`);
     }
     if (isName) call.session.libraryName = text;
     else call.session.libraryVersion = text;
@@ -125,13 +123,13 @@ function parseKillFilter(call: CommandCall): KillFilter | null {
       filter.type = clientType(call, value);
       if (filter.type === null) return null;
     } else if (call.is(i, 'addr')) {
-      filter.address = call.text(value);
+      filter.address = call.shortText(value);
     } else if (call.is(i, 'laddr')) {
-      filter.localAddress = call.text(value);
+      filter.localAddress = call.shortText(value);
     } else if (call.is(i, 'user')) {
       filter.user = call.arg(value).toLatin1();
       if (filter.user !== 'default' && call.node.access?.hasUser(filter.user) !== true) {
-        call.reply.error(`ERR No such user '${call.text(value)}'`);
+        call.reply.error(`ERR No such user '${call.shortText(value)}'`);
         return null;
       }
     } else if (call.is(i, 'maxage')) {
@@ -172,17 +170,38 @@ function matches(session: CallSession, filter: KillFilter, nowMs: number): boole
   );
 }
 
-/** The clients whose ids are in the arguments from `first` on, without unknown ids; null after the error reply. */
-function sessionsById(call: CommandCall, first: number): CallSession[] | null {
-  const found: CallSession[] = [];
+/** The clients whose ids are in the arguments from `first` on, without unknown ids. */
+function* sessionsById(call: CommandCall, first: number): Generator<CallSession> {
+  const { masterClient, sessions } = call.node;
   for (let i = first; i < call.argc; i++) {
-    const id = call.int64(i, BAD_CLIENT_ID);
-    if (id === null) return null;
-    const session =
-      call.node.masterClient?.id === Number(id) ? call.node.masterClient : call.node.sessions.get(Number(id));
-    if (session !== undefined) found.push(session);
+    const id = Number(call.int64(i));
+    const session = masterClient?.id === id ? masterClient : sessions.get(id);
+    if (session !== undefined) yield session;
   }
-  return found;
+}
+
+/** Replies a verbatim text. It is collected outside the heap, because it can be longer than any string of V8. */
+function replyLines(call: CommandCall, sessions: Iterable<CallSession>): void {
+  const { out, protocol } = call.reply;
+  const text = new Output();
+  try {
+    if (protocol === 3) text.constant(Buffer.from('txt:'));
+    for (const session of sessions) {
+      text.constant(Buffer.from(`${session.describe()}\n`));
+      call.checkResultSize(text.length);
+    }
+    out.reserve(HEAD_BYTES_MAX);
+    out.position = writeHead(
+      out.buffer,
+      out.position,
+      protocol === 3 ? replyTypes.VERBATIM : replyTypes.BULK,
+      text.length,
+    );
+    out.append(text);
+    out.constant(Buffer.from('\r\n'));
+  } finally {
+    text.clear();
+  }
 }
 
 /** Argument i as an integer above 0; null after one of the error replies. */
@@ -204,6 +223,6 @@ function typeOf({ isFromMaster = false, isReplica = false, isSubscriber = false 
 
 function clientType(call: CommandCall, i: number): ClientType | null {
   for (const [word, type] of Object.entries(CLIENT_TYPES)) if (call.is(i, word)) return type;
-  call.reply.error(`ERR Unknown client type '${call.text(i)}'`);
+  call.reply.error(`ERR Unknown client type '${call.shortText(i)}'`);
   return null;
 }

@@ -62,9 +62,13 @@ export const commonConnectionHandlers = {
 /** Shared handlers of the family `server`. */
 export const commonServerHandlers = {
   'CONFIG GET'(call) {
-    const found = call.node.settings.match(call.textsFrom(2));
-    call.reply.map(found.length);
-    for (const [name, text] of found) {
+    const found = new Map<string, [name: string, text: string]>();
+    for (let i = 2; i < call.argc; i++) {
+      for (const pair of call.node.settings.match([call.text(i)]))
+        if (!found.has(pair[0].toLowerCase())) found.set(pair[0].toLowerCase(), pair);
+    }
+    call.reply.map(found.size);
+    for (const [name, text] of found.values()) {
       call.reply.text(name);
       call.reply.text(text);
     }

@@ -16,6 +16,9 @@ export const BAD_CLIENT_NAME = 'ERR Client names cannot contain spaces, newlines
 export const NO_AUTH = 'NOAUTH Authentication required.';
 export const WRONG_PASS = 'WRONGPASS invalid username-password pair or user is disabled.';
 
+/** Ends a command that has reached a limit of its node. The dispatch replies the message instead of what was written. */
+export class LimitReached extends Error {}
+
 /** The most characters of a client's input that an error quotes, and the most arguments that it considers. */
 const QUOTED_MAX = 128;
 const WORDS_MAX = 128;

@@ -37,9 +37,12 @@ export const introspectionHandlers: Pick<
   },
 
   'COMMAND DOCS'(call) {
-    const asked = call.argc === 2 ? offeredRoots(call) : namedFrom(call, 2).filter((spec) => spec !== undefined);
-    call.reply.map(asked.length);
-    for (const spec of asked) {
+    const asked = () => (call.argc === 2 ? offeredRoots(call) : namedFrom(call, 2));
+    let count = 0;
+    for (const spec of asked()) if (spec !== undefined) count++;
+    call.reply.map(count);
+    for (const spec of asked()) {
+      if (spec === undefined) continue;
       call.reply.text(replyName(spec));
       writeReplyTree(call.reply, commandDocs(spec));
     }
@@ -67,9 +70,8 @@ export const introspectionHandlers: Pick<
 
   'COMMAND INFO'(call) {
     if (call.argc === 2) return describeAll(call);
-    const asked = namedFrom(call, 2);
-    call.reply.array(asked.length);
-    for (const spec of asked)
+    call.reply.array(call.argc - 2);
+    for (const spec of namedFrom(call, 2))
       writeReplyTree(call.reply, spec === undefined ? null : commandInfoWith(spec, (each) => call.ownTips(each)));
   },
 
@@ -110,13 +112,12 @@ function withSubcommands(call: CommandCall): (spec: CommandSpec) => CommandSpec[
 }
 
 /** The commands that the arguments from `first` on name ('get', 'client|id'); undefined for unknown names. */
-function namedFrom(call: CommandCall, first: number): (CommandSpec | undefined)[] {
-  const specs: (CommandSpec | undefined)[] = [];
-  for (let i = first; i < call.argc; i++) {
-    const name = call.arg(i).toLatin1();
-    specs.push(name.includes(' ') ? undefined : commands.byName(name));
+function* namedFrom(call: CommandCall, first: number): Generator<CommandSpec | undefined> {
+  const replyStart = call.reply.out.length;
+  for (const name of call.shortTextsFrom(first)) {
+    yield /^[!-~]+$/.test(name) ? commands.byName(name) : undefined;
+    call.checkResultSize(call.reply.out.length - replyStart);
   }
-  return specs;
 }
 
 /** The filter of COMMAND LIST; null if the syntax is wrong. */
@@ -125,7 +126,7 @@ function listFilter(call: CommandCall): ((spec: CommandSpec) => boolean) | null 
   if (call.argc !== 5 || !call.is(2, 'filterby')) return null;
   if (call.is(3, 'module')) return () => false;
   if (call.is(3, 'aclcat')) {
-    const bit = categoryBit(call.text(4));
+    const bit = categoryBit(call.shortText(4));
     return (spec) => (spec.categories & bit) !== 0;
   }
   if (!call.is(3, 'pattern')) return null;
@@ -144,8 +145,8 @@ function analyzeCommand(call: CommandCall): { spec: CommandSpec; args: CommandAr
   const { buffer, starts, ends, argc } = call.args;
   const args: CommandArguments = {
     buffer,
-    starts: Array.prototype.slice.call(starts, COMMAND_AT, argc),
-    ends: Array.prototype.slice.call(ends, COMMAND_AT, argc),
+    starts: new Int32Array(starts).subarray(COMMAND_AT, argc),
+    ends: new Int32Array(ends).subarray(COMMAND_AT, argc),
     argc: argc - COMMAND_AT,
   };
   const spec = resolve(commands, args);

@@ -48,15 +48,20 @@ export interface KeyLayout {
   readonly specOf: ReadonlyMap<Argument, number>;
 }
 
+const POSITIONS_MIN = 64;
+/** The memory for more positions is given back at the next use. */
+const POSITIONS_KEPT = 16_384;
+
 /** The positions of one command's keys. The object is made once and reused for each command. */
 export class KeyPositions {
   /** Only the first `count` are valid. */
-  positions = new Int32Array(64);
+  positions = new Int32Array(POSITIONS_MIN);
   /** For each position, the index of the key spec that found it. */
-  specs = new Int32Array(64);
+  specs = new Int32Array(POSITIONS_MIN);
   count = 0;
 
   clear(): void {
+    if (this.count > POSITIONS_KEPT) this.shrink();
     this.count = 0;
   }
 
@@ -64,6 +69,11 @@ export class KeyPositions {
     if (this.count === this.positions.length) this.grow();
     this.positions[this.count] = position;
     this.specs[this.count++] = spec;
+  }
+
+  private shrink(): void {
+    this.positions = new Int32Array(POSITIONS_MIN);
+    this.specs = new Int32Array(POSITIONS_MIN);
   }
 
   private grow(): void {

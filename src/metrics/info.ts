@@ -27,17 +27,19 @@ export function sectionInParts<Node>(title: string, parts: (node: Node) => reado
 export type Sections<Node> = Readonly<Record<string, Section<Node>>>;
 
 /** The text of INFO for a client's words, in upper or lower case; without words, the default sections. */
-export function infoText<Node>(sections: Sections<Node>, node: Node, words: readonly string[]): string {
+export function infoText<Node>(sections: Sections<Node>, node: Node, words: Iterable<string>): string {
   return selectedSections(sections, words)
     .map((name) => sectionText(sections[name], node))
     .join('\r\n');
 }
 
 /** The names of the sections that a client's words select. */
-export function selectedSections<Node>(sections: Sections<Node>, words: readonly string[]): string[] {
-  const wanted = new Set(words.length === 0 ? ['default'] : words.map((word) => word.toLowerCase()));
+export function selectedSections<Node>(sections: Sections<Node>, words: Iterable<string>): string[] {
+  const known = new Set([...Object.keys(sections), 'all', 'everything', 'default']);
+  const wanted = new Set<string | null>();
+  for (const word of words) wanted.add(known.has(word.toLowerCase()) ? word.toLowerCase() : null);
   const isAll = wanted.has('all') || wanted.has('everything');
-  const isDefault = wanted.has('default');
+  const isDefault = wanted.size === 0 || wanted.has('default');
   return Object.keys(sections).filter(
     (name) => isAll || wanted.has(name) || (isDefault && !sections[name].onlyOnRequest),
   );

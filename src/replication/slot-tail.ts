@@ -31,7 +31,7 @@ import {
   writeCommand,
   writeHead,
 } from '../resp';
-import { fixedWord, type JournalSink, type Keyspace } from '../storage';
+import { fixedWord, NumberList, type JournalSink, type Keyspace } from '../storage';
 import { StaleKeys } from './stale-keys';
 
 /** Bytes that are sent at once. Larger pieces cost the receiver up to four times as much CPU (measured). */
@@ -62,7 +62,7 @@ const READS_NAMED: readonly boolean[] = commands.all.map(({ keyLayout }) =>
 type UnitState = 'none' | 'unsent' | 'sent';
 
 export class SlotTail implements JournalSink {
-  readonly stale = new StaleKeys();
+  readonly stale = new StaleKeys(() => (this.isVoid = true));
   isVoid = false;
   /** The receiver lacks keys that have not changed yet. */
   isCopying = true;
@@ -214,7 +214,7 @@ export class SlotTail implements JournalSink {
   private copyPart(name: Uint8Array, width: number): void {
     const { parser, positions } = this;
     const { buffer, starts, ends } = parser;
-    const inside: number[] = [];
+    const inside = new NumberList();
     for (let i = 0; i < positions.count; i++) {
       const at = positions.positions[i];
       if (this.isChosen(this.database, this.argument(at))) inside.push(at);
@@ -223,7 +223,7 @@ export class SlotTail implements JournalSink {
     out.reserve(HEAD_BYTES_MAX);
     out.position = writeHead(out.buffer, out.position, STAR, 1 + width * inside.length);
     out.constant(name);
-    for (const at of inside) for (let i = at; i < at + width; i++) writeBulk(out, buffer, starts[i], ends[i]);
+    for (const at of inside.all) for (let i = at; i < at + width; i++) writeBulk(out, buffer, starts[i], ends[i]);
   }
 
   /** Whether a key of the entry is stale, in the selected database or in the one that the entry names. */

@@ -1,8 +1,7 @@
 /**
  * StreamReader: finds the commands in bytes of a replication stream, which may come in parts. It does not run them.
  */
-import type { CommandArguments } from '../commands';
-import { COMMAND, CommandParser, NEED_MORE, type ProtocolLimits } from '../resp';
+import { COMMAND, CommandParser, NEED_MORE, type ProtocolLimits, type ReceivedCommand } from '../resp';
 
 /** The limits for clients do not apply to the stream. */
 export const STREAM_LIMITS: ProtocolLimits = {
@@ -16,7 +15,7 @@ export class StreamReader {
   private readonly parser = new CommandParser(STREAM_LIMITS);
 
   /** Calls `visit` for each command until that returns false. Returns whether it never did, and all were commands. */
-  read(buffer: Uint8Array, start: number, end: number, visit: (args: CommandArguments) => boolean): boolean {
+  read(buffer: Uint8Array, start: number, end: number, visit: (args: ReceivedCommand) => boolean): boolean {
     const { parser } = this;
     parser.feed(buffer, start, end);
     for (;;) {

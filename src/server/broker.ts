@@ -3,7 +3,7 @@
  *
  * A message is encoded once and copied to each subscriber. Each pattern is matched against each message, as in Redis.
  */
-import { Bytes, globMatch, stringOfBytes } from '../base';
+import { Bytes, globMatch, NameMap, stringOfBytes } from '../base';
 import { replyBulk } from '../commands';
 import type { Pushes } from './replies/pushes';
 import type { Session } from './session';
@@ -17,9 +17,9 @@ interface Topic {
 
 export class Broker {
   readonly topics = {
-    channel: new Map<string, Topic>(),
-    pattern: new Map<string, Topic>(),
-    shard: new Map<string, Topic>(),
+    channel: new NameMap<string, Topic>(),
+    pattern: new NameMap<string, Topic>(),
+    shard: new NameMap<string, Topic>(),
   };
 
   constructor(private readonly pushes: Pushes) {}

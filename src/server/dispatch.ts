@@ -13,7 +13,7 @@
  * After a command that changed a key, blocked commands that wait for that key run. BackgroundTasks describes what else
  * runs between two commands.
  */
-import { assert } from '../base';
+import { assert, Output } from '../base';
 import type { Parked } from '../call';
 import {
   commands,
@@ -26,6 +26,7 @@ import {
   FLAG_READONLY,
   FLAG_RUNS_SCRIPT,
   FLAG_WRITE,
+  LimitReached,
   NO_AUTH,
   replyName,
   unknownCommand,
@@ -350,24 +351,41 @@ export class Dispatch {
     this.node.journal.append(session.database.index, args);
   }
 
-  /**
-   * If the system refuses memory in the middle of a command, the process continues and the client gets an error. If a
-   * part of the reply is already written, the client could not parse an error after it, so the connection is closed.
-   */
+  /** If a command reaches a limit, the process continues and the client gets an error. */
   private run(handler: NodeHandler, session: Session): void {
     const written = session.out.length;
     const { out } = session.reply;
     try {
       handler(this.call);
     } catch (error) {
-      if (!isOutOfMemory(error)) throw error;
+      const text = errorReplyFor(error);
+      if (text === null) throw error;
       // The handler may have redirected its output.
+      if (session.reply.out !== out && session.reply.out !== session.out) session.reply.out.clear();
       session.reply.out = out;
       if (this.call.isInScript) out.clear();
-      this.node.world.log('warning', `Out of memory in ${this.call.spec.name}: ${error.message}`);
-      if (session.out.length === written) session.reply.error('OOM the machine has no memory left for this command');
+      this.node.world.log('warning', `${this.call.spec.name} has failed: ${(error as Error).message}`);
+      if (error instanceof LimitReached && session.out.length > written) this.takeReplyBack(session, written);
+      // The client could not parse an error after a part of the reply.
+      if (session.out.length === written) session.reply.error(text);
       else session.kill();
     }
+  }
+
+  /** Keeps the first bytes of the output. Closing the connection instead would fail all clients of a proxy. */
+  private takeReplyBack(session: Session, keptBytes: number): void {
+    const { out } = session;
+    this.node.checkOutputLimit(session);
+    if (session.closing) return;
+    const kept = new Output();
+    const write = (bytes: Uint8Array): boolean => {
+      kept.constant(bytes);
+      return true;
+    };
+    out.flushFirst({ write }, keptBytes);
+    out.clear();
+    out.append(kept);
+    kept.clear();
   }
 
   private reject(session: Session, spec: CommandSpec | null, error: string): void {
@@ -395,8 +413,18 @@ function handlerFor({ name }: CommandSpec): NodeHandler | null {
   };
 }
 
-/** An argument can be a few bytes longer than the longest string of V8. */
-function isOutOfMemory(error: unknown): error is Error {
-  const { code } = error as { code?: string };
-  return error instanceof RangeError || code === 'OUT_OF_MEMORY' || code === 'ERR_STRING_TOO_LONG';
+/** The reply to a command that has thrown this; null if that is a bug. V8 reports all its limits as a RangeError. */
+function errorReplyFor(error: unknown): string | null {
+  if (error instanceof LimitReached) return error.message;
+  const { code, message, name } = error as NodeJS.ErrnoException;
+  const isRangeError = name === 'RangeError';
+  if (
+    code === 'OUT_OF_MEMORY' ||
+    code === 'ERR_MEMORY_ALLOCATION_FAILED' ||
+    (isRangeError && /allocation failed/.test(message))
+  )
+    return 'OOM the machine has no memory left for this command';
+  return isRangeError || code === 'ERR_STRING_TOO_LONG'
+    ? `ERR the command has exceeded a limit of Node.js: ${message}`
+    : null;
 }

@@ -103,6 +103,8 @@ export class PeriodicWork {
   private returnMemory(): void {
     const { keyspace, settings } = this.node;
     keyspace.trim();
+    this.node.blocking.trim();
+    this.node.watches.trim();
     if (settings.values['activedefrag']) keyspace.compactor.check();
   }
 

@@ -86,3 +86,4 @@ export { LOOKAHEAD_MAX } from './tables/lookahead';
 export type { Packing, ValueType } from './value-type';
 export { forEachKey, scan } from './walk';
 export { CONSUMER_ACTIVE, noteOf, SWEEP_MARK } from './notes';
+export { NumberList, type Numbers } from './number-list';

@@ -9,7 +9,7 @@
 import { SLOT_COUNT } from '../slots';
 import type { Address } from './memory/arena';
 import type { Database } from './database';
-import { HASH_LIMIT } from './tables/tables';
+import { HASH_LIMIT, SCAN_STEP_MAX } from './tables/tables';
 
 /** The first position after all keys. */
 const END = SLOT_COUNT * HASH_LIMIT;
@@ -34,7 +34,8 @@ export function scan(
     position = skipEmpty(database, position, skipped);
     if (position >= END) return 0;
     const slot = Math.floor(position / HASH_LIMIT);
-    position = slot * HASH_LIMIT + database.keys.collect(slot, position - slot * HASH_LIMIT, left, records);
+    const step = Math.min(left, SCAN_STEP_MAX);
+    position = slot * HASH_LIMIT + database.keys.collect(slot, position - slot * HASH_LIMIT, step, records);
     left -= records.length;
     for (const record of records) if (!database.removeIfExpired(record)) visit(record);
   }
@@ -50,7 +51,7 @@ export function forEachKey(
 ): void {
   let cursor = 0;
   do {
-    cursor = scan(database, cursor, 1000, visit, skipped);
+    cursor = scan(database, cursor, SCAN_STEP_MAX, visit, skipped);
   } while (cursor !== 0);
 }
 

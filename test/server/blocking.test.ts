@@ -65,9 +65,9 @@ function expectWord(call: Call): void {
   call.database.changing(record);
   const value = call.stringOf(record);
   if (value.equals(call.arg(2))) return call.reply.bulk(value);
-  const replaced = call.is(2, '$') ? new Map([[2, Buffer.from(`${value.toString()}+`)]]) : undefined;
+  const replacement = call.is(2, '$') ? Bytes.of(`${value.toString()}+`) : null;
   const wait = { firstKey: 1, keyCount: 1, timeoutMs, type: TYPE_STRING, wakesOnDeletion: true };
-  call.block(replaced === undefined ? wait : { ...wait, replaced });
+  call.block({ ...wait, replacementOf: (i) => (i === 2 ? replacement : null) });
 }
 
 function awaitList(call: Call): void {

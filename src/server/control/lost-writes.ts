@@ -13,7 +13,7 @@
  * append-only file may begin with a few commands that the new master has, because stream offsets are recorded there
  * once per batch.
  */
-import { asBuffer, CacheError, replaceFile, type Files, type World } from '../../base';
+import { asBuffer, CacheError, copyBytes, replaceFile, type Files, type World } from '../../base';
 import type { Feeds, History } from '../../replication';
 import {
   COMMAND,
@@ -60,10 +60,14 @@ const LF = 10;
 const STAR = 42;
 /** Commands in a stream that change no data. */
 const NOT_CHANGES: ReadonlySet<string> = new Set(['ECHO', 'PING', 'PUBLISH', 'REPLCONF', 'SELECT', 'SPUBLISH']);
+const CHUNK_BYTES = 64 * 1024;
 
 /** The last commands of a stream, and how many of their bytes are writes. */
 class StreamTail {
-  commands: Uint8Array[] = [];
+  /** The commands are copied into chunks, because a script can make millions of them. */
+  private full: Uint8Array[] = [];
+  private chunk = new Uint8Array();
+  private used = 0;
   changedBytes = 0;
   selects = false;
 
@@ -75,12 +79,22 @@ class StreamTail {
     const isChange = !NOT_CHANGES.has(name);
     if (name === 'SELECT') this.selects = true;
     if (!isChange && name !== 'SELECT') return;
-    this.commands.push(buffer.slice(commandStart, commandEnd));
+    if (this.used + commandEnd - commandStart > this.chunk.length) {
+      this.full.push(this.chunk.subarray(0, this.used));
+      this.chunk = new Uint8Array(Math.max(CHUNK_BYTES, commandEnd - commandStart));
+      this.used = 0;
+    }
+    this.used = copyBytes(buffer, commandStart, commandEnd, this.chunk, this.used);
     if (isChange) this.changedBytes += commandEnd - commandStart;
   };
 
+  get commands(): Uint8Array[] {
+    return [...this.full, this.chunk.subarray(0, this.used)].filter(({ length }) => length > 0);
+  }
+
   clear(): void {
-    this.commands = [];
+    this.full = [];
+    this.used = 0;
     this.changedBytes = 0;
   }
 }

@@ -35,7 +35,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (!call.session.authenticated) return call.reply.error(NO_AUTH);
     const id = call.integer(2);
     if (Number.isNaN(id)) return;
-    call.node.proxySessions.abandon(call.session, id, call.text(3));
+    call.node.proxySessions.abandon(call.session, id, call.shortText(3));
     call.reply.ok();
   },
 
@@ -54,7 +54,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE EXPECT'(call) {
     if (!call.session.authenticated) return call.reply.error(NO_AUTH);
     const identity = call.node.controlPlane?.identity;
-    const mismatch = identity?.mismatch(call.text(2), Number(call.text(3)), call.text(4));
+    const mismatch = identity?.mismatch(call.shortText(2), Number(call.shortText(3)), call.shortText(4));
     if (mismatch === null) return call.reply.ok();
     call.reply.error(`WRONGNODE ${mismatch ?? 'this server has no config servers'}`);
     call.session.closing = true;
@@ -80,8 +80,8 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (Number.isNaN(forkOffset)) return;
     const refusal = controlPlane.grants.grant(epoch, durationMs);
     if (refusal !== null) return reply.error(`STALEEPOCH ${refusal}`);
-    const masterNode = call.text(4);
-    const fork = { epoch, forkOffset, forkStream: call.text(5) };
+    const masterNode = call.shortText(4);
+    const fork = { epoch, forkOffset, forkStream: call.shortText(5) };
     node.tasks.betweenCommands(() => controlPlane.grantedTo(masterNode, fork));
     reply.integer(durationMs);
   },
@@ -102,7 +102,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (Number.isNaN(from)) return;
     const refusal = node.isReplica ? READ_ONLY : (node.states.leaseRefusal ?? node.states.quorumRefusal);
     if (refusal !== null) return reply.error(refusal);
-    const effects = node.replication.marks.settle(call.text(2), from);
+    const effects = node.replication.marks.settle(call.shortText(2), from);
     if (effects === null) return reply.null();
     reply.array(1 + effects.length);
     // A proxy sees the text of scripts, but not that of functions.

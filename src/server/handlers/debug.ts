@@ -69,13 +69,13 @@ export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `
   },
 
   'DEBUG PROTOCOL'(call) {
-    const name = call.text(2).toLowerCase();
+    const name = call.shortText(2).toLowerCase();
     if (Object.hasOwn(SAMPLES, name)) SAMPLES[name](call);
     else call.reply.error(`ERR Wrong protocol type name. Please use one of the following: ${SAMPLE_NAMES}`);
   },
 
   'DEBUG QUICKLIST-PACKED-THRESHOLD'(call) {
-    if (Number(parseMemory(call.text(2)) ?? Infinity) < 2 ** 32) call.reply.ok();
+    if (Number(parseMemory(call.shortText(2)) ?? Infinity) < 2 ** 32) call.reply.ok();
     else call.reply.error('ERR argument must be a memory value bigger than 1 and smaller than 4gb');
   },
 
@@ -95,7 +95,7 @@ export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `
   },
 
   'DEBUG SET-ACTIVE-EXPIRE'(call) {
-    call.node.activeExpiry = (Number.parseInt(call.text(2), 10) || 0) !== 0;
+    call.node.activeExpiry = (Number.parseInt(call.shortText(2), 10) || 0) !== 0;
     call.reply.ok();
   },
 
@@ -105,7 +105,7 @@ export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `
   },
 
   'DEBUG SLEEP'(call) {
-    const seconds = Number.parseFloat(call.text(2));
+    const seconds = Number.parseFloat(call.shortText(2));
     if (Number.isFinite(seconds) && seconds > 0) blockProcess(seconds * 1000);
     call.reply.ok();
   },

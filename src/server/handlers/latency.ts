@@ -1,7 +1,7 @@
 /**
  * The subcommands of LATENCY: the spikes of ../tracing/latency-monitor.ts, and the histograms of ../statistics.ts.
  */
-import { commands, containerHelp, replyName, type Handlers, type server } from '../../commands';
+import { commands, containerHelp, replyName, type CommandSpec, type Handlers, type server } from '../../commands';
 import type { Histogram } from '../../metrics';
 import type { ReplyWriter } from '../../resp';
 import type { NodeHandler } from '../node-call';
@@ -23,7 +23,7 @@ export const latencyHandlers = {
   },
 
   'LATENCY GRAPH'(call) {
-    const name = call.text(2);
+    const name = call.shortText(2);
     const series = call.node.tracing.latency.events.get(name);
     if (series === undefined) return call.reply.error(`ERR No samples available for event '${name}'`);
     const bars = series.spikes.map(({ unixSeconds, durationMs }) => {
@@ -37,10 +37,10 @@ export const latencyHandlers = {
 
   'LATENCY HISTOGRAM'(call) {
     const { histograms } = call.node.statistics;
-    const named = call.argc === 2 ? commands.roots : call.textsFrom(2).flatMap((name) => commands.byName(name) ?? []);
-    const specs = new Set(
-      named.flatMap((spec) => [spec, ...(spec.subcommands?.all ?? [])]).filter(({ id }) => histograms[id] !== null),
-    );
+    const named = new Set<CommandSpec | undefined>(call.argc === 2 ? commands.roots : []);
+    for (const name of call.shortTextsFrom(2)) named.add(commands.byName(name));
+    const all = [...named].flatMap((spec) => (spec === undefined ? [] : [spec, ...(spec.subcommands?.all ?? [])]));
+    const specs = new Set(all.filter(({ id }) => histograms[id] !== null));
     call.reply.map(specs.size);
     for (const spec of specs) {
       call.reply.text(replyName(spec));
@@ -49,7 +49,7 @@ export const latencyHandlers = {
   },
 
   'LATENCY HISTORY'(call) {
-    const spikes = call.node.tracing.latency.events.get(call.text(2))?.spikes ?? [];
+    const spikes = call.node.tracing.latency.events.get(call.shortText(2))?.spikes ?? [];
     call.reply.array(spikes.length);
     for (const { unixSeconds, durationMs } of spikes) {
       call.reply.array(2);
@@ -71,8 +71,10 @@ export const latencyHandlers = {
 
   'LATENCY RESET'(call) {
     const { events } = call.node.tracing.latency;
-    const names = call.argc === 2 ? [...events.keys()] : call.textsFrom(2);
-    call.reply.integer(names.filter((name) => events.delete(name.toLowerCase())).length);
+    const { size } = events;
+    if (call.argc === 2) events.clear();
+    for (const name of call.shortTextsFrom(2)) events.delete(name.toLowerCase());
+    call.reply.integer(size - events.size);
   },
 } satisfies Partial<Handlers<typeof server, NodeHandler>>;
 

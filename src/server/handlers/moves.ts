@@ -48,7 +48,7 @@ export const moveHandlers = {
     replyJson(
       call,
       moves.view.version >= version
-        ? moves.reportLeftovers(group, call.argc > 4 ? call.text(4) : '')
+        ? moves.reportLeftovers(group, call.argc > 4 ? call.shortText(4) : '')
         : { cleared: '', keys: -1, problem: '' },
     );
   }),
@@ -72,7 +72,7 @@ export const moveHandlers = {
   'SLOTCACHE SLOTS': managed(0, (call, { meter }) => {
     let slots: SlotId[];
     try {
-      slots = parseSlots(call.arg(2).toLatin1());
+      slots = parseSlots(call.text(2));
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
       return call.reply.error(`ERR ${error.message}`);

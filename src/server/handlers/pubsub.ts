@@ -11,7 +11,14 @@ import {
   type pubsub,
 } from '../../commands';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { channelsFrom, HEAP_BYTES_PER_SUBSCRIPTION, writeConfirmation, type TopicKind } from '../../sessions';
+import {
+  channelsFrom,
+  checkChannels,
+  eachChannel,
+  HEAP_BYTES_PER_SUBSCRIPTION,
+  writeConfirmation,
+  type TopicKind,
+} from '../../sessions';
 
 export const pubsubHandlers: Handlers<typeof pubsub, NodeHandler> = {
   PSUBSCRIBE: (call) => subscribe(call, 'pattern'),
@@ -49,9 +56,10 @@ function subscribe(call: NodeCall, kind: TopicKind): void {
 }
 
 function unsubscribe(call: NodeCall, kind: TopicKind): void {
-  const names = call.argc > 1 ? channelsFrom(call, 1) : [...(call.session.subscriptions?.[kind] ?? [])];
-  if (names?.length === 0) confirm(call, kind, null);
-  for (const name of names ?? []) {
+  if (!checkChannels(call, 1)) return;
+  const own = call.session.subscriptions?.[kind] ?? new Set();
+  if (call.argc === 1 && own.size === 0) confirm(call, kind, null);
+  for (const name of call.argc > 1 ? eachChannel(call.args, 1) : own) {
     call.node.broker.unsubscribe(call.session, kind, name);
     confirm(call, kind, name);
   }
@@ -73,10 +81,9 @@ function listChannels(call: NodeCall, kind: TopicKind): void {
 }
 
 function countSubscribers(call: NodeCall, kind: TopicKind): void {
-  const names = channelsFrom(call, 2);
-  if (names === null) return;
-  call.reply.array(2 * names.length);
-  for (const name of names) {
+  if (!checkChannels(call, 2)) return;
+  call.reply.array(2 * (call.argc - 2));
+  for (const name of eachChannel(call.args, 2)) {
     replyBulk(call.reply, name);
     call.reply.integer(call.node.broker.topics[kind].get(name)?.subscribers.size ?? 0);
   }

@@ -37,7 +37,7 @@ export const replicasHandlers: Pick<ServerHandlers, 'PSYNC' | 'REPLCONF' | 'ROLE
     const { node, session } = call;
     const { replication } = node;
     if (session.isReplica) return;
-    const id = sanitizedId(call.text(1));
+    const id = sanitizedId(call.shortText(1));
     if (call.argc > 3 && call.is(3, 'failover')) {
       node.world.log('notice', `Failover request received for replid ${id}.`);
       if (!replication.isReplica) return call.reply.error(FAILOVER_OF_MASTER);
@@ -133,7 +133,7 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
   } else if (call.is(i, 'ip-address')) {
     const { length } = call.arg(value);
     if (length > ADDRESS_BYTES_MAX) return refuse(call, tooLongAddress(length));
-    const address = call.text(value);
+    const address = call.shortText(value);
     if (!isPrintable(address)) return refuse(call, BAD_ADDRESS);
     feed.announcedAddress = address;
   } else if (call.is(i, 'capa')) {
@@ -143,20 +143,20 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     else if (call.is(value, OBSERVER)) feed.isObserver = true;
     else if (call.is(value, SAME_VERSION)) feed.release = NEWEST_RELEASE;
   } else if (call.is(i, 'version')) {
-    feed.version = call.text(value);
+    feed.version = call.shortText(value);
     feed.release ??= releaseOfVersion(feed.version);
   } else if (call.is(i, 'rdb-only')) {
     const flag = parseInt64(call.arg(value));
     if (flag !== 0n && flag !== 1n) return refuse(call, 'ERR value is out of range, must between 0 and 1');
     feed.wantsOnlySnapshot = flag === 1n;
   } else if (call.is(i, 'rdb-filter-only')) {
-    const filters = call.text(value).split(' ').filter(Boolean);
+    const filters = call.shortText(value).split(' ').filter(Boolean);
     const unknown = filters.find((filter) => filter.toLowerCase() !== 'functions');
     if (unknown !== undefined) return refuse(call, cannotFilterBy(unknown));
     feed.wantsKeys = false;
     feed.wantsFunctions = filters.length > 0;
   } else {
-    return refuse(call, unknownReplicaOption(call.text(i)));
+    return refuse(call, unknownReplicaOption(call.shortText(i)));
   }
   return true;
 }

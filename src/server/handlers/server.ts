@@ -41,7 +41,7 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...tracingHandlers,
 
   INFO(call) {
-    call.reply.verbatim(infoText(SECTIONS, call.node, call.textsFrom(1)));
+    call.reply.verbatim(infoText(SECTIONS, call.node, call.shortTextsFrom(1)));
   },
 
   LOLWUT(call) {

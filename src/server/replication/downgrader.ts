@@ -17,18 +17,15 @@ import { Bytes } from '../../base';
 import { writeTime } from '../../call';
 import { commands, findKeys, KeyPositions, resolve, type CommandArguments, type CommandSpec } from '../../commands';
 import { StreamReader, type Release } from '../../replication';
-import { doubleText } from '../../resp';
+import { BatchedCommand, doubleText, type ReceivedCommand } from '../../resp';
 import { Dumps, NO_EXPIRY, type Database, type Journal, type Keyspace, type UnitPosition } from '../../storage';
 import { List, SortedSet, Stream, StreamId } from '../../values';
 import { argumentAt, canRestore, endOfOptions, isKnownTo, knowsAllForms, optionAt } from './known-commands';
 
 type Word = Bytes | string | number;
 
-/** A command of the stream, and the database for which it is. */
-interface Entry {
-  readonly database: Database;
-  readonly words: readonly Word[];
-}
+/** The words of a command. Those of a wide one come from a generator, so that they are never on the heap together. */
+type Line = readonly Word[] | (() => Iterable<Word>);
 
 /** A stream entry that no stream has. */
 const NO_ENTRY = `${2n ** 64n - 1n}-${2n ** 64n - 1n}`;
@@ -82,17 +79,10 @@ export class Downgrader {
     const { expiredKeyPolicy } = keyspace;
     // A key that has expired during the command is deleted later.
     keyspace.expiredKeyPolicy = 'keep';
-    const entries = this.translate(bytes, before.database);
-    keyspace.expiredKeyPolicy = expiredKeyPolicy;
-    if (entries === null) return;
     journal.returnTo(before);
-    for (const { database, words } of entries) {
-      journal.begin(database.index, words.length);
-      for (const word of words) {
-        if (typeof word === 'number') writeTime(journal, word);
-        else journal.word(typeof word === 'string' ? Bytes.of(word) : word);
-      }
-    }
+    const untranslated = this.translate(bytes, before.database);
+    keyspace.expiredKeyPolicy = expiredKeyPolicy;
+    if (untranslated !== null) this.disconnect(untranslated);
   }
 
   private isKnown(args: CommandArguments): boolean {
@@ -100,48 +90,67 @@ export class Downgrader {
     return isKnownTo(this.release, args);
   }
 
-  /** Returns null if the release cannot have the same data. Then the replicas have been disconnected. */
-  private translate(bytes: Uint8Array, databaseIndex: number): Entry[] | null {
-    const entries: Entry[] = [];
-    let database = this.node.keyspace.database(Math.max(0, databaseIndex));
-    const isPossible = new StreamReader().read(bytes, 0, bytes.length, (args) => {
+  /** Writes the entries again. Returns the first one whose effect the release cannot have, or null. */
+  private translate(bytes: Uint8Array, databaseIndex: number): ReceivedCommand | null {
+    const { journal, keyspace } = this.node;
+    let database = keyspace.database(Math.max(0, databaseIndex));
+    let untranslated: ReceivedCommand | null = null;
+    new StreamReader().read(bytes, 0, bytes.length, (args) => {
       if (optionAt(args, 0) === 'SELECT') {
-        database = this.node.keyspace.database(Number(optionAt(args, 1)));
+        database = keyspace.database(Number(optionAt(args, 1)));
         return true;
       }
-      const older = this.isKnown(args) ? [{ database, words: wordsOf(args) }] : this.rewrite(args, database);
-      if (older === null) this.disconnect(args);
-      else entries.push(...older);
-      return older !== null;
+      if (untranslated === null && !this.isKnown(args)) {
+        const position = journal.unitPosition;
+        const isRewritten = this.rewrite(args, database);
+        if (isRewritten) return true;
+        journal.returnTo(position);
+        untranslated = BatchedCommand.copyOf(args);
+      }
+      journal.append(database.index, args);
+      return true;
     });
-    return isPossible ? entries : null;
+    return untranslated;
   }
 
-  private rewrite(args: CommandArguments, database: Database): readonly Entry[] | null {
+  /** Writes older commands for an entry. Returns false if there are none. */
+  private rewrite(args: CommandArguments, database: Database): boolean {
     const spec = resolve(commands, args)!;
     // Otherwise each such command would cost a dump of its value while an older replica waits.
-    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST' || spec.family === 'module') return null;
+    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST' || spec.family === 'module') return false;
     // The replica gets a snapshot without functions instead.
-    if (spec.name.startsWith('FUNCTION ')) return null;
-    const lines = REWRITERS[spec.name]?.(args, this, database);
-    return lines?.map((words) => ({ database, words })) ?? this.valuesOf(spec, args, database);
+    if (spec.name.startsWith('FUNCTION ')) return false;
+    if (!(spec.name in REWRITERS)) return this.writeValues(spec, args, database);
+    for (const line of REWRITERS[spec.name](args, this, database)) this.write(database, line);
+    return true;
+  }
+
+  private write({ index }: Database, line: Line): void {
+    const { journal } = this.node;
+    const words = typeof line === 'function' ? line : () => line;
+    let count = 0;
+    for (const _ of words()) count++;
+    journal.begin(index, count);
+    for (const word of words()) {
+      if (typeof word === 'number') writeTime(journal, word);
+      else journal.word(typeof word === 'string' ? Bytes.of(word) : word);
+    }
   }
 
   // ── the new values of keys ───────────────────────────────────────────────────────────────────────────────────
 
-  /** Returns the keys that a command has written, with their new values; null if the release has no such values. */
-  private valuesOf(spec: CommandSpec, args: CommandArguments, database: Database): Entry[] | null {
+  /** Writes the new values of the keys that a command has written. Returns false if the release has no such values. */
+  private writeValues(spec: CommandSpec, args: CommandArguments, database: Database): boolean {
     const { keys } = this;
-    const entries: Entry[] = [];
     findKeys(spec, args, keys);
     for (let i = 0; i < keys.count; i++) {
       if (spec.keyLayout.specs[keys.specs[i]].flags[0] === 'RO') continue;
       const target = spec.name === 'COPY' && i === 1 ? this.targetOfCopy(args, database) : database;
       const words = this.valueOf(target, argumentAt(args, keys.positions[i]));
-      if (words === null) return null;
-      entries.push({ database: target, words });
+      if (words === null) return false;
+      this.write(target, words);
     }
-    return entries;
+    return true;
   }
 
   private valueOf(database: Database, key: Bytes): readonly Word[] | null {
@@ -212,10 +221,10 @@ function isBeforeRedis7({ since }: Release): boolean {
 // ── older commands with the same effect ────────────────────────────────────────────────────────────────────────────
 
 /** Returns commands of Redis 5 that have the same effect as `args`, which has just been carried out. */
-type Rewriter = (args: CommandArguments, keyspace: Downgrader, database: Database) => readonly (readonly Word[])[];
+type Rewriter = (args: CommandArguments, keyspace: Downgrader, database: Database) => readonly Line[];
 
-const firstThree: Rewriter = (args) => [wordsOf(args).slice(0, 3)];
-const withoutArguments: Rewriter = (args) => [wordsOf(args).slice(0, 1)];
+const firstThree: Rewriter = (args) => [[...wordsOf(args, 0, 3)]];
+const withoutArguments: Rewriter = (args) => [[argumentAt(args, 0)]];
 
 const XADD_OPTIONS = { LIMIT: 1, NOMKSTREAM: 0 };
 
@@ -229,7 +238,7 @@ const REWRITERS: Readonly<Record<string, Rewriter>> = {
   FLUSHDB: withoutArguments,
 
   LMOVE(args, keyspace, database) {
-    const [, source, destination] = wordsOf(args) as Bytes[];
+    const [, source, destination] = wordsOf(args);
     const [fromHead, toHead] = [3, 4].map((i) => optionAt(args, i) === 'LEFT');
     if (!fromHead && toHead) return [['RPOPLPUSH', source, destination]];
     const { element, isOnly } = keyspace.endOfList(database, destination, toHead);
@@ -252,7 +261,7 @@ const REWRITERS: Readonly<Record<string, Rewriter>> = {
 
   SET(args, keyspace, database) {
     const [, key, value] = wordsOf(args);
-    const expiryMs = keyspace.expiryOf(database, key as Bytes);
+    const expiryMs = keyspace.expiryOf(database, key);
     const set = ['SET', key, value];
     return expiryMs === NO_EXPIRY ? [set] : [set, ['PEXPIREAT', key, expiryMs]];
   },
@@ -264,7 +273,12 @@ const REWRITERS: Readonly<Record<string, Rewriter>> = {
     const isTrimmed = ['MAXLEN', 'MINID'].includes(optionAt(args, idAt));
     if (isTrimmed) idAt = endOfOptions(args, endOfOptions(args, idAt + 1, { '=': 0, '~': 0 }) + 1, XADD_OPTIONS);
     const trim = isTrimmed ? ['MAXLEN', '=', keyspace.lengthOfStream(database, key)] : [];
-    return [['XADD', key, ...trim, ...wordsOf(args).slice(idAt)]];
+    return [
+      function* () {
+        yield* ['XADD', key, ...trim];
+        yield* wordsOf(args, idAt);
+      },
+    ];
   },
 
   XTRIM(args, keyspace, database) {
@@ -273,13 +287,13 @@ const REWRITERS: Readonly<Record<string, Rewriter>> = {
   },
 
   XCLAIM(args, keyspace, database) {
-    const [, key, group, , , id] = wordsOf(args) as Bytes[];
-    const claim = wordsOf(args);
+    const [, key, group, , , id] = wordsOf(args);
+    const claim = () => wordsOf(args);
     return keyspace.hasStreamEntry(database, key, id) ? [claim] : [claim, ['XACK', key, group, id]];
   },
 
-  'XGROUP CREATE': (args) => [withoutEntriesRead(args)],
-  'XGROUP SETID': (args) => [withoutEntriesRead(args)],
+  'XGROUP CREATE': (args) => [() => withoutEntriesRead(args)],
+  'XGROUP SETID': (args) => [() => withoutEntriesRead(args)],
 
   /** XCLAIM creates the consumer, together with a pending entry. */
   'XGROUP CREATECONSUMER'(args) {
@@ -290,25 +304,27 @@ const REWRITERS: Readonly<Record<string, Rewriter>> = {
     ];
   },
 
-  ZADD(args, keyspace, database) {
-    const key = argumentAt(args, 1);
-    const words: Word[] = ['ZADD', key];
-    const pairsAt = endOfOptions(args, 2, { CH: 0, GT: 0, INCR: 0, LT: 0, NX: 0, XX: 0 });
-    for (let i = pairsAt + 1; i < args.argc; i += 2) {
-      const member = argumentAt(args, i);
-      const score = keyspace.scoreOf(database, key, member);
-      if (score !== null) words.push(score, member);
-    }
-    return [words];
-  },
+  ZADD: (args, keyspace, database) => [() => withFinalScores(args, keyspace, database)],
 };
 
-function withoutEntriesRead(args: CommandArguments): Word[] {
-  const words = wordsOf(args);
-  for (let i = 5; i < args.argc; i++) if (optionAt(args, i) === 'ENTRIESREAD') words.splice(i, 2);
-  return words;
+function* withFinalScores(args: CommandArguments, keyspace: Downgrader, database: Database): Generator<Word> {
+  const key = argumentAt(args, 1);
+  yield* ['ZADD', key];
+  const pairsAt = endOfOptions(args, 2, { CH: 0, GT: 0, INCR: 0, LT: 0, NX: 0, XX: 0 });
+  for (let i = pairsAt + 1; i < args.argc; i += 2) {
+    const member = argumentAt(args, i);
+    const score = keyspace.scoreOf(database, key, member);
+    if (score !== null) yield* [score, member];
+  }
 }
 
-function wordsOf(args: CommandArguments): Word[] {
-  return Array.from({ length: args.argc }, (_, i) => argumentAt(args, i));
+function* withoutEntriesRead(args: CommandArguments): Generator<Word> {
+  for (let i = 0; i < args.argc; i++) {
+    if (i >= 5 && optionAt(args, i) === 'ENTRIESREAD') i++;
+    else yield argumentAt(args, i);
+  }
+}
+
+function* wordsOf(args: CommandArguments, first = 0, end = args.argc): Generator<Bytes> {
+  for (let i = first; i < end; i++) yield argumentAt(args, i);
 }

@@ -4,6 +4,7 @@
  * The memory to be freed is already unlinked: nothing refers to it any more. A job frees a part of it and returns
  * whether everything is freed. Most jobs finish at once. The others continue in later turns that have time left.
  */
+import Denque from 'denque';
 
 /**
  * Frees memory until `isTimeUp()` returns true, which is checked about every 100 blocks. Returns whether
@@ -19,7 +20,7 @@ const ALWAYS = (): boolean => true;
 export class Reclaimer {
   /** Values that are being freed, and that were freed, in more than one step. */
   readonly values = { pending: 0, freed: 0 };
-  private readonly jobs: ReclaimJob[] = [];
+  private readonly jobs = new Denque<ReclaimJob>();
   private stepsLeft = 0;
   private readonly areStepsUp = (): boolean => --this.stepsLeft <= 0;
 
@@ -47,7 +48,7 @@ export class Reclaimer {
   /** Continues until everything is freed or `isTimeUp()` returns true. */
   run(isTimeUp: () => boolean): void {
     while (this.jobs.length > 0) {
-      if (!this.jobs[0](isTimeUp)) return;
+      if (!this.jobs.peekFront()!(isTimeUp)) return;
       this.jobs.shift();
       if (isTimeUp()) return;
     }
@@ -55,7 +56,7 @@ export class Reclaimer {
 
   /** Drops all jobs, because the arena was reset. */
   clear(): void {
-    this.jobs.length = 0;
+    this.jobs.clear();
     this.countFreed(this.values.pending);
   }
 

@@ -39,6 +39,8 @@ import { sortHashes } from './sort-hashes';
 export const TABLE_WORDS = 3;
 /** The first position after all hashes. */
 export const HASH_LIMIT = 2 ** 32;
+/** A scan collects so many addresses at a time, whatever its count, because they are on the V8 heap. */
+export const SCAN_STEP_MAX = 1000;
 
 const DIRECTORY_ENTRY_BYTES = 8;
 /**
@@ -225,7 +227,7 @@ export class Tables {
     const addresses: Address[] = [];
     let position = cursor;
     for (let left = count; left > 0 && position < HASH_LIMIT; left -= addresses.length) {
-      position = this.collect(words, at, position, left, addresses);
+      position = this.collect(words, at, position, Math.min(left, SCAN_STEP_MAX), addresses);
       for (const address of addresses) visit(address);
     }
     return position >= HASH_LIMIT ? 0 : position;

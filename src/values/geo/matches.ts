@@ -39,10 +39,17 @@ export class Matches {
 
   /** The indexes of the first `wanted` matches in an order. */
   inOrder(order: number, wanted: number): Uint32Array {
-    const { count } = this;
-    const chosen =
-      order === UNSORTED || wanted >= count ? this.found(Math.min(wanted, count)) : this.select(order, wanted);
-    return order === UNSORTED ? chosen : chosen.sort((a, b) => this.compare(order, a, b));
+    const count = Math.min(wanted, this.count);
+    if (order === UNSORTED) return this.found(count);
+    // This is a heapsort, because `sort` with a function would copy the array to the V8 heap twice.
+    const heap = this.select(order, count);
+    for (let end = count - 1; end > 0; end--) {
+      const last = heap[0];
+      heap[0] = heap[end];
+      heap[end] = last;
+      this.sink(heap, order, 0, end);
+    }
+    return heap;
   }
 
   private found(count: number): Uint32Array {
@@ -68,10 +75,10 @@ export class Matches {
     return heap;
   }
 
-  private sink(heap: Uint32Array, order: number, at: number): void {
+  private sink(heap: Uint32Array, order: number, at: number, end = heap.length): void {
     const match = heap[at];
-    for (let child = at * 2 + 1; child < heap.length; child = at * 2 + 1) {
-      if (child + 1 < heap.length && this.compare(order, heap[child + 1], heap[child]) > 0) child++;
+    for (let child = at * 2 + 1; child < end; child = at * 2 + 1) {
+      if (child + 1 < end && this.compare(order, heap[child + 1], heap[child]) > 0) child++;
       if (this.compare(order, heap[child], match) <= 0) break;
       heap[at] = heap[child];
       at = child;

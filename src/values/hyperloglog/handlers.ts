@@ -87,7 +87,7 @@ export const hyperloglogHandlers: Handlers<typeof hyperloglog, Handler> = {
     else if (call.is(1, 'decode')) replyRuns(call);
     else if (call.is(1, 'encoding')) call.reply.simple(sketch.isSparse ? 'sparse' : 'dense');
     else if (call.is(1, 'todense')) replyWhetherMadeDense(call, record);
-    else call.reply.error(`ERR Unknown PFDEBUG subcommand '${call.text(1)}'`);
+    else call.reply.error(`ERR Unknown PFDEBUG subcommand '${call.shortText(1)}'`);
   },
 
   PFSELFTEST(call) {

@@ -202,7 +202,8 @@ export class Sketch {
   /** The runs of a sparse string in Redis' notation: "z:" for ZERO, "Z:" for XZERO, "v:" value,registers. */
   describeRuns(): string {
     const runs: string[] = [];
-    for (let at = HEADER_BYTES; at < this.length; at += widthOf(this.byte(at))) {
+    // Only a damaged string has more runs than registers.
+    for (let at = HEADER_BYTES; at < this.length && runs.length < REGISTER_COUNT; at += widthOf(this.byte(at))) {
       const code = this.byte(at);
       const run = this.runAt(at);
       if ((code & VALUE_BIT) !== 0) runs.push(`v:${valueOf(code)},${run}`);

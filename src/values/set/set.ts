@@ -14,6 +14,7 @@
  */
 import { Bytes, copyBytes, isInt64, widen, type Output, type Random } from '../../base';
 import { writeBulk } from '../../resp';
+import { NumberList, type Numbers } from '../../storage';
 import type { Address } from '../../storage/memory/arena';
 import { Collection } from '../../storage/collection';
 import { Intset, INTSET_HEADER_BYTES } from '../../storage/structures/intset';
@@ -201,7 +202,13 @@ export class MemberSet extends Collection {
    * walk. `sets` begins with this one. Null if a page is too large for a batch, which takes billions of members.
    */
   positionsWhere(sets: Operands<MemberSet>, shared: boolean): number[] | null {
-    const positions: number[] = [];
+    const positions = this.findWhere(sets, shared);
+    return positions === null ? null : [...positions];
+  }
+
+  /** @internal The same, but many positions are outside the V8 heap. */
+  findWhere(sets: Operands<MemberSet>, shared: boolean): Numbers | null {
+    const positions = new NumberList();
     const { tables } = this;
     this.start();
     for (let from = 0, to = 0; from < HASH_LIMIT; from = to) {
@@ -222,16 +229,13 @@ export class MemberSet extends Collection {
         sets.at(i)!.findBatch(this, count, from, to);
         count = keepFound(count, shared);
       }
-      // One allocation for the batch; `push` would copy the array several times.
-      const first = positions.length;
-      positions.length = first + count;
-      for (let i = 0; i < count; i++) positions[first + i] = POSITIONS[i];
+      for (let i = 0; i < count; i++) positions.push(POSITIONS[i]);
     }
-    return positions;
+    return positions.all;
   }
 
   /** Appends the members at these positions of the last walk to `out`, as bulk strings. */
-  writeMembersAt(out: Output, positions: readonly number[]): void {
+  writeMembersAt(out: Output, positions: Numbers): void {
     if (this.root === 0 && this.isIntset) {
       for (let i = 0; i < positions.length; i++) writeIntsetBulk(out, this.intset, positions[i]);
       return;

@@ -27,6 +27,8 @@ const ENTRIESADDED = fixedWord('ENTRIESADDED');
 const MAXDELETEDID = fixedWord('MAXDELETEDID');
 /** Arguments of an XADD that creates the stream but keeps no entry. */
 const DISCARDED_ENTRY = ['MAXLEN', '0', '0-1', 'x', 'y'].map(fixedWord);
+/** A note is a string on the V8 heap, here and where it is read. Longer names get none. */
+const NOTED_NAMES_BYTES_MAX = 1024 * 1024;
 
 export class StreamCommands {
   private readonly node: StreamNode;
@@ -66,9 +68,12 @@ export class StreamCommands {
   notes(out: Output, key: Bytes, stream: Stream): void {
     const { groups } = stream;
     const hex = (bytes: Bytes): string => Buffer.from(bytes.copy()).toString('hex');
-    for (const group of stream.allGroups()) {
-      for (const consumer of groups.consumersOf(group)) {
+    for (const group of stream.groupAddresses()) {
+      for (const consumer of groups.consumerAddresses(group)) {
         if (groups.active(consumer) === groups.seen(consumer)) continue;
+        const namesBytes =
+          key.length + groups.name(group, this.text).length + groups.consumerName(consumer, this.text).length;
+        if (namesBytes > NOTED_NAMES_BYTES_MAX) continue;
         const names = [hex(key), hex(groups.name(group, this.text)), hex(groups.consumerName(consumer, this.text))];
         writeCommand(out, noteOf(CONSUMER_ACTIVE, `${names.join(' ')} ${groups.active(consumer)}`));
       }
@@ -106,7 +111,7 @@ export class StreamCommands {
 
   private dropDeleted(out: Output, key: Bytes, stream: Stream): void {
     const { groups } = stream;
-    for (const group of stream.allGroups())
+    for (const group of stream.groupAddresses())
       for (const walk = groups.pendingFrom(group, new StreamId()); walk.next();)
         if (!stream.has(walk.id))
           writeCommand(out, ['XACK', key.copy(), groups.name(group, this.text).copy(), String(walk.id)]);

@@ -64,7 +64,7 @@ export class StreamEncoder {
   }
 
   private writeGroups(stream: Stream, writer: RdbWriter): void {
-    const groups = stream.allGroups();
+    const groups = stream.groupAddresses();
     writer.length(groups.length);
     for (const group of groups) this.writeGroup(stream.groups, group, writer);
   }
@@ -80,7 +80,7 @@ export class StreamEncoder {
       writer.int64(this.wide.setClamped(pending.delivered(walk.entry)));
       this.writeNumber(pending.deliveries(walk.entry), writer);
     }
-    const consumers = groups.consumersOf(group);
+    const consumers = groups.consumerAddresses(group);
     writer.length(consumers.length);
     for (const consumer of consumers) {
       writer.string(groups.consumerName(consumer, this.view));

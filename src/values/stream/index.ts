@@ -94,7 +94,7 @@ export const streamType = valueType({
   },
   memoryBytes(stream) {
     let bytes = stream.allocatedBytes + Math.max(TREE_BYTES_MIN, stream.nodeCount * TREE_ENTRY_BYTES);
-    for (const group of stream.allGroups()) bytes += stream.groups.pendingOfGroup(group) * PENDING_ENTRY_BYTES;
+    for (const group of stream.groupAddresses()) bytes += stream.groups.pendingOfGroup(group) * PENDING_ENTRY_BYTES;
     return bytes;
   },
   digest(stream, into) {
@@ -142,10 +142,10 @@ function* elements(stream: Stream, textOf: (bytes: Bytes) => string): Iterable<s
     for (let left = walk.fieldCount; left > 0; left--) entry += textOf(walk.name(view)) + textOf(walk.value(view));
     yield entry;
   }
-  for (const group of stream.allGroups()) {
+  for (const group of stream.groupAddresses()) {
     const name = textOf(groups.name(group, view));
     yield `group ${name}${String(groups.lastId(group, new StreamId()))}`;
-    for (const consumer of groups.consumersOf(group)) {
+    for (const consumer of groups.consumerAddresses(group)) {
       const owner = textOf(groups.consumerName(consumer, view));
       for (const walk = groups.pendingOfConsumerFrom(consumer, new StreamId()); walk.next();)
         yield `pending ${name}${owner}${String(walk.id)}`;

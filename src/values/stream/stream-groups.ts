@@ -15,6 +15,7 @@
  * save the old state.
  */
 import { Bytes } from '../../base';
+import { NumberList, type Numbers } from '../../storage';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
 import { Members } from '../../storage/structures/members';
 import { OrderedTree } from '../../storage/structures/ordered-tree';
@@ -96,7 +97,7 @@ export class StreamGroups {
   }
 
   /** All groups, in order of their names. */
-  all(words: Uint32Array, at: number): Address[] {
+  all(words: Uint32Array, at: number): Numbers {
     return members(this.groupTree, words, at, this.cursor);
   }
 
@@ -116,7 +117,7 @@ export class StreamGroups {
     for (const group of this.all(fromWords, fromAt)) {
       const lastId = this.lastId(group, this.id);
       const copy = this.create(words, at, this.name(group, new Bytes()), lastId, this.entriesRead(group));
-      for (const consumer of this.consumersOf(group)) this.duplicateConsumer(consumer, copy);
+      for (const consumer of this.consumerAddresses(group)) this.duplicateConsumer(consumer, copy);
     }
   }
 
@@ -188,6 +189,11 @@ export class StreamGroups {
 
   /** All consumers of a group, in order of their names. */
   consumersOf(group: Address): Address[] {
+    return [...this.consumerAddresses(group)];
+  }
+
+  /** @internal The same, but many addresses are outside the V8 heap. */
+  consumerAddresses(group: Address): Numbers {
     return members(this.consumerTree, this.wordsOf(group), wordOf(group) + CONSUMERS, this.consumerCursor);
   }
 
@@ -364,10 +370,10 @@ function doubleOf(block: Address): number {
   return block & SEGMENT_MASK;
 }
 
-function members(tree: OrderedTree, words: Uint32Array, at: number, cursor: TreeCursor): Address[] {
-  const found: Address[] = [];
+function members(tree: OrderedTree, words: Uint32Array, at: number, cursor: TreeCursor): Numbers {
+  const found = new NumberList();
   for (tree.seekFirst(words, at, cursor); cursor.isAtElement; cursor.next()) found.push(cursor.member);
-  return found;
+  return found.all;
 }
 
 function ignore(): void {}

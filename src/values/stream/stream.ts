@@ -18,6 +18,7 @@
  * ignores them.
  */
 import { Bytes } from '../../base';
+import type { Numbers } from '../../storage';
 import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../storage/memory/arena';
 import { Collection } from '../../storage/collection';
 import type { Keyspace } from '../../storage/keyspace';
@@ -349,6 +350,11 @@ export class Stream extends Collection {
 
   /** All groups, in order of their names. */
   allGroups(): Address[] {
+    return [...this.groupAddresses()];
+  }
+
+  /** @internal The same, but many addresses are outside the V8 heap. */
+  groupAddresses(): Numbers {
     return this.root === 0 ? [] : this.groups.all(this.words, this.at + GROUPS);
   }
 

@@ -78,7 +78,7 @@ function parseConditions(call: Call): number {
     else if (call.is(i, 'gt')) conditions |= IF_LATER;
     else if (call.is(i, 'lt')) conditions |= IF_SOONER;
     else {
-      call.reply.error(`ERR Unsupported option ${call.text(i)}`);
+      call.reply.error(`ERR Unsupported option ${call.shortText(i)}`);
       return WRONG;
     }
   }

@@ -9,7 +9,7 @@ import { Bytes } from '../../../base';
 import { NamePattern, parseCursor, ScanOptions, type Call, type Handler } from '../../../call';
 import type { generic, Handlers } from '../../../commands';
 import { NO_HOME, SLOT_COUNT } from '../../../slots';
-import { forEachKey, scan, type Address } from '../../../storage';
+import { forEachKey, NumberList, scan, type Address } from '../../../storage';
 import { TYPE_NAMES } from '../../../values';
 
 /** Type filter if SCAN has no TYPE. */
@@ -60,7 +60,7 @@ function hiddenTables({ database, keyspace }: Call): Uint8Array | null {
 class KeyFilter {
   type = ANY_TYPE;
   private readonly key = new Bytes();
-  private readonly found: Address[] = [];
+  private readonly found = new NumberList();
 
   constructor(
     private readonly call: Call,
@@ -81,6 +81,6 @@ class KeyFilter {
   reply(): void {
     const { reply, keyspace } = this.call;
     reply.array(this.found.length);
-    for (const record of this.found) reply.bulk(keyspace.records.key(record, this.key));
+    for (const record of this.found.all) reply.bulk(keyspace.records.key(record, this.key));
   }
 }

@@ -10,14 +10,42 @@
  */
 import { Bytes, copyBytes, widen } from '../../../base';
 import type { Call } from '../../../call';
-import { TYPE_HASH, TYPE_STRING } from '../../../storage';
+import { NumberList, TYPE_HASH, TYPE_STRING } from '../../../storage';
 
 const NUL = 0;
 const STAR = 42; // *
 const MINUS = 45; // -
 const GREATER = 62; // >
 
-const KEY_BYTES_MIN = 256;
+/** All patterns build their short keys here. A key is needed only for its lookup. */
+const SHORT_KEY = widen(new Uint8Array(256));
+const PATTERNS_KEPT = 256;
+const ELEMENT = Bytes.of('#');
+
+/** The patterns of GET. Only the first ones are kept as objects; the others are parsed for each use. */
+export class GetPatterns {
+  private readonly positions = new NumberList();
+  private readonly kept: SortPattern[] = [];
+
+  constructor(private readonly call: Call) {}
+
+  /** A command without GET returns the element itself. */
+  get length(): number {
+    return Math.max(1, this.positions.length);
+  }
+
+  addArgument(position: number): void {
+    this.positions.push(position);
+  }
+
+  at(i: number): SortPattern {
+    return i < PATTERNS_KEPT ? (this.kept[i] ??= this.parse(i)) : this.parse(i);
+  }
+
+  private parse(i: number): SortPattern {
+    return new SortPattern(this.positions.length === 0 ? ELEMENT : this.call.arg(this.positions.at(i)));
+  }
+}
 
 export class SortPattern {
   /** Whether the pattern names keys. */
@@ -27,7 +55,7 @@ export class SortPattern {
   private readonly suffix: Bytes;
   /** The field of the hash under the key; null if the key holds a string. */
   private readonly field: Bytes | null;
-  private readonly key = new Bytes(widen(new Uint8Array(KEY_BYTES_MIN)));
+  private readonly key = new Bytes(SHORT_KEY);
 
   /** @param pattern borrowed as long as this object is used */
   constructor({ buffer, start, end }: Bytes) {

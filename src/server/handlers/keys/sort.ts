@@ -16,7 +16,7 @@ import type { generic, Handlers } from '../../../commands';
 import { fixedWord, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
 import { List, SortedSet, type MemberSet } from '../../../values';
 import { SortOrder } from './sort-order';
-import { SortPattern } from './sort-pattern';
+import { GetPatterns, SortPattern } from './sort-pattern';
 import { prefixWeight, Texts, WEIGHT_IF_MISSING } from './sort-texts';
 
 const NOT_A_SCORE = "ERR One or more scores can't be converted into double";
@@ -39,13 +39,15 @@ interface Options {
   /** Number of elements to return; all if negative. */
   limit: number;
   /** The values to return for each element. */
-  readonly gets: SortPattern[];
+  readonly gets: GetPatterns;
   /** Position of the key to store to; 0 if the result is replied. */
   destination: number;
 }
 
 /** The most bytes that an element adds to a listpack besides its text, by Redis' estimate for filling nodes. */
 const ELEMENT_OVERHEAD_BYTES = 8;
+/** The least size of one result, in a reply or in a list. */
+const RESULT_BYTES_MIN = 2;
 /** Doubles nearer to 0 have lost digits; `strtod` reports them as out of range. */
 const NORMAL_MIN = 2 ** -1022;
 
@@ -53,7 +55,6 @@ const NORMAL_MIN = 2 ** -1022;
 const PUSHED_ELEMENTS_MAX = 1024;
 const RPUSH = fixedWord('RPUSH');
 
-const ELEMENT = Bytes.of('#');
 const NOTHING = new Bytes();
 const element = new Bytes();
 const value = new Bytes();
@@ -92,9 +93,12 @@ function readOptions(call: Call, mayStore: boolean): Options | null {
     isDescending: false,
     offset: 0,
     limit: -1,
-    gets: [],
+    gets: new GetPatterns(call),
     destination: 0,
   };
+  // The check of the user's rules reads all arguments, so it must not be repeated for each pattern.
+  let isPermitted = false;
+  const permits = (option: string): boolean => (isPermitted ||= mayUsePatterns(call, option));
   for (let i = 2; i < call.argc; i++) {
     const left = call.argc - 1 - i;
     if (call.is(i, 'asc')) {
@@ -112,18 +116,17 @@ function readOptions(call: Call, mayStore: boolean): Options | null {
       options.destination = ++i;
     } else if (call.is(i, 'by') && left >= 1) {
       options.by = new SortPattern(call.arg(++i));
-      if (options.by.hasStar && !mayUsePatterns(call, 'BY')) return null;
+      if (options.by.hasStar && !permits('BY')) return null;
       // One BY pattern without a star is enough to disable sorting.
       options.isSorted &&= options.by.hasStar;
     } else if (call.is(i, 'get') && left >= 1) {
-      if (!call.is(i + 1, '#') && !mayUsePatterns(call, 'GET')) return null;
-      options.gets.push(new SortPattern(call.arg(++i)));
+      if (!call.is(i + 1, '#') && !permits('GET')) return null;
+      options.gets.addArgument(++i);
     } else {
       call.syntaxError();
       return null;
     }
   }
-  if (options.gets.length === 0) options.gets.push(new SortPattern(ELEMENT));
   return options;
 }
 
@@ -217,12 +220,16 @@ function elementOf({ texts, order, from }: Chosen, i: number): Bytes {
 }
 
 function reply(call: Call, { gets }: Options, chosen: Chosen): void {
-  call.reply.array(chosen.count * gets.length);
+  const replyStart = call.reply.out.length;
+  let left = chosen.count * gets.length;
+  call.reply.array(left);
   for (let i = 0; i < chosen.count; i++) {
     elementOf(chosen, i);
-    for (const pattern of gets) {
-      if (pattern.find(call, element, value)) call.reply.bulk(value);
+    for (let n = 0; n < gets.length; n++) {
+      if (gets.at(n).find(call, element, value)) call.reply.bulk(value);
       else call.reply.null();
+      left--;
+      call.checkResultSize(call.reply.out.length - replyStart, left * RESULT_BYTES_MIN);
     }
   }
 }
@@ -236,12 +243,16 @@ function store(call: Call, { gets, destination }: Options, chosen: Chosen, isOrd
   const draft = call.listDraft;
   try {
     const list = draft.begin();
+    const { arena } = call.keyspace;
+    const usedBefore = arena.usedBytes;
     for (let i = 0; i < chosen.count; i++) {
       elementOf(chosen, i);
-      for (const pattern of gets) {
-        const text = pattern.find(call, element, value) ? value : NOTHING;
+      for (let n = 0; n < gets.length; n++) {
+        const text = gets.at(n).find(call, element, value) ? value : NOTHING;
         list.expect(text.length + ELEMENT_OVERHEAD_BYTES, 1);
         list.pushTail(text);
+        // The new list counts twice, because it is also a part of the stored data that the check allows for.
+        call.checkResultSize(2 * (arena.usedBytes - usedBefore), (stored - list.length) * RESULT_BYTES_MIN);
       }
     }
     if (stored > 0) {

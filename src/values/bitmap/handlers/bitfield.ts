@@ -7,7 +7,7 @@
  */
 import { Bytes, parseInt64, parseIntegerAt, readBits, writeBits } from '../../../base';
 import { BIT_OFFSET_OUT_OF_RANGE, BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../call';
-import type { Handlers } from '../../../commands';
+import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
 import type { bitmap } from '../commands';
 
@@ -40,7 +40,7 @@ const HASH = 35;
 /** 2^n by n. V8 computes `2 ** n` with a call of pow, which takes longer than a whole operation. */
 const POWERS_OF_TWO = Float64Array.from({ length: SIGNED_BITS_MAX + 1 }, (_, n) => 2 ** n);
 
-/** Number of operations that are reused; a command with more allocates the others. */
+/** A command with more operations parses each one again when it is executed. */
 const OPERATIONS_KEPT = 64;
 
 const NOTHING = new Bytes();
@@ -51,7 +51,6 @@ export const bitfieldHandlers = {
       if (operations.bytesWritten === 0) replyFields(call);
       else writeFields(call);
     }
-    operations.shrink();
   },
 
   BITFIELD_RO(call) {
@@ -59,7 +58,6 @@ export const bitfieldHandlers = {
       if (operations.bytesWritten === 0) replyFields(call);
       else call.reply.error(BITFIELD_RO_ONLY_GETS);
     }
-    operations.shrink();
   },
 } satisfies Partial<Handlers<typeof bitmap, Handler>>;
 
@@ -111,47 +109,59 @@ class Operation {
 
 /** The operations in the arguments of a BITFIELD. One object serves all commands. */
 class Operations {
-  readonly list: Operation[] = [];
   /** Number of operations; OVERFLOW does not count as one. */
   count = 0;
   /** The length that the value needs for all writes; 0 if nothing is written. */
   bytesWritten = 0;
 
+  private readonly list = Array.from({ length: OPERATIONS_KEPT }, () => new Operation());
+  /** The next argument to parse, and the OVERFLOW that applies to it. */
+  private at = 0;
+  private overflow = WRAP;
+
   /** Parses all operations; false after the error reply. */
   parse(call: Call): boolean {
-    const { list } = this;
-    const { argc } = call;
-    let overflow = WRAP;
     let bitsWritten = 0;
     this.count = 0;
-    for (let at = 2; at < argc;) {
-      const word = call.arg(at);
-      const kind = kindOf(word);
-      if (kind === NONE && at + 1 < argc && word.is('overflow')) {
-        overflow = overflowOf(call.arg(at + 1));
-        if (overflow === NONE) return fail(call, BAD_OVERFLOW_TYPE);
-        at += 2;
-        continue;
-      }
-      const next = at + (kind === GET ? 3 : 4);
-      if (kind === NONE || next > argc) {
-        call.syntaxError();
-        return false;
-      }
-      if (this.count === list.length) list.push(new Operation());
-      const operation = list[this.count++];
-      operation.kind = kind;
-      operation.overflow = overflow;
-      if (!operation.parse(call, at + 1)) return false;
-      if (kind !== GET) bitsWritten = Math.max(bitsWritten, operation.offset + operation.bits);
-      at = next;
+    for (this.rewind(); this.at < call.argc; this.count++) {
+      if (!this.parseOverflows(call)) return false;
+      if (this.at === call.argc) break;
+      const operation = this.list[this.count % OPERATIONS_KEPT];
+      if (!this.parseOperation(call, operation)) return false;
+      if (operation.kind !== GET) bitsWritten = Math.max(bitsWritten, operation.offset + operation.bits);
     }
     this.bytesWritten = Math.ceil(bitsWritten / 8);
+    this.rewind();
     return true;
   }
 
-  shrink(): void {
-    if (this.list.length > OPERATIONS_KEPT) this.list.length = OPERATIONS_KEPT;
+  /** Returns operation i. Each must be taken once, in order. */
+  take(call: Call, i: number): Operation {
+    if (this.count <= OPERATIONS_KEPT) return this.list[i];
+    this.parseOverflows(call);
+    this.parseOperation(call, this.list[0]);
+    return this.list[0];
+  }
+
+  private rewind(): void {
+    this.at = 2;
+    this.overflow = WRAP;
+  }
+
+  private parseOverflows(call: Call): boolean {
+    for (; this.at + 1 < call.argc && call.is(this.at, 'overflow'); this.at += 2) {
+      this.overflow = overflowOf(call.arg(this.at + 1));
+      if (this.overflow === NONE) return fail(call, BAD_OVERFLOW_TYPE);
+    }
+    return true;
+  }
+
+  private parseOperation(call: Call, operation: Operation): boolean {
+    const { at } = this;
+    operation.kind = kindOf(call.arg(at));
+    operation.overflow = this.overflow;
+    this.at += operation.kind === GET ? 3 : 4;
+    return operation.kind === NONE || this.at > call.argc ? fail(call, SYNTAX_ERROR) : operation.parse(call, at + 1);
   }
 }
 
@@ -179,20 +189,20 @@ function replyFields(call: Call): void {
   if (record === WRONG) return;
   const value = record === 0 ? NOTHING : call.stringOf(record);
   call.reply.array(operations.count);
-  for (let i = 0; i < operations.count; i++) replyField(call, operations.list[i], value);
+  for (let i = 0; i < operations.count; i++) replyField(call, operations.take(call, i), value);
 }
 
 function writeFields(call: Call): void {
   const record = call.findString(1);
   if (record === WRONG) return;
-  const { list, count, bytesWritten } = operations;
+  const { count, bytesWritten } = operations;
   const isLonger = record === 0 || call.stringOf(record).length < bytesWritten;
   if (isLonger && bytesWritten > BRIEF_BYTES_MAX) call.timeAlone();
   const value = call.strings.stretch(call.database, call.arg(1), record, bytesWritten);
   call.reply.array(count);
   let changes = 0;
   for (let i = 0; i < count; i++) {
-    const operation = list[i];
+    const operation = operations.take(call, i);
     if (operation.kind === GET) replyField(call, operation, value);
     else if (writeField(call, operation, value, isLonger ? 0 : record)) changes++;
   }

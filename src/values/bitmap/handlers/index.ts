@@ -143,7 +143,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
       return;
     }
     if (isAgainstRest(operation) && call.argc < 5) {
-      call.reply.error(bitopTakesTwo(call.text(1).toUpperCase()));
+      call.reply.error(bitopTakesTwo(call.shortText(1).toUpperCase()));
       return;
     }
     let length = 0;

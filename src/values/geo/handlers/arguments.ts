@@ -227,8 +227,8 @@ function readOptions(
   }
   if (query.storeAt !== 0 && query.hasDetails)
     return refuse(call, notStorable(isSearch ? 'GEOSEARCHSTORE' : 'STORE option in GEORADIUS'));
-  if (isSearch && !hasMember && !hasPlace) return refuse(call, oneCenterNeeded(call.text(0)));
-  if (isSearch && !hasCircle && !hasBox) return refuse(call, oneShapeNeeded(call.text(0)));
+  if (isSearch && !hasMember && !hasPlace) return refuse(call, oneCenterNeeded(call.shortText(0)));
+  if (isSearch && !hasCircle && !hasBox) return refuse(call, oneShapeNeeded(call.shortText(0)));
   if (query.isAny && query.count === 0) return refuse(call, ANY_NEEDS_COUNT);
   return true;
 }

@@ -10,7 +10,7 @@
 import { parseInteger, SECOND_MS, type Bytes } from '../../../base';
 import { invalidExpireTime, type Call, type Handler } from '../../../call';
 import { replyName, type Handlers } from '../../../commands';
-import { fixedWord, KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
+import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, NumberList, type Numbers } from '../../../storage';
 import type { hash } from '../commands';
 import type { Hash } from '../hash';
 import { NO_FIELD } from '../hash-fields';
@@ -79,7 +79,9 @@ export const hashExpireHandlers = {
     if (fieldsAt + 1 >= call.argc) return call.wrongArity();
     const first = firstField(call, fieldsAt);
     if (first === 0) return;
-    const changed: number[] = [];
+    // The command cannot be refused once it has changed a field.
+    if (call.argc - first > FIELDS_UNCHECKED) call.checkResultSize(bytesOfValues(call, hash, first));
+    const changed = new NumberList();
     call.reply.array(call.argc - first);
     for (let i = first; i < call.argc; i++) {
       const field = call.arg(i);
@@ -93,8 +95,8 @@ export const hashExpireHandlers = {
       else expireField(call, hash, i, whenMs);
       changed.push(i);
     }
-    if (whenMs === NO_EXPIRY) propagatePersistence(call, changed);
-    else propagateExpiries(call, changed, whenMs);
+    if (whenMs === NO_EXPIRY) propagatePersistence(call, changed.all);
+    else propagateExpiries(call, changed.all, whenMs);
     call.removed(changed.length, whenMs === NO_EXPIRY ? 'hpersist' : eventOfExpiry(call, whenMs), hash);
   },
 
@@ -107,18 +109,27 @@ export const hashExpireHandlers = {
     for (let i = first; i < call.argc && condition !== ''; i += 2) {
       if (hash.has(call.arg(i)) === (condition === 'fnx')) return call.reply.integer(0);
     }
-    const fields: number[] = [];
+    const fields = new NumberList();
     for (let i = first; i < call.argc; i += 2) {
       hash.set(call.arg(i), call.arg(i + 1), whenMs !== NO_EXPIRY);
       if (whenMs > NO_EXPIRY) expireField(call, hash, i, whenMs);
       fields.push(i);
     }
-    propagateFields(call, hash, fields);
+    propagateFields(call, hash, fields.all);
     if (whenMs > NO_EXPIRY) call.notify('hset');
     call.removed(fields.length, whenMs > NO_EXPIRY ? eventOfExpiry(call, whenMs) : 'hset', hash);
     call.reply.integer(1);
   },
 } satisfies Partial<Handlers<typeof hash, Handler>>;
+
+/** The values of so few fields are not looked up twice, because they cannot repeat much. */
+const FIELDS_UNCHECKED = 8;
+
+function bytesOfValues(call: Call, hash: Hash, first: number): number {
+  let bytes = 0;
+  for (let i = first; i < call.argc; i++) if (hash.get(call.arg(i), call.value)) bytes += call.value.length;
+  return bytes;
+}
 
 /** The options of HSETEX, and the position of the first field; null after the error reply. */
 function parseSetOptions(call: Call): { first: number; condition: string; whenMs: number } | null {
@@ -139,7 +150,7 @@ function parseSetOptions(call: Call): { first: number; condition: string; whenMs
       continue;
     }
     const takesTime = ['ex', 'px', 'exat', 'pxat'].some((word) => call.is(i, word));
-    if (!takesTime && !call.is(i, 'keepttl')) return fail(call, `ERR unknown argument: ${call.text(i)}`);
+    if (!takesTime && !call.is(i, 'keepttl')) return fail(call, `ERR unknown argument: ${call.shortText(i)}`);
     if (hasExpiry) return fail(call, TWO_FIELD_EXPIRIES);
     if (takesTime && i === call.argc - 1) return fail(call, EXPIRE_TIME_MISSING);
     hasExpiry = true;
@@ -166,7 +177,7 @@ function expire(call: Call, unitMs: number, fromMs: number): void {
   const first = firstField(call, condition === '' ? 3 : 4, NUMFIELDS_OF_HEXPIRE_NOT_POSITIVE);
   if (first === 0) return;
   const isPast = call.expiresAtOnce(whenMs);
-  const changed: number[] = [];
+  const changed = new NumberList();
   call.reply.array(call.argc - first);
   for (let i = first; i < call.argc; i++) {
     const expiry = hash.expiryOf(call.arg(i));
@@ -180,7 +191,7 @@ function expire(call: Call, unitMs: number, fromMs: number): void {
       call.reply.integer(isPast ? DELETED : DONE);
     }
   }
-  propagateExpiries(call, changed, whenMs);
+  propagateExpiries(call, changed.all, whenMs);
   call.removed(changed.length, eventOfExpiry(call, whenMs), hash);
 }
 
@@ -263,13 +274,13 @@ export function expiryOption(call: Call, i: number): number {
 // ── propagation ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Propagates that the fields in these arguments got this expiry, or were deleted because it has passed. */
-export function propagateExpiries(call: Call, fields: readonly number[], whenMs: number): void {
+export function propagateExpiries(call: Call, fields: Numbers, whenMs: number): void {
   if (!call.isPropagating || fields.length === 0) return call.propagateNothing();
   if (call.expiresAtOnce(whenMs)) return propagateFieldDeletions(call, fields);
   propagateFieldExpiry(call, fields, whenMs);
 }
 
-function propagateFieldExpiry(call: Call, fields: readonly number[], whenMs: number): void {
+function propagateFieldExpiry(call: Call, fields: Numbers, whenMs: number): void {
   const entry = call
     .propagate(5 + fields.length)
     .fixed(HPEXPIREAT)
@@ -280,7 +291,7 @@ function propagateFieldExpiry(call: Call, fields: readonly number[], whenMs: num
 }
 
 /** Propagates that the fields in these arguments were deleted. */
-export function propagateFieldDeletions(call: Call, fields: readonly number[]): void {
+export function propagateFieldDeletions(call: Call, fields: Numbers): void {
   if (!call.isPropagating || fields.length === 0) return call.propagateNothing();
   const entry = call
     .propagate(2 + fields.length)
@@ -293,9 +304,11 @@ export function propagateFieldDeletions(call: Call, fields: readonly number[]): 
  * Propagates the new values of the fields in these arguments, each followed by its value, and the expiries that they
  * have now. Fields that are gone, because their expiry had passed, are propagated as deleted.
  */
-export function propagateFields(call: Call, hash: Hash, fields: readonly number[]): void {
+export function propagateFields(call: Call, hash: Hash, fields: Numbers): void {
   if (!call.isPropagating) return call.propagateNothing();
-  const left = fields.filter((i) => hash.has(call.arg(i)));
+  const existing = new NumberList();
+  for (const i of fields) if (hash.has(call.arg(i))) existing.push(i);
+  const left = existing.all;
   if (left.length === 0) return propagateFieldDeletions(call, fields);
   const entry = call
     .propagate(2 + 2 * left.length)
@@ -319,7 +332,7 @@ export function propagateFieldValue(call: Call, hash: Hash, i: number, value: By
 }
 
 /** Propagates that the expiries of the fields in these arguments were removed. */
-export function propagatePersistence(call: Call, fields: readonly number[]): void {
+export function propagatePersistence(call: Call, fields: Numbers): void {
   if (!call.isPropagating || fields.length === 0) return call.propagateNothing();
   const entry = call
     .propagate(4 + fields.length)

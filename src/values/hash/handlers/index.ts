@@ -17,15 +17,15 @@ import {
   NOT_A_COUNT,
   NOT_A_FLOAT,
   OUT_OF_RANGE,
+  replyRandomElements,
   replyScan,
-  sample,
   WOULD_OVERFLOW,
   type Call,
   type Handler,
 } from '../../../call';
 import { replyName, wrongArity, type Handlers } from '../../../commands';
+import { NumberList } from '../../../storage';
 import type { hash } from '../commands';
-import type { Hash } from '../hash';
 import { firstField, hashExpireHandlers, propagateFieldDeletions, propagateFieldValue } from './expire';
 
 const VALUE_IS_NOT_FINITE = 'ERR value is NaN or Infinity';
@@ -74,7 +74,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (hash === null) return;
     const first = firstField(call, 2);
     if (first === 0) return;
-    const deleted: number[] = [];
+    const deleted = new NumberList();
     call.reply.array(call.argc - first);
     for (let i = first; i < call.argc; i++) {
       if (!hash.get(call.arg(i), call.value)) {
@@ -85,7 +85,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
       hash.delete(call.arg(i));
       deleted.push(i);
     }
-    propagateFieldDeletions(call, deleted);
+    propagateFieldDeletions(call, deleted.all);
     call.removed(deleted.length, 'hdel', hash);
   },
 
@@ -146,8 +146,10 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
   HMGET(call) {
     const hash = call.readable(call.hash, 1);
     if (hash === null) return;
+    const replyStart = call.reply.out.length;
     call.reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) {
+      call.checkResultSize(call.reply.out.length - replyStart);
       if (hash.get(call.arg(i), call.value)) call.reply.bulk(call.value);
       else call.reply.null();
     }
@@ -175,7 +177,8 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
       if (exact < -COUNT_WITH_VALUES_MAX || exact > COUNT_WITH_VALUES_MAX) return call.reply.error(OUT_OF_RANGE);
     }
     const hash = call.readable(call.hash, 1);
-    if (hash !== null) replyRandom(call, hash, Number(exact), withValues);
+    if (hash === null) return;
+    replyRandomElements(call, hash, Number(exact), withValues ? () => call.reply.bulk(hash.value(call.value)) : null);
   },
 
   HSCAN: (call) => replyScan(call, call.hash, (hash) => call.reply.bulk(hash.value(call.value))),
@@ -222,22 +225,4 @@ function setFields(call: Call): number {
   for (let i = 2; i < call.argc; i += 2) if (hash.set(call.arg(i), call.arg(i + 1))) added++;
   call.changed((call.argc - 2) / 2, 'hset');
   return added;
-}
-
-/** Replies random fields: different ones if `count` is positive, else −count fields that can occur several times. */
-function replyRandom(call: Call, hash: Hash, count: number, withValues: boolean): void {
-  const { reply } = call;
-  const { random } = call.keyspace;
-  const positions = count > 0 ? sample(hash, count, random) : null;
-  const chosen = hash.exists ? (positions?.length ?? -count) : 0;
-  // In RESP3 each field and its value are a pair; in RESP2 all are in one flat array.
-  const inPairs = withValues && reply.protocol === 3;
-  reply.array(withValues && !inPairs ? chosen * 2 : chosen);
-  for (let i = 0; i < chosen; i++) {
-    if (positions === null) hash.pick(random);
-    else hash.position = positions[i];
-    if (inPairs) reply.array(2);
-    reply.bulk(hash.name(call.value));
-    if (withValues) reply.bulk(hash.value(call.value));
-  }
 }

@@ -4,6 +4,7 @@
 import { INT64_MIN } from '../../../base';
 import { NOT_A_COUNT, type Call, type Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
+import { NumberList } from '../../../storage';
 import type { list } from '../commands';
 
 const COUNT_NEGATIVE = "ERR COUNT can't be negative";
@@ -81,13 +82,13 @@ export const listSearchHandlers = {
 } satisfies Partial<Handlers<typeof list, Handler>>;
 
 /** Positions that the current LPOS has found. */
-const found: number[] = [];
+const found = new NumberList();
 
 function replyFound(call: Call, isMany: boolean): void {
   if (isMany) call.reply.array(found.length);
   else if (found.length === 0) call.reply.null();
-  for (const index of found) call.reply.integer(index);
-  found.length = 0;
+  for (const index of found.all) call.reply.integer(index);
+  found.truncate(0);
 }
 
 /** The options of LPOS. */

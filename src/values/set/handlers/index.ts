@@ -6,6 +6,7 @@ import {
   NOT_A_COUNT,
   NOT_POSITIVE,
   propagateDeletion,
+  replyRandomElements,
   replyScan,
   sample,
   type Call,
@@ -183,7 +184,6 @@ function popAllBut(call: Call, set: MemberSet, left: number): void {
  */
 function replyRandom(call: Call): void {
   const { reply } = call;
-  const { random } = call.keyspace;
   const exact = call.int64(2);
   if (exact === null) return;
   if (exact === INT64_MIN) return reply.error(NOT_A_COUNT);
@@ -194,14 +194,7 @@ function replyRandom(call: Call): void {
   if (count >= set.length) {
     reply.array(set.length);
     set.writeMembers(reply.out);
-  } else if (count >= 0) {
-    reply.array(count);
-    for (set.position of sample(set, count, random)) reply.bulk(set.name(call.value));
   } else {
-    reply.array(-count);
-    for (let i = 0; i < -count; i++) {
-      set.pick(random);
-      reply.bulk(set.name(call.value));
-    }
+    replyRandomElements(call, set, count, null);
   }
 }

@@ -12,7 +12,7 @@
 import { Bytes, isInt64 } from '../../../base';
 import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
-import { ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../../storage';
+import { ENCODING_INTSET, ENCODING_LISTPACK, NumberList, TYPE_SET, type Numbers } from '../../../storage';
 import type { set } from '../commands';
 import { bySize, CURSORS_MAX, ManyOperands, type Operands } from '../operands';
 import { MemberSet } from '../set';
@@ -169,13 +169,13 @@ function replyWhere(call: Call, sets: Operands<MemberSet>, shared: boolean): voi
 }
 
 /** Positions of the members of the first set that are in all others (`shared`) or in none of them. */
-function positionsWhere(sets: Operands<MemberSet>, shared: boolean): number[] {
+function positionsWhere(sets: Operands<MemberSet>, shared: boolean): Numbers {
   const walked = sets.at(0)!;
-  const batched = walked.positionsWhere(sets, shared);
+  const batched = walked.findWhere(sets, shared);
   if (batched !== null) return batched;
-  const positions: number[] = [];
+  const positions = new NumberList();
   for (walked.start(); nextWhere(sets, shared);) positions.push(walked.position);
-  return positions;
+  return positions.all;
 }
 
 function replyAll(call: Call, set: MemberSet): void {
@@ -192,7 +192,7 @@ function replyUnion(call: Call, sets: Operands<MemberSet>): void {
   ordered.forEach((set, i) => set.writeMembersAt(call.reply.out, positions[i]));
 }
 
-function areIntegers(set: MemberSet, positions: readonly number[]): boolean {
+function areIntegers(set: MemberSet, positions: Numbers): boolean {
   for (set.position of positions) {
     const { buffer, start, end } = set.name(member);
     if (!isInt64(buffer, start, end)) return false;
@@ -201,7 +201,7 @@ function areIntegers(set: MemberSet, positions: readonly number[]): boolean {
 }
 
 /** Adds the members at these positions of another set. None of them may be in `result` yet. */
-function addAll(result: MemberSet, set: MemberSet, positions: readonly number[]): void {
+function addAll(result: MemberSet, set: MemberSet, positions: Numbers): void {
   for (set.position of positions) result.addNew(set.name(member));
 }
 

@@ -4,7 +4,15 @@
  * operations.ts.
  */
 import { INT64_MAX, INT64_MIN, parseDouble } from '../../../base';
-import { NOT_A_COUNT, NOT_A_FLOAT, OUT_OF_RANGE, replyScan, sample, type Call, type Handler } from '../../../call';
+import {
+  NOT_A_COUNT,
+  NOT_A_FLOAT,
+  OUT_OF_RANGE,
+  replyRandomElements,
+  replyScan,
+  type Call,
+  type Handler,
+} from '../../../call';
 import type { Handlers } from '../../../commands';
 import type { sortedSet } from '../commands';
 import {
@@ -75,7 +83,8 @@ export const sortedSetHandlers: Handlers<typeof sortedSet, Handler> = {
       if (exact < -COUNT_WITH_SCORES_MAX || exact > COUNT_WITH_SCORES_MAX) return call.reply.error(OUT_OF_RANGE);
     }
     const set = call.readable(call.sortedSet, 1);
-    if (set !== null) replyRandom(call, set, Number(exact), withScores);
+    if (set !== null)
+      replyRandomElements(call, set, Number(exact), withScores ? () => call.reply.double(set.score) : null);
   },
 
   ZRANK: (call) => replyRank(call, false),
@@ -171,22 +180,4 @@ function replyRank(call: Call, isReversed: boolean): void {
   if (withScore) reply.array(2);
   reply.integer(isReversed ? set.length - 1 - rank : rank);
   if (withScore) reply.double(set.scoreOf(call.arg(2)));
-}
-
-/** Replies random members: different ones if `count` is positive, else −count members that can occur several times. */
-function replyRandom(call: Call, set: SortedSet, count: number, withScores: boolean): void {
-  const { reply } = call;
-  const { random } = call.keyspace;
-  const positions = count > 0 ? sample(set, count, random) : null;
-  const chosen = set.exists ? (positions?.length ?? -count) : 0;
-  // In RESP3 each member and its score are a pair; in RESP2 all are in one flat array.
-  const inPairs = withScores && reply.protocol === 3;
-  reply.array(withScores && !inPairs ? chosen * 2 : chosen);
-  for (let i = 0; i < chosen; i++) {
-    if (positions === null) set.pick(random);
-    else set.position = positions[i];
-    if (inPairs) reply.array(2);
-    reply.bulk(set.name(call.value));
-    if (withScores) reply.double(set.score);
-  }
 }

@@ -14,6 +14,7 @@ import { StreamId } from '../stream-id';
 import { parseId, parseStart } from './arguments';
 import { ConsumerArguments } from './effects';
 import { noKeyOrGroup } from './groups';
+import { IdList } from './id-list';
 import { appendAside, beginAside, endAside, replyEntryOf, replyId } from './replies';
 
 const XCLAIM_MIN_IDLE = 'ERR Invalid min-idle-time argument for XCLAIM';
@@ -68,7 +69,7 @@ class ClaimOptions {
       else if (hasValue && call.is(i, 'lastid')) {
         if (!parseId(call, ++i, this.lastId)) return false;
       } else {
-        call.reply.error(`ERR Unrecognized XCLAIM option '${call.text(i)}'`);
+        call.reply.error(`ERR Unrecognized XCLAIM option '${call.shortText(i)}'`);
         return false;
       }
       if (Number.isNaN(deliveredMs) || Number.isNaN(this.deliveries)) return false;
@@ -114,7 +115,7 @@ export const streamClaimHandlers = {
 /** The group in argument 2, which must exist; 0 after the error reply. */
 function claimedGroup(call: Call, stream: Stream): Address {
   const group = stream.findGroup(call.arg(2));
-  if (group === 0) call.reply.error(noKeyOrGroup(call.text(1), call.text(2)));
+  if (group === 0) call.reply.error(noKeyOrGroup(call.shortText(1), call.shortText(2)));
   return group;
 }
 
@@ -146,6 +147,8 @@ function claimNamed(call: Call, stream: Stream, group: Address): void {
   let claimed = 0;
   let gone = 0;
   for (let i = 5; i < options.idsEnd; i++) {
+    // Each claim so far has been propagated, so the command may end here.
+    call.checkResultSize(reply.out.length);
     id.parse(call.arg(i));
     let entry = groups.findPending(group, id);
     if (!stream.has(id)) {
@@ -198,7 +201,7 @@ function claimIdle(
   const { pending } = groups;
   call.propagateNothing();
   const consumer = openConsumer(call, stream, group);
-  const gone: StreamId[] = [];
+  const gone = new IdList();
   const out = beginAside(reply);
   let claimed = 0;
   let attempts = count * ATTEMPTS_PER_COUNT;
@@ -210,7 +213,7 @@ function claimIdle(
     if (!stream.has(id)) {
       claimer.propagateClaim(call, stream, group, entry, id);
       groups.removePending(group, entry, id);
-      gone.push(new StreamId().set(id));
+      gone.push(id);
       walk = groups.pendingFrom(group, id);
     } else if (!isTooRecent(keyspace.nowMs - pending.delivered(entry), minIdleMs)) {
       groups.givePending(entry, id, consumer);
@@ -231,7 +234,7 @@ function claimIdle(
   reply.array(claimed);
   appendAside(reply, aside);
   reply.array(gone.length);
-  for (const goneId of gone) replyId(reply, goneId);
+  for (let i = 0; i < gone.length; i++) replyId(reply, gone.read(i, id));
 }
 
 /**

@@ -12,7 +12,7 @@
 import { Bytes } from '../../../base';
 import { EXACTLY, MAXLEN, type Call, type Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
-import { fixedWord, type Address } from '../../../storage';
+import { fixedWord, NumberList, type Address, type Numbers } from '../../../storage';
 import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
@@ -24,6 +24,7 @@ import {
   UNREFERENCED,
   type StreamOptions,
 } from './arguments';
+import { IdList } from './id-list';
 import { LARGEST_ID, SMALLEST_ID } from './replies';
 
 const NUMIDS_NOT_POSITIVE = 'ERR Number of IDs must be a positive integer';
@@ -35,6 +36,9 @@ const XDEL = fixedWord('XDEL');
 const XSETID = fixedWord('XSETID');
 const XTRIM = fixedWord('XTRIM');
 const MAXDELETEDID = fixedWord('MAXDELETEDID');
+
+/** The most IDs in one XDEL that stands for trimming. */
+const NAMED_IDS_MAX = 1024;
 
 /** Replies for each id. */
 const NO_SUCH_ENTRY = -1;
@@ -52,9 +56,9 @@ export const streamDeletionHandlers = {
     if (stream === null || !options.parse(call, 2)) return;
     if (!stream.exists) return replyNoEntries(call);
     if (!options.areIdsValid(call)) return;
-    const groups = stream.allGroups();
+    const groups = stream.groupAddresses();
     const { idsAt, count, references } = options;
-    deletedAt.length = 0;
+    const deletedAt = new NumberList();
     let removed = 0;
     call.reply.array(count);
     for (let i = idsAt; i < idsAt + count; i++) {
@@ -68,7 +72,7 @@ export const streamDeletionHandlers = {
       if (isDeleted) deletedAt.push(i);
       call.reply.integer(isDeleted ? DELETED : NO_SUCH_ENTRY);
     }
-    propagateDeleted(call);
+    propagateDeleted(call, deletedAt.all);
     call.changed(deletedAt.length + removed);
     if (deletedAt.length > 0) call.notify('xdel');
   },
@@ -79,9 +83,9 @@ export const streamDeletionHandlers = {
     const group = stream.findGroup(call.arg(2));
     if (group === 0) return replyNoEntries(call);
     if (!options.areIdsValid(call)) return;
-    const groups = stream.allGroups();
+    const groups = stream.groupAddresses();
     const { idsAt, count, references } = options;
-    deletedAt.length = 0;
+    const deletedAt = new NumberList();
     let removed = 0;
     call.reply.array(count);
     for (let i = idsAt; i < idsAt + count; i++) {
@@ -96,14 +100,11 @@ export const streamDeletionHandlers = {
       if (!isKept && stream.delete(id)) deletedAt.push(i);
       call.reply.integer(isKept ? STILL_REFERENCED : DELETED);
     }
-    propagateDeleted(call);
+    propagateDeleted(call, deletedAt.all);
     call.changed(deletedAt.length + removed);
     if (deletedAt.length > 0) call.notify('xdel');
   },
 } satisfies Partial<Handlers<typeof stream, Handler>>;
-
-/** The positions of the arguments with the ids of deleted entries. */
-const deletedAt: number[] = [];
 
 /** The arguments after the key, and after the group of XACKDEL. One object serves all commands. */
 class DeletionOptions {
@@ -153,7 +154,8 @@ function replyNoEntries(call: Call): void {
   for (let i = 0; i < options.count; i++) call.reply.integer(NO_SUCH_ENTRY);
 }
 
-function propagateDeleted(call: Call): void {
+/** Propagates the deletion of the entries whose ids are in these arguments. */
+function propagateDeleted(call: Call, deletedAt: Numbers): void {
   if (!call.isPropagating || deletedAt.length === 0) return;
   const entry = call
     .propagate(2 + deletedAt.length)
@@ -165,7 +167,7 @@ function propagateDeleted(call: Call): void {
 // ── references of groups ─────────────────────────────────────────────────────────────────────────────────────────
 
 /** Whether a group has not read the entry yet, or has not acknowledged it. */
-function isReferenced({ groups }: Stream, all: readonly Address[], entry: StreamId): boolean {
+function isReferenced({ groups }: Stream, all: Numbers, entry: StreamId): boolean {
   for (const group of all) {
     if (groups.lastId(group, other).compare(entry) < 0 || groups.findPending(group, entry) !== 0) return true;
   }
@@ -173,7 +175,7 @@ function isReferenced({ groups }: Stream, all: readonly Address[], entry: Stream
 }
 
 /** Removes and propagates the references of all groups to an entry. Returns their number. */
-function removeReferences(call: Call, stream: Stream, all: readonly Address[], entry: StreamId): number {
+function removeReferences(call: Call, stream: Stream, all: Numbers, entry: StreamId): number {
   let removed = 0;
   for (const group of all) if (removeReference(call, stream, group, entry)) removed++;
   return removed;
@@ -198,16 +200,18 @@ function removeReference(call: Call, { groups }: Stream, group: Address, entry: 
  */
 export function trimReferenced(call: Call, stream: Stream, trimming: StreamOptions): number {
   if (!stream.exists) return 0;
-  const groups = stream.allGroups();
+  const groups = stream.groupAddresses();
   const ids = idsToTrim(stream, groups, trimming);
   if (ids.length === 0) return 0;
   const deletedBefore = stream.maxDeletedId(new StreamId());
-  for (const entry of ids) {
+  const entry = new StreamId();
+  for (let i = 0; i < ids.length; i++) {
+    ids.read(i, entry);
     if (trimming.references === DELETE_REFERENCES) removeReferences(call, stream, groups, entry);
     stream.delete(entry);
   }
   // Trimmed entries do not count as deleted individually. XSETID cannot set 0-0, so 0-1 stands for "none".
-  const hasGaps = stream.length > 0 && stream.firstId(other).compare(ids[ids.length - 1]) < 0;
+  const hasGaps = stream.length > 0 && stream.firstId(other).compare(entry) < 0;
   if (hasGaps && deletedBefore.isZero) deletedBefore.increment();
   stream.setMaxDeletedId(deletedBefore);
   if (!call.isPropagating) return ids.length;
@@ -215,19 +219,22 @@ export function trimReferenced(call: Call, stream: Stream, trimming: StreamOptio
     call.propagate(5).fixed(XTRIM).word(call.arg(1)).fixed(MAXLEN).fixed(EXACTLY).integer(stream.length);
     return ids.length;
   }
-  const entry = call
-    .propagate(2 + ids.length)
-    .fixed(XDEL)
-    .word(call.arg(1));
-  for (const deleted of ids) entry.word(deleted.text(text));
+  for (let i = 0; i < ids.length; i++) {
+    if (i % NAMED_IDS_MAX === 0)
+      call
+        .propagate(2 + Math.min(NAMED_IDS_MAX, ids.length - i))
+        .fixed(XDEL)
+        .word(call.arg(1));
+    call.node.journal.word(ids.read(i, entry).text(text));
+  }
   const lastId = stream.lastId(other).text(text);
   call.propagate(5).fixed(XSETID).word(call.arg(1)).word(lastId).fixed(MAXDELETEDID).word(deletedBefore.text(text));
   return ids.length;
 }
 
 /** The ids of the entries that trimming deletes. */
-function idsToTrim(stream: Stream, groups: readonly Address[], trimming: StreamOptions): StreamId[] {
-  const ids: StreamId[] = [];
+function idsToTrim(stream: Stream, groups: Numbers, trimming: StreamOptions): IdList {
+  const ids = new IdList();
   const { length, firstId, limit, references } = trimming;
   const countMax = length >= 0 ? stream.length - length : Infinity;
   const walk = stream.range(SMALLEST_ID, LARGEST_ID, false);
@@ -235,7 +242,7 @@ function idsToTrim(stream: Stream, groups: readonly Address[], trimming: StreamO
     if (length < 0 && walk.id.compare(firstId) >= 0) break;
     if (limit > 0 && ids.length >= limit) break;
     if (references === UNREFERENCED && isReferenced(stream, groups, walk.id)) continue;
-    ids.push(new StreamId().set(walk.id));
+    ids.push(walk.id);
   }
   return ids;
 }

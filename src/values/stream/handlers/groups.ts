@@ -6,7 +6,7 @@
 import { Bytes } from '../../../base';
 import type { Call, Handler } from '../../../call';
 import { containerHelp, unknownSubcommandOrArity, type Handlers } from '../../../commands';
-import type { Address } from '../../../storage';
+import { NumberList, type Address } from '../../../storage';
 import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { UNKNOWN } from '../stream-groups';
@@ -139,7 +139,7 @@ function existing(call: Call): Stream | null {
 /** The group in argument 3, which must exist; 0 after the error reply. */
 function existingGroup(call: Call, stream: Stream): Address {
   const group = stream.findGroup(call.arg(3));
-  if (group === 0) call.reply.error(noSuchGroup(call.text(3), call.text(2)));
+  if (group === 0) call.reply.error(noSuchGroup(call.shortText(3), call.shortText(2)));
   return group;
 }
 
@@ -217,7 +217,7 @@ function refuse(call: Call): false {
 /** The group in argument 2, which must exist; 0 after the error reply. */
 function pendingGroup(call: Call, stream: Stream): Address {
   const group = stream.findGroup(call.arg(2));
-  if (group === 0) call.reply.error(noKeyOrGroup(call.text(1), call.text(2)));
+  if (group === 0) call.reply.error(noKeyOrGroup(call.shortText(1), call.shortText(2)));
   return group;
 }
 
@@ -242,9 +242,11 @@ function replySummary(call: Call, stream: Stream, group: Address): void {
   walk.next();
   replyId(reply, walk.id);
   replyId(reply, groups.lastPendingId(group, last));
-  const consumers = groups.consumersOf(group).filter((consumer) => groups.pendingOfConsumer(consumer) > 0);
+  const consumers = new NumberList();
+  for (const consumer of groups.consumerAddresses(group))
+    if (groups.pendingOfConsumer(consumer) > 0) consumers.push(consumer);
   reply.array(consumers.length);
-  for (const consumer of consumers) {
+  for (const consumer of consumers.all) {
     reply.array(2);
     reply.bulk(groups.consumerName(consumer, name));
     reply.bulkInteger(groups.pendingOfConsumer(consumer));

@@ -28,8 +28,8 @@ export const streamInfoHandlers = {
     const { reply, keyspace } = call;
     const { groups } = stream;
     const group = stream.findGroup(call.arg(3));
-    if (group === 0) return reply.error(noSuchGroup(call.text(3), call.text(2)));
-    const consumers = groups.consumersOf(group);
+    if (group === 0) return reply.error(noSuchGroup(call.shortText(3), call.shortText(2)));
+    const consumers = groups.consumerAddresses(group);
     reply.array(consumers.length);
     for (const consumer of consumers) {
       const active = groups.active(consumer);
@@ -46,7 +46,7 @@ export const streamInfoHandlers = {
     const stream = existing(call);
     if (stream === null) return;
     const { groups } = stream;
-    const found = stream.allGroups();
+    const found = stream.groupAddresses();
     call.reply.array(found.length);
     for (const group of found) {
       call.reply.map(6);
@@ -98,7 +98,7 @@ function replyFull(call: Call, stream: Stream, count: number): void {
   replyFigures(call, stream);
   reply.text('entries');
   replyRange(reply, stream, SMALLEST_ID, LARGEST_ID, count, false);
-  const groups = stream.allGroups();
+  const groups = stream.groupAddresses();
   reply.text('groups');
   reply.array(groups.length);
   for (const group of groups) replyGroup(call, stream, group, count);
@@ -144,7 +144,7 @@ function replyGroup(call: Call, stream: Stream, group: Address, count: number): 
     reply.integer(pending.delivered(walk.entry));
     reply.integer(pending.deliveries(walk.entry));
   }
-  const consumers = groups.consumersOf(group);
+  const consumers = groups.consumerAddresses(group);
   reply.text('consumers');
   reply.array(consumers.length);
   for (const consumer of consumers) replyConsumer(call, stream, consumer, count);

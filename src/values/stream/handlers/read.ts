@@ -8,6 +8,7 @@
  * All keys, groups and ids are checked before anything is changed, so an error in the last of them changes nothing.
  * "$" means the last id at the time of the call, even if the command is run again after it was blocked.
  */
+import type { Bytes } from '../../../base';
 import type { Call, Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
 import { TYPE_STREAM, type Address } from '../../../storage';
@@ -52,7 +53,7 @@ class ReadOptions {
       const more = call.argc - 1 - i;
       if (more > 0 && call.is(i, 'block')) {
         if (call.isInScript) {
-          call.reply.error(`ERR ${call.text(0)} command is not allowed with BLOCK option from scripts`);
+          call.reply.error(`ERR ${call.shortText(0)} command is not allowed with BLOCK option from scripts`);
           return false;
         }
         this.timeoutMs = call.timeoutMs(++i);
@@ -108,7 +109,7 @@ function checkKeys(call: Call): boolean {
     const stream = call.readable(call.stream, i);
     if (stream === null) return false;
     if (groupAt !== 0 && stream.findGroup(call.arg(groupAt)) === 0) {
-      return fail(call, noGroup(call.text(i), call.text(groupAt)));
+      return fail(call, noGroup(call.shortText(i), call.shortText(groupAt)));
     }
     const idAt = i + keyCount;
     if (isSign(call, idAt, '$')) {
@@ -129,6 +130,8 @@ function replyStreams(call: Call, read: (call: Call, stream: Stream, i: number) 
   const out = beginAside(reply);
   let found = 0;
   for (let i = keysAt; i < keysAt + keyCount; i++) {
+    // Each delivery so far has been propagated, so the command may end here.
+    call.checkResultSize(reply.out.length);
     const stream = call.readable(call.stream, i);
     if (stream !== null && stream.exists && read(call, stream, i)) found++;
   }
@@ -148,24 +151,18 @@ function waitOrReplyNull(call: Call): void {
     timeoutMs,
     type: TYPE_STREAM,
     wakesOnDeletion: groupAt !== 0,
-    replaced: latestIds(call),
+    replacementOf: (i) => latestId(call, i),
   });
 }
 
-/** The ids that "$" means now, by the position of the argument. */
-function latestIds(call: Call): Map<number, Uint8Array> {
+/** The id that argument i means at present if it is "$"; else null. */
+function latestId(call: Call, i: number): Bytes | null {
   const { keysAt, keyCount } = options;
-  const ids = new Map<number, Uint8Array>();
-  for (let i = keysAt; i < keysAt + keyCount; i++) {
-    if (!isSign(call, i + keyCount, '$')) continue;
-    const { stream, database } = call;
-    const key = call.arg(i);
-    stream.open(database, key, database.peek(key));
-    if (stream.exists) stream.lastId(after);
-    else after.setZero();
-    ids.set(i + keyCount, Buffer.from(after.toString()));
-  }
-  return ids;
+  if (i < keysAt + keyCount || !isSign(call, i, '$')) return null;
+  const { stream, database } = call;
+  const key = call.arg(i - keyCount);
+  stream.open(database, key, database.peek(key));
+  return (stream.exists ? stream.lastId(after) : after.setZero()).text(call.value);
 }
 
 /** Replies the entries of a stream after its id, which is argument i + keyCount. Returns whether there are any. */
