@@ -366,6 +366,7 @@ export class Dispatch {
       if (this.call.isInScript) out.clear();
       this.node.world.log('warning', `${this.call.spec.name} has failed: ${(error as Error).message}`);
       if (error instanceof LimitReached && session.out.length > written) this.takeReplyBack(session, written);
+      if (session.closing && out === session.out) return;
       // The client could not parse an error after a part of the reply.
       if (session.out.length === written) session.reply.error(text);
       else session.kill();
