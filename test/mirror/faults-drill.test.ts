@@ -28,7 +28,7 @@ test('a start that would lose data or cannot work is refused with its reason', a
     [`start --force --to ${addressOf(servers[0])}`, 'cannot be a member'],
     [`start --to 127.0.0.1:${await freePort()}`, 'ECONNREFUSED'],
     ['start', 'either from or to'],
-    ['start --to redis://:secret@127.0.0.1:1', 'host:port'],
+    [`start --to redis://:secret@127.0.0.1:${await freePort()}`, 'ECONNREFUSED'],
     ['set-mode cloud', 'source-first or target-first'],
     ['verify', 'there is no dual write'],
   ])
@@ -190,7 +190,7 @@ test.skipIf(!hasOpenssl)(
     const { cert, key } = authority.issue('node');
     const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };
     await startPeers(1, { ...files, 'tls-port': `${port}`, requirepass: 'secret' });
-    const access = { ...files, 'tls-dualwrite': 'yes', 'dualwrite-password': 'secret' };
+    const access = { ...files, 'tls-dualwrite': 'yes', 'tls-dualwrite-name': 'node', 'dualwrite-password': 'secret' };
     const { begin, ctl, isVerified, proxies } = await startStage({ mirror: access, proxy: access });
     await proxies[1].say('CONFIG', 'SET', 'dualwrite-password', 'wrong');
     expect(await ctl(`dualwrite start --from 127.0.0.1:${port}`)).toMatch(

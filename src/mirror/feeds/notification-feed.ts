@@ -66,7 +66,8 @@ export class NotificationFeed implements ChangeFeed {
     try {
       await (this.isConnected ? this.prove(markerCount) : this.connect());
     } catch (error) {
-      this.subscriber?.close();
+      // A gap in the lease says nothing against the events, and must not cost a comparison of all keys.
+      if (this.site.client.host.hasLease()) this.subscriber?.close();
       throw error;
     }
   }
