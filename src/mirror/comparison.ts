@@ -1,94 +1,254 @@
 /**
  * Comparison: scans both sides page by page, and copies the keys that differ. This is also the first full copy.
+ *
+ * Large values are compared and copied in pieces, one in each step. The next page waits until that is over.
  */
+import { NameSet } from '../base';
 import type { Verification } from '../views';
+import { inLanes } from './copier';
 import { keyNameOf, showKey, type KeyName } from './key-name';
 import type { Mirror } from './mirror';
+import { areSameTexts } from './payloads';
+import { draftMark } from './pieces/drafts';
+import type { Steps } from './pieces/kind';
+import { kindOf } from './pieces/kinds';
+import { Pair } from './pieces/pair';
+import type { Job } from './pieces/transfers';
 import type { MirroredServer } from './servers/mirrored-server';
-import { allEnded } from './servers/server-client';
-import { readValues, type DumpedValue } from './values';
+import { allEnded, type Outcome } from './servers/server-client';
+import { readValues, runFor, Value, WHOLE_BYTES_MAX } from './values';
 
 /** Times to live are read at different moments. */
 const EXPIRY_TOLERANCE_MS = 1000;
 const NAMED_KEYS_MAX = 20;
+/** If the primary has more than this multiple of the keys that the secondary had, it is not worth looking for them. */
+const MOSTLY_MISSING = 4;
+/** So many small values, whose payloads we cannot read, are compared by commands at the same time. */
+const SMALL_PAIRS_MAX = 64;
 
 export interface Difference {
   readonly name: KeyName;
   /** What is wrong at the secondary. */
   readonly kind: 'missing' | 'surplus' | 'other value' | 'other expiry';
+  /** Whether a change of the key was on its way at some time while it was compared in pieces. */
+  readonly wasChanging?: boolean;
+}
+
+interface Scan {
+  readonly server: MirroredServer;
+  readonly database: number;
+  cursor: string;
+  /** The reply for this cursor, if it was read ahead. */
+  page?: Outcome | undefined;
 }
 
 export class Comparison {
   checked = 0;
+  /** The number of keys that the scans of the secondary have found. */
+  private copies = 0;
   /** The scans that are not finished; null before the first step. */
-  private scans: { readonly server: MirroredServer; readonly database: number; cursor: string }[] | null = null;
+  private scans: Scan[] | null = null;
+  /** The values of the last page that must be compared in pieces. */
+  private readonly pairs = new Map<Value, Steps | null>();
+  /** The transfers that the last page has begun. */
+  private jobs: Job[] = [];
 
   constructor(protected readonly mirror: Mirror) {}
 
   get isComplete(): boolean {
-    return this.scans?.length === 0;
+    return this.scans?.length === 0 && this.pairs.size === 0 && this.jobs.length === 0;
   }
 
-  /** If it rejects, the next step has the same page. */
+  /** Whether keys are copied without a look at the secondary. */
+  protected get onlyCopies(): boolean {
+    return this.checked >= MOSTLY_MISSING * this.copies;
+  }
+
+  /** If it rejects, the next step does the same again. */
   async step(): Promise<void> {
-    const { copier, primary } = this.mirror;
-    const [scan] = (this.scans ??= await this.plan());
-    const { database, server } = scan;
-    const [page] = await server.client.send([['SCAN', scan.cursor, 'COUNT', copier.batchKeys]], database);
-    if (!Array.isArray(page) || !Array.isArray(page[1])) throw server.client.failure(`SCAN: ${String(page)}`);
-    const keys = page[1]
-      .filter((key) => Buffer.isBuffer(key))
-      .filter((key) => server.side.ownerOf(database, key) === server);
-    let names = [...new Set(keys.map((key) => keyNameOf(database, key)))];
-    if (server.side !== primary) {
-      const counts = await primary.run(names, (key) => [['EXISTS', key]]);
-      names = names.filter((_, i) => counts[i][0] !== 1);
-    }
-    await this.compare(names);
-    this.checked += names.length;
-    scan.cursor = String(page[0]);
-    if (scan.cursor === '0') this.scans.shift();
+    this.scans ??= await this.plan();
+    if (this.pairs.size > 0) return this.comparePieces();
+    if (this.jobs.length === 0) return this.comparePage(this.scans);
+    await this.mirror.copier.transfers.step();
+    this.jobs = this.jobs.filter(({ isOver, isPublished }) => !isOver && !isPublished);
   }
 
   /** Called before the keys are repaired. */
   protected async found(_differences: readonly Difference[]): Promise<void> {}
 
   /** The secondary comes first, because its surplus keys may take the memory that the others need. */
-  private async plan(): Promise<NonNullable<Comparison['scans']>> {
-    const { databases, primary, secondary } = this.mirror;
+  private async plan(): Promise<Scan[]> {
+    const { copier, databases, primary, secondary } = this.mirror;
     const servers = [...secondary.servers, ...primary.servers];
     await allEnded(servers.map((server) => server.refresh()));
+    copier.unknown.forgetAll();
+    copier.unchanged.clear();
     return servers.flatMap((server) => Array.from(databases, (database) => ({ server, database, cursor: '0' })));
   }
 
-  private async compare(names: readonly KeyName[]): Promise<void> {
-    const { copier, node, nowMs, secondary } = this.mirror;
-    const [originals, copies] = await allEnded([copier.read(names), readValues(secondary, names, node.world.clock)]);
-    const differences = names.flatMap((name, i) => {
-      const kind = this.differenceOf(originals[i], copies[i]);
-      return kind === null ? [] : [{ name, kind, original: originals[i] }];
+  private async comparePage(scans: Scan[]): Promise<void> {
+    const { copier, primary } = this.mirror;
+    const [scan] = scans;
+    const { database, server } = scan;
+    const pageAt = async (cursor: string): Promise<Outcome> =>
+      (await server.client.send([['SCAN', cursor, 'COUNT', copier.batchKeys]], database))[0];
+    const page = scan.page ?? (await pageAt(scan.cursor));
+    scan.page = undefined;
+    if (!Array.isArray(page) || !Array.isArray(page[1])) throw server.client.failure(`SCAN: ${String(page)}`);
+    const cursor = String(page[0]);
+    const values = await this.valuesOf(scan, page[1]);
+    let checked = 0;
+    const compared = inLanes(values, async (lane) => {
+      const chosen = server.side === primary ? lane : await this.lackedByPrimary(lane);
+      checked += chosen.length;
+      if (chosen.length > 0) await this.compare(chosen, server.side === primary && this.onlyCopies);
     });
-    if (differences.length === 0) return;
-    await this.found(
-      differences.filter(({ kind, original }) => kind !== 'missing' || !this.isExpiring(original as DumpedValue)),
-    );
-    for (const { name } of differences) copier.large.forgetCopy(name);
-    await copier.write(
-      differences.map(({ name }) => [name, nowMs]),
-      differences.map(({ original }) => original),
-    );
+    const next = cursor === '0' ? Promise.resolve(undefined) : pageAt(cursor);
+    await allEnded<unknown>([compared, next]);
+    this.checked += checked;
+    if (server.side !== primary) this.copies += values.length;
+    scan.page = await next;
+    scan.cursor = cursor;
+    if (cursor === '0') scans.shift();
   }
 
-  private differenceOf(original: DumpedValue | Error, copy: DumpedValue | Error): Difference['kind'] | null {
-    if (original instanceof Error) throw original;
-    if (copy instanceof Error) throw copy;
-    if (copy.payload === null) return original.payload === null ? null : 'missing';
-    if (original.payload === null) return this.isExpiring(copy) ? null : 'surplus';
-    if (!this.mirror.copier.payloads.areEqual(original.payload, copy.payload)) return 'other value';
-    return Math.abs(original.expiresAtMs - copy.expiresAtMs) > EXPIRY_TOLERANCE_MS ? 'other expiry' : null;
+  /** Leaves out drafts, and deletes those that nobody builds any more. */
+  private async valuesOf({ database, server }: Scan, keys: readonly Outcome[]): Promise<Value[]> {
+    const { copier, nowMs } = this.mirror;
+    const mark = draftMark(this.mirror);
+    const names = new NameSet();
+    const values: Value[] = [];
+    for (const key of keys) {
+      if (!Buffer.isBuffer(key) || !server.holds(database, key)) continue;
+      const name = keyNameOf(database, key);
+      if (name.endsWith(mark)) {
+        if (!copier.transfers.isBuilding(name)) await server.side.run([name], () => [['UNLINK', key]]);
+        continue;
+      }
+      names.add(name);
+      if (names.size > values.length) values.push(new Value(name, nowMs, key));
+    }
+    return values;
   }
 
-  private isExpiring({ expiresAtMs }: DumpedValue): boolean {
+  private async lackedByPrimary(values: readonly Value[]): Promise<Value[]> {
+    const lacked: Value[] = [];
+    await runFor(
+      this.mirror.primary,
+      values,
+      ({ key }) => [['EXISTS', key]],
+      (value, [count]) => void (count === 1 || lacked.push(value)),
+    );
+    return lacked;
+  }
+
+  private async compare(values: readonly Value[], onlyCopies: boolean): Promise<void> {
+    const { copier } = this.mirror;
+    for await (const originals of copier.read(values)) {
+      await this.repair(onlyCopies ? originals : await this.unequal(originals));
+      for (const value of originals)
+        if (value.form === 'unread' && copier.unknown.isSkipped(value.type)) copier.unknown.count(value, true);
+    }
+  }
+
+  /** Reports the differences, and returns the values that must be written. */
+  private async unequal(originals: readonly Value[]): Promise<Value[]> {
+    const { copier, node, secondary } = this.mirror;
+    const { unknown } = copier;
+    const copies = originals.map(({ key, name, sinceMs }) => new Value(name, sinceMs, key));
+    const isWanted = (type: string): boolean => originals.some((original) => original.type === type);
+    const differences: Difference[] = [];
+    const unequal: Value[] = [];
+    let at = 0;
+    for await (const portion of readValues(secondary, copies, node.world.clock, isWanted)) {
+      for (const copy of portion) {
+        const original = originals[at++];
+        const kind = this.differenceOf(original, copy);
+        if (kind === 'undecided') this.pairs.set(original, null);
+        else if (kind === 'surplus' && unknown.isSkipped(copy.type)) unknown.count(copy, true);
+        else if (kind !== null) {
+          const isExpected = kind === 'missing' && (this.isExpiring(original) || unknown.isSkipped(original.type));
+          if (!isExpected) differences.push({ name: original.name, kind });
+          unequal.push(original);
+        }
+      }
+    }
+    if (differences.length > 0) await this.found(differences);
+    return unequal;
+  }
+
+  private async repair(values: readonly Value[]): Promise<void> {
+    const { copier } = this.mirror;
+    for (const { form, name } of values) {
+      copier.large.forgetCopy(name);
+      if (form === 'unread') copier.large.based.delete(name);
+    }
+    await copier.write(values);
+    for (const { name } of values) {
+      const job = copier.transfers.jobOf(name);
+      if (job !== undefined) this.jobs.push(job);
+    }
+  }
+
+  private differenceOf(original: Value, copy: Value): Difference['kind'] | 'undecided' | null {
+    if (original.error !== null) throw original.error;
+    if (copy.error !== null) throw copy.error;
+    if (copy.form === 'missing') return original.form === 'missing' ? null : 'missing';
+    if (original.form === 'missing') return this.isExpiring(copy) ? null : 'surplus';
+    const isEqual = original.type === copy.type && this.areEqual(original, copy);
+    if (isEqual === false) return 'other value';
+    if (Math.abs(original.expiresAtMs - copy.expiresAtMs) > EXPIRY_TOLERANCE_MS) return 'other expiry';
+    return isEqual === null ? 'undecided' : null;
+  }
+
+  /** Returns null if only a comparison in pieces can tell. */
+  private areEqual({ bytes, form, type }: Value, copy: Value): boolean | null {
+    if (form === 'text' && copy.form === 'text') return areSameTexts(bytes!, copy.bytes!);
+    const hasPayloads = form === 'payload' && copy.form === 'payload';
+    const isEqual = hasPayloads ? this.mirror.copier.payloads.areEqual(bytes!, copy.bytes!) : null;
+    return kindOf(type) === null ? isEqual === true : isEqual;
+  }
+
+  private async comparePieces(): Promise<void> {
+    const { pairs } = this;
+    const first = [...pairs.keys()].slice(0, SMALL_PAIRS_MAX);
+    const advance = async (value: Value): Promise<void> => {
+      const steps = pairs.get(value) ?? this.compareInPieces(value);
+      // A comparison that fails begins again.
+      pairs.set(value, null);
+      if ((await steps.next()).done === true) pairs.delete(value);
+      else pairs.set(value, steps);
+    };
+    await allEnded(first.filter(({ sizeBytes }, i) => i === 0 || sizeBytes < WHOLE_BYTES_MAX / SMALL_PAIRS_MAX).map(advance));
+  }
+
+  private async *compareInPieces(value: Value): Steps {
+    const { copier, nowMs, primary } = this.mirror;
+    const { large, unchanged } = copier;
+    const { name, type } = value;
+    const { epoch } = large;
+    const wasUnderWay = copier.isUnderWay(name);
+    const steps = new Pair(this.mirror, value, kindOf(type)!).areEqual();
+    let isEqual: boolean | null = null;
+    unchanged.add(name);
+    while (isEqual === null && unchanged.has(name)) {
+      const step = await steps.next();
+      if (step.done === true) isEqual = step.value;
+      else yield;
+    }
+    await primary.sync();
+    const hasChanged = !unchanged.delete(name);
+    if (isEqual === true && !hasChanged) {
+      if (value.form !== 'unread' || epoch !== large.epoch) return;
+      if (wasUnderWay) large.based.add(name);
+      else large.settle(name);
+      return;
+    }
+    await this.found([{ name, kind: 'other value', wasChanging: hasChanged || wasUnderWay }]);
+    await this.compare([new Value(name, nowMs)], true);
+  }
+
+  private isExpiring({ expiresAtMs }: Value): boolean {
     return expiresAtMs - this.mirror.node.world.clock.wallMs() < EXPIRY_TOLERANCE_MS;
   }
 }
@@ -125,11 +285,15 @@ export class Verifier extends Comparison {
     return { number, isComplete, checked, changing, differing, keys };
   }
 
+  protected override get onlyCopies(): boolean {
+    return false;
+  }
+
   protected override async found(differences: readonly Difference[]): Promise<void> {
     const { copier, node, primary } = this.mirror;
     await primary.sync();
-    for (const { kind, name } of differences) {
-      if (copier.isUnderWay(name) || copier.queue.spooledBytes > 0) {
+    for (const { kind, name, wasChanging } of differences) {
+      if (wasChanging === true || copier.isUnderWay(name)) {
         this.changing++;
         continue;
       }

@@ -1,47 +1,61 @@
 /**
  * Copier: brings the queued keys up to date at the secondary, batch by batch.
  *
- * A key is *pending* while it is queued, in the current batch, or deferred. It is deferred if it is large and was just
- * copied, or if a server has refused it. So one key that fails does not stop the others.
+ * A key is *pending* while it is queued, in the current batch, being copied in pieces, or deferred. It is deferred if it is
+ * large and was just copied, or if a server has refused it. So one key that fails does not stop the others.
  */
-import { ReplyError } from '../resp';
-import { isStreamPayload } from '../values';
-import { showKey, type KeyName } from './key-name';
+import { NameMap, NameSet, sum } from '../base';
+import { lacksElement, wordsOf, type StreamedCommand } from './changes';
+import { databaseOf, showKey, type KeyName } from './key-name';
 import { KeyQueue, type QueuedKey } from './key-queue';
 import { LargeValues } from './large-values';
 import type { Mirror } from './mirror';
 import { Payloads } from './payloads';
+import { kindOf } from './pieces/kinds';
+import { Transfers } from './pieces/transfers';
 import { allEnded, type ServerClient } from './servers/server-client';
 import type { Side } from './servers/side';
-import { readValues, writeValues, type DumpedValue } from './values';
+import { UnknownTypes } from './unknown-types';
+import { readValues, Value, writeValues } from './values';
 
-const BATCH_KEYS_MAX = 512;
+const BATCH_KEYS_MAX = 2048;
 const BATCH_BYTES = 4 * 1024 * 1024;
+/** A batch is divided, so that both sides and the mirror work at the same time. */
+const LANE_KEYS = 512;
 const DEFERRED_MAX = 10_000;
 const RETRY_FAILED_MS = 1000;
 const PAUSE_WHEN_FAILING_MS = 100;
 const STREAMS_EVERY_MS = 5000;
+const ERROR_CHARS_MAX = 160;
+/** With this lease, a switch may hold clients for as long as the lag may be. */
+const USUAL_LEASE_MS = 800;
 
 export class Copier {
   readonly queue: KeyQueue;
   readonly large: LargeValues;
   readonly payloads: Payloads;
+  readonly transfers: Transfers;
+  readonly unknown: UnknownTypes;
   readonly counts = { copied: 0, failed: 0, dropped: 0 };
   /** The number of keys in a batch follows the size of the values. */
   batchKeys = 16;
+  /** The keys that are being compared in pieces. A key that changes is removed. */
+  readonly unchanged = new NameSet();
   private batch: QueuedKey[] = [];
-  private readonly deferred = new Map<
+  private readonly deferred = new NameMap<
     KeyName,
     { readonly sinceMs: number; readonly dueMs: number; readonly error: string }
   >();
   /** The keys that hold streams. They are kept only if a side is tracked; see tracking-feed.ts. */
-  private readonly streams = new Set<KeyName>();
+  private readonly streams = new NameSet();
   private streamsQueuedMs = -Infinity;
 
   constructor(private readonly mirror: Mirror) {
     const { settings, spoolDirectory, world } = mirror.node;
     this.large = new LargeValues(settings.values['mirror-queue-bytes']);
     this.payloads = new Payloads(world.random);
+    this.transfers = new Transfers(mirror, (value, restMs) => this.ended(value, restMs));
+    this.unknown = new UnknownTypes(mirror);
     this.queue = new KeyQueue({
       files: world.files,
       directory: spoolDirectory,
@@ -55,15 +69,18 @@ export class Copier {
   }
 
   get pendingCount(): number {
-    return this.queue.length + this.batch.length + this.deferred.size;
+    return this.queue.length + this.batch.length + this.deferred.size + this.transfers.pendingCount;
   }
 
-  /** Since when the oldest key is pending; Infinity if none is. */
+  /** Since when the oldest key is pending; Infinity if none is. Restless keys count as transfers.ts describes. */
   get oldestMs(): number {
-    return [...this.deferred.values()].reduce(
-      (least, { sinceMs }) => Math.min(least, sinceMs),
-      Math.min(this.queue.oldestMs, this.batch.at(0)?.[1] ?? Infinity),
-    );
+    const { jobs, restlessMs } = this.transfers;
+    const { node, nowMs } = this.mirror;
+    let oldestMs = Math.min(this.queue.oldestMs, this.batch.at(0)?.[1] ?? Infinity);
+    for (const [name, { sinceMs }] of [...this.deferred, ...jobs])
+      if (!restlessMs.has(name)) oldestMs = Math.min(oldestMs, sinceMs);
+    const copyMs = sum([...restlessMs.values()]) * Math.min(1, USUAL_LEASE_MS / node.leaseMs);
+    return restlessMs.size === 0 ? oldestMs : Math.min(oldestMs, nowMs - copyMs);
   }
 
   /** The error of a key that cannot be copied; '' if there is none. */
@@ -72,81 +89,146 @@ export class Copier {
     return '';
   }
 
+  /** Which large key keeps the mirror behind; '' if none does. */
+  get delay(): string {
+    const { jobs, restlessMs } = this.transfers;
+    const slowest = [...restlessMs].sort((a, b) => b[1] - a[1]).at(0);
+    if (slowest !== undefined && slowest[1] > 0)
+      return `the large key ${showKey(slowest[0])} keeps changing, and its copy takes ${Math.ceil(slowest[1])} ms; pause the writes to it, or raise lease-ms for a longer hold`;
+    const name = jobs.keys().next().value ?? [...this.deferred.keys()].find((each) => this.large.has(each));
+    return name === undefined ? '' : `the large key ${showKey(name)} is being copied; try again later`;
+  }
+
+  /** The numbers of skipped keys, by their type. */
+  get skipped(): Record<string, number> {
+    return this.unknown.counts;
+  }
+
   /** Whether a difference of this key is only a matter of time. */
   isUnderWay(name: KeyName): boolean {
     const deferred = this.deferred.get(name);
     if (deferred !== undefined) return deferred.error === '';
-    return this.queue.has(name) || (this.streams.has(name) && this.mirror.primary.isTracked);
+    if (this.queue.has(name) || this.queue.spooledBytes > 0 || this.transfers.jobs.has(name)) return true;
+    return this.streams.has(name) && this.mirror.primary.isTracked;
   }
 
   /** The key has changed in an unknown way. */
   changed(name: KeyName, sinceMs: number): void {
     this.large.forgetCopy(name);
-    this.queue.add(name, sinceMs);
+    this.noteChange(name, sinceMs);
+  }
+
+  /** A command of a replication stream has changed the key. */
+  commanded(name: KeyName, command: StreamedCommand, sinceMs: number): void {
+    this.large.commanded(name, command);
+    this.noteChange(name, sinceMs);
+  }
+
+  /** Both sides are equal, so the large values need no copy when the other side begins to change them. */
+  drained(): void {
+    for (const name of this.large.based) if (!this.queue.has(name) && this.queue.spooledBytes === 0) this.large.settle(name);
   }
 
   queueStreams(): void {
     this.streamsQueuedMs = this.mirror.nowMs;
-    if (this.mirror.primary.isTracked) for (const name of this.streams) this.changed(name, this.streamsQueuedMs);
+    for (const name of this.mirror.primary.isTracked ? this.streams : []) {
+      if (this.large.isReplayable(name)) this.large.forgetCopy(name);
+      this.queue.add(name, this.streamsQueuedMs);
+    }
   }
 
   /**
-   * Returns whether a full batch is waiting. If it rejects, the next call has the same keys.
+   * Returns whether a full batch or a piece is waiting. If it rejects, the next call has the same keys.
    * @param isUrgent whether deferred keys are due at once
    */
   async copyBatch(isUrgent = false): Promise<boolean> {
-    const { mirror } = this;
+    const { mirror, transfers } = this;
     if (mirror.nowMs - this.streamsQueuedMs > STREAMS_EVERY_MS) this.queueStreams();
-    if (this.batch.length === 0) this.batch = this.nextBatch(isUrgent ? Infinity : mirror.nowMs);
-    if (this.batch.length > 0) await this.copy(await this.replay(this.batch));
+    if (this.batch.length === 0 && transfers.jobs.size < DEFERRED_MAX)
+      this.batch = this.nextBatch(isUrgent ? Infinity : mirror.nowMs);
+    if (this.batch.length > 0) {
+      const values = await this.replay(this.batch.map(([name, sinceMs]) => new Value(name, sinceMs)));
+      await inLanes(values, (lane) => this.copy(lane));
+    }
     this.batch = [];
-    return this.queue.length >= this.batchKeys;
+    if (transfers.pendingCount > 0) await transfers.step(isUrgent);
+    return this.queue.length >= Math.min(LANE_KEYS, this.batchKeys) || transfers.pendingCount > 0;
   }
 
-  /** Reads values at the primary, and learns from their sizes and types. */
-  async read(names: readonly KeyName[], wantsOffset?: (i: number) => boolean): Promise<(DumpedValue | Error)[]> {
-    const { external, node, own, primary } = this.mirror;
-    const values = await readValues(primary, names, node.world.clock, wantsOffset);
-    const [{ nowMs }, keepsStreams] = [this.mirror, own.isTracked || external.isTracked];
+  /** Reads values at the primary, portion by portion, and learns from their sizes and types. */
+  async *read(values: readonly Value[]): AsyncGenerator<Value[]> {
+    const { external, node, nowMs, own, primary } = this.mirror;
+    const keepsStreams = own.isTracked || external.isTracked;
     let bytes = 1;
-    for (const [i, value] of values.entries()) {
-      if (value instanceof Error) continue;
-      bytes += value.payload?.length ?? 0;
-      this.large.measured(names[i], value.payload?.length ?? 0, nowMs);
-      if (keepsStreams)
-        this.streams[value.payload !== null && isStreamPayload(value.payload) ? 'add' : 'delete'](names[i]);
+    for await (const portion of readValues(primary, values, node.world.clock, (type) => this.unknown.mayTake(type))) {
+      for (const { error, form, name, sizeBytes, type } of portion) {
+        if (error !== null) continue;
+        bytes += name.length + (form === 'unread' ? 0 : sizeBytes);
+        if (form !== 'unread') this.large.measured(name, sizeBytes, nowMs);
+        if (keepsStreams && type === 'stream') this.streams.add(name);
+        else if (this.streams.size > 0) this.streams.delete(name);
+      }
+      yield portion;
     }
-    if (names.length > 0)
-      this.batchKeys = Math.min(BATCH_KEYS_MAX, 2 * this.batchKeys, Math.ceil((BATCH_BYTES * names.length) / bytes));
-    return values;
+    this.batchKeys = Math.min(BATCH_KEYS_MAX, 2 * this.batchKeys, Math.ceil((BATCH_BYTES * values.length) / bytes));
   }
 
-  /** Writes values that were just read, and defers the keys that fail. Returns their errors. */
-  async write(keys: readonly QueuedKey[], values: readonly (DumpedValue | Error)[]): Promise<(Error | null)[]> {
-    const { counts, deferred, mirror } = this;
-    const errors = await writeValues(
-      mirror.secondary,
-      keys.map(([name]) => name),
-      values,
-      this.payloads,
-    );
-    for (const [i, error] of errors.entries()) {
-      counts[error === null ? 'copied' : 'failed']++;
-      if (error === null) deferred.delete(keys[i][0]);
-      else if (!this.defer(keys[i], mirror.nowMs + RETRY_FAILED_MS, error.message)) this.queue.add(...keys[i]);
+  /** Writes values that were just read, begins to copy the large ones in pieces, and defers the keys that fail. */
+  async write(values: readonly Value[]): Promise<void> {
+    const { deferred, large, mirror, payloads, transfers, unknown } = this;
+    const send = (some: readonly Value[]) => writeValues(mirror.secondary, some, payloads, mirror.node.world.clock);
+    const allowed = await unknown.harmless(values.filter(({ error }) => error === null));
+    for (const { name } of allowed) unknown.forget(name);
+    await send(allowed.filter(({ form }) => form !== 'unread'));
+    const foreign = allowed.filter(({ form, type }) => form === 'unread' && kindOf(type) === null);
+    for (const value of foreign) unknown.refused(value);
+    // This deletes what the secondary has from before the key got its type.
+    await send(foreign.filter(({ error }) => error === null));
+    for (const value of values) {
+      const { error, form, name, type } = value;
+      if (form === 'unread') large.forgetCopy(name);
+      if (error === null && form === 'unread' && kindOf(type) !== null) {
+        if (deferred.get(name)?.error === '') deferred.delete(name);
+        transfers.add(value);
+      } else {
+        transfers.cancel(name);
+        if (error === null && form === 'unread') deferred.delete(name);
+        else this.ended(value);
+      }
     }
-    if (deferred.size >= DEFERRED_MAX && errors.some(Boolean)) await mirror.pause(PAUSE_WHEN_FAILING_MS);
-    return errors;
+  }
+
+  private noteChange(name: KeyName, sinceMs: number): void {
+    if (this.unchanged.size > 0) this.unchanged.delete(name);
+    this.queue.add(name, sinceMs);
+  }
+
+  private ended({ error, name, sinceMs }: Value, restMs = 0): void {
+    if (error === null) {
+      this.counts.copied++;
+      if (this.deferred.size > 0) this.deferred.delete(name);
+      return;
+    }
+    this.counts.failed++;
+    const dueMs = this.mirror.nowMs + Math.max(restMs, RETRY_FAILED_MS);
+    // The error for an unknown command repeats its arguments.
+    const text = error.message.replace(/, with args.*/s, '').slice(0, ERROR_CHARS_MAX);
+    if (!this.defer([name, sinceMs], dueMs, text)) this.queue.add(name, sinceMs);
   }
 
   private nextBatch(nowMs: number): QueuedKey[] {
-    const { batchKeys, deferred, large, queue } = this;
+    const { batchKeys, deferred, large, queue, transfers } = this;
     const batch = queue.take(batchKeys).filter((key) => {
+      const job = transfers.jobOf(key[0]);
+      if (job !== undefined) job.isQueuedAgain = true;
+      if (job !== undefined || deferred.has(key[0])) return false;
       const dueMs = large.dueMs(key[0]);
-      return !deferred.has(key[0]) && (dueMs <= nowMs || !this.defer(key, dueMs, ''));
+      return dueMs <= nowMs || !this.defer(key, dueMs, '');
     });
-    for (const [name, { dueMs, sinceMs }] of deferred)
-      if (dueMs <= nowMs && batch.push([name, sinceMs]) >= 2 * batchKeys) break;
+    for (const [name, { dueMs, sinceMs }] of deferred) {
+      if (dueMs <= nowMs && !transfers.jobs.has(name)) batch.push([name, sinceMs]);
+      if (batch.length >= 2 * batchKeys) break;
+    }
     return batch;
   }
 
@@ -158,39 +240,57 @@ export class Copier {
   }
 
   /** Returns the keys that must be copied instead. One whose replay fails is queued again. */
-  private async replay(keys: readonly QueuedKey[]): Promise<readonly QueuedKey[]> {
+  private async replay(values: readonly Value[]): Promise<Value[]> {
     const { large, mirror } = this;
-    const [chosen, others] = [true, false].map((wanted) =>
-      keys.filter(([name]) => large.isReplayable(name) === wanted),
-    );
-    const names = chosen.map(([name]) => name);
-    const replays = names.map((name) => large.take(name));
+    const chosen: Value[] = [];
+    const others: Value[] = [];
+    for (const value of values) {
+      const recording = large.isReplayable(value.name) ? large.recordingOf(value.name)! : null;
+      if (recording?.server?.side !== mirror.primary) others.push(value);
+      else if (!recording.commands.some(({ change }) => lacksElement(change))) chosen.push(value);
+      else if (!large.based.has(value.name)) others.push(value);
+      // The transfer of a list reads just the elements that it lacks.
+      else this.transfers.add(Object.assign(value, { type: 'list', sizeBytes: Infinity }));
+    }
+    const replays = chosen.map(({ name }) => {
+      const recording = large.recordingOf(name)!;
+      const offset = recording.offset!;
+      recording.offset = null;
+      return { recording, offset, changes: large.take(name, offset) };
+    });
     // The key may have expired at the secondary before its expiry was extended.
-    const outcomes = await mirror.secondary.run(names, (key, i) => [
-      ['MULTI'],
-      ['EXISTS', key],
-      ...replays[i].commands,
-      ['EXEC'],
-    ]);
+    const outcomes = await mirror.secondary.run(
+      chosen.map(({ name }) => name),
+      (key, i) => [['MULTI'], ['EXISTS', key], ...replays[i].changes.map((change) => wordsOf(change, key)), ['EXEC']],
+    );
     for (const [i, each] of outcomes.entries()) {
       const results = each.at(-1);
-      if (Array.isArray(results) && results[0] === 1 && !results.some((result) => result instanceof ReplyError)) {
-        replays[i].succeeded();
-        this.counts.copied++;
-      } else this.changed(...chosen[i]);
+      if (Array.isArray(results) && results[0] === 1 && !results.some((result) => result instanceof Error)) {
+        replays[i].recording.offset = replays[i].offset;
+        this.ended(chosen[i]);
+      } else this.changed(chosen[i].name, chosen[i].sinceMs);
     }
     return others;
   }
 
-  private async copy(keys: readonly QueuedKey[]): Promise<void> {
-    const { isTracked } = this.mirror.primary;
-    const names = keys.map(([name]) => name);
-    const recordings = names.map((name) => (!isTracked && this.large.has(name) ? this.large.record(name) : null));
-    const values = await this.read(names, (i) => recordings[i] !== null);
-    const errors = await this.write(keys, values);
-    for (const [i, recording] of recordings.entries())
-      if (recording !== null && errors[i] === null) recording.offset = (values[i] as DumpedValue).offset;
+  private async copy(values: readonly Value[]): Promise<void> {
+    const { deferred, large, mirror } = this;
+    const { primary } = mirror;
+    const recorded = primary.isTracked ? [] : values.filter(({ name }) => large.has(name));
+    for (const { name } of values) large.forgetCopy(name);
+    for (const value of recorded) value.wantsOffset = true;
+    const recordings = recorded.map(({ key, name }) => large.record(name, primary.ownerOf(databaseOf(name), key) ?? null));
+    for await (const portion of this.read(values)) await this.write(portion);
+    for (const [i, { error, offset }] of recorded.entries()) if (error === null) recordings[i].offset = offset;
+    if (deferred.size >= DEFERRED_MAX && values.every(({ error }) => error !== null)) await mirror.pause(PAUSE_WHEN_FAILING_MS);
   }
+}
+
+/** The values must have different names. */
+export async function inLanes(values: readonly Value[], work: (lane: Value[]) => Promise<void>): Promise<void> {
+  const count = Math.ceil(values.length / LANE_KEYS);
+  const keys = Math.ceil(values.length / count);
+  await allEnded(Array.from({ length: count }, (_, i) => work(values.slice(i * keys, (i + 1) * keys))));
 }
 
 /**

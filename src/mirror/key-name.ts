@@ -1,18 +1,22 @@
 /**
  * KeyName: a database and a key in one string, so that it can be the key of a Map. It has one character per byte.
  */
-import { quote, stringOfBytes } from '../base';
+import { byteAt, quote, stringOfBytes } from '../base';
 
 export type KeyName = string;
 
 const SHOWN_BYTES_MAX = 200;
+const SPACE = 32;
+const ZERO = 48;
 
 export function keyNameOf(database: number, buffer: Uint8Array, start = 0, end = buffer.length): KeyName {
   return `${database} ${stringOfBytes(buffer, start, end)}`;
 }
 
 export function databaseOf(name: KeyName): number {
-  return Number(name.slice(0, name.indexOf(' ')));
+  let database = 0;
+  for (let at = 0; byteAt(name, at) > SPACE; at++) database = 10 * database + byteAt(name, at) - ZERO;
+  return database;
 }
 
 export function keyOf(name: KeyName): Buffer {

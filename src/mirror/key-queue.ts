@@ -6,7 +6,7 @@
  * not return intact, are reported as dropped.
  */
 import { join } from 'node:path';
-import { assert, CacheError, type Files } from '../base';
+import { assert, CacheError, NameMap, type Files } from '../base';
 import { crc32 } from '../slots';
 import type { KeyName } from './key-name';
 
@@ -35,10 +35,10 @@ interface Segment {
 export class KeyQueue {
   length = 0;
   spooledBytes = 0;
-  private head = new Map<KeyName, number>();
+  private head = new NameMap<KeyName, number>();
   /** A new iterator for each batch would have to pass all deleted entries. */
   private reader = this.head.entries();
-  private tail = new Map<KeyName, number>();
+  private tail = new NameMap<KeyName, number>();
   private tailBytes = 0;
   private readonly segments: Segment[] = [];
   private segmentsWritten = 0;
@@ -83,9 +83,9 @@ export class KeyQueue {
     for (const { path } of this.segments.splice(0)) this.remove(path);
   }
 
-  private takeTail(): Map<KeyName, number> {
+  private takeTail(): NameMap<KeyName, number> {
     const { tail } = this;
-    this.tail = new Map();
+    this.tail = new NameMap();
     this.tailBytes = 0;
     return tail;
   }
@@ -112,15 +112,15 @@ export class KeyQueue {
     }
   }
 
-  private load({ bytes, count, crc, oldestMs, path }: Segment): Map<KeyName, number> {
+  private load({ bytes, count, crc, oldestMs, path }: Segment): NameMap<KeyName, number> {
     const data = Buffer.alloc(bytes);
     try {
       withFile(this.options.files.open(path), (file) => file.read(data, 0, bytes, 0));
       if (crc32(data, 0, bytes) !== crc) throw new CacheError('FILE_FAILED', `'${path}' is damaged`);
-      return new Map((JSON.parse(data.toString('latin1')) as KeyName[]).map((name) => [name, oldestMs]));
+      return new NameMap((JSON.parse(data.toString('latin1')) as KeyName[]).map((name) => [name, oldestMs]));
     } catch (error) {
       this.drop(count, (error as Error).message);
-      return new Map();
+      return new NameMap();
     } finally {
       this.spooledBytes -= bytes;
       this.remove(path);

@@ -3,10 +3,12 @@
  *
  * Such a key is copied together with the master's offset. The commands after that offset are then *replayed* at the
  * secondary. If one cannot be replayed, or its outcome is in doubt, the key is copied again, so no command runs twice.
- * Copies of one key are paced, because DUMP stops the primary.
+ * Copies of one key are paced, because they burden the primary.
  */
+import { NameMap, NameSet, sum } from '../base';
+import { changeOf, type Change, type StreamedCommand } from './changes';
 import type { KeyName } from './key-name';
-import type { CommandWords } from './servers/server-client';
+import type { MirroredServer } from './servers/mirrored-server';
 
 const LARGE_BYTES_MIN = 8 * 1024;
 const KEYS_MAX = 100_000;
@@ -18,77 +20,102 @@ const WORD_BYTES = 128;
 export interface Recording {
   /** The secondary has the value at this offset; null while a copy or a replay is in flight, or has failed. */
   offset: number | null;
-  commands: { readonly offset: number; readonly words: CommandWords }[];
-  bytes: number;
+  /** The master whose stream the offsets count. If it is null, the first command decides. */
+  server: MirroredServer | null;
+  readonly commands: { readonly offset: number; readonly change: Change; readonly bytes: number }[];
 }
 
 export class LargeValues {
+  /** The keys that go in pieces, and of which the secondary has a whole value, though perhaps an old one. */
+  readonly based = new NameSet();
+  /** It grows whenever the secondary may have lost writes. */
+  epoch = 0;
   /** When each key may be copied again, monotonic ms. */
-  private readonly nextCopyMs = new Map<KeyName, number>();
-  private readonly recordings = new Map<KeyName, Recording>();
+  private readonly nextCopyMs = new NameMap<KeyName, number>();
+  private readonly recordings = new NameMap<KeyName, Recording>();
   private bytes = 0;
 
   constructor(private readonly bytesMax: number) {}
 
   has(name: KeyName): boolean {
-    return this.nextCopyMs.has(name);
+    return this.nextCopyMs.size > 0 && this.nextCopyMs.has(name);
+  }
+
+  recordingOf(name: KeyName): Recording | undefined {
+    return this.recordings.size > 0 ? this.recordings.get(name) : undefined;
   }
 
   isReplayable(name: KeyName): boolean {
-    return (this.recordings.get(name)?.offset ?? null) !== null;
+    return (this.recordingOf(name)?.offset ?? null) !== null;
   }
 
   /** When the key may be brought up to date. */
   dueMs(name: KeyName): number {
-    return this.isReplayable(name) ? -Infinity : (this.nextCopyMs.get(name) ?? -Infinity);
+    return this.has(name) && !this.isReplayable(name) ? this.nextCopyMs.get(name)! : -Infinity;
   }
 
-  /** A value of this size was read. */
+  /** A value of this size was read in one piece. */
   measured(name: KeyName, bytes: number, nowMs: number): void {
-    if (bytes >= LARGE_BYTES_MIN && (this.has(name) || this.nextCopyMs.size < KEYS_MAX))
-      this.nextCopyMs.set(name, nowMs + bytes / COPIED_BYTES_PER_MS);
-    else if (this.nextCopyMs.delete(name)) this.forgetCopy(name);
+    if (this.based.size > 0) this.based.delete(name);
+    if (bytes >= LARGE_BYTES_MIN && (this.has(name) || this.nextCopyMs.size < KEYS_MAX)) {
+      this.pace(name, nowMs + bytes / COPIED_BYTES_PER_MS);
+    } else {
+      if (this.has(name)) this.nextCopyMs.delete(name);
+      this.forgetCopy(name);
+    }
+  }
+
+  pace(name: KeyName, nextCopyMs: number): void {
+    this.nextCopyMs.set(name, nextCopyMs);
   }
 
   /** Must be called before the value is requested. */
-  record(name: KeyName): Recording {
-    const recording = { offset: null, commands: [], bytes: 0 };
+  record(name: KeyName, server: MirroredServer | null): Recording {
+    const recording = { offset: null, server, commands: [] };
     this.forgetCopy(name);
     this.recordings.set(name, recording);
     return recording;
   }
 
-  /** @param words null if the change cannot be replayed */
-  changed(name: KeyName, words: readonly Uint8Array[] | null, offset: number): void {
-    const recording = this.recordings.get(name);
-    if (recording === undefined || words === null) return this.forgetCopy(name);
-    const bytes = words.reduce((sum, { length }) => sum + length + WORD_BYTES, 0);
-    recording.commands.push({ offset, words });
-    recording.bytes += bytes;
+  /** The key is equal on both sides, and the feeds have caught up. So all further commands can be replayed. */
+  settle(name: KeyName): void {
+    this.based.add(name);
+    this.record(name, null).offset = 0;
+  }
+
+  commanded(name: KeyName, command: StreamedCommand): void {
+    const recording = this.recordingOf(name);
+    if (recording === undefined && !(this.based.size > 0 && this.based.has(name))) return;
+    const change = changeOf(command);
+    if (change === null && command.spec !== null) this.based.delete(name);
+    if (recording === undefined) return;
+    recording.server ??= command.server;
+    if (change === null || recording.server !== command.server) return this.forgetCopy(name);
+    const bytes = WORD_BYTES + sum(change.rest, ({ length }) => length + WORD_BYTES);
+    recording.commands.push({ offset: command.offset, change, bytes });
     this.bytes += bytes;
     if (this.bytes > this.bytesMax) this.forgetCopy(name);
   }
 
-  /** Removes the commands to replay. The key is replayable again after `succeeded`. */
-  take(name: KeyName): { commands: CommandWords[]; succeeded: () => void } {
-    const recording = this.recordings.get(name)!;
-    const { bytes, commands, offset } = recording;
-    Object.assign(recording, { offset: null, commands: [], bytes: 0 });
-    this.bytes -= bytes;
-    return {
-      commands: commands.filter((each) => each.offset > offset!).map(({ words }) => words),
-      succeeded: () => (recording.offset = offset),
-    };
+  /** Removes the commands up to the offset `to`, and returns those after `from`. */
+  take(name: KeyName, from: number, to = Infinity): Change[] {
+    const commands = this.recordingOf(name)?.commands ?? [];
+    const taken = commands.splice(0, commands.findLastIndex(({ offset }) => offset <= to) + 1);
+    this.bytes -= sum(taken, ({ bytes }) => bytes);
+    return taken.filter(({ offset }) => offset > from).map(({ change }) => change);
   }
 
   /** The value at the secondary is not known any more. */
   forgetCopy(name: KeyName): void {
-    this.bytes -= this.recordings.get(name)?.bytes ?? 0;
+    if (this.recordingOf(name) === undefined) return;
+    this.take(name, Infinity);
     this.recordings.delete(name);
   }
 
   forgetCopies(): void {
     this.recordings.clear();
+    this.based.clear();
     this.bytes = 0;
+    this.epoch++;
   }
 }

@@ -1,87 +1,241 @@
 /**
- * Reads and writes whole values, by DUMP and RESTORE. Each key has its own result or error.
+ * Reads and writes whole values, many at a time. Each key has its own result or error.
+ *
+ * DUMP and RESTORE stop a server for as long as they take, so the type and the size of a value are asked first. A short
+ * string goes by GETRANGE and SET, which cost far less. A value that is too large is not read here (see pieces/).
+ * A key that changes between these commands is queued again, so they need no transaction.
  */
-import { CacheError, type Clock } from '../base';
+import { ascii, CacheError, KIB, MIB, type Clock } from '../base';
 import { infoField } from '../metrics';
-import type { KeyName } from './key-name';
+import { keyOf, type KeyName } from './key-name';
 import { PAYLOAD_FORMS, type Payloads } from './payloads';
-import type { Outcome } from './servers/server-client';
+import { kindOf } from './pieces/kinds';
+import type { CommandWords, Outcome, ServerClient } from './servers/server-client';
 import type { Side } from './servers/side';
 
-export interface DumpedValue {
-  /** The reply to DUMP; null if the key does not exist. */
-  readonly payload: Buffer | null;
-  /** The expiry by the wall clock of the mirror, because the clocks of the servers may differ; Infinity for never. */
-  readonly expiresAtMs: number;
-  /** The offset of the master's stream at which the key had this value, if it was requested. */
-  readonly offset: number | null;
-}
-
+/** This is the smallest `proto-max-bulk-len`. A RESTORE of this size takes some tens of milliseconds at most. */
+export const WHOLE_BYTES_MAX = MIB;
+const TEXT_BYTES_MAX = 16 * KIB;
+/** The values of one round of DUMP have about so many bytes together. */
+const ROUND_BYTES = 2 * MIB;
+const SAMPLES = 32;
+/** The size that is assumed for an element, if a server refuses MEMORY USAGE. */
+const ELEMENT_BYTES = 512;
 const UNKNOWN_FORM = /payload version|Bad data format/;
+const UNKNOWN_COMMAND = /^ERR unknown command/;
 /** Later times cannot be counted exactly in a double. */
 const EXPIRY_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
+const STRING = ascii('string');
 
-/** A key that changes between DUMP and PTTL is queued again, so they need no transaction. */
-export async function readValues(
+/** A key, and what one side has under it. */
+export class Value {
+  /** The reply to TYPE. */
+  type = 'none';
+  /** What `bytes` has: a string itself, or the reply to DUMP. A value is `unread` if it is too large, or not wanted. */
+  form: 'missing' | 'text' | 'payload' | 'unread' = 'missing';
+  bytes: Buffer | null = null;
+  /** It is an estimate unless the value was read. */
+  sizeBytes = 0;
+  /** The expiry by the wall clock of the mirror, because the clocks of the servers may differ; Infinity for never. */
+  expiresAtMs = Infinity;
+  wantsOffset = false;
+  /** The offset of the master's stream at which the key had this value, if it was wanted. */
+  offset: number | null = null;
+  /** Why the value could not be read, or could not be written to the other side. */
+  error: Error | null = null;
+
+  /** @param sinceMs since when the key may differ, monotonic */
+  constructor(
+    readonly name: KeyName,
+    readonly sinceMs: number,
+    readonly key = keyOf(name),
+  ) {}
+
+  take(form: Value['form'], bytes: Buffer | null): void {
+    this.form = form;
+    this.bytes = bytes;
+    if (form !== 'unread') this.sizeBytes = bytes?.length ?? 0;
+    if (form === 'missing') this.type = 'none';
+  }
+}
+
+/** Sends some commands for each value, and passes their outcomes to `take`. */
+export async function runFor(
   side: Side,
-  names: readonly KeyName[],
+  values: readonly Value[],
+  commandsOf: (value: Value, client: ServerClient) => readonly CommandWords[],
+  take: (value: Value, outcomes: Outcome[]) => void,
+): Promise<void> {
+  if (values.length === 0) return;
+  const names = values.map(({ name }) => name);
+  const keys = values.map(({ key }) => key);
+  const outcomes = await side.run(names, (_, i, client) => commandsOf(values[i], client), keys);
+  for (let i = 0; i < values.length; i++) take(values[i], outcomes[i]);
+}
+
+/**
+ * Fills in the values, and yields each of them once, in portions of a limited size.
+ * @param isWanted says whether values of a type that we lack are read
+ */
+export async function* readValues(
+  side: Side,
+  values: readonly Value[],
   clock: Clock,
-  wantsOffset?: (i: number) => boolean,
-): Promise<(DumpedValue | Error)[]> {
-  const outcomes = await side.run(names, (key, i) => {
-    const commands = [
-      ['DUMP', key],
+  isWanted: (type: string) => boolean,
+): AsyncGenerator<Value[]> {
+  await readTypes(side, values, clock);
+  await readTexts(side, values);
+  const isOpen = ({ form, type }: Value): boolean => form === 'unread' && (kindOf(type) !== null || isWanted(type));
+  await readSizes(side, values.filter(isOpen));
+  const isDumped = (value: Value): boolean =>
+    isOpen(value) && (value.sizeBytes <= WHOLE_BYTES_MAX || kindOf(value.type) === null);
+  for (let at = 0; at < values.length;) {
+    const from = at;
+    for (let bytes = 0; at < values.length && bytes < ROUND_BYTES; at++)
+      if (isDumped(values[at])) bytes += values[at].sizeBytes;
+    const portion = values.slice(from, at);
+    await readPayloads(side, portion.filter(isDumped), clock);
+    yield portion;
+    for (const value of portion) value.bytes = null;
+  }
+}
+
+function readTypes(side: Side, values: readonly Value[], clock: Clock): Promise<void> {
+  let nowMs: number | undefined;
+  return runFor(
+    side,
+    values,
+    ({ key }) => [
+      ['TYPE', key],
       ['PTTL', key],
-    ];
-    return wantsOffset?.(i) === true ? [['MULTI'], ...commands, ['INFO', 'replication'], ['EXEC']] : commands;
-  });
-  // A copy may expire a little later than its original, but never earlier.
-  const nowMs = clock.wallMs();
-  return outcomes.map((each) => {
-    const last = each.at(-1);
-    return valueOf(Array.isArray(last) ? last : each, nowMs);
-  });
+    ],
+    (value, outcomes) => {
+      const [type, ttl] = outcomes;
+      if (type instanceof Error || Number.isNaN(Number(ttl))) return fail(value, outcomes);
+      if (ttl === -2) return;
+      nowMs ??= clock.wallMs();
+      value.type = Buffer.isBuffer(type) && isString(type) ? 'string' : String(type);
+      value.expiresAtMs = expiryOf(Number(ttl), nowMs);
+      if (value.type !== 'none') value.form = 'unread';
+    },
+  );
 }
 
-function valueOf(outcomes: readonly Outcome[], nowMs: number): DumpedValue | Error {
-  const [payload, ttl, info] = outcomes;
-  const ttlMs = Number(ttl);
-  const error = outcomes.find((each) => each instanceof Error);
-  if (error !== undefined) return error;
-  if (Number.isNaN(ttlMs) || !(payload === null || Buffer.isBuffer(payload)))
-    return new CacheError('PROTOCOL', 'an invalid reply to DUMP or PTTL');
-  return {
-    payload: ttlMs === -2 ? null : payload,
-    expiresAtMs: ttlMs < 0 ? Infinity : Math.floor(Math.min(EXPIRY_MS_MAX, nowMs + ttlMs)),
-    offset: (info !== undefined && Number(infoField(String(info), 'master_repl_offset'))) || null,
+/** This is several times as fast as `equals` or `toString`, which leave JavaScript. */
+function isString(type: Buffer): boolean {
+  for (let i = 0; i < STRING.length; i++) if (type[i] !== STRING[i]) return false;
+  return type.length === STRING.length;
+}
+
+/** An empty reply may be that for a key that has just expired, so DUMP must decide. */
+function readTexts(side: Side, values: readonly Value[]): Promise<void> {
+  return runFor(
+    side,
+    values.filter(({ type, wantsOffset }) => type === 'string' && !wantsOffset),
+    ({ key }) => [['GETRANGE', key, 0, TEXT_BYTES_MAX]],
+    (value, [text]) => {
+      if (Buffer.isBuffer(text) && text.length > 0 && text.length <= TEXT_BYTES_MAX) value.take('text', text);
+    },
+  );
+}
+
+async function readSizes(side: Side, values: readonly Value[]): Promise<void> {
+  const refused: Value[] = [];
+  await runFor(
+    side,
+    values,
+    ({ key, type }) => [type === 'string' ? ['STRLEN', key] : ['MEMORY', 'USAGE', key, 'SAMPLES', SAMPLES]],
+    (value, [size]) => {
+      if (typeof size === 'number') value.sizeBytes = size;
+      else if (kindOf(value.type) !== null) refused.push(value);
+    },
+  );
+  await runFor(
+    side,
+    refused,
+    ({ key, type }) => [[kindOf(type)!.length, key]],
+    (value, [length]) => (value.sizeBytes = typeof length === 'number' ? length * ELEMENT_BYTES : Infinity),
+  );
+}
+
+function readPayloads(side: Side, values: readonly Value[], clock: Clock): Promise<void> {
+  return runFor(
+    side,
+    values,
+    ({ key, wantsOffset }) =>
+      wantsOffset ? [['MULTI'], ['DUMP', key], ['PTTL', key], ['INFO', 'replication'], ['EXEC']] : [['DUMP', key]],
+    (value, outcomes) => {
+      const results = value.wantsOffset ? resultsOf(outcomes) : outcomes;
+      const [payload, ttl, info] = results;
+      const hasPieces = kindOf(value.type) !== null;
+      if (payload === null || ttl === -2) return value.take('missing', null);
+      if (payload instanceof Error && hasPieces && UNKNOWN_COMMAND.test(payload.message)) return;
+      if (!Buffer.isBuffer(payload) || ttl instanceof Error) return fail(value, results);
+      value.take('payload', payload);
+      // The estimate comes from samples, and may have been too low.
+      if (hasPieces && payload.length > WHOLE_BYTES_MAX) value.take('unread', null);
+      if (!value.wantsOffset) return;
+      value.expiresAtMs = expiryOf(Number(ttl), clock.wallMs());
+      if (Array.isArray(outcomes.at(-1))) value.offset = Number(infoField(String(info), 'master_repl_offset')) || null;
+    },
+  );
+}
+
+function fail(value: Value, outcomes: readonly Outcome[]): void {
+  value.error = outcomes.find((each) => each instanceof Error) ?? new CacheError('PROTOCOL', 'an invalid reply');
+}
+
+/** The outcomes of the commands between MULTI and EXEC. A server that refuses MULTI has run them one by one. */
+export function resultsOf(outcomes: readonly Outcome[]): Outcome[] {
+  const last = outcomes.at(-1);
+  if (Array.isArray(last)) return last;
+  const inner = outcomes.slice(1, -1);
+  if (outcomes[0] instanceof Error) return inner;
+  return inner.fill(outcomes.find((each) => each instanceof Error) ?? new CacheError('REPLY', 'EXEC has failed'));
+}
+
+/** `nowMs` is taken after the reply to PTTL. So a copy may expire a little later than its original, but never earlier. */
+export function expiryOf(ttlMs: number, nowMs: number): number {
+  return ttlMs < 0 ? Infinity : Math.floor(Math.min(EXPIRY_MS_MAX, nowMs + ttlMs));
+}
+
+/** An expiry by the clock of a server, or as a time to live if that clock is not known. */
+export function expiryFor(client: ServerClient, expiresAtMs: number, clock: Clock): number {
+  return Math.max(1, Math.ceil(expiresAtMs + (client.knowsClock ? client.clockOffsetMs : -clock.wallMs())));
+}
+
+/**
+ * Writes values that were read, and sets their errors. If a server does not know the form of a payload, the other forms
+ * are tried. A value that it takes in no form becomes `unread`.
+ */
+export async function writeValues(side: Side, values: readonly Value[], payloads: Payloads, clock: Clock): Promise<void> {
+  const commandOf = ({ bytes, expiresAtMs, form, key }: Value, client: ServerClient): CommandWords => {
+    if (bytes === null) return ['UNLINK', key];
+    const expiry = expiresAtMs === Infinity ? 0 : expiryFor(client, expiresAtMs, clock);
+    if (form === 'text')
+      return expiry === 0 ? ['SET', key, bytes] : ['SET', key, bytes, client.knowsClock ? 'PXAT' : 'PX', expiry];
+    const converted = payloads.convert(bytes);
+    // A payload that has grown beyond the limit would cost the connection. The original is only refused.
+    const words = ['RESTORE', key, expiry, converted.length > WHOLE_BYTES_MAX ? bytes : converted, 'REPLACE'];
+    if (client.knowsClock) words.push('ABSTTL');
+    return words;
   };
-}
-
-/** If a server does not know the form of a payload, the other forms are tried. */
-export async function writeValues(
-  side: Side,
-  names: readonly KeyName[],
-  values: readonly (DumpedValue | Error)[],
-  payloads: Payloads,
-): Promise<(Error | null)[]> {
-  const errors = values.map((value) => (value instanceof Error ? value : null));
-  let left = values.map((value, at) => ({ at, value: value as DumpedValue })).filter(({ at }) => errors[at] === null);
+  let left = values;
   for (let attempt = 0; attempt < PAYLOAD_FORMS.length && left.length > 0; attempt++) {
-    const sent = left;
-    const outcomes = await side.run(
-      sent.map(({ at }) => names[at]),
-      (key, i, { clockOffsetMs }) => {
-        const { expiresAtMs, payload } = sent[i].value;
-        if (payload === null) return [['UNLINK', key]];
-        const expiry = expiresAtMs === Infinity ? 0 : expiresAtMs + clockOffsetMs;
-        return [['RESTORE', key, expiry, payloads.convert(payload), 'REPLACE', 'ABSTTL']];
+    const refused: Value[] = [];
+    await runFor(
+      side,
+      left,
+      (value, client) => [commandOf(value, client)],
+      (value, [outcome]) => {
+        if (!(outcome instanceof Error)) return;
+        if (value.form === 'payload' && UNKNOWN_FORM.test(outcome.message)) refused.push(value);
+        else if (value.form === 'payload' && UNKNOWN_COMMAND.test(outcome.message)) value.take('unread', null);
+        else value.error = outcome;
       },
     );
-    for (const [i, [outcome]] of outcomes.entries()) errors[sent[i].at] = outcome instanceof Error ? outcome : null;
-    left = sent.filter(
-      ({ at, value }) => errors[at] !== null && value.payload !== null && UNKNOWN_FORM.test(errors[at].message),
-    );
-    payloads.refused(left.map(({ value }) => value.payload!));
+    payloads.refused(refused.map(({ bytes }) => bytes!));
+    left = refused;
   }
-  return errors;
+  for (const value of left) value.take('unread', null);
 }

@@ -37,7 +37,7 @@ const KEY_BYTES_SHOWN = 64;
  */
 export async function loadRdb(
   world: World,
-  { path, sha256 }: { path: string; sha256: string },
+  { path, sha256, skipsUnknownKeys = false }: { path: string; sha256: string; skipsUnknownKeys?: boolean },
   target: Client,
   signal: AbortSignal,
   progress: (share: number) => void,
@@ -55,9 +55,12 @@ export async function loadRdb(
       throw new CacheError('BAD_RDB', `'${path}' is damaged: its SHA-256 differs from that of the backup`);
     }
     const sender = new Sender(target, signal);
-    const keys = await send(world, file, keyspace, sender, (share) =>
-      reach(CHECKSUM_SHARE + share * (1 - CHECKSUM_SHARE)),
+    const loader = new RdbLoader(keyspace, file, { keepsExpired: true, skipsUnknownKeys });
+    const keys = await send(world, loader, keyspace, sender, () =>
+      reach(CHECKSUM_SHARE + (loader.position / file.size) * (1 - CHECKSUM_SHARE)),
     );
+    for (const [type, count] of loader.skippedKeys)
+      world.log('warning', `Skipped ${count} keys of the unknown type ${type} in '${path}'`);
     progress(1);
     return { keys };
   } finally {
@@ -80,13 +83,12 @@ async function sha256Of(file: ReadableFile, reach: (share: number) => Promise<vo
 
 async function send(
   { clock }: World,
-  file: ReadableFile,
+  loader: RdbLoader,
   keyspace: Keyspace,
   sender: Sender,
-  reach: (share: number) => Promise<void>,
+  advanced: () => Promise<void>,
 ): Promise<number> {
   const format = new TransferFormat(keyspace);
-  const loader = new RdbLoader(keyspace, file, { keepsExpired: true });
   let keys = 0;
   for (let isDone = false; !isDone;) {
     const pieceEnd = loader.position + LOADED_PIECE_BYTES;
@@ -97,7 +99,7 @@ async function send(
       for (let isSent = false; !isSent;) {
         isSent = walk.run(() => walk.out.length >= BATCH_BYTES);
         await sender.restore(walk.out.take());
-        await reach(loader.position / file.size);
+        await advanced();
       }
     } catch (error) {
       walk.abandon();
