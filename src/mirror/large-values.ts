@@ -100,7 +100,8 @@ export class LargeValues {
   /** Removes the commands up to the offset `to`, and returns those after `from`. */
   take(name: KeyName, from: number, to = Infinity): Change[] {
     const commands = this.recordingOf(name)?.commands ?? [];
-    const taken = commands.splice(0, commands.findLastIndex(({ offset }) => offset <= to) + 1);
+    const later = commands.findIndex(({ offset }) => offset > to);
+    const taken = commands.splice(0, later < 0 ? commands.length : later);
     this.bytes -= sum(taken, ({ bytes }) => bytes);
     return taken.filter(({ offset }) => offset > from).map(({ change }) => change);
   }

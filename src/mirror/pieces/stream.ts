@@ -229,7 +229,9 @@ function coveredBy(rows: readonly Row[], count: number): bigint {
 }
 
 function upTo(rows: readonly Row[], end: bigint): Row[] {
-  return rows.slice(0, rows.findLastIndex(([id]) => idOf(id) <= end) + 1);
+  let count = rows.length;
+  while (count > 0 && idOf(rows[count - 1][0]) > end) count--;
+  return rows.slice(0, count);
 }
 
 function rowsOf(reply: Reply): Row[] {

@@ -27,9 +27,7 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore'> = {
       } = platform.store.get(BACKUPS, id) ?? notFound('backup', id);
       const client = await control.connect(nodesOf(cluster, 'proxy')[0]);
       try {
-        // The data nodes know the setting, whether it came from the spec or from CONFIG SET.
-        const [setting] = await client.pipeline([['CONFIG', 'GET', 'skip-unknown-keys']]);
-        const skipsUnknownKeys = (setting instanceof Map ? [...setting.values()] : [setting].flat()).includes('yes');
+        const skipsUnknownKeys = /^yes$/i.test(cluster.spec.settings['skip-unknown-keys'] ?? '');
         for (const [i, { name, sha256 }] of files.entries()) {
           const report = (share: number): void => context.report(`${Math.floor((100 * (i + share)) / files.length)} %`);
           const path = join(directoryOf(platform, id), name);
