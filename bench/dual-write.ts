@@ -2,16 +2,17 @@
  * A move from a redis-server into a cluster: how fast the mirror copies, and what clients notice.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { realTimers } from '../src/base';
+import { realTimers, sum } from '../src/base';
 import { Client } from '../src/net';
 import { BenchError, run, ServerProcess, type Program } from './processes';
 import { CACHE_SERVER, daemon, REDIS_SERVER } from './programs';
 import { redisBenchmark } from './redis-benchmark';
-import { circumstances, figure, median, row, type Options, type Report } from './table';
+import { circumstances, figure, median, row, type Options, type Report, type Target } from './table';
 
 const HOST = '127.0.0.1';
 const SWITCHES = 20;
 const WRITERS = 4;
+const COPY_RATE: Target = { must: 100_000, aim: 150_000 };
 
 export async function benchDualWrite(options: Options): Promise<Report> {
   const started: ServerProcess[] = [];
@@ -22,8 +23,10 @@ export async function benchDualWrite(options: Options): Promise<Report> {
     const mirror = await start(daemon('cache-mirror', '--metrics-port', ...follows));
     const operator = await connectTo(config);
     await operator.command('HELLO', 3);
+    const targets: ServerProcess[] = [];
     for (const group of [1, 2]) {
-      const { port } = await start(daemon('cache-server', '--port', '--save', '', ...follows));
+      targets.push(await start(daemon('cache-server', '--port', '--save', '', ...follows)));
+      const { port } = targets.at(-1)!;
       await operator.command('GROUP', 'CREATE', group);
       await operator.command('GROUP', 'ADD', group, HOST, port);
     }
@@ -34,17 +37,20 @@ export async function benchDualWrite(options: Options): Promise<Report> {
       mirror,
       await start(daemon('cache-proxy', '--port', ...follows)),
       await start(REDIS_SERVER),
+      targets,
     );
     return {
       name: 'dualwrite',
       title: 'cache-mirror: from a redis-server into two cache-servers',
       method: [
         `Values of 100 bytes. All processes share the cores. Switches and latency: ${WRITERS} clients that each send one INCR after the other.`,
+        'The peer is SCAN with MIGRATE COPY of 1,000 keys at a time, which follows no changes.',
         ...(await circumstances([CACHE_SERVER, REDIS_SERVER], options)),
       ],
       columns: ['case', 'result', 'must', 'aim', ''],
       rows: [
         ...(await move.copy(options.quick ? 100_000 : 1_000_000)),
+        ...(await move.copyLarge(options.quick ? 200_000 : 800_000)),
         ...(await move.switchUnderLoad()),
         ...(await move.freeze()),
       ],
@@ -67,26 +73,54 @@ class Move {
     private readonly mirror: ServerProcess,
     private readonly proxy: ServerProcess,
     private readonly source: ServerProcess,
+    private readonly targets: readonly ServerProcess[],
   ) {}
 
   async copy(requests: number): Promise<string[][]> {
     const fill = () =>
       redisBenchmark(this.source.port, { words: ['-t', 'set', '-d', '100'], pipeline: 64, requests, range: 2e9 });
-    const timed = async (title: string, keys: number, work: () => Promise<unknown>) => {
-      const [startMs, cpuBefore] = [performance.now(), this.mirror.cpuMicros()];
-      await work();
-      return [
-        row(`${title}, keys/s`, (1000 * keys) / (performance.now() - startMs), null),
-        row('… CPU of the mirror per key, µs', (this.mirror.cpuMicros() - cpuBefore) / keys, null),
-      ];
-    };
     await fill();
+    const peer = await this.migrate(requests);
     await this.operator.command('DUALWRITE', 'START', 'FROM', `${HOST}:${this.source.port}`);
     await this.until('state', 'copying');
     return [
-      ...(await timed(`first copy of ${figure(requests)} keys`, requests, () => this.until('state', 'following'))),
-      ...(await timed('verification', requests, () => this.verify())),
-      ...(await timed('a burst of as many new keys', requests, () => fill().then(() => this.until('queued', 0)))),
+      ...(await this.timed(
+        `first copy of ${figure(requests)} keys`,
+        requests,
+        () => this.until('state', 'following'),
+        COPY_RATE,
+      )),
+      peer,
+      ...(await this.timed('verification', requests, () => this.verify())),
+      ...(await this.timed('a burst of as many new keys', requests, () => fill().then(() => this.until('queued', 0)))),
+    ];
+  }
+
+  async copyLarge(members: number): Promise<string[][]> {
+    const source = await connectTo(this.source);
+    const targets = await Promise.all(this.targets.map(connectTo));
+    let longestMs = 0;
+    const awaitCopy = async (key: string) => {
+      for (let counts: unknown[] = []; !counts.includes(members); await sleep(2)) {
+        const askedMs = performance.now();
+        counts = await Promise.all(targets.map((target) => target.command('ZCARD', key)));
+        longestMs = Math.max(longestMs, performance.now() - askedMs);
+      }
+    };
+    for (let at = 0; at < members; at += 1000)
+      await source.command(
+        'ZADD',
+        'filled',
+        ...Array.from({ length: 1000 }, (_, i) => [at + i, `member:${at + i}`]).flat(),
+      );
+    await awaitCopy('filled');
+    longestMs = 0;
+    const startMs = performance.now();
+    await source.command('RENAME', 'filled', 'large');
+    await awaitCopy('large');
+    return [
+      row(`copy of a sorted set of ${figure(members)} members, ms`, performance.now() - startMs, null),
+      row('… longest wait for a cache-server, ms', longestMs, null),
     ];
   }
 
@@ -118,6 +152,37 @@ class Move {
     const frozen = median(await this.latenciesDuring(() => sleep(3000)));
     await this.verify();
     return [row('median latency while the other side is frozen ÷ before', frozen / calm, { must: 1.1, aim: 1 })];
+  }
+
+  private async timed(title: string, keys: number, work: () => Promise<unknown>, rate: Target | null = null) {
+    const parts = Object.entries({ mirror: [this.mirror], source: [this.source], target: this.targets });
+    const cpuMicros = () => parts.map(([, processes]) => sum(processes, (each) => each.cpuMicros()));
+    const before = cpuMicros();
+    const startMs = performance.now();
+    await work();
+    return [
+      row(`${title}, keys/s`, (1000 * keys) / (performance.now() - startMs), rate),
+      ...cpuMicros().map((micros, i) =>
+        row(`… CPU of the ${parts[i][0]} per key, µs`, (micros - before[i]) / keys, null),
+      ),
+    ];
+  }
+
+  private async migrate(keys: number): Promise<string[]> {
+    const source = await connectTo(this.source);
+    const target = await ServerProcess.start(REDIS_SERVER);
+    try {
+      const startMs = performance.now();
+      let cursor = '0';
+      do {
+        const [next, names] = (await source.command('SCAN', cursor, 'COUNT', 1000)) as [string, string[]];
+        await source.command('MIGRATE', HOST, target.port, '', 0, 10_000, 'COPY', 'REPLACE', 'KEYS', ...names);
+        cursor = next;
+      } while (cursor !== '0');
+      return row('the peer, into a redis-server, keys/s', (1000 * keys) / (performance.now() - startMs), null);
+    } finally {
+      await target.kill();
+    }
   }
 
   private async latenciesDuring(work: () => Promise<void>): Promise<number[]> {

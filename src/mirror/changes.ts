@@ -2,24 +2,13 @@
  * Change: what a command of a replication stream does to one key, in a form that can be repeated at the secondary.
  */
 import { Bytes, KIB } from '../base';
-import { findKeys, KeyPositions, type CommandArguments, type CommandSpec } from '../commands';
-import type { MirroredServer } from './servers/mirrored-server';
+import { findKeys, KeyPositions } from '../commands';
+import type { StreamChange } from './feeds/change-feed';
 
 /** A longer command could stop the secondary, or exceed the smallest `proto-max-bulk-len`. */
 const COMMAND_BYTES_MAX = 1024 * KIB;
-/** These remove or replace a value, so a copy of the key costs no more than they do. */
+/** These remove or replace a value, so a copy costs no more. In a Redis Cluster they may only move it to another master. */
 const REPLACING = new Set(['DEL', 'UNLINK', 'MOVE', 'RESTORE', 'RESTORE-ASKING']);
-
-/** A command as a feed has it. Its arguments are borrowed. */
-export interface StreamedCommand {
-  readonly server: MirroredServer;
-  /** It is null for an unknown command. */
-  readonly spec: CommandSpec | null;
-  readonly args: CommandArguments;
-  /** The position of the changed key. */
-  readonly at: number;
-  readonly offset: number;
-}
 
 export interface Change {
   /** The words before the key, in capitals: 'HSET', 'XGROUP SETID'. */
@@ -31,7 +20,7 @@ export interface Change {
 const positions = new KeyPositions();
 
 /** Returns null if the result depends on other keys, or is not known. */
-export function changeOf({ args, at, spec }: StreamedCommand): Change | null {
+export function changeOf({ args, at, spec }: StreamChange): Change | null {
   const { argc, buffer, ends, starts } = args;
   if (spec === null || spec.subcommands !== null || spec.movableKeys || REPLACING.has(spec.name)) return null;
   if (argc < spec.argcMin || argc > spec.argcMax || ends[argc - 1] - starts[0] > COMMAND_BYTES_MAX) return null;

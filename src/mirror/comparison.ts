@@ -219,7 +219,9 @@ export class Comparison {
       if ((await steps.next()).done === true) pairs.delete(value);
       else pairs.set(value, steps);
     };
-    await allEnded(first.filter(({ sizeBytes }, i) => i === 0 || sizeBytes < WHOLE_BYTES_MAX / SMALL_PAIRS_MAX).map(advance));
+    await allEnded(
+      first.filter(({ sizeBytes }, i) => i === 0 || sizeBytes < WHOLE_BYTES_MAX / SMALL_PAIRS_MAX).map(advance),
+    );
   }
 
   private async *compareInPieces(value: Value): Steps {

@@ -5,7 +5,8 @@
  * large and was just copied, or if a server has refused it. So one key that fails does not stop the others.
  */
 import { NameMap, NameSet, sum } from '../base';
-import { lacksElement, wordsOf, type StreamedCommand } from './changes';
+import { lacksElement, wordsOf } from './changes';
+import type { StreamChange } from './feeds/change-feed';
 import { databaseOf, showKey, type KeyName } from './key-name';
 import { KeyQueue, type QueuedKey } from './key-queue';
 import { LargeValues } from './large-values';
@@ -13,6 +14,7 @@ import type { Mirror } from './mirror';
 import { Payloads } from './payloads';
 import { kindOf } from './pieces/kinds';
 import { Transfers } from './pieces/transfers';
+import type { MirroredServer } from './servers/mirrored-server';
 import { allEnded, type ServerClient } from './servers/server-client';
 import type { Side } from './servers/side';
 import { UnknownTypes } from './unknown-types';
@@ -119,14 +121,15 @@ export class Copier {
   }
 
   /** A command of a replication stream has changed the key. */
-  commanded(name: KeyName, command: StreamedCommand, sinceMs: number): void {
-    this.large.commanded(name, command);
+  commanded(name: KeyName, server: MirroredServer, command: StreamChange, sinceMs: number): void {
+    this.large.commanded(name, server, command);
     this.noteChange(name, sinceMs);
   }
 
   /** Both sides are equal, so the large values need no copy when the other side begins to change them. */
   drained(): void {
-    for (const name of this.large.based) if (!this.queue.has(name) && this.queue.spooledBytes === 0) this.large.settle(name);
+    for (const name of this.large.based)
+      if (!this.queue.has(name) && this.queue.spooledBytes === 0) this.large.settle(name);
   }
 
   queueStreams(): void {
@@ -279,10 +282,13 @@ export class Copier {
     const recorded = primary.isTracked ? [] : values.filter(({ name }) => large.has(name));
     for (const { name } of values) large.forgetCopy(name);
     for (const value of recorded) value.wantsOffset = true;
-    const recordings = recorded.map(({ key, name }) => large.record(name, primary.ownerOf(databaseOf(name), key) ?? null));
+    const recordings = recorded.map(({ key, name }) =>
+      large.record(name, primary.ownerOf(databaseOf(name), key) ?? null),
+    );
     for await (const portion of this.read(values)) await this.write(portion);
     for (const [i, { error, offset }] of recorded.entries()) if (error === null) recordings[i].offset = offset;
-    if (deferred.size >= DEFERRED_MAX && values.every(({ error }) => error !== null)) await mirror.pause(PAUSE_WHEN_FAILING_MS);
+    if (deferred.size >= DEFERRED_MAX && values.every(({ error }) => error !== null))
+      await mirror.pause(PAUSE_WHEN_FAILING_MS);
   }
 }
 

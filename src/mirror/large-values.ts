@@ -6,7 +6,8 @@
  * Copies of one key are paced, because they burden the primary.
  */
 import { NameMap, NameSet, sum } from '../base';
-import { changeOf, type Change, type StreamedCommand } from './changes';
+import { changeOf, type Change } from './changes';
+import type { StreamChange } from './feeds/change-feed';
 import type { KeyName } from './key-name';
 import type { MirroredServer } from './servers/mirrored-server';
 
@@ -83,14 +84,14 @@ export class LargeValues {
     this.record(name, null).offset = 0;
   }
 
-  commanded(name: KeyName, command: StreamedCommand): void {
+  commanded(name: KeyName, server: MirroredServer, command: StreamChange): void {
     const recording = this.recordingOf(name);
     if (recording === undefined && !(this.based.size > 0 && this.based.has(name))) return;
     const change = changeOf(command);
     if (change === null && command.spec !== null) this.based.delete(name);
     if (recording === undefined) return;
-    recording.server ??= command.server;
-    if (change === null || recording.server !== command.server) return this.forgetCopy(name);
+    recording.server ??= server;
+    if (change === null || recording.server !== server) return this.forgetCopy(name);
     const bytes = WORD_BYTES + sum(change.rest, ({ length }) => length + WORD_BYTES);
     recording.commands.push({ offset: command.offset, change, bytes });
     this.bytes += bytes;

@@ -94,7 +94,7 @@ export class Mirror {
     const { mode } = this.dualWrite;
     this.view = view;
     this.own.follow(view);
-    if (mode !== this.dualWrite.mode) this.forgetProgress();
+    if (mode !== this.dualWrite.mode) this.forgetVerification();
   }
 
   stop(): void {
@@ -114,7 +114,8 @@ export class Mirror {
     if (this.fullCopy?.checked !== 0) this.node.world.log('notice', `All keys are compared again: ${reason}`);
     this.fullCopy = new Comparison(this);
     this.external.movedSlots.clear();
-    this.forgetProgress();
+    this.copier.large.forgetCopies();
+    this.forgetVerification();
   }
 
   report(): MirrorReport {
@@ -135,6 +136,8 @@ export class Mirror {
       spooledBytes: copier.queue.spooledBytes,
       scanned: this.fullCopy?.checked ?? 0,
       ...copier.counts,
+      skipped: copier.skipped,
+      delay: copier.delay,
       verification: this.verifier?.result ?? NO_VERIFICATION,
       total: this.primary.keyCount,
       ...(this.external.report && { topology: this.external.report }),
@@ -173,8 +176,7 @@ export class Mirror {
     return this.drainedVersion === this.dualWrite.version;
   }
 
-  private forgetProgress(): void {
-    this.copier.large.forgetCopies();
+  private forgetVerification(): void {
     if (this.verifier?.result.isComplete === false) this.verifier = null;
   }
 
@@ -274,6 +276,7 @@ export class Mirror {
     await secondary.refresh();
     await takeWrites(secondary);
     this.problem = '';
+    copier.drained();
     this.drainedVersion = version;
   }
 

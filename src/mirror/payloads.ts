@@ -42,7 +42,9 @@ export class Payloads {
   /** Returns null if the payloads differ, and one of them cannot be read. */
   areEqual(a: Buffer, b: Buffer): boolean | null {
     if (areSameBodies(a, b)) return true;
-    const [first, second] = [a, b].map((each) => this.decoded(each, (database, record) => this.digestOf(database, record)));
+    const [first, second] = [a, b].map((each) =>
+      this.decoded(each, (database, record) => this.digestOf(database, record)),
+    );
     return first === null || second === null ? null : first === second;
   }
 

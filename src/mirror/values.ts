@@ -208,7 +208,12 @@ export function expiryFor(client: ServerClient, expiresAtMs: number, clock: Cloc
  * Writes values that were read, and sets their errors. If a server does not know the form of a payload, the other forms
  * are tried. A value that it takes in no form becomes `unread`.
  */
-export async function writeValues(side: Side, values: readonly Value[], payloads: Payloads, clock: Clock): Promise<void> {
+export async function writeValues(
+  side: Side,
+  values: readonly Value[],
+  payloads: Payloads,
+  clock: Clock,
+): Promise<void> {
   const commandOf = ({ bytes, expiresAtMs, form, key }: Value, client: ServerClient): CommandWords => {
     if (bytes === null) return ['UNLINK', key];
     const expiry = expiresAtMs === Infinity ? 0 : expiryFor(client, expiresAtMs, clock);

@@ -42,6 +42,15 @@ test('each name is returned after its last change, and the oldest time is never 
   );
 });
 
+test('long names are queued once, and are no keys of a plain Map, which would hash only their length', () => {
+  const limits = { memoryBytesMax: Infinity, diskBytesMax: 0 };
+  const queue = new KeyQueue({ files: realFiles, directory: folder, ...limits, dropped: () => {} });
+  const names = ['a', 'b', 'a'].map((end) => `0 ${'x'.repeat(17_000)}${end}`);
+  for (const name of names) queue.add(name, 0);
+  expect(Map.prototype.has.call(queue['tail'], names[0])).toBe(false);
+  expect(queue.take(3).map(([name]) => name)).toEqual(names.slice(0, 2));
+});
+
 test.each([
   ['is damaged', folder, Infinity],
   ['cannot', `${folder}/missing`, Infinity],

@@ -20,7 +20,10 @@ afterEach(stopAll);
 
 async function callsOf(command: string, ...peers: Peer[]): Promise<number> {
   const texts = await Promise.all(peers.map((peer) => peer.say('INFO', 'commandstats')));
-  return texts.reduce((sum: number, text) => sum + Number(RegExp(`_${command}:calls=(\\d+)`).exec(String(text))?.[1] ?? 0), 0);
+  return texts.reduce(
+    (sum: number, text) => sum + Number(RegExp(`_${command}:calls=(\\d+)`).exec(String(text))?.[1] ?? 0),
+    0,
+  );
 }
 
 /** Runs `before` whenever the mirror is about to read a piece. */
@@ -88,7 +91,10 @@ describe.skipIf(oracleVersion === null)('large values that are written all the t
 });
 
 test('the verifier finds one wrong element in a large value of each type, without DUMP', async () => {
-  const [[external], { begin, ctl, isVerified, proxies, servers }] = [await startPeers(1), await startStage({ isPatient: true })];
+  const [[external], { begin, ctl, isVerified, proxies, servers }] = [
+    await startPeers(1),
+    await startStage({ isPatient: true }),
+  ];
   await fill(proxies[0], KEYS);
   await proxies[0].say('HSET', 'hash', 'field', 'text');
   await begin('to', external);
@@ -145,7 +151,7 @@ test.skipIf(!IS_REDIS_8)('keys of unknown types are named, or skipped and then n
     await external.say(...line.split(' '));
   await shows({ problem: expect.stringMatching(/type array.*--skip-unknown-keys.*"[ab]"/) });
   await must('dualwrite stop --force');
-  await must(`dualwrite start --force --skip-unknown-keys --from ${addressOf(external)}`);
+  await must(`raw DUALWRITE START FROM ${addressOf(external)} FORCE SKIPUNKNOWNKEYS`);
   await external.say('ARSET', 'a', '1', 'y');
   await isVerified();
   expect(stage.mirror.mirror!.report().skipped).toEqual({ array: 2 });
@@ -165,7 +171,14 @@ test.skipIf(oracleVersion === null)('values go as plain commands to a server tha
   const external = await startRedis({ settings: without('RESTORE') });
   const { begin, isVerified, proxies } = await startStage();
   await begin('to', external);
-  for (const line of ['HSET h a 1', 'ZADD z -inf a 0.1 b', 'RPUSH l a', 'SADD s 1', 'XADD x MAXLEN 0 5-5 a b', 'SET e '])
+  for (const line of [
+    'HSET h a 1',
+    'ZADD z -inf a 0.1 b',
+    'RPUSH l a',
+    'SADD s 1',
+    'XADD x MAXLEN 0 5-5 a b',
+    'SET e ',
+  ])
     await proxies[0].say(...line.split(' '));
   await expect.poll(() => infoOf(external, 'db0'), PATIENTLY).toMatch(/^keys=6,expires=0/);
   await isVerified();

@@ -177,6 +177,15 @@ test('keys and fields that have expired since the backup stay away', async () =>
   ).toBe('0,,b');
 });
 
+test('keys of unknown types are skipped on request', async () => {
+  const bytes = Buffer.from(`REDIS0014\x1c\x01a\x01\x00\x00\x03\x01x\x00\x01s\x01v\xff${'\0'.repeat(8)}`, 'latin1');
+  const file = { path: newPath(), sha256: sha256Of(bytes) };
+  writeFileSync(file.path, bytes);
+  const { target } = await newCluster();
+  await expect(loadRdb(world, file, target, never, () => {})).rejects.toThrow('skip-unknown-keys');
+  expect(await loadRdb(world, { ...file, skipsUnknownKeys: true }, target, never, () => {})).toEqual({ keys: 1 });
+});
+
 test('a damaged file is refused before anything is sent', async () => {
   const { path, sha256 } = await backupOf('SET a 1');
   const { target } = await newCluster();

@@ -1,6 +1,7 @@
 /**
  * What all feeds have in common. They know nothing of a mirror, so cachectl can try the same code before a move.
  */
+import type { CommandArguments, CommandSpec } from '../../commands';
 import type { FeedName } from '../../slots';
 import type { InfoFields, ServerClient } from '../servers/server-client';
 
@@ -20,8 +21,11 @@ export interface ChangeFeed {
 /** A change as the replication stream has it. It is valid only during the call that gets it. */
 export interface StreamChange {
   readonly offset: number;
-  /** Returns the words that change only this key in the same way; null if there are none. */
-  replay(): Uint8Array[] | null;
+  /** It is null for an unknown command. */
+  readonly spec: CommandSpec | null;
+  readonly args: CommandArguments;
+  /** The position of the changed key. */
+  readonly at: number;
 }
 
 /** The server of a feed, and the receiver of its reports. */

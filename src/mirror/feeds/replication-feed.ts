@@ -1,13 +1,13 @@
 /**
  * ReplicationFeed: finds the changed keys in the replication stream of a master.
  *
- * The snapshot is discarded, because values are copied by DUMP. The feed always acknowledges the offset 0, so WAIT and
+ * The snapshot is discarded, because values are read by commands. The feed always acknowledges the offset 0, so WAIT and
  * `write-quorum` never take it for a copy of a write.
  *
  * A foreign server may refuse PSYNC by any error, by closing or by silence, and a cloud's proxy may pass it to only one
  * of its shards. So there the feed counts as connected only when markers have come through the stream.
  */
-import { ascii, Bytes, parseIntegerAt, pause, type Log } from '../../base';
+import { Bytes, parseIntegerAt, pause, type Log } from '../../base';
 import {
   commands,
   findKeys,
@@ -229,7 +229,7 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
     if (!wantsChanges && !markers.areAwaited) return;
     forEachChangedKey(spec, args, this.database, (database, at) => {
       if (markers.take(buffer, starts[at], ends[at]) || !wantsChanges) return;
-      site.changed(database, buffer, starts[at], ends[at], { offset, replay: () => replayOf(spec, args, at) });
+      site.changed(database, buffer, starts[at], ends[at], { offset, spec, args, at });
     });
   }
 
@@ -287,18 +287,6 @@ function forEachChangedKey(
   if (spec.name === 'MOVE') visit(Number(argument(args, 2).toString()), 1);
   for (let at = 3; spec.name === 'COPY' && at + 1 < args.argc; at++)
     if (argument(args, at).is('db')) visit(Number(argument(args, at + 1).toString()), 2);
-}
-
-/** A copy of the words that change only the key at this position in the same way; null if there are none. */
-function replayOf(spec: CommandSpec | null, args: CommandArguments, at: number): Uint8Array[] | null {
-  if (spec === null || spec.movableKeys || spec.name === 'MOVE') return null;
-  const count = keyCountOf(spec, args);
-  if (count === 1) return Array.from({ length: args.argc }, (_, i) => argument(args, i).copy());
-  // Job queues take their jobs from a long list in this way.
-  const isPop = (spec.name === 'RPOPLPUSH' || spec.name === 'LMOVE') && count === 2 && at === 1;
-  return isPop
-    ? [ascii(spec.name === 'LMOVE' && argument(args, 3).is('left') ? 'LPOP' : 'RPOP'), argument(args, 1).copy()]
-    : null;
 }
 
 function keyCountOf(spec: CommandSpec | null, args: CommandArguments): number {

@@ -24,7 +24,8 @@ export async function openDraft(pair: Pair, mark: string): Promise<Buffer> {
   const slot = slotOf(key);
   const plain = [around(''), around('{', '}')];
   let draft = plain.find((name) => slotOf(name) === slot);
-  for (let tag = 0; draft === undefined; tag++) if (slotOf(Buffer.from(`{${tag}}`)) === slot) draft = around(`{${tag}}`);
+  for (let tag = 0; draft === undefined; tag++)
+    if (slotOf(Buffer.from(`{${tag}}`)) === slot) draft = around(`{${tag}}`);
   // One address may be a proxy with slots of its own. Only a trial shows which names it keeps together.
   for (const name of secondary.slotOf(database, key) === null ? [draft, ...plain] : []) {
     const [removed] = await pair.ask(secondary, [['UNLINK', name]]);

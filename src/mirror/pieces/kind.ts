@@ -43,7 +43,8 @@ export class PieceSize {
 
 function bytesIn(replies: readonly Outcome[]): number {
   let bytes = 0;
-  for (const reply of replies) bytes += Array.isArray(reply) ? bytesIn(reply) : Buffer.isBuffer(reply) ? reply.length : 0;
+  for (const reply of replies)
+    bytes += Array.isArray(reply) ? bytesIn(reply) : Buffer.isBuffer(reply) ? reply.length : 0;
   return bytes;
 }
 

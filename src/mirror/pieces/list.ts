@@ -50,7 +50,11 @@ class ListCopy {
     else {
       await transfer.read([]);
       this.after = transfer.length;
-      if (!transfer.isFollowing && this.after <= SNAPSHOT_ELEMENTS_MAX && transfer.value.sizeBytes <= SNAPSHOT_BYTES_MAX)
+      if (
+        !transfer.isFollowing &&
+        this.after <= SNAPSHOT_ELEMENTS_MAX &&
+        transfer.value.sizeBytes <= SNAPSHOT_BYTES_MAX
+      )
         transfer.size.count = 2 * this.after;
     }
     do yield await this.step();

@@ -109,7 +109,9 @@ class FieldExpiries {
 
   async of(fields: readonly Buffer[]): Promise<number[]> {
     if (!(await this.areKnown())) return fields.map(() => NO_EXPIRY);
-    const [times] = await this.pair.ask(this.side, [['HPEXPIRETIME', this.pair.key, 'FIELDS', fields.length, ...fields]]);
+    const [times] = await this.pair.ask(this.side, [
+      ['HPEXPIRETIME', this.pair.key, 'FIELDS', fields.length, ...fields],
+    ]);
     return listOf(times).map(Number);
   }
 }

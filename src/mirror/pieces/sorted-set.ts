@@ -27,7 +27,9 @@ export const sortedSetKind: Kind = {
   async *areEqual(pair, length) {
     for (let at = 0; at < length; yield) {
       const { count } = pair.size;
-      const [original, copy] = (await pair.askBoth(['ZRANGE', pair.key, at, at + count - 1, 'WITHSCORES'])).map(textsOf);
+      const [original, copy] = (await pair.askBoth(['ZRANGE', pair.key, at, at + count - 1, 'WITHSCORES'])).map(
+        textsOf,
+      );
       // Servers spell the same score differently.
       const isSame = (word: Buffer, i: number): boolean =>
         word.equals(copy[i]) || (i % 2 === 1 && Number(String(word)) === Number(String(copy[i])));

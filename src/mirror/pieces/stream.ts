@@ -132,16 +132,33 @@ class StreamCopy {
     const { target } = transfer;
     const firstId = firstIdOf(info);
     const lastId = ['XSETID', target, textIn(info, 'last-generated-id')];
-    const places = groups.map((each) => ['XGROUP', 'SETID', target, textIn(each, 'name'), textIn(each, 'last-delivered-id')]);
-    transfer.add([['XTRIM', target, ...(firstId === null ? ['MAXLEN', 0] : ['MINID', idText(firstId)])], lastId, ...places]);
-    // Redis 6.2 has no such counters, and refuses them.
-    if (info.has('entries-added'))
+    const places = groups.map((each) => [
+      'XGROUP',
+      'SETID',
+      target,
+      textIn(each, 'name'),
+      textIn(each, 'last-delivered-id'),
+    ]);
+    transfer.add([
+      ['XTRIM', target, ...(firstId === null ? ['MAXLEN', 0] : ['MINID', idText(firstId)])],
+      lastId,
+      ...places,
+    ]);
+    const copy = await this.describeTarget();
+    // Redis 6.2 has no such counters.
+    if (info.has('entries-added') && copy.info.has('entries-added'))
       await transfer.write([
-        [...lastId, 'ENTRIESADDED', String(info.get('entries-added')), 'MAXDELETEDID', textIn(info, 'max-deleted-entry-id')],
+        [
+          ...lastId,
+          'ENTRIESADDED',
+          String(info.get('entries-added')),
+          'MAXDELETEDID',
+          textIn(info, 'max-deleted-entry-id'),
+        ],
         ...places.map((words, i) => [...words, 'ENTRIESREAD', String(groups[i].get('entries-read') ?? -1)]),
       ]);
-    const copy = await this.describeTarget();
-    if (!['length', 'first-entry'].every((field) => areSame(info.get(field)!, copy.info.get(field)!))) transfer.abandon();
+    if (!['length', 'first-entry'].every((field) => areSame(info.get(field)!, copy.info.get(field)!)))
+      transfer.abandon();
     if (transfer.isFollowing && groups.some((group, i) => group.get('pending') !== copy.groups[i]?.get('pending')))
       transfer.loseTrack();
   }

@@ -145,7 +145,8 @@ export class Transfer extends Pair {
         : [client.knowsClock ? 'PEXPIREAT' : 'PEXPIRE', key, expiryFor(client, expiresAtMs, mirror.node.world.clock)];
     repliesOf(await this.transact((client) => [...(target === key ? [] : renaming), expiry(client)]));
     this.target = key;
-    if (this.epoch === this.large.epoch && (!this.isStale || this.primary.isTracked)) this.large.based.add(this.value.name);
+    if (this.epoch === this.large.epoch && (!this.isStale || this.primary.isTracked))
+      this.large.based.add(this.value.name);
   }
 
   /** A change cannot be applied to the target. */

@@ -160,7 +160,6 @@ export class ExternalSide extends Side {
     this.masters = current.masters.map((address) => this.serverFor(serverAt(address)));
     this.use(this.servers.filter((each) => this.masters.includes(each) || !former.includes(each)));
     if (!this.isCluster) return;
-    this.mirror.copier.large.forgetCopies();
     if (this.masters.some(({ clusterNode }) => clusterNode === null)) this.mirror.copyAll('external slots have moved');
   }
 

@@ -12,9 +12,6 @@ import { parseClusterNode, slotsOfMaster, type ClusterNode } from './cluster-nod
 import { keyCountsIn, serverAt, ServerClient, type InfoFields, type ServerIdentity } from './server-client';
 import type { Side } from './side';
 
-/** A key that migrates is deleted at one master and restored at another, and neither is a change of its value. */
-const MIGRATES = /^(?:DEL|UNLINK|RESTORE(?:-ASKING)?)$/i;
-
 export class MirroredServer implements FeedSite {
   readonly client: ServerClient;
   readonly choice: FeedChoice;
@@ -128,13 +125,8 @@ export class MirroredServer implements FeedSite {
     // The feed of another master may not name databases, or the database may be flushed before it has a canary.
     if (!databases.has(database) && side.isTracked) this.missed(`database ${database} is in use now`);
     databases.add(database);
-    if (change === undefined) return copier.changed(name, nowMs);
-    if (copier.large.has(name)) {
-      const words = isOwner && side === mirror.primary ? change.replay() : null;
-      const mayMigrate = side.isCluster && words !== null && MIGRATES.test(Buffer.from(words[0]).toString());
-      copier.large.changed(name, mayMigrate ? null : words, change.offset);
-    }
-    copier.queue.add(name, nowMs);
+    if (change === undefined || !isOwner) copier.changed(name, nowMs);
+    else copier.commanded(name, this, change, nowMs);
   }
 
   emptied(from: number, to: number): void {
