@@ -9,7 +9,7 @@
  * here, all others by the control plane.
  */
 import Denque from 'denque';
-import { Output, VERSION } from '../../base';
+import { HEAP, noHeapRoomFor, Output, VERSION } from '../../base';
 import {
   areValidCredentials,
   HELLO_NEEDS_AUTH,
@@ -34,6 +34,13 @@ const VERSION_NONE = -1;
 /** Limit of requests that wait while another one is being answered. */
 const WAITING_MAX = 1024;
 
+/** Requests wait as strings. If those of a client take more than this, they need room on the heap. */
+const SMALL_HEAP_BYTES = 256 * 1024;
+const HEAP_BYTES_PER_WORD = 32;
+
+/** A client that asks on while so many bytes of replies wait for it is disconnected. */
+const REPLY_BYTES_UNSENT_MAX = 64 * 1024 * 1024;
+
 /** Limit of reads of one client that wait for the leader together. */
 const READS_AT_ONCE_MAX = 16;
 
@@ -57,6 +64,8 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
   private readonly parser: CommandParser;
   private readonly waiting = new Denque<string[]>();
   private readonly pending = new Denque<PendingRequest>();
+  /** What the requests take of the heap that have come since all earlier ones were answered. */
+  private heapBytes = 0;
   private isAuthenticated: boolean;
   private isSubscribed = false;
   private isSubscribedToEvents = false;
@@ -87,6 +96,10 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
       if (answer !== COMMAND || this.waiting.length >= WAITING_MAX) {
         const tooMany = `more than ${WAITING_MAX} requests wait for their turn`;
         this.refuse(answer === COMMAND ? tooMany : parser.errorText || 'the request is too long');
+        break;
+      }
+      if (!this.hasRoomForRequest()) {
+        this.refuse(noHeapRoomFor('more requests'));
         break;
       }
       const words: string[] = [];
@@ -149,6 +162,14 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
     this.node.sessions.delete(this);
   }
 
+  private hasRoomForRequest(): boolean {
+    const { argc, commandEnd, commandStart } = this.parser;
+    const bytes = 2 * (commandEnd - commandStart) + argc * HEAP_BYTES_PER_WORD;
+    if (this.waiting.length + this.pending.length === 0) this.heapBytes = 0;
+    this.heapBytes += bytes;
+    return this.heapBytes <= SMALL_HEAP_BYTES || HEAP.admits(bytes);
+  }
+
   private refuse(reason: string): void {
     this.reply.error(`ERR ${reason}`);
     this.node.refusals.refused(this.name, reason);
@@ -159,6 +180,11 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
     for (;;) {
       const words = this.waiting.peekFront();
       if (words === undefined || !this.mayStart(words)) break;
+      if (this.out.length + this.connection.unsentBytes > REPLY_BYTES_UNSENT_MAX) {
+        this.waiting.clear();
+        this.refuse('too many replies were not read');
+        break;
+      }
       this.waiting.shift();
       this.carryOut(words);
     }

@@ -6,6 +6,7 @@ import { decodeUtf8, encodeUtf8 } from '../../base';
 import { plainRule, type ClusterView } from '../../slots';
 import type { Declaration } from './commands';
 import { error, printable, propose, value, type ConfigReply } from './config-reply';
+import { CONTENT_BYTES_MAX } from '../peers/frames';
 import { userLineOf } from '../state/state-changes';
 
 /** Each view carries all users. */
@@ -61,7 +62,18 @@ function setUser(view: ClusterView, [name, ...rules]: readonly string[]): Config
   if (refused !== null)
     return error(`ERR rule '${printable(refused.rule)}': ${refused.reason ?? 'Unmatched parenthesis'}`);
   const after = String(user);
-  return after.length > USER_CHARS_MAX
-    ? error('ERR the rules of this user are too long')
-    : propose({ does: 'set-user', name, before, after });
+  if (after.length > USER_CHARS_MAX) return error('ERR the rules of this user are too long');
+  const growth = forwardedBytesOf([after]) - forwardedBytesOf([before]);
+  if (
+    growth > 0 &&
+    !rules.every((rule) => rule.toLowerCase() === 'off') &&
+    forwardedBytesOf(view.users) + growth > CONTENT_BYTES_MAX
+  )
+    return error(`ERR the rules of all users together may have ${CONTENT_BYTES_MAX} bytes as JSON`);
+  return propose({ does: 'set-user', name, before, after });
+}
+
+/** The leader sends a view to another config server as JSON, within the JSON of an answer, within that of a payload. */
+function forwardedBytesOf(lines: readonly string[]): number {
+  return Buffer.byteLength(JSON.stringify(JSON.stringify(JSON.stringify(lines))));
 }
