@@ -1,6 +1,7 @@
 /**
  * Digests of values and of whole keyspaces, identical to those of Redis. To compare two servers, even of different
- * products, one compares 20 bytes. (Redis: DEBUG DIGEST and DIGEST-VALUE of 7.0; 7.4 for hashes whose fields expire.)
+ * products, one compares 20 bytes. (Redis: DEBUG DIGEST and DIGEST-VALUE; 7.4 for hashes whose fields expire.)
+ * Redis 7.0 spells a score with 17 digits, and 7.2 with the fewest. So their digests of sorted sets differ.
  *
  * A digest combines SHA-1 hashes of its inputs. If the order matters (elements of a list; a field and its value),
  * it *mixes*: it XORs the SHA-1 of the bytes into the digest, and the SHA-1 of the result is the new digest. If
@@ -15,11 +16,14 @@ import { NO_EXPIRY } from './memory/records';
 import { forEachKey } from './walk';
 
 const DIGEST_BYTES = 20;
+const SHORT_SCORES_VERSION = 7.2;
 /** Added for a key with an expiry. */
 const EXPIRES = ascii('!!expire!!');
 
 export class Digest {
   readonly bytes = new Uint8Array(DIGEST_BYTES);
+  /** Whether scores are spelled as since Redis 7.2. */
+  hasShortScores?: boolean;
 
   add(bytes: Bytes | Uint8Array): void {
     const plain = bytes instanceof Bytes ? bytes.buffer.subarray(bytes.start, bytes.end) : bytes;
@@ -48,7 +52,11 @@ export class Digest {
 export class Digests {
   private readonly key = new Bytes();
 
-  constructor(private readonly keyspace: Keyspace) {}
+  /** @param redisVersion of the Redis whose digests are wanted */
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly redisVersion = '7.0',
+  ) {}
 
   /** The digest of the whole keyspace. O(N), without a pause. */
   ofAll(): string {
@@ -76,6 +84,7 @@ export class Digests {
 
   private take(database: Database, record: Address, digest: Digest): void {
     const { records, types } = this.keyspace;
+    digest.hasShortScores = Number.parseFloat(this.redisVersion) >= SHORT_SCORES_VERSION;
     types.of(record).digest(types.open(database, record), digest);
     if (records.expiry(record) !== NO_EXPIRY) digest.add(EXPIRES);
   }
