@@ -2,7 +2,7 @@
  * Formats doubles as Redis 7.2 does: the shortest digits that parse to the same number, in a layout
  * that differs from JavaScript's.
  *
- * Whole numbers within ±2^52 are printed in full. For the others, `scale` is the power of ten of the
+ * Whole numbers within ±2^62 are printed in full. For the others, `scale` is the power of ten of the
  * last digit. If it is not negative, up to seven zeros are appended. If it is negative, a decimal
  * point is used as long as that needs few zeros. All remaining numbers are in scientific notation with
  * a signed exponent. (Redis: d2string and its dtoa.)
@@ -12,6 +12,8 @@
 import { integerLength, POWERS_OF_TEN, writeInteger, writeString } from '../base';
 
 const WHOLE_MAX = 2 ** 52;
+/** Up to this size, a whole number has all of its digits, although fewer would identify it. */
+const EXACT_MAX = 2 ** 62;
 /** Numbers of this size never have an exponent. Larger ones have none with up to PLAIN_PLACES_MAX places. */
 const PLAIN_MIN = 1e-3;
 const PLAIN_LIMIT = 1e4;
@@ -39,12 +41,19 @@ export function doubleText(value: number): string {
   if (value === 0) return Object.is(value, -0) ? '-0' : '0';
   if (isPlainInteger(value)) return String(value);
   const size = Math.abs(value);
+  if (size >= WHOLE_MAX && size <= EXACT_MAX) return String(BigInt(value));
   // JavaScript and Redis agree in these cases, which most scores are.
   if (size >= PLAIN_MIN && size < WHOLE_MAX) {
     const plain = String(value);
     if (size < PLAIN_LIMIT || plain.length - plain.indexOf('.') - 1 <= PLAIN_PLACES_MAX) return plain;
   }
-  const text = size.toExponential();
+  return shortestText(value);
+}
+
+/** The same without the rule for whole numbers, so that 10^8 is 1e+8. Digests have scores in this form. */
+export function shortestText(value: number): string {
+  if (value === 0 || !Number.isFinite(value)) return doubleText(value);
+  const text = Math.abs(value).toExponential();
   const mark = text.indexOf('e');
   const exponent = Number(text.slice(mark + 1));
   const digits = text[0] + text.slice(2, mark);

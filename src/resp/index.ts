@@ -7,7 +7,7 @@ import * as replyTypes from './types';
 export { BatchedCommand, findFirstArgument, makeBatch, type CommandBatch, type ReceivedCommand } from './command-batch';
 export { CommandParser } from './command-parser';
 export { decodeReply, PushReply, ReplyError, type DecodeOptions, type Reply } from './decode';
-export { DOUBLE_TEXT_MAX, doubleText, writeDouble } from './double';
+export { DOUBLE_TEXT_MAX, doubleText, shortestText, writeDouble } from './double';
 export {
   encodeCommand,
   HEAD_BYTES_MAX,

@@ -13,8 +13,6 @@ const { ARRAY, BULK } = replyTypes;
 const KEPT_BYTES = 64 * 1024;
 /** A script can pass one long string many times, at no cost to its own memory. */
 const COMMAND_BYTES_MAX = 512 * 1024 * 1024;
-/** Up to this size, Redis 7.2 writes a whole number with all of its digits. */
-const WHOLE_MAX = 2 ** 62;
 
 export class CommandEncoder {
   command = new BatchedCommand(64);
@@ -69,6 +67,6 @@ function isPlainInteger(value: number): boolean {
 }
 
 function argumentText(value: number): string {
-  if (Number.isInteger(value) && Math.abs(value) <= WHOLE_MAX) return String(BigInt(value));
+  if (value === 0) return '0';
   return Number.isNaN(value) ? numberText(value) : doubleText(value);
 }
