@@ -13,7 +13,7 @@ import { Bytes, Random, realWorld, splitArguments } from '../../src/base';
 import { commands, type CommandSpec } from '../../src/commands';
 import { DataNode, serverSettings } from '../../src/server';
 import { forEachKey } from '../../src/storage';
-import { OracleStage } from '../oracle/oracle-stage';
+import { AS_ORACLE, OracleStage } from '../oracle/oracle-stage';
 import { MemorySession } from '../transcripts/our-stages';
 import { command, type StageSession } from '../transcripts/session';
 import { areSame, comparable, hasNewerOption, isSpoken, mustNotWait } from './comparison';
@@ -76,6 +76,7 @@ export class DifferentialFuzzer {
 
   async open(): Promise<void> {
     this.ours = new MemorySession(this.node.connectInMemory());
+    await this.ours.send(command('CONFIG', 'SET', ...Object.entries(AS_ORACLE).flat()));
     this.theirs = await this.judge.open();
   }
 

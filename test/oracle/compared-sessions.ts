@@ -2,7 +2,8 @@
  * A session with a tested stage and one with the oracle, for the tests of the suite that calls `openComparedSessions`.
  */
 import { afterAll, beforeAll } from 'vitest';
-import type { Stage, StageSession } from '../transcripts/session';
+import { command, type Stage, type StageSession } from '../transcripts/session';
+import { AS_ORACLE } from './oracle-stage';
 
 export interface ComparedSessions {
   tested: StageSession;
@@ -14,6 +15,7 @@ export function openComparedSessions(stage: Stage, judge: Stage): ComparedSessio
   const sessions = {} as ComparedSessions;
   beforeAll(async () => {
     sessions.tested = await stage.open();
+    await sessions.tested.send(command('CONFIG', 'SET', ...Object.entries(AS_ORACLE).flat()));
     sessions.oracle = await judge.open();
   });
   afterAll(async () => {

@@ -26,6 +26,9 @@ export const SEED = Number(process.env.SEED ?? 20_261_122);
 /** The version of the redis-server on the PATH, or null if there is none. */
 export const oracleVersion: string | null = findVersion();
 
+/** The setting with which a data node computes the digests of that server. Versions differ in how they spell scores. */
+export const AS_ORACLE = { 'redis-version': oracleVersion ?? '7.2.5' };
+
 /** Whether the redis-server on the PATH has this command: it is not one of ours, and not one of a newer Redis. */
 export function isKnownToOracle({ isInRedis, declaration }: CommandSpec): boolean {
   return isInRedis && oracleVersion !== null && isAtLeast(oracleVersion, declaration.since);

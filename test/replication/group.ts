@@ -7,6 +7,7 @@ import { LinkProxy } from '../drill/link-proxy';
 import type { Folder } from '../drill/folder';
 import { Member, type SyncCounts } from '../drill/member';
 import { PEER, type Settings, type Target } from '../drill/server-process';
+import { AS_ORACLE } from '../oracle/oracle-stage';
 
 export interface Formation {
   readonly name: string;
@@ -39,7 +40,10 @@ export class Group {
     const members = await Promise.all(
       formation.areOurs.map((isOurs, i) => {
         const target = isOurs ? ours : PEER;
-        return Member.start(`${target.name} ${i}`, target, folder.at(`member-${i}`), settings);
+        return Member.start(`${target.name} ${i}`, target, folder.at(`member-${i}`), {
+          ...(isOurs && AS_ORACLE),
+          ...settings,
+        });
       }),
     );
     const group = new Group(members, [], formation.shape === 'chain');

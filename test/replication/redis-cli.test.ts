@@ -11,6 +11,7 @@ import { datasetCommands, signatureOf, writeAll } from '../drill/dataset';
 import { Folder } from '../drill/folder';
 import { Member } from '../drill/member';
 import { ourTarget } from '../drill/server-process';
+import { AS_ORACLE } from '../oracle/oracle-stage';
 import { rounds } from '../rounds';
 import { RealRedis } from '../server/persistence/real-redis';
 
@@ -23,7 +24,12 @@ describe.skipIf(!hasProgram('redis-cli') || !hasProgram('redis-server'))('redis-
   beforeAll(build);
   beforeEach(async () => {
     folder = new Folder();
-    master = await Member.start('master', ourTarget(join(ROOT, 'dist/bin/cache-server.js')), folder.at('master'));
+    master = await Member.start(
+      'master',
+      ourTarget(join(ROOT, 'dist/bin/cache-server.js')),
+      folder.at('master'),
+      AS_ORACLE,
+    );
     await writeAll(master.client, datasetCommands(1, 0));
   });
   afterEach(async () => {

@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { hasProgram } from '../../bin/daemon';
+import { AS_ORACLE } from '../../oracle/oracle-stage';
 import { rounds } from '../../rounds';
 import { RealRedis } from './real-redis';
 import { endAll, makeFolder, StoredNode } from './stored-node';
@@ -55,7 +56,7 @@ describe.skipIf(!hasProgram('redis-server'))('with a real redis-server', () => {
     'RDB of version %s: ours there (except 11), theirs here',
     async (version) => {
       const dir = makeFolder();
-      const node = await StoredNode.start({ dir, 'rdb-version': version });
+      const node = await StoredNode.start({ ...AS_ORACLE, dir, 'rdb-version': version });
       const say: Say = (line) => node.say(line);
       await fill(say);
       await node.say('BGSAVE');
@@ -63,7 +64,7 @@ describe.skipIf(!hasProgram('redis-server'))('with a real redis-server', () => {
       const digest = await node.say('DEBUG DIGEST');
       await node.stop();
       if (version === '11') {
-        const again = await StoredNode.start({ dir });
+        const again = await StoredNode.start({ ...AS_ORACLE, dir });
         expect(await again.say('DEBUG DIGEST')).toBe(digest);
         return;
       }
@@ -73,7 +74,7 @@ describe.skipIf(!hasProgram('redis-server'))('with a real redis-server', () => {
       expect(await redis.say('DEBUG DIGEST')).toBe(digest);
       await redis.say('SAVE');
       await redis.stop();
-      const again = await StoredNode.start({ dir });
+      const again = await StoredNode.start({ ...AS_ORACLE, dir });
       expect(await again.say('DEBUG DIGEST')).toBe(digest);
     },
   );
@@ -82,7 +83,13 @@ describe.skipIf(!hasProgram('redis-server'))('with a real redis-server', () => {
     'append-only files, aof-use-rdb-preamble %s: ours there, theirs here',
     async (preamble) => {
       const dir = makeFolder();
-      const settings = { dir, appendonly: 'yes', 'aof-use-rdb-preamble': preamble, 'aof-timestamp-enabled': 'yes' };
+      const settings = {
+        ...AS_ORACLE,
+        dir,
+        appendonly: 'yes',
+        'aof-use-rdb-preamble': preamble,
+        'aof-timestamp-enabled': 'yes',
+      };
       const node = await StoredNode.start(settings);
       const say: Say = (line) => node.say(line);
       await fill(say);
