@@ -28,8 +28,8 @@ import type { AclHandler, Users } from './users';
 const PASSWORD_BITS = 256;
 const PASSWORD_BITS_MAX = 4096;
 const LOG_ENTRIES_DEFAULT = 10;
-/** The longest name or rule. */
-const WORD_BYTES_MAX = 1024 * 1024;
+const NAME_BYTES_MAX = 64 * 1024;
+const RULE_BYTES_MAX = 1024 * 1024;
 /** These rules need no room, so a user can always be switched off or made smaller. */
 const ADDS_NOTHING = /^(?:on|off|reset[a-z]*|clearselectors|nocommands)$/i;
 const FEW_WORDS = 16;
@@ -138,9 +138,9 @@ export const aclHandlers = {
 
   'ACL SETUSER'(call) {
     if (!hasRoom(call.node.users, call.args)) return call.reply.error(noHeapRoomFor('more rules of users'));
-    const [name, ...rules] = wordsFrom(call.args, 2);
-    if (name.length > WORD_BYTES_MAX || rules.some(({ length }) => length > WORD_BYTES_MAX))
-      return call.reply.error('ERR the name or a rule of a user is longer than 1 MiB');
+    const [name, ...rules] = wordsFrom(call.args, 2, RULE_BYTES_MAX);
+    if (name.length > NAME_BYTES_MAX || rules.some(({ length }) => length > RULE_BYTES_MAX))
+      return call.reply.error('ERR the name of a user may have 64 KiB, and a rule 1 MiB');
     if (!User.isValidName(name)) return call.reply.error("ERR Usernames can't contain spaces or null characters");
     const error = call.node.users.change(name, rules, call.session);
     if (error === null) call.reply.ok();
@@ -157,13 +157,13 @@ export const aclHandlers = {
   'ACL WHOAMI': ({ reply, session }) => replyBulk(reply, session.user.name),
 } satisfies Partial<Handlers<typeof server, AclHandler>>;
 
-/** A word that is cut is still too long to be any name. */
-function wordAt({ buffer, ends, starts }: CommandArguments, at: number): string {
-  return stringOfBytes(buffer, starts[at], Math.min(ends[at], starts[at] + WORD_BYTES_MAX + 1));
+/** A word that is cut is still longer than the limit. */
+function wordAt({ buffer, ends, starts }: CommandArguments, at: number, bytesMax = NAME_BYTES_MAX): string {
+  return stringOfBytes(buffer, starts[at], Math.min(ends[at], starts[at] + bytesMax + 1));
 }
 
-function* wordsFrom(args: CommandArguments, first: number): Generator<string> {
-  for (let at = first; at < args.argc; at++) yield wordAt(args, at);
+function* wordsFrom(args: CommandArguments, first: number, bytesMax = NAME_BYTES_MAX): Generator<string> {
+  for (let at = first; at < args.argc; at++) yield wordAt(args, at, bytesMax);
 }
 
 function hasRoom(users: Users, args: CommandArguments): boolean {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { readSpecFile } from '../../src/ctl/platform/spec-file';
 import { checked } from '../../src/admin/api/inputs';
-import { DEFAULT_SPEC, differencesOf, SPEC, specOf } from '../../src/admin/clusters/spec';
+import { DEFAULT_SPEC, differencesOf, SPEC, SPEC_FIELDS, specOf } from '../../src/admin/clusters/spec';
 
 const folder = mkdtempSync(join(tmpdir(), 'slotcache-spec-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -81,4 +81,10 @@ test('a field that is left out keeps its value, and a directive that is left out
     'save: 60 5 -> (default)',
     'timeout: (default) -> 5',
   ]);
+});
+
+test('100,000 nested arrays are an invalid value of any field', () => {
+  const nested: unknown = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000));
+  for (const field of Object.keys(SPEC_FIELDS))
+    expect(() => checked(SPEC, { name: 'a', [field]: nested })).toThrow(field);
 });

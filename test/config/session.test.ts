@@ -5,8 +5,8 @@ import { createConnection } from 'node:net';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { realTimers, realWorld } from '../../src/base';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { HEAP, realTimers, realWorld } from '../../src/base';
 import { ConfigNode, configSettings } from '../../src/config';
 import { Client, type Address } from '../../src/net';
 
@@ -50,6 +50,14 @@ test('NODE ENDED needs the password, and accepts any run id', async () => {
   await client.command('AUTH', 'secret');
   expect(await client.command('NODE', 'ENDED', 'unknown')).toBe('OK');
   await expect(client.command('NODE', 'ENDED')).rejects.toThrow('ERR syntax error, usage: NODE ENDED run-id');
+});
+
+test('with a full heap, a long request is refused and a short one is answered', async () => {
+  const admits = vi.spyOn(HEAP, 'admits').mockReturnValue(false);
+  onTestFinished(() => admits.mockRestore());
+  const client = await connect();
+  expect(await client.command('AUTH', 'secret')).toBe('OK');
+  await expect(client.command('PING', 'x'.repeat(200_000))).rejects.toThrow('no room for more requests');
 });
 
 test('invalid input ends the connection, with an error for the client and a line in the log', async () => {

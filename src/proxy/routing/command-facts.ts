@@ -23,16 +23,6 @@ export function isPlainRead(spec: CommandSpec): boolean {
   return PLAIN_READS[spec.id];
 }
 
-/** Returns the keys of a command with one character per byte. Very long names are cut. */
-export function keyNamesOf(spec: CommandSpec, args: CommandArguments): string[] {
-  const names: string[] = [];
-  for (let i = 0, count = findKeys(spec, args, positions); i < count; i++) {
-    const at = positions.positions[i];
-    names.push(stringOfBytes(args.buffer, args.starts[at], Math.min(args.ends[at], args.starts[at] + NAME_BYTES_MAX)));
-  }
-  return names;
-}
-
 /** The keys of a command, one at a time, with one character per byte. Longer names are cut. */
 export function* eachKeyName(spec: CommandSpec, args: CommandArguments, bytesMax = NAME_BYTES_MAX): Generator<string> {
   const count = Math.max(0, findKeys(spec, args, positions));
