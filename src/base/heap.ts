@@ -6,6 +6,7 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { statedOldBytes } from './process-gauge';
 import { realClock } from './world';
 
 /** The limit of V8 includes the young generation, where nothing stays. This is its largest default size. */
@@ -79,12 +80,6 @@ export function noHeapRoomFor(what: string): string {
 function usablePartOf(limitBytes: number): number {
   const oldBytesMin = Math.max(limitBytes / 3, limitBytes - YOUNG_BYTES_MAX);
   return Math.max(oldBytesMin, STATED_OLD_BYTES < limitBytes ? STATED_OLD_BYTES : 0) * USABLE_PART;
-}
-
-/** The size of the old generation by the options of Node, or 0. V8 tells only the sum of both generations. */
-function statedOldBytes(): number {
-  const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-  return Number([...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1] ?? 0) * 1024 * 1024;
 }
 
 function findCollector(): () => void {

@@ -94,3 +94,9 @@ function limitOf(shown: unknown): number {
   const limit = Number(shown);
   return limit > 0 ? limit : Infinity;
 }
+
+/** The size of the old generation by the options of Node, or 0. V8 tells only the sum of both generations. */
+export function statedOldBytes(): number {
+  const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+  return Number([...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1] ?? 0) * 1024 * 1024;
+}

@@ -113,7 +113,7 @@ export class Dispatch {
   /** Runs the handler of a command, which writes to `session.reply` or asks servers. */
   answer(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
     this.call.begin(session, spec, args);
-    HANDLER_BY_ID[spec.id]!(this.call);
+    this.call.run(HANDLER_BY_ID[spec.id]!);
   }
 
   /** Runs the current command of the session, which has passed the checks when it was queued. */

@@ -8,9 +8,13 @@ import type { Words } from './fixtures';
 import { encodeAll, exchange, SIZE, Trial } from './trial';
 
 /** What these commands are given stays on the heap. They refuse what has no room there. */
-const USES_HEAP = /^([PS]?SUBSCRIBE|CLIENT TRACKING|ACL SETUSER)$/;
+const USES_HEAP = /^([PS]?SUBSCRIBE|CLIENT TRACKING|CONFIG [GS]ET|ACL SETUSER)$/;
+/** These do the same with a single argument, which they need as a text. */
+const TAKES_TEXT = /^(AUTH|HELLO|CLIENT SET.*|DEBUG ERROR|SENTINEL .*|PROXY CARD)$/;
 const REFUSED_BY_PROXY =
   /not supported|CROSSSLOT|too many channels|longer than 1 MiB|get the card|arguments of this command are too long/;
+/** They take no arguments. One would end the proxy, and the other has no file. */
+const LEFT_OUT = /^(PROXY DRAIN|CONFIG REWRITE)$/;
 const ports: number[] = [];
 
 async function start(nodeOptions: string): Promise<number> {
@@ -33,14 +37,17 @@ async function start(nodeOptions: string): Promise<number> {
   return port;
 }
 
-const trial = new Trial({
-  start,
-  allows: ({ spec }, error) =>
-    REFUSED_BY_PROXY.test(error) ||
-    spec.name === 'PROXY HOTKEYS' ||
-    (USES_HEAP.test(spec.name) && error.includes('JavaScript heap')),
-  mayUseHeap: ({ spec }) => USES_HEAP.test(spec.name),
-});
+function mayUseHeap({ spec, shape }: WidestCall): boolean {
+  return USES_HEAP.test(spec.name) || (shape === 'long' && TAKES_TEXT.test(spec.name));
+}
+
+function allows(call: WidestCall, error: string): boolean {
+  // Its usage does not say that the count needs a measure.
+  if (call.spec.name === 'PROXY HOTKEYS') return true;
+  return REFUSED_BY_PROXY.test(error) || (mayUseHeap(call) && error.includes('JavaScript heap'));
+}
+
+const trial = new Trial({ start, allows, mayUseHeap });
 
 beforeAll(async () => {
   build();
@@ -60,7 +67,7 @@ function callsOf(spec: CommandSpec, keyPrefix: string): WidestCall[] {
 }
 
 test.each([...new Set(commands.all.map(({ family }) => family))])('the family %s', async (family) => {
-  const specs = commands.all.filter((spec) => spec.family === family && spec.name !== 'PROXY DRAIN');
+  const specs = commands.all.filter((spec) => spec.family === family && !LEFT_OUT.test(spec.name));
   const together = specs.filter((spec) => spec.fanout === null && (spec.movableKeys || spec.firstKey !== spec.lastKey));
   const calls = [
     ...specs.flatMap((spec) => callsOf(spec, together.includes(spec) ? '{t}k' : 'k')),
@@ -94,6 +101,7 @@ test('wide commands in transactions, in a whole database and with tracking fit i
 
   const binary = Array<string>(1000).fill('\xff'.repeat(16_000));
   expect(await say('MONITOR', ['EXISTS', ...binary])).toContain('"EXISTS"');
+  expect(await say(['CONFIG', 'SET', ...keys])).toContain('no room for these arguments');
   expect(await say(['SUBSCRIBE', ...keys])).toContain('-OOM the JavaScript heap has no room for these channels');
   expect(await say(['ACL', 'SETUSER', 'u', ...keys.map((key) => `(~${key})`)])).toContain('no room for more rules');
 

@@ -226,7 +226,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
       if (exact !== undefined) take(pattern, exact);
       if (!isGlob(bytes)) continue;
       for (const [name, entry] of this.entries) {
-        const text = Buffer.from(name);
+        const text = bytesOfName(name);
         if (globMatch(bytes, 0, bytes.length, text, 0, text.length, true)) take(name, entry);
       }
     }
@@ -313,4 +313,15 @@ function announce(entry: Entry, value: unknown, before: unknown): void {
 
 export function changeFailed(name: string, reason: string): string {
   return `ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}`;
+}
+
+/** One CONFIG GET may compare each name with a million patterns. */
+const NAME_BYTES = new Map<string, Buffer>();
+
+function bytesOfName(name: string): Buffer {
+  const known = NAME_BYTES.get(name);
+  if (known !== undefined) return known;
+  const bytes = Buffer.from(name);
+  NAME_BYTES.set(name, bytes);
+  return bytes;
 }

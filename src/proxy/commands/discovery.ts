@@ -85,7 +85,7 @@ export function sentinelInfo(call: LocalCall): void {
     cpu,
     sentinel: { title: 'Sentinel', fields: () => fields },
   };
-  reply.verbatim(infoText(sections, node, call.textsFrom(1)));
+  reply.verbatim(infoText(sections, node, call.shortTextsFrom(1)));
 }
 
 function inCluster(handler: (call: LocalCall, nodes: readonly ProxyAddress[]) => void): LocalCommand {

@@ -4,7 +4,7 @@
  * A handler does exactly one of these: it writes a reply, sends the command to servers, parks it, or begins a task.
  */
 import { Output } from '../../base';
-import { CommandCall, replyBulk, type CommandSpec } from '../../commands';
+import { CommandCall, LimitReached, replyBulk, type CommandSpec } from '../../commands';
 import type { ReceivedCommand, ReplyWriter } from '../../resp';
 import type { SlotId } from '../../slots';
 import type { Session } from '../clients/session';
@@ -58,11 +58,27 @@ export class LocalCall extends CommandCall {
     return this.node.backends.at(this.session.database, slot, this.reply.protocol);
   }
 
+  /** Runs a handler, and answers for it if it reaches a limit. A reply that has begun cannot become an error. */
+  run(handler: LocalCommand): void {
+    const { reply, session } = this;
+    const { out } = reply;
+    const { length } = out;
+    try {
+      handler(this);
+    } catch (error) {
+      if (!(error instanceof LimitReached)) throw error;
+      if (out.length === length) return reply.error(error.message);
+      this.node.world.log('warning', `Client ${session.describe()} closed: ${error.message}`);
+      out.clear();
+      session.kill();
+    }
+  }
+
   /** Runs a handler that only writes a reply, and returns that instead of sending it. */
   capture(handler: LocalCommand): Buffer {
     const { out } = this.reply;
     const captured = (this.reply.out = new Output());
-    handler(this);
+    this.run(handler);
     this.reply.out = out;
     return captured.take();
   }

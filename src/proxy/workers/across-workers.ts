@@ -31,6 +31,8 @@ const MERGERS: Readonly<Record<string, Merger>> = {
   'SLOWLOG RESET': own,
 };
 
+/** The words travel as JSON, over the heaps of all processes. */
+const COMMAND_BYTES_MAX = 1024 * 1024;
 /** Workers that start later must run these too. */
 const LASTING = /^(?:ACL |CONFIG SET)/;
 
@@ -41,12 +43,15 @@ export function acrossWorkers(handlers: LocalCommands): LocalCommands {
 }
 
 function run(call: LocalCall, handler: LocalCommand, merge: Merger): void {
-  const { node, session, spec } = call;
+  const { args, node, session, spec } = call;
   if (node.workers.channel === null) return handler(call);
   if (!session.passesBarrier()) return;
+  if (args.commandEnd - args.commandStart > COMMAND_BYTES_MAX)
+    return call.reply.error('ERR a command that all workers must run may have 1 MiB; send it in several parts');
+  const words = call.byteStringsFrom(0);
   const first = call.capture(handler);
   if (merge === own && isError(first)) return call.reply.raw(first);
   session.beginTask();
   const done = (others: string[]): void => session.endTask((reply) => merge([first, ...others.map(ascii)], reply));
-  node.workers.ask('command', call.byteStringsFrom(0), done, LASTING.test(spec.name));
+  node.workers.ask('command', words, done, LASTING.test(spec.name));
 }

@@ -2,7 +2,7 @@
  * The type of sorted sets. RDB version 9 has no listpacks, so there small ones too are written member by member.
  */
 import { ascii, Bytes, readDouble, type Output } from '../../base';
-import { doubleText, writeBulk } from '../../resp';
+import { doubleText, shortestText, writeBulk } from '../../resp';
 import { Digest } from '../../storage/digest';
 import { fixedWord } from '../../storage/journal';
 import { DEFAULT_LIMITS } from '../../storage/limits';
@@ -119,7 +119,7 @@ export const sortedSetType = valueType({
     for (set.start(); set.next();) {
       const member = new Digest();
       member.mix(set.name(view));
-      member.mix(ascii(preciseScoreText(set.score)));
+      member.mix(ascii(into.hasShortScores === true ? shortestText(set.score) : preciseScoreText(set.score)));
       into.add(member.bytes);
     }
   },
