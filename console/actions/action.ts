@@ -68,7 +68,8 @@ export function control(declaration: Omit<Action<{ reply: unknown }>, 'request'>
     const args: string[] = [];
     const options: Record<string, string | boolean> = {};
     for (const { kind, name, place } of fields.filter((field) => values[field.name] !== '')) {
-      if (place === 'option') options[name] = kind === 'check' || values[name];
+      if (place === 'option')
+        options[name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())] = kind === 'check' || values[name];
       else args.push(...(kind === 'words' ? wordsOf(values[name]) : [values[name]]));
     }
     const words = CONTROL_WORDS[verb](args, options);

@@ -19,7 +19,8 @@ function quoted(word: string): string {
 
 function wordsOfField({ isRequired, kind, name, place }: Field, value: string): string[] {
   if (value === '' && isRequired !== true) return [];
-  const text = value || name.toUpperCase();
+  // The command is shown and copied, so it must not have the password of a URL.
+  const text = value.replace(/(:\/\/(?:[^:@]*:)?).*@/s, '$1PASSWORD@') || name.toUpperCase();
   const words = kind === 'words' ? wordsOf(text) : kind === 'lines' ? linesOf(text) : [text];
   if (place === 'argument') return words;
   if (kind === 'check') return [`--${name}`];

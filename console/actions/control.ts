@@ -202,8 +202,14 @@ export const startDualWrite = control({
   title: 'Start dual write',
   text: 'Copies all data from or to another Redis, and keeps the copy current. A cache-mirror must run.',
   fields: [
-    option('from', 'Move in from', { hint: 'host:port' }),
-    option('to', 'Or move out to', { hint: 'host:port' }),
+    option('from', 'Move in from', { hint: 'host:port, or redis://user:password@host:port; rediss:// for TLS.' }),
+    option('to', 'Or move out to', { hint: 'The same. It may be a Sentinel, or a node of a Redis Cluster.' }),
+    option('master-name', 'Master at the Sentinel', { placeholder: 'the only one' }),
+    option('feed', 'Feed of changes', {
+      choices: ['replication', 'tracking', 'notifications', 'none'],
+      placeholder: 'the first that works',
+    }),
+    option('skip-unknown-keys', 'Leave out keys of types that the target lacks', { kind: 'check' }),
     forcing('Even if the target has keys, which will be replaced'),
   ],
   confirm: 'cluster',

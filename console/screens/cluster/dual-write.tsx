@@ -34,16 +34,25 @@ export function DualWrite({ cluster }: { cluster: string }) {
 
 function Progress({ of }: { of: Exclude<DualWriteReply, { mode: 'off' }> }) {
   const { copied, mode, problem, queued, source, state, target, verification: check } = of;
+  const { access, feed, kind, scanned, seeds, skipped, total } = of;
+  const omitted = Object.entries(skipped ?? {}).map(([type, count]) => `${countText(count)} of the type ${type}`);
   return (
     <Facts
       of={{
         From: source,
         To: target,
+        'Other server': kind && { sentinel: `Sentinel, master ${of['master-name']}`, cluster: 'Redis Cluster' }[kind],
+        'Its addresses': seeds?.join(', '),
+        Login: access ? 'from the URL' : 'from the settings of proxies and mirror',
         'Clients are answered by': mode === 'source-first' ? source : target,
         Mirror: state,
+        Feed: feed === 'none' ? <b>none: changes are not copied</b> : feed,
+        Compared:
+          state === 'copying' && total !== undefined && `${cellText(scanned, 'count')} of ${countText(total)} keys`,
         Problem: problem && <b>{problem}</b>,
         Lag: cellText(of['lag-ms'], 'ms'),
         Keys: copied !== undefined && `${countText(copied)} copied, ${cellText(queued, 'count')} wait`,
+        'Left out': skipped && (omitted.join(', ') || 'no keys'),
         Verification:
           check &&
           (check.state === 'waiting'
