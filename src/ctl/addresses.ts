@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import { addressText } from '../net';
 
-const OPTIONS = ['--servers', '--to', '--via'];
+const OPTIONS = ['--servers', '--from', '--to', '--via'];
 
 /** Returns the arguments of a command, each address as one word. Ends with an error if their number is wrong. */
 export function joinAddresses(command: Command): string[] {
@@ -33,6 +33,6 @@ export function joinOptionAddresses(words: readonly string[]): string[] {
 /** Joins the first two words if they are a host without a port, and a port. */
 function joinFirst(words: string[]): void {
   const [host, port] = words;
-  if (port === undefined || !/^\d+$/.test(port) || /^(\[.*\]|[^:]*):\d*$/.test(host)) return;
+  if (port === undefined || /[/@]/.test(host) || !/^\d+$/.test(port) || /^(\[.*\]|[^:]*):\d*$/.test(host)) return;
   words.splice(0, 2, addressText({ host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) }));
 }

@@ -21,13 +21,11 @@ import type { AdminContext, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
 import { plainOf, textOf, withChoicesListed, type Plain } from './present';
 import type { Terminal } from './terminal';
-import type { VerbContext, Verb, VerbOptions } from './verb';
+import type { ConfigLogin, VerbContext, Verb, VerbOptions } from './verb';
 import { VERBS } from './verbs';
 
 /** The options of every command. */
-interface CommonOptions {
-  readonly servers: readonly Address[];
-  readonly password: string;
+interface CommonOptions extends ConfigLogin {
   readonly admin: URL;
   readonly token: string;
   /** A managed cluster, whose config servers are reached through the admin. */
@@ -35,10 +33,6 @@ interface CommonOptions {
   readonly json?: boolean;
   /** The limit is in seconds. */
   readonly timeout?: number;
-  readonly tls?: boolean;
-  readonly cacert?: string;
-  readonly cert?: string;
-  readonly key?: string;
 }
 
 const DEFAULT_SERVER: Address = { host: '127.0.0.1', port: 6390 };
@@ -66,7 +60,7 @@ const PARENTS: Readonly<Record<string, string>> = {
 
 /** Runs one call. Resolves with the exit code; rejects only because of a bug. */
 export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
-  const program = makeProgram(terminal);
+  const program = makeProgram(terminal, args);
   try {
     await program.parseAsync(joinOptionAddresses(args.map(trimFileMarks)), { from: 'user' });
     return EXIT.done;
@@ -78,7 +72,7 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
   }
 }
 
-export function makeProgram(terminal: Terminal): Command {
+export function makeProgram(terminal: Terminal, args: readonly string[] = []): Command {
   const program = new Command('cachectl')
     .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
     .version(`cachectl v=${VERSION}`, '-v, --version')
@@ -122,7 +116,7 @@ export function makeProgram(terminal: Terminal): Command {
     .configureOutput({
       writeOut: terminal.out,
       writeErr: terminal.err,
-      outputError: (text, write) => write(withoutCredentials(text)),
+      outputError: (text, write) => write(withoutPasswords(text, args)),
     })
     .showHelpAfterError('(cachectl --help says more)');
   for (const verb of VERBS)
@@ -143,6 +137,15 @@ export function makeProgram(terminal: Terminal): Command {
     .description('print the completion script of a shell')
     .action((shell: Shell) => terminal.out(completionScript(shell, program)));
   return program;
+}
+
+/** An error of usage repeats the wrong words. Near a URL, any of them may be a part of a password that lacks its quotes. */
+function withoutPasswords(error: string, args: readonly string[]): string {
+  const mayHaveOne = args.some((word) => /^(import$|dualwrite$|rediss?(\+sentinel)?:)/i.test(word));
+  if (!mayHaveOne) return withoutCredentials(error);
+  return withoutCredentials(error)
+    .replace(/(too many arguments).*/s, '$1; put a URL in quotes\n')
+    .replace(/(unknown (?:option|command) |argument )'(?!(?:--)?[a-z][a-z-]*')(--[a-z-]+=)?.*'/s, "$1'$2***'");
 }
 
 function addCommand(
@@ -196,7 +199,11 @@ async function perform(
   }
   const words = CONTROL_WORDS[verb.name](args, options);
   if (verb.steps !== undefined)
-    return verb.steps({ ...outputOf(terminal, common), ask, timeoutMs: calling.timeoutMs }, words, options);
+    return verb.steps(
+      { ...outputOf(terminal, common), ask, timeoutMs: calling.timeoutMs, login: common.cluster ? null : common },
+      words,
+      options,
+    );
   const sayProgress = (text: string): void => terminal.err(`${text}\n`);
   const endProgress =
     verb.kind === 'long' && words[0] !== 'DUALWRITE' && !common.cluster
@@ -210,8 +217,9 @@ async function perform(
   }
 }
 
-function outputOf(terminal: Terminal, common: CommonOptions): Pick<VerbContext, 'show' | 'say' | 'confirm'> {
+function outputOf(terminal: Terminal, common: CommonOptions): Pick<VerbContext, 'show' | 'say' | 'confirm' | 'isJson'> {
   return {
+    isJson: common.json === true,
     show: (value, text) => terminal.out(`${common.json === true ? JSON.stringify(value) : textOf(text)}\n`),
     say: (line) => terminal.err(`${line}\n`),
     async confirm({ yes }, { declined, question, yesDoes }) {
@@ -227,7 +235,6 @@ function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext
   const options = adminOptions(common, TIMEOUT_SECONDS);
   return {
     ...outputOf(terminal, common),
-    isJson: common.json === true,
     print: terminal.out,
     send: (request) => sendToAdmin(options, request),
     call: adminClient(options),

@@ -2,6 +2,7 @@
  * Verb: the declaration of one command of cachectl. verbs.ts has the table.
  */
 import type { ControlVerb } from '../api';
+import type { Address } from '../net';
 import type { Retry } from './caller';
 import type { Plain } from './present';
 
@@ -66,6 +67,19 @@ export interface VerbContext {
   confirm(options: VerbOptions, texts: { question: string; yesDoes: string; declined: string }): Promise<void>;
   /** How long a call may take, and how long nothing may advance. */
   readonly timeoutMs: number;
+  readonly isJson: boolean;
+  /** It is null if the config servers are reached through the admin. */
+  readonly login: ConfigLogin | null;
+}
+
+/** The options by which cachectl reaches the config servers. */
+export interface ConfigLogin {
+  readonly servers: readonly Address[];
+  readonly password: string;
+  readonly tls?: boolean;
+  readonly cacert?: string;
+  readonly cert?: string;
+  readonly key?: string;
 }
 
 const SAY_EVERY_MS = 1000;

@@ -3,7 +3,7 @@
  * made from this table. A name has the order that a shell user expects: first the object, then the operation.
  */
 import { DATABASE_VERBS } from './database-verbs';
-import { IMPORT_VERB, verify } from './import';
+import { IMPORT_VERB, START_VERB, VERIFY_VERB } from './import/verbs';
 import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
 import { change, long, read, type Verb } from './verb';
@@ -52,16 +52,8 @@ export const VERBS: readonly Verb[] = [
   change('common unset', '<kind> <name>', 'forget a setting or a library; the servers keep what they have'),
   IMPORT_VERB,
   read('dualwrite show', '', 'mode, lag, and the last verification'),
-  long('dualwrite start', '', 'begin to move all data from or to another Redis; needs a cache-mirror', {
-    options: [
-      ['--from <address>', 'move in from this server'],
-      ['--to <address>', 'move out to this server'],
-      ['--force', 'even if the target has keys, which will be replaced'],
-    ],
-  }),
-  change('dualwrite verify', '', 'compare all keys of both sides; names and repairs those that differ', {
-    steps: verify,
-  }),
+  START_VERB,
+  VERIFY_VERB,
   long('dualwrite set-mode', '<mode>', 'choose the side that answers clients: source-first or target-first', {
     options: [FORCE],
   }),

@@ -4,3 +4,4 @@
 export { mirrorMetrics } from './metrics';
 export { MirrorNode } from './mirror-node';
 export { mirrorSettings } from './settings';
+export { findingOf, findingText, surveyFeed, surveyMove, type Finding, type PlannedMove } from './survey/survey';

@@ -1,0 +1,56 @@
+/**
+ * The verbs that begin and verify a dual write. Their steps are loaded when they run, because the survey needs the table
+ * of commands and the feeds of the mirror.
+ */
+import { change, long, type Verb } from '../verb';
+
+const OPTIONS: NonNullable<Verb['options']> = [
+  ['--check', 'only examine the other server, and say what would be in the way'],
+  ['--feed <feed>', 'replication, tracking, notifications, or none for a plain copy (default: the first that works)'],
+  ['--skip-unknown-keys', 'leave out and count the keys of types that the target lacks'],
+  ['--master-name <name>', 'the master, if the address is a Sentinel that has several'],
+  [
+    '--source-password-file <file>',
+    'password of the other server (env: CACHECTL_SOURCE_PASSWORD, or CACHECTL_TARGET_PASSWORD with --to)',
+  ],
+  ['--sentinel-password-file <file>', 'password of its Sentinels (env: CACHECTL_SENTINEL_PASSWORD)'],
+  ['--source-ca <file>', 'authorities of the other server, PEM (default: the public ones)'],
+  ['--source-name <name>', 'the name in its certificate (default: the host of the URL)'],
+  [
+    '--server-password-file <file>',
+    'password of the data nodes, if a mirror must be started (env: CACHECTL_SERVER_PASSWORD)',
+  ],
+];
+
+export const IMPORT_VERB = long(
+  'import',
+  '<address>',
+  'check the Redis at redis[s]://user:password@host:port, copy it into this cluster, keep the copy current, and verify it',
+  {
+    options: [
+      ['--switch', 'then let this cluster answer, and end the import; all clients must use the proxies by then'],
+      ['--force', 'even if this cluster has keys, which will be replaced'],
+      ...OPTIONS,
+    ],
+    steps: async (...call) => (await import('./steps')).importAll(...call),
+  },
+);
+
+export const START_VERB = long('dualwrite start', '', 'begin to move all data from or to another Redis', {
+  options: [
+    ['--from <address>', 'move in from this server: host:port, or a URL as for import'],
+    ['--to <address>', 'move out to this server'],
+    ['--force', 'even if the target has keys, which will be replaced'],
+    ...OPTIONS,
+  ],
+  steps: async (...call) => (await import('./steps')).startDualWrite(...call),
+});
+
+export const VERIFY_VERB = change(
+  'dualwrite verify',
+  '',
+  'compare all keys of both sides; names and repairs those that differ',
+  {
+    steps: async (context) => (await import('./progress')).verify(context),
+  },
+);

@@ -1,0 +1,70 @@
+/**
+ * No password is repeated, however the request is mistyped. The drill searches the files of running daemons.
+ */
+import { expect, test } from 'vitest';
+import { completed } from '../../console/actions/action';
+import { commandLine } from '../../console/actions/command';
+import { startDualWrite } from '../../console/actions/control';
+import { checked } from '../../src/admin/api/inputs';
+import { ROUTES } from '../../src/admin/api/routes';
+import { clusterHandlers } from '../../src/admin/clusters/handlers';
+import type { Platform } from '../../src/admin/platform';
+import { perform } from '../../src/config/api/commands';
+import { ConfigState } from '../../src/config/state/state';
+import { freePort } from '../bin/daemon';
+import { ctlOf } from '../mirror/stage';
+
+const ROUTE = 'POST /clusters/{cluster}/control';
+const URL = 'redis://app:S3CRET@127.0.0.1:1';
+const MISTYPED = [
+  'redis:/app:S3CRET@127.0.0.1:1',
+  'redis//app:S3CRET@127.0.0.1:1',
+  'https://app:S3CRET@127.0.0.1:1',
+  'S3CRET@127.0.0.1:1',
+  'redis://app:S3CRET',
+  'redis://app:S3CRET@127.0.0.1:port',
+  'redis://S3CRET S3CRET@127.0.0.1:1',
+  'redis://app:a -S3CRET@127.0.0.1:1',
+  'redis://127.0.0.1:1?password=S3CRET',
+  '127.0.0.1:1,password=S3CRET',
+  '127.0.0.1:1 S3CRET',
+  '127.0.0.1:1 --source-password=S3CRET',
+  '127.0.0.1:1 --source-password-file S3CRET',
+];
+const REQUESTS = [
+  ...MISTYPED.map((text) => `DUALWRITE START FROM ${text}`),
+  `DUALWRITE ${URL}`,
+  `DUALWRIT START TO ${URL}`,
+  `dualwrite update ${URL} access {"password":"S3CRET"`,
+].map((line) => line.split(' '));
+
+test('by cachectl', async () => {
+  const ctl = ctlOf(`127.0.0.1:${await freePort()}`);
+  for (const line of [...MISTYPED.map((text) => `import ${text}`), URL, `dualwrite start ${URL}`, `dualwrite ${URL}`])
+    expect(await ctl(line), line).toMatch(/^2 (?!.*S3CRET)/s);
+});
+
+test('by a config server', () => {
+  for (const words of REQUESTS)
+    expect(perform(ConfigState.empty, words)).toEqual({ kind: 'error', text: expect.not.stringContaining('S3CRET') });
+});
+
+test('in the audit log, which keeps the address', () => {
+  const { audited } = clusterHandlers(
+    {} as Platform,
+    () => null,
+    () => null,
+  )[ROUTE];
+  expect(JSON.stringify(REQUESTS.map((words) => audited({ words })))).not.toContain('S3CRET');
+  expect(audited({ words: ['DUALWRITE', 'START', 'TO', URL, 'FORCE'] }).words.join(' ')).toBe(
+    'DUALWRITE START TO 127.0.0.1:1 FORCE',
+  );
+  expect(() => checked<unknown>(ROUTES[ROUTE].input!, { words: URL })).toThrow(/^words: must be a list of words$/);
+});
+
+test('in the command that the console shows', () => {
+  expect(commandLine(startDualWrite, completed(startDualWrite, { from: URL }))).toContain('//app:PASSWORD@127');
+  expect(commandLine(startDualWrite, completed(startDualWrite, { to: URL.replace('app:', '') }))).toContain(
+    '//PASSWORD@127',
+  );
+});
