@@ -20,12 +20,13 @@ export const listKind: Kind = {
   catchesUp: false,
   copy: (transfer) => new ListCopy(transfer).run(),
   async *areEqual(pair, length) {
-    for (let at = 0; at < length; yield) {
+    for (let at = 0; at < length;) {
       const { count } = pair.size;
       const [original, copy] = await pair.askBoth(['LRANGE', pair.key, at, at + count - 1]);
       if (!areSame(original, copy)) return false;
       pair.size.adapt([original]);
       at += count;
+      yield;
     }
     return true;
   },

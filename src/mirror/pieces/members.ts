@@ -64,12 +64,13 @@ export const hashKind: Kind = {
 };
 
 async function* copy(transfer: Transfer, scan: string, adding: (words: Buffer[]) => Promise<CommandWords[]>): Steps {
-  for (let cursor: string | null = '0'; cursor !== null; yield) {
+  for (let cursor: string | null = '0'; cursor !== null;) {
     const { changes, replies } = await transfer.read([[scan, transfer.key, cursor, 'COUNT', transfer.size.count]]);
     const page = pageOf(replies[0]);
     transfer.add(changes.map((change) => transfer.replayOf(unconditional(change))));
     if (page.words.length > 0) transfer.add(await adding(page.words));
     cursor = page.cursor;
+    yield;
   }
 }
 
@@ -81,12 +82,13 @@ function unconditional(change: Change): Change {
 }
 
 async function* holdsForAll(pair: Pair, scan: string, holds: (words: Buffer[]) => Promise<boolean>): Steps<boolean> {
-  for (let cursor: string | null = '0'; cursor !== null; yield) {
+  for (let cursor: string | null = '0'; cursor !== null;) {
     const [reply] = await pair.ask(pair.primary, [[scan, pair.key, cursor, 'COUNT', pair.size.count]]);
     const page = pageOf(reply);
     pair.size.adapt(page.words);
     if (page.words.length > 0 && !(await holds(page.words))) return false;
     cursor = page.cursor;
+    yield;
   }
   return true;
 }

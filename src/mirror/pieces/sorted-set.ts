@@ -25,7 +25,7 @@ export const sortedSetKind: Kind = {
   catchesUp: false,
   copy: (transfer) => new SortedSetCopy(transfer).run(),
   async *areEqual(pair, length) {
-    for (let at = 0; at < length; yield) {
+    for (let at = 0; at < length;) {
       const { count } = pair.size;
       const [original, copy] = (await pair.askBoth(['ZRANGE', pair.key, at, at + count - 1, 'WITHSCORES'])).map(
         textsOf,
@@ -36,6 +36,7 @@ export const sortedSetKind: Kind = {
       if (original.length !== copy.length || !original.every(isSame)) return false;
       pair.size.adapt(original);
       at += count;
+      yield;
     }
     return true;
   },

@@ -48,12 +48,13 @@ export const streamKind: Kind = {
 };
 
 async function* haveSameRows(pair: Pair, commandOf: (from: string) => CommandWords): Steps<boolean> {
-  for (let done = 0n; done < LAST_ID; yield) {
+  for (let done = 0n; done < LAST_ID;) {
     const replies = await pair.askBoth(commandOf(idText(done + 1n)));
     const [original, copy] = replies.map((reply) => rowsOf(reply).map((row) => row.slice(0, 2)));
     if (!areSame(original, copy)) return false;
     done = coveredBy(original, pair.size.count);
     pair.size.adapt(original);
+    yield;
   }
   return true;
 }
@@ -180,7 +181,11 @@ class StreamCopy {
     this.groups = namesOf(copy.groups);
     this.setGroups(groups);
     await transfer.write([]);
-    for (const group of this.groups) for (let at = 0n; at < this.done; yield) at = await this.correctPending(group, at);
+    for (const group of this.groups)
+      for (let at = 0n; at < this.done;) {
+        at = await this.correctPending(group, at);
+        yield;
+      }
   }
 
   /** Makes some pending entries after this id equal. Returns the id up to which they are. */

@@ -14,7 +14,7 @@ export const stringKind: Kind = {
   catchesUp: false,
   async *copy(transfer) {
     const { key, target, value } = transfer;
-    for (let done = 0; done === 0 || done < transfer.length; yield) {
+    for (let done = 0; done === 0 || done < transfer.length;) {
       const from = Math.max(0, done - OVERLAP_BYTES);
       const to = done + (value.sizeBytes <= SNAPSHOT_BYTES_MAX ? SNAPSHOT_BYTES_MAX : PIECE_BYTES);
       const { changes, replies } = await transfer.read([['GETRANGE', key, from, to - 1]]);
@@ -27,6 +27,7 @@ export const stringKind: Kind = {
       for (let at = 0; at < text.length; at += PIECE_BYTES)
         transfer.add([['SETRANGE', target, from + at, text.subarray(at, at + PIECE_BYTES)]]);
       done = to;
+      yield;
     }
   },
   async *areEqual(pair, length) {
