@@ -22,11 +22,11 @@ type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
 export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `DEBUG ${string}`>> = {
   'DEBUG DIGEST'(call) {
-    call.reply.simple(new Digests(call.keyspace).ofAll());
+    call.reply.simple(new Digests(call.keyspace, call.node.settings.values['redis-version']).ofAll());
   },
 
   'DEBUG DIGEST-VALUE'(call) {
-    const digests = new Digests(call.keyspace);
+    const digests = new Digests(call.keyspace, call.node.settings.values['redis-version']);
     call.reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) {
       call.reply.simple(digests.ofValue(call.database, call.database.peek(call.arg(i))));
