@@ -109,6 +109,13 @@ export class Tracking extends TrackingTable<Session> {
     for (const key of keys ?? []) this.tellReaders(key);
   }
 
+  /** A resharding causes many flushes, and node-redis keeps a value whose reply comes together with one. */
+  override invalidateAll(): void {
+    super.invalidateAll();
+    if (!this.node.external.isCluster) return;
+    for (const session of this.clients) this.afterUntrackedRead(session);
+  }
+
   override hasClient(id: number): boolean {
     return super.hasClient(id) || this.node.workers.isElsewhere(id);
   }

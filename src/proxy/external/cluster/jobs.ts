@@ -1,7 +1,7 @@
 /**
  * Jobs: a command or a transaction for one slot of a Redis Cluster, and the division of commands such as MGET into jobs.
  */
-import { groupBy, Output } from '../../../base';
+import { Output } from '../../../base';
 import {
   commands,
   findKeys,
@@ -28,6 +28,7 @@ export const NO_LIMITS = {
   queryBytesMax: Infinity,
 };
 const HAS_SHARD_CHANNEL = /^S(?:PUBLISH|SUBSCRIBE)$/;
+const NO_WORDS = new Int32Array();
 const positions = new KeyPositions();
 
 export interface Command {
@@ -78,11 +79,11 @@ export function mayBlock({ args, spec }: Command): boolean {
 }
 
 /** Returns the slot in a Redis Cluster of each key or shard channel. */
-export function slotsOf({ args, spec }: Command): number[] {
+export function slotsOf({ args, spec }: Command): Int16Array {
   const slotAt = (at: number): number => clusterSlotOf(args.buffer, args.starts[at], args.ends[at]);
-  if (HAS_SHARD_CHANNEL.test(spec.name)) return [slotAt(1)];
-  const slots: number[] = [];
-  for (let i = 0, count = findKeys(spec, args, positions); i < count; i++) slots.push(slotAt(positions.positions[i]));
+  if (HAS_SHARD_CHANNEL.test(spec.name)) return Int16Array.of(slotAt(1));
+  const slots = new Int16Array(Math.max(0, findKeys(spec, args, positions)));
+  for (let i = 0; i < slots.length; i++) slots[i] = slotAt(positions.positions[i]);
   return slots;
 }
 
@@ -124,18 +125,22 @@ export function failureOf({ isWrite }: CommandSpec, replies: readonly Uint8Array
  * Divides a command such as MGET.
  * @param labels one for each key. Keys with the same label stay together
  */
-export function partsOf(job: Job, labels: readonly number[], slotOf: (label: number) => number): Job[] {
+export function partsOf(job: Job, labels: Int16Array, slotOf: (label: number) => number): Job[] {
   const [command] = job.commands;
   const { spec } = command;
-  const groups = [...groupBy(labels.keys(), (key) => labels[key])];
-  const owners = new Int16Array(labels.length);
-  const take = collector(groups.length, (all) => job.done(failureOf(spec, all) ?? merged(spec.merge!, all, owners)));
-  return groups.map(([label, keys], part) => {
-    const words = new Int32Array(1 + keys.length * spec.keyStep);
-    for (const [i, key] of keys.entries()) {
-      owners[key] = part;
-      for (let at = 1; at <= spec.keyStep; at++) words[i * spec.keyStep + at] = key * spec.keyStep + at;
-    }
+  const parts = new Map<number, { readonly part: number; words: Int32Array; count: number }>();
+  for (const label of labels) {
+    if (!parts.has(label)) parts.set(label, { part: parts.size, words: NO_WORDS, count: 0 });
+    parts.get(label)!.count += spec.keyStep;
+  }
+  for (const each of parts.values()) each.words = new Int32Array(1 + each.count);
+  for (let at = command.args.argc - 1; at > 0; at--) {
+    const each = parts.get(labels[Math.floor((at - 1) / spec.keyStep)])!;
+    each.words[each.count--] = at;
+  }
+  const owners = labels.map((label) => parts.get(label)!.part);
+  const take = collector(parts.size, (all) => job.done(failureOf(spec, all) ?? merged(spec.merge!, all, owners)));
+  return Array.from(parts, ([label, { part, words }]) => {
     const done: Done = (reply) => take(part, reply);
     return {
       ...job,

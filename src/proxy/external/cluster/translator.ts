@@ -6,7 +6,7 @@
  */
 import { ascii, stringOfBytes } from '../../../base';
 import { EXEC_ABORTED } from '../../../sessions';
-import { argumentsOf, reencode } from '../../clients/well-formed';
+import { reencode } from '../../clients/well-formed';
 import { CROSS_SLOT, notSupported } from '../../error-replies';
 import { isAboutDatabase } from '../../routing/places';
 import { arrayOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../../servers/replies';
@@ -72,7 +72,7 @@ export class Translator {
     switch (spec.name) {
       case 'AUTH':
       case 'HELLO':
-        masters.login.push(argumentsOf(args).map(String));
+        masters.login.push(Array.from({ length: args.argc }, (_, at) => String(wordOf(command, at))));
         return answer(OK);
       case 'SELECT':
         this.isInOtherDatabase = selectsOther(command);
@@ -111,7 +111,7 @@ export class Translator {
       return { order: name === 'SCRIPT LOAD' ? 'free' : 'barrier', run: (done) => handler(masters, command, done) };
     if (isMark(command)) return { order: 'barrier', run: (done) => markAll(masters, [command], done) };
     const slots = slotsOf(command);
-    const slot = soleSlotOf(slots);
+    const slot = soleSlotOf([slots]);
     if (slot === null && fanout !== 'by key') return answer(errorLine(ACROSS_SLOTS));
     const run = (done: Done): void => {
       const job: Job = { kind: 'command', slot: slot ?? NO_SLOT, commands: [command], isTracked, done };
@@ -122,7 +122,7 @@ export class Translator {
   }
 
   /** No part is sent while a master is known to be away, so that the whole command can be repeated. */
-  private divide(job: Job, slots: readonly number[]): void {
+  private divide(job: Job, slots: Int16Array): void {
     const { lanes, masters } = this;
     const parts = partsOf(job, slots, (slot) => slot);
     const refusal = masters.refusalOf(parts.map(({ slot }) => masters.linkTo(masters.map.masterOf(slot))));
@@ -164,7 +164,7 @@ export class Translator {
   }
 
   private watch(command: Command, done: Done): void {
-    const slot = soleSlotOf([command, ...this.watches.slice(0, 1).map((each) => each.command)].flatMap(slotsOf));
+    const slot = soleSlotOf([command, ...this.watches.slice(0, 1).map((each) => each.command)].map(slotsOf));
     if (slot === null) return done(errorLine(ACROSS_SLOTS));
     const watched: Done = (reply, source) => {
       if (!isError(reply)) this.watches.push({ ...source!, command });
@@ -185,7 +185,7 @@ export class Translator {
     const { isTracked, masters, watches } = this;
     const commands = this.queued ?? [];
     this.queued = null;
-    const slot = soleSlotOf([...commands, ...watches.map(({ command }) => command)].flatMap(slotsOf));
+    const slot = soleSlotOf([...commands, ...watches.map(({ command }) => command)].map(slotsOf));
     const refusal = this.refusalOf(commands) ?? (slot === null ? ACROSS_SLOTS : null);
     const run = (done: Done): void => {
       const job: Job = { kind: 'transaction', slot: slot!, commands, isTracked, done };
@@ -229,8 +229,9 @@ export class Translator {
 }
 
 /** Returns null if the slots differ. */
-function soleSlotOf(slots: readonly number[]): number | null {
-  return slots.every((slot) => slot === slots[0]) ? (slots.at(0) ?? NO_SLOT) : null;
+function soleSlotOf(lists: readonly Int16Array[]): number | null {
+  const first = lists.find(({ length }) => length > 0)?.[0] ?? NO_SLOT;
+  return lists.every((slots) => slots.every((slot) => slot === first)) ? first : null;
 }
 
 function selectsOther(select: Command): boolean {
