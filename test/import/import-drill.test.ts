@@ -154,7 +154,7 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
       await wide.say(...line.split(' '));
     for (const server of [wide, await withSparseInfo(wide)])
       await expectRefused(addressOf(server), "database 200.*'databases 201'");
-    await expectRefused(`redis://part:p@${addressOf(wide)}`, 'refuses DUMP.*all keys');
+    await expectRefused(`redis://part:p@${addressOf(wide)}`, 'refuses TYPE.*all keys');
 
     const closed = await startRedis({ settings: ['--databases', '2', ...CLOUDS.Tair] });
     await expectRefused(addressOf(closed), 'no feed.*notify-keyspace-events.*--feed none');

@@ -80,7 +80,7 @@ export async function watch(
       : state === 'copying'
         ? `copying: ${count}`
         : `waiting: the mirror is ${state}`;
-    sayProgress([step, queued > 0 && `${countText(queued)} changed keys wait`, problem].filter(Boolean).join('; '));
+    sayProgress([step, queued > 0 && `changed keys waiting: ${countText(queued)}`, problem].filter(Boolean).join('; '));
   }
 }
 
@@ -91,7 +91,7 @@ export function stuck({ mode, problem, source }: Running): Failure {
     [/\bOOM\b|evict/, 'Raise maxmemory of that server.'],
     [/WRONGPASS|NOAUTH/, 'Repeat the import or the start with the present password.'],
     [/NOPERM/, 'Give that user all keys, channels and commands.'],
-    [/payload|data format|\btype\b/i, 'Delete such keys, or repeat the import or the start with --skip-unknown-keys.'],
+    [/--skip-unknown-keys/, 'That needs no stop: repeat the import or the start with the option.'],
   ];
   const remedy = remedies.find(([pattern]) => pattern.test(problem))?.[1] ?? 'The mirror goes on trying.';
   const isInside = (source === 'this cluster') === (mode === 'source-first');

@@ -50,7 +50,7 @@ export async function importAll(context: VerbContext, words: readonly string[], 
   context.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
   const name = shown['master-name'] === undefined ? '' : ` --master-name ${shown['master-name']}`;
   context.say(
-    `The way back, which replaces all keys there: 'cachectl dualwrite start --force --to ${shown.access ? '<its URL>' : address}${name}', ` +
+    `The way back, which replaces all keys there: 'cachectl dualwrite start --force --to ${shown.access ? '<its URL>' : address}${name}${shown.skipped ? ' --skip-unknown-keys' : ''}', ` +
       "then 'cachectl dualwrite verify' and 'cachectl dualwrite set-mode target-first'.",
   );
 }

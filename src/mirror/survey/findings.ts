@@ -32,13 +32,15 @@ export interface Move extends Pick<DualWrite, 'external' | 'isForced' | 'skipsUn
 
 const NAMES_SHOWN_MAX = 20;
 const DEFAULT_DATABASES = 16;
+/** A small key takes so much more at the target than the source counts as data (measured with Redis 8.8). */
+const KEY_BYTES = 20;
 const NEARLY_FULL = 0.8;
 /** Servers need different amounts of memory for the same keys, so FORCE overrules an estimate up to this factor. */
 const FORCED_FILL_MAX = 2;
 /** The first Redis that reads one of the forms in which values are sent. */
 const TARGET_VERSION_MIN = 5;
 const TESTED_VERSION_MIN = 6.2;
-const READS: readonly Trial[] = ['SCAN', 'DUMP', 'PTTL', 'EXISTS'];
+const READS: readonly Trial[] = ['SCAN', 'TYPE', 'PTTL', 'EXISTS', 'GETRANGE'];
 /** Servers and their tools send these, and applications do not depend on them. */
 const HOUSEKEEPING = /^(_|(cluster|module|client|config|acl|latency|commandlog|sentinel|migrate|trimslots)\b)/;
 
@@ -87,9 +89,9 @@ function* judgeServer({ address, external, ours, proxyRunIds, theirs, topology }
 }
 
 function* judgeRights({ external, theirs }: Move): Iterable<Judgement> {
-  const needed = external === 'source' ? READS : [...READS, 'RESTORE' as const];
+  const needed = external === 'source' ? READS : [...READS, 'SET' as const];
   const refused = needed.filter((name) => refusalOf(theirs, name) !== null);
-  const reason = refusalOf(theirs, refused[0] ?? 'RESTORE');
+  const reason = refusalOf(theirs, refused[0] ?? 'SET');
   const remedy = reason?.startsWith('NOPERM')
     ? 'use a user with all keys, channels and commands (~* &* +@all)'
     : 'have that enabled at the server, or move the data as an RDB file';
@@ -97,9 +99,12 @@ function* judgeRights({ external, theirs }: Move): Iterable<Judgement> {
   else if (reason === null) yield ok('the user may read and write keys');
   else
     yield warning(
-      `it refuses RESTORE (${reason}), so there is no way back; clients of the proxies have only these rights until the switch`,
+      `it refuses writes (${reason}), so there is no way back, and clients of the proxies cannot write until the switch`,
       remedy,
     );
+  const slow = (['DUMP', 'RESTORE'] as const).filter((name) => refusalOf(theirs, name) !== null);
+  if (reason === null && slow.length > 0)
+    yield warning(`it refuses ${slow.join(' and ')}, so collections are copied more slowly`, 'permit that if you can');
 }
 
 function* judgeKeys(move: Move): Iterable<Judgement> {
@@ -191,11 +196,11 @@ function* judgeCommands(move: Move): Iterable<Judgement> {
   else
     yield warning(
       `${targetName} lacks ${listed(lacking).toUpperCase()}, which the source has run since its statistics were reset`,
-      'change the applications that use them before these move',
+      'change the applications that use them before the switch',
     );
 }
 
-function isLacking(name: string): boolean {
+export function isLacking(name: string): boolean {
   const spec = commands.byName(name);
   const isRefusedByProxies = spec?.isWrite === true && typeof spec.declaration.proxy === 'object';
   return (spec === undefined || isRefusedByProxies) && !HOUSEKEEPING.test(name);
@@ -224,11 +229,12 @@ function* judgeMemory(move: Move): Iterable<Judgement> {
     yield obstacle(text, fill <= FORCED_FILL_MAX ? `${remedy}; this is an estimate, which --force overrules` : remedy);
 }
 
-function dataBytesOf({ info, keys }: ServerFacts): number {
+function dataBytesOf(server: ServerFacts): number {
+  const { info, keys } = server;
   if (keys?.size === 0) return 0;
   // Some versions of Redis let the size of a small data set underflow.
   const total = Number(info.get('used_memory'));
-  return Math.min(total, Number(info.get('used_memory_dataset') ?? total));
+  return Math.min(total, Number(info.get('used_memory_dataset') ?? total) + KEY_BYTES * keyCountOf([server]));
 }
 
 /** The part of the source that one master of this cluster gets. All keys are taken to have the same size. */
@@ -249,7 +255,7 @@ export function databasesOf(servers: readonly ServerFacts[]): number[] {
 }
 
 /** The commands that these servers have run, as INFO names them. */
-export function commandsOf(servers: readonly ServerFacts[]): string[] {
+export function commandsOf(servers: readonly Pick<ServerFacts, 'info'>[]): string[] {
   const lines = servers.flatMap(({ info }) => [...info].filter(([name]) => name.startsWith('cmdstat_')));
   const used = lines.filter(([, value]) => Number(infoCounts(value).get('calls')) > 0);
   return [...new Set(used.map(([name]) => name.slice('cmdstat_'.length).toLowerCase()))].sort();

@@ -15,13 +15,15 @@ const DATABASES_PER_STEP = 16;
 const DATABASES_TRIED_MAX = 1024;
 const PAGE_KEYS = 1000;
 const KEY = '__slotcache:check';
-/** A harmless call of each command that matters. The payload is invalid, so RESTORE writes nothing. */
+/** A harmless call of each command that matters. The key does not exist and the payload is invalid, so nothing is written. */
 const TRIALS = {
   SCAN: ['SCAN', 0, 'COUNT', 1],
   DUMP: ['DUMP', KEY],
   PTTL: ['PTTL', KEY],
   EXISTS: ['EXISTS', KEY],
   TYPE: ['TYPE', KEY],
+  GETRANGE: ['GETRANGE', KEY, 0, 0],
+  SET: ['SET', KEY, '', 'XX'],
   RESTORE: ['RESTORE', KEY, 0, 'invalid'],
   HPTTL: ['HPTTL', KEY, 'FIELDS', 1, 'field'],
   FUNCTION: ['FUNCTION', 'LIST', 'LIBRARYNAME', KEY],
@@ -58,8 +60,8 @@ interface Sample {
 export interface Questions {
   readonly databases: readonly number[];
   readonly commands: readonly string[];
-  /** How long the types of keys may be read. */
-  readonly sampleMs: number;
+  /** How long the types of keys may be read at a server with this INFO. */
+  readonly sampleMsOf: (info: ServerFacts['info']) => number;
 }
 
 export function keysIn(info: ServerFacts['info']): Map<number, number> {
@@ -78,11 +80,12 @@ export class Inspection {
   ) {}
 
   /** Rejects if the server cannot be reached, refuses the login, or is silent. */
-  async run({ commands, databases, sampleMs }: Questions): Promise<ExternalFacts> {
+  async run({ commands, databases, sampleMsOf }: Questions): Promise<ExternalFacts> {
     try {
       const sections = [await this.ask('INFO'), await this.ask('INFO', 'commandstats')];
       const text = sections.filter((each) => !(each instanceof Error)).join('\r\n');
       const info = parseInfo(text);
+      const sampleMs = sampleMsOf(info);
       const refusals = await this.tryCommands();
       const keys = keysIn(info).size > 0 ? keysIn(info) : await this.countKeys();
       const selected = await this.send(databases.map((database) => ['SELECT', database]));

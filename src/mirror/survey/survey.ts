@@ -10,10 +10,11 @@ import { printable } from '../../documents';
 import type { Endpoint } from '../../external';
 import type { FeedName } from '../../slots';
 import { probeFeeds } from '../feeds/probe';
-import { commandsOf, databasesOf, RULES, type Judgement, type Move } from './findings';
-import { Inspection, keysIn } from './inspection';
+import { commandsOf, databasesOf, isLacking, RULES, type Judgement, type Move } from './findings';
+import { Inspection, keysIn, type ServerFacts } from './inspection';
 
 const TEXT_CHARS_MAX = 700;
+const SEARCH_MS = 4000;
 
 export interface Finding extends Judgement {
   readonly subject: keyof typeof RULES | 'access' | 'feed';
@@ -30,13 +31,16 @@ export interface PlannedMove extends Omit<Move, 'ours' | 'theirs'> {
 export async function surveyMove(world: World, endpoint: Endpoint, plan: PlannedMove): Promise<Finding[]> {
   const ours = plan.masters.map((master) => ({ ...master, keys: keysIn(master.info) }));
   const hasKeys = (name: string): boolean => Boolean(commands.byName(name)?.keyLayout.specs.length);
+  // A command that this cluster lacks may have made a few keys of a type that it lacks.
+  const sampleMsOf = (info: ServerFacts['info']): number =>
+    Math.max(plan.sampleMs, !plan.skipsUnknownKeys && commandsOf([{ info }]).some(isLacking) ? SEARCH_MS : 0);
   const questions =
     plan.external === 'source'
-      ? { databases: [], commands: [], sampleMs: plan.sampleMs }
+      ? { databases: [], commands: [], sampleMsOf }
       : {
           databases: databasesOf(ours),
           commands: commandsOf(ours).filter((name) => !name.includes('|') && hasKeys(name)),
-          sampleMs: 0,
+          sampleMsOf: () => 0,
         };
   const theirs = await Promise.all(
     plan.topology.masters.map((address) => new Inspection(world, endpoint, address).run(questions)),
@@ -78,5 +82,5 @@ export function findingOf(subject: Finding['subject'], { level, remedy, text }: 
 }
 
 export function findingText({ remedy, text }: Finding): string {
-  return remedy === undefined ? text : `${text}; ${remedy}`;
+  return remedy === undefined ? text : `${text.replace(/\.$/, '')}; ${remedy}`;
 }
