@@ -65,8 +65,3 @@ export function commandOf(args: CommandArguments, positions: Int32Array): Batche
   }
   return command;
 }
-
-/** Returns views of the arguments, not copies. */
-export function argumentsOf({ buffer, starts, ends, argc }: CommandArguments): Uint8Array[] {
-  return Array.from({ length: argc }, (_, i) => buffer.subarray(starts[i], ends[i]));
-}

@@ -24,7 +24,7 @@ const NAMING_MISSING = ['keyspace', 'stats', 'memory', 'persistence'];
 
 export function info(call: LocalCall): void {
   const { node, reply, session } = call;
-  const sections = selectedSections(SECTIONS, call.textsFrom(1));
+  const sections = selectedSections(SECTIONS, call.shortTextsFrom(1));
   const servers = sections.some((name) => name in SERVER_SECTIONS) ? node.backends.owners(reply.protocol) : [];
   new InfoQuery(session.openParent(), node, sections, servers).begin();
 }
