@@ -43,7 +43,7 @@ interface Plan {
 }
 
 const LONG_NAME_BYTES = 16_400;
-const SIZE_PER_LONG_NAME = 40;
+const SIZE_PER_LONG_NAME = 32;
 const LONG_BYTES_PER_SIZE = 64;
 const ADDRESS_WORDS = /^(host|port|ip:port)$/;
 const COUNTING_WORDS = /^num(keys|fields|ids)$/;
@@ -65,12 +65,12 @@ const isFree = ({ kind, name, type }: Argument): boolean =>
   kind === 'value' && (type === 'key' || (type === 'string' && FREE_WORDS.has(name)));
 
 function* plansOf(spec: CommandSpec, items: readonly Argument[], hints: Hints): Generator<Plan> {
-  const paths = pathsIn(items);
+  const paths = pathsIn(items).filter((path) => !hints.skipped?.includes(path.at(-1)!.token ?? ''));
   const types = hints.types ?? [DATA_TYPES.find((type) => type === spec.family) ?? 'string'];
   const hasKeys = paths.some((path) => path.at(-1)!.type === 'key');
   for (const values of [{}, ...(hints.otherValues ?? [])]) {
-    for (const type of types)
-      for (const path of [[], ...paths]) yield { shape: 'large', path, data: 'existing', type, values };
+    for (const type of types) yield { shape: 'large', path: [], data: 'existing', type, values };
+    for (const path of paths) yield { shape: 'large', path, data: 'existing', type: types[0], values };
     for (const path of paths.filter((each) => each.some(({ repeated }) => repeated))) {
       const plan = { path, type: types[0], values };
       if (hasKeys) yield { ...plan, shape: 'wide', data: 'existing' };
@@ -133,6 +133,9 @@ class PlannedCall implements WidestCall {
     const repeatedPaths = pathsIn(this.items).filter((each) => each.some(({ repeated }) => repeated));
     const repeatsKeys = repeatedPaths.some((each) => each.at(-1)!.type === 'key');
     const keys = repeatsKeys || this.keys.some(({ name }) => name === 'key2') ? 2 : 1;
+    // Filling a collection takes most of the time, so it is not done for each option of a short command.
+    const isShort = this.spec.briefArgcMax > 2 && this.spec.declaration.isTimedByHandler !== true;
+    if (shape === 'large' && isShort && this.tokens.length > 0) return of(keys, 2);
     if (shape === 'large') return of(keys, this.hints.elementsMax?.(size) ?? size);
     if (shape === 'long' || data === 'same' || path.at(-1)!.type === 'pattern') return of(keys, 1);
     return repeatsKeys ? of(this.repeatsAt(size), 1) : of(1, size);

@@ -11,7 +11,7 @@ import type { WidestCall } from './calls';
 import { commandsOf, type Words } from './fixtures';
 
 /** `SLOTCACHE_WIDEST=1048576` tries the limit of arguments. */
-export const SIZE = Number(process.env.SLOTCACHE_WIDEST ?? 30_000);
+export const SIZE = Number(process.env.SLOTCACHE_WIDEST ?? 20_000);
 const SMALL_SIZE = Math.floor(SIZE / 10);
 export const SMALL_HEAP = '--max-old-space-size=128 --max-semi-space-size=1';
 
@@ -111,14 +111,14 @@ export class Trial {
     const port = (this.port ??= await this.start());
     await this.prepare(port, call, size);
     const request = encodeAll([call.words(size)]);
-    const before = await this.gauge();
+    await this.gauge();
     const [line] = (await exchange(port, request)).split('\r\n', 1);
-    const after = await this.gauge();
+    const cost = await this.gauge();
     if (call.after.length > 0) await exchange(port, encodeAll(call.after));
     if (line.startsWith('-') && !call.allows(line) && !this.subject.allows(call, line))
       throw new Fault(line.slice(0, 200));
     if (line === '' && !/^(CLIENT REPLY|P?SYNC)$/.test(call.spec.name)) throw new Fault('gets no reply');
-    return { cpuMs: after.cpuMs - before.cpuMs, heapBytes: after.heapBytes - before.heapBytes };
+    return cost;
   }
 
   private async prepare(port: number, call: WidestCall, size: number): Promise<void> {

@@ -21,6 +21,8 @@ export interface Hints {
   readonly needs?: Readonly<Record<string, string>>;
   /** Tokens with which nothing may be repeated. */
   readonly single?: Words;
+  /** Tokens that get no call, because they do not change the work. */
+  readonly skipped?: Words;
   /** Replaces the declared usage. */
   readonly usage?: string;
   readonly types?: readonly DataType[];
@@ -96,6 +98,10 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
   // The work is the product of both lengths, by definition.
   [/^LCS$/, { elementsMax: (size) => Math.floor(10 * Math.sqrt(size)) }],
   [/^(SETRANGE|[SG]ETBIT|BITFIELD)/, { values: { value: '1', offset: (i, size) => String(8 * (size + i)) } }],
+  // The digest of an element costs as much as ten commands.
+  [/^DEBUG DIGEST-VALUE$/, { elementsMax: (size) => Math.ceil(size / 10) }],
+  [/^GEO/, { skipped: ['KM', 'FT', 'MI', 'DESC', 'WITHHASH'] }],
+  [/SUBSCRIBE$|NUMSUB$/, { refusal: /channel is longer than 1 MiB/ }],
   [/^BITOP$/, { single: ['NOT'] }],
   [/^B[LRZ]/, { values: { timeout: '0.001' } }],
   [/RAND(MEMBER|FIELD)$/, { otherValues: [-1, 0.2, 0.9].map(shareOfElements) }],
