@@ -10,6 +10,8 @@ import { asBuffer, type Bytes } from './bytes';
 
 /** Longest number, without its sign, whose digits can be exact. */
 const SHORT_MAX = 16;
+/** The exact text of a double has about a thousand digits at most. Much longer ones would exceed limits of V8. */
+const TEXT_BYTES_MAX = 1024 * 1024;
 /** 10^0 to 10^16, which are all exact. */
 export const POWERS_OF_TEN: readonly number[] = Array.from({ length: SHORT_MAX + 1 }, (_, i) => 10 ** i);
 
@@ -75,6 +77,7 @@ function readText(text: string): number {
   return sign === '-' ? -value : value;
 }
 
+/** A text that is too long becomes the empty one, which is no number either. */
 function latin1(buffer: Uint8Array, start: number, end: number): string {
-  return asBuffer(buffer).toString('latin1', start, end);
+  return end - start > TEXT_BYTES_MAX ? '' : asBuffer(buffer).toString('latin1', start, end);
 }

@@ -97,3 +97,7 @@ test('a million digits before a wrong character are refused without backtracking
   expect(parse(`${'1'.repeat(1e6)}z`)).toBeNaN();
   expect(parse(`0x${'1'.repeat(1e6)}z`)).toBeNaN();
 });
+
+test('a text of more than 1 MiB is no number', () => {
+  expect(parseDouble(Bytes.of(`0x${'0'.repeat(2 ** 20)}1`))).toBeNaN();
+});

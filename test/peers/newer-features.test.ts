@@ -28,6 +28,25 @@ test('a script reads a million elements with the default settings', async () => 
 describe.each(installedPeers())('$name', (installed) => {
   const { level, name } = installed;
 
+  test.runIf(level >= 7.2)('scores have the same texts and digests', async () => {
+    const peers = [stopLater(await OwnPeer.start()), await installed.start()];
+    for (const score of [
+      '0.1',
+      '3',
+      '1e8',
+      '1766e15',
+      '-4611686018427387904',
+      '5e18',
+      '1e-7',
+      '123456.7890123',
+      'inf',
+    ]) {
+      const ask = (peer: Peer): Promise<unknown> =>
+        Promise.all([peer.say('ZADD', 'z', score, 'a'), peer.say('ZSCORE', 'z', 'a'), peer.say('DEBUG', 'DIGEST')]);
+      expect(await ask(peers[0]), score).toEqual(await ask(peers[1]));
+    }
+  });
+
   test.each(level < 7 ? ['no'] : ['no', 'yes'])('MIGRATE there and back, cluster-enabled %s', async (cluster) => {
     const ours = stopLater(await OwnPeer.start({ 'rdb-version': level < 7 ? '9' : '10' }));
     const replica = stopLater(await OwnPeer.start());

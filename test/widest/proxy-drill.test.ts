@@ -61,7 +61,10 @@ afterAll(endAll);
 /** The proxy passes most commands on unread. For those, one wide call and one long call stand for all their options. */
 function callsOf(spec: CommandSpec, keyPrefix: string): WidestCall[] {
   const calls = widestCalls(spec, { peerPort: ports[0], keyPrefix });
-  if (HANDLING_BY_NAME.has(spec.name) || spec.fanout !== null) return calls;
+  // Whether many keys exist matters only to a reply that the proxy merges.
+  if (spec.fanout !== null) return calls;
+  if (HANDLING_BY_NAME.has(spec.name))
+    return calls.filter((call) => call.shape !== 'wide' || call.fixture(SIZE).keys <= 2);
   const needsNoData = (call: WidestCall): boolean => call.shape === 'long' || call.fixture(SIZE).keys === 0;
   return ['wide', 'long'].flatMap((shape) => calls.find((call) => call.shape === shape && needsNoData(call)) ?? []);
 }
