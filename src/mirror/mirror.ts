@@ -25,6 +25,8 @@ import { OwnSide, type Side } from './servers/side';
 
 /** The text of a problem comes from a server, and config servers refuse long requests. */
 const PROBLEM_CHARS_MAX = 1000;
+/** These errors say nothing about the sides, so the check is repeated. The config servers limit its time. */
+const LOST_CONTACT = /the mirror has no lease|no config server/;
 const IDLE_MS = 5;
 const RETRY_MS = 250;
 const REFRESH_EVERY_MS = 1000;
@@ -187,7 +189,7 @@ export class Mirror {
       } catch (error) {
         const { message } = error as Error;
         if (message !== this.problem && !this.isStopped) this.node.world.log('warning', message);
-        if (this.dualWrite.phase === 'starting') this.check = 'refused';
+        if (this.dualWrite.phase === 'starting' && !LOST_CONTACT.test(message)) this.check = 'refused';
         this.problem = message;
         this.refreshedMs = -Infinity;
         await this.pause(RETRY_MS);

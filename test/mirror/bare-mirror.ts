@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, vi } from 'vitest';
 import { realWorld } from '../../src/base';
 import { MirrorNode, mirrorSettings } from '../../src/mirror';
 import { ClusterView, spread, type DualWrite } from '../../src/slots';
@@ -20,7 +20,8 @@ export async function startBareMirror(given: Partial<DualWrite> & { port: number
   const settings = mirrorSettings();
   settings.assign({ 'config-servers': `${HOST}:${own.port}`, ...values });
   const node = new MirrorNode(world, settings);
-  node.proxyRunIds = async () => [];
+  // A check must outlast a short loss of the config servers.
+  vi.spyOn(node, 'proxyRunIds').mockRejectedValueOnce(new Error('no config server is connected')).mockResolvedValue([]);
   onTestFinished(() => node.mirror?.stop());
   let dualWrite: DualWrite = {
     id: 'a'.repeat(40),

@@ -139,6 +139,17 @@ describe.skipIf(oracleVersion === null)('a feed', () => {
     expect(log.join().includes('compared again')).toBe(kind === 'sparse');
   });
 
+  test('by notifications notices evictions that have no event', async () => {
+    const limits = ['--maxmemory', '6mb', '--maxmemory-policy', 'volatile-ttl'];
+    const source = await startRedis({ settings: [...CLOUDS.Tair, ...events('Eg$lshzt'), ...limits] });
+    await source.say('SET', 'a', '1', 'EX', '50');
+    const { follows, log, own } = await startBareMirror({ port: source.port });
+    await follows({ copied: 1 });
+    await Promise.all([source.say('SETRANGE', 'large', '8000000', 'x'), source.say('DEL', 'large')]);
+    await has(own, 'a', null);
+    expect(log.join()).toContain('add e to its notify-keyspace-events');
+  });
+
   test('is needed at a source, but not at a target', async () => {
     const external = await startRedis({ settings: without('PSYNC', 'CLIENT', 'SELECT') });
     const problem = expect.stringMatching(/set notify-keyspace-events.*--feed none/);

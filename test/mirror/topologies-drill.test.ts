@@ -69,10 +69,13 @@ for (const { name, server } of installedPeers().filter((peer) => /^(redis-8\.[4-
         if (commands.at(0)?.[0] === 'SCAN') await (moved ??= move());
         return send(commands, database);
       });
+      // No feed names keys that were imported before it began.
+      const muted = mirror.external.servers.map((each) => vi.spyOn(each, 'changed').mockReturnValue());
       mirror.copyAll('the test');
       log.length = 0;
       await follows();
       expect([feed, await own.say('EXISTS', ...keys)]).toEqual([feed, keys.length]);
+      for (const spy of muted) spy.mockRestore();
       await to.say('DEL', keys[0]);
       await expect.poll(() => own.say('EXISTS', ...keys), SOON).toBe(keys.length - 1);
       expect(log.filter((line) => line.includes('compared again'))).toEqual([]);
