@@ -65,9 +65,9 @@ for (const { name, server } of installedPeers().filter((peer) => /^(redis-8\.[4-
       const { client } = mirror.external.ownerOf(0, Buffer.from(keys[0]))!;
       const send = client.send.bind(client);
       let moved: Promise<void> | undefined;
-      vi.spyOn(client, 'send').mockImplementation(async (commands, database) => {
+      vi.spyOn(client, 'send').mockImplementation(async (commands, ...rest) => {
         if (commands.at(0)?.[0] === 'SCAN') await (moved ??= move());
-        return send(commands, database);
+        return send(commands, ...rest);
       });
       // No feed names keys that were imported before it began.
       const muted = mirror.external.servers.map((each) => vi.spyOn(each, 'changed').mockReturnValue());

@@ -20,6 +20,7 @@ export type CommandWords = readonly CommandArgument[];
 export type Outcome = Reply | Error;
 export type InfoFields = ReadonlyMap<string, string>;
 export type ServerIdentity = Pick<Member, 'id' | 'host' | 'port' | 'node'>;
+type Exchange = (client: Client) => Promise<Outcome[]>;
 
 export interface ClientHost {
   readonly world: World;
@@ -101,9 +102,12 @@ export class ServerClient {
     return this.host.access.tls;
   }
 
-  /** Rejects if the connection fails, but not for error replies. The batches that wait behind this one then fail too. */
-  send(commands: readonly CommandWords[], database?: number): Promise<Outcome[]> {
-    const batch = this.lastBatch.then(() => this.sendNow(commands, database));
+  /**
+   * Rejects if the connection fails, but not for error replies. The batches that wait behind this one then fail too.
+   * @param exchange sends the batch in another form; `commands` then only tells what kind it is
+   */
+  send(commands: readonly CommandWords[], database?: number, exchange?: Exchange): Promise<Outcome[]> {
+    const batch = this.lastBatch.then(() => this.sendNow(commands, database, exchange));
     this.lastBatch = batch;
     const forget = (): void => {
       if (this.lastBatch === batch) this.lastBatch = Promise.resolve();
@@ -201,7 +205,7 @@ export class ServerClient {
     return this.host.world.clock.monotonicMs();
   }
 
-  private async sendNow(commands: readonly CommandWords[], database?: number): Promise<Outcome[]> {
+  private async sendNow(commands: readonly CommandWords[], database?: number, exchange?: Exchange): Promise<Outcome[]> {
     const { timeoutMs, world } = this.host;
     const aborted = new Promise<never>((_, reject) => (this.abort = reject));
     aborted.catch(() => undefined);
@@ -216,7 +220,7 @@ export class ServerClient {
         this.database = database;
       }
       this.requireLease();
-      this.inFlight = client.pipeline(commands);
+      this.inFlight = exchange?.(client) ?? client.pipeline(commands);
       return await Promise.race([aborted, this.inFlight]);
     } catch (error) {
       const mayLinger = !this.isClosed && !this.isSlotcache && this.host.isWrittenTo();
