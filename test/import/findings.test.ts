@@ -64,6 +64,12 @@ test('each group must have room for its share, and a whole database needs it in 
   expect(judged(source, 'maxmemory:100', { isForced: true })).toMatch(/^obstacle/);
 });
 
+test('commands that join keys point to the mode whole', () => {
+  expect(judged('db2:keys=1 cmdstat_mget:calls=1 cmdstat_rename:calls=1 cmdstat_eval:calls=1')).toMatch(
+    /^unknown: whether EVAL, RENAME are/,
+  );
+});
+
 test('what a proxy does not tell is unknown, but a target is not taken to be empty', () => {
   expect(judged('', '', {}, { info: new Map(), keys: null })).toMatch(/^(unknown: .*\n?){4}$/);
   expect(judged('', '', OUT, { keys: null })).toMatch(/^obstacle: .*does not tell whether it has keys/);

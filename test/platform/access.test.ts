@@ -107,6 +107,19 @@ test('no file has a token or a password of an account, and only the owner can re
   for (const path of files) expect(statSync(path).mode & 0o077).toBe(0);
 });
 
+test('the password of an external server is in no file and no error', async () => {
+  const url = 'redis://app:S3CRET@127.0.0.1:1';
+  const { err } = await as('operator', `--cluster shop dualwrite start --from ${url}`);
+  expect(err).toMatch(/no cache-mirror is running.*--servers/);
+  const typo = await as('operator', `--cluster shop raw DUALWRITE ${url}`);
+  const headers = { authorization: `Bearer ${testbed.token}` };
+  for (const input of [url, { words: url }])
+    await http('/api/v1/clusters/shop/control', { method: 'POST', headers, body: JSON.stringify(input) });
+  const files = ['state.log', 'audit.log'].map((name) => readFileSync(join(folder, name), 'utf8'));
+  expect(files[1]).toContain('"FROM","127.0.0.1:1"');
+  expect([err, typo.err, testbed.logOf('admin'), ...files].join()).not.toContain('S3CRET');
+});
+
 test('bad requests get an answer', async () => {
   const headers = { authorization: `Bearer ${testbed.token}` };
   const post = (body: string) => http('/api/v1/plans/create', { method: 'POST', headers, body });

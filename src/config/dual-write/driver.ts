@@ -235,7 +235,9 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     const report = this.report?.version === present.version ? this.report : null;
     if (report?.state === 'checked' && report.topology?.kind !== undefined && present.kind === undefined)
       return this.adoptTopology(present, report.topology);
-    const limitMs = report?.state === 'checking' ? CHECK_MS_MAX : START_MS_MAX;
+    // A mirror that ended just before the start will not come back, and cachectl can start another.
+    const isAlone = present.mirror === '' && this.startBlocker() !== '';
+    const limitMs = isAlone ? MIRROR_SILENT_MS_MAX : report?.state === 'checking' ? CHECK_MS_MAX : START_MS_MAX;
     const obstacle =
       report?.state === 'checked'
         ? this.holdBlocker() || this.fenceBlocker(present)

@@ -4,7 +4,7 @@
  * and repeated. `cachectl dualwrite start` is the start alone, in either direction.
  */
 import { dualWriteUpdate } from '../../api';
-import { CacheError } from '../../base';
+import { CacheError, realTimers, sleep } from '../../base';
 import type { DualWriteFactsReply } from '../../config';
 import { findingText, type Finding } from '../../mirror';
 import type { DualWrite } from '../../slots';
@@ -29,6 +29,8 @@ import { awaitCopy, showDualWrite, verify, watch, type Running } from './progres
 const MIRROR_STARTS_MAX = 3;
 /** A new leader has not heard of the mirror yet, and a mirror that stands by needs a moment to take over. */
 const MIRROR_MISSED_MS_MIN = 1500;
+const SWITCH_ATTEMPTS_MAX = 3;
+const SWITCH_PAUSE_MS = 2000;
 const TOO_OLD = 'the config servers are too old for a URL or these options; upgrade them, the proxies and the mirror';
 
 export async function importAll(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
@@ -45,7 +47,7 @@ export async function importAll(context: VerbContext, words: readonly string[], 
   // Equal keys are not enough if a function, for example, cannot be copied.
   const shown = await watch(context, ({ problem, state }) => problem === '' && state === 'following', keepMirror);
   if (options.switch !== true) return context.say(nextSteps(shown));
-  await context.ask(['DUALWRITE', 'SET-MODE', 'target-first'], 'with-id');
+  await switchSides(context);
   await context.ask(['DUALWRITE', 'STOP'], 'with-id');
   context.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
   const name = shown['master-name'] === undefined ? '' : ` --master-name ${shown['master-name']}`;
@@ -78,6 +80,27 @@ export async function startDualWrite(
     return ((await context.ask(['STATUS'], 'always')) as { version: number }).version;
   });
   context.show(version, `done: version ${Number(version)}`);
+}
+
+/** A burst of writes or a failover can prevent one attempt. */
+async function switchSides(context: VerbContext): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await context.ask(['DUALWRITE', 'SET-MODE', 'target-first'], 'with-id');
+      return;
+    } catch (error) {
+      // The refusal offers FORCE, but --force of an import means something else.
+      const reason = /^(?:ABANDONED|UNSAFE [^:]*:) (.*)/s.exec((error as Error).message)?.[1];
+      if (reason === undefined) throw error;
+      if (attempt === SWITCH_ATTEMPTS_MAX)
+        throw new Failure(
+          EXIT.refused,
+          `not switched: ${reason}\nThe import goes on; repeat the command when that is over.`,
+        );
+      context.say(`not switched yet: ${reason}`);
+      await sleep(realTimers, SWITCH_PAUSE_MS);
+    }
+  }
 }
 
 function nextSteps({ feed, mode, source }: Running): string {
@@ -143,7 +166,10 @@ class Steps {
       return await this.send([...words, ...wordsOfAdditions(this.additions)]);
     } catch (error) {
       // The mirror of an earlier import may have ended a moment ago.
-      const facts = (error as Error).message.includes(NO_MIRROR) && this.mirrorStarts === 0 ? await this.facts() : null;
+      const facts =
+        (error as Error).message.includes(NO_MIRROR) && this.mirrorStarts < MIRROR_STARTS_MAX
+          ? await this.facts()
+          : null;
       if (facts === null) throw this.withRemedy(error as Error);
       await this.startMirror(facts);
       return this.start(words);

@@ -52,6 +52,7 @@ export const RULES = {
   types: (move) => (move.external === 'source' ? judgeTypes(move) : judgeFeatures(move)),
   modules: judgeModules,
   commands: judgeCommands,
+  slots: judgeSlots,
   memory: judgeMemory,
 } satisfies Record<string, (move: Move) => Iterable<Judgement>>;
 
@@ -204,6 +205,21 @@ export function isLacking(name: string): boolean {
   const spec = commands.byName(name);
   const isRefusedByProxies = spec?.isWrite === true && typeof spec.declaration.proxy === 'object';
   return (spec === undefined || isRefusedByProxies) && !HOUSEKEEPING.test(name);
+}
+
+/** The mode of a database cannot change during a dual write, so this is the time to choose it. */
+function* judgeSlots({ external, ours, theirs, topology, view }: Move): Iterable<Judgement> {
+  if (external === 'target' || ours.length < 2 || topology.kind === 'cluster') return;
+  const divided = databasesOf(theirs).filter((database) => view.databases.homeOf(database) === NO_HOME);
+  const joining = commandsOf(theirs).filter((name) => {
+    const spec = commands.byName(name);
+    return name === 'exec' || (spec?.fanout === null && (spec.movableKeys || spec.lastKey !== spec.firstKey));
+  });
+  if (divided.length > 0 && joining.length > 0)
+    yield unknown(
+      `whether ${listed(joining).toUpperCase()} are used with keys of several slots, which a divided database refuses`,
+      `if so, run 'cachectl databases set ${divided[0]} whole' before the import (docs/APPLICATIONS.md)`,
+    );
 }
 
 function* judgeMemory(move: Move): Iterable<Judgement> {
