@@ -29,6 +29,10 @@ export function changeOf({ args, at, spec }: StreamChange): Change | null {
   if (spec.name === 'SMOVE') return { name: at === 1 ? 'SREM' : 'SADD', rest: [word(3)] };
   if (spec.name === 'RPOPLPUSH') return { name: at === 1 ? 'RPOP' : 'LPUSH', rest: [] };
   if (spec.name === 'LMOVE') return { name: (isLeft(at + 2) ? 'L' : 'R') + (at === 1 ? 'POP' : 'PUSH'), rest: [] };
+  // Redis before 6.2 pops only one element.
+  if (spec.name === 'LPOP' && argc === 3) return { name: 'LTRIM', rest: [word(2), Buffer.from('-1')] };
+  if (spec.name === 'RPOP' && argc === 3)
+    return { name: 'LTRIM', rest: ['0', `${-1 - Number(String(word(2)))}`].map((text) => Buffer.from(text)) };
   if (findKeys(spec, args, positions) !== 1) return null;
   const words = Array.from({ length: argc }, (_, i) => word(i));
   return { name: words.slice(0, at).join(' ').toUpperCase(), rest: words.slice(at + 1) };

@@ -3,7 +3,7 @@
  *
  * Large values are compared and copied in pieces, one in each step. The next page waits until that is over.
  */
-import { NameSet } from '../base';
+import { NameSet, sameBytes } from '../base';
 import type { Verification } from '../views';
 import { inLanes } from './copier';
 import { keyNameOf, showKey, type KeyName } from './key-name';
@@ -16,10 +16,8 @@ import { Pair } from './pieces/pair';
 import type { Job } from './pieces/transfers';
 import type { MirroredServer } from './servers/mirrored-server';
 import { allEnded, type Outcome } from './servers/server-client';
-import { readValues, runFor, Value, WHOLE_BYTES_MAX } from './values';
+import { EXPIRY_TOLERANCE_MS, readValues, runFor, Value, WHOLE_BYTES_MAX } from './values';
 
-/** Times to live are read at different moments. */
-const EXPIRY_TOLERANCE_MS = 1000;
 const NAMED_KEYS_MAX = 20;
 /** If the primary has more than this multiple of the keys that the secondary had, it is not worth looking for them. */
 const MOSTLY_MISSING = 4;
@@ -87,7 +85,7 @@ export class Comparison {
   }
 
   private async comparePage(scans: Scan[]): Promise<void> {
-    const { copier, primary } = this.mirror;
+    const { copier } = this.mirror;
     const [scan] = scans;
     const { database, server } = scan;
     const pageAt = async (cursor: string): Promise<Outcome> =>
@@ -96,39 +94,45 @@ export class Comparison {
     scan.page = undefined;
     if (!Array.isArray(page) || !Array.isArray(page[1])) throw server.client.failure(`SCAN: ${String(page)}`);
     const cursor = String(page[0]);
-    const values = await this.valuesOf(scan, page[1]);
-    let checked = 0;
-    const compared = inLanes(values, async (lane) => {
-      const chosen = server.side === primary ? lane : await this.lackedByPrimary(lane);
-      checked += chosen.length;
-      if (chosen.length > 0) await this.compare(chosen, server.side === primary && this.onlyCopies);
-    });
+    const compared = this.compareKeys(scan, await this.keysOf(scan, page[1]));
     const next = cursor === '0' ? Promise.resolve(undefined) : pageAt(cursor);
     await allEnded<unknown>([compared, next]);
-    this.checked += checked;
-    if (server.side !== primary) this.copies += values.length;
+    this.checked += await compared;
     scan.page = await next;
     scan.cursor = cursor;
     if (cursor === '0') scans.shift();
   }
 
   /** Leaves out drafts, and deletes those that nobody builds any more. */
-  private async valuesOf({ database, server }: Scan, keys: readonly Outcome[]): Promise<Value[]> {
-    const { copier, nowMs } = this.mirror;
-    const mark = draftMark(this.mirror);
-    const names = new NameSet();
-    const values: Value[] = [];
-    for (const key of keys) {
+  private async keysOf({ database, server }: Scan, found: readonly Outcome[]): Promise<Buffer[]> {
+    const mark = Buffer.from(draftMark(this.mirror));
+    const keys: Buffer[] = [];
+    const drafts: KeyName[] = [];
+    for (const key of found) {
       if (!Buffer.isBuffer(key) || !server.holds(database, key)) continue;
-      const name = keyNameOf(database, key);
-      if (name.endsWith(mark)) {
-        if (!copier.transfers.isBuilding(name)) await server.side.run([name], () => [['UNLINK', key]]);
-        continue;
-      }
-      names.add(name);
-      if (names.size > values.length) values.push(new Value(name, nowMs, key));
+      const markAt = key.length - mark.length;
+      if (markAt >= 0 && key[markAt] === mark[0] && sameBytes(key, markAt, mark, 0, mark.length))
+        drafts.push(keyNameOf(database, key));
+      else keys.push(key);
     }
-    return values;
+    const litter = drafts.filter((name) => !this.mirror.copier.transfers.isBuilding(name));
+    await server.side.run(litter, (key) => [['UNLINK', key]]);
+    return keys;
+  }
+
+  /** Returns how many keys count as checked. Those that both sides have count in the scan of the primary. */
+  private async compareKeys({ database, server }: Scan, keys: readonly Buffer[]): Promise<number> {
+    const { copier, nowMs, primary } = this.mirror;
+    const isPrimary = server.side === primary;
+    const shortcut = isPrimary ? (this.onlyCopies ? 'copy' : 'compare') : 'lacked';
+    const left = await inLanes(keys, (lane) => copier.bulk[shortcut](database, lane));
+    const names = new NameSet(left.map((key) => keyNameOf(database, key)));
+    let values = Array.from(names, (name) => new Value(name, nowMs));
+    if (!isPrimary) values = await this.lackedByPrimary(values);
+    await inLanes(values, (lane) => this.compare(lane, shortcut === 'copy'));
+    copier.adaptBatch(keys.length);
+    if (!isPrimary) this.copies += keys.length;
+    return isPrimary ? keys.length : values.length;
   }
 
   private async lackedByPrimary(values: readonly Value[]): Promise<Value[]> {

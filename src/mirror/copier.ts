@@ -4,10 +4,11 @@
  * A key is *pending* while it is queued, in the current batch, being copied in pieces, or deferred. It is deferred if it is
  * large and was just copied, or if a server has refused it. So one key that fails does not stop the others.
  */
-import { NameMap, NameSet, sum } from '../base';
+import { groupBy, NameMap, NameSet, sum } from '../base';
+import { Bulk } from './bulk';
 import { lacksElement, wordsOf } from './changes';
 import type { StreamChange } from './feeds/change-feed';
-import { databaseOf, showKey, type KeyName } from './key-name';
+import { databaseOf, keyNameOf, showKey, type KeyName } from './key-name';
 import { KeyQueue, type QueuedKey } from './key-queue';
 import { LargeValues } from './large-values';
 import type { Mirror } from './mirror';
@@ -34,6 +35,7 @@ const USUAL_LEASE_MS = 800;
 
 export class Copier {
   readonly queue: KeyQueue;
+  readonly bulk: Bulk;
   readonly large: LargeValues;
   readonly payloads: Payloads;
   readonly transfers: Transfers;
@@ -41,6 +43,8 @@ export class Copier {
   readonly counts = { copied: 0, failed: 0, dropped: 0 };
   /** The number of keys in a batch follows the size of the values. */
   batchKeys = 16;
+  /** The bytes that were read at the primary since `adaptBatch`. */
+  readBytes = 0;
   /** The keys that are being compared in pieces. A key that changes is removed. */
   readonly unchanged = new NameSet();
   private batch: QueuedKey[] = [];
@@ -51,6 +55,8 @@ export class Copier {
   /** The keys that hold streams. They are kept only if a side is tracked; see tracking-feed.ts. */
   private readonly streams = new NameSet();
   private streamsQueuedMs = -Infinity;
+  /** All collections that remember something about a key. */
+  private readonly lists: LargeValues['lists'];
 
   constructor(private readonly mirror: Mirror) {
     const { settings, spoolDirectory, world } = mirror.node;
@@ -58,6 +64,9 @@ export class Copier {
     this.payloads = new Payloads(world.random);
     this.transfers = new Transfers(mirror, (value, restMs) => this.ended(value, restMs));
     this.unknown = new UnknownTypes(mirror);
+    this.bulk = new Bulk(mirror);
+    const { deferred, large, streams, transfers, unknown } = this;
+    this.lists = [...large.lists, deferred, streams, transfers.jobs, transfers.restlessMs, unknown.typeByName];
     this.queue = new KeyQueue({
       files: world.files,
       directory: spoolDirectory,
@@ -114,6 +123,24 @@ export class Copier {
     return this.streams.has(name) && this.mirror.primary.isTracked;
   }
 
+  /** Whether nothing is remembered about the key that a copy would have to update. */
+  isOrdinary(database: number, key: Buffer): boolean {
+    let name: KeyName | undefined;
+    for (const list of this.lists) {
+      if (list.size === 0) continue;
+      name ??= keyNameOf(database, key);
+      if (list.has(name)) return false;
+    }
+    return true;
+  }
+
+  /** A batch or page of so many keys is over. */
+  adaptBatch(keys: number): void {
+    const fitting = Math.ceil((BATCH_BYTES * Math.max(1, keys)) / (1 + this.readBytes));
+    this.batchKeys = Math.min(BATCH_KEYS_MAX, 2 * this.batchKeys, fitting);
+    this.readBytes = 0;
+  }
+
   /** The key has changed in an unknown way. */
   changed(name: KeyName, sinceMs: number): void {
     this.large.forgetCopy(name);
@@ -151,7 +178,15 @@ export class Copier {
       this.batch = this.nextBatch(isUrgent ? Infinity : mirror.nowMs);
     if (this.batch.length > 0) {
       const values = await this.replay(this.batch.map(([name, sinceMs]) => new Value(name, sinceMs)));
-      await inLanes(values, (lane) => this.copy(lane));
+      for (const [database, some] of groupBy(values, ({ name }) => databaseOf(name))) {
+        const keys = some.map(({ key }) => key);
+        const left = new Set(await inLanes(keys, (lane) => this.bulk.copy(database, lane)));
+        await inLanes(
+          some.filter(({ key }) => left.has(key)),
+          (lane) => this.copy(lane),
+        );
+      }
+      this.adaptBatch(values.length);
     }
     this.batch = [];
     if (transfers.pendingCount > 0) await transfers.step(isUrgent);
@@ -162,18 +197,16 @@ export class Copier {
   async *read(values: readonly Value[]): AsyncGenerator<Value[]> {
     const { external, node, nowMs, own, primary } = this.mirror;
     const keepsStreams = own.isTracked || external.isTracked;
-    let bytes = 1;
     for await (const portion of readValues(primary, values, node.world.clock, (type) => this.unknown.mayTake(type))) {
       for (const { error, form, name, sizeBytes, type } of portion) {
         if (error !== null) continue;
-        bytes += name.length + (form === 'unread' ? 0 : sizeBytes);
+        this.readBytes += name.length + (form === 'unread' ? 0 : sizeBytes);
         if (form !== 'unread') this.large.measured(name, sizeBytes, nowMs);
         if (keepsStreams && type === 'stream') this.streams.add(name);
         else if (this.streams.size > 0) this.streams.delete(name);
       }
       yield portion;
     }
-    this.batchKeys = Math.min(BATCH_KEYS_MAX, 2 * this.batchKeys, Math.ceil((BATCH_BYTES * values.length) / bytes));
   }
 
   /** Writes values that were just read, begins to copy the large ones in pieces, and defers the keys that fail. */
@@ -292,11 +325,15 @@ export class Copier {
   }
 }
 
-/** The values must have different names. */
-export async function inLanes(values: readonly Value[], work: (lane: Value[]) => Promise<void>): Promise<void> {
-  const count = Math.ceil(values.length / LANE_KEYS);
-  const keys = Math.ceil(values.length / count);
-  await allEnded(Array.from({ length: count }, (_, i) => work(values.slice(i * keys, (i + 1) * keys))));
+/** Divides the items, and returns all that the work leaves over. */
+export async function inLanes<Item>(
+  items: readonly Item[],
+  work: (lane: Item[]) => Promise<Item[] | void>,
+): Promise<Item[]> {
+  const count = Math.ceil(items.length / LANE_KEYS);
+  const size = Math.ceil(items.length / count);
+  const left = await allEnded(Array.from({ length: count }, (_, i) => work(items.slice(i * size, (i + 1) * size))));
+  return left.flatMap((each) => each ?? []);
 }
 
 /**

@@ -11,7 +11,7 @@ import type { StreamChange } from './feeds/change-feed';
 import type { KeyName } from './key-name';
 import type { MirroredServer } from './servers/mirrored-server';
 
-const LARGE_BYTES_MIN = 8 * 1024;
+export const LARGE_BYTES_MIN = 8 * 1024;
 const KEYS_MAX = 100_000;
 const COPIED_BYTES_PER_MS = 5000;
 /** What a word costs besides its bytes. */
@@ -37,6 +37,11 @@ export class LargeValues {
   private bytes = 0;
 
   constructor(private readonly bytesMax: number) {}
+
+  /** The collections in which a key may be. */
+  get lists(): (NameSet | NameMap<KeyName, unknown>)[] {
+    return [this.nextCopyMs, this.recordings, this.based];
+  }
 
   has(name: KeyName): boolean {
     return this.nextCopyMs.size > 0 && this.nextCopyMs.has(name);

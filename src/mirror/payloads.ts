@@ -27,16 +27,23 @@ export class Payloads {
     this.dumps = new Dumps(this.keyspace);
   }
 
-  convert(payload: Buffer): Uint8Array {
-    const version = PAYLOAD_FORMS[this.formByKind.get(kindOf(payload)) ?? 0];
+  isTakenUnchanged(payload: Bytes): boolean {
+    return (this.formByKind.get(kindOf(payload)) ?? 0) === 0;
+  }
+
+  /** The index of the form in which a payload like this one was last taken. */
+  formFor(payload: Buffer): number {
+    return this.formByKind.get(kindOf(new Bytes(payload))) ?? 0;
+  }
+
+  convert(payload: Buffer, form: number): Uint8Array {
+    const version = PAYLOAD_FORMS[form % PAYLOAD_FORMS.length];
     if (version === null) return payload;
     return this.decoded(payload, (database, record) => this.dumps.dump(database, record, false, version)) ?? payload;
   }
 
-  /** Chooses the next form for payloads like these. */
-  refused(payloads: readonly Buffer[]): void {
-    for (const kind of new Set(payloads.map(kindOf)))
-      this.formByKind.set(kind, ((this.formByKind.get(kind) ?? 0) + 1) % PAYLOAD_FORMS.length);
+  taken(payload: Buffer, form: number): void {
+    this.formByKind.set(kindOf(new Bytes(payload)), form % PAYLOAD_FORMS.length);
   }
 
   /** Returns null if the payloads differ, and one of them cannot be read. */
@@ -76,8 +83,8 @@ export class Payloads {
   }
 }
 
-function kindOf(payload: Buffer): number {
-  return payloadVersion(new Bytes(payload)) * 256 + payload[0];
+function kindOf(payload: Bytes): number {
+  return payloadVersion(payload) * 256 + payload.buffer[payload.start];
 }
 
 /** PFCOUNT stores its result in a HyperLogLog, and not every feed reports that. */

@@ -20,13 +20,19 @@ const TYPE_CHARS_MAX = 32;
 export class UnknownTypes {
   /** The types that a side has refused. */
   private readonly lackedBy = new Map<string, Side>();
-  private readonly typeByName = new NameMap<KeyName, string>();
+  readonly typeByName = new NameMap<KeyName, string>();
   private readonly countByType = new Map<string, number>();
 
   constructor(private readonly mirror: Mirror) {}
 
   get counts(): Record<string, number> {
     return Object.fromEntries([...this.countByType].filter(([, count]) => count > 0));
+  }
+
+  /** Whether the secondary may have skipped keys. */
+  get guardsSecondary(): boolean {
+    const { dualWrite, own, secondary } = this.mirror;
+    return dualWrite.skipsUnknownKeys === true && (secondary !== own || dualWrite.mode === 'target-first');
   }
 
   /** Whether the secondary may take values of this type, which we lack. Stock servers can have modules. */
@@ -73,12 +79,10 @@ export class UnknownTypes {
 
   /** Returns the values whose copy would destroy no skipped key. Any other that exists gets an error. */
   async harmless(values: readonly Value[]): Promise<readonly Value[]> {
-    const { dualWrite, own, secondary } = this.mirror;
-    const isSource = dualWrite.mode === 'target-first';
-    if (dualWrite.skipsUnknownKeys !== true || (secondary === own && !isSource)) return values;
+    if (!this.guardsSecondary) return values;
     const harmless: Value[] = [];
     await runFor(
-      secondary,
+      this.mirror.secondary,
       values,
       ({ key }) => [['TYPE', key]],
       (value, [outcome]) => {

@@ -5,7 +5,7 @@
  * string goes by GETRANGE and SET, which cost far less. A value that is too large is not read here (see pieces/).
  * A key that changes between these commands is queued again, so they need no transaction.
  */
-import { ascii, CacheError, KIB, MIB, type Clock } from '../base';
+import { CacheError, KIB, MIB, type Clock } from '../base';
 import { infoField } from '../metrics';
 import { keyOf, type KeyName } from './key-name';
 import { PAYLOAD_FORMS, type Payloads } from './payloads';
@@ -25,7 +25,8 @@ const UNKNOWN_FORM = /payload version|Bad data format/;
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 /** Later times cannot be counted exactly in a double. */
 const EXPIRY_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
-const STRING = ascii('string');
+/** Times to live are read at different moments. */
+export const EXPIRY_TOLERANCE_MS = 1000;
 
 /** A key, and what one side has under it. */
 export class Value {
@@ -114,27 +115,25 @@ function readTypes(side: Side, values: readonly Value[], clock: Clock): Promise<
       if (type instanceof Error || Number.isNaN(Number(ttl))) return fail(value, outcomes);
       if (ttl === -2) return;
       nowMs ??= clock.wallMs();
-      value.type = Buffer.isBuffer(type) && isString(type) ? 'string' : String(type);
+      value.type = String(type);
       value.expiresAtMs = expiryOf(Number(ttl), nowMs);
       if (value.type !== 'none') value.form = 'unread';
     },
   );
 }
 
-/** This is several times as fast as `equals` or `toString`, which leave JavaScript. */
-function isString(type: Buffer): boolean {
-  for (let i = 0; i < STRING.length; i++) if (type[i] !== STRING[i]) return false;
-  return type.length === STRING.length;
+/** An empty reply may be that for a key that has just expired, so DUMP must decide. */
+function isWholeText(text: Outcome): text is Buffer {
+  return Buffer.isBuffer(text) && text.length > 0 && text.length <= TEXT_BYTES_MAX;
 }
 
-/** An empty reply may be that for a key that has just expired, so DUMP must decide. */
 function readTexts(side: Side, values: readonly Value[]): Promise<void> {
   return runFor(
     side,
     values.filter(({ type, wantsOffset }) => type === 'string' && !wantsOffset),
     ({ key }) => [['GETRANGE', key, 0, TEXT_BYTES_MAX]],
     (value, [text]) => {
-      if (Buffer.isBuffer(text) && text.length > 0 && text.length <= TEXT_BYTES_MAX) value.take('text', text);
+      if (isWholeText(text)) value.take('text', text);
     },
   );
 }
@@ -214,32 +213,35 @@ export async function writeValues(
   payloads: Payloads,
   clock: Clock,
 ): Promise<void> {
-  const commandOf = ({ bytes, expiresAtMs, form, key }: Value, client: ServerClient): CommandWords => {
-    if (bytes === null) return ['UNLINK', key];
+  const forms = new Map<Value, number>();
+  const commandsOf = (value: Value, client: ServerClient): CommandWords[] => {
+    const { bytes, expiresAtMs, form, key } = value;
+    if (bytes === null) return [['UNLINK', key]];
     const expiry = expiresAtMs === Infinity ? 0 : expiryFor(client, expiresAtMs, clock);
-    if (form === 'text')
-      return expiry === 0 ? ['SET', key, bytes] : ['SET', key, bytes, client.knowsClock ? 'PXAT' : 'PX', expiry];
-    const converted = payloads.convert(bytes);
+    if (form === 'text') {
+      if (expiry === 0) return [['SET', key, bytes]];
+      if (client.isSlotcache && client.knowsClock) return [['SET', key, bytes, 'PXAT', expiry]];
+      // Redis before 6.2 has no PXAT, and a time to live alone would grow by any delay of the command.
+      const set = ['SET', key, bytes, 'PX', Math.max(1, Math.ceil(expiresAtMs - clock.wallMs()))];
+      return client.knowsClock ? [set, ['PEXPIREAT', key, expiry]] : [set];
+    }
+    forms.set(value, forms.has(value) ? forms.get(value)! + 1 : payloads.formFor(bytes));
+    const converted = payloads.convert(bytes, forms.get(value)!);
     // A payload that has grown beyond the limit would cost the connection. The original is only refused.
     const words = ['RESTORE', key, expiry, converted.length > WHOLE_BYTES_MAX ? bytes : converted, 'REPLACE'];
     if (client.knowsClock) words.push('ABSTTL');
-    return words;
+    return [words];
   };
   let left = values;
   for (let attempt = 0; attempt < PAYLOAD_FORMS.length && left.length > 0; attempt++) {
     const refused: Value[] = [];
-    await runFor(
-      side,
-      left,
-      (value, client) => [commandOf(value, client)],
-      (value, [outcome]) => {
-        if (!(outcome instanceof Error)) return;
-        if (value.form === 'payload' && UNKNOWN_FORM.test(outcome.message)) refused.push(value);
-        else if (value.form === 'payload' && UNKNOWN_COMMAND.test(outcome.message)) value.take('unread', null);
-        else value.error = outcome;
-      },
-    );
-    payloads.refused(refused.map(({ bytes }) => bytes!));
+    await runFor(side, left, commandsOf, (value, [outcome]) => {
+      if (!(outcome instanceof Error)) {
+        if (attempt > 0) payloads.taken(value.bytes!, forms.get(value)!);
+      } else if (value.form === 'payload' && UNKNOWN_FORM.test(outcome.message)) refused.push(value);
+      else if (value.form === 'payload' && UNKNOWN_COMMAND.test(outcome.message)) value.take('unread', null);
+      else value.error = outcome;
+    });
     left = refused;
   }
   for (const value of left) value.take('unread', null);

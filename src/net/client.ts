@@ -8,7 +8,7 @@
 import { CacheError, type Timers } from '../base';
 import type { CommandArgument, DecodeOptions, PushReply, Reply } from '../resp';
 import { addressText, type Address, type Connection, type ConnectionHandler } from './connection';
-import { closedError, DecodedRequests } from './requests';
+import { closedError, DecodedRequests, type RawHandler } from './requests';
 import type { TlsContext } from './tls-context';
 import { systemNetwork, type Network } from './transport';
 import { Turn } from './turn';
@@ -93,6 +93,17 @@ export class Client implements ConnectionHandler {
       for (const args of commands) this.requests.append(args, take);
       if (commands.length === 0) resolve(replies);
       else this.flush();
+    });
+  }
+
+  /** Sends `count` encoded commands, and passes the bytes of each reply to `take`. Rejects only with CLOSED. @internal */
+  exchange(commands: Uint8Array, count: number, take: RawHandler): Promise<void> {
+    if (this.requests.isClosed) return Promise.reject(closedError(null));
+    return new Promise((resolve, reject) => {
+      this.requests.appendRaw(commands, count, take, (answer) =>
+        answer instanceof CacheError ? reject(answer) : resolve(),
+      );
+      this.flush();
     });
   }
 

@@ -6,7 +6,7 @@
  * scheduler. `Client` adds promises.
  */
 import Denque from 'denque';
-import { CacheError, Output } from '../base';
+import { assert, CacheError, Output } from '../base';
 import {
   decodeReply,
   NEED_MORE,
@@ -14,6 +14,7 @@ import {
   REPLY,
   ReplyError,
   ReplyParser,
+  replyTypes,
   writeCommand,
   type CommandArgument,
   type DecodeOptions,
@@ -88,8 +89,14 @@ export abstract class Requests<Request> {
 /** Gets the reply, or a CacheError: REPLY for an error reply, and another code if no reply can come any more. */
 export type ReplyHandler = (answer: Reply | CacheError) => void;
 
+/** Gets the bytes of a reply, which are valid until it returns. */
+export type RawHandler = (buffer: Uint8Array, start: number, end: number) => void;
+
 /** Requests whose replies are decoded. Each handler is called exactly once. */
 export class DecodedRequests extends Requests<ReplyHandler> {
+  /** The request that stands for many commands, whose replies are not decoded. */
+  private raw: { readonly done: ReplyHandler; readonly take: RawHandler; left: number } | null = null;
+
   constructor(
     private readonly pushed: (message: PushReply) => void,
     private readonly options: DecodeOptions = {},
@@ -97,7 +104,22 @@ export class DecodedRequests extends Requests<ReplyHandler> {
     super();
   }
 
-  protected override take({ buffer, start, end }: ReplyParser): void {
+  /** Adds `count` encoded commands. `done` gets null after the last reply. Only one such batch may wait at a time. */
+  appendRaw(commands: Uint8Array, count: number, take: RawHandler, done: ReplyHandler): void {
+    assert(this.raw === null && count > 0, 'one batch of encoded commands waits at a time');
+    this.raw = { done, take, left: count };
+    this.append(commands, done);
+  }
+
+  protected override take({ buffer, start, end, kind }: ReplyParser): void {
+    const { raw } = this;
+    if (raw !== null && raw.done === this.oldest && kind !== replyTypes.PUSH) {
+      raw.take(buffer, start, end);
+      raw.left--;
+      if (raw.left > 0) return;
+      this.raw = null;
+      return this.removeOldest()!(null);
+    }
     const reply = decodeReply(buffer, start, end, this.options);
     if (reply instanceof PushReply) this.pushed(reply);
     else this.removeOldest()?.(reply instanceof ReplyError ? new CacheError('REPLY', reply.message) : reply);

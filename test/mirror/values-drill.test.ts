@@ -151,7 +151,7 @@ test.skipIf(!IS_REDIS_8)('keys of unknown types are named, or skipped and then n
     await external.say(...line.split(' '));
   await shows({ problem: expect.stringMatching(/type array.*--skip-unknown-keys.*"[ab]"/) });
   await must('dualwrite stop --force');
-  await must(`raw DUALWRITE START FROM ${addressOf(external)} FORCE SKIPUNKNOWNKEYS`);
+  await must(`dualwrite start --force --skip-unknown-keys --from ${addressOf(external)}`);
   await external.say('ARSET', 'a', '1', 'y');
   await isVerified();
   expect(stage.mirror.mirror!.report().skipped).toEqual({ array: 2 });
@@ -182,4 +182,21 @@ test.skipIf(oracleVersion === null)('values go as plain commands to a server tha
     await proxies[0].say(...line.split(' '));
   await expect.poll(() => infoOf(external, 'db0'), PATIENTLY).toMatch(/^keys=6,expires=0/);
   await isVerified();
+});
+
+test.each(['SET @ #', 'HSET @ f #'])('many keys like %s take the shortcut, and are compared exactly', async (line) => {
+  const [[external], { begin, ctl, isVerified, proxies }] = [await startPeers(1), await startStage()];
+  const say = (peer: Peer, text: string) => peer.say(...text.split(' '));
+  const writeOf = (i: number, value = i) => line.replace('@', `k${i}`).replace('#', `${value}`);
+  const lines = Array.from({ length: 3000 }, (_, i) => [writeOf(i), `EXPIRE k${i - (i % 3)} 1000`]).flat();
+  const unusual = ['SET empty ', 'SETRANGE long 9000 x', 'XADD stream * a b', 'SADD set a'];
+  await Promise.all([...lines, ...unusual].map((each) => say(proxies[0], each)));
+  await begin('to', external);
+  expect(await infoOf(external, 'db0')).toMatch(/^keys=3004,expires=1000,/);
+  expect(await external.say('STRLEN', 'long')).toBe(9001);
+  await isVerified();
+  expect(await callsOf('type', external)).toBeLessThan(500);
+  for (const each of [writeOf(1, 2), 'PERSIST k3', 'EXPIRE k6 990', 'DEL k7', 'SET surplus 1', 'SETRANGE long 9000 y'])
+    await say(external, each);
+  expect(await ctl('dualwrite verify')).toContain('6 differing keys of 3005');
 });

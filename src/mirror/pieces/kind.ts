@@ -1,5 +1,5 @@
 /**
- * Kind: how values of one type are copied and compared in pieces, by commands that every Redis has.
+ * Kind: how values of one type are copied and compared in pieces, by commands that Redis has since version 5.
  *
  * Both jobs are generators, which yield after each piece. The mirror copies other keys in between.
  */

@@ -91,12 +91,12 @@ class ListCopy {
   private async follow(change: Change): Promise<void> {
     const { length, transfer } = this;
     const { name, rest } = change;
-    const number = (i: number): number => Number(String(rest[i] ?? 1));
+    const number = (i: number): number => Number(String(rest[i]));
     const position = (i: number): number => number(i) + (number(i) < 0 ? length : 0);
     if (name.startsWith('LPUSH')) this.push('LPUSH', 'before', rest);
     else if (name.startsWith('RPUSH')) this.push('RPUSH', 'after', rest);
-    else if (name === 'LPOP') this.keep(number(0), length);
-    else if (name === 'RPOP') this.keep(0, length - number(0));
+    else if (name === 'LPOP') this.keep(1, length);
+    else if (name === 'RPOP') this.keep(0, length - 1);
     else if (name === 'LTRIM') this.keep(position(0), position(1) + 1);
     else if (name === 'LSET') {
       const at = position(0) - this.before;
@@ -140,8 +140,9 @@ class ListCopy {
       return;
     }
     // The search began at the tail, so an equal element in the window may have stayed. The window must end before it.
-    const found = await this.ask(['LPOS', transfer.target, change.rest[1]]);
-    if (found !== null && transfer.draft === null) return transfer.loseTrack();
+    await transfer.write([]);
+    const [found] = await transfer.ask(transfer.secondary, [['LPOS', transfer.target, change.rest[1]]]);
+    if (found instanceof Error || (found !== null && transfer.draft === null)) return transfer.loseTrack();
     const certain = Number(found ?? this.inside);
     this.after += this.inside - certain - 1;
     this.narrow(0, certain);

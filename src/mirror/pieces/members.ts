@@ -8,7 +8,7 @@ import { CacheError } from '../../base';
 import type { Change } from '../changes';
 import type { CommandWords } from '../servers/server-client';
 import type { Side } from '../servers/side';
-import { areSame, commandsWith, listOf, pageOf, type Kind, type Steps } from './kind';
+import { areSame, commandsWith, listOf, pageOf, repliesOf, type Kind, type Steps } from './kind';
 import type { Pair } from './pair';
 import type { Transfer } from './transfer';
 
@@ -23,8 +23,8 @@ export const setKind: Kind = {
   copy: (transfer) => copy(transfer, 'SSCAN', async (members) => commandsWith(['SADD', transfer.target], members)),
   areEqual: (pair) =>
     holdsForAll(pair, 'SSCAN', async (members) => {
-      const [found] = await pair.ask(pair.secondary, [['SMISMEMBER', pair.key, ...members]]);
-      return listOf(found).every((each) => each === 1);
+      const commands = members.map((member) => ['SISMEMBER', pair.key, member]);
+      return repliesOf(await pair.ask(pair.secondary, commands)).every((each) => each === 1);
     }),
 };
 

@@ -11,7 +11,7 @@ import { NameSet, stringOfBytes } from '../../base';
 import type { Reply } from '../../resp';
 import type { Change } from '../changes';
 import type { CommandWords } from '../servers/server-client';
-import { commandsWith, listOf, pageOf, repliesOf, textsOf, type Kind, type Steps } from './kind';
+import { commandsWith, pageOf, repliesOf, textsOf, type Kind, type Steps } from './kind';
 import type { Transfer } from './transfer';
 
 const BY_RANK = ['ZPOPMIN', 'ZPOPMAX', 'ZREMRANGEBYRANK'];
@@ -69,7 +69,7 @@ class SortedSetCopy {
     const { changes, replies } = await transfer.read([
       ...(cursor === null ? [] : [['ZSCAN', key, cursor, 'COUNT', size.count]]),
       ...(endCount === 0 ? [] : ['ZRANGE', 'ZREVRANGE'].map((name) => [name, key, 0, endCount - 1, 'WITHSCORES'])),
-      ...commandsWith(['ZMSCORE', key], asked),
+      ...asked.map((member) => ['ZSCORE', key, member]),
     ]);
     this.replay(changes);
     if (cursor !== null) {
@@ -78,7 +78,7 @@ class SortedSetCopy {
       this.cursor = page.cursor;
     }
     const ends = replies.splice(0, endCount === 0 ? 0 : 2).map(textsOf);
-    this.correct(asked, replies.flatMap(listOf));
+    this.correct(asked, replies);
     if (this.depth !== null && this.depth >= END_MEMBERS_MAX) transfer.loseTrack();
     if (transfer.isStale) this.depth = null;
     this.endCount = this.depth === null ? 0 : Math.min(END_MEMBERS_MAX, END_MEMBERS_MIN + 3 * this.depth);

@@ -5,7 +5,7 @@
  * placeholder at its turn, which is removed again. Commands that change what is already copied are replayed.
  *
  * Entries never change. So an older copy catches up without the commands: its pending entries are compared, new entries
- * are appended, and the head is trimmed. If the length is wrong after that, the stream is built anew.
+ * are appended, and the head is trimmed. If the first entry is wrong after that, the stream is built anew.
  */
 import { NameMap, stringOfBytes } from '../../base';
 import type { Reply } from '../../resp';
@@ -131,7 +131,6 @@ class StreamCopy {
   private async finish(info: Fields, groups: readonly Fields[]): Promise<void> {
     const { transfer } = this;
     const { target } = transfer;
-    const firstId = firstIdOf(info);
     const lastId = ['XSETID', target, textIn(info, 'last-generated-id')];
     const places = groups.map((each) => [
       'XGROUP',
@@ -140,11 +139,7 @@ class StreamCopy {
       textIn(each, 'name'),
       textIn(each, 'last-delivered-id'),
     ]);
-    transfer.add([
-      ['XTRIM', target, ...(firstId === null ? ['MAXLEN', 0] : ['MINID', idText(firstId)])],
-      lastId,
-      ...places,
-    ]);
+    transfer.add([['XTRIM', target, 'MAXLEN', transfer.length], lastId, ...places]);
     const copy = await this.describeTarget();
     // Redis 6.2 has no such counters.
     if (info.has('entries-added') && copy.info.has('entries-added'))
@@ -228,7 +223,8 @@ class StreamCopy {
       ...(await transfer.write([['XINFO', 'CONSUMERS', target, group]])),
     ]).map((reply) => namesOf(listOf(reply).map(fieldsOf)));
     transfer.add(without(present, wanted).map((name) => ['XGROUP', 'DELCONSUMER', target, group, name]));
-    transfer.add(without(wanted, present).map((name) => ['XGROUP', 'CREATECONSUMER', target, group, name]));
+    // Redis before 6.2 refuses this, and gets only the consumers that have pending entries.
+    await transfer.write(without(wanted, present).map((name) => ['XGROUP', 'CREATECONSUMER', target, group, name]));
   }
 }
 

@@ -82,7 +82,7 @@ function parseRequest(call: NodeCall): MigrationRequest | null {
   greeting.push(['SELECT', call.arg(4).copy()]);
   return {
     ...options,
-    target: { host: call.arg(1).toString(), port },
+    target: { host: call.shortText(1), port },
     greeting,
     timeoutMs: timeoutMs > 0 ? Math.min(timeoutMs, TIMEOUT_MS_MAX) : DEFAULT_TIMEOUT_MS,
   };

@@ -141,7 +141,9 @@ export class Migration extends DecodedRequests implements ConnectionHandler {
       this.sendBatch();
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
-      this.error = 'OOM the machine has no memory left for this command';
+      this.error = error.message.includes('allocation failed')
+        ? 'OOM the machine has no memory left for this command'
+        : `ERR the command has exceeded a limit of Node.js: ${error.message}`;
       this.finish();
     }
   }
