@@ -5,7 +5,8 @@
  * Lists contain only the commands that this node supports (`call.offers`): on a data node all of them, on a proxy
  * those that it forwards or answers. A client that asks for a command by name gets its description in any case.
  */
-import { ascii, globMatch } from '../base';
+import { ascii, globMatch, Output } from '../base';
+import { ReplyWriter } from '../resp';
 import type { CommandCall, CommonHandler } from './call';
 import { commands } from './catalogue';
 import type { Handlers } from './declaration';
@@ -14,7 +15,7 @@ import type { server } from './families/server';
 import { categoryBit, FLAG_NO_MANDATORY_KEYS } from './flags';
 import { containerHelp } from './help';
 import { KeyPositions, type CommandArguments } from './keys';
-import { commandDocs, commandInfoWith, keyFlags, replyName, writeReplyTree } from './replies';
+import { commandDocs, commandInfoWith, keyFlags, replyName, writeReplyTree, type ReplyTree } from './replies';
 import { findKeys, resolve, type CommandSpec } from './table';
 
 const BAD_COMMAND = 'ERR Invalid command specified';
@@ -40,11 +41,12 @@ export const introspectionHandlers: Pick<
     const asked = () => (call.argc === 2 ? offeredRoots(call) : namedFrom(call, 2));
     let count = 0;
     for (const spec of asked()) if (spec !== undefined) count++;
+    const describe = describer(call, commandDocs);
     call.reply.map(count);
     for (const spec of asked()) {
       if (spec === undefined) continue;
       call.reply.text(replyName(spec));
-      writeReplyTree(call.reply, commandDocs(spec));
+      describe(spec);
     }
   },
 
@@ -71,8 +73,11 @@ export const introspectionHandlers: Pick<
   'COMMAND INFO'(call) {
     if (call.argc === 2) return describeAll(call);
     call.reply.array(call.argc - 2);
-    for (const spec of namedFrom(call, 2))
-      writeReplyTree(call.reply, spec === undefined ? null : commandInfoWith(spec, (each) => call.ownTips(each)));
+    const describe = describer(call, (spec) => commandInfoWith(spec, (each) => call.ownTips(each)));
+    for (const spec of namedFrom(call, 2)) {
+      if (spec === undefined) call.reply.null();
+      else describe(spec);
+    }
   },
 
   'COMMAND LIST'(call) {
@@ -86,6 +91,20 @@ export const introspectionHandlers: Pick<
 
 /** The keys of the command that was analyzed last. */
 const keys = new KeyPositions();
+
+/** Returns a function that replies descriptions. It builds each one once, however often a client names the command. */
+function describer({ reply }: CommandCall, treeOf: (spec: CommandSpec) => ReplyTree): (spec: CommandSpec) => void {
+  const encoded = new Map<CommandSpec, Uint8Array>();
+  const encoder = new ReplyWriter(new Output());
+  encoder.protocol = reply.protocol;
+  return (spec) => {
+    if (!encoded.has(spec)) {
+      writeReplyTree(encoder, treeOf(spec));
+      encoded.set(spec, encoder.out.take());
+    }
+    reply.raw(encoded.get(spec)!);
+  };
+}
 
 function describeAll(call: CommandCall): void {
   const specs = offeredRoots(call);

@@ -19,7 +19,8 @@ export const SMALL_HEAP = '--max-old-space-size=128 --max-semi-space-size=1';
 const WORK_GROWTH_MAX = 35;
 /** A smaller reading is mostly noise, so it is rounded up. */
 const CPU_MS_MIN = 3;
-const HEAP_GROWTH_BYTES_MAX = 512 * 1024 + SIZE;
+/** Each chunk of a long reply is an object. That is still less than a pointer for each element. */
+const HEAP_GROWTH_BYTES_MAX = 512 * 1024 + 4 * SIZE;
 const ATTEMPTS = 3;
 const REPLY_BYTES_KEPT = 16_384;
 
