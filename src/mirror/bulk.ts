@@ -143,7 +143,7 @@ class Round {
   bytes = 0;
   private buffer: Uint8Array = EMPTY_BUFFER;
   /** The start and the end of each reply. They are equal if there is none. */
-  private readonly ranges: number[];
+  private readonly ranges: Int32Array;
   private readonly owners: (MirroredServer | undefined)[];
 
   constructor(
@@ -151,7 +151,7 @@ class Round {
     private readonly database: number,
     readonly keys: readonly Buffer[],
   ) {
-    this.ranges = new Array<number>(4 * keys.length).fill(0);
+    this.ranges = new Int32Array(4 * keys.length);
     this.owners = keys.map((key) => side.ownerOf(database, key));
   }
 
@@ -218,6 +218,8 @@ class Round {
   }
 
   private keep(place: number, buffer: Uint8Array, start: number, end: number): void {
+    // The size that MEMORY USAGE gave may have been far too low.
+    if (end - start > 2 * LARGE_BYTES_MIN) return;
     const needed = this.bytes + end - start;
     if (needed > this.buffer.length) {
       const larger = widen(Buffer.allocUnsafe(Math.max(4 * needed, 32 * this.keys.length)));

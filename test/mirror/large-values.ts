@@ -41,9 +41,6 @@ export const LARGE_VALUES: Record<string, LargeValue> = {
       'RPOP @ 2',
       'LTRIM @ 1 -2',
       `LSET @ ${(i >> 1) - 3000} c${pick(1e9)}`,
-      `LINSERT @ BEFORE ${i}~ d${pick(1e9)}`,
-      `LREM @ ${pick(2)} ${i}~`,
-      `LREM @ -1 ${ELEMENTS - pick(100)}~`,
     ],
   },
   '{q}ring': {

@@ -3,7 +3,7 @@
  */
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Transfer } from '../../src/mirror/pieces/transfer';
-import { NEWEST_REDIS, startRedis, without } from '../external/servers';
+import { NEWEST_REDIS, RedisCluster, startRedis, without } from '../external/servers';
 import { oracleVersion } from '../oracle/oracle-stage';
 import { installedPeers } from '../peers/installed';
 import { startPeers } from '../proxy/over-tcp';
@@ -45,6 +45,7 @@ describe.skipIf(oracleVersion === null)('large values that are written all the t
     let stop = await keepChanging(direction === 'from' ? external : proxies[0], KEYS, IS_REDIS_8);
     await begin(direction, external);
     await stop();
+    await shows({ queued: 0 });
     const built = await callsOf('rename', external, ...masters);
     stop = await keepChanging(proxies[0], KEYS, IS_REDIS_8);
     for (const mode of ['target-first', 'source-first', ...(direction === 'from' ? ['target-first'] : [])])
@@ -72,6 +73,18 @@ describe.skipIf(oracleVersion === null)('large values that are written all the t
     await isVerified();
     expect(await digestsOf(external, keys)).toEqual(await digestsOf(proxies[0], keys));
     expect(await callsOf('dump', external)).toBe(0);
+  });
+
+  test('reach a Redis Cluster, whatever their names are', async () => {
+    const cluster = await RedisCluster.start();
+    const { begin, isVerified, proxies, shows } = await startStage({ isPatient: true });
+    const keys = ['odd}string', 'bull:mail:wait', '{s}set'];
+    await fill(proxies[0], keys);
+    const stop = await keepChanging(proxies[0], keys);
+    await begin('to', cluster);
+    await stop();
+    await shows({ queued: 0, failed: 0 });
+    await isVerified();
   });
 
   test.skipIf(OLDEST === undefined)('reach a Redis 6.2 that takes only short arguments', async () => {
@@ -122,6 +135,14 @@ test('a mirror that ends leaves only a draft that expires, and the next one remo
   await stage.proxies[0].say('DEL', '{q}new');
   await stage.startMirror();
   await expect.poll(() => external.say('KEYS', '*'), PATIENTLY).toEqual([]);
+});
+
+test('a copy in pieces outlasts gaps of the lease', async () => {
+  const [[external], { begin, mirror, proxies, shows }] = [await startPeers(1), await startStage()];
+  await fill(proxies[0], ['scores']);
+  beforeEachPiece(async () => mirror['lease'].lapse(mirror.world.clock.monotonicMs()));
+  await begin('to', external);
+  await shows({ copied: 1, failed: 0 });
 });
 
 test('a switch is refused with the name of a key whose changes are unknown and whose copy is too slow', async () => {

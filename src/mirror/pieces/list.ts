@@ -12,6 +12,8 @@ import type { Transfer } from './transfer';
 const SNAPSHOT_ELEMENTS_MAX = 65_536;
 /** A margin has at most this multiple of the elements of a piece. */
 const MARGIN_PIECES_MAX = 8;
+/** Each LINSERT and LREM costs a round trip. If a piece has more of them, they come faster than they are followed. */
+const SEARCHES_MAX = 256;
 
 export const listKind: Kind = {
   length: 'LLEN',
@@ -72,6 +74,7 @@ class ListCopy {
       ['LRANGE', key, 0, this.before + margin],
     ]);
     const [piece, head] = replies.map(textsOf);
+    if (changes.filter(({ name }) => name === 'LINSERT' || name === 'LREM').length > SEARCHES_MAX) transfer.loseTrack();
     for (const change of changes) if (!transfer.isStale) await this.follow(change);
     if (transfer.isFollowing && this.length !== transfer.length) transfer.loseTrack();
     if (transfer.isStale && transfer.draft === null) transfer.abandon();

@@ -3,10 +3,13 @@
  */
 import type { Reply } from '../../resp';
 import type { Mirror } from '../mirror';
-import { allEnded, type CommandWords, type Outcome } from '../servers/server-client';
+import { allEnded, NO_LEASE, type CommandWords, type Outcome } from '../servers/server-client';
 import type { Side } from '../servers/side';
 import type { Value } from '../values';
 import { PieceSize, repliesOf, type Kind, type Steps } from './kind';
+
+const LEASE_POLL_MS = 5;
+const ATTEMPTS_MAX = 10;
 
 export class Pair {
   readonly key: Buffer;
@@ -25,7 +28,20 @@ export class Pair {
   }
 
   async ask(side: Side, commands: readonly CommandWords[]): Promise<Outcome[]> {
-    return commands.length === 0 ? [] : (await side.run([this.value.name], () => commands))[0];
+    return commands.length === 0 ? [] : (await this.withLease(() => side.run([this.value.name], () => commands)))[0];
+  }
+
+  /** Waits out gaps of the lease. On a busy machine, a long job would otherwise begin anew again and again. */
+  protected async withLease<Result>(send: () => Promise<Result>): Promise<Result> {
+    const { mirror } = this;
+    for (let attempt = 1; ; attempt++) {
+      while (!mirror.node.hasLease && mirror.node.mirror === mirror) await mirror.pause(LEASE_POLL_MS);
+      try {
+        return await send();
+      } catch (error) {
+        if (attempt === ATTEMPTS_MAX || !(error as Error).message.endsWith(NO_LEASE)) throw error;
+      }
+    }
   }
 
   /** Returns the replies of the primary and of the secondary. */

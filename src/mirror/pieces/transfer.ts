@@ -79,7 +79,7 @@ export class Transfer extends Pair {
     this.targetExists = this.offset !== null || (kind.catchesUp && large.based.has(value.name));
     if (!this.targetExists) this.target = await openDraft(this, draftMark(mirror));
     yield* kind.copy(this);
-    if (primary.isTracked) await this.recording.server?.feed.sync();
+    if (primary.isTracked) await this.syncFeed();
     const isUsable = this.isSnapshot || (kind.hasNamedElements && (primary.isTracked || kind.catchesUp));
     if (!this.isStale || isUsable) await this.publish();
     if (this.isFollowing) this.recording.offset = this.offset;
@@ -162,13 +162,16 @@ export class Transfer extends Pair {
   }
 
   private async transact(commandsOf: (client: ServerClient) => CommandWords[]): Promise<Outcome[]> {
-    if (this.epoch !== this.large.epoch || this.secondary !== this.mirror.secondary) this.abandon();
-    const [outcomes] = await this.secondary.run([this.value.name], (_key, _i, client) => [
-      ['MULTI'],
-      ...commandsOf(client),
-      ['EXEC'],
-    ]);
+    const { large, mirror, secondary, value } = this;
+    const [outcomes] = await this.withLease(() => {
+      if (this.epoch !== large.epoch || secondary !== mirror.secondary) this.abandon();
+      return secondary.run([value.name], (_key, _i, client) => [['MULTI'], ...commandsOf(client), ['EXEC']]);
+    });
     return resultsOf(outcomes);
+  }
+
+  private syncFeed(): Promise<void> {
+    return this.withLease(async () => this.recording.server?.feed.sync());
   }
 
   private async changesUntil(info: string): Promise<Change[]> {
@@ -178,7 +181,7 @@ export class Transfer extends Pair {
     this.replicationId ??= id;
     if (id !== this.replicationId || Number.isNaN(this.offset)) this.abandon();
     if (from === null || from === this.offset) return [];
-    await this.recording.server?.feed.sync();
+    await this.syncFeed();
     if (this.isStale) return [];
     return this.large.take(this.value.name, from, this.offset).filter(({ name }) => !EXPIRY_COMMANDS.has(name));
   }

@@ -38,6 +38,8 @@ export interface ClientHost {
   isWrittenTo(): boolean;
 }
 
+/** A batch whose error ends with this was not sent. */
+export const NO_LEASE = 'the mirror has no lease';
 const LATE_WRITES_MS = 5000;
 /** A peer that has vanished never answers. */
 const UNANSWERED_MS_MAX = 120_000;
@@ -257,7 +259,7 @@ export class ServerClient {
   }
 
   private requireLease(): void {
-    if (this.isClosed || !this.host.hasLease()) throw new CacheError('CLOSED', 'the mirror has no lease');
+    if (this.isClosed || !this.host.hasLease()) throw new CacheError('CLOSED', NO_LEASE);
   }
 
   private async connect(aborted: Promise<never>): Promise<Client> {
