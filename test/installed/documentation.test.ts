@@ -17,7 +17,7 @@ const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'docs/APPLICATIONS.md': /^job$/,
   'docs/CONTROL.md': /^OK$/,
   'docs/REPLICATION.md': /^master$/,
-  'docs/DUAL-WRITE.md': /^done/,
+  'docs/MOVING-IN-AND-OUT.md': /^The way back/,
   'docs/MOVING.md': /^9 +0 +- +idle/,
   'docs/PLATFORM.md': /^OK$/,
   'docs/reference/cachectl.md': /--help/,
@@ -83,10 +83,10 @@ describe.skipIf(!hasMachines)('on a machine', () => {
 
   test.each(['README.md', 'docs/REPLICATION.md'])('the commands of %s', async (page) => void (await follow(page)));
 
-  test('the commands of docs/CONTROL.md, DUAL-WRITE.md and MOVING.md, and then every cachectl in the text of a page', async () => {
+  test('the commands of docs/CONTROL.md, MOVING-IN-AND-OUT.md and MOVING.md, and then every cachectl in the text of a page', async () => {
     const machine = await follow('docs/CONTROL.md');
     await machine.run('redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes');
-    for (const page of ['DUAL-WRITE.md', 'MOVING.md', 'reference/cachectl.md']) await runPage(machine, `docs/${page}`);
+    for (const page of ['MOVING-IN-AND-OUT.md', 'MOVING.md', 'reference/cachectl.md']) await runPage(machine, `docs/${page}`);
     expect(await machine.run('redis-cli -p 6380 GET moved')).toBe('yes');
     const lines = inlineCode(/^cachectl /);
     expect(lines.length).toBeGreaterThan(10);
