@@ -1,6 +1,9 @@
 /**
  * The slots of a Redis Cluster, which are not ours: CRC-16/XMODEM of the key or its hash tag, modulo 16,384.
+ *
+ * The package cluster-key-slot is not used, because it differs from Redis for a key with an empty tag, such as `a{}{b}`.
  */
+import { ascii } from '../base';
 import { addressOf, addressText, type TcpAddress } from '../net';
 import { isAddress } from '../views';
 
@@ -28,6 +31,19 @@ function crc16(buffer: Uint8Array, start: number, end: number): number {
   let crc = 0;
   for (let at = start; at < end; at++) crc = ((crc << 8) & 0xffff) ^ CRC_TABLE[(crc >> 8) ^ buffer[at]];
   return crc;
+}
+
+const tags = new Map<number, string>();
+let tagsTried = 0;
+
+/** Returns a hash tag that puts a key into this slot. */
+export function tagOfSlot(slot: number): string {
+  while (!tags.has(slot)) {
+    const tag = (tagsTried++).toString(36);
+    const found = clusterSlotOf(ascii(tag), 0, tag.length);
+    if (!tags.has(found)) tags.set(found, tag);
+  }
+  return tags.get(slot)!;
 }
 
 export interface Redirection {

@@ -125,7 +125,7 @@ export const PROXY_SETTINGS = {
   databases: integer(16, {
     min: 1,
     immutable: true,
-    does: 'Number of databases of each server. A server with fewer is not used.',
+    does: 'Number of databases of each server. A member of a group that has fewer is not used.',
   }),
   ...followerSettings(),
   announce: text('', {

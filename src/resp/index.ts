@@ -17,7 +17,7 @@ export {
   writeHead,
   type CommandArgument,
 } from './encode';
-export { COMMAND, defaultProtocolLimits, NEED_MORE, REPLY, type ProtocolLimits } from './limits';
+export { COMMAND, defaultProtocolLimits, NEED_MORE, NO_LIMITS, REPLY, type ProtocolLimits } from './limits';
 export { ReplyParser } from './reply-parser';
 export { AggregateHead, replyEnd } from './reply-ranges';
 export { ReplyWriter } from './writer';

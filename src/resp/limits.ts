@@ -59,3 +59,11 @@ export const COMMAND = 1;
 export const REPLY = 1;
 /** Result of `next()`: the input is not RESP or exceeds a limit. All later results are the same. */
 export const PROTOCOL_ERROR = 2;
+
+/** For commands that this process has written, or has already accepted under its limits. */
+export const NO_LIMITS: ProtocolLimits = {
+  argumentsMax: 2 ** 31 - 1,
+  bulkBytesMax: 2 ** 32 - 1,
+  inlineBytesMax: 64 * 1024,
+  queryBytesMax: Infinity,
+};

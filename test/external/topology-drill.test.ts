@@ -31,7 +31,7 @@ describe.skipIf(oracleVersion === null)('the topology', () => {
   test('of a cluster follows a moved slot and the loss of the first address', async () => {
     const access = { password: 'secret' };
     const cluster = await RedisCluster.start({ replicas: 1, ...access });
-    for (const key of ['', 'a', 'é{', '{}a', 'a{b}c{d}', '{{a}}', '}a{b'])
+    for (const key of ['', 'a', 'é{', '{}a', 'a{}{b}', 'a{b}c{d}', '{{a}}', '}a{b'])
       expect(clusterSlotOf(Buffer.from(key))).toBe(await cluster.say('CLUSTER', 'KEYSLOT', key));
     await cluster.say('SET', 'b', '1');
     await cluster.say('WAIT', '1', '0');

@@ -86,7 +86,8 @@ describe.skipIf(!hasMachines)('on a machine', () => {
   test('the commands of docs/CONTROL.md, MOVING-IN-AND-OUT.md and MOVING.md, and then every cachectl in the text of a page', async () => {
     const machine = await follow('docs/CONTROL.md');
     await machine.run('redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes');
-    for (const page of ['MOVING-IN-AND-OUT.md', 'MOVING.md', 'reference/cachectl.md']) await runPage(machine, `docs/${page}`);
+    for (const page of ['MOVING-IN-AND-OUT.md', 'MOVING.md', 'reference/cachectl.md'])
+      await runPage(machine, `docs/${page}`);
     expect(await machine.run('redis-cli -p 6380 GET moved')).toBe('yes');
     const lines = inlineCode(/^cachectl /);
     expect(lines.length).toBeGreaterThan(10);

@@ -7,8 +7,7 @@
  * so have the earlier changes of their shards.
  */
 import { ascii, pause, stringOfBytes } from '../../base';
-import { CLUSTER_SLOT_COUNT, redirectionIn } from '../../external';
-import { tagOfSlot } from '../servers/cluster-node';
+import { CLUSTER_SLOT_COUNT, redirectionIn, tagOfSlot } from '../../external';
 import type { CommandWords, Outcome } from '../servers/server-client';
 import type { FeedSite } from './change-feed';
 

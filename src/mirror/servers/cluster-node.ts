@@ -2,8 +2,7 @@
  * What one node of a Redis Cluster says in CLUSTER NODES. Unlike a topology, it is never stale about the node itself, and
  * it shows the slots that are on their way.
  */
-import { ascii } from '../../base';
-import { CLUSTER_SLOT_COUNT, clusterSlotOf, type Topology } from '../../external';
+import { CLUSTER_SLOT_COUNT, type Topology } from '../../external';
 
 export interface ClusterNode {
   readonly id: string;
@@ -41,17 +40,4 @@ export function slotsOfMaster(topology: Topology, index: number): number[] | nul
   return Array.from({ length: CLUSTER_SLOT_COUNT }, (_, slot) => slot).filter(
     (slot) => topology.masterOf(slot) === index,
   );
-}
-
-const tags = new Map<number, string>();
-let tagsTried = 0;
-
-/** Returns a hash tag that puts a key into this slot. */
-export function tagOfSlot(slot: number): string {
-  while (!tags.has(slot)) {
-    const tag = (tagsTried++).toString(36);
-    const found = clusterSlotOf(ascii(tag), 0, tag.length);
-    if (!tags.has(found)) tags.set(found, tag);
-  }
-  return tags.get(slot)!;
 }

@@ -8,12 +8,11 @@
  * the full copy has not scanned to one that it has. So the keys of the slots that moved meanwhile are queued at its end.
  */
 import { CacheError } from '../../base';
-import { clusterSlotOf, Endpoint, redirectionIn, TopologyWatcher, type Topology } from '../../external';
+import { clusterSlotOf, Endpoint, redirectionIn, tagOfSlot, TopologyWatcher, type Topology } from '../../external';
 import type { FeedName } from '../../slots';
 import { AUTOMATIC_FEEDS } from '../feeds/feed-choice';
 import { keyNameOf } from '../key-name';
 import type { Mirror } from '../mirror';
-import { tagOfSlot } from './cluster-node';
 import { MirroredServer } from './mirrored-server';
 import { firstToResend, withAsking } from './redirections';
 import { allEnded, serverAt, type ServerIdentity } from './server-client';

@@ -11,15 +11,16 @@ import { commonClusterHandlers, NO_AUTH } from '../../commands';
 import { infoText, type Fields } from '../../metrics';
 import { siblingProof } from '../discovery/card';
 import { SECTIONS } from '../reports/info';
-import { CLUSTER_SLOTS, clusterSlotOf, type ProxyAddress } from '../routing/siblings';
+import { CLUSTER_SLOT_COUNT } from '../../external';
+import { clusterSlotAt, type ProxyAddress } from '../routing/siblings';
 import { replyValue, type LocalCall, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
-const LAST_SLOT = CLUSTER_SLOTS - 1;
+const LAST_SLOT = CLUSTER_SLOT_COUNT - 1;
 const NOT_A_SIBLING = 'ERR only proxies of the same cluster, or with the same requirepass, get the card';
 
 export const discoveryCommands: LocalCommands = {
   ASKING: inCluster(({ reply }) => reply.ok()),
-  'CLUSTER KEYSLOT': inCluster((call) => call.reply.integer(clusterSlotOf(call.args, 2))),
+  'CLUSTER KEYSLOT': inCluster((call) => call.reply.integer(clusterSlotAt(call.args, 2))),
   'CLUSTER MYID': inCluster(({ reply }, nodes) => reply.text(nodes.find(({ isSelf }) => isSelf)!.id)),
   'CLUSTER NODES': inCluster(({ reply }, nodes) =>
     reply.verbatim(nodes.map((each) => nodeLine(each, nodes[0])).join('')),
@@ -32,7 +33,7 @@ export const discoveryCommands: LocalCommands = {
   ),
 
   'CLUSTER INFO': inCluster(({ reply }, { length }) => {
-    const slots = { slots_assigned: CLUSTER_SLOTS, slots_ok: CLUSTER_SLOTS, slots_pfail: 0, slots_fail: 0 };
+    const slots = { slots_assigned: CLUSTER_SLOT_COUNT, slots_ok: CLUSTER_SLOT_COUNT, slots_pfail: 0, slots_fail: 0 };
     const fields = { state: 'ok', ...slots, known_nodes: length, size: 1, current_epoch: 1, my_epoch: 1 };
     reply.verbatim(
       Object.entries(fields)

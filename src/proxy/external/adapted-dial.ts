@@ -21,11 +21,11 @@ import {
   COMMAND,
   CommandParser,
   NEED_MORE,
+  NO_LIMITS,
   REPLY,
   ReplyParser,
   replyTypes,
   writeCommand,
-  type ProtocolLimits,
   type ReceivedCommand,
 } from '../../resp';
 import type { ProxyNode } from '../proxy-node';
@@ -37,13 +37,6 @@ import { formOf } from './reply-forms';
 
 const { ARRAY, ERROR, MAP, PUSH } = replyTypes;
 
-/** The proxy has applied its own limits to the commands. */
-const NO_LIMITS: ProtocolLimits = {
-  argumentsMax: 2 ** 31 - 1,
-  bulkBytesMax: 2 ** 31 - 1,
-  inlineBytesMax: 2 ** 31 - 1,
-  queryBytesMax: Infinity,
-};
 /** These errors do not say that a command is missing. Services word those that do in many ways. */
 const PASSING = /^(?:BUSY|CLUSTERDOWN|DENIED|LOADING|MASTERDOWN|NOAUTH|TRYAGAIN|WRONGPASS|ERR max) /;
 /** So many databases are tried, and the last one, which stands for all further ones. */

@@ -6,16 +6,14 @@
  * siblings only when a client needs that, or when it is watched itself.
  */
 import { createHash } from 'node:crypto';
-import keySlot from 'cluster-key-slot';
-import { asBuffer } from '../../base';
 import type { CommandArguments, CommandSpec } from '../../commands';
+import { clusterSlotOf } from '../../external';
 import { addressOf, addressText } from '../../net';
 import type { Session } from '../clients/session';
 import { GONE, ownPorts, type Card, type PortKind, type Ports } from '../discovery/card';
 import { SiblingLink } from '../discovery/sibling-link';
 import type { ProxyNode } from '../proxy-node';
 
-export const CLUSTER_SLOTS = 16_384;
 export const SIBLINGS_EVERY_MS = 1000;
 /** While no client asks, only one in so many refreshes is made. It serves if the config servers fail later. */
 const IDLE_REFRESHES = 30;
@@ -37,8 +35,8 @@ export interface ProxyAddress {
 }
 
 /** The slot that Redis Cluster gives to an argument. No key is stored by it. */
-export function clusterSlotOf({ buffer, starts, ends }: CommandArguments, i: number): number {
-  return keySlot(asBuffer(buffer).subarray(starts[i], ends[i]));
+export function clusterSlotAt({ buffer, starts, ends }: CommandArguments, i: number): number {
+  return clusterSlotOf(buffer, starts[i], ends[i]);
 }
 
 export class Siblings {
@@ -217,7 +215,7 @@ export class Siblings {
     )
       return null;
     const [{ host, isSelf, port }] = this.nodesFor(session);
-    return isSelf ? null : `MOVED ${clusterSlotOf(session.command, spec.firstKey)} ${host}:${port}`;
+    return isSelf ? null : `MOVED ${clusterSlotAt(session.command, spec.firstKey)} ${host}:${port}`;
   }
 }
 

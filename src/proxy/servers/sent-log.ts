@@ -6,7 +6,7 @@
  */
 import Denque from 'denque';
 import { buffers, copyBytes, type ByteSink, type Output } from '../../base';
-import { CommandParser, defaultProtocolLimits, type ReceivedCommand } from '../../resp';
+import { CommandParser, NO_LIMITS, type ReceivedCommand } from '../../resp';
 import type { CommandTimer } from '../reports/durations';
 
 /** A pooled buffer is cheapest, but a frozen server must not take one for each of many small writes. */
@@ -14,7 +14,6 @@ const POOLED_WRITES = 64;
 const POOLED_BYTES_MIN = 4096;
 const POOLED_BYTES = 16 * 1024;
 /** The commands have passed the limits for clients. */
-const NO_LIMITS = { ...defaultProtocolLimits(), bulkBytesMax: 2 ** 31 - 1, queryBytesMax: Infinity };
 
 /** The commands of one write: those from `first` up to, and not including, `end`. */
 interface Write {

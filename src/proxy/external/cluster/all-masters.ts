@@ -3,7 +3,7 @@
  */
 import { ascii, Output, stringOfBytes, sum } from '../../../base';
 import type { Merge } from '../../../commands';
-import { CLUSTER_SLOT_COUNT, clusterSlotOf } from '../../../external';
+import { CLUSTER_SLOT_COUNT, tagOfSlot } from '../../../external';
 import { infoText } from '../../../metrics';
 import { WAIT_KEY } from '../../../views';
 import { reencode } from '../../clients/well-formed';
@@ -185,23 +185,11 @@ export function markAll(masters: Masters, commands: readonly Command[], done: Do
       take(i, errorLine(SLOT_NOT_SERVED));
       continue;
     }
-    const key = ascii(`${WAIT_KEY}{${tagOf(slot)}}`);
+    const key = ascii(`${WAIT_KEY}{${tagOfSlot(slot)}}`);
     const messages = commands.map((each) => reencode(each.args, (at) => (isWaitKey(wordOf(each, at)) ? key : null)));
     link.request(['ASKING']);
     link.send(messages.length > 1 ? [['MULTI'], ...messages, ['EXEC']] : messages, (replies) =>
       take(i, withoutRedirection(replies.find(isError) ?? replies.at(-1)!)),
     );
   }
-}
-
-/** A hash tag for each slot, as far as they have been searched for. */
-const tags = new Map<number, number>();
-let nextTag = 0;
-
-function tagOf(slot: number): number {
-  for (; !tags.has(slot); nextTag++) {
-    const text = ascii(String(nextTag));
-    tags.set(clusterSlotOf(text, 0, text.length), nextTag);
-  }
-  return tags.get(slot)!;
 }

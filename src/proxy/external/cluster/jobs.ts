@@ -12,7 +12,7 @@ import {
   type Merge,
 } from '../../../commands';
 import { clusterSlotOf } from '../../../external';
-import { BatchedCommand, CommandParser, ReplyWriter, type ReceivedCommand } from '../../../resp';
+import { BatchedCommand, CommandParser, NO_LIMITS, ReplyWriter, type ReceivedCommand } from '../../../resp';
 import { commandOf } from '../../clients/well-formed';
 import { mergeReplies } from '../../commands/merge';
 import { blockTimeoutAt } from '../../routing/argument-checks';
@@ -20,13 +20,6 @@ import { errorLine, errorTextOf, isError } from '../../servers/replies';
 import { NOT_RUN } from '../../servers/retries';
 import type { MasterLink } from './master-link';
 
-/** The commands have passed the limits of the proxy already. */
-export const NO_LIMITS = {
-  bulkBytesMax: 2 ** 31,
-  argumentsMax: 2 ** 30,
-  inlineBytesMax: 1024,
-  queryBytesMax: Infinity,
-};
 const HAS_SHARD_CHANNEL = /^S(?:PUBLISH|SUBSCRIBE)$/;
 const NO_WORDS = new Int32Array();
 const positions = new KeyPositions();
