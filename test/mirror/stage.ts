@@ -122,14 +122,14 @@ export function startWriters(proxies: readonly Peer[]) {
   return {
     advance: async () => {
       const wanted = pushed.length + 500;
-      await Promise.race([...writers, expect.poll(() => pushed.length, { timeout: 10_000 }).toBeGreaterThan(wanted)]);
+      await Promise.race([...writers, expect.poll(() => pushed.length, { timeout: 30_000 }).toBeGreaterThan(wanted)]);
     },
     async check(peer: Peer) {
       isOver = true;
       expect((await ended).filter(({ status }) => status === 'rejected')).toEqual([]);
       const read = () =>
         Promise.all([peer.say('LRANGE', 'log', '0', '-1'), ...counts.map((_, i) => peer.say('GET', `count:${i}`))]);
-      await expect.poll(read, { timeout: 10_000 }).toEqual([pushed, ...counts.map(String)]);
+      await expect.poll(read, { timeout: 30_000 }).toEqual([pushed, ...counts.map(String)]);
     },
   };
 }

@@ -2,7 +2,7 @@
  * A mirror whose external side changes its masters, or moves slots between them.
  */
 import { afterEach, expect, test, vi } from 'vitest';
-import { tagOfSlot } from '../../src/mirror/servers/cluster-node';
+import { tagOfSlot } from '../../src/external';
 import { RedisCluster, startSentinels } from '../external/servers';
 import { oracleVersion } from '../oracle/oracle-stage';
 import { installedPeers } from '../peers/installed';

@@ -13,7 +13,6 @@ import type { CommandTimer } from '../reports/durations';
 const POOLED_WRITES = 64;
 const POOLED_BYTES_MIN = 4096;
 const POOLED_BYTES = 16 * 1024;
-/** The commands have passed the limits for clients. */
 
 /** The commands of one write: those from `first` up to, and not including, `end`. */
 interface Write {
