@@ -74,7 +74,7 @@ export function textsOf(reply: Outcome): Buffer[] {
   throw new CacheError('PROTOCOL', 'a reply is no list of strings');
 }
 
-/** The reply to HSCAN, SSCAN or ZSCAN. The cursor is null at the end. */
+/** The reply to HSCAN or SSCAN. The cursor is null at the end. */
 export function pageOf(reply: Outcome): { cursor: string | null; words: Buffer[] } {
   const [cursor, words] = listOf(reply);
   return { cursor: String(cursor) === '0' ? null : String(cursor), words: textsOf(words) };

@@ -1,5 +1,7 @@
 /**
- * Sorted sets in pieces. They are scanned like sets (members.ts), but two kinds of commands need more than a replay.
+ * Sorted sets in pieces. They are read by rank, which costs both sides far less than the random order of ZSCAN. Ranks
+ * shift, so a piece counts only if it overlaps the one before. Commands are replayed as for sets (members.ts), but two
+ * kinds need more than that.
  *
  * A removal by rank would hit other members in a part of the value. So it is left out, and both ends are read again.
  * An end is long enough if it has a member that no command has named since: all that were removed lie beyond that one.
@@ -11,7 +13,7 @@ import { NameSet, stringOfBytes } from '../../base';
 import type { Reply } from '../../resp';
 import type { Change } from '../changes';
 import type { CommandWords } from '../servers/server-client';
-import { commandsWith, pageOf, repliesOf, textsOf, type Kind, type Steps } from './kind';
+import { commandsWith, repliesOf, textsOf, type Kind, type Steps } from './kind';
 import type { Transfer } from './transfer';
 
 const BY_RANK = ['ZPOPMIN', 'ZPOPMAX', 'ZREMRANGEBYRANK'];
@@ -43,7 +45,11 @@ export const sortedSetKind: Kind = {
 };
 
 class SortedSetCopy {
-  private cursor: string | null = '0';
+  /** The rank after the last piece; null at the end. */
+  private cursor: number | null = 0;
+  /** The last member of that piece, and its score. */
+  private last: Buffer[] = [];
+  private overlap = 1;
   private readonly doubtful = new NameSet();
   /** How many members may lie between an end and those that were removed by rank; null if none were. */
   private depth: number | null = null;
@@ -65,24 +71,35 @@ class SortedSetCopy {
   private async step(): Promise<void> {
     const { cursor, doubtful, endCount, transfer } = this;
     const { key, size } = transfer;
+    const from = Math.max(0, (cursor ?? 0) - this.overlap);
+    const to = from + Math.min(this.overlap, size.count) + size.count;
     const asked = Array.from(doubtful, (member) => Buffer.from(member, 'latin1'));
     const { changes, replies } = await transfer.read([
-      ...(cursor === null ? [] : [['ZSCAN', key, cursor, 'COUNT', size.count]]),
+      ...(cursor === null ? [] : [['ZRANGE', key, from, to - 1, 'WITHSCORES']]),
       ...(endCount === 0 ? [] : ['ZRANGE', 'ZREVRANGE'].map((name) => [name, key, 0, endCount - 1, 'WITHSCORES'])),
       ...asked.map((member) => ['ZSCORE', key, member]),
     ]);
     this.replay(changes);
-    if (cursor !== null) {
-      const page = pageOf(replies.shift()!);
-      transfer.add(this.adding(page.words));
-      this.cursor = page.cursor;
-    }
+    if (cursor !== null) this.take(textsOf(replies.shift()!), from, to);
     const ends = replies.splice(0, endCount === 0 ? 0 : 2).map(textsOf);
     this.correct(asked, replies);
     if (this.depth !== null && this.depth >= END_MEMBERS_MAX) transfer.loseTrack();
     if (transfer.isStale) this.depth = null;
     this.endCount = this.depth === null ? 0 : Math.min(END_MEMBERS_MAX, END_MEMBERS_MIN + 3 * this.depth);
     if (this.depth !== null && this.depth < endCount) await this.replaceEnds(ends[0], ends[1]);
+  }
+
+  /** The words are the members and scores at the ranks [from, to). */
+  private take(words: Buffer[], from: number, to: number): void {
+    const { size } = this.transfer;
+    if (from > 0 && (words.length === 0 || isAfter(words, this.last))) {
+      this.overlap = 4 * this.overlap;
+      return;
+    }
+    this.transfer.add(this.adding(words));
+    this.cursor = to < this.transfer.length ? to : null;
+    this.last = words.slice(-2);
+    this.overlap = Math.min(this.overlap, size.count);
   }
 
   private replay(changes: readonly Change[]): void {
@@ -131,6 +148,11 @@ class SortedSetCopy {
     const swapped = words.map((_, i) => words[i ^ 1]);
     return commandsWith(['ZADD', this.transfer.target], swapped);
   }
+}
+
+function isAfter([member, score]: Buffer[], [otherMember, otherScore]: Buffer[]): boolean {
+  const [a, b] = [score, otherScore].map((text) => Number(String(text).replace('inf', 'Infinity')));
+  return a === b ? member.compare(otherMember) > 0 : a > b;
 }
 
 /** At most so many members stay between those that the command removes and the nearer end. */
