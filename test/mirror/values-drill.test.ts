@@ -14,6 +14,8 @@ import { addressOf, startStage } from './stage';
 const KEYS = Object.keys(LARGE_VALUES);
 const IS_REDIS_8 = installedPeers().some(({ level, server }) => server === NEWEST_REDIS && level >= 8);
 const OLDEST = installedPeers().find(({ level }) => level === 6.2);
+/** The check before a start tries commands with a key that does not exist. */
+const PROBES_MAX = 2;
 const PATIENTLY = { timeout: 30_000 };
 
 afterEach(stopAll);
@@ -72,7 +74,7 @@ describe.skipIf(oracleVersion === null)('large values that are written all the t
     await shows({ queued: 0, failed: 0 });
     await isVerified();
     expect(await digestsOf(external, keys)).toEqual(await digestsOf(proxies[0], keys));
-    expect(await callsOf('dump', external)).toBe(0);
+    expect(await callsOf('dump', external)).toBeLessThanOrEqual(PROBES_MAX);
   });
 
   test('reach a Redis Cluster, whatever their names are', async () => {
@@ -116,7 +118,8 @@ test('the verifier finds one wrong element in a large value of each type, withou
     await external.say(...line.split(' '));
   expect(await ctl('dualwrite verify')).toContain('6 differing keys of 8');
   await isVerified();
-  for (const command of ['dump', 'restore']) expect(await callsOf(command, external, ...servers)).toBe(0);
+  for (const command of ['dump', 'restore'])
+    expect(await callsOf(command, external, ...servers)).toBeLessThanOrEqual(PROBES_MAX);
 });
 
 test('a mirror that ends leaves only a draft that expires, and the next one removes it', async () => {
