@@ -103,7 +103,8 @@ class Move {
     const awaitCopy = async (key: string) => {
       for (let counts: unknown[] = []; !counts.includes(members); await sleep(2)) {
         const askedMs = performance.now();
-        counts = await Promise.all(targets.map((target) => target.command('ZCARD', key)));
+        // The target that does not own the key answers with an error.
+        counts = (await Promise.all(targets.map((target) => target.pipeline([['ZCARD', key]])))).flat();
         longestMs = Math.max(longestMs, performance.now() - askedMs);
       }
     };

@@ -8,6 +8,7 @@
  * before DUMP, because each GETRANGE of another type counts as an error in the statistics of the server.
  */
 import {
+  ascii,
   asBuffer,
   Bytes,
   copyBytes,
@@ -19,6 +20,7 @@ import {
   widen,
   writeInteger,
 } from '../base';
+import { infoCounts } from '../metrics';
 import { encodeCommand, replyTypes, writeBulk } from '../resp';
 import { RDB_MODULE, RDB_STRING, TYPE_STREAM, typesByForm } from '../storage';
 import { VALUE_TYPES } from '../values';
@@ -31,6 +33,8 @@ import { EXPIRY_TOLERANCE_MS, expiryFor, expiryOf } from './values';
 
 /** Fewer keys are not worth a second attempt for some of them. */
 const KEYS_MIN = 64;
+const KEYS_PER_INFO_MIN = 256;
+const MSET_KEYS = 64;
 const OTHER_TYPES_SHARE_MAX = 0.02;
 const TYPE_BY_FORM = typesByForm(VALUE_TYPES);
 const LF = 10;
@@ -62,15 +66,20 @@ export class Bulk {
   constructor(private readonly mirror: Mirror) {}
 
   async copy(database: number, keys: Buffer[]): Promise<Buffer[]> {
-    const { copier, node, primary, secondary } = this.mirror;
+    const { copier, node, own, primary, secondary } = this.mirror;
     if (keys.length < KEYS_MIN || copier.unknown.guardsSecondary) return keys;
     const { clock } = node.world;
     const { expectsStrings } = this;
     const originals = await this.read(new Round(primary, database, keys), expectsStrings);
     const copies = new Round(secondary, database, keys);
     const value = new Bytes();
+    const isCopied = (i: number): boolean =>
+      originals.hasValue(i, expectsStrings, value) && copier.isOrdinary(database, keys[i]);
+    // An external server may refuse a command with keys of several slots.
+    if (expectsStrings && secondary === own)
+      await copies.setTogether((i) => (originals.expiresAtMs(i) === Infinity && isCopied(i) ? value : null));
     await copies.send('SET', 1, (out, i, client) => {
-      if (!originals.hasValue(i, expectsStrings, value) || !copier.isOrdinary(database, keys[i])) return false;
+      if (copies.byteOf(i, VALUE) !== 0 || !isCopied(i)) return false;
       const expiresAtMs = originals.expiresAtMs(i);
       if (expiresAtMs !== Infinity && !client.knowsClock) return false;
       if (!expectsStrings && !copier.payloads.isTakenUnchanged(value)) return false;
@@ -116,9 +125,10 @@ export class Bulk {
   private async read(round: Round, asStrings: boolean): Promise<Round> {
     const { copier, node, primary } = this.mirror;
     const { keys } = round;
-    await round.send('PTTL', 2, (out, i) => {
+    await round.askForExpiries();
+    await round.send('PTTL', round.hasExpiries ? 2 : 1, (out, i) => {
       begin(out, asStrings ? GETRANGE : MEMORY_USAGE, keys[i]);
-      return begin(out, PTTL, keys[i]);
+      return !round.hasExpiries || begin(out, PTTL, keys[i]);
     });
     round.readMs = node.world.clock.wallMs();
     if (!asStrings)
@@ -140,6 +150,8 @@ export class Bulk {
 class Round {
   /** When the times to live had arrived, by the wall clock. */
   readMs = 0;
+  /** Whether any key of the database may have an expiry. */
+  hasExpiries = true;
   bytes = 0;
   private buffer: Uint8Array = EMPTY_BUFFER;
   /** The start and the end of each reply. They are equal if there is none. */
@@ -171,17 +183,59 @@ class Round {
         if (this.owners[i] !== server || !write(out, i, server.client)) continue;
         for (let n = 0; n < count; n++) places.push(4 * i + 2 * n);
       }
-      if (places.length === 0) return;
-      const commands = out.take();
-      let next = 0;
-      await server.client.send([[name]], this.database, async (client) => {
-        await client.exchange(commands, places.length, (buffer, start, end) =>
-          this.keep(places[next++], buffer, start, end),
-        );
-        return [];
-      });
+      await this.exchange(server, name, out, places, 1);
     };
     await allEnded(this.side.servers.map(sendTo));
+  }
+
+  /** Writes strings by MSET, whose reply counts for each of its keys. A key is left out if `valueOf` returns null. */
+  async setTogether(valueOf: (i: number) => Bytes | null): Promise<void> {
+    const sendTo = async (server: MirroredServer): Promise<void> => {
+      const out = new Output();
+      const places: number[] = [];
+      for (let i = 0; i < this.keys.length; i++)
+        if (this.owners[i] === server && valueOf(i) !== null) places.push(4 * i);
+      for (let n = 0; n < places.length; n++) {
+        if (n % MSET_KEYS === 0)
+          out.constant(ascii(`*${1 + 2 * Math.min(MSET_KEYS, places.length - n)}\r\n$4\r\nMSET\r\n`));
+        const key = this.keys[places[n] / 4];
+        const { buffer, start, end } = valueOf(places[n] / 4)!;
+        writeBulk(out, key, 0, key.length);
+        writeBulk(out, buffer, start, end);
+      }
+      await this.exchange(server, 'MSET', out, places, MSET_KEYS);
+    };
+    await allEnded(this.side.servers.map(sendTo));
+  }
+
+  /**
+   * Spares PTTL in a database without expiries. An expiry that is set later is a change, so its key is copied again. But
+   * the INFO of a cloud's proxy may show only one shard, and in a Redis Cluster a key can arrive with its expiry.
+   */
+  async askForExpiries(): Promise<void> {
+    const { database, keys, side } = this;
+    if (keys.length < KEYS_PER_INFO_MIN * side.servers.length || side.isTracked || side.isCluster) return;
+    const infos = await allEnded(side.servers.map(({ client }) => client.info('keyspace')));
+    this.hasExpiries = infos.some((info) => infoCounts(info.get(`db${database}`) ?? '').get('expires') !== 0);
+  }
+
+  private async exchange(
+    server: MirroredServer,
+    name: string,
+    out: Output,
+    places: readonly number[],
+    placesPerReply: number,
+  ): Promise<void> {
+    if (places.length === 0) return;
+    const commands = out.take();
+    let next = 0;
+    await server.client.send([[name]], this.database, async (client) => {
+      await client.exchange(commands, Math.ceil(places.length / placesPerReply), (buffer, start, end) => {
+        const until = Math.min(places.length, next + placesPerReply);
+        for (; next < until; next++) this.keep(places[next], buffer, start, end);
+      });
+      return [];
+    });
   }
 
   /** A byte of a reply; 0 if there is no reply. */
@@ -208,13 +262,17 @@ class Round {
 
   /** Returns whether the key has an ordinary value, and points `into` at its text or payload. */
   hasValue(i: number, isText: boolean, into: Bytes): boolean {
-    if (!this.bulk(i, into) || into.length >= LARGE_BYTES_MIN || !(this.integer(i, TTL) >= -1)) return false;
+    if (!this.bulk(i, into) || into.length >= LARGE_BYTES_MIN || !(this.ttlMs(i) >= -1)) return false;
     const form = into.buffer[into.start];
     return isText || (form !== RDB_MODULE && (TYPE_BY_FORM[form]?.tag ?? TYPE_STREAM) !== TYPE_STREAM);
   }
 
   expiresAtMs(i: number): number {
-    return expiryOf(this.integer(i, TTL), this.readMs);
+    return expiryOf(this.ttlMs(i), this.readMs);
+  }
+
+  private ttlMs(i: number): number {
+    return this.hasExpiries ? this.integer(i, TTL) : -1;
   }
 
   private keep(place: number, buffer: Uint8Array, start: number, end: number): void {

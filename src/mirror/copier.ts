@@ -21,10 +21,10 @@ import type { Side } from './servers/side';
 import { UnknownTypes } from './unknown-types';
 import { readValues, Value, writeValues } from './values';
 
-const BATCH_KEYS_MAX = 2048;
+const BATCH_KEYS_MAX = 8192;
 const BATCH_BYTES = 4 * 1024 * 1024;
 /** A batch is divided, so that both sides and the mirror work at the same time. */
-const LANE_KEYS = 512;
+const LANE_KEYS = 2048;
 const DEFERRED_MAX = 10_000;
 const RETRY_FAILED_MS = 1000;
 const PAUSE_WHEN_FAILING_MS = 100;

@@ -29,7 +29,7 @@ describe.each(installedPeers())('$name', (installed) => {
   const { level, name } = installed;
 
   test.runIf(level >= 7.2)('scores have the same texts and digests', async () => {
-    const peers = [stopLater(await OwnPeer.start()), await installed.start()];
+    const peers = [stopLater(await OwnPeer.start({ 'redis-version': '7.2.0' })), await installed.start()];
     for (const score of [
       '0.1',
       '3',

@@ -7,6 +7,7 @@
 import { ascii, CacheError, globMatch, parseMemory } from '../../base';
 import { NO_SUCH_KEY } from '../../call';
 import { containerHelp, type Handlers, type server } from '../../commands';
+import { REDIS_VERSION } from '../../net';
 import { NOT_IN_TRANSACTION } from '../../sessions';
 import { Digests, ENCODING_NAMES, ENCODING_QUICKLIST, type Address } from '../../storage';
 import type { NodeCall, NodeHandler } from '../node-call';
@@ -22,11 +23,11 @@ type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
 export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `DEBUG ${string}`>> = {
   'DEBUG DIGEST'(call) {
-    call.reply.simple(new Digests(call.keyspace, call.node.settings.values['redis-version']).ofAll());
+    call.reply.simple(digestsOf(call).ofAll());
   },
 
   'DEBUG DIGEST-VALUE'(call) {
-    const digests = new Digests(call.keyspace, call.node.settings.values['redis-version']);
+    const digests = digestsOf(call);
     call.reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) {
       call.reply.simple(digests.ofValue(call.database, call.database.peek(call.arg(i))));
@@ -196,4 +197,10 @@ function replyAfterLoading({ node, reply }: NodeCall, load: () => void): void {
 /** Blocks the whole process, which is the purpose of DEBUG SLEEP. */
 function blockProcess(durationMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
+}
+
+/** Operators compare digests across an upgrade. So they follow a newer Redis only if `redis-version` asks for one. */
+function digestsOf({ keyspace, node }: NodeCall): Digests {
+  const version = node.settings.values['redis-version'];
+  return new Digests(keyspace, version === REDIS_VERSION ? undefined : version);
 }
