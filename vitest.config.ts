@@ -20,9 +20,9 @@ const SLOW_BY_NATURE = [
   /^test\/net\/sanitizer-fuzz\./,
 ];
 
-/** These have processes with deadlines, so in the slow run nothing runs beside them. Simulated time has no deadlines. */
+/** These have processes with deadlines, so in the slow run nothing runs beside them. Simulations and the widest calls have none. */
 const WITH_DEADLINES = [
-  /^test\/(?!sim\/).*-drill\.test\.ts$/,
+  /^test\/(?!sim\/|widest\/).*-drill\.test\.ts$/,
   /^test\/(bin|clients|installed|mirror|net|peers|platform|replication|testing)\//,
   /^test\/(proxy\/features|server\/replication-replica)\./,
 ];

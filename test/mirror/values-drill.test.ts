@@ -224,3 +224,16 @@ test.each(['SET @ #', 'HSET @ f #'])('many keys like %s take the shortcut, and a
     await say(external, each);
   expect(await ctl('dualwrite verify')).toContain('6 differing keys of 3005');
 });
+
+test('strings without expiries need no PTTL and go by MSET, and a later expiry is kept', async () => {
+  const [[external], { begin, isVerified, proxies, servers, shows }] = [await startPeers(1), await startStage()];
+  const words = Array.from({ length: 10_000 }, (_, i) => `k${i}`);
+  await external.say('MSET', ...words);
+  await begin('from', external);
+  expect(await callsOf('pttl', external)).toBeLessThan(1000);
+  expect(await callsOf('set', ...servers.slice(0, 2))).toBeLessThan(1000);
+  await isVerified();
+  await Promise.all([external.say('MSET', ...words), external.say('EXPIRE', 'k4000', '1000')]);
+  await shows({ queued: 0 });
+  await isVerified();
+});

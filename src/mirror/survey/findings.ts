@@ -217,7 +217,7 @@ function* judgeSlots({ external, ours, theirs, topology, view }: Move): Iterable
   });
   if (divided.length > 0 && joining.length > 0)
     yield unknown(
-      `whether ${listed(joining).toUpperCase()} are used with keys of several slots, which a divided database refuses`,
+      `whether calls of ${listed(joining).toUpperCase()} have keys of several slots, which a divided database refuses`,
       `if so, run 'cachectl databases set ${divided[0]} whole' before the import (docs/APPLICATIONS.md)`,
     );
 }
