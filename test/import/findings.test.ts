@@ -66,7 +66,7 @@ test('each group must have room for its share, and a whole database needs it in 
 
 test('commands that join keys point to the mode whole', () => {
   expect(judged('db2:keys=1 cmdstat_mget:calls=1 cmdstat_rename:calls=1 cmdstat_eval:calls=1')).toMatch(
-    /^unknown: whether EVAL, RENAME are/,
+    /^unknown: whether calls of EVAL, RENAME have/,
   );
 });
 
