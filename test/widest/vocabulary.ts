@@ -129,7 +129,10 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
   [/^(AUTH|HELLO)$/, { refusal: /WRONGPASS|without any password/ }],
   [/^CLIENT CACHING$/, { refusal: /tracking mode/ }],
   [/^CLIENT KILL$/, { values: { username: 'default' }, refusal: /No such client/ }],
-  [/^CLIENT TRACKING$/, { needs: { PREFIX: 'BCAST' }, refusal: /redirect to does not exist|may track 1000 prefixes/ }],
+  [
+    /^CLIENT TRACKING$/,
+    { needs: { PREFIX: 'BCAST' }, refusal: /redirect to does not exist|may track 1000 prefixes|must not overlap/ },
+  ],
   [/^(BG|SAVE)/, { refusal: /in progress|is active/ }],
   [/^COMMAND GETKEYS/, { usage: 'command argument...' }],
   [/^SHUTDOWN$/, { usage: 'ABORT', refusal: /No shutdown in progress/ }],
