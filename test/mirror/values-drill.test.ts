@@ -226,7 +226,7 @@ test.each(['SET @ #', 'HSET @ f #'])('many keys like %s take the shortcut, and a
 });
 
 test('strings without expiries need no PTTL and go by MSET, and a later expiry is kept', async () => {
-  const [[external], { begin, isVerified, proxies, servers, shows }] = [await startPeers(1), await startStage()];
+  const [[external], { begin, isVerified, servers, shows }] = [await startPeers(1), await startStage()];
   const words = Array.from({ length: 10_000 }, (_, i) => `k${i}`);
   await external.say('MSET', ...words);
   await begin('from', external);
