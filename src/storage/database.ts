@@ -13,6 +13,7 @@
 import { Bytes, copyBytes } from '../base';
 import type { Address } from './memory/arena';
 import { KeyIndex } from './tables/key-index';
+import type { KeyProbe } from './key-probe';
 import type { Keyspace } from './keyspace';
 import { NO_EXPIRY, TYPE_STRING, type Records } from './memory/records';
 
@@ -47,7 +48,8 @@ export class Database {
   lookups = 0;
   /** Slot and hash of the last key that was looked up. Only this class changes them. */
   slot = 0;
-  private hash = 0;
+  /** @internal */
+  hash = 0;
 
   constructor(
     private readonly keyspace: Keyspace,
@@ -62,6 +64,11 @@ export class Database {
   get visibleSize(): number {
     const { hidden, hiddenSlots, placement } = this.keyspace;
     return hidden === null ? this.size : this.size - placement.countKeys(this, hiddenSlots);
+  }
+
+  /** @internal The probe of the keyspace, if the last key that was looked up is in its sample. */
+  get probe(): KeyProbe | null {
+    return this.hash < this.keyspace.probedHashEnd ? this.keyspace.probe : null;
   }
 
   /** Returns the record of a key, or 0. Counts as an access. */
@@ -111,6 +118,7 @@ export class Database {
   /** Removes a key. Returns whether it existed. */
   delete(key: Bytes): boolean {
     const record = this.peek(key);
+    this.probe?.deleted(this);
     if (record === 0) return false;
     this.removeFound(record, this.records.expiry(record));
     return true;
@@ -128,6 +136,7 @@ export class Database {
     this.keys.insert(this.slot, this.hash, record);
     this.size++;
     if (expiryAtMs !== NO_EXPIRY) this.noteExpiry(NO_EXPIRY, expiryAtMs);
+    this.probe?.written(this, record);
     return record;
   }
 
@@ -146,8 +155,10 @@ export class Database {
     this.changing(record);
     const stamp = this.keyspace.writtenStamp(record);
     const isPlain = type === TYPE_STRING && expiryAtMs === NO_EXPIRY;
-    if (isPlain && this.records.restampString(record, encoding, valueLength, stamp)) return record;
-    return this.reshape(record, type, encoding, valueLength, expiryAtMs, keepValue, stamp);
+    const isDone = isPlain && this.records.restampString(record, encoding, valueLength, stamp);
+    const result = isDone ? record : this.reshape(record, type, encoding, valueLength, expiryAtMs, keepValue, stamp);
+    this.probe?.written(this, result);
+    return result;
   }
 
   private reshape(
@@ -201,6 +212,7 @@ export class Database {
       this.size++;
       const expiry = this.records.expiry(made[i]);
       if (expiry !== NO_EXPIRY) this.noteExpiry(NO_EXPIRY, expiry);
+      this.probe?.written(this, made[i]);
     }
     return count;
   }
@@ -353,9 +365,11 @@ export class Database {
     this.expiringHashes = expiringHashes;
     this.expirySumMs = expirySumMs;
     this.lookups++;
+    this.keyspace.probe?.replaced(this);
   }
 
   private removeFound(record: Address, expiry: number): void {
+    this.probe?.removed(this);
     this.changing(record);
     this.keys.removeFound();
     this.size--;

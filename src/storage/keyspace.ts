@@ -10,6 +10,7 @@ import { SLOT_COUNT } from '../slots';
 import { Database, INTERNAL_DATABASE } from './database';
 import { fromDueKeys, toDueKeys, type DueKeys } from './deprecated';
 import { Eviction } from './eviction';
+import type { KeyProbe } from './key-probe';
 import { DEFAULT_LIMITS, type PackingLimits } from './limits';
 import { Arena, type Address } from './memory/arena';
 import { Compactor } from './memory/compactor';
@@ -109,6 +110,10 @@ export class Keyspace {
   removals: RemovalListener | null = null;
   /** Is notified when a command adds a key. It may only take note of it. */
   onKeyAdded: ((database: Database, key: Bytes) => void) | null = null;
+  /** @internal Is told about the keys whose hash is below `probedHashEnd`. */
+  probe: KeyProbe | null = null;
+  /** @internal */
+  probedHashEnd = 0;
   /** What happens to expired keys. For slots that are being imported, see `expiredKeyPolicyOf`. */
   expiredKeyPolicy: ExpiredKeys = 'delete';
   /**
