@@ -13,9 +13,9 @@ export class MemoryGauge {
 
   constructor(private readonly keyspace: Keyspace) {}
 
-  /** Bytes of keys, values and their indexes. */
+  /** Bytes of keys, values and their indexes, with those of the eviction policy. */
   usedBytes(): number {
-    const used = this.keyspace.arena.usedBytes;
+    const used = this.keyspace.eviction.usedBytes;
     if (used > this.peak) this.peak = used;
     return used;
   }

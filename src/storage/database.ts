@@ -40,6 +40,7 @@ export class Database {
   keys: KeyIndex;
   private readonly records: Records;
   private readonly scratch = new Bytes();
+  private readonly evictedKey = new Bytes();
 
   /**
    * The number of lookups so far. A caller that remembers it can check whether `…Found` and `putMissing` still
@@ -75,6 +76,7 @@ export class Database {
   find(key: Bytes): Address {
     const record = this.peek(key);
     if (record !== 0) this.records.setAccess(record, this.keyspace.usedStamp(record));
+    else this.keyspace.eviction.s3fifo?.missed(this);
     return record;
   }
 
@@ -136,6 +138,7 @@ export class Database {
     this.keys.insert(this.slot, this.hash, record);
     this.size++;
     if (expiryAtMs !== NO_EXPIRY) this.noteExpiry(NO_EXPIRY, expiryAtMs);
+    this.keyspace.eviction.s3fifo?.added(this, record);
     this.probe?.written(this, record);
     return record;
   }
@@ -175,7 +178,7 @@ export class Database {
     if (!keepValue) this.discardValue(record);
     if (records.type(record) === type && records.resizeInPlace(record, valueLength, expiryAtMs)) {
       records.stamp(record, encoding, expiryAtMs, stamp);
-      if (oldExpiry !== expiryAtMs) this.noteExpiry(oldExpiry, expiryAtMs);
+      if (oldExpiry !== expiryAtMs) this.changeExpiry(record, oldExpiry, expiryAtMs);
       return record;
     }
     const key = records.key(record, this.scratch);
@@ -188,7 +191,7 @@ export class Database {
       copyBytes(buffer, start, end, to.buffer, to.start);
     }
     this.keys.replaceFound(fresh);
-    if (oldExpiry !== expiryAtMs) this.noteExpiry(oldExpiry, expiryAtMs);
+    if (oldExpiry !== expiryAtMs) this.changeExpiry(fresh, oldExpiry, expiryAtMs);
     records.free(record);
     return fresh;
   }
@@ -333,6 +336,17 @@ export class Database {
     return true;
   }
 
+  /** @internal The same for a key that has not expired, and whose slot and hash are known. */
+  evictAt(slot: number, hash: number, record: Address): void {
+    const key = this.records.key(record, this.evictedKey);
+    this.lookups++;
+    this.slot = slot;
+    this.hash = hash >>> 0;
+    this.keys.find(slot, this.hash, key);
+    this.keyspace.removals?.keyRemoved(this, key, true);
+    this.removeFound(record, this.records.expiry(record));
+  }
+
   /** Mean time to live of the keys with an expiry, in ms; 0 if there are none. */
   averageTtlMs(): number {
     if (this.expiring === 0) return 0;
@@ -398,6 +412,11 @@ export class Database {
     if (to === Infinity) return;
     this.expiringHashes++;
     this.keys.noteExpiry(this.slot, this.hash, to);
+  }
+
+  private changeExpiry(record: Address, from: number, to: number): void {
+    this.noteExpiry(from, to);
+    if (from === NO_EXPIRY) this.keyspace.eviction.s3fifo?.gotExpiry(this, record);
   }
 
   /** Updates counts and bounds when the expiry of the last key that was looked up changes. */

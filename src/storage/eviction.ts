@@ -1,35 +1,34 @@
 /**
- * Eviction: chooses the keys to remove when memory is full, according to Redis' policies.
+ * Eviction: chooses the keys to remove when memory is full.
  *
- * As in Redis, keys are not kept sorted. Eviction draws a few random keys and removes the best candidate, until
- * there is enough memory. If only keys with an expiry may be removed and there are few of them, the earliest expiry
- * of each page shows whether it contains any, which avoids a long search.
+ * Keys are not kept sorted. Redis' policies compare random keys (tables/key-sampler.ts). S3-FIFO has a queue and
+ * stamps of its own (victims/s3fifo.ts), and resorts to random keys if it finds no victim quickly.
  *
  * The access stamp (24 bits of a record) is the time of the last access in seconds. Under an LFU policy it has
  * Redis' format: 16 bits for the minute of the last counter update, and a counter of 8 bits that grows
  * logarithmically and decays with time (Redis documentation, "The new LFU mode").
  */
 import { MINUTE_MS, type Random } from '../base';
-import { SLOT_COUNT } from '../slots';
-import type { Database } from './database';
 import type { Keyspace } from './keyspace';
 import type { Address } from './memory/arena';
-import { NO_EXPIRY } from './memory/records';
-import { KeySampler, SAMPLES_MAX } from './tables/key-sampler';
+import { KeySampler, type Score } from './tables/key-sampler';
+import { Candidate } from './victims/candidate';
+import { S3Fifo } from './victims/s3fifo';
 
 interface Policy {
   /** Which keys may be removed. */
   readonly keys: 'all' | 'expiring' | 'none';
   /** What the policy reads from the access stamp of a record. */
-  readonly stamp: 'time' | 'frequency' | 'none';
+  readonly stamp: 'time' | 'frequency' | 'credit' | 'none';
   /** Of the keys that were drawn, the one with the highest score is removed. */
-  readonly score: (keyspace: Keyspace, record: Address) => number;
+  readonly score: Score;
 }
 
-const longestIdle: Policy['score'] = (keyspace, record) => keyspace.idleSeconds(record);
-const leastUsed: Policy['score'] = ({ eviction, records }, record) => -eviction.frequency(records.access(record));
-const nearestExpiry: Policy['score'] = ({ records }, record) => -records.expiry(record);
-const firstDrawn: Policy['score'] = () => 0;
+const longestIdle: Score = (keyspace, record) => keyspace.idleSeconds(record);
+const leastUsed: Score = ({ eviction, records }, record) =>
+  LFU_COUNTER_MAX - eviction.frequency(records.access(record));
+const nearestExpiry: Score = ({ records }, record) => -records.expiry(record);
+const firstDrawn: Score = () => 0;
 
 const POLICIES = {
   'volatile-lru': { keys: 'expiring', stamp: 'time', score: longestIdle },
@@ -40,6 +39,8 @@ const POLICIES = {
   'allkeys-lfu': { keys: 'all', stamp: 'frequency', score: leastUsed },
   'allkeys-random': { keys: 'all', stamp: 'none', score: firstDrawn },
   noeviction: { keys: 'none', stamp: 'none', score: firstDrawn },
+  'volatile-s3fifo': { keys: 'expiring', stamp: 'credit', score: leastUsed },
+  'allkeys-s3fifo': { keys: 'all', stamp: 'credit', score: leastUsed },
 } satisfies Record<string, Policy>;
 
 export type EvictionPolicy = keyof typeof POLICIES;
@@ -50,14 +51,13 @@ const LFU_INITIAL = 5;
 const LFU_COUNTER_MAX = 255;
 /** Access clocks are below this limit. */
 const ACCESS_CLOCK_LIMIT = 2 ** 24;
-/** After this many random draws for each sample, the missing ones are searched in a slower way that cannot fail. */
-const RANDOM_DRAWS_MAX = 32;
+const AFTER_ONE_STEP = (): boolean => true;
 
 export class Eviction {
   private policy: Policy = POLICIES.noeviction;
-  /** Whether only keys with an expiry may be removed. */
-  private isVolatile = false;
-  /** Whether access stamps count accesses (LFU) instead of storing the time of the last one. */
+  /** @internal Null under the other policies. */
+  s3fifo: S3Fifo | null = null;
+  /** Whether access stamps count accesses (LFU, S3-FIFO) instead of storing the time of the last one. */
   countsUses = false;
   /** Whether the policy uses the time of the last access (LRU). */
   timesUses = false;
@@ -70,53 +70,63 @@ export class Eviction {
   evictedKeys = 0;
 
   private readonly random: Random;
-  private readonly sampler: KeySampler;
-  /** The best candidate of the current eviction. */
-  private victim: Address = 0;
-  private owner: Database | null = null;
-  private bestScore = -Infinity;
-  private readonly hashes: number[] = [];
-  private readonly records: Address[] = [];
+  private sampler: KeySampler;
+  private victim: Candidate;
 
   constructor(private readonly keyspace: Keyspace) {
     this.random = keyspace.random;
-    this.sampler = new KeySampler(keyspace);
+    this.victim = new Candidate(keyspace, false);
+    this.sampler = new KeySampler(keyspace, this.victim, firstDrawn);
+  }
+
+  /** @internal The bytes that count against the limit: those of the arena, and those that the policy needs. */
+  get usedBytes(): number {
+    return this.keyspace.arena.usedBytes + (this.s3fifo === null ? 0 : this.s3fifo.usedBytes);
   }
 
   /**
    * Chooses the policy. As in Redis, existing access stamps keep their old meaning until their keys are accessed again.
    */
   choose(policy: EvictionPolicy): void {
+    if (this.policy === POLICIES[policy]) return;
     this.policy = POLICIES[policy];
-    this.isVolatile = this.policy.keys === 'expiring';
-    this.countsUses = this.policy.stamp === 'frequency';
+    this.victim = new Candidate(this.keyspace, this.policy.keys === 'expiring');
+    this.sampler = new KeySampler(this.keyspace, this.victim, this.policy.score);
+    this.s3fifo = this.policy.stamp === 'credit' ? new S3Fifo(this.keyspace, this.victim) : null;
+    this.countsUses = this.policy.stamp === 'frequency' || this.policy.stamp === 'credit';
     this.timesUses = this.policy.stamp === 'time';
   }
 
   /**
-   * Evicts keys until the arena uses no more than `limitBytes`. Returns false if no (more) keys may be evicted.
+   * Evicts keys until the arena and the policy use no more than `limitBytes`. Returns false if no (more) keys may be evicted.
    * Returns true early if `isTimeUp()` returns true; the next call continues.
    */
   makeRoom(limitBytes: number, isTimeUp: () => boolean): boolean {
-    const { arena } = this.keyspace;
-    while (arena.usedBytes > limitBytes) {
+    while (this.usedBytes > limitBytes) {
       if (this.policy.keys === 'none') return false;
-      // The search for a victim also removes expired keys. So there may be enough memory although no victim was found.
-      if (!this.evictOne()) return arena.usedBytes <= limitBytes;
-      if (isTimeUp()) return true;
+      if (this.keyspace.lazyFrees.pending > 0) {
+        // A large value is freed in steps. Other keys must not go for memory that is about to come back.
+        this.keyspace.reclaim(AFTER_ONE_STEP);
+      } else if (!this.evictOne()) {
+        this.s3fifo?.fit();
+        return this.usedBytes <= limitBytes;
+      }
+      if (this.usedBytes > limitBytes && isTimeUp()) return true;
     }
     return true;
   }
 
-  // ── access stamps under LFU ──────────────────────────────────────────────────────────────────────────────────
+  // ── access stamps that count uses ────────────────────────────────────────────────────────────────────────────
 
   /** The stamp of a new key. */
   newStamp(): number {
+    if (this.s3fifo !== null) return this.s3fifo.stampWith(0);
     return (this.minutes() << 8) | LFU_INITIAL;
   }
 
   /** The new stamp of a key that is accessed again. */
   usedStamp(stamp: number): number {
+    if (this.s3fifo !== null) return this.s3fifo.usedStamp(stamp);
     let counter = this.frequency(stamp);
     if (counter < LFU_COUNTER_MAX) {
       const base = Math.max(0, counter - LFU_INITIAL);
@@ -125,8 +135,14 @@ export class Eviction {
     return (this.minutes() << 8) | counter;
   }
 
+  /** @internal The new stamp of a key whose value is replaced. */
+  writtenStamp(stamp: number): number {
+    return this.s3fifo === null ? stamp : this.s3fifo.writtenStamp(stamp);
+  }
+
   /** The current counter of a stamp, 0 … 255, as OBJECT FREQ returns it. */
   frequency(stamp: number): number {
+    if (this.s3fifo !== null) return this.s3fifo.creditOf(stamp);
     const counter = stamp & 0xff;
     if (this.lfuDecayMinutes === 0) return counter;
     const elapsed = (this.minutes() - (stamp >>> 8)) & 0xffff;
@@ -140,7 +156,8 @@ export class Eviction {
   setUse(record: Address, idleSeconds: number, frequency: number): void {
     const { records, accessClock } = this.keyspace;
     if (this.countsUses) {
-      if (frequency >= 0) records.setAccess(record, (this.minutes() << 8) | frequency);
+      if (frequency >= 0)
+        records.setAccess(record, this.s3fifo?.stampWith(frequency) ?? (this.minutes() << 8) | frequency);
     } else if (idleSeconds >= 0) {
       // An idle time that the clock cannot represent becomes half of its range.
       const far = (accessClock + ACCESS_CLOCK_LIMIT / 2) % ACCESS_CLOCK_LIMIT;
@@ -154,71 +171,21 @@ export class Eviction {
 
   // ── victims ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Removes the best candidate of a few random keys. Returns false if there are no keys that may be removed. */
+  /** Returns false if no key may be removed. A victim that has expired counts as expired, not as evicted. */
   private evictOne(): boolean {
-    const { isVolatile, sampler } = this;
-    const databases = this.keyspace.usedDatabases();
-    this.owner = null;
-    this.bestScore = -Infinity;
-    let missing = this.samples;
-    for (let drawn = 0; missing > 0 && drawn < RANDOM_DRAWS_MAX * this.samples;) {
-      const count = Math.min(missing, SAMPLES_MAX);
-      if (!sampler.draw(databases, isVolatile, count)) return false;
-      drawn += count;
-      for (let i = 0; i < count; i++) if (this.consider(sampler.record(i), sampler.database(i))) missing--;
+    const { s3fifo, victim } = this;
+    const { arena } = this.keyspace;
+    const samples = this.policy.score === firstDrawn ? 1 : this.samples;
+    if (s3fifo?.findVictim() !== true && !this.sampler.findVictim(samples)) return false;
+    const { database, record } = victim;
+    const bytesBefore = arena.usedBytes;
+    if (!victim.hasExpired(record)) {
+      database.evictAt(victim.slot, victim.hash, record);
+      this.evictedKeys++;
+    } else if (database.evict(record)) {
+      this.evictedKeys++;
     }
-    // `randomRecord` removes expired keys, so it must not run while there is a victim.
-    for (; missing > 0 && (isVolatile || this.owner === null); missing--) {
-      const database = sampler.drawDatabase(databases, isVolatile);
-      if (database !== null)
-        this.consider(isVolatile ? this.searchExpiring(database) : database.randomRecord(), database);
-    }
-    return this.evictVictim();
-  }
-
-  /** Makes a record the victim if it is the best so far. Returns false if it is 0, or may not be removed. */
-  private consider(record: Address, database: Database): boolean {
-    if (record === 0) return false;
-    const { expiredKeyPolicy, nowMs, records } = this.keyspace;
-    const expiry = records.expiry(record);
-    const hasExpired = expiry !== NO_EXPIRY && expiry < nowMs;
-    if (hasExpired ? expiredKeyPolicy === 'hide' : expiry === NO_EXPIRY && this.isVolatile) return false;
-    const score = hasExpired ? Infinity : this.policy.score(this.keyspace, record);
-    if (score > this.bestScore) {
-      this.bestScore = score;
-      this.victim = record;
-      this.owner = database;
-    }
+    s3fifo?.freed(bytesBefore - arena.usedBytes);
     return true;
-  }
-
-  /** Returns false if there is no victim. One that has expired counts as expired, not as evicted. */
-  private evictVictim(): boolean {
-    if (this.owner?.evict(this.victim) === true) this.evictedKeys++;
-    return this.owner !== null;
-  }
-
-  /** Searches the pages that contain keys with an expiry, starting at a random slot. */
-  private searchExpiring(database: Database): Address {
-    const { keys } = database;
-    const first = this.random.below(SLOT_COUNT);
-    for (let i = 0; i < SLOT_COUNT; i++) {
-      const slot = (first + i) % SLOT_COUNT;
-      if (keys.soonest[slot] === Infinity || keys.count(slot) === 0 || this.keyspace.isTableHidden(database, slot))
-        continue;
-      for (let hash = 0; hash < 2 ** 32;) {
-        const page = keys.pageOf(slot, hash);
-        if (keys.pages.soonest(page) !== Infinity) {
-          const count = keys.pages.read(page, this.hashes, this.records);
-          const from = this.random.below(count);
-          for (let j = 0; j < count; j++) {
-            const record = this.records[(from + j) % count];
-            if (this.keyspace.records.expiry(record) !== NO_EXPIRY) return record;
-          }
-        }
-        hash = keys.pageEnd(page, hash);
-      }
-    }
-    return 0;
   }
 }

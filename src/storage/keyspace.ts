@@ -126,6 +126,8 @@ export class Keyspace {
   hidden: Uint8Array | null = null;
 
   private readonly databases: (Database | undefined)[] = [];
+  /** The result of `usedDatabases`; null after a change. */
+  private used: readonly Database[] | null = null;
   /** Deleted values whose memory is not freed yet. */
   private readonly reclaimer = new Reclaimer();
   /** How many large values and flushed keys are being freed in steps, and how many were. */
@@ -172,7 +174,12 @@ export class Keyspace {
 
   /** The database with this index, 0 … databaseCount − 1; created on first use. */
   database(index: number): Database {
-    return (this.databases[index] ??= new Database(this, index));
+    return this.databases[index] ?? this.createDatabase(index);
+  }
+
+  private createDatabase(index: number): Database {
+    this.used = null;
+    return (this.databases[index] = new Database(this, index));
   }
 
   /** Whether the database was ever used. Does not create it. */
@@ -187,6 +194,7 @@ export class Keyspace {
     if (a !== b) this.observer?.swapping(first, second);
     this.databases[a] = second;
     this.databases[b] = first;
+    this.used = null;
     first.index = b;
     second.index = a;
   }
@@ -248,6 +256,7 @@ export class Keyspace {
    * second.
    */
   trim(): void {
+    this.eviction.s3fifo?.fit();
     const job = this.reclaimer.isPending ? null : this.arena.trimJob();
     if (job !== null) this.reclaimer.add(job);
   }
@@ -301,7 +310,7 @@ export class Keyspace {
 
   /** The new access stamp of a key when its value is replaced. */
   writtenStamp(record: number): number {
-    return this.eviction.countsUses ? this.records.access(record) : this.accessClock;
+    return this.eviction.countsUses ? this.eviction.writtenStamp(this.records.access(record)) : this.accessClock;
   }
 
   /** Whether a slot is being imported from another node. */
@@ -346,7 +355,7 @@ export class Keyspace {
 
   /** The databases that were ever used. */
   usedDatabases(): readonly Database[] {
-    return this.databases.filter((database) => database !== undefined);
+    return (this.used ??= this.databases.filter((database) => database !== undefined));
   }
 
   /** Seconds since a record was last accessed. */
@@ -372,6 +381,7 @@ export class Keyspace {
     this.reclaimer.clear();
     this.arena.reset();
     for (const database of this.databases) database?.reset();
+    this.eviction.s3fifo?.fit();
   }
 
   /** Creates a job that frees the keys of a flushed database. */

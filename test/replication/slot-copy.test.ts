@@ -81,6 +81,7 @@ describe('a copy', () => {
 
   test.each([
     ['allkeys-lfu', 'FREQ'],
+    ['allkeys-s3fifo', 'FREQ'],
     ['allkeys-lru', 'IDLETIME'],
   ])('includes the usage of keys with %s', (policy, word) => {
     const owner = new JournaledNode(1, { 'maxmemory-policy': policy });

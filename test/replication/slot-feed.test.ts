@@ -53,7 +53,7 @@ class Trial {
 
   constructor(seed: number) {
     this.random = new Random(seed);
-    const policy = seed % 4 === 0 ? 'allkeys-lfu' : 'noeviction';
+    const policy = ['allkeys-lfu', 'allkeys-s3fifo'][seed % 4] ?? 'noeviction';
     this.owner = new JournaledNode(seed, { ...SETTINGS, 'maxmemory-policy': policy });
     this.client = this.owner.client();
     this.cycle = new ExpiryCycle(this.owner.node.keyspace);

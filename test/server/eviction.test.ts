@@ -37,3 +37,23 @@ test.each(['noeviction', 'volatile-lru'])('%s with nothing that may go refuses w
   expect(await say('SET key x')).toBe('OK');
   await cache.node.stop();
 });
+
+test('no key is evicted for memory that a large victim is about to free', async () => {
+  const cache = new TestNode({ 'maxmemory-policy': 'volatile-ttl', 'maxmemory-samples': '200' });
+  const say = cache.client();
+  await say(`SADD large ${Array.from({ length: 3000 }, (_, i) => `m${i}`).join(' ')}`);
+  await say('EXPIRE large 100');
+  for (let i = 0; i < 5; i++) await say(`SET key:${i} v EX 1000`);
+  const { eviction } = cache.node.keyspace;
+  expect(eviction.makeRoom(2000, () => false)).toBe(true);
+  expect(eviction.evictedKeys).toBe(1);
+  await cache.node.stop();
+});
+
+test('S3-FIFO takes the credit of a key from a file or a move', async () => {
+  const { test: cache } = await fill('allkeys-s3fifo', 1);
+  const { keyspace } = cache.node;
+  keyspace.eviction.setUse(keyspace.database(0).randomRecord(), -1, 100);
+  expect(await cache.client()('OBJECT FREQ key:0')).toBe(100);
+  await cache.node.stop();
+});

@@ -27,6 +27,8 @@ describe.each([
   'volatile-lfu',
   'volatile-random',
   'volatile-ttl',
+  'allkeys-s3fifo',
+  'volatile-s3fifo',
 ] as const)('%s', (policy) => {
   test('evicts keys until the limit is met, and counts them', () => {
     const store = filled(policy, 5000, 5000);
@@ -89,6 +91,18 @@ test('lru: recently used keys stay', () => {
   expect(kept).toBeGreaterThan(480);
 });
 
+test('lru: the pool keeps good candidates for draws that have none', () => {
+  const store = filled('allkeys-lru', 4000, 0);
+  store.advance(60_000);
+  for (let i = 0; i < 2400; i++) store.get(`key:${i}`);
+  let left = 300;
+  store.keyspace.eviction.makeRoom(0, () => --left === 0);
+  let lost = 0;
+  for (let i = 0; i < 2400; i++) if (store.get(`key:${i}`) === null) lost++;
+  // Every tenth draw has only keys that were just used.
+  expect(lost).toBeLessThan(5);
+});
+
 test('lfu: frequently used keys stay; counters grow slowly and decay', () => {
   const store = filled('allkeys-lfu', 2000, 0);
   const { eviction, records } = store.keyspace;
@@ -132,13 +146,16 @@ test('the keys of a full slot and those of other slots are evicted equally often
   expect(tagged / store.database().size).toBeCloseTo(0.5, 1);
 });
 
-test.each(['allkeys-lru', 'volatile-lru'] as const)('%s evicts all keys but those of a hidden slot', (policy) => {
-  const store = filled(policy, 10, 10);
-  for (let i = 0; i < 5000; i++) store.set(`{tag}${i}`, 'value', BORN_MS + 1000);
-  store.keyspace.hide([slotOf('tag')]);
-  expect(store.keyspace.eviction.makeRoom(0, never)).toBe(false);
-  expect([store.database().size, store.database().visibleSize]).toEqual([5000, 0]);
-});
+test.each(['allkeys-lru', 'volatile-lru', 'allkeys-s3fifo', 'volatile-s3fifo'] as const)(
+  '%s evicts all keys but those of a hidden slot',
+  (policy) => {
+    const store = filled(policy, 10, 10);
+    for (let i = 0; i < 5000; i++) store.set(`{tag}${i}`, 'value', BORN_MS + 1000);
+    store.keyspace.hide([slotOf('tag')]);
+    expect(store.keyspace.eviction.makeRoom(0, never)).toBe(false);
+    expect([store.database().size, store.database().visibleSize]).toEqual([5000, 0]);
+  },
+);
 
 test('ends if only expired keys are left that may not be deleted', () => {
   const store = filled('allkeys-lru', 200, 100);

@@ -1,67 +1,143 @@
 /**
- * KeySampler: draws several random keys at a time, for eviction.
+ * KeySampler: chooses victims for Redis' eviction policies, from random keys and a pool of the best earlier ones.
  *
- * A draw chooses a database and a slot by their numbers of keys, and then takes the first entry from the position of a
- * random hash on. So a key behind empty entries is more likely than others, which does not matter for eviction.
- *
- * A draw waits three times for main memory, so all draws take each step together (prefetch.ts).
+ * A draw chooses a database and a slot by their numbers of keys, and takes consecutive entries from the position of a
+ * random hash on. They share a cache line or two, and their records are fetched together. A key behind empty entries is
+ * more likely than others, which does not matter for eviction. If few keys may be evicted, draws fail, and a hand that
+ * goes round the index supplies the samples.
  */
-import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
-import { ENTRY_BLOCKS, FETCH_MAX, fetchAnyEntries, SCRATCH_ROW } from '../memory/prefetch';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../memory/arena';
+import type { Candidate } from '../victims/candidate';
+import { Hand } from '../victims/hand';
+import { homeOf, PAGE_HEADER_WORDS } from './pages';
 
-/** Maximum number of keys of one `draw`. */
-export const SAMPLES_MAX = FETCH_MAX;
+/** The key with the highest score is evicted. A score falls only if its key is used or changed. */
+export type Score = (keyspace: Keyspace, record: Address) => number;
+
+/** The pool is as large as that of Redis. */
+const POOL_SIZE = 16;
+const DRAWN_MAX = 16;
+const FAILED_DRAWS_MAX = 8;
+const VACANT = -Infinity;
+/** The positions of the entries of one draw, and the prefetched stamps of their records. */
+const DRAWN = new Int32Array(DRAWN_MAX);
+const LOADED = new Int32Array(DRAWN_MAX);
 
 export class KeySampler {
-  /** By key of the last draw. */
-  private readonly owners: Database[] = [];
-  private readonly slots = new Int32Array(SAMPLES_MAX);
+  /** The pool is not sorted. Each key has a score, and three words: database, slot and hash. */
+  private readonly scores = new Float64Array(POOL_SIZE).fill(VACANT);
+  private readonly positions = new Int32Array(3 * POOL_SIZE);
+  /** The place in the pool with the lowest score. */
+  private worst = 0;
+  private readonly hand: Hand;
 
-  constructor(private readonly keyspace: Keyspace) {}
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly key: Candidate,
+    private readonly score: Score,
+  ) {
+    this.hand = new Hand(keyspace, key);
+  }
 
-  /** Draws a database, weighted by its number of keys, or of those with an expiry. Null if there are no such keys. */
-  drawDatabase(databases: readonly Database[], isVolatile: boolean): Database | null {
+  /** Sets the candidate to the victim. Returns false if no key may be evicted. */
+  findVictim(samples: number): boolean {
+    const { key } = this;
+    let missing = samples;
+    for (let failed = 0; missing > 0 && failed < FAILED_DRAWS_MAX;) {
+      const database = this.drawDatabase();
+      if (database === null) return false;
+      const count = this.draw(database, Math.min(missing, DRAWN_MAX));
+      missing -= count;
+      if (count === 0) failed++;
+    }
+    for (; missing > 0; missing--) {
+      if (!this.hand.advance(Infinity)) return false;
+      this.offer(key.database, key.slot, key.hash, key.record);
+    }
+    return this.takeBest() || this.findWithEmptyPool(samples);
+  }
+
+  /** Keys that were gone or used again have kept all samples out of the pool. */
+  private findWithEmptyPool(samples: number): boolean {
+    const { key, hand } = this;
+    for (let i = 0; i < samples && hand.advance(Infinity); i++)
+      this.offer(key.database, key.slot, key.hash, key.record);
+    return this.takeBest() || hand.advance(Infinity);
+  }
+
+  /** Draws a database, weighted by its number of keys that may be evicted. Null if there are no such keys. */
+  private drawDatabase(): Database | null {
+    const databases = this.keyspace.usedDatabases();
     let total = 0;
-    for (const database of databases) total += weightOf(database, isVolatile);
-    let skip = this.keyspace.random.below(total);
-    for (const database of databases) {
-      skip -= weightOf(database, isVolatile);
-      if (skip < 0) return database;
+    for (let i = 0; i < databases.length; i++) total += this.weightOf(databases[i]);
+    let skip = databases.length === 1 ? 0 : this.keyspace.random.below(total);
+    for (let i = 0; i < databases.length; i++) {
+      skip -= this.weightOf(databases[i]);
+      if (skip < 0) return databases[i];
     }
     return null;
   }
 
-  /**
-   * Draws `count` keys. Returns false if `drawDatabase` finds none. A key may have expired, and may have no expiry in
-   * spite of `isVolatile`. The results are valid until the next lookup or change.
-   */
-  draw(databases: readonly Database[], isVolatile: boolean, count: number): boolean {
-    const { owners, slots } = this;
-    const { arena, random } = this.keyspace;
-    for (let i = 0; i < count; i++) {
-      const database = this.drawDatabase(databases, isVolatile);
-      if (database === null) return false;
-      owners[i] = database;
-      slots[i] = database.keys.slotOfRank(random.below(database.size));
+  private weightOf({ expiring, visibleSize }: Database): number {
+    return this.key.isVolatile ? Math.min(expiring, visibleSize) : visibleSize;
+  }
+
+  /** Offers up to `wanted` keys of one page to the pool. Returns their number. */
+  private draw(database: Database, wanted: number): number {
+    const { arena, random, records } = this.keyspace;
+    const { keys } = database;
+    const slot = keys.slotOfRank(random.below(database.size));
+    if (this.keyspace.isTableHidden(database, slot)) return 0;
+    const hash = random.uint32();
+    const page = keys.pageOf(slot, hash);
+    const words = arena.u32s[page >>> SEGMENT_SHIFT];
+    const first = ((page & SEGMENT_MASK) << 1) + PAGE_HEADER_WORDS;
+    const capacity = keys.pages.capacity(page);
+    const count = Math.min(wanted, keys.pages.count(page));
+    for (let i = 0, place = homeOf(hash, capacity); i < count; place = place + 1 === capacity ? 0 : place + 1) {
+      if (words[first + 2 * place + 1] !== 0) DRAWN[i++] = first + 2 * place;
     }
-    for (let i = 0; i < count; i++) owners[i].keys.locate(SCRATCH_ROW + i, slots[i], random.uint32());
-    fetchAnyEntries(arena, SCRATCH_ROW, SCRATCH_ROW + count);
-    return true;
+    for (let i = 0; i < count; i++) LOADED[i] = records.access(words[DRAWN[i] + 1]);
+    let offered = 0;
+    for (let i = 0; i < count; i++) {
+      if (!this.key.mayEvict(words[DRAWN[i] + 1])) continue;
+      this.offer(database, slot, words[DRAWN[i]] | 0, words[DRAWN[i] + 1]);
+      offered++;
+    }
+    return offered;
   }
 
-  /** The record of key i of the last draw; 0 if its page is empty or its slot is hidden. */
-  record(i: number): Address {
-    return this.keyspace.isTableHidden(this.owners[i], this.slots[i]) ? 0 : ENTRY_BLOCKS[SCRATCH_ROW + i];
+  private offer(database: Database, slot: number, hash: number, record: Address): void {
+    const { scores, positions } = this;
+    let { worst } = this;
+    const score = this.scoreOf(record);
+    if (score <= scores[worst]) return;
+    scores[worst] = score;
+    positions[3 * worst] = database.index;
+    positions[3 * worst + 1] = slot;
+    positions[3 * worst + 2] = hash;
+    for (let i = 0; i < POOL_SIZE; i++) if (scores[i] < scores[worst]) worst = i;
+    this.worst = worst;
   }
 
-  database(i: number): Database {
-    return this.owners[i];
+  /** Takes keys out of the pool until one still exists and deserves its score. */
+  private takeBest(): boolean {
+    const { scores, positions, key } = this;
+    for (;;) {
+      let best = 0;
+      for (let i = 1; i < POOL_SIZE; i++) if (scores[i] > scores[best]) best = i;
+      const score = scores[best];
+      if (score === VACANT) return false;
+      scores[best] = VACANT;
+      this.worst = best;
+      const exists = key.find(positions[3 * best], positions[3 * best + 1], positions[3 * best + 2]);
+      if (exists && this.scoreOf(key.record) >= score) return true;
+    }
   }
-}
 
-/** A database whose keys are all hidden must not be drawn, because it has no victim. */
-function weightOf({ expiring, visibleSize }: Database, isVolatile: boolean): number {
-  return isVolatile ? Math.min(expiring, visibleSize) : visibleSize;
+  private scoreOf(record: Address): number {
+    return this.key.hasExpired(record) ? Infinity : this.score(this.keyspace, record);
+  }
 }
