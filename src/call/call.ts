@@ -212,22 +212,24 @@ export class Call extends CommandCall {
 
   /** The same for a key that is not an argument. */
   lookupKey(key: Bytes): Address {
-    return this.countLookup(key, this.session.noTouch ? this.database.peek(key) : this.database.find(key));
+    const { noTouch } = this.session;
+    return this.countLookup(key, noTouch ? this.database.peek(key) : this.database.find(key), !noTouch);
   }
 
   /** The same, but marks the key as used in spite of CLIENT NO-TOUCH. */
   touch(i: number): Address {
     const key = this.arg(i);
-    return this.countLookup(key, this.database.find(key));
+    return this.countLookup(key, this.database.find(key), true);
   }
 
   /** The same, but never marks the key as used: for commands that report on a key and do not read its value. */
   peek(i: number): Address {
     const key = this.arg(i);
-    return this.countLookup(key, this.database.peek(key));
+    return this.countLookup(key, this.database.peek(key), false);
   }
 
-  private countLookup(key: Bytes, record: Address): Address {
+  private countLookup(key: Bytes, record: Address, isUse: boolean): Address {
+    this.database.probe?.read(this.database, record, isUse);
     if (record === 0 && this.node.keyEvents.isOn) this.node.keyEvents.notify('keymiss', this.database, key);
     if (record === 0) this.node.statistics.keyspaceMisses++;
     else this.node.statistics.keyspaceHits++;
@@ -241,7 +243,7 @@ export class Call extends CommandCall {
 
   /** The record of a string, for writing; 0 if there is none, WRONG after the error reply. */
   findString(i: number): Address {
-    return this.requireString(this.database.find(this.arg(i)));
+    return this.requireString(this.findForWrite(i));
   }
 
   /**
@@ -254,7 +256,14 @@ export class Call extends CommandCall {
 
   /** The same for writing. */
   writable<T extends Collection>(collection: T, i: number): T | null {
-    return this.open(collection, i, this.database.find(this.arg(i)));
+    return this.open(collection, i, this.findForWrite(i));
+  }
+
+  private findForWrite(i: number): Address {
+    const { database } = this;
+    const record = database.find(this.arg(i));
+    if (record !== 0) database.probe?.opened(database, record);
+    return record;
   }
 
   private open<T extends Collection>(collection: T, i: number, record: Address): T | null {

@@ -107,6 +107,11 @@ export const CATALOGUE = {
   },
   slotcache_server_: {
     command_latency_seconds: gauge('seconds', 'How long commands ran in the last 60 to 70 seconds.', 'quantile'),
+    estimated_hit_ratio: gauge(
+      'ratio',
+      'The recent hit ratio if maxmemory were 0.5, 1, 2 or 4 times as large; absent while it is uncertain.',
+      'factor',
+    ),
     longest_turn_seconds: gauge('seconds', 'The longest iteration of the event loop so far.'),
     script_foreign_calls_total: counter('count', 'Commands of scripts that ran with keys of other groups.'),
     script_refused_calls_total: counter('count', 'Commands of scripts that were refused for keys of other groups.'),

@@ -52,6 +52,7 @@ import { Suspension } from './scripts/suspension';
 import { isOverOutputLimit, Session } from './session';
 import type { ServerSettings } from './settings';
 import { bindEviction, bindPacking } from './settings/keyspace';
+import { HitEstimator } from './sizing/hit-estimator';
 import { Statistics } from './statistics';
 import { Tracing } from './tracing/tracing';
 import { Watches } from './watch';
@@ -92,6 +93,7 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal */ readonly dispatch: Dispatch;
   /** @internal */ readonly limits: ProtocolLimits;
   /** @internal */ readonly memory: MemoryGauge;
+  /** @internal */ readonly hitEstimator: HitEstimator;
   /** @internal Runs internal work between two commands. */
   readonly tasks: BackgroundTasks;
   /** Files on disk. */
@@ -196,6 +198,7 @@ export class DataNode extends DeprecatedDataNode {
     this.keyspace.removals = new Removals(settings, this.journal, this.keyEvents, this.tracing.tracking);
     this.scripting = new Scripting(this, this.suspension);
     this.dispatch = new Dispatch(this);
+    this.hitEstimator = new HitEstimator(this);
     this.periodicWork = new PeriodicWork(this);
   }
 
@@ -217,6 +220,7 @@ export class DataNode extends DeprecatedDataNode {
       await this.persistence.start();
       this.controlPlane?.start();
       this.replication.start();
+      this.hitEstimator.restart();
     } catch (error) {
       await this.stop();
       throw error;

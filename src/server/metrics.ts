@@ -64,7 +64,7 @@ const INSTANCE_LABELS = `role redis_version redis_build_id redis_mode os maxmemo
 export function serverMetrics(node: DataNode): MetricsSource {
   return {
     isReady: () => isReady(node),
-    samples: () => [...infoSamples(node), ...labelledSamples(node)],
+    samples: () => [...infoSamples(node), ...labelledSamples(node), ...estimateSamples(node)],
     latency: {
       name: 'slotcache_server_command_latency_seconds' satisfies MetricName,
       read: () =>
@@ -101,6 +101,12 @@ function* infoSamples(node: DataNode): Iterable<Sample> {
   for (const name of ['master_last_io_seconds_ago', 'master_sync_in_progress', 'slave_repl_offset'] as const) {
     yield [`redis_${name}`, Number(info[name]), master];
   }
+}
+
+function estimateSamples({ hitEstimator }: DataNode): Sample[] {
+  return hitEstimator
+    .estimates()
+    .map(({ factor, ratio }) => ['slotcache_server_estimated_hit_ratio', ratio, { factor }]);
 }
 
 function* labelledSamples({ keyspace, moves, replication, statistics, tracing, world }: DataNode): Iterable<Sample> {

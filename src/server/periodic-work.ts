@@ -24,7 +24,7 @@ export class PeriodicWork {
   private slicePending = false;
   private readonly isTimeUp = (): boolean => this.node.world.clock.monotonicMs() >= this.sliceEndMs;
   private readonly runSlice = (): void => this.slice(true);
-  private readonly continueSlice = (): void => this.slice(this.expiry.isBehind);
+  private readonly continueSlice = (): void => this.slice(false);
   private readonly expiry: ActiveExpiry;
 
   constructor(private readonly node: DataNode) {
@@ -50,8 +50,9 @@ export class PeriodicWork {
     this.cancel.length = 0;
   }
 
-  private slice(expires: boolean): void {
+  private slice(isTick: boolean): void {
     const { node } = this;
+    const expires = isTick || this.expiry.isBehind;
     const { clock, timers } = node.world;
     const startMs = clock.monotonicMs();
     this.sliceEndMs = startMs + SLICE_MS;
@@ -60,6 +61,7 @@ export class PeriodicWork {
     if (expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
     if (!this.isTimeUp()) node.makeRoom(this.isTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
+    if (isTick) node.hitEstimator.tick();
     // Commands that wait for a key may have to end because it was deleted, and deletions must leave the journal.
     if (node.blocking.isAnyReady || node.journal.isPending) {
       node.beginBatch();

@@ -10,7 +10,9 @@ import type { Address } from './memory/arena';
 export interface KeyProbe {
   /** A lookup counts as a hit, or as a miss if the record is 0. `isUse` says whether it marks the key as used. */
   read(database: Database, record: Address, isUse: boolean): void;
-  /** A key was added or changed, or was opened for a change. */
+  /** A key is used by a command that may change it in place. */
+  opened(database: Database, record: Address): void;
+  /** A key was added, or its record was changed. */
   written(database: Database, record: Address): void;
   /** A key leaves the database, for any reason. */
   removed(database: Database): void;

@@ -2,13 +2,14 @@
  * Scaling a cluster: more groups, or more memory for each. Also its other changes.
  */
 import { useState } from 'preact/hooks';
-import { bytesText } from '../../../src/documents';
+import type { Figures } from '../../../src/admin';
+import { bytesText, percentText } from '../../../src/documents';
 import { completed, given, type Values } from '../../actions/action';
 import { changeCluster, deleteCluster, restartNodes, SPEC } from '../../actions/clusters';
 import { useTasks } from '../../core/fleet';
 import { ActionButton, opening } from '../../dialogs/action-button';
 import { Fields } from '../../dialogs/fields';
-import { Block, Facts } from '../../parts/layout';
+import { Block, Facts, KeyFigures } from '../../parts/layout';
 import { MEMORY_ALERT, Meter } from '../../parts/meters';
 import { TaskTable } from '../tasks';
 import { MigrationView } from './migration';
@@ -76,6 +77,7 @@ export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
             </div>
           </form>
         </Block>
+        <HitEstimates figures={health?.now ?? {}} bytes={spec.groups * spec.maxmemory} />
         <Block title="Other changes">
           <div class="stack">
             <Facts
@@ -102,6 +104,26 @@ export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
         </Block>
       </div>
     </div>
+  );
+}
+
+function HitEstimates({ bytes, figures }: { bytes: number; figures: Figures }) {
+  const shares = [figures.hitShareAtHalf, figures.hitShareAt1x, figures.hitShareAt2x, figures.hitShareAt4x];
+  const shown = [0.5, 1, 2, 4].map((factor, i) => {
+    const share = shares[i];
+    return [
+      share === undefined ? '–' : percentText(share),
+      `with ${bytesText(factor * bytes)}${factor === 1 ? ', as now' : ''}`,
+    ] as const;
+  });
+  return (
+    <Block title="Hit ratio by memory" note="of all groups together; estimated from recent reads">
+      {figures.hitShareAt1x === undefined ? (
+        <p class="muted">There is no estimate. It needs a policy that evicts keys, and enough reads.</p>
+      ) : (
+        <KeyFigures of={shown} />
+      )}
+    </Block>
   );
 }
 

@@ -6,8 +6,8 @@
  */
 import { groupBy } from '../../base';
 import type { ClusterRecord } from '../clusters/records';
-import { maxOf, ratioOf, sumOf, type Measured } from './arithmetic';
-import type { Figures, Metric } from './metrics';
+import { maxOf, ratioOf, sumOf, times, type Measured } from './arithmetic';
+import { HIT_ESTIMATES, type Figures, type Metric } from './metrics';
 import { figuresOf, lagOf, NodeMeter, type Draft, type NodeMeasurement } from './node-meter';
 import { percentilesOf, QUANTILES } from './percentiles';
 import type { Scraped } from './scraped';
@@ -25,6 +25,9 @@ export interface ClusterMeasurement {
   readonly groups: readonly GroupMeasurement[];
   readonly figures: Figures;
 }
+
+/** The masters that have an estimate must serve this share of the reads of all masters. */
+const ESTIMATED_READS_MIN = 0.98;
 
 type WithFigures = { readonly figures: Figures };
 
@@ -84,6 +87,7 @@ function clusterFiguresOf(
     limitBytes: total(groups, 'limitBytes'),
     keys: total(groups, 'keys'),
     hitShare: hitShareOf(servers),
+    ...hitEstimatesOf(groups),
     ...worstOf([...servers, ...proxies]),
   });
 }
@@ -95,6 +99,21 @@ function total(parts: readonly WithFigures[], metric: Metric): Measured {
 function worstOf(nodes: readonly WithFigures[]): Record<'cpuShare' | 'gcShare' | 'lagBytes', Measured> {
   const worst = (metric: Metric): Measured => maxOf(nodes.map(({ figures }) => figures[metric]));
   return { cpuShare: worst('cpuShare'), gcShare: worst('gcShare'), lagBytes: worst('lagBytes') };
+}
+
+/** Each master counts by its reads. */
+function hitEstimatesOf(groups: readonly GroupMeasurement[]): Draft {
+  const masters = groups.flatMap(({ master }) => master ?? []);
+  const allReads = sumOf(masters.map(({ lookups }) => lookups)) ?? 0;
+  const draft: Draft = {};
+  for (const [metric, factor] of HIT_ESTIMATES) {
+    const hits = masters.map(({ lookups = 0, scraped }) =>
+      times(scraped.sum('slotcache_server_estimated_hit_ratio', { factor: String(factor) }), lookups),
+    );
+    const reads = sumOf(masters.map(({ lookups }, i) => (hits[i] === undefined ? 0 : lookups))) ?? 0;
+    if (reads >= ESTIMATED_READS_MIN * allReads) draft[metric] = ratioOf(sumOf(hits), reads);
+  }
+  return draft;
 }
 
 /** Replicas count too, because they may serve reads. */

@@ -29,10 +29,23 @@ export const METRICS = [
   /** A cluster or group has the lag of its worst replica. */
   'lagBytes',
   'score',
+  /** The hit ratio that masters estimate for multiples of their `maxmemory`. Only a cluster has these. */
+  'hitShareAtHalf',
+  'hitShareAt1x',
+  'hitShareAt2x',
+  'hitShareAt4x',
 ] as const;
 
 export type Metric = (typeof METRICS)[number];
 export type Figures = Readonly<Partial<Record<Metric, number>>>;
+
+/** Each estimate of the hit ratio, with its multiple of `maxmemory`. */
+export const HIT_ESTIMATES = [
+  ['hitShareAtHalf', 0.5],
+  ['hitShareAt1x', 1],
+  ['hitShareAt2x', 2],
+  ['hitShareAt4x', 4],
+] as const satisfies readonly (readonly [Metric, number])[];
 
 /** These tell how bad the worst moment was, so their mean would hide what matters. */
 export function isPeakMetric(metric: Metric): boolean {

@@ -4,10 +4,10 @@
 import { DAY_MS, GIB, HOUR_MS, sum } from '../../base';
 import type { ClusterRecord } from '../clusters/records';
 import type { ClusterHealthDetail } from '../health/records';
-import type { HistoryReader } from '../history/metrics';
+import { HIT_ESTIMATES, type HistoryReader } from '../history/metrics';
 import type { Violation } from '../placement';
 import type { ClusterReport, Finding, Report } from './records';
-import { known, last, mean, peak, percentile, slopePerDay } from './statistics';
+import { known, last, mean, peak, percentile, slopePerDay, type Values } from './statistics';
 import { Usage } from './usage';
 import { chargedBytesOf, checkIdle, checkOversized, checkUnbalanced, IDLE_DAYS, OVERSIZED_DAYS } from './waste';
 
@@ -23,6 +23,8 @@ export interface ClusterFacts {
 
 const TREND_DAYS = 14;
 const FULL_SHARE = 0.85;
+/** The history rounds its values. */
+const SAME_SIZE_SHARE = 0.02;
 
 export function clusterReportOf(facts: ClusterFacts, { fromMs, toMs }: Report['period']): ClusterReport {
   const { alerts, cluster, failovers, health, history, violations } = facts;
@@ -46,6 +48,7 @@ export function clusterReportOf(facts: ClusterFacts, { fromMs, toMs }: Report['p
     maxmemory,
     chargedBytes,
     ...figuresOf(usage, maxmemory),
+    ...hitEstimatesOf(usage),
     ...forecastOf(ofDays(TREND_DAYS), maxmemory),
     alerts,
     failovers,
@@ -74,22 +77,45 @@ function figuresOf(usage: Usage, maxmemory: number) {
   const measuredMs = usage.measuredMs(requests);
   const slowPerMinute = mean(usage.ofCluster('slowCommands', 'mean').values);
   const fill = [50, 99, 100].map(usage.fullestGroup().bytesAt).map((bytes) => bytes && bytes / maxmemory);
-  // A quiet hour must count less than a busy one.
-  const hits = usage.ofCluster('hitShare', 'mean').values;
-  const weights = hits.map((share, i) => (share === null ? 0 : (requests.values[i] ?? 0)));
-  const weight = sum(weights);
   return {
     measuredMs,
     requestsMean: mean(requests.values),
     requestsPeak: peak(usage.ofCluster('requests', 'peak').values),
     tp999PeakMs: peak(usage.ofCluster('tp999Ms', 'peak').values),
-    hitShare: weight === 0 ? null : sum(hits, (share, i) => (share ?? 0) * weights[i]) / weight,
+    hitShare: meanShare(usage.ofCluster('hitShare', 'mean').values, requests.values),
     connectionsPeak: peak(usage.ofCluster('connections', 'peak').values),
     slowCommands: slowPerMinute && Math.round((slowPerMinute * measuredMs) / 60_000),
     keys: last(usage.ofCluster('keys', 'mean').values),
     usedBytes: last(usage.ofCluster('usedBytes', 'mean').values),
     fill: { p50: fill[0], p99: fill[1], peak: fill[2] },
   };
+}
+
+/** A quiet hour must count less than a busy one. */
+function meanShare(shares: Values, requests: Values): number | null {
+  const weights = shares.map((share, i) => (share === null ? 0 : (requests[i] ?? 0)));
+  const weight = sum(weights);
+  return weight === 0 ? null : sum(shares, (share, i) => (share ?? 0) * weights[i]) / weight;
+}
+
+/** Only the time at the present size counts. The series have different gaps, so their differences are averaged. */
+function hitEstimatesOf(usage: Usage): Pick<ClusterReport, 'hitEstimates'> {
+  const limits = usage.ofCluster('limitBytes', 'mean').values;
+  const limit = last(limits) ?? 0;
+  const requests = usage
+    .ofCluster('requests', 'mean')
+    .values.map((count, i) => (Math.abs((limits[i] ?? 0) - limit) <= SAME_SIZE_SHARE * limit ? count : null));
+  const own = usage.ofCluster('hitShareAt1x', 'mean').values;
+  const ownShare = meanShare(own, requests);
+  if (ownShare === null) return {};
+  const hitEstimates = HIT_ESTIMATES.map(([metric, factor]) => {
+    const gains = usage
+      .ofCluster(metric, 'mean')
+      .values.map((share, i) => (share === null ? null : share - (own[i] ?? share)));
+    const gain = meanShare(gains, requests);
+    return { factor, hitShare: gain === null ? null : Math.max(0, Math.min(1, ownShare + gain)) };
+  });
+  return { hitEstimates };
 }
 
 function forecastOf(usage: Usage, maxmemory: number): Pick<ClusterReport, 'growthBytesPerDay' | 'daysUntilFull'> {

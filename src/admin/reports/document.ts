@@ -90,7 +90,31 @@ function problemsOf({ clusters, riskiest }: Report): Section[] {
         ['Would free', 'bytes', ({ savedBytes }) => savedBytes],
       ]),
     },
+    ...hitEstimatesOf(clusters),
     ...(unchecked.length > 0 ? [notChecked] : []),
+  ];
+}
+
+function hitEstimatesOf(clusters: Report['clusters']): Section[] {
+  const rows = clusters.filter(({ hitEstimates }) => hitEstimates !== undefined);
+  if (rows.length === 0) return [];
+  const at =
+    (wanted: number) =>
+    ({ hitEstimates }: (typeof rows)[number]) =>
+      hitEstimates?.find(({ factor }) => factor === wanted)?.hitShare ?? null;
+  return [
+    {
+      title: 'Hit ratio with less or more memory',
+      note: 'The masters estimate it from a sample of their keys. Memory that adds no hits is wasted. A dash means not known.',
+      ...tableOf(rows, [
+        CLUSTER,
+        ['Room for data', 'bytes', (each) => each.groups * each.maxmemory],
+        ['With half', 'share', at(0.5)],
+        ['As it is', 'share', at(1)],
+        ['With twice', 'share', at(2)],
+        ['With four times', 'share', at(4)],
+      ]),
+    },
   ];
 }
 

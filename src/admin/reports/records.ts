@@ -85,6 +85,8 @@ export interface ClusterReport {
   readonly requestsPeak: number | null;
   readonly tp999PeakMs: number | null;
   readonly hitShare: number | null;
+  /** The hit ratio with 0.5, 1, 2 and 4 times `maxmemory`, while it had this size. Absent without an estimate. */
+  readonly hitEstimates?: readonly { readonly factor: number; readonly hitShare: number | null }[];
   readonly connectionsPeak: number | null;
   readonly slowCommands: number | null;
   /** The last values. */

@@ -74,6 +74,19 @@ describe('figures', () => {
     expect(fleet.of('shop').now).toMatchObject({ keys: 2000, requests: 1000 });
   });
 
+  test('a cluster has an estimate of its hit ratio if all its busy masters have one', async () => {
+    const estimate = (factor: string, ratio: number): Row => [
+      'slotcache_server_estimated_hit_ratio',
+      ratio,
+      { factor },
+    ];
+    fleet.edits.set('shop-server-1', (rows) => [...rows, estimate('0.5', 0.5), estimate('2', 1)]);
+    fleet.edits.set('shop-server-3', (rows) => [...rows, estimate('0.5', 0.7)]);
+    await fleet.rounds();
+    expect(fleet.of('shop').now.hitShareAtHalf).toBeCloseTo(0.6);
+    expect(fleet.of('shop').now.hitShareAt2x).toBeUndefined();
+  });
+
   test('workers add up, except for their CPU', async () => {
     const ofWorker = (rows: Row[], worker: string): Row[] =>
       rows.slice(3).map(([name, value, labels]) => [name, value, { ...labels, worker }]);

@@ -187,3 +187,11 @@ test('a comparison has the changes, and the problems that are new or gone', () =
   ]);
   expect(comparisonOf(reportOn(7, {}), fixture(6)).clusters[0]).toMatchObject({ isIn: 'older', usedBytes: null });
 });
+
+test('the estimates of the hit ratio are those of the present size', () => {
+  const before = { limitBytes: 100 * MIB, hitShareAtHalf: 0.1, hitShareAt1x: 0.5, hitShareAt4x: 0.9 };
+  const after = { limitBytes: 200 * MIB, hitShareAtHalf: 0.5, hitShareAt1x: 0.75, hitShareAt2x: 0.875 };
+  const cluster = clusterOn(2, (day, group) => holding(50, group, day < 1.5 ? before : after));
+  expect(cluster.hitEstimates?.map(({ hitShare }) => hitShare)).toEqual([0.5, 0.75, 0.875, null]);
+  expect(htmlOf(reportDocument(reportOn(2, { clusters: [cluster] })))).toContain('Hit ratio with less or more memory');
+});

@@ -1,0 +1,102 @@
+/**
+ * The eviction policies of the keyspace, for the entries of a model. A policy is simulated and not computed from the
+ * distances between reads, because those predict only an exact LRU.
+ */
+import type { Random } from '../../base';
+import type { EvictionPolicy, Keyspace } from '../../storage';
+import type { ModelCache } from './model-cache';
+import { ModelS3Fifo } from './model-s3fifo';
+import { ENTRIES, type SampledKeys } from './sampled-keys';
+
+/** A policy is given only the entries that it may evict, but is told the uses of all. */
+export interface ModelPolicy {
+  add(entry: number): void;
+  use(entry: number): void;
+  overwrite(entry: number): void;
+  grow?(entry: number, bytes: number): void;
+  remove(entry: number): void;
+  /** Returns the entry that must be removed next, or 0 if there is none. */
+  victim(): number;
+}
+
+export interface ModelContext {
+  readonly keyspace: Keyspace;
+  readonly keys: SampledKeys;
+  readonly model: ModelCache;
+  readonly random: Random;
+}
+
+type Score = (context: ModelContext, stamp: number, entry: number) => number;
+
+/** Redis' policies: of a few random entries, the one with the highest score is evicted. */
+class BestOfSample implements ModelPolicy {
+  private count = 0;
+  private readonly entries = new Uint16Array(ENTRIES);
+  private readonly places = new Uint16Array(ENTRIES);
+  private readonly stamps = new Int32Array(ENTRIES);
+  /** The second best of the last eviction. It stands in for the pool of candidates. */
+  private runnerUp = 0;
+
+  constructor(
+    private readonly context: ModelContext,
+    private readonly score: Score,
+  ) {}
+
+  add(entry: number): void {
+    this.places[entry] = this.count;
+    this.entries[this.count++] = entry;
+    this.stamps[entry] = this.context.keyspace.newStamp();
+  }
+
+  use(entry: number): void {
+    const { accessClock, eviction } = this.context.keyspace;
+    this.stamps[entry] = eviction.countsUses ? eviction.usedStamp(this.stamps[entry]) : accessClock;
+  }
+
+  overwrite(entry: number): void {
+    if (!this.context.keyspace.eviction.countsUses) this.use(entry);
+  }
+
+  remove(entry: number): void {
+    const last = this.entries[--this.count];
+    this.entries[this.places[entry]] = last;
+    this.places[last] = this.places[entry];
+    if (entry === this.runnerUp) this.runnerUp = 0;
+  }
+
+  victim(): number {
+    if (this.count === 0) return 0;
+    const { context } = this;
+    let best = this.runnerUp;
+    let bestScore = best === 0 ? -Infinity : this.score(context, this.stamps[best], best);
+    let secondScore = -Infinity;
+    for (let i = 0; i < context.keyspace.eviction.samples; i++) {
+      const entry = this.entries[context.random.below(this.count)];
+      const score = this.score(context, this.stamps[entry], entry);
+      if (score <= secondScore) continue;
+      this.runnerUp = score > bestScore ? best : entry;
+      if (score > bestScore) best = entry;
+      secondScore = Math.min(score, bestScore);
+      bestScore = Math.max(score, bestScore);
+    }
+    return best;
+  }
+}
+
+const bestBy = (score: Score) => (context: ModelContext) => new BestOfSample(context, score);
+const lru = bestBy(({ keyspace }, stamp) => keyspace.secondsSince(stamp));
+const lfu = bestBy(({ keyspace }, stamp) => -keyspace.eviction.frequency(stamp));
+const random = bestBy(() => 0);
+const s3fifo = (context: ModelContext) => new ModelS3Fifo(context);
+
+export const MODEL_POLICIES: Record<Exclude<EvictionPolicy, 'noeviction'>, (context: ModelContext) => ModelPolicy> = {
+  'volatile-lru': lru,
+  'volatile-lfu': lfu,
+  'volatile-random': random,
+  'volatile-ttl': bestBy(({ model }, _, entry) => -model.expiries[entry]),
+  'allkeys-lru': lru,
+  'allkeys-lfu': lfu,
+  'allkeys-random': random,
+  'volatile-s3fifo': s3fifo,
+  'allkeys-s3fifo': s3fifo,
+};
