@@ -150,8 +150,13 @@ export class DataNode extends DeprecatedDataNode {
   private readonly periodicWork: PeriodicWork;
   /** A copy of the setting `maxmemory`. Every write reads it, and a field is faster than a setting. */
   private memoryBytesMax: number;
+  /** This is 0 until a write needs a second victim. Most need one, and do not read the clock. */
   private evictionEndMs = 0;
-  private readonly isEvictionOver = (): boolean => this.world.clock.monotonicMs() >= this.evictionEndMs;
+  private readonly isEvictionOver = (): boolean => {
+    const nowMs = this.world.clock.monotonicMs();
+    this.evictionEndMs ||= nowMs + EVICTION_MS_MAX;
+    return nowMs >= this.evictionEndMs;
+  };
   private isStopping = false;
   /** Sessions that continue at the end of the turn. */
   private resuming: Session[] = [];
@@ -448,7 +453,7 @@ export class DataNode extends DeprecatedDataNode {
     // Tests of applications set `maxmemory 1` to get OOM, also from an empty server.
     if (this.memoryBytesMax < KEY_BYTES_MIN && this.memory.usedBytes() === 0) return true;
     if (this.memory.usedBytes() <= this.memoryBytesMax) return false;
-    this.evictionEndMs = this.world.clock.monotonicMs() + EVICTION_MS_MAX;
+    this.evictionEndMs = 0;
     return !this.makeRoom(this.isEvictionOver);
   }
 }
