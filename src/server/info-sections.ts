@@ -37,7 +37,7 @@ export const SECTIONS: Sections<DataNode> = {
   clients: { title: 'Clients', fields: clientFields },
   memory: sectionInParts('Memory', memoryFields),
   persistence: { title: 'Persistence', fields: persistenceFields },
-  stats: sectionInParts('Stats', statisticsFields),
+  stats: sectionInParts('Stats', (node) => [...statisticsFields(node), node.hitEstimator.fields()]),
   replication: sectionInParts('Replication', (node) => [replicationFields(node), controlPlaneFields(node)]),
   cpu: { title: 'CPU', fields: cpuFields },
   modules: { title: 'Modules', fields: () => ({}) },

@@ -38,11 +38,12 @@ const DOUBT_MAX = 0.03;
 const AMPLE_READS = 4000;
 const QUIET_HALF_LIFE_MS = 30 * MINUTE_MS;
 
-/** The sample is halved when its events exceed this pace by a burst. A sample with few keys may have a longer one. */
+/** The sample is halved when its events exceed this pace by a burst. It is longer if few keys fill the model. */
 const EVENTS_PER_MS = 1;
 const EVENTS_PER_LOOKUP = 1 / 200;
 const BURST_EVENTS = { ample: 10_000, scarce: 400_000 };
 const AMPLE_KEYS = 800;
+const FILLED_SHARE = 0.25;
 /** A sample cannot grow. If it has become too small, the simulation begins again, at this age or without keys. */
 const RENEWAL_MS = 15 * MINUTE_MS;
 
@@ -69,13 +70,14 @@ export class HitEstimator {
     const nowMs = node.world.clock.monotonicMs();
     if (simulation.isSeeding) this.resetCounts();
     simulation.maintain();
-    const { count } = simulation.models[OWN];
+    const { bytes, bytesMax, count } = simulation.models[OWN];
     const lookups = sum(node.keyspace.usedDatabases(), (database) => database.lookups);
     const allowed = EVENTS_PER_MS * (nowMs - this.tickedMs) + EVENTS_PER_LOOKUP * (lookups - this.tickedLookups);
     simulation.events = Math.max(0, simulation.events - allowed);
     this.tickedLookups = lookups;
     this.tickedMs = nowMs;
-    const burst = count >= AMPLE_KEYS ? BURST_EVENTS.ample : BURST_EVENTS.scarce;
+    const isScarce = count < AMPLE_KEYS && bytes > bytesMax * FILLED_SHARE;
+    const burst = isScarce ? BURST_EVENTS.scarce : BURST_EVENTS.ample;
     if (simulation.events > burst) simulation.halveRate();
     if (nowMs - this.fadedMs >= (simulation.sampledReads >= AMPLE_READS ? MINUTE_MS : QUIET_HALF_LIFE_MS))
       this.fade(0.5);
