@@ -1,8 +1,8 @@
 /**
  * HitEstimator: the hit ratio that this node would have with a half, twice and four times its `maxmemory`.
  *
- * An estimate is the measured hit ratio, corrected by the difference between two models of the simulation. Very hot keys
- * and keys that never exist fare alike in both, so it does not matter whether they are in the sample. Older reads fade
+ * An estimate is the measured hit ratio, corrected by what a model does otherwise with the sampled keys. Very hot keys
+ * and keys that never exist fare alike anywhere, so it does not matter whether they are in the sample. Older reads fade
  * out. A figure that is uncertain is left out.
  *
  * The simulation runs only on a node that evicts by itself, because a replica gets evictions as deletions. It begins
@@ -40,7 +40,7 @@ const QUIET_HALF_LIFE_MS = 30 * MINUTE_MS;
 
 /** The sample is halved when its events exceed this pace by a burst. It is longer if few keys fill the model. */
 const EVENTS_PER_MS = 1;
-const EVENTS_PER_LOOKUP = 1 / 200;
+const EVENTS_PER_LOOKUP = 1 / 400;
 const BURST_EVENTS = { ample: 10_000, scarce: 400_000 };
 const AMPLE_KEYS = 800;
 const FILLED_SHARE = 0.25;

@@ -31,8 +31,8 @@ export class ModelS3Fifo implements ModelPolicy {
   add(entry: number): void {
     this.ghosts.fit(this.count);
     const isBack = this.ghosts.recall(this.ghostHash(entry));
-    this.link(entry, isBack ? MAIN : QUEUE);
-    if (!isBack) this.epoch += s3fifo.EPOCHS_PER_TURNOVER / this.count;
+    this.link(entry, QUEUE);
+    this.epoch += s3fifo.EPOCHS_PER_TURNOVER / this.count;
     this.credits[entry] = isBack ? s3fifo.USE_CREDIT : 0;
     this.epochs[entry] = this.epoch;
     for (let i = 0; i < 2 && this.isQueueLong(s3fifo.QUEUE_SLACK_SHARE); i++) this.moveToMain(this.next[QUEUE]);
@@ -73,6 +73,7 @@ export class ModelS3Fifo implements ModelPolicy {
     while (this.isQueueLong(0) || this.queuedCount === this.count) {
       const entry = this.next[QUEUE];
       if (this.credits[entry] < s3fifo.STAYING_CREDIT) return entry;
+      this.credits[entry] = Math.min(s3fifo.PROMOTED_CREDIT_MAX, this.credits[entry]);
       this.epochs[entry] = this.epoch;
       this.moveToMain(entry);
     }

@@ -98,12 +98,15 @@ export class Simulation implements KeyProbe {
     this.sampledReads++;
     const entry = this.entryOf(database);
     if (entry === 0) return;
-    this.expire(entry);
+    const isNodeHit = record === 0 ? 0 : 1;
+    // If a key expires within this tick, the node knows whether that has happened.
+    this.expire(entry, this.now() + 1 - isNodeHit);
     const hits = keys.holders[entry] & ~HELD_BY_NODE;
     let isRefilled = false;
     for (let i = 0; i < models.length; i++) {
       const isHit = (hits >> i) & 1;
-      const difference = ((hits >> OWN) & 1) - isHit;
+      // Small models err alike, so one is compared with another. Larger ones err less, and are compared with the node.
+      const difference = (i > OWN ? isNodeHit : (hits >> OWN) & 1) - isHit;
       if (difference !== 0) this.tallies[i].parts[keys.hashes[entry] % PARTS] += difference / this.rate;
       if (isHit === 1) {
         if (isUse) models[i].use(entry);
@@ -309,8 +312,7 @@ export class Simulation implements KeyProbe {
       if (this.models[i].coldBytes > 0) this.tallies[i].doubtfulReads += 1 / this.rate;
   }
 
-  private expire(entry: number): void {
-    const now = this.now();
+  private expire(entry: number, now = this.now()): void {
     for (const model of this.models) if (model.expiries[entry] < now && model.has(entry)) model.remove(entry);
   }
 

@@ -1,5 +1,5 @@
 /**
- * Tally: how many more reads a model has missed than the model of the node's own size, and how certain that is.
+ * Tally: how many more reads a model has missed than a cache of the node's own size, and how certain that is.
  *
  * The sampled keys are divided into parts by their hashes. The spread between the parts gives the standard error of
  * their sum. It is large if the sample is small, or if a few keys cause most of the difference.
