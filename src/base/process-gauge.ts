@@ -3,9 +3,9 @@
  *
  * Apart from the real World, this is the only file that reads them from the process directly. No
  * decision depends on them, except on the limit of open files. In a simulation they are those of the
- * simulating process, which is harmless. A call takes some 20 µs, so it must not happen per command.
+ * simulating process, which is harmless. A call takes some microseconds, so it must not happen per command.
  */
-import { readFileSync } from 'node:fs';
+import { openSync, readFileSync, readSync } from 'node:fs';
 import { machine, release, totalmem, type } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
@@ -15,6 +15,54 @@ const NARROW_ARCHITECTURES: readonly string[] = ['arm', 'ia32', 'mips', 'mipsel'
 
 /** Linux counts in hundredths of a second, whatever the frequency of its timer. */
 const CLOCK_TICK_MICROSECONDS = 10_000;
+
+const SPACE = 32;
+const CLOSING_PARENTHESIS = 41;
+const ZERO = 48;
+
+/** A line of numbers in Linux's /proc. The file stays open, because opening it costs several times as much as a read. */
+class ProcLine {
+  private descriptor: number | null = null;
+  /** The numbers that are used here lie within so many bytes. */
+  private readonly bytes = new Uint8Array(256);
+  private length = 0;
+
+  constructor(private readonly path: string) {}
+
+  /** Reads the current line. Returns false if that is impossible. */
+  read(): boolean {
+    if (process.platform !== 'linux') return false;
+    try {
+      this.descriptor ??= openSync(this.path, 'r');
+      this.length = readSync(this.descriptor, this.bytes, 0, this.bytes.length, 0);
+      return this.length > 0;
+    } catch {
+      return false;
+    }
+  }
+
+  /** The number after so many spaces. They count from the end of a name in parentheses, which may contain anything. */
+  numberAfter(spaces: number): number {
+    const { bytes, length } = this;
+    let at = bytes.lastIndexOf(CLOSING_PARENTHESIS, length - 1) + 1;
+    for (let left = spaces; left > 0 && at < length; at++) if (bytes[at] === SPACE) left--;
+    let value = 0;
+    for (; at < length && bytes[at] >= ZERO; at++) value = value * 10 + bytes[at] - ZERO;
+    return value;
+  }
+}
+
+const memoryLine = new ProcLine('/proc/self/statm');
+const mainThreadLine = new ProcLine(`/proc/self/task/${process.pid}/stat`);
+let pageBytes: number | null = null;
+
+function residentBytes(): number {
+  const pages = memoryLine.read() ? memoryLine.numberAfter(1) : 0;
+  if (pages === 0) return process.memoryUsage.rss();
+  // Node does not tell the size of a page, which is a power of two and at least 4 KiB.
+  pageBytes ??= Math.max(4096, 2 ** Math.round(Math.log2(process.memoryUsage.rss() / pages)));
+  return pages * pageBytes;
+}
 
 export class ProcessGauge {
   readonly id = process.pid;
@@ -27,8 +75,8 @@ export class ProcessGauge {
   private readonly machineBytes = totalmem();
 
   memory(): { residentBytes: number; heapUsedBytes: number; heapTotalBytes: number; machineBytes: number } {
-    const { rss, heapUsed, heapTotal } = process.memoryUsage();
-    return { residentBytes: rss, heapUsedBytes: heapUsed, heapTotalBytes: heapTotal, machineBytes: this.machineBytes };
+    const { heapUsedBytes, heapTotalBytes } = this.heap();
+    return { residentBytes: residentBytes(), heapUsedBytes, heapTotalBytes, machineBytes: this.machineBytes };
   }
 
   /** A part of `memory` that needs no system call. */
@@ -53,18 +101,11 @@ export class ProcessGauge {
       const { user, system } = threadCpuUsage.call(process);
       return { userMicroseconds: user, systemMicroseconds: system };
     }
-    if (!isMainThread) return null;
-    try {
-      const stat = readFileSync(`/proc/self/task/${process.pid}/stat`, 'latin1');
-      // The name in parentheses may contain anything. User and system time are the 12th and 13th fields after it.
-      const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-      return {
-        userMicroseconds: Number(fields[11]) * CLOCK_TICK_MICROSECONDS,
-        systemMicroseconds: Number(fields[12]) * CLOCK_TICK_MICROSECONDS,
-      };
-    } catch {
-      return null;
-    }
+    if (!isMainThread || !mainThreadLine.read()) return null;
+    return {
+      userMicroseconds: mainThreadLine.numberAfter(12) * CLOCK_TICK_MICROSECONDS,
+      systemMicroseconds: mainThreadLine.numberAfter(13) * CLOCK_TICK_MICROSECONDS,
+    };
   }
 }
 

@@ -19,6 +19,6 @@ export {
   turnRateFields,
 } from './info-fields';
 export { infoCounts, infoEntries, infoField, parseInfo } from './parse-info';
-export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch } from './rate';
+export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch, sumOfDoubles } from './rate';
 export { LatencyWindow, type MetricsSource } from './samples';
 export { TrafficStatistics } from './traffic';

@@ -104,16 +104,17 @@ export function turnRateFields({ turnRate, busyRate }: TrafficStatistics): Field
 export function cpuFields({ processGauge }: NodeFacts): Fields {
   const { systemMicroseconds, userMicroseconds } = processGauge.cpu();
   const main = processGauge.mainThreadCpu();
-  return {
+  const fields: Fields = {
     used_cpu_sys: fixed(systemMicroseconds / 1e6, 6),
     used_cpu_user: fixed(userMicroseconds / 1e6, 6),
-    used_cpu_sys_children: fixed(0, 6),
-    used_cpu_user_children: fixed(0, 6),
-    ...(main !== null && {
-      used_cpu_sys_main_thread: fixed(main.systemMicroseconds / 1e6, 6),
-      used_cpu_user_main_thread: fixed(main.userMicroseconds / 1e6, 6),
-    }),
+    used_cpu_sys_children: '0.000000',
+    used_cpu_user_children: '0.000000',
   };
+  if (main !== null) {
+    fields.used_cpu_sys_main_thread = fixed(main.systemMicroseconds / 1e6, 6);
+    fields.used_cpu_user_main_thread = fixed(main.userMicroseconds / 1e6, 6);
+  }
+  return fields;
 }
 
 /** The section "errorstats". */

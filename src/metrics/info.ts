@@ -4,6 +4,8 @@
  * A section is a line with its title, then one line per field, each ended by CR LF; an empty line
  * separates sections. `default` selects the sections of an INFO without arguments, `all` and
  * `everything` select all. Unknown words are ignored.
+ *
+ * Each call asks for all values, but formats only the lines whose values have changed, which are few.
  */
 
 /** Fields in the order of their output. */
@@ -33,11 +35,15 @@ export function infoText<Node>(sections: Sections<Node>, node: Node, words: Iter
     .join('\r\n');
 }
 
+const GROUP_WORDS = ['all', 'everything', 'default'];
+
 /** The names of the sections that a client's words select. */
 export function selectedSections<Node>(sections: Sections<Node>, words: Iterable<string>): string[] {
-  const known = new Set([...Object.keys(sections), 'all', 'everything', 'default']);
   const wanted = new Set<string | null>();
-  for (const word of words) wanted.add(known.has(word.toLowerCase()) ? word.toLowerCase() : null);
+  for (const word of words) {
+    const name = word.toLowerCase();
+    wanted.add(Object.hasOwn(sections, name) || GROUP_WORDS.includes(name) ? name : null);
+  }
   const isAll = wanted.has('all') || wanted.has('everything');
   const isDefault = wanted.size === 0 || wanted.has('default');
   return Object.keys(sections).filter(
@@ -45,14 +51,55 @@ export function selectedSections<Node>(sections: Sections<Node>, words: Iterable
   );
 }
 
-function sectionText<Node>({ title, fields, parts }: Section<Node>, node: Node): string {
-  let text = `# ${title}\r\n`;
-  for (const part of parts?.(node) ?? [fields(node)]) for (const name in part) text += `${name}:${part[name]}\r\n`;
-  return text;
+/** The last text of a section, and the fields that it was made of. */
+class SectionText {
+  private readonly names: string[] = [];
+  private readonly values: (string | number)[] = [];
+  private readonly lines: string[] = [];
+  private text: string | null = null;
+
+  update(title: string, parts: readonly Fields[]): string {
+    const { names, values, lines } = this;
+    let count = 0;
+    for (const part of parts) {
+      for (const name in part) {
+        const value = part[name];
+        if (count === names.length || names[count] !== name || values[count] !== value) {
+          names[count] = name;
+          values[count] = value;
+          lines[count] = `${name}:${value}\r\n`;
+          this.text = null;
+        }
+        count++;
+      }
+    }
+    if (count < names.length) {
+      names.length = values.length = lines.length = count;
+      this.text = null;
+    }
+    return (this.text ??= `# ${title}\r\n${lines.join('')}`);
+  }
 }
 
+const lastTexts = new WeakMap<object, SectionText>();
+
+function sectionText<Node>(section: Section<Node>, node: Node): string {
+  let text = lastTexts.get(section);
+  if (text === undefined) {
+    text = new SectionText();
+    lastTexts.set(section, text);
+  }
+  return text.update(section.title, section.parts?.(node) ?? [section.fields(node)]);
+}
+
+/** The decimal point and two digits. */
+const HUNDREDTHS = Array.from({ length: 100 }, (_, i) => (i < 10 ? `.0${i}` : `.${i}`));
+
+/** The same as `toFixed`, which is slow, and is needed only where the rounding is in doubt. */
 export function fixed(value: number, digits = 2): string {
-  return value.toFixed(digits);
+  const hundredths = Math.round(value * 100);
+  const isPlain = digits === 2 && value >= 0 && value < 1e7 && Math.abs(value * 100 - hundredths) < 0.499;
+  return isPlain ? `${(hundredths / 100) | 0}${HUNDREDTHS[(hundredths | 0) % 100]}` : value.toFixed(digits);
 }
 
 /** Formats bytes for people, as Redis does: "512B", "1.50K", "2.00G". */

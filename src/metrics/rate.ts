@@ -22,7 +22,7 @@ export class Rate {
   }
 
   get perSecond(): number {
-    return this.samples.reduce((sum, each) => sum + each, 0) / RATE_SAMPLES;
+    return sumOfDoubles(this.samples) / RATE_SAMPLES;
   }
 
   /** Call this when the counter was reset to 0. */
@@ -45,4 +45,11 @@ export class Stopwatch {
     this.currentMs = holds ? this.currentMs + passedMs : 0;
     this.lastHeldMs = holds ? nowMs : null;
   }
+}
+
+/** V8 does not inline `reduce` of a typed array, which therefore allocates each number. */
+export function sumOfDoubles(values: Float64Array): number {
+  let sum = 0;
+  for (let i = 0; i < values.length; i++) sum += values[i];
+  return sum;
 }

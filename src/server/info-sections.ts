@@ -20,6 +20,7 @@ import {
   ownFields,
   sectionInParts,
   serverFields,
+  sumOfDoubles,
   trafficFields,
   turnFields,
   turnRateFields,
@@ -46,7 +47,7 @@ export const SECTIONS: Sections<DataNode> = {
   latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: latencyFields },
   cluster: { title: 'Cluster', fields: () => ({ cluster_enabled: 0 }) },
   keyspace: { title: 'Keyspace', fields: keyspaceFields },
-  slotcache: { title: 'Slotcache', fields: slotcacheFields },
+  slotcache: sectionInParts('Slotcache', slotcacheFields),
 };
 
 function nodeFields(node: DataNode): Fields[] {
@@ -208,7 +209,7 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
     },
     turnFields(statistics),
     {
-      eventloop_duration_cmd_sum: Math.round(statistics.microseconds.reduce((sum, each) => sum + each, 0)),
+      eventloop_duration_cmd_sum: Math.round(sumOfDoubles(statistics.microseconds)),
     },
     turnRateFields(statistics),
     {
@@ -274,15 +275,14 @@ function keyspaceFields({ keyspace }: DataNode): Fields {
   return fields;
 }
 
-function slotcacheFields(node: DataNode): Fields {
+function slotcacheFields(node: DataNode): Fields[] {
   const { usedBytes, committedBytes } = node.keyspace.arena;
-  return {
-    ...ownFields(node, node.statistics),
-    slotcache_arena_used_bytes: usedBytes,
-    slotcache_arena_committed_bytes: committedBytes,
-    ...node.skippedData.fields,
-    ...(node.moves !== null && moveFields(node.moves)),
-  };
+  return [
+    ownFields(node, node.statistics),
+    { slotcache_arena_used_bytes: usedBytes, slotcache_arena_committed_bytes: committedBytes },
+    node.skippedData.fields,
+    node.moves === null ? {} : moveFields(node.moves),
+  ];
 }
 
 function ratio(part: number, whole: number): string {
