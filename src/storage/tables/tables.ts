@@ -33,7 +33,7 @@ import {
   Pages,
 } from './pages';
 import { CACHED_ENTRIES_MAX, loadBlocks } from '../memory/prefetch';
-import { sortHashes } from './sort-hashes';
+import { sortedEntry, sortEntries } from './page-order';
 
 /** Number of words of a table. */
 export const TABLE_WORDS = 3;
@@ -49,8 +49,6 @@ const DIRECTORY_ENTRY_BYTES = 8;
 const DEPTH_MAX = 22;
 /** Two neighbours that have at most this many entries together are merged. */
 const MERGE_MAX = 40;
-/** For `collect`. */
-const ORDER = new Int32Array(PAGE_CAPACITY_MAX);
 
 /** Checks the names of the blocks that a table's entries point at. */
 export interface NameMatcher {
@@ -197,17 +195,24 @@ export class Tables {
    * Returns the position for the next call; HASH_LIMIT after the last page.
    */
   collect(words: Uint32Array, at: number, from: number, limit: number, addresses: Address[]): number {
-    const { hashes, found } = this;
     const page = this.pageOf(words, at, from);
-    const count = this.pages.read(page, hashes, found);
-    const order = count <= ORDER.length ? ORDER : new Int32Array(count);
-    const sorted = sortHashes(hashes, count, from, this.pages.localDepth(page), order);
+    const entries = this.arena.u32s[page >>> SEGMENT_SHIFT];
+    const base = (page & SEGMENT_MASK) << 1;
+    const rest = this.pageEnd(page, from) - 1 - from;
+    // Only a range that very likely has more than `limit` entries is sorted at first.
+    const meanGap = this.pageEnd(page, 0) / (this.pages.count(page) + 1);
+    let width = Math.min(rest, Math.floor((limit + 2 + 1.5 * Math.sqrt(limit)) * meanGap));
+    let sorted = sortEntries(entries, base, from | 0, width | 0);
+    if (sorted <= limit && width < rest) {
+      width = rest;
+      sorted = sortEntries(entries, base, from | 0, width | 0);
+    }
     let taken = Math.min(limit, sorted);
-    while (taken > 0 && taken < sorted && hashes[order[taken]] === hashes[order[taken - 1]]) taken++;
-    for (let i = 0; i < taken; i++) addresses[i] = found[order[i]];
+    while (taken > 0 && taken < sorted && entries[sortedEntry(taken)] === entries[sortedEntry(taken - 1)]) taken++;
+    for (let i = 0; i < taken; i++) addresses[i] = entries[sortedEntry(i) + 1];
     if (addresses.length !== taken) addresses.length = taken;
     loadBlocks(this.arena, addresses, 0, taken);
-    return taken < sorted ? hashes[order[taken]] : this.pageEnd(page, from);
+    return taken < sorted ? entries[sortedEntry(taken)] : from + width + 1;
   }
 
   /**
