@@ -11,7 +11,7 @@
  *
  * The type of the collection defines the prefix length and the kind of tail. Therefore blocks need no header.
  */
-import { asBuffer, copyBytes, sameBytes, type Bytes } from '../../base';
+import { asBuffer, copyBytes, sameBytes, wordsOf, type Bytes } from '../../base';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../memory/arena';
 import { lengthBytes, lengthBytesAt, readLength, writeLength } from '../memory/lengths';
 import { NO_EXPIRY } from '../memory/records';
@@ -171,7 +171,18 @@ export function compareBytes(
 ): number {
   const length = Math.min(aEnd - aStart, bEnd - bStart);
   if (length > LOOP_COMPARE_MAX) return asBuffer(a).compare(b, bStart, bEnd, aStart, aEnd);
-  for (let i = 0; i < length; i++) {
+  const left = wordsOf(a);
+  const right = wordsOf(b);
+  let i = 0;
+  if (left !== undefined && right !== undefined) {
+    // Names often share a long prefix. Big-endian words are in the order of their bytes.
+    for (; i + 4 <= length; i += 4) {
+      const word = left.getUint32(aStart + i);
+      const other = right.getUint32(bStart + i);
+      if (word !== other) return word < other ? -1 : 1;
+    }
+  }
+  for (; i < length; i++) {
     const difference = a[aStart + i] - b[bStart + i];
     if (difference !== 0) return difference;
   }

@@ -30,6 +30,8 @@ import { COUNT, HEIGHT, ROOT, TREE_WORDS, TreePath } from './tree-path';
 export class OrderedTree {
   readonly nodes: TreeNodes;
   private readonly path: TreePath;
+  /** The path to the new position of an element that moves. */
+  private readonly target: TreePath;
   private readonly name = new Bytes();
 
   constructor(
@@ -37,6 +39,7 @@ export class OrderedTree {
     private readonly members: Members,
   ) {
     this.nodes = new TreeNodes(arena, members);
+    this.target = new TreePath(this.nodes, members);
     this.path = new TreePath(this.nodes, members);
   }
 
@@ -60,6 +63,14 @@ export class OrderedTree {
     this.path.insert(score, member);
   }
 
+  /** Like `insert`, for an element that comes after all others. */
+  append(words: Uint32Array, at: number, score: number, member: Address): void {
+    if (words[at + ROOT] === 0) return this.insert(words, at, score, member);
+    this.path.toEnd(words, at);
+    if (this.nodes.isFull(this.path.leaf)) this.insert(words, at, score, member);
+    else this.path.insert(score, member);
+  }
+
   /** Removes an element. Returns its member, which the caller must free, or 0 if the element does not exist. */
   remove(words: Uint32Array, at: number, score: number, name: Bytes): Address {
     return this.path.toElement(words, at, score, name) ? this.removeOnPath() : 0;
@@ -73,20 +84,26 @@ export class OrderedTree {
 
   /**
    * Changes the score of an element. It stays in its leaf if its neighbours there allow it. Returns its member, or
-   * 0 if the element does not exist. If it throws OUT_OF_MEMORY, nothing has changed.
+   * 0 if the element does not exist. If it throws OUT_OF_MEMORY, nothing has changed. `known` is its member, if the
+   * caller has it.
    */
-  move(words: Uint32Array, at: number, score: number, name: Bytes, newScore: number): Address {
-    if (!this.path.toElement(words, at, score, name)) return 0;
-    const { nodes } = this;
-    const { leaf, place, member } = this.path;
-    const before = score === newScore ? place : nodes.countBefore(leaf, newScore, name, false);
-    const isBehindPrevious = before > 0 || nodes.previous(leaf) === 0;
-    if (isBehindPrevious && (before < nodes.count(leaf) || nodes.next(leaf) === 0)) {
+  move(words: Uint32Array, at: number, score: number, name: Bytes, newScore: number, known: Address = 0): Address {
+    const { nodes, path, target } = this;
+    if (!path.toElement(words, at, score, name, known)) return 0;
+    const { leaf, place, member } = path;
+    const isInside = newScore > nodes.score(leaf, 0) && newScore < nodes.score(leaf, nodes.count(leaf) - 1);
+    if (!isInside) target.toBound(words, at, newScore, name, true);
+    if (isInside || target.leaf === leaf) {
+      const before = isInside ? nodes.countBefore(leaf, newScore, name, true) : target.place;
       nodes.moveWithin(leaf, place, before > place ? before - 1 : before, newScore);
-      this.path.updateAncestors(0);
-    } else {
+      path.updateAncestors(0);
+    } else if (nodes.isFull(target.leaf)) {
       this.insert(words, at, newScore, member);
       this.remove(words, at, score, name);
+    } else {
+      // This insertion moves no node, so the first path stays valid.
+      target.insert(newScore, member);
+      this.removeOnPath();
     }
     return member;
   }

@@ -201,6 +201,15 @@ export class TreeNodes {
     return low;
   }
 
+  /** The index of a member in a leaf, or −1. It reads no names. */
+  indexOf(leaf: Address, member: Address): number {
+    const words = this.arena.u32s[leaf >>> SEGMENT_SHIFT];
+    const first = this.membersAt(leaf);
+    let at = first + this.count(leaf) - 1;
+    while (at >= first && words[at] !== member) at--;
+    return at - first;
+  }
+
   /**
    * Inserts an element into a leaf, or the smallest element of a child into an inner node. The node must not be full.
    */
@@ -312,15 +321,17 @@ function bytesOf(level: number, capacity: number): number {
   return HEADER_WORDS * 4 + capacity * (level === 0 ? LEAF_ENTRY_BYTES : INNER_ENTRY_BYTES);
 }
 
-/**
- * Does the same as `copyWithin` and `set`. A loop is faster for the few values that are copied here (see copyBytes).
- */
+/** Up to so many values, a loop is faster than `copyWithin`. */
+const LOOP_COPY_MAX = 16;
+
 function copyDoubles(from: Float64Array, start: number, to: Float64Array, at: number, count: number): void {
-  if (from === to && at > start) for (let i = count - 1; i >= 0; i--) to[at + i] = from[start + i];
+  if (from === to && count > LOOP_COPY_MAX) to.copyWithin(at, start, start + count);
+  else if (from === to && at > start) for (let i = count - 1; i >= 0; i--) to[at + i] = from[start + i];
   else for (let i = 0; i < count; i++) to[at + i] = from[start + i];
 }
 
 function copyWords(from: Uint32Array, start: number, to: Uint32Array, at: number, count: number): void {
-  if (from === to && at > start) for (let i = count - 1; i >= 0; i--) to[at + i] = from[start + i];
+  if (from === to && count > LOOP_COPY_MAX) to.copyWithin(at, start, start + count);
+  else if (from === to && at > start) for (let i = count - 1; i >= 0; i--) to[at + i] = from[start + i];
   else for (let i = 0; i < count; i++) to[at + i] = from[start + i];
 }

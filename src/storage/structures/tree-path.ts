@@ -2,7 +2,7 @@
  * TreePath: a path from the root of an ordered tree (see OrderedTree) to a position in a leaf. Changes of the tree
  * follow this path: they update the inner nodes on it, and split and merge its nodes.
  *
- * There is one path, which is reused for every operation on every tree. For each level (0 = leaf), it contains a
+ * A path is reused for every operation on every tree. For each level (0 = leaf), it contains a
  * node and a position in it: the position of the child on the path, or of the element in the leaf.
  *
  * Changes consist of steps. Each step allocates its memory before it changes anything, and leaves a valid tree. So
@@ -59,6 +59,11 @@ export class TreePath {
 
   /** Finds the position in a leaf after all elements that come before a bound (see TreeNodes.countBefore). */
   toBound(words: Uint32Array, at: number, score: number, name: Bytes | null, isAfter: boolean): void {
+    this.toLeaf(words, at, score, name, isAfter);
+    this.places[0] = this.nodes.countBefore(this.path[0], score, name, isAfter);
+  }
+
+  private toLeaf(words: Uint32Array, at: number, score: number, name: Bytes | null, isAfter: boolean): void {
     this.enter(words, at);
     let node = words[at + ROOT];
     for (let level = words[at + HEIGHT] - 1; level > 0; level--) {
@@ -69,12 +74,29 @@ export class TreePath {
       node = this.nodes.child(node, place);
     }
     this.path[0] = node;
-    this.places[0] = this.nodes.countBefore(node, score, name, isAfter);
   }
 
-  /** Finds an element. Returns whether it exists. */
-  toElement(words: Uint32Array, at: number, score: number, name: Bytes): boolean {
+  /** Finds the position after the last element of a tree that has a root. */
+  toEnd(words: Uint32Array, at: number): void {
+    this.enter(words, at);
+    let node = words[at + ROOT];
+    for (let level = words[at + HEIGHT] - 1; level > 0; level--) {
+      this.path[level] = node;
+      this.places[level] = this.nodes.count(node) - 1;
+      node = this.nodes.child(node, this.places[level]);
+    }
+    this.path[0] = node;
+    this.places[0] = this.nodes.count(node);
+  }
+
+  /** Finds an element. Returns whether it exists. A caller that knows its member saves comparisons of names. */
+  toElement(words: Uint32Array, at: number, score: number, name: Bytes, known: Address = 0): boolean {
     if (words[at + ROOT] === 0) return false;
+    if (known !== 0) {
+      this.toLeaf(words, at, score, name, true);
+      this.places[0] = this.nodes.indexOf(this.path[0], known);
+      return this.places[0] >= 0;
+    }
     this.toBound(words, at, score, name, true);
     const place = --this.places[0];
     if (place < 0 || this.nodes.score(this.path[0], place) !== score) return false;

@@ -21,7 +21,7 @@ import { HASH_LIMIT, TABLE_WORDS, Tables } from '../../storage/tables/tables';
 const ROOT_WORDS = TABLE_WORDS + TREE_WORDS;
 const ROOT_BYTES = ROOT_WORDS * 4;
 /** The score, before the name of a member. */
-const SCORE_BYTES = 8;
+export const SCORE_BYTES = 8;
 
 export class SortedRoots {
   private readonly arena: Arena;
@@ -102,9 +102,25 @@ export class SortedRoots {
     this.insertMissing(root, name, score);
   }
 
+  /** Takes over the block of a new member that comes after all others. If it throws OUT_OF_MEMORY, it has not. */
+  append(root: Address, member: Address, hash: number, score: number): void {
+    const { members, tables } = this;
+    const words = this.words(root);
+    const at = this.at(root);
+    members.setScore(member, score);
+    tables.insert(words, at, hash, member);
+    try {
+      this.tree.append(words, at + TABLE_WORDS, score, member);
+    } catch (error) {
+      tables.find(words, at, hash, members.key(member, this.scratch));
+      tables.removeFound(words, at);
+      throw error;
+    }
+  }
+
   setScore(root: Address, member: Address, score: number): void {
     const name = this.members.key(member, this.scratch);
-    this.tree.move(this.words(root), this.at(root) + TABLE_WORDS, this.members.score(member), name, score);
+    this.tree.move(this.words(root), this.at(root) + TABLE_WORDS, this.members.score(member), name, score, member);
     this.members.setScore(member, score);
   }
 

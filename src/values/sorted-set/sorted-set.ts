@@ -8,9 +8,10 @@
  * these takes O(log N). In a packed set, they go through its few members.
  *
  * A write that makes a set exceed the limits also converts it to a large one. Removals never convert it back. Only
- * a set that a command stores as a whole is packed if it is small enough (`packIfSmall`).
+ * a set that a command stores as a whole is packed if it is small enough (`fill`).
  */
 import { Bytes, copyBytes, widen, type Random } from '../../base';
+import { DOUBLE_TEXT_MAX } from '../../resp';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../storage/memory/arena';
 import { Collection } from '../../storage/collection';
 import type { Keyspace } from '../../storage/keyspace';
@@ -27,6 +28,7 @@ import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import { ENCODING_LISTPACK, ENCODING_SKIPLIST, TYPE_SORTED_SET } from '../../storage/memory/records';
 import { preciseScoreText, readScore, spellScore } from './score-text';
 import { SortedRoots } from './sorted-roots';
+import { withTally, type Tally } from './tally';
 import type { TreeCursor } from '../../storage/structures/tree-cursor';
 
 /** Conditions of `add`, which can be combined. */
@@ -48,6 +50,9 @@ export const UNCHANGED = 2;
 export const UPDATED = 3;
 /** The member was added. */
 export const ADDED = 4;
+
+/** The most that a listpack needs for a member besides its name: the score, and two heads and backlens. */
+const PAIR_EXTRA_BYTES_MAX = DOUBLE_TEXT_MAX + 12;
 
 export class SortedSet extends Collection {
   /** The current member: a position in the listpack, or a block. Can be saved and restored until the next write. */
@@ -137,26 +142,50 @@ export class SortedSet extends Collection {
    * whatever the key contained before.
    */
   packIfSmall(): void {
+    const { length, keyspace } = this;
+    if (this.root === 0 || length === 0 || length > keyspace.limits['zset-max-listpack-entries']) return;
+    withTally(keyspace, (tally) => {
+      for (this.start(); this.next();) tally.add(this.score, this.name(this.scratch));
+      tally.sort();
+      this.pack(tally);
+    });
+  }
+
+  /** @internal Fills an empty draft with the members of a sorted tally. */
+  fill(tally: Tally): void {
+    if (tally.length === 0 || this.pack(tally)) return;
+    this.enlarge();
+    tally.moveTo(this.roots, this.root);
+  }
+
+  /** Replaces the set by a listpack of a sorted tally. Returns false if that would exceed the limits. */
+  private pack(tally: Tally): boolean {
     const { limits } = this.keyspace;
-    const { length, scratch, listpack, arena } = this;
-    if (this.root === 0 || length === 0 || length > limits['zset-max-listpack-entries']) return;
-    let bytes = LISTPACK_EMPTY_BYTES;
-    for (this.start(); this.next();) {
-      const name = this.name(scratch);
-      if (name.length > limits['zset-max-listpack-value']) return;
-      bytes += elementSize(name) + elementSize(spellScore(this.score));
+    const { listpack, arena } = this;
+    if (tally.length > limits['zset-max-listpack-entries']) return false;
+    let bytesMax = LISTPACK_EMPTY_BYTES;
+    for (let rank = 0; rank < tally.length; rank++) {
+      const { length } = tally.nameAt(rank);
+      if (length > limits['zset-max-listpack-value']) return false;
+      bytesMax += length + PAIR_EXTRA_BYTES_MAX;
     }
-    const block = arena.allocate(bytes);
-    const first = (block & SEGMENT_MASK) << 3;
-    const packed = new Bytes(arena.u8s[block >>> SEGMENT_SHIFT], first, first + bytes);
-    listpack.over(packed).writeFrame(bytes, length * 2);
-    let at = LISTPACK_HEADER_BYTES;
-    for (this.start(); this.next();)
-      at = listpack.write(listpack.write(at, this.name(scratch)), spellScore(this.score));
-    const value = this.place(ENCODING_LISTPACK, bytes, false);
-    this.root = 0;
-    copyBytes(packed.buffer, packed.start, packed.end, value.buffer, value.start);
-    arena.free(block, bytes);
+    const block = arena.allocate(bytesMax);
+    try {
+      const u8 = arena.u8s[block >>> SEGMENT_SHIFT];
+      const first = (block & SEGMENT_MASK) << 3;
+      listpack.over(this.scratch.set(u8, first, first + bytesMax));
+      let at = LISTPACK_HEADER_BYTES;
+      for (let rank = 0; rank < tally.length; rank++) {
+        at = listpack.write(listpack.write(at, tally.nameAt(rank)), spellScore(tally.scoreAt(rank)));
+      }
+      listpack.writeFrame(at + 1, tally.length * 2);
+      const value = this.place(ENCODING_LISTPACK, at + 1, false);
+      this.root = 0;
+      copyBytes(u8, first, first + at + 1, value.buffer, value.start);
+    } finally {
+      arena.free(block, bytesMax);
+    }
+    return true;
   }
 
   /** Removes a member. Returns whether it existed. Removing the last member removes the key. */

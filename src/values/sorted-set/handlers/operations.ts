@@ -2,24 +2,24 @@
  * Unions, intersections and differences of sorted sets, which are replied, counted or stored. Members of plain sets
  * take part with the score 1.
  *
- * Many sources share cursors (set/operands.ts). Results are built in a draft outside the JavaScript heap: they must be
+ * Many sources share cursors (set/operands.ts). Results are built in a tally outside the JavaScript heap: they must be
  * sorted before the first member can be replied, and complete before the destination is changed, because that may
- * be one of the sources. A draft uses the encoding for large sets from the start, because its members arrive in any
- * order. If the result is stored and small enough, it is packed at the end. All of this happens within one command,
+ * be one of the sources. All of this happens within one command,
  * so combining millions of members blocks other clients, as in Redis.
  *
  * Sources are processed from the smallest to the largest. That makes intersections fast. Clients can notice the
  * order, because sums of scores may round differently in another order.
  */
 import { Bytes, parseDouble } from '../../../base';
-import { LIMIT_NEGATIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
+import { BRIEF_ELEMENTS_MAX, LIMIT_NEGATIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
 import { replyName, type Handlers } from '../../../commands';
 import { TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
 import { bySize, CURSORS_MAX, ManyOperands, type Operands } from '../../set/operands';
 import { MemberSet } from '../../set/set';
 import type { sortedSet } from '../commands';
 import { SortedSet } from '../sorted-set';
-import { FLAT_SCORES, NO_SCORES, replyMembers, SCORES_IN_PAIRS, storeDraft, withDraft } from './replies';
+import { withTally, type Tally } from '../tally';
+import { storeDraft } from './replies';
 
 const BAD_WEIGHT = 'ERR weight value is not a float';
 
@@ -54,7 +54,7 @@ const DIFFERENCE: Options = { withScores: true };
 const COMBINED: Options = { weights: true, withScores: true };
 const COMBINED_AND_STORED: Options = { weights: true };
 
-type Make = (combination: Combination, result: SortedSet) => void;
+type Make = (combination: Combination, result: Tally) => void;
 
 export const sortedSetOperationHandlers = {
   ZDIFF: (call) => replyResult(call, DIFFERENCE, subtract),
@@ -122,21 +122,19 @@ class Source {
   }
 }
 
-function unite({ sources, aggregate, weights }: Combination, result: SortedSet): void {
+function unite({ sources, aggregate, weights }: Combination, result: Tally): void {
   for (const source of smallestFirst(sources)) {
     for (source.start(); source.next();) {
       const name = source.name(member);
       const score = orZero(source.score * (weights?.[source.key] ?? 1));
-      const known = result.scoreOf(name);
-      const merged = Number.isNaN(known) ? score : aggregate(known, score);
-      // `add` treats -0 and 0 as equal and would keep -0. Clients see the sign, and the sum of -0 and 0 is 0.
-      if (merged === 0 && Object.is(known, -0)) result.delete(name);
-      result.add(merged, name);
+      const number = result.numberOf(name);
+      const known = result.scores[number];
+      result.scores[number] = Number.isNaN(known) ? score : aggregate(known, score);
     }
   }
 }
 
-function intersect({ sources, aggregate, weights }: Combination, result: SortedSet): void {
+function intersect({ sources, aggregate, weights }: Combination, result: Tally): void {
   const ordered = smallestFirst(sources);
   const smallest = ordered.at(0)!;
   search: for (smallest.start(); smallest.next();) {
@@ -152,7 +150,7 @@ function intersect({ sources, aggregate, weights }: Combination, result: SortedS
   }
 }
 
-function subtract({ sources }: Combination, result: SortedSet): void {
+function subtract({ sources }: Combination, result: Tally): void {
   const first = sources.at(0)!;
   for (first.start(); first.next();) {
     const name = first.name(member);
@@ -181,21 +179,29 @@ function orZero(score: number): number {
 function replyResult(call: Call, options: Options, make: Make): void {
   const combination = parse(call, 1, options);
   if (combination === null) return;
-  withDraft(call, (result) => {
-    result.expect(Infinity);
+  withTally(call.keyspace, (result) => {
     make(combination, result);
-    const scores = !combination.withScores ? NO_SCORES : call.reply.protocol === 3 ? SCORES_IN_PAIRS : FLAT_SCORES;
-    replyMembers(call, result, 0, result.length, false, scores);
+    result.sort();
+    const { reply } = call;
+    const { withScores } = combination;
+    const hasPairs = withScores && reply.protocol === 3;
+    if (result.length > BRIEF_ELEMENTS_MAX) call.timeAlone();
+    reply.array(withScores && !hasPairs ? 2 * result.length : result.length);
+    for (let rank = 0; rank < result.length; rank++) {
+      if (hasPairs) reply.array(2);
+      reply.bulk(result.nameAt(rank));
+      if (withScores) reply.double(result.scoreAt(rank));
+    }
   });
 }
 
 function storeResult(call: Call, options: Options, make: Make): void {
   const combination = parse(call, 2, options);
   if (combination === null) return;
-  storeDraft(call, 1, (result) => {
-    result.expect(Infinity);
+  withTally(call.keyspace, (result) => {
     make(combination, result);
-    result.packIfSmall();
+    result.sort();
+    storeDraft(call, 1, (draft) => draft.fill(result));
   });
 }
 
