@@ -3,7 +3,7 @@
  */
 import { afterEach, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
-import { REGISTER_COUNT } from '../../src/values/hyperloglog/cardinality';
+import { estimateCardinality, REGISTER_COUNT } from '../../src/values/hyperloglog/cardinality';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -36,11 +36,27 @@ test.each([true, false])('merge, pack and count (vector instructions: %s)', asyn
   mergePacked(framed, 3, union);
   expect(union).toEqual(first.map((value, i) => Math.max(value, second[i])));
 
-  const histogramOf = (registers: Uint8Array) =>
-    Int32Array.from({ length: 64 }, (_, value) => registers.filter((one) => one === value).length);
+  const histogramOf = (registers: Uint8Array) => {
+    const counts = new Int32Array(64);
+    for (const value of registers) counts[value]++;
+    return counts;
+  };
   const histogram = new Int32Array(64);
   countPacked(framed, 3, histogram);
   expect(histogram).toEqual(histogramOf(first));
   countRegisters(union, histogram);
   expect(histogram).toEqual(histogramOf(union));
+
+  // Without very high values the histogram may be condensed, which must not change the estimate.
+  for (const [least, spread] of [
+    [0, 1],
+    [1, 1],
+    [0, 17],
+    [9, 8],
+    [14, 25],
+  ]) {
+    const registers = first.map(() => least + random.below(spread));
+    countRegisters(registers, histogram);
+    expect(estimateCardinality(histogram)).toBe(estimateCardinality(histogramOf(registers)));
+  }
 });

@@ -1,23 +1,26 @@
 /**
- * Kernels that count and combine the bits of long strings, eight bytes at a time.
+ * Kernels that count and combine the bits of long strings, eight or sixteen bytes at a time.
  *
  * They work on four *blocks* in the workspace, which keep their content until its next other use.
  */
 import { copyBytes, countBits, type Bytes } from '../../base';
 import {
   add64,
-  and64,
+  and128,
+  andNot128,
   countOnes64,
+  hasVectors,
   increase,
   less,
+  load128,
   load64,
   locals,
   low32,
-  or64,
+  or128,
   result,
-  store64,
+  store128,
   whileTrue,
-  xor64,
+  xor128,
   type Code,
   type Kernel,
   type Routine,
@@ -27,7 +30,7 @@ import { AREA_BYTES, compile, hasKernels, INPUT_AT, stage, workspace } from '../
 /** Two blocks fit into the processor's first cache. */
 export const BIT_BLOCK_BYTES = AREA_BYTES / 4;
 /** The kernels handle so many bytes in each step. */
-const STEP_BYTES = 32;
+const STEP_BYTES = 64;
 /** For fewer bytes, the copy takes longer than the kernel saves (measured, Node 20). */
 const COUNTED_BYTES_MIN = 256;
 
@@ -35,12 +38,14 @@ export type BitBlock = 0 | 1 | 2 | 3;
 /** `andNot` is `a & ~b`. */
 export type BitOperator = 'and' | 'or' | 'xor' | 'andNot';
 
-let kernels: Readonly<Record<BitOperator | 'count', Kernel>> | null = null;
+let countKernel: Kernel | null = null;
+/** It is empty where the kernels cannot run. */
+let combiners: Readonly<Partial<Record<BitOperator, Kernel>>> | null = null;
 
-function createKernels() {
-  const operators = [and64, or64, xor64, (a: Code, b: Code) => and64(a, xor64(b, -1))];
-  const [count, and, or, xor, andNot] = compile(counter(), ...operators.map(combiner));
-  return { count, and, or, xor, andNot };
+function createCombiners() {
+  if (!hasKernels() || !hasVectors()) return {};
+  const [and, or, xor, andNot] = compile(...[and128, or128, xor128, andNot128].map(combiner));
+  return { and, or, xor, andNot };
 }
 
 /** The number of 1 bits in `buffer[start, end)`. */
@@ -49,7 +54,7 @@ export function countManyBits(buffer: Uint8Array, start: number, end: number): n
   while (end - start >= COUNTED_BYTES_MIN && hasKernels()) {
     const length = Math.min(end - start, BIT_BLOCK_BYTES) & -STEP_BYTES;
     const at = stage(buffer, start, start + length);
-    count += (kernels ??= createKernels()).count(at, at + length);
+    count += (countKernel ??= compile(counter())[0])(at, at + length);
     start += length;
   }
   return count + countBits(buffer, start, end);
@@ -70,8 +75,9 @@ export function fillBitBlock(block: BitBlock, byte: number, count: number): void
 
 /** Combines the first `count` bytes of blocks `a` and `b` into block `into`, which may be one of them. */
 export function combineBitBlocks(into: BitBlock, a: BitBlock, operator: BitOperator, b: BitBlock, count: number): void {
-  if (!hasKernels()) return combineByLoop(addressOf(into), addressOf(a), operator, addressOf(b), count);
-  (kernels ??= createKernels())[operator](addressOf(a), addressOf(a) + count, addressOf(b), addressOf(into));
+  const kernel = (combiners ??= createCombiners())[operator];
+  if (kernel === undefined) return combineByLoop(addressOf(into), addressOf(a), operator, addressOf(b), count);
+  kernel(addressOf(a), addressOf(a) + count, addressOf(b), addressOf(into));
 }
 
 /** Copies the first `count` bytes of a block into a value at `offset`. */
@@ -103,7 +109,9 @@ function counter(): Routine {
 
 function combiner(operator: (a: Code, b: Code) => Code): Routine {
   const step = [
-    OFFSETS.map((offset) => store64(target, operator(load64(from, offset), load64(other, offset)), offset)),
+    OFFSETS.filter((offset) => offset % 16 === 0).map((offset) =>
+      store128(target, operator(load128(from, offset), load128(other, offset)), offset),
+    ),
     [from, other, target].map((address) => increase(address, STEP_BYTES)),
   ];
   return { parameters: 4, locals32: 0, locals64: 0, hasResult: false, body: whileTrue(less(from, to), step) };

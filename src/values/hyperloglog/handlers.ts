@@ -11,6 +11,7 @@ import { REGISTER_COUNT } from './cardinality';
 import type { hyperloglog } from './commands';
 import { CORRUPT, estimateOf, isHyperLogLog, Sketch } from './hyperloglog';
 import { findSketchFault } from './hyperloglog-self-test';
+import { kernelRegisters } from './register-kernel';
 
 const NOT_A_HYPERLOGLOG = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
 const CORRUPT_HYPERLOGLOG = 'INVALIDOBJ Corrupted HLL object detected';
@@ -19,8 +20,10 @@ const KEY_DOES_NOT_EXIST = 'ERR The specified key does not exist';
 
 /** The HyperLogLog of the current command. */
 const sketch = new Sketch();
-/** The merged registers of several HyperLogLogs, one byte each. */
-const union = new Uint8Array(REGISTER_COUNT);
+/** A copy of the merged registers, because a sketch that becomes dense overwrites those of the kernels. */
+const sparseUnion = new Uint8Array(REGISTER_COUNT);
+/** The registers of the destination of PFMERGE before the command. */
+const present = new Uint8Array(REGISTER_COUNT);
 
 export const hyperloglogHandlers: Handlers<typeof hyperloglog, Handler> = {
   PFADD(call) {
@@ -42,7 +45,7 @@ export const hyperloglogHandlers: Handlers<typeof hyperloglog, Handler> = {
 
   PFCOUNT(call) {
     if (call.argc > 2) {
-      if (mergeKeys(call) !== WRONG) replyCount(call, estimateOf(union));
+      if (mergeKeys(call) !== WRONG) replyCount(call, estimateOf(kernelRegisters()));
       return;
     }
     const record = open(call, call.lookupString(1));
@@ -69,8 +72,8 @@ export const hyperloglogHandlers: Handlers<typeof hyperloglog, Handler> = {
     if (record === WRONG) return;
     const bytesMax = call.node.settings.values['hll-sparse-max-bytes'];
     // The destination is one of the merged keys.
-    if (wasDense === DENSE_SEEN) sketch.setDense(union);
-    else for (let i = 0; i < REGISTER_COUNT; i++) if (union[i] !== 0) sketch.raise(i, union[i], bytesMax);
+    if (wasDense === DENSE_SEEN) sketch.setDense(kernelRegisters());
+    else raiseToUnion(bytesMax);
     sketch.markStale();
     // PFMERGE counts as a change even if no register changed.
     if (!sketch.isOwn) call.database.changing(record);
@@ -128,9 +131,9 @@ function check(call: Call, record: Address): Address {
   return WRONG;
 }
 
-/** Merges the values of all keys, from argument 1 on, into `union`. WRONG after the error reply. */
+/** Merges the values of all keys, from argument 1 on, into `kernelRegisters`. WRONG after the error reply. */
 function mergeKeys(call: Call): number {
-  union.fill(0);
+  const union = kernelRegisters().fill(0);
   let seen = ALL_SPARSE;
   for (let i = 1; i < call.argc; i++) {
     const record = check(call, call.lookupString(i));
@@ -144,6 +147,14 @@ function mergeKeys(call: Call): number {
     }
   }
   return seen;
+}
+
+/** Raises the open sparse HyperLogLog to the merged registers. Each raise searches the runs, so needless ones are skipped. */
+function raiseToUnion(bytesMax: number): void {
+  sparseUnion.set(kernelRegisters());
+  present.fill(0);
+  sketch.mergeInto(present);
+  for (let i = 0; i < REGISTER_COUNT; i++) if (sparseUnion[i] > present[i]) sketch.raise(i, sparseUnion[i], bytesMax);
 }
 
 function replyCount(call: Call, count: number | bigint): void {

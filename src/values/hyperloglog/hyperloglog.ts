@@ -135,14 +135,18 @@ export class Sketch {
       mergePacked(this.buffer, this.start + HEADER_BYTES, registers);
       return true;
     }
+    const { buffer, start, length } = this;
     let index = 0;
-    for (let at = HEADER_BYTES; at < this.length; at += widthOf(this.byte(at))) {
-      const run = this.runAt(at);
-      if (index + run > REGISTER_COUNT) return false;
-      const value = valueOf(this.byte(at));
-      if (value === 0) {
-        index += run;
+    for (let at = HEADER_BYTES; at < length && index <= REGISTER_COUNT; at++) {
+      const code = buffer[start + at];
+      if (code < XZERO_BIT) {
+        index += code + 1;
+      } else if (code < VALUE_BIT) {
+        index += this.runAt(at++);
       } else {
+        const run = (code & 3) + 1;
+        if (index + run > REGISTER_COUNT) return false;
+        const value = valueOf(code);
         for (const end = index + run; index < end; index++) if (value > registers[index]) registers[index] = value;
       }
     }

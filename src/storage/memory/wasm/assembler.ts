@@ -112,7 +112,13 @@ const vector =
 
 /** Operations on vectors of sixteen bytes, or of four words of 32 bits. They need `hasVectors`. */
 export const int128 = (bytes: readonly number[]): Code => [VECTOR_PREFIX, 0x0c, [...bytes]];
-export const load128 = (address: Code, offset: number): Code => [address, VECTOR_PREFIX, 0x00, 0, unsigned(offset)];
+export const load128 = (address: Value, offset: number): Code => [
+  operand(address),
+  VECTOR_PREFIX,
+  0x00,
+  0,
+  unsigned(offset),
+];
 export const store128 = (address: Code, value: Code, offset: number): Code => [
   vector(0x0b)(address, value),
   0,
@@ -121,7 +127,12 @@ export const store128 = (address: Code, value: Code, offset: number): Code => [
 /** The bytes of the first vector at the positions that the second has. */
 export const selectBytes128 = vector(0x0e);
 export const [and128, or128, greaterBytes128] = [0x4e, 0x50, 0x79].map(vector);
-export const [shiftLeftWords128, shiftRightWords128] = [0xab, 0xad].map(vector);
+export const [andNot128, xor128] = [0x4f, 0x51].map(vector);
+export const shiftRightWords128 = vector(0xad);
+export const hasOnes128 = (value: Code): Code => [value, VECTOR_PREFIX, 0x53];
+/** Operations on eight halves of words. `sumPairs128` makes them of neighbouring bytes. */
+export const [addHalves128, multiplyHalves128] = [0x8e, 0x95].map(vector);
+export const sumPairs128 = (value: Code): Code => [value, VECTOR_PREFIX, 0x7d];
 
 /** A branch to a block leaves it; a branch to a loop repeats it. */
 export const block = (name: string, ...body: Code): Code => [0x02, NO_VALUE, { name, body }, END];

@@ -40,6 +40,10 @@ export const RESTORED_STRINGS_AT = [reserve(AREA_BYTES), reserve(AREA_BYTES)] as
 /** The payload that DUMP writes. */
 export const DUMP_AT = reserve(AREA_BYTES);
 
+/** The constants of register-kernel.ts, and the registers of the HyperLogLogs that a command merges. */
+export const VECTORS_AT = reserve(256);
+export const UNION_AT = reserve(16 * 1024);
+
 export interface Workspace {
   readonly memory: Memory | null;
   readonly bytes: Uint8Array;
