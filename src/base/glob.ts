@@ -42,7 +42,8 @@ export function globMatch(
   let retryAt = 0;
   let stars = 0;
   while (t < tEnd) {
-    if (p < pEnd && pattern[p] === STAR) {
+    const first = p < pEnd ? pattern[p] : -1;
+    if (first === STAR) {
       do p++;
       while (p < pEnd && pattern[p] === STAR);
       if (p === pEnd) return true;
@@ -51,7 +52,15 @@ export function globMatch(
       retryAt = t;
       continue;
     }
-    if (p < pEnd && elementMatches(pattern, p, pEnd, text[t], ignoreCase)) {
+    if (!ignoreCase && first !== QUESTION && first !== OPEN && first !== BACKSLASH) {
+      if (first === text[t]) {
+        p++;
+        t++;
+        continue;
+      }
+      // After a star, the next attempt is where this plain byte occurs.
+      if (p === afterStar) while (retryAt + 1 < tEnd && text[retryAt + 1] !== first) retryAt++;
+    } else if (p < pEnd && elementMatches(pattern, p, pEnd, text[t], ignoreCase)) {
       p = elementEnd(pattern, p, pEnd);
       t++;
       continue;

@@ -52,8 +52,9 @@ export function clientMemory(
   let maxInputBytes = 0;
   let maxOutputBytes = 0;
   for (const { parser, unsentBytes } of sessions) {
-    totalBytes += parser.memoryBytes + unsentBytes;
-    maxInputBytes = Math.max(maxInputBytes, parser.memoryBytes);
+    const { memoryBytes } = parser;
+    totalBytes += memoryBytes + unsentBytes;
+    maxInputBytes = Math.max(maxInputBytes, memoryBytes);
     maxOutputBytes = Math.max(maxOutputBytes, unsentBytes);
   }
   return { totalBytes, maxInputBytes, maxOutputBytes };

@@ -64,10 +64,12 @@ class SectionText {
     for (const part of parts) {
       for (const name in part) {
         const value = part[name];
-        if (count === names.length || names[count] !== name || values[count] !== value) {
+        const isNew = count === names.length || names[count] !== name;
+        if (isNew || values[count] !== value) {
           names[count] = name;
           values[count] = value;
-          lines[count] = `${name}:${value}\r\n`;
+          // A join makes a flat string, which is copied faster than a concatenation. That pays for lines that stay.
+          lines[count] = isNew ? [name, `${value}\r\n`].join(':') : `${name}:${value}\r\n`;
           this.text = null;
         }
         count++;

@@ -14,6 +14,9 @@ import { HASH_LIMIT, SCAN_STEP_MAX } from './tables/tables';
 /** The first position after all keys. */
 const END = SLOT_COUNT * HASH_LIMIT;
 
+/** The list of the last scan, which has grown already. A scan takes it, because `visit` may start another one. */
+let spareRecords: Address[] | null = null;
+
 /**
  * Visits about `count` keys, starting at `cursor` (0 to begin), but always all keys of one hash. Returns the next
  * cursor, or 0 at the end. `visit` receives a record that is valid during this call. It may remove this key, but
@@ -27,18 +30,20 @@ export function scan(
   visit: (record: Address) => void,
   skipped: Uint8Array | null = null,
 ): number {
-  const records: Address[] = [];
+  const records = spareRecords ?? [];
+  spareRecords = null;
   let position = cursor;
   let left = count;
   while (left > 0) {
     position = skipEmpty(database, position, skipped);
-    if (position >= END) return 0;
+    if (position >= END) break;
     const slot = Math.floor(position / HASH_LIMIT);
     const step = Math.min(left, SCAN_STEP_MAX);
     position = slot * HASH_LIMIT + database.keys.collect(slot, position - slot * HASH_LIMIT, step, records);
     left -= records.length;
-    for (const record of records) if (!database.removeIfExpired(record)) visit(record);
+    for (const record of records) if (database.expiring === 0 || !database.removeIfExpired(record)) visit(record);
   }
+  spareRecords = records;
   position = skipEmpty(database, position, skipped);
   return position >= END ? 0 : position;
 }

@@ -126,3 +126,17 @@ test('an identifier has forty hexadecimal digits and is different each time', ()
   for (const id of ids) expect(id).toMatch(/^[0-9a-f]{40}$/);
   expect(ids[0]).not.toBe(ids[1]);
 });
+
+test('INFO follows fields that change, come and go', () => {
+  const sections: Sections<Record<string, number>> = { one: { title: 'One', fields: (node) => node } };
+  const states: Record<string, number>[] = [{ a: 1, b: 2 }, { a: 1, b: 3 }, { a: 1, c: 3 }, { a: 1 }, {}, { a: 1 }];
+  for (const fields of states) {
+    const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+    expect(infoText(sections, fields, [])).toBe(`# One\r\n${lines.join('')}`);
+  }
+});
+
+test('fixed rounds like toFixed', () => {
+  const values = [-0, -1.5, NaN, Infinity, 9_999_999.999, 1e12, ...Array.from({ length: 3000 }, (_, i) => i / 1000)];
+  expect(values.map((value) => fixed(value))).toEqual(values.map((value) => value.toFixed(2)));
+});

@@ -173,16 +173,16 @@ export function compareBytes(
   if (length > LOOP_COMPARE_MAX) return asBuffer(a).compare(b, bStart, bEnd, aStart, aEnd);
   const left = wordsOf(a);
   const right = wordsOf(b);
-  let i = 0;
-  if (left !== undefined && right !== undefined) {
-    // Names often share a long prefix. Big-endian words are in the order of their bytes.
-    for (; i + 4 <= length; i += 4) {
+  if (length >= 4 && left !== undefined && right !== undefined) {
+    // Big-endian words are in the order of their bytes. The last word overlaps the one before it.
+    for (let i = 0; ; i = Math.min(i + 4, length - 4)) {
       const word = left.getUint32(aStart + i);
       const other = right.getUint32(bStart + i);
-      if (word !== other) return word < other ? -1 : 1;
+      if (word !== other) return 2 * +(word > other) - 1;
+      if (i === length - 4) return aEnd - aStart - (bEnd - bStart);
     }
   }
-  for (; i < length; i++) {
+  for (let i = 0; i < length; i++) {
     const difference = a[aStart + i] - b[bStart + i];
     if (difference !== 0) return difference;
   }

@@ -49,6 +49,8 @@ const DIRECTORY_ENTRY_BYTES = 8;
 const DEPTH_MAX = 22;
 /** Two neighbours that have at most this many entries together are merged. */
 const MERGE_MAX = 40;
+/** `reserve` plans at most so many entries for a page, so that few pages overflow by chance. */
+const RESERVED_MAX = 100;
 
 /** Checks the names of the blocks that a table's entries point at. */
 export interface NameMatcher {
@@ -141,6 +143,20 @@ export class Tables {
     while (this.pages.isFull(page)) page = this.makeRoom(words, at, page, hash);
     this.pages.add(page, hash, address);
     words[at + 2]++;
+  }
+
+  /** @internal Gives a table with one page the pages for `count` entries, which saves their growth in steps. */
+  reserve(words: Uint32Array, at: number, count: number): void {
+    const depth = Math.min(DEPTH_MAX, Math.max(0, Math.ceil(Math.log2(count / RESERVED_MAX))));
+    const capacity = capacityFor(count / 2 ** depth);
+    for (let hash = 0; hash < HASH_LIMIT; hash += HASH_LIMIT / 2 ** depth) {
+      let page = this.pageOf(words, at, hash);
+      while (this.pages.localDepth(page) < depth) {
+        this.splitPage(words, at, page, hash);
+        page = this.pageOf(words, at, hash);
+      }
+      if (this.pages.capacity(page) < capacity) this.resizePage(words, at, page, hash, capacity);
+    }
   }
 
   // ── walking, in order of hash ────────────────────────────────────────────────────────────────────────────────

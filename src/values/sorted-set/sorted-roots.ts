@@ -118,6 +118,11 @@ export class SortedRoots {
     }
   }
 
+  /** Prepares a root with one member for `count` members. */
+  reserve(root: Address, count: number): void {
+    this.tables.reserve(this.words(root), this.at(root), count);
+  }
+
   setScore(root: Address, member: Address, score: number): void {
     const name = this.members.key(member, this.scratch);
     this.tree.move(this.words(root), this.at(root) + TABLE_WORDS, this.members.score(member), name, score, member);

@@ -103,6 +103,7 @@ export class Tally {
       const number = this.index[this.sortedAt + rank];
       roots.append(root, this.blocks[number], this.hashes[number] >>> 0, this.scores[number]);
       this.blocks[number] = 0;
+      if (rank === 0) roots.reserve(root, this.length);
     }
   }
 

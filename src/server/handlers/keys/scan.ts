@@ -81,6 +81,6 @@ class KeyFilter {
   reply(): void {
     const { reply, keyspace } = this.call;
     reply.array(this.found.length);
-    for (const record of this.found.all) reply.bulk(keyspace.records.key(record, this.key));
+    for (let i = 0; i < this.found.length; i++) reply.bulk(keyspace.records.key(this.found.at(i), this.key));
   }
 }

@@ -85,7 +85,7 @@ const unary =
 
 /** Operations on 64-bit integers. Comparisons give 32-bit integers. */
 export const [equal64, add64, multiply64] = [0x51, 0x7c, 0x7e].map(binary64);
-export const [and64, or64, xor64] = [0x83, 0x84, 0x85].map(binary64);
+export const [and64, xor64] = [0x83, 0x85].map(binary64);
 export const [shiftLeft64, shiftRightSigned64, shiftRight64] = [0x86, 0x87, 0x88].map(binary64);
 export const [trailingZeros64, countOnes64, low32, extend64] = [0x7a, 0x7b, 0xa7, 0xad].map(unary);
 
@@ -111,7 +111,7 @@ const vector =
   (a: Code, b: Value): Code => [a, operand(b), VECTOR_PREFIX, unsigned(opcode)];
 
 /** Operations on vectors of sixteen bytes, or of four words of 32 bits. They need `hasVectors`. */
-export const int128 = (bytes: readonly number[]): Code => [VECTOR_PREFIX, 0x0c, [...bytes]];
+const int128 = (bytes: readonly number[]): Code => [VECTOR_PREFIX, 0x0c, [...bytes]];
 export const load128 = (address: Value, offset: number): Code => [
   operand(address),
   VECTOR_PREFIX,
