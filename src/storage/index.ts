@@ -86,7 +86,19 @@ export { compareBytes } from './structures/members';
 export { LOOKAHEAD_MAX } from './tables/lookahead';
 export type { Packing, ValueType } from './value-type';
 export { Ghosts } from './victims/ghosts';
-export * as s3fifo from './victims/s3fifo';
+export {
+  BURST_CREDIT,
+  CREDIT_MAX,
+  EPOCHS_PER_TURNOVER,
+  MEAN_RENT,
+  PROMOTED_CREDIT_MAX,
+  QUEUE_SLACK_SHARE,
+  RENT_MAX,
+  SPARED_EPOCHS,
+  STAYING_CREDIT,
+  STEPS_MAX,
+  USE_CREDIT,
+} from './victims/s3fifo';
 export { forEachKey, scan } from './walk';
 export { CONSUMER_ACTIVE, noteOf, SWEEP_MARK } from './notes';
 export { NumberList, type Numbers } from './number-list';

@@ -3,7 +3,20 @@
  *
  * The queue and the main part are circular lists. The hand is the head of the second.
  */
-import { Ghosts, s3fifo } from '../../storage';
+import {
+  Ghosts,
+  BURST_CREDIT,
+  CREDIT_MAX,
+  EPOCHS_PER_TURNOVER,
+  MEAN_RENT,
+  PROMOTED_CREDIT_MAX,
+  QUEUE_SLACK_SHARE,
+  RENT_MAX,
+  SPARED_EPOCHS,
+  STAYING_CREDIT,
+  STEPS_MAX,
+  USE_CREDIT,
+} from '../../storage';
 import type { ModelContext, ModelPolicy } from './model-policies';
 import { ENTRIES } from './sampled-keys';
 
@@ -32,15 +45,15 @@ export class ModelS3Fifo implements ModelPolicy {
     this.ghosts.fit(this.count);
     const isBack = this.ghosts.recall(this.ghostHash(entry));
     this.link(entry, QUEUE);
-    this.epoch += s3fifo.EPOCHS_PER_TURNOVER / this.count;
-    this.credits[entry] = isBack ? s3fifo.USE_CREDIT : 0;
+    this.epoch += EPOCHS_PER_TURNOVER / this.count;
+    this.credits[entry] = isBack ? USE_CREDIT : 0;
     this.epochs[entry] = this.epoch;
-    for (let i = 0; i < 2 && this.isQueueLong(s3fifo.QUEUE_SLACK_SHARE); i++) this.moveToMain(this.next[QUEUE]);
+    for (let i = 0; i < 2 && this.isQueueLong(QUEUE_SLACK_SHARE); i++) this.moveToMain(this.next[QUEUE]);
   }
 
   use(entry: number): void {
-    const earned = this.ageOf(entry) <= 1 ? s3fifo.BURST_CREDIT : s3fifo.USE_CREDIT;
-    this.credits[entry] = Math.min(s3fifo.CREDIT_MAX, this.credits[entry] + earned);
+    const earned = this.ageOf(entry) <= 1 ? BURST_CREDIT : USE_CREDIT;
+    this.credits[entry] = Math.min(CREDIT_MAX, this.credits[entry] + earned);
     if (this.isQueued[entry] === 0) this.epochs[entry] = this.epoch;
   }
 
@@ -72,8 +85,8 @@ export class ModelS3Fifo implements ModelPolicy {
   private takeQueued(): number {
     while (this.isQueueLong(0) || this.queuedCount === this.count) {
       const entry = this.next[QUEUE];
-      if (this.credits[entry] < s3fifo.STAYING_CREDIT) return entry;
-      this.credits[entry] = Math.min(s3fifo.PROMOTED_CREDIT_MAX, this.credits[entry]);
+      if (this.credits[entry] < STAYING_CREDIT) return entry;
+      this.credits[entry] = Math.min(PROMOTED_CREDIT_MAX, this.credits[entry]);
       this.epochs[entry] = this.epoch;
       this.moveToMain(entry);
     }
@@ -81,14 +94,13 @@ export class ModelS3Fifo implements ModelPolicy {
   }
 
   private sweep(): number {
-    const rentPerByte =
-      (s3fifo.MEAN_RENT * (this.count - this.queuedCount)) / Math.max(1, this.bytes - this.queuedBytes);
+    const rentPerByte = (MEAN_RENT * (this.count - this.queuedCount)) / Math.max(1, this.bytes - this.queuedBytes);
     let victim = 0;
     let fewestRounds = Infinity;
-    for (let i = 0; i < s3fifo.STEPS_MAX && fewestRounds >= 1; i++) {
+    for (let i = 0; i < STEPS_MAX && fewestRounds >= 1; i++) {
       const entry = this.next[MAIN];
-      const rent = Math.max(1, Math.min(s3fifo.RENT_MAX, Math.round(rentPerByte * this.context.keys.bytes[entry])));
-      const rounds = this.credits[entry] / rent + (this.ageOf(entry) < s3fifo.SPARED_EPOCHS ? s3fifo.CREDIT_MAX : 0);
+      const rent = Math.max(1, Math.min(RENT_MAX, Math.round(rentPerByte * this.context.keys.bytes[entry])));
+      const rounds = this.credits[entry] / rent + (this.ageOf(entry) < SPARED_EPOCHS ? CREDIT_MAX : 0);
       this.credits[entry] = Math.max(0, this.credits[entry] - rent);
       this.moveToMain(entry);
       if (rounds >= fewestRounds) continue;

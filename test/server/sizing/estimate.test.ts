@@ -23,7 +23,7 @@ function read(run: CacheRun, keys: number, reads: number, ttlMs = 0): CacheRun {
   return run;
 }
 
-test.each(Object.entries(STEPS).slice(0, rounds(1, Infinity)))('it is within 3 points with %s', (_, step) => {
+test.skipIf(isQuick).each(Object.entries(STEPS))('it is within 3 points with %s', (_, step) => {
   expectClose('allkeys-lru', LIMIT, skewed(1200, step));
 });
 
