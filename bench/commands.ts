@@ -27,7 +27,7 @@ const HASH_FIELDS = 20;
 const ENTRIES = 1000;
 const PLACES = 1000;
 /** Members of each of two sets, of which they share half. */
-const TABLE_MEMBERS = 300;
+const INTEGER_MEMBERS = 300;
 const PACKED_MEMBERS = 100;
 
 const TEXT = '{"id":48213,"name":"Ada Lovelace","email":"ada@example.org","plan":"team","seen":"2024-05-17T09:41"}';
@@ -46,18 +46,15 @@ interface Trial {
 }
 
 const TRIALS: readonly Trial[] = [
-  command('SETBIT, 128 KB', `SETBIT bitmap:${RANDOM} 777777 1`),
   command('BITFIELD INCRBY GET, 128 KB', `BITFIELD bitmap:${RANDOM} INCRBY u16 #4000 1 GET u8 80000`),
   command(`DUMP, string of ${TEXT.length} bytes`, `DUMP string:${RANDOM}`),
   command(`DUMP, hash of ${HASH_FIELDS}`, `DUMP hash:${RANDOM}`),
   restoring(`RESTORE REPLACE, string of ${TEXT.length} bytes`, 'string'),
   restoring(`RESTORE REPLACE, hash of ${HASH_FIELDS}`, 'hash'),
-  command('XRANGE COUNT 10', `XRANGE stream ${MIDDLE_ID} + COUNT 10`),
   command('XREAD COUNT 10', `XREAD COUNT 10 STREAMS stream ${MIDDLE_ID}`),
   command(`GEODIST, ${figure(PLACES)}`, `GEODIST places place:${RANDOM} place:${RANDOM} km`, PLACES),
-  command(`SINTER, 2 × ${TABLE_MEMBERS} strings`, 'SINTER table:a table:b'),
   command(`SINTER, 2 × ${PACKED_MEMBERS} strings`, 'SINTER packed:a packed:b'),
-  command(`SINTER, 2 × ${TABLE_MEMBERS} integers`, 'SINTER integers:a integers:b'),
+  command(`SINTER, 2 × ${INTEGER_MEMBERS} integers`, 'SINTER integers:a integers:b'),
 ];
 
 export async function benchCommands(options: Options): Promise<Report> {
@@ -129,17 +126,15 @@ async function fill(server: ServerProcess): Promise<void> {
       PLACES,
       (i) => `GEOADD places ${((i * 37) % 400) / 10 - 10} ${35 + ((i * 53) % 250) / 10} place:${padded(i)}`,
     ),
-    ...pairOfSets('table', TABLE_MEMBERS, (i) => `member:${padded(i)}`),
     ...pairOfSets('packed', PACKED_MEMBERS, (i) => `member:${padded(i)}`),
-    ...pairOfSets('integers', TABLE_MEMBERS, (i) => String(i * 1009)),
+    ...pairOfSets('integers', INTEGER_MEMBERS, (i) => String(i * 1009)),
   ];
   await ask(server.port, lines.join('\r\n'));
   await expectReply(server, 'XLEN stream', `:${ENTRIES}`);
   await expectReply(server, 'ZCARD places', `:${PLACES}`);
-  await expectReply(server, 'SINTER table:a table:b', `*${TABLE_MEMBERS / 2}`);
   await expectReply(server, 'SINTER packed:a packed:b', `*${PACKED_MEMBERS / 2}`);
-  await expectReply(server, 'SINTER integers:a integers:b', `*${TABLE_MEMBERS / 2}`);
-  await expectReply(server, 'DBSIZE', `:${3 * KEYS + 8}`);
+  await expectReply(server, 'SINTER integers:a integers:b', `*${INTEGER_MEMBERS / 2}`);
+  await expectReply(server, 'DBSIZE', `:${3 * KEYS + 6}`);
 }
 
 /** Commands that make two sets, which share every second member. */

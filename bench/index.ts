@@ -8,14 +8,15 @@
  */
 import { parseArgs } from 'node:util';
 import { benchAnalysis } from './analysis';
+import { benchBasket } from './basket';
 import { benchBuilds } from './builds';
-import { benchCache } from './cache';
 import { benchCollections } from './collections';
 import { benchCommands } from './commands';
 import { benchConnections } from './connections';
 import { benchConsole } from './console';
 import { benchControl } from './control';
 import { benchDualWrite } from './dual-write';
+import { benchExpiry } from './expiry';
 import { benchLarge } from './large';
 import { benchMemory } from './memory';
 import { benchMoves } from './moves';
@@ -39,19 +40,20 @@ const PAGE = 'docs/BENCHMARKS.md';
 const USAGE = `npm run bench -- [question] [options]
 
 Questions
+  basket       CPU in the workloads of applications: cache-server, Redis and Valkey; proxy and server together
   server       CPU per operation: cache-server with both transports, Redis and Valkey
   proxy        CPU per operation: cache-proxy with both transports and twemproxy
   connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
   memory       bytes per key, V8 heap, pauses while loading: cache-server, Redis and Valkey
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
-  cache        CPU with many keys per command, larger values, eviction and expiry: cache-server, Redis and Valkey
+  expiry       CPU of active expiry, and the expired keys that stay: cache-server, Redis and Valkey
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
   commands     CPU per operation on bitmaps, payloads, streams, places, pairs of sets: cache-server and redis-server
   gateway      cache-proxy over two groups: MGET, p99, a frozen server, 10,000 clients, a hot key
   dualwrite    cache-mirror: copying, verifying, and what clients notice of a switch
   moves        moving slots: rate, CPU per key beside MIGRATE, and what clients notice
   features     CPU of PUBLISH, and of GET with tracking or key patterns: cache-server and redis-server
-  scripts      CPU per script and per job of BullMQ: cache-server and redis-server; pure computing: lua5.1
+  scripts      CPU of pure computing in Lua: cache-server and lua5.1
   large        memory and pauses of collections of millions of elements: cache-server and redis-server
   wide         memory and CPU of ZUNION of a million keys: cache-server and the newest Redis
   snapshot     saving under load, loading, the append-only file: cache-server and redis-server
@@ -66,6 +68,7 @@ Questions
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
+  --only TEXT  for basket: the workloads whose name contains TEXT; may be repeated
   --against D  for builds: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
   --write      put the tables into ${PAGE}; without --quick also their rows of its summary
@@ -73,16 +76,17 @@ Options
 
 Environment
   SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
-                   server, memory and cache also measure the newest of each
+                   basket, server, memory and expiry measure the newest of each
 `;
 
 const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = new Map([
+  ['basket', benchBasket],
   ['server', benchServer],
   ['proxy', benchProxy],
   ['connections', benchConnections],
   ['memory', benchMemory],
   ['reclaim', benchReclaim],
-  ['cache', benchCache],
+  ['expiry', benchExpiry],
   ['collections', benchCollections],
   ['commands', benchCommands],
   ['gateway', benchGateway],
@@ -110,6 +114,7 @@ function readArguments() {
         quick: { type: 'boolean', default: false },
         calibrate: { type: 'boolean', default: false },
         against: { type: 'string' },
+        only: { type: 'string', multiple: true },
         write: { type: 'boolean', default: false },
         help: { type: 'boolean', default: false },
       },
@@ -128,6 +133,7 @@ async function main(): Promise<void> {
   if (process.platform !== 'linux') throw new BenchError('the benches read /proc: they run on Linux only');
   if (values.write && values.calibrate)
     throw new BenchError('--calibrate measures the peer; there is nothing to write');
+  if (values.write && values.only) throw new BenchError('--write needs all workloads; leave out --only');
   const all = [...QUESTIONS.keys()].filter((name) => name !== 'builds');
   const asked = positionals.length === 0 || positionals.includes('all') ? all : positionals;
   for (const name of asked) {

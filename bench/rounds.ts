@@ -29,6 +29,11 @@ export type Measurement = (server: ServerProcess, schedule: Schedule) => Promise
 /** Opens the connections of all clients, sends the requests and closes. Resolves with the operations per second. */
 type Send = (server: ServerProcess, requests: number) => Promise<number>;
 
+/** Reads the CPU time in µs that counts as that of a server. */
+type Meter = (server: ServerProcess) => number;
+
+const ownCpu: Meter = (server) => server.cpuMicros();
+
 export interface Schedule {
   readonly rounds: number;
   /** Rounds that are not counted. In them V8 compiles the code, and `paced` finds the number of requests. */
@@ -79,20 +84,20 @@ export async function inRounds(
  * A case that lasts about `roundMs` on every server: the number of requests follows the server's rate in the
  * previous round. It is a multiple of the pipelines of all clients.
  */
-export function paced(pipeline: number, send: Send): Measurement {
+export function paced(pipeline: number, send: Send, meter = ownCpu): Measurement {
   const batch = CLIENTS * pipeline;
   const rates = new Map<ServerProcess, number>();
   return async (server, schedule) => {
     const wanted = Math.max(((rates.get(server) ?? 0) * schedule.roundMs) / 1000, BATCHES_MIN * batch, REQUESTS_MIN);
-    const cost = await runOnce(server, send, Math.round(wanted / batch) * batch);
+    const cost = await runOnce(server, send, Math.round(wanted / batch) * batch, meter);
     rates.set(server, cost.operationsPerSecond);
     return cost;
   };
 }
 
 /** A paced case of redis-benchmark. */
-export function pacedLoad(load: Omit<Load, 'requests'>): Measurement {
-  return paced(load.pipeline, ({ port }, requests) => redisBenchmarkInSlices(port, { ...load, requests }));
+export function pacedLoad(load: Omit<Load, 'requests'>, meter = ownCpu): Measurement {
+  return paced(load.pipeline, ({ port }, requests) => redisBenchmarkInSlices(port, { ...load, requests }), meter);
 }
 
 /** A case of redis-benchmark with the same number of requests in every round. */
@@ -102,10 +107,10 @@ export function fixedLoad(load: Load): Measurement {
 }
 
 /** The CPU includes that for opening the connections, and that of the idle server between its slices. */
-async function runOnce(server: ServerProcess, send: Send, requests: number): Promise<Cost> {
-  const before = server.cpuMicros();
+async function runOnce(server: ServerProcess, send: Send, requests: number, meter = ownCpu): Promise<Cost> {
+  const before = meter(server);
   const operationsPerSecond = await send(server, requests);
-  return { cpuMicros: (server.cpuMicros() - before) / requests, operationsPerSecond };
+  return { cpuMicros: (meter(server) - before) / requests, operationsPerSecond };
 }
 
 /** The cost of each of the `count` operations that `work` causes. */

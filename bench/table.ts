@@ -36,6 +36,8 @@ export interface Options {
   readonly calibrate: boolean;
   /** A built checkout of another version, for the bench that compares two builds. */
   readonly against?: string | undefined;
+  /** The basket runs only the workloads whose name contains one of these. */
+  readonly only?: readonly string[] | undefined;
 }
 
 /** The limits of a figure. They are upper limits, or lower limits if `aim` is higher than `must`. */
