@@ -16,6 +16,7 @@
  */
 import { widen, wordsOf } from './bytes';
 import { discard, discardGradually } from './discard';
+import { assert } from './errors';
 import { BLOCK_BYTES, Slab } from './slab';
 import { realClock, realTimers } from './world';
 
@@ -27,6 +28,8 @@ const FIRST_SLAB_BYTES = 4 * 1024 * 1024;
 const POOLED_BYTES_MIN = BLOCK_BYTES / 2;
 /** Number of buffers of 16 KiB that are kept outside of their slabs, so that they are found at once: 4 MiB. */
 const SPARE_MAX = 256;
+/** Of each larger size up to so many blocks, the last released buffer is kept in the same way: 2 MiB in all. */
+const RECENT_BLOCKS_MAX = 16;
 const UNUSED_MS = 1000;
 /** Pause between two slabs that are returned. */
 const BETWEEN_SLABS_MS = 10;
@@ -52,6 +55,8 @@ export class BufferPool {
   private readonly slabs: PooledSlab[] = [];
   private readonly slabOf = new WeakMap<ArrayBufferLike, PooledSlab>();
   private readonly spare: Buffer[] = [];
+  /** The index is the number of blocks. */
+  private readonly recent = Array.from({ length: RECENT_BLOCKS_MAX + 1 }, (): Buffer | null => null);
   private isTrimPlanned = false;
   private readonly trim = (): void => this.returnUnused();
 
@@ -67,6 +72,11 @@ export class BufferPool {
     }
     if (bytes > SLAB_BYTES) return widen(Buffer.from(new ArrayBuffer(bytes)));
     const blocks = Math.ceil(bytes / BLOCK_BYTES);
+    const recent = blocks <= RECENT_BLOCKS_MAX ? this.recent[blocks] : null;
+    if (recent !== null) {
+      this.recent[blocks] = null;
+      return recent;
+    }
     for (let i = 0; i < this.slabs.length; i++) {
       const buffer = cut(this.slabs[i], blocks);
       if (buffer !== null) return buffer;
@@ -80,13 +90,27 @@ export class BufferPool {
    * system, so no view of it may be used afterwards, and no write from it may be in progress.
    */
   release(buffer: Uint8Array): void {
-    // A part of a larger buffer can have this length too, but then it has no DataView.
-    if (buffer.length === BLOCK_BYTES && this.spare.length < SPARE_MAX && wordsOf(buffer) !== undefined) {
-      this.spare.push(buffer as Buffer);
+    if (this.keep(buffer as Buffer)) {
       if (this.slabs.length > 1) this.trimLater(UNUSED_MS);
     } else if (buffer.length > 0) {
       this.putBack(buffer);
     }
+  }
+
+  /** Keeps a whole buffer for the next `take` of its size, because new views of a slab are slow to make. */
+  private keep(buffer: Buffer): boolean {
+    // A part of a larger buffer can have such a length too, but then it has no DataView.
+    if (buffer.length % BLOCK_BYTES !== 0 || wordsOf(buffer) === undefined) return false;
+    const blocks = buffer.length / BLOCK_BYTES;
+    if (blocks === 1 && this.spare.length < SPARE_MAX) {
+      this.spare.push(buffer);
+      return true;
+    }
+    if (blocks < 2 || blocks > RECENT_BLOCKS_MAX) return false;
+    assert(this.recent[blocks] !== buffer, 'a buffer was released twice');
+    if (this.recent[blocks] !== null || !this.slabOf.has(buffer.buffer)) return false;
+    this.recent[blocks] = buffer;
+    return true;
   }
 
   /** Free bytes in the slabs before the last one that is in use. */
@@ -148,6 +172,8 @@ export class BufferPool {
   /** Returns the newest slab that has been unused for long enough, and plans the next call if others are unused. */
   private returnUnused(): void {
     for (const buffer of this.spare.splice(0)) this.putBack(buffer);
+    for (const buffer of this.recent) if (buffer !== null) this.putBack(buffer);
+    this.recent.fill(null);
     const { slabs } = this;
     const unusedBeforeMs = realClock.monotonicMs() - UNUSED_MS;
     let nextMs = 0;

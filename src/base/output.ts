@@ -15,8 +15,12 @@ import { assert } from './errors';
 
 /** Standard chunk size: four times the replies of a pipeline of 64 small GETs. */
 const CHUNK_BYTES = 16 * 1024;
-/** The size after a chunk has become full. Each chunk needs a system call, and a TCP packet has up to so many bytes. */
+/** The least size after a chunk has become full. Each chunk needs a system call, and a TCP packet has so many bytes. */
 const LATER_CHUNK_BYTES = 64 * 1024;
+/** A later chunk has four times the bytes before it, up to this size. */
+const GROWN_CHUNK_BYTES_MAX = 256 * 1024;
+/** Copying so many bytes costs much less than sending them with a system call of their own. */
+const COPIED_BYTES_MAX = 2 * CHUNK_BYTES;
 
 /** A destination for bytes. */
 export interface ByteSink {
@@ -80,15 +84,15 @@ export class Output {
 
   private nextChunk(count: number): void {
     const { buffer, position } = this;
-    if (this.full === null && position > 0 && position <= CHUNK_BYTES && position + count <= LATER_CHUNK_BYTES) {
-      // Copying a small chunk costs much less than sending it with a system call of its own.
-      this.buffer = buffers.take(LATER_CHUNK_BYTES);
+    const laterBytes = Math.min(Math.max(4 * this.length, LATER_CHUNK_BYTES), GROWN_CHUNK_BYTES_MAX);
+    if (this.full === null && position > 0 && position <= COPIED_BYTES_MAX && position + count <= laterBytes) {
+      this.buffer = buffers.take(laterBytes);
       copyBytes(buffer, 0, position, this.buffer, 0);
       buffers.release(buffer);
       return;
     }
     this.closeChunk();
-    this.buffer = buffers.take(Math.max(count, this.full === null ? CHUNK_BYTES : LATER_CHUNK_BYTES));
+    this.buffer = buffers.take(Math.max(count, this.full === null ? CHUNK_BYTES : laterBytes));
     this.position = 0;
   }
 

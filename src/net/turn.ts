@@ -37,6 +37,12 @@ export class Turn {
     }
   }
 
+  /** @internal Flushes one item before the end of the turn. */
+  flushEarly(item: Flushable): void {
+    if (this.commit !== null) this.commit();
+    item.flush();
+  }
+
   /** Flushes all that joined, including those that join while this runs. */
   flush(): void {
     try {

@@ -31,6 +31,9 @@ export interface SessionHost {
   readonly keyspace: Keyspace;
   readonly statistics: Statistics;
   readonly pushes: { flush(): void };
+  readonly journal: { readonly isPending: boolean };
+  /** The number of changes to the data. */
+  readonly changes: number;
   readonly turn: Turn;
   readonly dispatch: CommandRunner;
   readonly blocking: Blocking;

@@ -2,9 +2,9 @@
  * Session: one client of a data node, from its first byte to its last.
  *
  * A command is parsed where its bytes arrived, and runs at once. Replies are collected in `out` and sent in one write
- * at the end of the turn; ReplyGate decides how many of them may leave. While a command waits (CLIENT PAUSE, or
- * blocked: see blocking.ts), the session still reads, because otherwise it would not notice that the client
- * disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
+ * at the end of the turn, or at once if they are long; ReplyGate decides how many of them may leave. While a command waits
+ * (CLIENT PAUSE, or blocked: see blocking.ts), the session still reads, because otherwise it would not notice that the
+ * client disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
  */
 import type { User } from '../acl';
 import { decodeUtf8, Output } from '../base';
@@ -61,6 +61,12 @@ export const REPLY_SKIP_THIS = 3;
 
 /** Output limits are checked within a turn too from this size on: one read can ask for gigabytes. */
 export const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
+
+/**
+ * Replies of this length leave while they are in the processor's cache, and the next client uses the same memory. At the
+ * end of the turn, those of all clients would have passed through main memory.
+ */
+const EARLY_OUTPUT_BYTES_MIN = 8 * 1024;
 
 export class Session extends ClientState implements ConnectionHandler, DataSession, Flushable {
   inTurn = false;
@@ -128,8 +134,17 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     node.statistics.reads++;
     node.keyspace.turnLookahead.fetch();
     this.parser.feed(buffer, start, end);
+    const { changes } = node;
     this.runCommands();
-    this.endBatch();
+    this.endBatch(this.out.length >= EARLY_OUTPUT_BYTES_MIN && node.changes === changes && this.mayReplyEarly);
+  }
+
+  /** Whether the end of the turn has no work that must precede this client's replies: a shared commit, or pushes. */
+  private get mayReplyEarly(): boolean {
+    // Only sockets have this method. A client within the process may take its replies from `out`.
+    if (this.connection.writeShort === undefined) return false;
+    if (this.inTurn || this.closing || this.isWaiting) return false;
+    return !this.node.journal.isPending && this.tracker === null && this.subscriptions === null;
   }
 
   /** Whether a command is blocked, paused or suspended. All later commands of this client wait too. */
@@ -400,10 +415,11 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.closing = true;
   }
 
-  private endBatch(): void {
+  private endBatch(repliesEarly = false): void {
     this.numbering?.endRun();
     this.node.endBatch();
-    if (this.out.length > 0 || this.closing) this.node.turn.join(this);
+    if (repliesEarly) this.node.turn.flushEarly(this);
+    else if (this.out.length > 0 || this.closing) this.node.turn.join(this);
   }
 
   flush(): void {

@@ -43,6 +43,17 @@ test('a buffer that is released twice is a fault of the program', () => {
   expect(() => slab.release(first)).toThrow('released twice');
 });
 
+test('a released buffer of several blocks is given to one next owner, and a part of it to none', () => {
+  const pool = new BufferPool();
+  const buffer = pool.take(100_000);
+  pool.release(buffer);
+  expect(() => pool.release(buffer)).toThrow('released twice');
+  expect([pool.take(100_001) === buffer, pool.take(100_001) === buffer]).toEqual([true, false]);
+  const part = buffer.subarray(0, 2 * BLOCK_BYTES);
+  pool.release(part);
+  expect(pool.take(part.length) === part).toBe(false);
+});
+
 test('buffers of every size are as long as requested, and do not overlap', () => {
   const pool = new BufferPool();
   const sizes = [1, 8191, 8192, 16_384, 16_385, 100_000, 5_000_000, 32 * 1024 * 1024, 32 * 1024 * 1024 + 1, 16_384];

@@ -90,11 +90,15 @@ test('clear also discards an output that was partly flushed', () => {
   expect(sink.arrived.subarray(10).equals(after)).toBe(true);
 });
 
-test('replies of up to 64 KiB together leave in one write', () => {
+test.each([
+  [64, 1024, 1],
+  [4, 16_400, 1],
+  [16, 16_400, 2],
+])('%i replies of %i bytes leave in %i writes', (count, length, writeCount) => {
   const output = new Output();
-  const expected = fill(output, Array<number>(64).fill(1024), 0);
+  const expected = fill(output, Array<number>(count).fill(length), 0);
   const writes: Buffer[] = [];
   output.flush({ write: (bytes) => writes.push(Buffer.from(bytes)) > 0 });
-  expect(writes.length).toBe(1);
-  expect(writes[0].equals(expected)).toBe(true);
+  expect(writes.length).toBe(writeCount);
+  expect(Buffer.concat(writes).equals(expected)).toBe(true);
 });

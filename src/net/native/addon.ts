@@ -15,6 +15,9 @@ export const WRITE = 2;
 /** The result of an operation that would have to wait. */
 export const WOULD_BLOCK = -11;
 
+/** The most bytes that `collect` reads from one socket. */
+export const COLLECTED_BYTES_MAX = 64 * 1024;
+
 /** The width of the tables of `collect` and `sendAll`. */
 export const ROW_WORDS = 4;
 

@@ -5,16 +5,17 @@
  * Short writes of a turn leave together at its end (outbox.ts); all others go to the kernel at once. What the kernel
  * does not take waits in a WriteQueue, because the addon keeps no memory of JavaScript.
  */
-import { realTimers } from '../../base';
+import { copyBytes, realTimers } from '../../base';
 import type { Connection, ConnectionHandler } from '../connection';
-import { hostAndPort, isLoopback, readBuffer } from '../sockets';
-import { READ, systemError, WOULD_BLOCK, WRITE, type Addon } from './addon';
+import { hostAndPort, isLoopback } from '../sockets';
+import { COLLECTED_BYTES_MAX, READ, systemError, WOULD_BLOCK, WRITE, type Addon } from './addon';
 import type { Sender } from './outbox';
 import type { Polled, Poller } from './poller';
 import { WriteQueue } from './write-queue';
 
-/** Reads, and queued writes, of one socket in one turn, as in libuv: one busy peer must not keep the others waiting. */
-const CALLS_MAX = 32;
+/** One busy peer must not keep the others waiting, so a socket reads and writes about 2 MiB in a turn, as in libuv. */
+const READS_MAX = 7;
+const WRITES_MAX = 32;
 /** Longer writes are not worth a copy. */
 const SHORT_BYTES_MAX = 4096;
 
@@ -73,14 +74,30 @@ export class NativeConnection implements Connection, Polled, Sender {
 
   ready(events: number, buffer: Uint8Array, start: number, result: number): void {
     if ((events & READ) !== 0) {
-      if (start >= 0) this.deliver(buffer, start, result);
-      if (start < 0 || result === readBuffer.length) this.read();
+      if (start < 0) this.read();
+      else if (result === COLLECTED_BYTES_MAX && this.isReading) this.continueRead(buffer, start);
+      else this.deliver(buffer, start, result);
     }
     if ((events & WRITE) !== 0 && this.waiting !== null) this.sendWaiting(this.waiting);
   }
 
+  /** Delivers a full read of `collect` in one piece with the bytes after it, so that no parser has to join them. */
+  private continueRead(buffer: Uint8Array, start: number): void {
+    const { readBuffer, readBufferRest } = this.poller;
+    const result = this.addon.receive(this.fd, readBufferRest);
+    if (result <= 0) {
+      this.deliver(buffer, start, COLLECTED_BYTES_MAX);
+      this.deliver(readBufferRest, 0, result);
+      return;
+    }
+    copyBytes(buffer, start, start + COLLECTED_BYTES_MAX, readBuffer, 0);
+    this.deliver(readBuffer, 0, COLLECTED_BYTES_MAX + result);
+    if (result === readBufferRest.length) this.read();
+  }
+
   private read(): void {
-    for (let reads = 0; reads < CALLS_MAX && this.isReading; reads++) {
+    const { readBuffer } = this.poller;
+    for (let reads = 0; reads < READS_MAX && this.isReading; reads++) {
       const result = this.addon.receive(this.fd, readBuffer);
       this.deliver(readBuffer, 0, result);
       if (result < readBuffer.length) return;
@@ -166,7 +183,7 @@ export class NativeConnection implements Connection, Polled, Sender {
 
   private sendWaiting(waiting: WriteQueue): void {
     for (let calls = 0, write = waiting.first; write !== undefined; write = waiting.first) {
-      if (calls++ === CALLS_MAX) return;
+      if (calls++ === WRITES_MAX) return;
       const taken = this.takenBytes(this.addon.send(this.fd, write.bytes, write.start, write.end));
       // The callback of a write may close the connection.
       if (!waiting.remove(taken) || this.state === 'closed') return;

@@ -7,8 +7,8 @@
  */
 import { buffers, copyBytes, realTimers, widen } from '../../base';
 import type { Connection, ConnectionHandler } from '../connection';
-import { readBuffer } from '../sockets';
 import type { NativeConnection } from './connection';
+import { READ_BYTES_MAX } from './poller';
 import { ENDED, FAILED, OPEN, type TlsAddon } from './tls-addon';
 
 const RECORD_BYTES_MAX = 16 * 1024;
@@ -19,7 +19,7 @@ const OUTPUT_BYTES = 256 * 1024;
 
 /** What the connections of a thread share. The contents of the buffers are valid only during a call. */
 export class TlsCodec {
-  readonly plain = widen(Buffer.allocUnsafeSlow(readBuffer.length + RECORD_BYTES_MAX));
+  readonly plain = widen(Buffer.allocUnsafeSlow(READ_BYTES_MAX + RECORD_BYTES_MAX));
   readonly records = widen(Buffer.allocUnsafeSlow(OUTPUT_BYTES));
   readonly counts = new Int32Array(2);
 
