@@ -5,18 +5,16 @@
  * Two processes of the same build can differ by some percent for their whole life, because V8 compiles them differently.
  * More rounds do not remove that. So all processes are started several times, and the error is computed over these starts.
  */
-import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from '../src/base';
 import { nodeFlags } from '../src/daemon/node-flags';
-import { connectTo } from './config-trio';
 import { KEYS, Lockstep, onOneCore } from './lockstep';
-import { BenchError, freePort, ServerProcess } from './processes';
-import { CACHE_SERVER, daemon } from './programs';
+import { insist, startGroups } from './managed-groups';
+import { BenchError, ServerProcess } from './processes';
+import { CACHE_SERVER } from './programs';
 import { CLIENTS } from './redis-benchmark';
 import { circumstances, figure, judge, median, NONE, type Options, type Report } from './table';
 
-const HOST = '127.0.0.1';
 const PIPELINES = [1, 16];
 const PARTS = ['server, direct clients', 'server behind the proxy', 'the same with a replica', 'its replica', 'proxy'];
 /** The slot of this hash tag belongs to group 1, so its master accepts such keys from direct clients. */
@@ -31,7 +29,6 @@ const WARM_UPS = 30;
 const ROUNDS = 100;
 const BATCHES_PER_TURN = 4;
 const IDLE_MS = 1000;
-const READY_MS_MAX = 20_000;
 const CPU_TARGET = { must: 1.02, aim: 1 };
 const GROWTH_TARGET_MB = { must: 15, aim: 0 };
 
@@ -187,32 +184,8 @@ async function measureCase(
 }
 
 async function startSide(root: string): Promise<Side> {
-  const start = (name: string, ...flags: string[]): Promise<ServerProcess> =>
-    ServerProcess.start({
-      ...daemon(name, '--port', '--bind', HOST, ...flags),
-      script: resolve(root, `dist/bin/${name}.js`),
-    });
-  const config = await start('cache-config', '--id', '1', '--peers', `1@${HOST}:${await freePort()}`);
-  const follows = ['--config-servers', `${HOST}:${config.port}`];
-  const servers = await Promise.all(
-    [1, 2, 3].map(() => start('cache-server', '--save', '', '--repl-diskless-sync-delay', '0', ...follows)),
-  );
-  for (const group of [1, 2]) await insist(config, 'GROUP', 'CREATE', group);
-  for (const [i, group] of [1, 2, 2].entries()) await insist(config, 'GROUP', 'ADD', group, HOST, servers[i].port);
-  await insist(config, 'SLOTS', 'SPREAD', 1, 2);
-  const proxy = await start('cache-proxy', ...follows);
+  const { config, servers, proxyProgram } = await startGroups(root, [1, 2, 2]);
+  const proxy = await ServerProcess.start(proxyProgram);
   await insist(proxy, 'SET', TAG, 'ready');
   return { config, servers, proxy };
-}
-
-/** Repeats a command until the process is ready for it. @throws BenchError */
-async function insist({ name, port }: ServerProcess, ...words: (string | number)[]): Promise<void> {
-  const client = await connectTo(port);
-  const endMs = performance.now() + READY_MS_MAX;
-  for (;;) {
-    const [reply] = await client.pipeline([words]);
-    if (!(reply instanceof Error)) return client.close();
-    if (performance.now() > endMs) throw new BenchError(`${name}: ${reply.message}`);
-    await sleep(50);
-  }
 }

@@ -60,7 +60,11 @@ async function divided(ours: ServerProcess, peer: ServerProcess, options: Option
   for (const { port } of [ours, peer]) {
     await redisBenchmark(port, { ...loads[1], requests: 40_000, words: ['SET', words[1], 'v'.repeat(32)] });
   }
-  const outcomes = await compareMeasurements({ ours, peer }, loads.map((each) => pacedLoad(each)), slicedRounds(options));
+  const outcomes = await compareMeasurements(
+    { ours, peer },
+    loads.map((each) => pacedLoad(each)),
+    slicedRounds(options),
+  );
   return outcomes.map((each, i) =>
     row(`MGET of 10 keys, P=${loads[i].pipeline}: CPU ÷ that of twemproxy`, each.ratio!, { must: 1, aim: 0.5 }),
   );

@@ -80,14 +80,28 @@ export class Lockstep {
   }
 }
 
+/** The numbers of the cores on which this process may run. */
+export function allowedCores(): number[] {
+  const list = /^Cpus_allowed_list:\s*(\S+)/m.exec(readFileSync('/proc/self/status', 'latin1'))![1];
+  return list.split(',').flatMap((range) => {
+    const [first, last = first] = range.split('-').map(Number);
+    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  });
+}
+
+/** Binds the main thread of a process, and the children that it starts later, to these cores. */
+export async function bindToCores(pid: number, cores: readonly number[]): Promise<void> {
+  await run('taskset', ['--cpu-list', '--pid', cores.join(), String(pid)], REMEDY);
+}
+
 /** Runs `work` while the main threads of these processes and of this one share one core, and do not preempt each other. */
 export async function onOneCore<T>(pids: readonly number[], work: () => Promise<T>): Promise<T> {
-  const cores = /^Cpus_allowed_list:\s*(\S+)/m.exec(readFileSync('/proc/self/status', 'latin1'))![1];
-  const schedule = async (pid: number, list: string, policy: string): Promise<void> => {
-    await run('taskset', ['--cpu-list', '--pid', list, String(pid)], REMEDY);
+  const cores = allowedCores();
+  const schedule = async (pid: number, list: readonly number[], policy: string): Promise<void> => {
+    await bindToCores(pid, list);
     await run('chrt', [policy, '--pid', '0', String(pid)], REMEDY);
   };
-  for (const pid of [...pids, process.pid]) await schedule(pid, cores.split(/\D/).at(-1)!, '--batch');
+  for (const pid of [...pids, process.pid]) await schedule(pid, cores.slice(-1), '--batch');
   try {
     return await work();
   } finally {

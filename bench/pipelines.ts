@@ -5,7 +5,7 @@
  * Targets apply to the mean of SET and GET with the native transport, which is the default on Linux.
  */
 import { costMethod, middleOf, rangeOf, ratioOf } from './cost-comparison';
-import type { Program } from './processes';
+import type { Program, ServerProcess } from './processes';
 import { bothTransports, withServers } from './programs';
 import { CLIENTS, type Load, redisBenchmark } from './redis-benchmark';
 import { type Cost, inRounds, pacedLoad, type Series, slicedRounds } from './rounds';
@@ -31,8 +31,8 @@ export interface Field {
   readonly topic: string;
   readonly ours: Program;
   readonly bars: readonly Bar[];
-  /** The port of the server that has the keys, if the contenders are proxies. */
-  readonly backendPort?: number;
+  /** Is called for each contender before it gets its keys. */
+  readonly prepare?: (server: ServerProcess) => Promise<void>;
 }
 
 /** The costs of one contender at one pipeline. */
@@ -85,12 +85,15 @@ export async function comparePipelines(field: Field, options: Options): Promise<
 }
 
 /** Returns the results by pipeline. */
-async function measure(programs: readonly Program[], { backendPort }: Field, options: Options): Promise<Results[]> {
+async function measure(programs: readonly Program[], { prepare }: Field, options: Options): Promise<Results[]> {
   const cases = PIPELINES.flatMap((pipeline) => COMMANDS.map((command) => pacedLoad(loadOf(command, pipeline))));
   const fill = { ...loadOf('SET', 64), requests: options.quick ? KEYS : FILL_REQUESTS };
   const costs = await withServers(programs, async (servers) => {
-    const ports = backendPort === undefined ? servers.flatMap((server) => server?.port ?? []) : [backendPort];
-    for (const port of ports) await redisBenchmark(port, fill);
+    for (const server of servers) {
+      if (server === null) continue;
+      await prepare?.(server);
+      await redisBenchmark(server.port, fill);
+    }
     return inRounds(servers, cases, slicedRounds(options, ROUNDS));
   });
   const labels = await Promise.all(programs.map(labelOf));

@@ -1,34 +1,56 @@
 /**
  * What does cache-proxy cost per operation, compared with twemproxy?
  *
- * All proxies are in front of the same redis-server in the same run, and only the CPU of the proxy counts. Throughput
- * depends on the slowest of client, proxy and server on the available cores, so it says little about the proxy.
+ * Each proxy is in front of three cache-servers, so it must split a pipeline. Ours has a control plane. twemproxy places
+ * keys by another hash, which managed servers would refuse, so it has servers of its own. A proxy has a core to itself:
+ * one that waits for a core finds more commands in each turn, and looks cheaper. Only the CPU of the proxy counts.
  */
+import { allowedCores, bindToCores } from './lockstep';
+import { insist, startGroups } from './managed-groups';
 import { type Bar, comparePipelines } from './pipelines';
 import { ServerProcess } from './processes';
-import { cacheProxy, REDIS_SERVER, twemproxy } from './programs';
+import { CACHE_SERVER, twemproxy } from './programs';
 import { circumstances, type Options, type Report } from './table';
+
+const GROUPS = [1, 2, 3];
+/** Enough keys that each group owns one. */
+const PROBE_KEYS = Array.from({ length: 30 }, (_, i) => `probe:${i}`);
 
 /** Limits of our CPU per operation divided by twemproxy's. */
 const TARGETS: Bar['targets'] = {
-  1: { must: 0.8, aim: 0.7 },
-  16: { must: 0.25, aim: 0.18 },
-  64: { must: 0.14, aim: 0.1 },
+  1: { must: 1, aim: 0.7 },
+  16: { must: 0.45, aim: 0.2 },
+  64: { must: 0.2, aim: 0.1 },
 };
 
 export async function benchProxy(options: Options): Promise<Report> {
-  const backend = await ServerProcess.start(REDIS_SERVER);
-  const [ours, peer] = [cacheProxy(backend.port), twemproxy(backend.port)];
+  const { config, servers, proxyProgram: ours } = await startGroups('.', GROUPS);
+  const unmanaged = await Promise.all(GROUPS.map(() => ServerProcess.start(CACHE_SERVER)));
+  const others = [config, ...servers, ...unmanaged];
+  const peer = twemproxy(...unmanaged.map(({ port }) => port));
+  const cores = allowedCores();
+  const otherCores = cores.length > 1 ? cores.slice(0, -1) : cores;
+  // A daemon chooses its threads by the cores that it sees, so nothing is bound before the proxies have started.
+  const prepare = async (proxy: ServerProcess): Promise<void> => {
+    await insist(proxy, 'DEL', ...PROBE_KEYS);
+    await bindToCores(proxy.pid, cores.slice(-1));
+    for (const { pid } of [process, ...others]) await bindToCores(pid, otherCores);
+  };
   try {
     const bars = [{ peers: [peer], targets: TARGETS }];
-    const report = await comparePipelines({ topic: 'Proxy', ours, bars, backendPort: backend.port }, options);
+    const report = await comparePipelines({ topic: 'Proxy', ours, bars, prepare }, options);
     return {
       ...report,
       name: 'proxy',
-      title: `${ours.name} and ${peer.name}, in front of one ${backend.name}: CPU of the proxy per operation`,
-      method: [...report.method, ...(await circumstances([ours, peer, REDIS_SERVER], options))],
+      title: `${ours.name} and ${peer.name}, in front of three groups: CPU of the proxy per operation`,
+      method: [
+        ...report.method,
+        'A group is one cache-server; cache-proxy and its servers follow a config server. The proxies have one core, and servers and clients the others.',
+        ...(await circumstances([ours, peer, CACHE_SERVER], options)),
+      ],
     };
   } finally {
-    await backend.stop();
+    await bindToCores(process.pid, cores);
+    await Promise.all(others.map((each) => each.kill()));
   }
 }

@@ -97,7 +97,11 @@ async function compareMasters(
     const fill = { ...loadOf(64), requests: REQUESTS / (options.quick ? QUICK_DIVISOR : 1) };
     for (const { port } of present(contenders)) await redisBenchmark(port, fill);
     const pipelines = [1, 16, 64];
-    const outcomes = await compareMeasurements(contenders, pipelines.map(loadOf).map((each) => pacedLoad(each)), slicedRounds(options));
+    const outcomes = await compareMeasurements(
+      contenders,
+      pipelines.map(loadOf).map((each) => pacedLoad(each)),
+      slicedRounds(options),
+    );
     for (const replica of replicas) await untilUp(replica, SYNC_MS_MAX);
     return outcomes.map((outcome, i) => {
       const judged = pipelines[i] === 16 ? target : null;
