@@ -19,6 +19,7 @@ import { benchDualWrite } from './dual-write';
 import { benchExpiry } from './expiry';
 import { benchLarge } from './large';
 import { benchMemory } from './memory';
+import { benchMisses } from './misses';
 import { benchMoves } from './moves';
 import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
@@ -45,6 +46,7 @@ Questions
   proxy        CPU per operation: cache-proxy with both transports and twemproxy
   connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
   memory       bytes per key, V8 heap, pauses while loading: cache-server, Redis and Valkey
+  misses       misses at equal memory, by policy of eviction: cache-server and its peers
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   expiry       CPU of active expiry, and the expired keys that stay: cache-server, Redis and Valkey
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
@@ -85,6 +87,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['proxy', benchProxy],
   ['connections', benchConnections],
   ['memory', benchMemory],
+  ['misses', benchMisses],
   ['reclaim', benchReclaim],
   ['expiry', benchExpiry],
   ['collections', benchCollections],
