@@ -76,26 +76,6 @@ export function fetchEntries({ u32s }: Arena, from: number, to: number): void {
   for (let row = from; row < to; row++) LOADED[row] = loadBlock(u32s, ENTRY_BLOCKS[row]);
 }
 
-/** The same, but takes the first entry from the home position on, whatever its hash. The block is 0 if the page is empty. */
-export function fetchAnyEntries({ u32s }: Arena, from: number, to: number): void {
-  loadHomes(u32s, from, to);
-  for (let row = from; row < to; row++) {
-    const page = ENTRY_PAGES[row];
-    ENTRY_BLOCKS[row] = 0;
-    if (page === 0) continue;
-    const words = u32s[page >>> SEGMENT_SHIFT];
-    const home = ENTRY_WORDS[row];
-    let at = home;
-    while (words[at + 1] === 0) {
-      at += 2;
-      if (at === PAGE_ENDS[row]) at = ((page & SEGMENT_MASK) << 1) + PAGE_HEADER_WORDS;
-      if (at === home) break;
-    }
-    ENTRY_BLOCKS[row] = words[at + 1];
-  }
-  for (let row = from; row < to; row++) LOADED[row] = loadBlock(u32s, ENTRY_BLOCKS[row]);
-}
-
 /** Has no branch on a loaded word, which would be mispredicted and cancel the loads after it. */
 function loadHomes(u32s: readonly Uint32Array[], from: number, to: number): void {
   for (let row = from; row < to; row++) {
