@@ -79,6 +79,7 @@ Options
 Environment
   SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
                    basket, server, memory and expiry measure the newest of each
+  SLOTCACHE_TEST_DATA  for misses: a directory with traces/*.trace.gz
 `;
 
 const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = new Map([

@@ -18,7 +18,9 @@ import type { Workload } from './workloads';
 /** Each round opens a queue and sends its scripts, so it needs more jobs than fit into the time of a round. */
 const JOBS_PER_ROUND_MS = 15;
 /** V8 compiles the long scripts of BullMQ during tens of thousands of jobs. */
-const JOB_WARM_UPS = 10;
+const JOB_WARM_UPS = 5;
+/** The first server warms up alone in rounds that are so many times as long as the others. */
+const WARM_UP_FACTOR = 3;
 
 /** Starts the programs, and returns the costs by workload, then by program. */
 export function measureWorkloads(
@@ -28,8 +30,18 @@ export function measureWorkloads(
 ): Promise<Series[][]> {
   return withServers(programs, async (servers) => {
     for (const server of servers) if (server !== null) await prepare(server, workloads, schedule);
-    return inRounds(servers, workloads.map(checked), schedule);
+    return inWarmRounds(servers, workloads.map(checked), schedule);
   });
+}
+
+/** Rounds are too short for V8 to compile a workload. So the first server, which is ours, runs all cases alone before. */
+export async function inWarmRounds(
+  servers: readonly (ServerProcess | null)[],
+  cases: readonly Measurement[],
+  schedule: Schedule,
+): Promise<Series[][]> {
+  await inRounds([servers[0]], cases, { ...schedule, rounds: 0, roundMs: WARM_UP_FACTOR * schedule.roundMs });
+  return inRounds(servers, cases, { ...schedule, warmUps: 1 });
 }
 
 async function prepare(server: ServerProcess, workloads: readonly Workload[], { roundMs }: Schedule): Promise<void> {

@@ -3,9 +3,10 @@ import { middleOf, ratioOf } from '../cost-comparison';
 import { type Program, ServerProcess } from '../processes';
 import { CACHE_SERVER, cacheProxy, withServers } from '../programs';
 import { RANDOM } from '../redis-benchmark';
-import { inRounds, pacedLoad, type Schedule } from '../rounds';
+import { pacedLoad, type Schedule } from '../rounds';
 import { figure, labelOf, type Table } from '../table';
 import { DATASETS, value } from './datasets';
+import { inWarmRounds } from './measure';
 
 export const PROXIED = 'proxy and server together';
 
@@ -25,7 +26,7 @@ export async function compareProxied(peer: Program, schedule: Schedule): Promise
       const cases = LOADS.map((load) =>
         pacedLoad(load, (server) => server.cpuMicros() + (server === servers[0] ? backend.cpuMicros() : 0)),
       );
-      return inRounds(servers, cases, schedule);
+      return inWarmRounds(servers, cases, schedule);
     });
     return {
       columns: ['µs/op, 30 B', PROXIED, `${await labelOf(peer)}, direct`, 'ratio'],
