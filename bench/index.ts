@@ -162,6 +162,8 @@ async function answer(name: string, options: Options, write: boolean): Promise<R
     return headlines;
   } catch (error) {
     printError(error);
+    // Its remaining processes would disturb the next bench, and keep this process alive.
+    stopAll();
     return [];
   }
 }
