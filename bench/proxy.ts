@@ -32,7 +32,7 @@ export async function benchProxy(options: Options): Promise<Report> {
   const otherCores = cores.length > 1 ? cores.slice(0, -1) : cores;
   // A daemon chooses its threads by the cores that it sees, so nothing is bound before the proxies have started.
   const prepare = async (proxy: ServerProcess): Promise<void> => {
-    await insist(proxy, 'DEL', ...PROBE_KEYS);
+    if (proxy.name.startsWith(ours.name)) await insist(proxy, 'DEL', ...PROBE_KEYS);
     await bindToCores(proxy.pid, cores.slice(-1));
     for (const { pid } of [process, ...others]) await bindToCores(pid, otherCores);
   };
