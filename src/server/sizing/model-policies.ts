@@ -26,6 +26,8 @@ export interface ModelContext {
   readonly random: Random;
 }
 
+const POOL_SIZE = 16;
+
 type Score = (context: ModelContext, stamp: number, entry: number) => number;
 
 /** Redis' policies: of a few random entries, the one with the highest score is evicted. */
@@ -34,8 +36,10 @@ class BestOfSample implements ModelPolicy {
   private readonly entries = new Uint16Array(ENTRIES);
   private readonly places = new Uint16Array(ENTRIES);
   private readonly stamps = new Int32Array(ENTRIES);
-  /** The second best of the last eviction. It stands in for the pool of candidates. */
-  private runnerUp = 0;
+  /** The best candidates so far, the best first, with the scores that they had when they were drawn. */
+  private readonly pool = new Uint16Array(POOL_SIZE + 1);
+  private readonly scores = new Float64Array(POOL_SIZE + 1);
+  private pooled = 0;
 
   constructor(
     private readonly context: ModelContext,
@@ -61,25 +65,31 @@ class BestOfSample implements ModelPolicy {
     const last = this.entries[--this.count];
     this.entries[this.places[entry]] = last;
     this.places[last] = this.places[entry];
-    if (entry === this.runnerUp) this.runnerUp = 0;
+    let kept = 0;
+    for (let i = 0; i < this.pooled; i++) {
+      this.pool[kept] = this.pool[i];
+      this.scores[kept] = this.scores[i];
+      if (this.pool[i] !== entry) kept++;
+    }
+    this.pooled = kept;
   }
 
   victim(): number {
     if (this.count === 0) return 0;
-    const { context } = this;
-    let best = this.runnerUp;
-    let bestScore = best === 0 ? -Infinity : this.score(context, this.stamps[best], best);
-    let secondScore = -Infinity;
+    const { context, pool, scores } = this;
     for (let i = 0; i < context.keyspace.eviction.samples; i++) {
       const entry = this.entries[context.random.below(this.count)];
       const score = this.score(context, this.stamps[entry], entry);
-      if (score <= secondScore) continue;
-      this.runnerUp = score > bestScore ? best : entry;
-      if (score > bestScore) best = entry;
-      secondScore = Math.min(score, bestScore);
-      bestScore = Math.max(score, bestScore);
+      let at = this.pooled;
+      for (; at > 0 && scores[at - 1] < score; at--) {
+        pool[at] = pool[at - 1];
+        scores[at] = scores[at - 1];
+      }
+      pool[at] = entry;
+      scores[at] = score;
+      this.pooled = Math.min(POOL_SIZE, this.pooled + 1);
     }
-    return best;
+    return pool[0];
   }
 }
 
