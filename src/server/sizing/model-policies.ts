@@ -65,6 +65,10 @@ class BestOfSample implements ModelPolicy {
     const last = this.entries[--this.count];
     this.entries[this.places[entry]] = last;
     this.places[last] = this.places[entry];
+    this.unpool(entry);
+  }
+
+  private unpool(entry: number): void {
     let kept = 0;
     for (let i = 0; i < this.pooled; i++) {
       this.pool[kept] = this.pool[i];
@@ -89,7 +93,9 @@ class BestOfSample implements ModelPolicy {
       scores[at] = score;
       this.pooled = Math.min(POOL_SIZE, this.pooled + 1);
     }
-    return pool[0];
+    // A candidate that was used since it was drawn stays.
+    while (this.pooled > 0 && this.score(context, this.stamps[pool[0]], pool[0]) < scores[0]) this.unpool(pool[0]);
+    return this.pooled > 0 ? pool[0] : this.victim();
   }
 }
 
