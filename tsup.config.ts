@@ -18,21 +18,43 @@ const programs = {
   'bin/agent/balancer': 'src/daemon/balancer/balancer.ts',
 };
 
+const IMPORT = /^import (?:(.*) from )?".*";\n/gm;
+const EXPORT = /^export \{(.*)\};\n/m;
+
+/** Returns the local name of each binding in a clause such as `a, { b, c as d }`. */
+const importedNames = (clause = ''): string[] => clause.match(/[\w$]+(?=\s*(?:[,}]|$))/g) ?? [];
+
 /**
- * esbuild turns top-level `const` into `var` when it bundles, and V8 then no longer folds these constants into code:
- * the slot hash takes 15 % longer (measured, Node 20). Only constants of ours have names in capitals; they get their
- * `const` back.
+ * Puts the code of a chunk into a function, whose parameters are the imports. V8 folds the variables of a function into
+ * compiled code if nothing assigns to them. At the top of a module it does so only for a `const` that is not exported, and
+ * loads and checks every other constant, function and class at each use.
+ *
+ * So a binding is copied once. That is correct, because chunks have no cycles and no module has an `export let`.
  */
-const keepConstants: NonNullable<Options['plugins']>[number] = {
-  name: 'keep-constants',
-  renderChunk: (code) => ({ code: code.replace(/^var (?=[A-Z][A-Z0-9_]* = )/gm, 'const ') }),
+const foldConstants: NonNullable<Options['plugins']>[number] = {
+  name: 'fold-constants',
+  renderChunk(code, { entryPoint }) {
+    const exported = EXPORT.exec(code)?.[1].split(',');
+    if (entryPoint !== undefined || exported === undefined) return null;
+    const imports = [...code.matchAll(IMPORT)];
+    const parameters = imports.flatMap(([, clause]) => importedNames(clause)).join(', ');
+    const names = exported.map((each) => each.trim().split(' as '));
+    const lines = [
+      ...imports.map(([line]) => line),
+      `const [${names.map((_, i) => `$${i}`).join(', ')}] = (function (${parameters}) {\n`,
+      code.replace(IMPORT, '').replace(EXPORT, ''),
+      `return [${names.map(([local]) => local).join(', ')}];\n})(${parameters});\n`,
+      `export { ${names.map((name, i) => `$${i} as ${name.at(-1)}`).join(', ')} };\n`,
+    ];
+    return { code: lines.join('') };
+  },
 };
 
 /**
  * Comments are a sixth of the code that Node must parse at each start, and their characters beyond ASCII make it keep
  * the whole text with two bytes each. The second pass restores the lines, for stack traces.
  */
-const dropComments: typeof keepConstants = {
+const dropComments: typeof foldConstants = {
   name: 'drop-comments',
   renderChunk: async (code) => ({
     code: (await transform((await transform(code, { minifyWhitespace: true })).code)).code,
@@ -62,6 +84,6 @@ export default defineConfig(({ name = 'esm' }) => ({
   target: 'node20',
   platform: 'node',
   splitting: true,
-  plugins: [dropComments, keepConstants],
+  plugins: [dropComments, foldConstants],
   ...PASSES[name],
 }));
