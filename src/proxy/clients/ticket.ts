@@ -14,7 +14,7 @@
  * parent of a split. `session` is null as soon as the client has disconnected, and replies are dropped from then on.
  * Tickets are pooled.
  */
-import { copyBytes, EMPTY_BUFFER, type ByteSink } from '../../base';
+import { copyBytes, EMPTY_BUFFER, widen, type ByteSink } from '../../base';
 import type { TransactionPart } from '../commands/transaction-part';
 import type { Session } from './session';
 
@@ -69,7 +69,7 @@ export class Ticket implements ByteSink {
   keep(buffer: Uint8Array, start: number, end: number): void {
     const length = this.keptLength + end - start;
     if (length > this.kept.length) {
-      const grown = Buffer.allocUnsafe(this.keptLength === 0 ? roomFor(length) : roomFor(length * 2));
+      const grown = bufferFor(this.keptLength === 0 ? length : length * 2);
       copyBytes(this.kept, 0, this.keptLength, grown, 0);
       this.kept = grown;
     }
@@ -97,8 +97,10 @@ export function releaseTicket(ticket: Ticket): void {
   if (pool.length < POOL_TICKETS_MAX) pool.push(ticket);
 }
 
-function roomFor(length: number): number {
-  return length < KEPT_BYTES_MIN ? KEPT_BYTES_MIN : length;
+/** A buffer that stays with a pooled ticket is worth the view that makes short copies fast. */
+function bufferFor(length: number): Uint8Array {
+  const buffer = Buffer.allocUnsafe(Math.max(KEPT_BYTES_MIN, length));
+  return length <= KEPT_BYTES_POOLED ? widen(buffer) : buffer;
 }
 
 /** What a session uses of Denque. That class cannot be in our type declarations: it needs `esModuleInterop`. */
