@@ -26,7 +26,7 @@
 #define EVENTS_MAX 1024
 #define ARGUMENTS_MAX 4
 /* Every read has this much room, so that a shorter result means that the socket is empty. */
-#define READ_BYTES (64 * 1024)
+#define READ_BYTES (256 * 1024)
 /* The keep-alive of libuv: after the idle time, ten probes one second apart. */
 #define PROBE_SECONDS 1
 #define PROBES 10

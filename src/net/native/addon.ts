@@ -15,8 +15,8 @@ export const WRITE = 2;
 /** The result of an operation that would have to wait. */
 export const WOULD_BLOCK = -11;
 
-/** The most bytes that `collect` reads from one socket. */
-export const COLLECTED_BYTES_MAX = 64 * 1024;
+/** The most bytes of one read. Most long values fit, and are then parsed where they arrived. */
+export const READ_BYTES_MAX = 256 * 1024;
 
 /** The width of the tables of `collect` and `sendAll`. */
 export const ROW_WORDS = 4;
@@ -28,7 +28,7 @@ export interface Addon {
   accept(listenerFd: number): number;
   /**
    * Writes a row for each ready socket, and returns their number: descriptor, events, start, result. While `buffer` has
-   * room for 64 KiB, readable connections are read into it at `start`, with the `result` of `receive`. Else `start` is −1.
+   * room for 256 KiB, readable connections are read into it at `start`, with the `result` of `receive`. Else `start` is −1.
    */
   collect(table: Int32Array, buffer: Uint8Array): number;
   /** Returns the number of bytes; 0 if the peer sends no more. */

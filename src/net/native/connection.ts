@@ -5,10 +5,10 @@
  * Short writes of a turn leave together at its end (outbox.ts); all others go to the kernel at once. What the kernel
  * does not take waits in a WriteQueue, because the addon keeps no memory of JavaScript.
  */
-import { copyBytes, realTimers } from '../../base';
+import { realTimers } from '../../base';
 import type { Connection, ConnectionHandler } from '../connection';
 import { hostAndPort, isLoopback } from '../sockets';
-import { COLLECTED_BYTES_MAX, READ, systemError, WOULD_BLOCK, WRITE, type Addon } from './addon';
+import { READ, READ_BYTES_MAX, systemError, WOULD_BLOCK, WRITE, type Addon } from './addon';
 import type { Sender } from './outbox';
 import type { Polled, Poller } from './poller';
 import { WriteQueue } from './write-queue';
@@ -74,25 +74,10 @@ export class NativeConnection implements Connection, Polled, Sender {
 
   ready(events: number, buffer: Uint8Array, start: number, result: number): void {
     if ((events & READ) !== 0) {
-      if (start < 0) this.read();
-      else if (result === COLLECTED_BYTES_MAX && this.isReading) this.continueRead(buffer, start);
-      else this.deliver(buffer, start, result);
+      if (start >= 0) this.deliver(buffer, start, result);
+      if (start < 0 || result === READ_BYTES_MAX) this.read();
     }
     if ((events & WRITE) !== 0 && this.waiting !== null) this.sendWaiting(this.waiting);
-  }
-
-  /** Delivers a full read of `collect` in one piece with the bytes after it, so that no parser has to join them. */
-  private continueRead(buffer: Uint8Array, start: number): void {
-    const { readBuffer, readBufferRest } = this.poller;
-    const result = this.addon.receive(this.fd, readBufferRest);
-    if (result <= 0) {
-      this.deliver(buffer, start, COLLECTED_BYTES_MAX);
-      this.deliver(readBufferRest, 0, result);
-      return;
-    }
-    copyBytes(buffer, start, start + COLLECTED_BYTES_MAX, readBuffer, 0);
-    this.deliver(readBuffer, 0, COLLECTED_BYTES_MAX + result);
-    if (result === readBufferRest.length) this.read();
   }
 
   private read(): void {

@@ -10,14 +10,12 @@
 import Denque from 'denque';
 import type * as net from 'node:net';
 import { realTimers, widen } from '../../base';
-import { COLLECTED_BYTES_MAX, loadAddon, ROW_WORDS, type Addon } from './addon';
+import { loadAddon, READ_BYTES_MAX, ROW_WORDS, type Addon } from './addon';
 import { Outbox } from './outbox';
 
 const EVENTS_MAX = 1024;
 /** Sockets that find no room here are read one by one. */
-const INBOX_BYTES = 256 * 1024;
-/** The most bytes that a handler gets at a time. Most long values fit, and are then parsed where they arrived. */
-export const READ_BYTES_MAX = 256 * 1024;
+const INBOX_BYTES = READ_BYTES_MAX + 128 * 1024;
 /** The errno for a socket without a descriptor. */
 const BAD_DESCRIPTOR = -9;
 
@@ -35,8 +33,6 @@ export class Poller {
   readonly outbox: Outbox;
   /** Sockets that are read one by one share this buffer. */
   readonly readBuffer = widen(Buffer.allocUnsafeSlow(READ_BYTES_MAX));
-  /** The part of `readBuffer` that continues a full read of `collect`. */
-  readonly readBufferRest = this.readBuffer.subarray(COLLECTED_BYTES_MAX);
   /** Whether handlers are running, and the outbox will be flushed after them. */
   isInTurn = false;
   /** By descriptor. */

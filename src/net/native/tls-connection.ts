@@ -8,7 +8,7 @@
 import { buffers, copyBytes, realTimers, widen } from '../../base';
 import type { Connection, ConnectionHandler } from '../connection';
 import type { NativeConnection } from './connection';
-import { READ_BYTES_MAX } from './poller';
+import { READ_BYTES_MAX } from './addon';
 import { ENDED, FAILED, OPEN, type TlsAddon } from './tls-addon';
 
 const RECORD_BYTES_MAX = 16 * 1024;
