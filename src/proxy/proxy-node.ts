@@ -28,6 +28,7 @@ import type { Connect } from '../views';
 import { Admission } from './clients/admission';
 import { Drain } from './clients/drain';
 import { ParkedSessions } from './clients/parked-sessions';
+import { PartialReplies } from './clients/partial-replies';
 import { Pause } from './clients/pause';
 import { Session } from './clients/session';
 import { HANDLING_BY_NAME } from './commands/handlers';
@@ -90,6 +91,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly backends = new Backends(this);
   /** @internal */ readonly dispatch: Dispatch = new Dispatch(this);
   /** @internal */ readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
+  /** @internal */ readonly partialReplies: PartialReplies = new PartialReplies(this);
   /** @internal */ readonly retries: Retries = new Retries(this);
   /** @internal */ readonly fence: LeaseFence = new LeaseFence(this);
   /** @internal */ readonly abandoned: AbandonedConnections = new AbandonedConnections(this);

@@ -72,6 +72,8 @@ export class Session extends ClientState implements ConnectionHandler {
   blocked: BlockingTask | null = null;
   /** The server that owes all outstanding replies; null if there are several. */
   soleBackend: Backend | null = null;
+  /** @internal Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
+  mayGather = false;
 
   private readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   private largeReplies: LargeReplies | null = null;
@@ -109,6 +111,7 @@ export class Session extends ClientState implements ConnectionHandler {
     node.statistics.inputBytes += end - start;
     node.statistics.reads++;
     if (this.cacheReader !== null) node.localCache.received(this.cacheReader);
+    this.mayGather = this.head === null;
     this.parser.feed(buffer, start, end);
     this.chunk = buffer;
     this.performAll();
@@ -342,6 +345,7 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.isClosed) return wire.clear();
     if (this.isWithheld) return this.checkOutput();
     if (this.isWoken || (this.isAtBarrier && this.head === null)) this.resume();
+    if (this.head !== null && this.out === wire && node.partialReplies.holds(this, wire.length)) return;
     node.statistics.outputBytes += wire.length;
     node.statistics.writes++;
     wire.flush(connection);
