@@ -2,7 +2,7 @@
  * KeySampler: chooses victims for Redis' eviction policies, from random keys and a pool of the best earlier ones.
  *
  * A draw chooses a database and a slot by their numbers of keys, and takes consecutive entries from the position of a
- * random hash on. They share a cache line or two, and their records are fetched together. A key behind empty entries is
+ * random hash on. Their records are fetched together, and one draw has the samples for several victims. A key behind empty entries is
  * more likely than others, which does not matter for eviction. If few keys may be evicted, draws fail, and a hand that
  * goes round the index supplies the samples.
  */
@@ -31,6 +31,8 @@ export class KeySampler {
   private readonly positions = new Int32Array(3 * POOL_SIZE);
   /** The place in the pool with the lowest score. */
   private worst = 0;
+  /** How many samples the last draw has left for later victims. */
+  private surplus = 0;
   private readonly hand: Hand;
 
   constructor(
@@ -44,14 +46,17 @@ export class KeySampler {
   /** Sets the candidate to the victim. Returns false if no key may be evicted. */
   findVictim(samples: number): boolean {
     const { key } = this;
-    let missing = samples;
+    // With one sample the pool does not choose, so a surplus would evict neighbours in a row.
+    const wanted = samples === 1 ? 1 : DRAWN_MAX;
+    let missing = samples - this.surplus;
     for (let failed = 0; missing > 0 && failed < FAILED_DRAWS_MAX;) {
       const database = this.drawDatabase();
       if (database === null) return false;
-      const count = this.draw(database, Math.min(missing, DRAWN_MAX));
+      const count = this.draw(database, wanted);
       missing -= count;
       if (count === 0) failed++;
     }
+    this.surplus = Math.max(0, -missing);
     for (; missing > 0; missing--) {
       if (!this.hand.advance(Infinity)) return false;
       this.offer(key.database, key.slot, key.hash, key.record);
