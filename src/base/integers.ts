@@ -99,10 +99,11 @@ export function writeInteger(target: Uint8Array, at: number, value: number): num
   }
   const end = at + integerLength(value);
   let i = end;
-  while (value >= 1e9) {
-    const quotient = Math.floor(value / 10);
-    target[--i] = ZERO + (value - quotient * 10);
-    value = quotient;
+  if (value >= 1e9) {
+    // A division of doubles is slow, so there is only one. The digits come from two small integers.
+    const high = Math.floor(value / 1e9);
+    for (let low = (value - high * 1e9) | 0; i > end - 9; low = (low / 10) | 0) target[--i] = ZERO + (low % 10);
+    value = high;
   }
   let small = value | 0;
   do {

@@ -16,7 +16,7 @@
  * - Each byte is moved a bounded number of times, so that a message costs linear time however it is split.
  * - If `ownBuffer` is larger than `OWN_BYTES_KEPT`, it is released as soon as its message has been processed.
  */
-import { buffers, copyBytes, EMPTY_BUFFER } from '../base';
+import { buffers, copyBytes, EMPTY_BUFFER, widen } from '../base';
 
 /** How many bytes to copy at a time while a message's length is still unknown. */
 const PIECE_BYTES = 1024;
@@ -175,7 +175,7 @@ export abstract class MessageAssembler {
 
 /** Small buffers stay with their connection for long, and would keep the memory of large ones. */
 function allocate(bytes: number): Uint8Array {
-  return bytes > OWN_BYTES_KEPT ? buffers.take(bytes) : Buffer.allocUnsafeSlow(bytes);
+  return bytes > OWN_BYTES_KEPT ? buffers.take(bytes) : widen(Buffer.allocUnsafeSlow(bytes));
 }
 
 /**

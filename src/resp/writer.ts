@@ -11,13 +11,13 @@ import { DOUBLE_TEXT_MAX, isPlainInteger, writeDouble } from './double';
 import { writeBulk, writeHead } from './encode';
 import * as type from './types';
 
-const QUEUED = ascii('+QUEUED\r\n');
-const NULL_BULK = ascii('$-1\r\n');
-const NULL_ARRAY = ascii('*-1\r\n');
-const NULL_RESP3 = ascii('_\r\n');
-const EMPTY_ARRAY = ascii('*0\r\n');
-const TRUE_RESP3 = ascii('#t\r\n');
-const FALSE_RESP3 = ascii('#f\r\n');
+const QUEUED = widen(ascii('+QUEUED\r\n'));
+const NULL_BULK = widen(ascii('$-1\r\n'));
+const NULL_ARRAY = widen(ascii('*-1\r\n'));
+const NULL_RESP3 = widen(ascii('_\r\n'));
+const EMPTY_ARRAY = widen(ascii('*0\r\n'));
+const TRUE_RESP3 = widen(ascii('#t\r\n'));
+const FALSE_RESP3 = widen(ascii('#f\r\n'));
 
 const CR = 13;
 const LF = 10;
