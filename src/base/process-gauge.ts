@@ -9,6 +9,7 @@ import { openSync, readFileSync, readSync } from 'node:fs';
 import { machine, release, totalmem, type } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
+import { realClock } from './world';
 
 /** Architectures with 32-bit pointers; all others that Node supports have 64 bits. */
 const NARROW_ARCHITECTURES: readonly string[] = ['arm', 'ia32', 'mips', 'mipsel'];
@@ -26,12 +27,16 @@ class ProcLine {
   /** The numbers that are used here lie within so many bytes. */
   private readonly bytes = new Uint8Array(256);
   private length = 0;
+  private readAtMs = -Infinity;
 
   constructor(private readonly path: string) {}
 
-  /** Reads the current line. Returns false if that is impossible. */
+  /** Reads the line, unless it was read within the last tick of Linux's counters. Returns false if that is impossible. */
   read(): boolean {
     if (process.platform !== 'linux') return false;
+    const nowMs = realClock.monotonicMs();
+    if (nowMs - this.readAtMs < CLOCK_TICK_MICROSECONDS / 1000) return this.length > 0;
+    this.readAtMs = nowMs;
     try {
       this.descriptor ??= openSync(this.path, 'r');
       this.length = readSync(this.descriptor, this.bytes, 0, this.bytes.length, 0);
