@@ -1,8 +1,10 @@
 /**
- * The loop of commands that name many keys, such as MGET and DEL. It fetches several keys at a time, so that their
+ * The loops of commands that name many keys or members, such as MGET and HMGET. They fetch several at a time, so that their
  * waits for main memory overlap (see tables/lookahead.ts).
  */
+import type { Bytes } from '../base';
 import { LOOKAHEAD_MAX } from '../storage';
+import type { Hash, MemberSet, SortedSet } from '../values';
 import type { Call } from './call';
 
 /** Fewer keys are not worth ending the lookahead of the pipeline, which has fetched the first one. */
@@ -33,4 +35,13 @@ export function visitKeys(call: Call, step: number, visit: (call: Call, i: numbe
     lookahead.clear();
   }
   return count;
+}
+
+/**
+ * Returns argument i, in a loop over the members that a command names: argument 2 and every `step`th after it. Those of a
+ * large collection are fetched several at a time.
+ */
+export function memberAt(call: Call, collection: Hash | MemberSet | SortedSet, i: number, step = 1): Bytes {
+  if (i + step < call.argc && (i - 2) % (step * LOOKAHEAD_MAX) === 0) collection.fetchMembers(call.args, i, step);
+  return call.arg(i);
 }

@@ -9,7 +9,7 @@
 import type { User } from '../acl';
 import { decodeUtf8, Output } from '../base';
 import type { DataSession, Parked } from '../call';
-import { clientLine, replyName, type CommandSpec } from '../commands';
+import { commands, type CommandArguments, clientLine, replyName, type CommandSpec } from '../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../net';
 import { ReplicaFeed } from '../replication';
 import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../resp';
@@ -191,7 +191,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   private runBatch(count: number): void {
     const { batch, keyspace } = this.node;
     const { lookahead } = keyspace;
-    if (count > 1) lookahead.fetch(this.database, batch, count);
+    if (count > 1) lookahead.fetch(this.database, batch, count, likelyKeyOf);
     try {
       for (let i = 0; i < count; i++) {
         this.runCommand(batch[i]);
@@ -532,6 +532,18 @@ export function clientListLine(session: Session, nowMs: number): string {
     libraryName: session.libraryName,
     libraryVersion: session.libraryVersion,
   });
+}
+
+/** The first key of a script follows the script and the number of keys. */
+const LIKELY_KEYS = Uint8Array.from(commands.all, ({ family, firstKey, movableKeys }) =>
+  family === 'scripting' && movableKeys ? 3 : firstKey,
+);
+
+/** The argument that the lookahead should fetch, or 0. Names of three letters, such as GET, are not worth a search. */
+function likelyKeyOf({ buffer, starts, ends }: CommandArguments): number {
+  if (ends[0] - starts[0] === 3) return 1;
+  const spec = commands.find(buffer, starts[0], ends[0]);
+  return spec === null ? 0 : LIKELY_KEYS[spec.id];
 }
 
 function flagsOf(session: Session): string {

@@ -18,6 +18,7 @@ import type { Keyspace } from './keyspace';
 import { Listpack, LISTPACK_EMPTY_BYTES } from './structures/listpack';
 import type { ReclaimJob } from './memory/reclaimer';
 import { ENCODING_LISTPACK, NO_EXPIRY, ROOT_BYTES, type Records } from './memory/records';
+import type { KeyedCommand } from './tables/lookahead';
 
 /** No lookup has this number. */
 const NO_LOOKUP = -1;
@@ -78,6 +79,11 @@ export abstract class Collection {
     this.database.delete(this.keyView);
     this.lookup = NO_LOOKUP;
     this.setRecord(0);
+  }
+
+  /** @internal See `MemberLookahead.fetchArguments`. The root must begin with the table of the members. */
+  fetchMembers(command: KeyedCommand, first: number, step: number): void {
+    if (this.root !== 0) this.keyspace.memberLookahead.fetchArguments(command, first, step, this.words, this.at);
   }
 
   // ── for subclasses ───────────────────────────────────────────────────────────────────────────────────────────

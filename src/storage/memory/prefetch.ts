@@ -76,6 +76,14 @@ export function fetchEntries({ u32s }: Arena, from: number, to: number): void {
   for (let row = from; row < to; row++) LOADED[row] = loadBlock(u32s, ENTRY_BLOCKS[row]);
 }
 
+/** Loads the headers of the pages of the rows `[from, to)`, which an insertion or a removal needs. */
+export function loadHeaders({ u32s }: Arena, from: number, to: number): void {
+  for (let row = from; row < to; row++) {
+    const page = ENTRY_PAGES[row];
+    if (page !== 0) LOADED[row] = u32s[page >>> SEGMENT_SHIFT][(page & SEGMENT_MASK) << 1];
+  }
+}
+
 /** Has no branch on a loaded word, which would be mispredicted and cancel the loads after it. */
 function loadHomes(u32s: readonly Uint32Array[], from: number, to: number): void {
   for (let row = from; row < to; row++) {

@@ -23,6 +23,7 @@ import {
   ENTRY_WORDS,
   FETCH_MAX,
   fetchEntries,
+  loadHeaders,
   locateEntry,
   NAME_HASHES,
   SCRATCH_ROW,
@@ -33,7 +34,7 @@ import type { KeyIndex } from './key-index';
 export const LOOKAHEAD_MAX = FETCH_MAX;
 
 /** The part of a command that is needed here. All commands of a batch are in one buffer. */
-interface KeyedCommand {
+export interface KeyedCommand {
   readonly buffer: Uint8Array;
   readonly argc: number;
   readonly starts: Int32Array;
@@ -66,12 +67,22 @@ export class Lookahead {
 
   constructor(private readonly keyspace: Keyspace) {}
 
-  /** Loads the data for the first arguments of the first `count` commands. Most of them are keys of `database`. */
-  fetch({ keys }: Database, commands: readonly KeyedCommand[], count: number): void {
+  /**
+   * Loads the data for one key of each of the first `count` commands. Most of them are keys of `database`.
+   * @param keyPositionOf returns the argument that is likely to be a key, or 0. The default is argument 1
+   */
+  fetch(
+    { keys }: Database,
+    commands: readonly KeyedCommand[],
+    count: number,
+    keyPositionOf?: (command: KeyedCommand) => number,
+  ): void {
     for (let i = 0; i < count; i++) {
       const { argc, starts, ends } = commands[i];
-      KEY_STARTS[i] = argc < 2 ? -1 : starts[1];
-      KEY_ENDS[i] = argc < 2 ? -1 : ends[1];
+      const position = keyPositionOf?.(commands[i]) ?? 1;
+      const hasKey = position > 0 && position < argc;
+      KEY_STARTS[i] = hasKey ? starts[position] : -1;
+      KEY_ENDS[i] = hasKey ? ends[position] : -1;
     }
     this.commands = commands;
     this.fetchKeys(keys, commands[0].buffer, count);
@@ -119,6 +130,8 @@ export class Lookahead {
     // In the loop above, hashing would keep the loads of directories too far apart to overlap.
     for (let i = 0; i < count; i++)
       if (KEY_STARTS[i] >= 0 && REPEATS_KEY[i] === 0) keys.locate(i, KEY_SLOTS[i], NAME_HASHES[i]);
+    // If keys have come or gone since the last batch, these commands probably add or remove some too.
+    if (!keys.hasStableEntries) loadHeaders(keyspace.arena, 0, count);
     fetchEntries(keyspace.arena, 0, count);
     this.compareKeys();
     keys.hasStableEntries = true;
@@ -260,6 +273,17 @@ export class MemberLookahead {
       if (i >= 0 && i < this.count && name.start === this.starts[i] && name.end === this.ends[i]) return this.hashes[i];
     }
     return this.keyspace.hash.of(name.buffer, name.start, name.end);
+  }
+
+  /** @internal Loads the members that one command names: argument `first` and every `step`th after it, at most FETCH_MAX. */
+  fetchArguments(command: KeyedCommand, first: number, step: number, words: Uint32Array, at: number): void {
+    if (words[at + 2] <= CACHED_ENTRIES_MAX) return;
+    const { arena, hash } = this.keyspace;
+    const { argc, buffer, starts, ends } = command;
+    let row = SCRATCH_ROW;
+    for (let i = first; i < argc && row < SCRATCH_ROW + FETCH_MAX; i += step)
+      locateEntry(arena, row++, words, at, hash.of(buffer, starts[i], ends[i]));
+    fetchEntries(arena, SCRATCH_ROW, row);
   }
 
   private fetch(name: Bytes, words: Uint32Array, at: number): void {

@@ -6,7 +6,7 @@
  * The number of the newest chunk is the *epoch*, the policy's clock.
  */
 import type { Keyspace } from '../keyspace';
-import { FETCH_MAX, fetchEntries, SCRATCH_ROW } from '../memory/prefetch';
+import { FETCH_MAX, fetchEntries, loadHeaders, SCRATCH_ROW } from '../memory/prefetch';
 import type { Candidate } from './candidate';
 
 export const EPOCH_MASK = 0x7ff;
@@ -94,6 +94,7 @@ export class NewKeys {
     for (let row = SCRATCH_ROW; row < end; row++, at += 2) {
       this.keyspace.database(databaseIn(words[at + 1])).keys.locate(row, slotIn(words[at + 1]), words[at]);
     }
+    loadHeaders(this.keyspace.arena, SCRATCH_ROW, end);
     fetchEntries(this.keyspace.arena, SCRATCH_ROW, end);
   }
 }

@@ -13,6 +13,7 @@ import {
   writeInteger,
 } from '../../../base';
 import {
+  memberAt,
   floatSum,
   NOT_A_COUNT,
   NOT_A_FLOAT,
@@ -45,7 +46,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     const hash = call.writable(call.hash, 1);
     if (hash === null) return;
     let removed = 0;
-    for (let i = 2; i < call.argc && hash.exists; i++) if (hash.delete(call.arg(i))) removed++;
+    for (let i = 2; i < call.argc && hash.exists; i++) if (hash.delete(memberAt(call, hash, i))) removed++;
     call.removed(removed, 'hdel', hash);
     call.reply.integer(removed);
   },
@@ -150,7 +151,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     call.reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) {
       call.checkResultSize(call.reply.out.length - replyStart);
-      if (hash.get(call.arg(i), call.value)) call.reply.bulk(call.value);
+      if (hash.get(memberAt(call, hash, i), call.value)) call.reply.bulk(call.value);
       else call.reply.null();
     }
   },
@@ -222,7 +223,7 @@ function setFields(call: Call): number {
   const hash = call.writable(call.hash, 1);
   if (hash === null) return -1;
   let added = 0;
-  for (let i = 2; i < call.argc; i += 2) if (hash.set(call.arg(i), call.arg(i + 1))) added++;
+  for (let i = 2; i < call.argc; i += 2) if (hash.set(memberAt(call, hash, i, 2), call.arg(i + 1))) added++;
   call.changed((call.argc - 2) / 2, 'hset');
   return added;
 }

@@ -3,6 +3,7 @@
  */
 import { INT64_MIN, type Bytes } from '../../../base';
 import {
+  memberAt,
   NOT_A_COUNT,
   NOT_POSITIVE,
   propagateDeletion,
@@ -35,7 +36,7 @@ export const setHandlers: Handlers<typeof set, Handler> = {
     if (set === null) return;
     set.expect(call.arg(2), call.argc - 2);
     let added = 0;
-    for (let i = 2; i < call.argc; i++) if (set.add(call.arg(i))) added++;
+    for (let i = 2; i < call.argc; i++) if (set.add(memberAt(call, set, i))) added++;
     call.changed(added, 'sadd');
     call.reply.integer(added);
   },
@@ -61,7 +62,7 @@ export const setHandlers: Handlers<typeof set, Handler> = {
     const set = call.readable(call.set, 1);
     if (set === null) return;
     call.reply.array(call.argc - 2);
-    for (let i = 2; i < call.argc; i++) call.reply.integer(set.has(call.arg(i)) ? 1 : 0);
+    for (let i = 2; i < call.argc; i++) call.reply.integer(set.has(memberAt(call, set, i)) ? 1 : 0);
   },
 
   SMOVE(call) {
@@ -104,7 +105,7 @@ export const setHandlers: Handlers<typeof set, Handler> = {
     const set = call.writable(call.set, 1);
     if (set === null) return;
     let removed = 0;
-    for (let i = 2; i < call.argc && set.exists; i++) if (set.delete(call.arg(i))) removed++;
+    for (let i = 2; i < call.argc && set.exists; i++) if (set.delete(memberAt(call, set, i))) removed++;
     call.removed(removed, 'srem', set);
     call.reply.integer(removed);
   },

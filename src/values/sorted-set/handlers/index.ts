@@ -5,6 +5,7 @@
  */
 import { INT64_MAX, INT64_MIN, parseDouble } from '../../../base';
 import {
+  memberAt,
   NOT_A_COUNT,
   NOT_A_FLOAT,
   OUT_OF_RANGE,
@@ -93,7 +94,7 @@ export const sortedSetHandlers: Handlers<typeof sortedSet, Handler> = {
     const set = call.writable(call.sortedSet, 1);
     if (set === null) return;
     let removed = 0;
-    for (let i = 2; i < call.argc && set.exists; i++) if (set.delete(call.arg(i))) removed++;
+    for (let i = 2; i < call.argc && set.exists; i++) if (set.delete(memberAt(call, set, i))) removed++;
     call.removed(removed, 'zrem', set);
     call.reply.integer(removed);
   },
@@ -159,7 +160,7 @@ function add(call: Call, flags: number): void {
 
 /** Replies the score of the member in argument i. */
 function replyScore(call: Call, set: SortedSet, i: number): void {
-  const score = set.scoreOf(call.arg(i));
+  const score = set.scoreOf(memberAt(call, set, i));
   if (Number.isNaN(score)) call.reply.null();
   else call.reply.double(score);
 }
