@@ -108,3 +108,13 @@ test('its own memory is small, counts against the limit, and goes with the keys'
   cache.keyspace.flushAll();
   expect(cache.eviction.usedBytes).toBe(0);
 });
+
+test('keys that come and go beside a large value leave a short queue', () => {
+  const cache = new Cache('allkeys-s3fifo');
+  cache.set('large', 'x'.repeat(4_000_000));
+  for (let i = 0; i < 10_000; i++) {
+    cache.set('lock', 'x');
+    cache.delete('lock');
+  }
+  expect(cache.eviction.usedBytes - cache.usedBytes).toBeLessThan(10_000);
+});

@@ -178,6 +178,8 @@ export class S3Fifo {
       const meanBytes = this.averagedKeys > 0 ? this.meanBytes : keyBytes / count;
       bytes = Math.min(bytes, keyBytes + Math.max(0, this.evictableKeys - count) * meanBytes);
     }
+    // Beside a few large values, the entries of small keys that were deleted would otherwise grow to millions.
+    if (slackShare > 0 && count > this.evictableKeys + EPOCHS_PER_TURNOVER * EPOCH_KEYS_MIN) return true;
     return count > QUEUED_KEYS_MIN && keyBytes > bytes * (this.ghosts.queueShare + slackShare);
   }
 
