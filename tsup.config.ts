@@ -72,6 +72,7 @@ const PASSES: Record<string, Options> = {
     entry: {
       bench: 'bench/index.ts',
       'snapshot-traffic': 'bench/snapshot-traffic.ts',
+      'turn-probe': 'bench/turn-probe.ts',
       drill: 'test/drill/index.ts',
       fuzz: 'test/fuzz/index.ts',
       sim: 'test/sim/main.ts',

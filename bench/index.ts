@@ -34,6 +34,7 @@ import { benchSnapshot } from './snapshot';
 import { renderSummary, writeHeadlines } from './summary';
 import { type Options, renderReport, type Report, writeSection } from './table';
 import { benchTestKit } from './test-kit';
+import { benchTurns } from './turns';
 import { benchWide } from './wide';
 
 const PAGE = 'docs/BENCHMARKS.md';
@@ -46,7 +47,7 @@ Questions
   proxy        CPU per operation: cache-proxy with both transports and twemproxy
   connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
   memory       bytes per key, V8 heap, pauses while loading: cache-server, Redis and Valkey
-  misses       misses at equal memory, by policy of eviction: cache-server and its peers
+  misses       misses at equal memory, by policy of eviction: cache-server and its peers; the estimates of hits
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   expiry       CPU of active expiry, and the expired keys that stay: cache-server, Redis and Valkey
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
@@ -59,6 +60,7 @@ Questions
   large        memory and pauses of collections of millions of elements: cache-server and redis-server
   wide         memory and CPU of ZUNION of a million keys: cache-server and the newest Redis
   snapshot     saving under load, loading, the append-only file: cache-server and redis-server
+  turns        CPU time of a turn during a save, a full sync and a move
   replication  a master's cost, a full sync, what a replica can do: cache-server and redis-server
   control      the control plane: views, changes, leases, reads, loss of the leader; its idle cost compared with redis-sentinel
   platform     cache-admin and cache-agent: creating a cluster, a killed master or proxy, the cost of an agent
@@ -101,6 +103,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['large', benchLarge],
   ['wide', benchWide],
   ['snapshot', benchSnapshot],
+  ['turns', benchTurns],
   ['replication', benchReplication],
   ['testing', benchTestKit],
   ['control', benchControl],

@@ -11,15 +11,21 @@ const READY_MS_MAX = 20_000;
 interface ManagedGroups {
   readonly config: ServerProcess;
   readonly servers: readonly ServerProcess[];
-  /** A proxy for these groups, which the caller starts. */
+  /** A further server and a proxy for these groups, which the caller starts. */
+  readonly serverProgram: Program;
   readonly proxyProgram: Program;
 }
 
 /**
  * @param root a built checkout
  * @param memberships the group of each server; the first server of a group is its master
+ * @param adapt changes how the servers are started
  */
-export async function startGroups(root: string, memberships: readonly number[]): Promise<ManagedGroups> {
+export async function startGroups(
+  root: string,
+  memberships: readonly number[],
+  adapt = (server: Program) => server,
+): Promise<ManagedGroups> {
   const programOf = (name: string, ...flags: string[]): Program => ({
     ...daemon(name, '--port', '--bind', HOST, ...flags),
     script: resolve(root, `dist/bin/${name}.js`),
@@ -28,13 +34,13 @@ export async function startGroups(root: string, memberships: readonly number[]):
     programOf('cache-config', '--id', '1', '--peers', `1@${HOST}:${await freePort()}`),
   );
   const follows = ['--config-servers', `${HOST}:${config.port}`];
-  const server = programOf('cache-server', '--save', '', '--repl-diskless-sync-delay', '0', ...follows);
+  const server = adapt(programOf('cache-server', '--save', '', '--repl-diskless-sync-delay', '0', ...follows));
   const servers = await Promise.all(memberships.map(() => ServerProcess.start(server)));
   const groups = new Set(memberships);
   for (const group of groups) await insist(config, 'GROUP', 'CREATE', group);
   for (const [i, group] of memberships.entries()) await insist(config, 'GROUP', 'ADD', group, HOST, servers[i].port);
   await insist(config, 'SLOTS', 'SPREAD', ...groups);
-  return { config, servers, proxyProgram: programOf('cache-proxy', ...follows) };
+  return { config, servers, serverProgram: server, proxyProgram: programOf('cache-proxy', ...follows) };
 }
 
 /** Repeats a command until the process is ready for it. @throws BenchError */

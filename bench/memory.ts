@@ -12,7 +12,7 @@ import { expectReply, Gauge, MIB, SETTLE_MS } from './gauge';
 import { CONNECTIONS, load, NUMBERS_MAX, PIPELINE, Template } from './loader';
 import { newestPeers } from './peers';
 import { BenchError, type Program, ServerProcess } from './processes';
-import { again, CACHE_SERVER, REDIS_SERVER, startIfPossible } from './programs';
+import { again, CACHE_SERVER, REDIS_SERVER, startIfPossible, withSettings } from './programs';
 import { headline } from './summary';
 import { circumstances, figure, judge, labelOf, type Options, type Report, type Target } from './table';
 
@@ -73,6 +73,7 @@ export async function benchMemory(options: Options): Promise<Report> {
       ];
     });
   });
+  if (!options.calibrate) rows.push(await s3fifoRow(checkpoints[last], peers.length));
   return {
     name: 'memory',
     title: `${oursProgram.name}, Redis and Valkey: memory per key and pauses while loading`,
@@ -88,6 +89,18 @@ export async function benchMemory(options: Options): Promise<Report> {
       headlineOf('Pauses: longest silence while loading', ' ms', (c) => c.longestSilenceMs),
     ],
   };
+}
+
+/** S3-FIFO needs memory for each key. A limit, which is not reached, also starts the estimate of the hit ratio. */
+async function s3fifoRow(keys: number, peers: number): Promise<string[]> {
+  const program = withSettings(CACHE_SERVER, '--maxmemory', '1gb', '--maxmemory-policy', 'allkeys-s3fifo');
+  const bytes = (await fill(program, [keys]))?.[0].residentBytesPerKey ?? null;
+  return [
+    `RSS per key with allkeys-s3fifo, ${keys / 1_000_000} M keys`,
+    figure(bytes, 1, ' B'),
+    ...Array<string>(peers).fill(figure(null)),
+    ...judge(bytes, keys === NUMBERS_MAX ? { must: 72, aim: 67 } : null, ' B'),
+  ];
 }
 
 /** Returns the checkpoints of one program, or null if it cannot be started. */

@@ -1,5 +1,6 @@
 /**
- * How often does a full cache miss, compared with Redis and Valkey that have the same memory?
+ * How often does a full cache miss, compared with Redis and Valkey that have the same memory? And how well does it
+ * estimate its hit ratio with less or more memory?
  *
  * Real servers get the accesses of a trace as from an application: read, and set what is missing. All servers take
  * each step together, and a replay is stretched over seconds, because the clock of LRU counts seconds.
@@ -15,15 +16,15 @@ import { Client } from '../src/net';
 import { testData } from '../test/data';
 import { infoField } from './gauge';
 import { newestPeers } from './peers';
-import { BenchError, type ServerProcess } from './processes';
+import { BenchError, type Program, type ServerProcess } from './processes';
 import { CACHE_SERVER, withServers, withSettings } from './programs';
-import { circumstances, figure, judge, labelOf, NONE, type Options, type Report } from './table';
+import { circumstances, figure, geometricMean, judge, labelOf, type Options, type Report, type Target } from './table';
 
 const SUFFIX = '.trace.gz';
 const ACCESSES_MAX = 300_000;
 const BATCH = 50;
-/** All replays together take at least so long. */
-const TOTAL_MS = 72_000;
+/** A replay takes at least so long. */
+const REPLAY_MS = 8000;
 const QUICK_DIVISOR = 5;
 const ZIPF = { keys: 100_000, accesses: 200_000, exponent: 0.9 };
 /** A server needs about so many bytes for a key besides its value. */
@@ -46,32 +47,54 @@ const SHAPES: readonly Shape[] = [
   { name: '10 %, 32 B to 8 KiB', share: 0.1, valueBytes: (key) => Math.floor(32 * 256 ** new Random(key).fraction()) },
 ];
 
+/** A server for each estimate, which really has that multiple of the memory. */
+const RESIZED = OUR_POLICIES.flatMap((policy) =>
+  [0.5, 2, 4].map((factor) => ({
+    program: CACHE_SERVER,
+    policy,
+    factor,
+    field: `slotcache_hit_ratio_at_${factor < 1 ? 'half' : `${factor}x`}`,
+  })),
+);
+const ERROR_TARGET = { must: 3, aim: 1 };
+
+interface Side {
+  readonly program: Program;
+  readonly policy: string;
+  /** Its memory, as a multiple of that of the shape. */
+  readonly factor: number;
+}
+
+interface Result {
+  readonly name: string;
+  /** Misses in percent, by side. */
+  readonly misses: readonly (number | null)[];
+  /** The estimated hit ratio minus the real one, in points, by policy of ours and then by size. */
+  readonly errors: readonly (number | null)[];
+}
+
 export async function benchMisses(options: Options): Promise<Report> {
   const peers = newestPeers();
   const sides = [
-    ...OUR_POLICIES.map((policy) => ({ program: CACHE_SERVER, policy })),
-    ...peers.flatMap((program) => PEER_POLICIES.map((policy) => ({ program, policy }))),
+    ...OUR_POLICIES.map((policy) => ({ program: CACHE_SERVER, policy, factor: 1 })),
+    ...peers.flatMap((program) => PEER_POLICIES.map((policy) => ({ program, policy, factor: 1 }))),
   ];
-  const programs = sides.map(({ program, policy }) => withSettings(program, '--maxmemory-policy', `allkeys-${policy}`));
-  const traces = readTraces().set(`Zipf ${ZIPF.exponent}`, zipfTrace());
   const divisor = options.quick ? QUICK_DIVISOR : 1;
-  const replayMs = TOTAL_MS / divisor / traces.size / SHAPES.length;
-  const rows: string[][] = [];
-  const ratios: number[] = [];
-  await withServers(programs, async (servers) => {
-    for (const [name, trace] of traces) {
-      for (const shape of SHAPES) {
-        console.error(`${name}, ${shape.name}`);
-        const misses = await replay(servers, trace.subarray(0, ACCESSES_MAX / divisor), shape, replayMs);
-        const best = Math.min(...misses.slice(OUR_POLICIES.length).map((each) => each ?? Infinity));
-        const ratio = misses[0] === null || best === Infinity ? null : misses[0] / best;
-        if (ratio !== null) ratios.push(ratio);
-        const cells = misses.map((each) => figure(each, 1, ' %'));
-        rows.push([`${name}, ${shape.name}`, ...cells, figure(ratio, 2), ...judge(ratio, null)]);
-      }
-    }
-  });
-  const mean = ratios.length === 0 ? null : ratios.reduce((product, each) => product * each) ** (1 / ratios.length);
+  const results = await measure(sides, divisor);
+  const ratiosTo = (policies: readonly string[]): (number | null)[] =>
+    results.map(({ misses }) => {
+      const isPeer = (i: number): boolean => i >= OUR_POLICIES.length && policies.includes(sides[i].policy);
+      const known = misses.flatMap((each, i) => (isPeer(i) ? (each ?? []) : []));
+      return misses[0] === null || known.length === 0 ? null : misses[0] / Math.min(...known);
+    });
+  const ratios = ratiosTo(PEER_POLICIES);
+  const errors = results.flatMap((each) => each.errors);
+  const knownErrors = errors.filter((each) => each !== null).map(Math.abs);
+  const rowOf = (name: string, value: number | null, target: Target) => [
+    name,
+    figure(value, 2),
+    ...judge(value, target),
+  ];
   const labels = await Promise.all(sides.map(async ({ program, policy }) => `${await labelOf(program)}, ${policy}`));
   return {
     name: 'misses',
@@ -79,13 +102,78 @@ export async function benchMisses(options: Options): Promise<Report> {
     method: [
       `Up to ${figure(ACCESSES_MAX / divisor)} accesses of each trace, from an empty server on: MGET of ${BATCH} keys, then SET of the missing ones. A row names the share of the data that fits, and the size of the values.`,
       'All servers have the same `maxmemory` for data. Redis and Valkey also get what they use when empty, which only they count against it.',
-      `A replay takes at least ${figure(replayMs / 1000)} s. LRU counts seconds and LFU minutes, so both may do better at the pace of a real application.`,
-      'The traces web07 and orm-busy are by Jens Wilke, headissue GmbH (CC BY 4.0), by way of ben-manes/caffeine, and shortened. Without SLOTCACHE_TEST_DATA only the generated trace runs.',
+      `A replay takes at least ${figure(REPLAY_MS / divisor / 1000)} s. LRU counts seconds and LFU minutes, so both may do better at the pace of a real application.`,
+      'Estimates are compared with servers that have that memory. A dash means that the server has given none.',
+      'The traces web07 and orm-busy are by Jens Wilke, headissue GmbH (CC BY 4.0), by way of ben-manes/caffeine, and shortened. The policy was tuned on these traces. Without SLOTCACHE_TEST_DATA only the generated one runs.',
       ...(await circumstances([CACHE_SERVER, ...peers], options)),
     ],
-    columns: ['', ...labels, 's3fifo ÷ best peer', 'must', 'aim', ''],
-    rows: [...rows, ['geometric mean', ...sides.map(() => NONE), figure(mean, 2), ...judge(mean, TARGET)]],
+    columns: ['', 'result', 'must', 'aim', ''],
+    rows: [
+      rowOf('s3fifo ÷ the better peer with LRU, geometric mean', geometricMean(ratiosTo(['lru'])), TARGET),
+      rowOf('s3fifo ÷ the best peer and policy of each row, geometric mean', geometricMean(ratios), TARGET),
+      rowOf(
+        `largest error of an estimate, points (${knownErrors.length} of ${errors.length} given)`,
+        knownErrors.length === 0 ? null : Math.max(...knownErrors),
+        ERROR_TARGET,
+      ),
+    ],
+    details: [
+      {
+        columns: ['misses', ...labels, 's3fifo ÷ best peer'],
+        rows: results.map(({ name, misses }, i) => [
+          name,
+          ...misses.map((each) => figure(each, 1, ' %')),
+          figure(ratios[i], 2),
+        ]),
+      },
+      {
+        columns: [
+          'estimated − real hit ratio, points',
+          ...RESIZED.map(({ policy, factor }) => `${policy}, × ${factor}`),
+        ],
+        rows: results.map((each) => [each.name, ...each.errors.map((error) => figure(error, 1))]),
+      },
+    ],
   };
+}
+
+/** The first sides must be those of OUR_POLICIES. */
+async function measure(sides: readonly Side[], divisor: number): Promise<Result[]> {
+  const all = [...sides, ...RESIZED];
+  const programs = all.map(({ program, policy }) => withSettings(program, '--maxmemory-policy', `allkeys-${policy}`));
+  const results: Result[] = [];
+  await withServers(programs, async (servers) => {
+    for (const [traceName, trace] of readTraces().set(`Zipf ${ZIPF.exponent}`, zipfTrace())) {
+      for (const shape of SHAPES) {
+        const name = `${traceName}, ${shape.name}`;
+        console.error(name);
+        const misses = await replay(
+          servers,
+          all,
+          trace.subarray(0, ACCESSES_MAX / divisor),
+          shape,
+          REPLAY_MS / divisor,
+        );
+        const errors = RESIZED.map(({ policy, field }, i) =>
+          errorOf(servers[OUR_POLICIES.indexOf(policy)], field, servers[sides.length + i]),
+        );
+        results.push({ name, misses: misses.slice(0, sides.length), errors: await Promise.all(errors) });
+      }
+    }
+  });
+  return results;
+}
+
+async function errorOf(
+  server: ServerProcess | null,
+  field: string,
+  resized: ServerProcess | null,
+): Promise<number | null> {
+  if (server === null || resized === null) return null;
+  const estimate = await infoField(server, field, 'stats');
+  const hits = (await infoField(resized, 'keyspace_hits', 'stats'))!;
+  const misses = (await infoField(resized, 'keyspace_misses', 'stats'))!;
+  return estimate === null ? null : 100 * (estimate - hits / (hits + misses));
 }
 
 function readTraces(): Map<string, Uint32Array> {
@@ -115,6 +203,7 @@ function zipfTrace(): Uint32Array {
 /** Returns the misses of each server, in percent of the accesses. */
 async function replay(
   servers: readonly (ServerProcess | null)[],
+  sides: readonly Side[],
   trace: Uint32Array,
   shape: Shape,
   durationMs: number,
@@ -122,7 +211,7 @@ async function replay(
   let dataBytes = 0;
   for (const key of new Set(trace)) dataBytes += KEY_BYTES + shape.valueBytes(key);
   const clients = await Promise.all(
-    servers.map(async (server) => server && (await emptied(server, dataBytes * shape.share))),
+    servers.map(async (server, i) => server && (await emptied(server, dataBytes * shape.share * sides[i].factor))),
   );
   const misses = servers.map(() => 0);
   const startMs = performance.now();
@@ -151,6 +240,7 @@ async function emptied(server: ServerProcess, roomBytes: number): Promise<Client
     ['INFO'],
     ['FLUSHALL', 'SYNC'],
   ]);
+  if (server.name === CACHE_SERVER.name) await client.command('CONFIG', 'RESETSTAT');
   const emptyBytes = server.name === CACHE_SERVER.name ? 0 : await infoField(server, 'used_memory', 'memory');
   await client.command('CONFIG', 'SET', 'maxmemory', Math.round(roomBytes + (emptyBytes ?? 0)));
   return client;

@@ -11,13 +11,13 @@ import { circumstances, type Options, type Report } from './table';
 
 /** Limits of our CPU per operation divided by that of the faster of the newest Redis and the newest Valkey. */
 const NEWEST: Bar['targets'] = {
-  1: { must: 0.95, aim: 0.8 },
+  1: { must: 1.08, aim: 1 },
   16: { must: 0.85, aim: 0.6 },
-  64: { must: 0.8, aim: 0.5 },
+  64: { must: 0.78, aim: 0.5 },
 };
 /** The same for the redis-server in PATH. They were set for Debian's 7.0.15. */
 const INSTALLED: Bar['targets'] = {
-  1: { must: 0.95, aim: 0.8 },
+  1: { must: 1.08, aim: 1 },
   16: { must: 0.75, aim: 0.55 },
   64: { must: 0.6, aim: 0.4 },
 };

@@ -8,6 +8,7 @@
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
+import { sum } from '../src/base';
 import { type Program, versionOf } from './processes';
 
 export interface Table {
@@ -78,6 +79,11 @@ export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length >> 1;
   return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
+}
+
+/** The mean is null if a value is missing, because that of the others could look better. */
+export function geometricMean(values: readonly (number | null)[]): number | null {
+  return values.every((value) => value !== null) ? Math.exp(sum(values.map(Math.log)) / values.length) : null;
 }
 
 export function renderReport(report: Report): string {

@@ -4,7 +4,6 @@
  * All workloads that do not evict share one process of each server. V8 compiles faster code for a process that sees
  * only one command, and no real server is such a process. So `--only` can show better figures than a whole run.
  */
-import { sum } from '../../src/base';
 import { costMethod, middleOf, ratioOf } from '../cost-comparison';
 import { newestPeers } from '../peers';
 import { BenchError, type Program } from '../processes';
@@ -12,14 +11,14 @@ import { again, CACHE_SERVER, withSettings } from '../programs';
 import { CLIENTS } from '../redis-benchmark';
 import { type Schedule, type Series, slicedRounds } from '../rounds';
 import { headline } from '../summary';
-import { circumstances, figure, judge, labelOf, type Options, type Report } from '../table';
+import { circumstances, figure, geometricMean, judge, labelOf, type Options, type Report } from '../table';
 import { FULL_MEMORY } from './datasets';
 import { measureWorkloads } from './measure';
 import { compareProxied, PROXIED } from './proxied';
 import { type Workload, WORKLOADS } from './workloads';
 
 const ROUNDS = 5;
-const ROUND_MS = 120;
+const ROUND_MS = 250;
 const MEAN_TARGET = { must: 0.9, aim: 0.75 };
 const WORST_TARGET = { must: 1.3, aim: 1 };
 
@@ -119,9 +118,4 @@ function summarize(results: readonly Result[], labels: readonly string[]): Pick<
       headlineOf('Server: CPU in the basket, worst workload', worst),
     ],
   };
-}
-
-/** The mean is null if a value is missing, because that of the others could look better. */
-function geometricMean(values: readonly (number | null)[]): number | null {
-  return values.every((value) => value !== null) ? Math.exp(sum(values.map(Math.log)) / values.length) : null;
 }

@@ -16,11 +16,11 @@ import { DATASETS, padded } from './datasets';
 import type { Workload } from './workloads';
 
 /** Each round opens a queue and sends its scripts, so it needs more jobs than fit into the time of a round. */
-const JOBS_PER_ROUND_MS = 15;
+const JOBS_PER_ROUND_MS = 10;
 /** V8 compiles the long scripts of BullMQ during tens of thousands of jobs. */
-const JOB_WARM_UPS = 5;
+const JOB_WARM_UPS = 8;
 /** The first server warms up alone in rounds that are so many times as long as the others. */
-const WARM_UP_FACTOR = 3;
+const WARM_UP_FACTOR = 2;
 
 /** Starts the programs, and returns the costs by workload, then by program. */
 export function measureWorkloads(
