@@ -1,8 +1,8 @@
 /**
  * SnapshotRun: makes one snapshot, for a file or for replicas, in slices between the turns of the event loop.
  *
- * A slice takes about half a millisecond, after the replies of a turn have left. While no client sends commands,
- * slices follow each other without a pause. While clients are busy, a pause of twice that length follows each slice.
+ * A slice takes about a quarter of a millisecond, after the replies of a turn have left. While no client sends commands,
+ * slices follow each other without a pause. While clients are busy, a pause of 1 ms follows every second slice.
  * Without the pause, clients compete with the snapshot for CPU: with 20,000 operations a second on two cores, half of
  * them waited 1.3 ms instead of 0.3 (measured).
  *
@@ -14,8 +14,9 @@ import type { World } from '../../base';
 import type { Turn } from '../../net';
 import type { Statistics } from '../statistics';
 
-/** Duration of a slice, and of the pause after it while clients are busy. */
-const SLICE_MS = 0.5;
+const SLICE_MS = 0.25;
+/** While clients are busy, a pause follows so much work. */
+const WORK_MS = 0.5;
 const PAUSE_MS = 1;
 /** Duration of a slice after the pre-images have exceeded this size. */
 const PRESSED_SLICE_MS = 2;
@@ -39,8 +40,10 @@ export class SnapshotRun {
   private readonly snapshot: Snapshot;
   private isOver = false;
   private sliceEndMs = 0;
-  /** The count of commands at the last slice. */
+  /** The count of commands when a pause was last considered. */
   private commandsSeen = 0;
+  /** The time of the slices since the count was read. */
+  private workedMs = 0;
   private readonly isTimeUp = (): boolean => this.node.world.clock.monotonicMs() >= this.sliceEndMs;
   private readonly runSlice = (): void => this.slice();
 
@@ -99,11 +102,19 @@ export class SnapshotRun {
     const durationMs = clock.monotonicMs() - startMs;
     node.statistics.sawTurn(durationMs);
     if (this.isOver || !snapshot.isWalking) return;
-    const { commands } = node.statistics;
+    this.workedMs += durationMs;
+    if (durationMs < IDLE_SLICE_MS) timers.after(WAIT_MS, this.runSlice, true);
+    else if (!isPressed && this.takePause()) timers.after(PAUSE_MS, this.runSlice, true);
+    else timers.endOfTurn(this.runSlice);
+  }
+
+  /** Returns whether a pause is due, and then counts the work anew. */
+  private takePause(): boolean {
+    if (this.workedMs < WORK_MS) return false;
+    const { commands } = this.node.statistics;
     const isBusy = commands !== this.commandsSeen;
     this.commandsSeen = commands;
-    if (durationMs < IDLE_SLICE_MS) timers.after(WAIT_MS, this.runSlice, true);
-    else if (isBusy && !isPressed) timers.after(PAUSE_MS, this.runSlice, true);
-    else timers.endOfTurn(this.runSlice);
+    this.workedMs = 0;
+    return isBusy;
   }
 }
