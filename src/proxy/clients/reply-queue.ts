@@ -170,7 +170,7 @@ export abstract class ReplyQueue implements Flushable {
   /** Sends kept replies, up to the first one that has not come. */
   drain(): void {
     for (let { head } = this; head !== null && head.keptLength > 0; head = this.head) {
-      this.out.bytes(head.kept, 0, head.keptLength);
+      this.out.bytes(head.kept, head.keptStart, head.keptStart + head.keptLength);
       this.keptBytes -= head.keptLength;
       head.keptLength = 0;
       if (head.owed > 0) return;
@@ -215,7 +215,8 @@ export abstract class ReplyQueue implements Flushable {
       this.owed -= ticket.owed;
     }
     if (first === this.head) this.head = null;
-    else if (first.keptLength > 0) this.enqueue(takeTicket(null)).keep(first.kept, 0, first.keptLength);
+    else if (first.keptLength > 0)
+      this.enqueue(takeTicket(null)).keep(first.kept, first.keptStart, first.keptStart + first.keptLength);
   }
 
   protected dropTickets(): void {

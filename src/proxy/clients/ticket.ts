@@ -23,6 +23,7 @@ const POOL_TICKETS_MAX = 64 * 1024;
 /** The largest buffer for replies that a pooled ticket keeps, in bytes. */
 const KEPT_BYTES_POOLED = 512;
 const KEPT_BYTES_MIN = 64;
+const SHARED_BYTES = 8192;
 
 /** Takes replies that do not go to a client as they are. */
 export interface ReplyReceiver {
@@ -47,9 +48,12 @@ export class Ticket implements ByteSink {
   part = 0;
   /** Outstanding replies. */
   owed = 0;
-  /** Replies that must wait for earlier ones: the first `keptLength` bytes. */
+  /** Replies that must wait for earlier ones: `keptLength` bytes from `keptStart` on. */
   kept: Uint8Array = EMPTY_BUFFER;
+  keptStart = 0;
   keptLength = 0;
+  /** How many bytes of `kept` belong to this ticket. */
+  keptCapacity = 0;
   /** When its commands arrived, monotonic ms. */
   receivedMs = Infinity;
   /** These two are needed to send its commands again. */
@@ -68,15 +72,33 @@ export class Ticket implements ByteSink {
   /** Keeps one reply, or several, until earlier ones have been sent. */
   keep(buffer: Uint8Array, start: number, end: number): void {
     const length = this.keptLength + end - start;
-    if (length > this.kept.length) {
-      const grown = bufferFor(this.keptLength === 0 ? length : length * 2);
-      copyBytes(this.kept, 0, this.keptLength, grown, 0);
-      this.kept = grown;
-    }
-    copyBytes(buffer, start, end, this.kept, this.keptLength);
+    if (length > this.keptCapacity) this.grow(Math.max(KEPT_BYTES_MIN, this.keptLength === 0 ? length : length * 2));
+    copyBytes(buffer, start, end, this.kept, this.keptStart + this.keptLength);
     this.keptLength = length;
   }
+
+  private grow(capacity: number): void {
+    const { kept, keptStart } = this;
+    if (capacity > KEPT_BYTES_POOLED) {
+      this.kept = Buffer.allocUnsafe(capacity);
+      this.keptStart = 0;
+    } else {
+      if (sharedUsed + capacity > shared.length) {
+        shared = widen(Buffer.allocUnsafeSlow(SHARED_BYTES));
+        sharedUsed = 0;
+      }
+      this.kept = shared;
+      this.keptStart = sharedUsed;
+      sharedUsed += capacity;
+    }
+    this.keptCapacity = capacity;
+    copyBytes(kept, keptStart, keptStart + this.keptLength, this.kept, this.keptStart);
+  }
 }
+
+/** Short replies get a range of this buffer. A Buffer for each ticket would seldom be in the processor's cache. */
+let shared = EMPTY_BUFFER;
+let sharedUsed = 0;
 
 const pool: Ticket[] = [];
 
@@ -93,14 +115,11 @@ export function releaseTicket(ticket: Ticket): void {
   ticket.receiver = null;
   ticket.owed = 0;
   ticket.keptLength = 0;
-  if (ticket.kept.length > KEPT_BYTES_POOLED) ticket.kept = EMPTY_BUFFER;
+  if (ticket.keptCapacity > KEPT_BYTES_POOLED) {
+    ticket.kept = EMPTY_BUFFER;
+    ticket.keptCapacity = 0;
+  }
   if (pool.length < POOL_TICKETS_MAX) pool.push(ticket);
-}
-
-/** A buffer that stays with a pooled ticket is worth the view that makes short copies fast. */
-function bufferFor(length: number): Uint8Array {
-  const buffer = Buffer.allocUnsafe(Math.max(KEPT_BYTES_MIN, length));
-  return length <= KEPT_BYTES_POOLED ? widen(buffer) : buffer;
 }
 
 /** What a session uses of Denque. That class cannot be in our type declarations: it needs `esModuleInterop`. */
