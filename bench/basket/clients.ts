@@ -1,4 +1,4 @@
-/** The loads of the basket that redis-benchmark cannot send, because they consist of different commands. */
+/** The loads of the basket that redis-benchmark cannot send, such as those of different commands. */
 import { once } from 'node:events';
 import { Queue, Worker } from 'bullmq';
 import { connectTo } from '../config-trio';

@@ -40,6 +40,8 @@ function computed(range: number, lineOf: (i: number) => string): Dataset {
 export const DATASETS = {
   none: numbered(100_000),
   tokens: numbered(100_000, `SET token:# ${value(30)}`),
+  // Any number is a cursor of SCAN. These cover all keys in each server.
+  cursors: { ...numbered(100_000, `SET token:# ${value(30)}`), range: 2 ** 42 },
   rows: numbered(100_000, `SET row:# ${value(100)}`),
   sessions: numbered(100_000, `SET session:# ${value(300)} EX 3600`),
   objects: numbered(1_000_000, `SET object:# ${value(500)}`),

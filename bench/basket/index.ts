@@ -56,7 +56,7 @@ export async function benchBasket(options: Options): Promise<Report> {
     name: 'basket',
     title: 'cache-server, Redis and Valkey: the work of applications',
     method: [
-      `${CLIENTS} clients of redis-benchmark; P is the pipeline. A row of several commands is one operation, and is sent by Node without slices, as are the jobs of BullMQ. An error or an unintended miss ends the run.`,
+      `${CLIENTS} clients of redis-benchmark; P is the pipeline. A row of several commands is one operation, and is sent by Node without slices, as are SCAN, from random cursors, and the jobs of BullMQ. An error or an unintended miss ends the run.`,
       `Eviction: new keys of 100 B into a full server with \`maxmemory ${FULL_MEMORY}\`. The peers use allkeys-lru in place of a policy that they lack.`,
       costMethod(schedule),
       ...(await circumstances(programs, options)),

@@ -21,6 +21,8 @@ const JOBS_PER_ROUND_MS = 10;
 const JOB_WARM_UPS = 8;
 /** The first server warms up alone in rounds that are so many times as long as the others. */
 const WARM_UP_FACTOR = 2;
+/** redis-benchmark draws no larger numbers. */
+const RANDOM_RANGE_MAX = 2 ** 31 - 1;
 
 /** Starts the programs, and returns the costs by workload, then by program. */
 export function measureWorkloads(
@@ -75,7 +77,7 @@ function measurementOf({ data, line, pipeline, script }: Workload): Measurement 
     };
   }
   const { range } = DATASETS[data];
-  if (line.includes('; ')) return sequenceOf(line.split('; '), pipeline, range);
+  if (line.includes('; ') || range > RANDOM_RANGE_MAX) return sequenceOf(line.split('; '), pipeline, range);
   const call = script === undefined ? [] : ['EVALSHA', createHash('sha1').update(script).digest('hex')];
   return pacedLoad({ words: [...call, ...line.replaceAll('#', RANDOM).split(' ')], pipeline, range });
 }

@@ -86,8 +86,8 @@ export const WORKLOADS: readonly Workload[] = [
   row('SET NX PX, DEL', 'none', 8, `SET lock:# ${value(30)} NX PX 30000; DEL lock:#`),
   row('MULTI, INCR, EXPIRE, EXEC', 'counters', 1, 'MULTI; INCR counter:#; EXPIRE counter:# 3600; EXEC'),
   row('EXPIRE', 'sessions', 16, 'EXPIRE session:# 3600'),
-  row('SCAN MATCH COUNT 100', 'tokens', 1, 'SCAN # MATCH token:* COUNT 100'),
-  row('SCAN COUNT 20', 'tokens', 16, 'SCAN 0 COUNT 20'),
+  row('SCAN MATCH COUNT 100', 'cursors', 1, 'SCAN # MATCH token:* COUNT 100'),
+  row('SCAN COUNT 20', 'cursors', 16, 'SCAN # COUNT 20'),
   row('INFO', 'none', 1, 'INFO'),
 
   row('HGETALL of 10', 'users', 16, 'HGETALL user:#'),

@@ -19,8 +19,8 @@ async function flood(stage: VirtualStage, prefix: string): Promise<number> {
 
 test('hot keys stay through a move, and a promoted replica evicts and estimates', () =>
   play({ priorities: [100, 100] }, async (stage) => {
-    await stage.viaProxy('CONFIG SET maxmemory-policy allkeys-s3fifo');
-    for (const server of stage.servers) await stage.tell(server, 'CONFIG SET maxmemory 100000');
+    for (const server of stage.servers)
+      await stage.tell(server, 'CONFIG SET maxmemory 100000 maxmemory-policy allkeys-s3fifo');
     await stage.viaProxy(...HOT.map((key) => `SET ${key} ${VALUE}`), ...Array(20).fill(READ_HOT));
     expect(await flood(stage, 'a')).toBeGreaterThan(95);
 
@@ -29,8 +29,8 @@ test('hot keys stay through a move, and a promoted replica evicts and estimates'
 
     const master = stage.masterOf(2);
     const keys = async () => ((await stage.viaProxy('KEYS *'))[0] as string[]).sort();
+    await stage.runFor(500);
     const before = await keys();
-    await stage.runFor(100);
     master.kill('power');
     await stage.runUntil(() => stage.masterOf(2) !== master, 20_000, 'no failover');
     await stage.runFor(2000);

@@ -11,7 +11,7 @@ import { skewed, STEPS, trace } from './workloads';
 const POLICIES = ['allkeys-s3fifo', 'allkeys-lru', 'allkeys-lfu'];
 const LIMIT = 100_000;
 const traces = testData('traces');
-const isQuick = rounds(0, 1) === 0;
+const slowTest = test.runIf(rounds(false, true));
 
 function expectClose(policy: string, maxmemory: number, workload: Workload): void {
   for (const error of errorsOf(policy, maxmemory, workload)) expect(Math.abs(error)).toBeLessThan(3);
@@ -23,15 +23,15 @@ function read(run: CacheRun, keys: number, reads: number, ttlMs = 0): CacheRun {
   return run;
 }
 
-test.skipIf(isQuick).each(Object.entries(STEPS))('it is within 3 points with %s', (_, step) => {
+slowTest.each(Object.entries(STEPS))('it is within 3 points with %s', (_, step) => {
   expectClose('allkeys-lru', LIMIT, skewed(1200, step));
 });
 
-test.skipIf(traces === null || isQuick).each(POLICIES)('it is within 3 points on a trace under %s', (policy) => {
+slowTest.skipIf(traces === null).each(POLICIES)('it is within 3 points on a trace under %s', (policy) => {
   expectClose(policy, 2_000_000, trace(`${traces}/web07.trace.gz`, STEPS['values of many sizes']));
 });
 
-test.skipIf(isQuick)('large collections count with their elements', () => {
+slowTest('large collections count with their elements', () => {
   expectClose('allkeys-lru', LIMIT, (run) => {
     for (let i = 0; i < 2000; i++) {
       const key = run.random.below(300);
@@ -87,7 +87,7 @@ test('a flush also removes the keys that only a larger cache has', () => {
   expect(run.estimate(4)).toBe(0);
 });
 
-test.skipIf(isQuick)('a busy node samples few keys, and shows no figure that a few of them decide', () => {
+slowTest('a busy node samples few keys, and shows no figure that a few of them decide', () => {
   const run = new CacheRun('allkeys-lru', 10 * LIMIT);
   for (let id = 0; id < 12_000; id++) run.set(id);
   run.readsPerTick = 20_000;

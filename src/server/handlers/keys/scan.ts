@@ -23,7 +23,7 @@ export const scanHandlers = {
     const pattern = new NamePattern();
     pattern.set(call.arg(1));
     const filter = new KeyFilter(call, pattern);
-    forEachKey(call.database, filter.visit, hiddenTables(call));
+    forEachKey(call.database, (record) => filter.visit(record), hiddenTables(call));
     filter.reply();
   },
 
@@ -43,7 +43,7 @@ export const scanHandlers = {
       const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name));
       filter.type = type < 0 ? UNKNOWN_TYPE : type;
     }
-    const next = scan(call.database, cursor, options.count, filter.visit, hiddenTables(call));
+    const next = scan(call.database, cursor, options.count, (record) => filter.visit(record), hiddenTables(call));
     call.reply.array(2);
     call.reply.bulkInteger(next);
     filter.reply();
@@ -67,9 +67,10 @@ class KeyFilter {
     private readonly pattern: NamePattern,
   ) {}
 
-  readonly visit = (record: Address): void => {
+  /** V8 would put a function in a field into the old generation, and keep each filter until a full collection. */
+  visit(record: Address): void {
     if (this.matches(record)) this.found.push(record);
-  };
+  }
 
   private matches(record: Address): boolean {
     const { pattern, type } = this;
