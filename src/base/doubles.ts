@@ -81,3 +81,16 @@ function readText(text: string): number {
 function latin1(buffer: Uint8Array, start: number, end: number): string {
   return end - start > TEXT_BYTES_MAX ? '' : asBuffer(buffer).toString('latin1', start, end);
 }
+
+/**
+ * Makes V8 store these fields as doubles from the start. It would otherwise change the layout of the class when a field
+ * first gets a fraction or passes 2^31, and compile all code that uses the class again. For a class that every command
+ * uses, that takes seconds of CPU in the middle of a load (measured, Node 20).
+ */
+export function storeAsDoubles<Name extends string>(owner: Record<NoInfer<Name>, number>, ...names: Name[]): void {
+  for (const name of names) {
+    const value = owner[name];
+    owner[name] = 0.5;
+    owner[name] = value;
+  }
+}

@@ -5,7 +5,7 @@ export { BufferPool, buffers, lastingBuffers } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
 export { daemonSettings } from './settings/daemon-settings';
 export { discardBy, type DropPages } from './discard';
-export { parseDouble, POWERS_OF_TEN, readDouble } from './doubles';
+export { parseDouble, POWERS_OF_TEN, readDouble, storeAsDoubles } from './doubles';
 export { assert, CacheError, type CacheErrorCode } from './errors';
 export { fileFailed, readWhole, type Files, type ReadableFile, type WritableFile } from './files';
 export {

@@ -228,7 +228,7 @@ const BRIEF_NAMES_MAX = 16;
  * argument.
  */
 function briefArgcMaxOf(cost: string): number {
-  if (cost === 'O(1)' || cost.startsWith('O(log(N)),')) return Infinity;
+  if (cost === 'O(1)' || cost.startsWith('O(log(N)),')) return ARGC_UNLIMITED;
   if (/ = \w+ named\b(?! and)/.test(cost)) return BRIEF_NAMES_MAX;
   return / = \w+ removed\b/.test(cost) ? 2 : 0;
 }

@@ -5,6 +5,7 @@
  * extend the class by counters of their own. Turns of the event loop are timed, because the longest
  * one is the delay that a client can notice while others are served.
  */
+import { storeAsDoubles } from '../base';
 import { ErrorCounts } from './error-counts';
 import { Rate } from './rate';
 
@@ -40,6 +41,7 @@ export class TrafficStatistics {
 
   constructor(commandCount: number) {
     this.calls = new Float64Array(commandCount);
+    storeAsDoubles(this, 'commands', 'inputBytes', 'outputBytes');
   }
 
   /** Counts a command of a client when it has run. */

@@ -7,7 +7,7 @@
  * client disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
  */
 import type { User } from '../acl';
-import { decodeUtf8, Output } from '../base';
+import { decodeUtf8, Output, storeAsDoubles } from '../base';
 import type { DataSession, Parked } from '../call';
 import { commands, type CommandArguments, clientLine, replyName, type CommandSpec } from '../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../net';
@@ -118,6 +118,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.database = node.keyspace.database(0);
     this.createdMs = node.world.clock.monotonicMs();
     this.lastActiveMs = this.createdMs;
+    storeAsDoubles(this, 'inputBytes', 'outputBytes', 'lastWriteOffset');
   }
 
   announced(buffer: Uint8Array, start: number, end: number): void {

@@ -5,6 +5,7 @@
  * is timed as a whole, and its time is divided equally among its O(1) commands. Commands whose cost depends on their
  * input are timed individually. So the sums are exact, and a single slow command is visible.
  */
+import { storeAsDoubles } from '../base';
 import type { CommandSpec, CommandTable } from '../commands';
 import { Histogram, Rate, Stopwatch, TrafficStatistics } from '../metrics';
 
@@ -59,6 +60,7 @@ export class Statistics extends TrafficStatistics {
     this.rejectedCalls = new Float64Array(count);
     this.failedCalls = new Float64Array(count);
     this.histograms = table.all.map(() => null);
+    storeAsDoubles(this, 'keyspaceHits', 'staleShare');
   }
 
   /** The time that was measured last: at the start of the batch, or at the end of a timed command. */

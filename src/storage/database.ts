@@ -10,7 +10,7 @@
  * (lazy expiry); `Keyspace.expiredKeyPolicy` can change this. The keyspace's `removals` listener is notified of
  * removals that no command asked for.
  */
-import { Bytes, copyBytes } from '../base';
+import { Bytes, copyBytes, storeAsDoubles } from '../base';
 import type { Address } from './memory/arena';
 import { KeyIndex } from './tables/key-index';
 import type { KeyProbe } from './key-probe';
@@ -33,8 +33,8 @@ export class Database {
   expiring = 0;
   /** Number of hashes with a field that has an expiry. */
   expiringHashes = 0;
-  /** Sum of (expiry − `keyspace.bornMs`) over the keys with an expiry, for the average TTL. */
-  private expirySumMs = 0;
+  /** @internal Sum of (expiry − `keyspace.bornMs`) over the keys with an expiry, for the average TTL. */
+  expirySumMs = 0;
 
   /** The index of all keys. Replaced when the database is flushed or exchanges its contents. */
   keys: KeyIndex;
@@ -59,6 +59,7 @@ export class Database {
   ) {
     this.records = keyspace.records;
     this.keys = new KeyIndex(keyspace.arena, this.records);
+    storeAsDoubles(this, 'expirySumMs');
   }
 
   /** `size` without the keys of hidden slots. */

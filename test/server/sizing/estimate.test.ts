@@ -27,9 +27,12 @@ slowTest.each(Object.entries(STEPS))('it is within 3 points with %s', (_, step) 
   expectClose('allkeys-lru', LIMIT, skewed(1200, step));
 });
 
-slowTest.skipIf(traces === null).each(POLICIES)('it is within 3 points on a trace under %s', (policy) => {
-  expectClose(policy, 2_000_000, trace(`${traces}/web07.trace.gz`, STEPS['values of many sizes']));
-});
+test.runIf(traces !== null && rounds(false, true)).each(POLICIES)(
+  'it is within 3 points on a trace under %s',
+  (policy) => {
+    expectClose(policy, 2_000_000, trace(`${traces}/web07.trace.gz`, STEPS['values of many sizes']));
+  },
+);
 
 slowTest('large collections count with their elements', () => {
   expectClose('allkeys-lru', LIMIT, (run) => {
