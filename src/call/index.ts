@@ -32,6 +32,6 @@ export {
 export { floatSum } from './float-sum';
 export { KeyEvents } from './key-events';
 export { KeyQueues, type KeyOwner } from './key-queues';
-export { memberAt, visitKeys } from './many-keys';
+export { FETCHED_KEYS_MIN, memberAt, visitKeys } from './many-keys';
 export { replyRandomElements, sample } from './sampling';
 export { NamePattern, parseCursor, ScanOptions } from './scan-arguments';

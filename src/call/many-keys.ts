@@ -8,7 +8,7 @@ import type { Hash, MemberSet, SortedSet } from '../values';
 import type { Call } from './call';
 
 /** Fewer keys are not worth ending the lookahead of the pipeline, which has fetched the first one. */
-const FETCHED_KEYS_MIN = 3;
+export const FETCHED_KEYS_MIN = 3;
 
 /**
  * Calls `visit` with the number of argument 1 and of every `step`th argument after it. Returns how often it has

@@ -8,7 +8,7 @@
  */
 import type { User } from '../acl';
 import { decodeUtf8, Output, storeAsDoubles } from '../base';
-import type { DataSession, Parked } from '../call';
+import { FETCHED_KEYS_MIN, type DataSession, type Parked } from '../call';
 import { commands, type CommandArguments, clientLine, replyName, type CommandSpec } from '../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../net';
 import { ReplicaFeed } from '../replication';
@@ -541,10 +541,11 @@ const LIKELY_KEYS = Uint8Array.from(commands.all, ({ family, firstKey, movableKe
 );
 
 /** The argument that the lookahead should fetch, or 0. Names of three letters, such as GET, are not worth a search. */
-function likelyKeyOf({ buffer, starts, ends }: CommandArguments): number {
+function likelyKeyOf({ argc, buffer, starts, ends }: CommandArguments): number {
   if (ends[0] - starts[0] === 3) return 1;
   const spec = commands.find(buffer, starts[0], ends[0]);
-  return spec === null ? 0 : LIKELY_KEYS[spec.id];
+  // A command with many keys fetches them itself.
+  return spec === null || (spec.lastKey === -1 && argc > FETCHED_KEYS_MIN * spec.keyStep) ? 0 : LIKELY_KEYS[spec.id];
 }
 
 function flagsOf(session: Session): string {

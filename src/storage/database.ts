@@ -103,7 +103,7 @@ export class Database {
     this.slot = lookahead.nextSlot;
     this.hash = lookahead.nextHash;
     const record = lookahead.selectNext(this.keys);
-    return record !== 0 ? record : this.keys.find(this.slot, this.hash, key);
+    return record !== 0 || lookahead.lacksNext(this.keys) ? record : this.keys.find(this.slot, this.hash, key);
   }
 
   /** The result of a lookup that has found an expired key. */

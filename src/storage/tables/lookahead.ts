@@ -183,6 +183,11 @@ export class Lookahead {
     return NAME_HASHES[this.at];
   }
 
+  /** @internal Whether the batch has found that the next key is not in `keys`. */
+  lacksNext(keys: KeyIndex): boolean {
+    return ENTRY_BLOCKS[this.at] === 0 && REPEATS_KEY[this.at] === 0 && keys === this.index && keys.hasStableEntries;
+  }
+
   /** Selects the entry of the next key in `keys` and returns its record. 0 if the key must be searched. */
   selectNext(keys: KeyIndex): Address {
     const { at } = this;
