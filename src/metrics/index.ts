@@ -5,7 +5,16 @@
 export { clientTotals } from './client-totals';
 export { ErrorCounts } from './error-counts';
 export { EXPORTED_BUCKETS_PER_DOUBLING, Histogram } from './histogram';
-export { fixed, human, infoText, sectionInParts, selectedSections, type Fields, type Sections } from './info';
+export {
+  ESTIMATED_READS_MIN,
+  fixed,
+  human,
+  infoText,
+  sectionInParts,
+  selectedSections,
+  type Fields,
+  type Sections,
+} from './info';
 export {
   byteRateFields,
   clientMemory,

@@ -8,6 +8,9 @@
  * Each call asks for all values, but formats only the lines whose values have changed, which are few.
  */
 
+/** A cluster has an estimate of its hit ratio if the masters that have one serve this share of all reads. */
+export const ESTIMATED_READS_MIN = 0.98;
+
 /** Fields in the order of their output. */
 export type Fields = Record<string, string | number>;
 

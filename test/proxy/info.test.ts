@@ -2,6 +2,7 @@
  * Tests INFO of the proxy: fields that Redis has too have Redis' names and order, and the proxy's own ones follow.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { ServerTotals } from '../../src/proxy/reports/server-totals';
 import { parseInfo } from '../../src/metrics';
 import type { Client } from '../../src/net';
 import { keysByGroup, settle, TestCluster } from './cluster';
@@ -162,4 +163,17 @@ test('HELP and COMMAND list only what the proxy accepts', async () => {
   expect(listed).toContain('client|setname');
   expect(listed).not.toContain('script|debug');
   expect(listed).not.toContain('shutdown');
+});
+
+test('estimates of the hit ratio count by the reads of their groups, and are left out if a busy group has none', () => {
+  const totals = new ServerTotals();
+  const stats = (hits: number) => `# Stats\r\nkeyspace_hits:${hits}\r\nkeyspace_misses:0\r\n`;
+  totals.take(1, `${stats(300)}slotcache_hit_ratio_at_2x:0.9\r\nslotcache_hit_ratio_at_4x:0.95\r\n`);
+  totals.take(2, `${stats(100)}slotcache_hit_ratio_at_2x:0.5\r\n`);
+  totals.take(3, stats(0));
+  expect(totals.fieldsOf('stats', [1, 2, 3])).toEqual({
+    keyspace_hits: 400,
+    keyspace_misses: 0,
+    slotcache_hit_ratio_at_2x: '0.8000',
+  });
 });

@@ -5,6 +5,7 @@
  * replicas and a former master are not counted.
  */
 import { groupBy } from '../../base';
+import { ESTIMATED_READS_MIN } from '../../metrics';
 import type { ClusterRecord } from '../clusters/records';
 import { maxOf, ratioOf, sumOf, times, type Measured } from './arithmetic';
 import { HIT_ESTIMATES, type Figures, type Metric } from './metrics';
@@ -25,9 +26,6 @@ export interface ClusterMeasurement {
   readonly groups: readonly GroupMeasurement[];
   readonly figures: Figures;
 }
-
-/** The masters that have an estimate must serve this share of the reads of all masters. */
-const ESTIMATED_READS_MIN = 0.98;
 
 type WithFigures = { readonly figures: Figures };
 

@@ -8,7 +8,7 @@
  * CONFIG RESETSTAT does not reach the servers, whose counters others rely on. Their values at that time are subtracted.
  */
 import { sum } from '../../base';
-import { fixed, human, infoCounts, infoEntries, type Fields } from '../../metrics';
+import { ESTIMATED_READS_MIN, fixed, human, infoCounts, infoEntries, type Fields } from '../../metrics';
 
 type Values = Map<string, string>;
 type Combine = (values: readonly string[]) => string | number;
@@ -89,12 +89,26 @@ export class ServerTotals {
     if (section === 'keyspace') names.sort((a, b) => Number(a.slice(2)) - Number(b.slice(2)));
     const fields: Fields = {};
     for (const name of names) {
+      if (name.startsWith('slotcache_hit_ratio_at_')) {
+        const ratio = meanByReads(name, answers);
+        if (ratio !== null) fields[name] = fixed(ratio, 4);
+        continue;
+      }
       const bytes = name.endsWith('_human') ? fields[name.slice(0, -'_human'.length)] : undefined;
       const values = answers.map((each) => each.get(name)).filter((value) => value !== undefined);
       fields[name] = bytes === undefined ? combine(name, values) : human(Number(bytes));
     }
     return fields;
   }
+}
+
+/** Returns null if the groups that have the field do not stand for nearly all reads. */
+function meanByReads(name: string, answers: readonly Values[]): number | null {
+  const readsOf = (stats: Values): number => Number(stats.get('keyspace_hits')) + Number(stats.get('keyspace_misses'));
+  const known = answers.filter((stats) => stats.has(name));
+  const reads = sum(known, readsOf);
+  const isCovered = reads > 0 && reads >= ESTIMATED_READS_MIN * sum(answers, readsOf);
+  return isCovered ? sum(known, (stats) => Number(stats.get(name)) * readsOf(stats)) / reads : null;
 }
 
 function sectionsOf(text: string): Map<string, Values> {
