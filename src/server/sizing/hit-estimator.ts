@@ -8,7 +8,7 @@
  * The simulation runs only on a node that evicts by itself, because a replica gets evictions as deletions. It begins
  * again when the limit or the policy changes. The sample shrinks on a busy node, which bounds the CPU time.
  */
-import { MINUTE_MS, sum } from '../../base';
+import { MINUTE_MS } from '../../base';
 import type { Fields } from '../../metrics';
 import type { DataNode } from '../data-node';
 import { FACTORS, OWN, Simulation } from './simulation';
@@ -38,11 +38,15 @@ const DOUBT_MAX = 0.03;
 const AMPLE_READS = 4000;
 const QUIET_HALF_LIFE_MS = 30 * MINUTE_MS;
 
-/** The sample is halved when its events exceed this pace by a burst. It is longer if few keys fill the model. */
-const EVENTS_PER_MS = 1;
-const EVENTS_PER_LOOKUP = 1 / 400;
+/**
+ * The sample is halved when its events exceed this pace by a burst. The burst is longer if few keys fill the model. An
+ * event takes about 5 µs, because it finds the processor's caches cold (measured).
+ */
+const EVENTS_PER_MS = 0.5;
 const BURST_EVENTS = { ample: 10_000, scarce: 400_000 };
 const AMPLE_KEYS = 800;
+/** If a smaller sample still has too many events, the node is so busy that its CPU matters more. */
+const SCARCE_RATE_MIN = 1 / 128;
 const FILLED_SHARE = 0.25;
 /** A sample cannot grow. If it has become too small, the simulation begins again, at this age or without keys. */
 const RENEWAL_MS = 15 * MINUTE_MS;
@@ -52,7 +56,6 @@ export class HitEstimator {
   private startedMs = 0;
   private fadedMs = 0;
   private tickedMs = 0;
-  private tickedLookups = 0;
   /** The parts of the node's counters that have faded out. */
   private pastHits = 0;
   private pastMisses = 0;
@@ -71,12 +74,10 @@ export class HitEstimator {
     if (simulation.isSeeding) this.resetCounts();
     simulation.maintain();
     const { bytes, bytesMax, count } = simulation.models[OWN];
-    const lookups = sum(node.keyspace.usedDatabases(), (database) => database.lookups);
-    const allowed = EVENTS_PER_MS * (nowMs - this.tickedMs) + EVENTS_PER_LOOKUP * (lookups - this.tickedLookups);
+    const allowed = EVENTS_PER_MS * (nowMs - this.tickedMs);
     simulation.events = Math.max(0, simulation.events - allowed);
-    this.tickedLookups = lookups;
     this.tickedMs = nowMs;
-    const isScarce = count < AMPLE_KEYS && bytes > bytesMax * FILLED_SHARE;
+    const isScarce = count < AMPLE_KEYS && bytes > bytesMax * FILLED_SHARE && simulation.rate >= SCARCE_RATE_MIN;
     const burst = isScarce ? BURST_EVENTS.scarce : BURST_EVENTS.ample;
     if (simulation.events > burst) simulation.halveRate();
     if (nowMs - this.fadedMs >= (simulation.sampledReads >= AMPLE_READS ? MINUTE_MS : QUIET_HALF_LIFE_MS))
