@@ -72,7 +72,7 @@ export class Lookahead {
    * @param keyPositionOf returns the argument that is likely to be a key, or 0. The default is argument 1
    */
   fetch(
-    { keys }: Database,
+    database: Database,
     commands: readonly KeyedCommand[],
     count: number,
     keyPositionOf?: (command: KeyedCommand) => number,
@@ -85,23 +85,23 @@ export class Lookahead {
       KEY_ENDS[i] = hasKey ? ends[position] : -1;
     }
     this.commands = commands;
-    this.fetchKeys(keys, commands[0].buffer, count);
+    this.fetchKeys(database, commands[0].buffer, count);
   }
 
   /**
    * The same for the keys of one command: argument `first` and every `step`th after it, at most LOOKAHEAD_MAX. They
    * replace the current batch. No member of a collection may be looked up before `clear`.
    */
-  fetchArguments({ keys }: Database, { argc, buffer, starts, ends }: KeyedCommand, first: number, step: number): void {
+  fetchArguments(database: Database, { argc, buffer, starts, ends }: KeyedCommand, first: number, step: number): void {
     let count = 0;
     for (let i = first; i < argc && count < LOOKAHEAD_MAX; i += step) {
       KEY_STARTS[count] = starts[i];
       KEY_ENDS[count++] = ends[i];
     }
-    this.fetchKeys(keys, buffer, count);
+    this.fetchKeys(database, buffer, count);
   }
 
-  private fetchKeys(keys: KeyIndex, buffer: Uint8Array, count: number): void {
+  private fetchKeys({ index, keys }: Database, buffer: Uint8Array, count: number): void {
     const { keyspace } = this;
     current?.clear();
     // oxlint-disable-next-line typescript/no-this-alias
@@ -133,6 +133,7 @@ export class Lookahead {
     // If keys have come or gone since the last batch, these commands probably add or remove some too.
     if (!keys.hasStableEntries) loadHeaders(keyspace.arena, 0, count);
     fetchEntries(keyspace.arena, 0, count);
+    keyspace.eviction.s3fifo?.fetchGhosts(index, KEY_SLOTS, count);
     this.compareKeys();
     keys.hasStableEntries = true;
   }

@@ -128,14 +128,14 @@ export class Pages {
   }
 
   /** Copies the addresses of the entries with this hash to `addresses`; returns their number. */
-  withHash(page: Address, hash: number, addresses: Address[]): number {
+  withHash(page: Address, hash: number, addresses: Address[], countMax = 0xffff): number {
     const words = this.arena.u32s[page >>> SEGMENT_SHIFT];
     const base = (page & SEGMENT_MASK) << 1;
     const capacity = words[base] >>> 16;
     const first = base + PAGE_HEADER_WORDS;
     const end = first + (capacity << 1);
     let count = 0;
-    for (let at = first + (homeOf(hash, capacity) << 1); words[at + 1] !== 0;) {
+    for (let at = first + (homeOf(hash, capacity) << 1); words[at + 1] !== 0 && count < countMax;) {
       if (words[at] === hash) addresses[count++] = words[at + 1];
       at += 2;
       if (at === end) at = first;

@@ -35,8 +35,8 @@ export class Candidate {
   find(index: number, slot: number, hash: number): boolean {
     const { keyspace, found } = this;
     const database = keyspace.database(index);
-    if (keyspace.isTableHidden(database, slot) || database.keys.collectHash(slot, hash >>> 0, found) === 0)
-      return false;
+    const page = keyspace.isTableHidden(database, slot) ? 0 : database.keys.pageOf(slot, hash >>> 0);
+    if (page === 0 || database.keys.pages.withHash(page, hash >>> 0, found, 1) === 0) return false;
     this.set(database, slot, hash, found[0]);
     return this.mayEvict(found[0]);
   }

@@ -61,6 +61,11 @@ export class Ghosts {
     return true;
   }
 
+  /** Loads the cell of a hash into the processor's cache. The caller must keep the result. */
+  load(hash: number): number {
+    return this.cells.length === 0 ? 0 : this.cells[this.cellOf(hash)];
+  }
+
   private cellOf(hash: number): number {
     return ((hash >>> 0) * this.cells.length * 2 ** -32) >>> 0;
   }

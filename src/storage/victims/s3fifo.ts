@@ -16,6 +16,7 @@ import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import { TABLE_ENTRY_BYTES } from '../memory-usage';
 import type { Address } from '../memory/arena';
+import { ENTRY_BLOCKS, NAME_HASHES } from '../memory/prefetch';
 import { NO_EXPIRY } from '../memory/records';
 import { Candidate } from './candidate';
 import { Ghosts } from './ghosts';
@@ -68,6 +69,8 @@ export class S3Fifo {
   private averagedKeys = 0;
   /** The bytes of the arena at the last arrival, less those that were evicted since. */
   private bytesAtArrival: number;
+  /** The prefetched words are stored, so that V8 does not optimize the loads away. */
+  loaded = 0;
 
   constructor(
     private readonly keyspace: Keyspace,
@@ -125,6 +128,13 @@ export class S3Fifo {
 
   private isQueued(stamp: number): boolean {
     return (stamp & (TAG_MASK | QUEUED)) === (TAG | QUEUED) && this.queue.hasEpoch(stamp >>> 8);
+  }
+
+  /** Loads the ghosts of the keys that a lookahead has not found, so that their waits for main memory overlap. */
+  fetchGhosts(index: number, slots: Int32Array, count: number): void {
+    for (let row = 0; row < count; row++) {
+      if (ENTRY_BLOCKS[row] === 0) this.loaded ^= this.ghosts.load(ghostHash(index, slots[row], NAME_HASHES[row] | 0));
+    }
   }
 
   // ── arrivals: each is about the last key that was looked up in the database ──────────────────────────────────
