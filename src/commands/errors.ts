@@ -19,6 +19,22 @@ export const WRONG_PASS = 'WRONGPASS invalid username-password pair or user is d
 /** Ends a command that has reached a limit of its node. The dispatch replies the message instead of what was written. */
 export class LimitReached extends Error {}
 
+/** The reply to a command that has thrown this; null if that is a bug. V8 reports all its limits as a RangeError. */
+export function errorReplyFor(error: unknown): string | null {
+  if (error instanceof LimitReached) return error.message;
+  const { code, message, name } = error as NodeJS.ErrnoException;
+  const isRangeError = name === 'RangeError';
+  if (
+    code === 'OUT_OF_MEMORY' ||
+    code === 'ERR_MEMORY_ALLOCATION_FAILED' ||
+    (isRangeError && /allocation failed/.test(message))
+  )
+    return 'OOM the machine has no memory left for this command';
+  return isRangeError || code === 'ERR_STRING_TOO_LONG'
+    ? `ERR the command has exceeded a limit of Node.js: ${message}`
+    : null;
+}
+
 /** The most characters of a client's input that an error quotes, and the most arguments that it considers. */
 const QUOTED_MAX = 128;
 const WORDS_MAX = 128;

@@ -19,6 +19,7 @@ export { type Handlers, type Merge } from './declaration';
 export {
   DB_OUT_OF_RANGE,
   INVALID_ARGUMENTS,
+  errorReplyFor,
   LimitReached,
   NO_AUTH,
   NOT_AN_INTEGER,

@@ -22,6 +22,7 @@ import Denque from 'denque';
 import { assert, Bytes, Output, parseIntegerAt, type ByteSink } from '../base';
 import { commands, findKeys, KeyPositions, resolve, type CommandSpec } from '../commands';
 import {
+  NO_LIMITS,
   COMMAND,
   CommandParser,
   encodeCommand,
@@ -36,8 +37,6 @@ import { StaleKeys } from './stale-keys';
 
 /** Bytes that are sent at once. Larger pieces cost the receiver up to four times as much CPU (measured). */
 export const PORTION_BYTES = 256 * 1024;
-/** The journal is our own: its entries have already passed the limits for clients. */
-const NO_LIMITS = { bulkBytesMax: Infinity, argumentsMax: 2 ** 31 - 1, inlineBytesMax: 64, queryBytesMax: Infinity };
 
 const STAR = 42;
 const MULTI: Uint8Array = encodeCommand(['MULTI']);

@@ -26,6 +26,7 @@ import {
   FLAG_READONLY,
   FLAG_RUNS_SCRIPT,
   FLAG_WRITE,
+  errorReplyFor,
   LimitReached,
   NO_AUTH,
   replyName,
@@ -412,20 +413,4 @@ function handlerFor({ name }: CommandSpec): NodeHandler | null {
     if (slotGate === null || call.isInScript) handler(call);
     else slotGate.withoutStrays(handler, call);
   };
-}
-
-/** The reply to a command that has thrown this; null if that is a bug. V8 reports all its limits as a RangeError. */
-function errorReplyFor(error: unknown): string | null {
-  if (error instanceof LimitReached) return error.message;
-  const { code, message, name } = error as NodeJS.ErrnoException;
-  const isRangeError = name === 'RangeError';
-  if (
-    code === 'OUT_OF_MEMORY' ||
-    code === 'ERR_MEMORY_ALLOCATION_FAILED' ||
-    (isRangeError && /allocation failed/.test(message))
-  )
-    return 'OOM the machine has no memory left for this command';
-  return isRangeError || code === 'ERR_STRING_TOO_LONG'
-    ? `ERR the command has exceeded a limit of Node.js: ${message}`
-    : null;
 }

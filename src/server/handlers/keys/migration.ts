@@ -7,6 +7,7 @@
  */
 import { Bytes, CacheError, MIB } from '../../../base';
 import type { Parked } from '../../../call';
+import { errorReplyFor } from '../../../commands';
 import { DecodedRequests, type Address, type ConnectionHandler } from '../../../net';
 import type { CommandArgument } from '../../../resp';
 import { NO_EXPIRY, type Dumps } from '../../../storage';
@@ -140,10 +141,9 @@ export class Migration extends DecodedRequests implements ConnectionHandler {
     try {
       this.sendBatch();
     } catch (error) {
-      if (!(error instanceof RangeError)) throw error;
-      this.error = error.message.includes('allocation failed')
-        ? 'OOM the machine has no memory left for this command'
-        : `ERR the command has exceeded a limit of Node.js: ${error.message}`;
+      const reply = errorReplyFor(error);
+      if (reply === null) throw error;
+      this.error = reply;
       this.finish();
     }
   }
