@@ -23,8 +23,8 @@ const SLOW_BY_NATURE = [
 /** These have processes with deadlines, so in the slow run nothing runs beside them. Simulations and the widest calls have none. */
 const WITH_DEADLINES = [
   /^test\/(?!sim\/|widest\/).*-drill\.test\.ts$/,
-  /^test\/(bin|clients|installed|mirror|net|peers|platform|replication|testing)\//,
-  /^test\/(proxy\/features|server\/replication-replica)\./,
+  /^test\/(bin|clients|mirror|net|platform|replication|testing)\//,
+  /^test\/(installed\/production|proxy\/features|server\/replication-replica)\./,
 ];
 
 /**
@@ -75,7 +75,7 @@ const fastModules: Plugin = {
   transform(code, id) {
     if (!id.startsWith(`${ROOT}/src/`) || !id.endsWith('.ts')) return null;
     if (/^export let /m.test(code))
-      this.error('The tests would not see changes of an `export let`. Export a function.');
+      this.error('Tests and built code would not see changes of an `export let`. Export a function.');
     return { code: code + PLAIN_EXPORTS, map: null };
   },
   configureVitest(context) {
