@@ -8,7 +8,7 @@
  * this. For Redis, and to verify our figure, the table also has the longest time in which the loader got no
  * reply, which includes the loader's own pauses.
  */
-import { expectReply, Gauge, MIB, SETTLE_MS } from './gauge';
+import { expectReply, Gauge, infoField, MIB, SETTLE_MS } from './gauge';
 import { CONNECTIONS, load, NUMBERS_MAX, PIPELINE, Template } from './loader';
 import { newestPeers } from './peers';
 import { BenchError, type Program, ServerProcess } from './processes';
@@ -91,12 +91,18 @@ export async function benchMemory(options: Options): Promise<Report> {
   };
 }
 
-/** S3-FIFO needs memory for each key. A limit, which is not reached, also starts the estimate of the hit ratio. */
+/** S3-FIFO writes to all of its memory only when it evicts. So this server has room for about nine keys in ten. */
 async function s3fifoRow(keys: number, peers: number): Promise<string[]> {
-  const program = withSettings(CACHE_SERVER, '--maxmemory', '1gb', '--maxmemory-policy', 'allkeys-s3fifo');
-  const bytes = (await fill(program, [keys]))?.[0].residentBytesPerKey ?? null;
+  const settings = ['--maxmemory', String(64 * keys), '--maxmemory-policy', 'allkeys-s3fifo'];
+  const server = await ServerProcess.start(withSettings(CACHE_SERVER, ...settings));
+  const gauge = await Gauge.of(server);
+  await load(server.port, SET_KEY, 0, keys, NUMBERS_MAX);
+  const { residentBytes } = await gauge.growth();
+  const kept = keys - (await infoField(server, 'evicted_keys', 'stats'))!;
+  await server.stop();
+  const bytes = residentBytes / kept;
   return [
-    `RSS per key with allkeys-s3fifo, ${keys / 1_000_000} M keys`,
+    `RSS per key, full with allkeys-s3fifo, ${figure(kept / 1_000_000, 1)} M keys`,
     figure(bytes, 1, ' B'),
     ...Array<string>(peers).fill(figure(null)),
     ...judge(bytes, keys === NUMBERS_MAX ? { must: 72, aim: 67 } : null, ' B'),
