@@ -118,3 +118,10 @@ test('keys that come and go beside a large value leave a short queue', () => {
   }
   expect(cache.eviction.usedBytes - cache.usedBytes).toBeLessThan(10_000);
 });
+
+test('a much lower limit is not spent on the ghosts of the former size', () => {
+  const cache = new Cache('allkeys-s3fifo');
+  for (const key of names('key', 10_000)) cache.set(key, 'x'.repeat(200));
+  cache.eviction.makeRoom(30_000, never);
+  expect(cache.database().size).toBeGreaterThan(100);
+});

@@ -64,6 +64,7 @@ export class S3Fifo {
   /** The number of keys that may be evicted, and of all keys, as of the last `fit`. */
   private evictableKeys = 0;
   private allKeys = 0;
+  private victimsSinceFit = 0;
   /** The mean size of the keys that the hand has met, and how many it stands for. */
   private meanBytes = 0;
   private averagedKeys = 0;
@@ -89,7 +90,7 @@ export class S3Fifo {
 
   /** Adapts the policy's own memory to the number of keys. */
   fit(): void {
-    this.evictableKeys = this.allKeys = 0;
+    this.evictableKeys = this.allKeys = this.victimsSinceFit = 0;
     for (const { size, expiring } of this.keyspace.usedDatabases()) {
       this.allKeys += size;
       this.evictableKeys += this.victim.isVolatile ? expiring : size;
@@ -178,6 +179,9 @@ export class S3Fifo {
 
   freed(bytes: number): void {
     this.bytesAtArrival -= bytes;
+    // When the limit is lowered, the ghosts must shrink with the keys, or further keys would go in their place.
+    this.victimsSinceFit++;
+    if (this.victimsSinceFit > this.evictableKeys / 4) this.fit();
   }
 
   private isQueueLong(slackShare: number): boolean {
