@@ -33,6 +33,8 @@ export const FLAG_MOVABLEKEYS = 1 << 19;
 export const FLAG_ALLOW_BUSY = 1 << 20;
 /** Our own: the command can run a script. */
 export const FLAG_RUNS_SCRIPT = 1 << 21;
+/** Derived, never declared: Redis has the command in a module. */
+export const FLAG_MODULE = 1 << 22;
 
 export const CATEGORY_KEYSPACE = 1 << 0;
 export const CATEGORY_READ = 1 << 1;
@@ -55,11 +57,14 @@ export const CATEGORY_DANGEROUS = 1 << 17;
 export const CATEGORY_CONNECTION = 1 << 18;
 export const CATEGORY_TRANSACTION = 1 << 19;
 export const CATEGORY_SCRIPTING = 1 << 20;
+const CATEGORY_BLOOM = 1 << 21;
+const CATEGORY_JSON = 1 << 22;
 
 const FLAG_BITS = new Map<string, number>([
   ['write', FLAG_WRITE],
   ['readonly', FLAG_READONLY],
   ['denyoom', FLAG_DENYOOM],
+  ['module', FLAG_MODULE],
   ['admin', FLAG_ADMIN],
   ['pubsub', FLAG_PUBSUB],
   ['noscript', FLAG_NOSCRIPT],
@@ -106,6 +111,8 @@ const CATEGORY_BITS = new Map<string, number>([
   ['connection', CATEGORY_CONNECTION],
   ['transaction', CATEGORY_TRANSACTION],
   ['scripting', CATEGORY_SCRIPTING],
+  ['bloom', CATEGORY_BLOOM],
+  ['json', CATEGORY_JSON],
 ]);
 
 /** Parses flags, e.g. "write denyoom". */
@@ -138,7 +145,8 @@ export function categoryNames(categories: number): string[] {
 
 /** The categories that follow from the flags alone. */
 export function categoriesImpliedBy(flags: number): number {
-  let categories = flags & FLAG_FAST ? CATEGORY_FAST : CATEGORY_SLOW;
+  // Redis counts the commands of modules as neither fast nor slow, and a user's rules must mean the same here.
+  let categories = flags & FLAG_MODULE ? 0 : flags & FLAG_FAST ? CATEGORY_FAST : CATEGORY_SLOW;
   if (flags & FLAG_WRITE) categories |= CATEGORY_WRITE;
   // A user who may only read must not get scripts with that.
   if (flags & FLAG_READONLY && !(flags & FLAG_RUNS_SCRIPT)) categories |= CATEGORY_READ;

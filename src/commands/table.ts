@@ -8,7 +8,7 @@
  */
 import { ascii, assert } from '../base';
 import type { Container, Declaration, Effect, Family, FamilyName, Fanout, Merge } from './declaration';
-import { categoriesImpliedBy, categoriesOf, FLAG_MOVABLEKEYS, FLAG_WRITE, flagsOf } from './flags';
+import { categoriesImpliedBy, categoriesOf, FLAG_MODULE, FLAG_MOVABLEKEYS, FLAG_WRITE, flagsOf } from './flags';
 import { arityOf, parseUsage, type Argument } from './grammar';
 import {
   findKeysBySpecs,
@@ -106,7 +106,8 @@ export class CommandSpec {
     this.firstKey = range.first;
     this.lastKey = range.last;
     this.keyStep = range.step;
-    this.flags = flagsOf(declaration.flags) | (this.movableKeys ? FLAG_MOVABLEKEYS : 0);
+    this.flags =
+      flagsOf(declaration.flags) | (this.movableKeys ? FLAG_MOVABLEKEYS : 0) | (family === 'module' ? FLAG_MODULE : 0);
     this.categories =
       categoriesImpliedBy(this.flags) | categoriesOf(declaration.categories ?? FAMILY_CATEGORIES[family]);
     this.lowerCaseName = name.toLowerCase();
