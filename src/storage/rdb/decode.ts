@@ -151,13 +151,19 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     const type = form === RDB_MODULE ? typeOfModule(this.keyspace.types.all, moduleId) : null;
     this.unknownModule = type === null ? moduleName(moduleId) : null;
     if (type === null) return this.readUnknown(form, reader);
-    if (moduleVersion(moduleId) > type.rdb.module!.version) return reader.fail('the version of its module is too new');
+    const { version, versionMax = version } = type.rdb.module!;
+    if (this.moduleVersion > versionMax) return reader.fail('the version of its module is too new');
     this.tag = type.tag;
     type.rdb.forms[form].decode(this, reader, form);
     if (reader.length() !== MODULE_END) reader.fail();
   }
 
   // ── for the forms ───────────────────────────────────────────────────────────────────────────────────────────
+
+  /** @internal The version of the module value that is being read. */
+  get moduleVersion(): number {
+    return moduleVersion(this.moduleId);
+  }
 
   /** Returns the cursor of the type, which points at the missing key under which the value is created. */
   open(): Cursor {
