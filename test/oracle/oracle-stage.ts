@@ -34,16 +34,37 @@ export function isKnownToOracle({ isInRedis, declaration }: CommandSpec): boolea
   return isInRedis && oracleVersion !== null && isAtLeast(oracleVersion, declaration.since);
 }
 
+export interface OracleProgram {
+  readonly path: string;
+  readonly version: string;
+  readonly settings: readonly string[];
+  /** Why it cannot run on this machine, or null if it can. */
+  readonly missing: string | null;
+}
+
+const ON_PATH: OracleProgram = {
+  path: 'redis-server',
+  version: oracleVersion ?? '',
+  settings: [],
+  missing: oracleVersion === null ? 'no redis-server on the PATH' : null,
+};
+
 export class OracleStage extends TcpStage {
-  override readonly skipped = oracleVersion === null ? 'no redis-server on the PATH' : null;
-  readonly redisVersion = oracleVersion ?? '';
+  override readonly skipped: string | null;
+  readonly redisVersion: string;
   private starting: Promise<void> | null = null;
   private server: ChildProcess | null = null;
   private folder = '';
   private readonly killServer = (): void => void this.server?.kill('SIGKILL');
 
-  constructor(protocol: 2 | 3, name = `oracle RESP${protocol}`) {
+  constructor(
+    protocol: 2 | 3,
+    name = `oracle RESP${protocol}`,
+    private readonly program = ON_PATH,
+  ) {
     super(name, HOST, 0, protocol);
+    this.skipped = program.missing;
+    this.redisVersion = program.version;
   }
 
   override async open(): Promise<StageSession> {
@@ -80,7 +101,7 @@ export class OracleStage extends TcpStage {
   /** Starts a server. Resolves with false if the port is in use. */
   private startOn(port: number): Promise<boolean> {
     const settings = `--port ${port} --bind ${HOST} --dir ${this.folder} --appendonly no --enable-debug-command yes`;
-    const server = spawn('redis-server', [...settings.split(' '), '--save', ''], {
+    const server = spawn(this.program.path, [...settings.split(' '), '--save', '', ...this.program.settings], {
       // SORT ALPHA of Redis depends on the locale.
       env: { ...process.env, LC_ALL: 'C' },
       stdio: ['ignore', 'pipe', 'ignore'],

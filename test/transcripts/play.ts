@@ -12,6 +12,7 @@ import type { Case, Condition, Step } from './transcript';
 export function isPlayedOn(stage: Stage, conditions: readonly Condition[]): boolean {
   const words = [...stage.name.toLowerCase().split(/\W+/), `resp${stage.protocol}`];
   return conditions.every(({ kind, value }) => {
+    if (kind === 'oracle') return stage.redisVersion === undefined || stage.oracleName === value;
     if (kind === 'redis') return stage.redisVersion === undefined || isAtLeast(stage.redisVersion, value);
     return words.includes(value.toLowerCase()) === (kind === 'only');
   });
@@ -88,16 +89,20 @@ export function compareCase(
   return { expected: expected.join('\n'), actual: actual.join('\n') };
 }
 
-/** Takes the oracle's replies as the expected ones. Throws if a pattern does not match the oracle's reply. */
+/**
+ * Takes the oracle's replies as the expected ones. Without `resp3`, the replies in RESP3 stay as they are written.
+ * Throws if a pattern does not match the oracle's reply.
+ */
 export function adoptReplies(
   { steps }: Case,
   resp2: readonly (string | null)[],
-  resp3: readonly (string | null)[],
+  resp3?: readonly (string | null)[],
 ): void {
   for (const [i, step] of steps.entries()) {
-    const first = resp2[i] ?? resp3[i];
+    const first = resp2[i] ?? resp3?.[i] ?? null;
     if (step.operation === 'write' || first === null) continue;
     step.expected = adopt(step, step.expected, first);
+    if (resp3 === undefined) continue;
     const second = resp3[i];
     if (second === null || fits(step.expected, second)) step.expected3 = null;
     else step.expected3 = adopt(step, step.expected3 ?? [], second);

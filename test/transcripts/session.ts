@@ -15,6 +15,8 @@ export interface Stage {
   readonly skipped: string | null;
   /** The version of a real Redis. Undefined for our servers, which support the newest version that transcripts use. */
   readonly redisVersion?: string;
+  /** The name by which transcripts ask for this oracle. */
+  readonly oracleName?: string;
   /** Opens a new connection that speaks `protocol`. Starts the server if it does not run yet. */
   open(): Promise<StageSession>;
   /** Empties all databases. If it is missing, FLUSHALL is sent. */

@@ -28,7 +28,7 @@ export interface Step {
 
 /** `@not proxy: reason`. */
 export interface Condition {
-  readonly kind: 'not' | 'only' | 'redis';
+  readonly kind: 'not' | 'only' | 'redis' | 'oracle';
   readonly value: string;
 }
 
@@ -43,24 +43,32 @@ export type Block = Case | string;
 
 const STEP = /^(\d*)(>>|>|<)(?: (.*))?$/;
 
+/** Returns the oracle that a file names, and the protocols in which it is asked. */
+export function namedOracle(text: string): { readonly name: string; readonly protocols: readonly (2 | 3)[] } | null {
+  const match = /^# oracle: (.+?)(, only RESP2)?$/m.exec(text);
+  return match === null ? null : { name: match[1], protocols: match[2] === undefined ? [2, 3] : [2] };
+}
+
 export function parseTranscript(text: string, file: string): Block[] {
+  const oracle = namedOracle(text);
+  const fileConditions: Condition[] = oracle === null ? [] : [{ kind: 'oracle', value: oracle.name }];
   const blocks: Block[] = [];
   let lineNumber = 1;
   for (const block of text.replace(/\n+$/, '').split(/\n\n+/)) {
     const lines = block.split('\n');
     if (lines.every((line) => line.startsWith('#'))) blocks.push(block);
-    else blocks.push(parseCase(lines, lineNumber, file));
+    else blocks.push(parseCase(lines, lineNumber, file, fileConditions));
     lineNumber += lines.length + 1;
   }
   return blocks;
 }
 
-function parseCase(lines: string[], firstLineNumber: number, file: string): Case {
+function parseCase(lines: string[], firstLineNumber: number, file: string, fileConditions: readonly Condition[]): Case {
   const fail = (i: number, why: string): never => {
     throw new Error(`${file}:${firstLineNumber + i}: ${why}: ${lines[i]}`);
   };
   if (!lines[0].startsWith('# ')) fail(0, 'a case opens with "# title"');
-  const caseConditions: Condition[] = [];
+  const caseConditions = [...fileConditions];
   const steps: Step[] = [];
   let before: string[] = [];
   for (const [i, line] of lines.entries()) {

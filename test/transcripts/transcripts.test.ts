@@ -6,34 +6,36 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
 import { OracleStage } from '../oracle/oracle-stage';
 import { rounds } from '../rounds';
+import { NamedOracleStage } from './named-oracle';
 import { adoptReplies, compareCase, isPlayedOn, playCase } from './play';
 import { allStages } from './stages';
-import { parseTranscript, printTranscript, type Case } from './transcript';
+import { namedOracle, parseTranscript, printTranscript, type Case } from './transcript';
 import type { Stage } from './session';
 
 /** In the quick run these stages play all transcripts, and the others divide the transcripts among themselves. */
 const MAIN_STAGES = ['in-process', 'proxy sharded RESP2'];
 
 const stages = allStages();
-/** The replies of these stages become the expected ones when transcripts are updated. */
-const oracles = { resp2: new OracleStage(2), resp3: new OracleStage(3) };
+/** The replies of these stages become the expected ones when a transcript that names no oracle is updated. */
+const usualOracles = [new OracleStage(2), new OracleStage(3)];
+const namedOracles: NamedOracleStage[] = [];
 
 const files = readdirSync(import.meta.dirname).filter((name) => name.endsWith('.txt'));
 const transcripts = files.map((file) => {
   const text = readFileSync(`${import.meta.dirname}/${file}`, 'utf8');
-  return { file, text, blocks: parseTranscript(text, file) };
+  return { file, text, blocks: parseTranscript(text, file), oracles: oraclesOf(text) };
 });
 
 afterAll(async () => {
-  await Promise.all([...stages, ...Object.values(oracles)].map((stage) => stage.close()));
+  await Promise.all([...stages, ...usualOracles, ...namedOracles].map((stage) => stage.close()));
 });
 
 if (process.env.UPDATE) {
-  describe.each(transcripts)('$file', ({ file, text, blocks }) => {
-    test('is updated from the oracle', async () => {
+  describe.each(transcripts)('$file', ({ file, text, blocks, oracles: [resp2, resp3] }) => {
+    test.skipIf(resp2.skipped !== null)('is updated from the oracle', async () => {
       for (const block of blocks) {
         if (typeof block === 'string') continue;
-        adoptReplies(block, await ask(oracles.resp2, block), await ask(oracles.resp3, block));
+        adoptReplies(block, await ask(resp2, block), resp3 && (await ask(resp3, block)));
       }
       const written = printTranscript(blocks);
       if (written !== text) writeFileSync(`${import.meta.dirname}/${file}`, written);
@@ -45,8 +47,8 @@ if (process.env.UPDATE) {
     expect(changed.map(({ file }) => file)).toEqual([]);
   });
 
-  describe.each(stages)('$name', (stage) => {
-    for (const { file, blocks } of rounds(shareOf(stage), transcripts)) {
+  describe.each([...stages, ...rounds([], namedOracles)])('$name', (stage) => {
+    for (const { file, blocks } of playedOn(stage)) {
       const cases = blocks
         .filter((block) => typeof block !== 'string')
         .filter(({ conditions }) => isPlayedOn(stage, conditions));
@@ -61,6 +63,22 @@ if (process.env.UPDATE) {
       });
     }
   });
+}
+
+function oraclesOf(text: string): Stage[] {
+  const named = namedOracle(text);
+  if (named === null) return usualOracles;
+  return named.protocols.map((protocol) => {
+    const known = namedOracles.find((stage) => stage.oracleName === named.name && stage.protocol === protocol);
+    const stage = known ?? new NamedOracleStage(protocol, named.name);
+    if (known === undefined) namedOracles.push(stage);
+    return stage;
+  });
+}
+
+function playedOn(stage: Stage): typeof transcripts {
+  if (stage.oracleName !== undefined) return transcripts.filter(({ oracles }) => oracles.includes(stage));
+  return rounds(shareOf(stage), transcripts);
 }
 
 /** The transcripts that a stage plays in the quick run. */
