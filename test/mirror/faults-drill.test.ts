@@ -1,7 +1,7 @@
 /**
  * A dual write with wrong requests, and with servers, proxies and mirrors that fail.
  */
-import { afterEach, beforeAll, expect, test } from 'vitest';
+import { afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { realWorld } from '../../src/base';
 import { ConfigState, type ConfigNode } from '../../src/config';
 import { MirrorNode, mirrorSettings } from '../../src/mirror';
@@ -170,6 +170,15 @@ test('a proxy of an older version prevents a switch, and gets no lease after one
   expect(await ctl('dualwrite set-mode target-first')).toContain('too old');
   await expect.poll(() => ctl('dualwrite set-mode target-first'), { timeout: 5000 }).toMatch(/^0 /);
   expect(await renew()).toMatch(/^0 \[0,.*upgrade/);
+});
+
+test('a switch waits for the next probe of a proxy whose last one has failed', async () => {
+  const [[external], { begin, config, must, proxies }] = [await startPeers(1), await startStage({ isPatient: true })];
+  await begin('to', external);
+  const report = vi.spyOn(proxies[0].node.external, 'report', 'get').mockReturnValue('connect ECONNREFUSED');
+  await expect.poll(() => config.plane.parts.dualWrite!.holdBlocker(), { timeout: 20_000 }).toContain('ECONNREFUSED');
+  setTimeout(() => report.mockRestore(), 300);
+  await must('dualwrite set-mode target-first');
 });
 
 test('a mirror counts as no replica', async () => {

@@ -48,7 +48,7 @@ type Of<Does extends Operation['does']> = Extract<Operation, { does: Does }>;
 /** Time between two checks of an awaited condition, and the longest wait, ms. */
 const POLL_MS = 50;
 const WAIT_MS_MAX = 50_000;
-const MIRROR_START_MS_MAX = 2000;
+const REPORT_MS_MAX = 2500;
 const SLOT_COMMANDS: readonly ConfigCommand['does'][] = ['assign-slots', 'spread-slots', 'set-slot-rules'];
 const MODE_START_MS_MAX = 2000;
 const NO_MODES: Verdict = { kind: 'error', text: 'ERR this config server has no part for the modes of databases' };
@@ -78,11 +78,10 @@ export class Operations {
       case 'change-master':
         return this.changeMaster(operation, by, requestId, answered);
       case 'dual-write':
-        // A mirror that was started a moment ago has not renewed its lease yet.
         return this.waitUntil(
-          () => !this.lacksMirror(operation.request),
+          () => !this.awaitsReport(operation.request),
           () => this.changeDualWrite(operation.request, by, requestId, answered),
-          MIRROR_START_MS_MAX,
+          REPORT_MS_MAX,
         );
       case 'dual-write-facts':
         return this.tellFacts(answered);
@@ -246,11 +245,16 @@ export class Operations {
     );
   }
 
-  private lacksMirror(request: DualWriteRequest): boolean {
+  /**
+   * Whether the next report may remove the reason for a refusal. A mirror that was started a moment ago has not renewed
+   * its lease yet. A proxy probes the external server once a second, so it reports a fault for a while after its end.
+   */
+  private awaitsReport(request: DualWriteRequest): boolean {
+    const { dualWrite } = this.host.parts;
+    if (dualWrite === undefined) return false;
+    if (request.verb === 'SET-MODE') return dualWrite.isBlockedByProbe;
     if (request.verb !== 'START') return false;
-    return Boolean(
-      this.host.parts.dualWrite?.startBlocker(needsNewNodes({ ...request.fields, access: request.access })),
-    );
+    return dualWrite.startBlocker(needsNewNodes({ ...request.fields, access: request.access })) !== '';
   }
 
   private tellFacts(answered: Answered): void {

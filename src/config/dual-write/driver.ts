@@ -34,6 +34,7 @@ const HOLD_LEASES_MAX = 2.5;
 const LAG_MS_MAX = 2000;
 /** A mirror that is busy with a large value is not replaced at once, because its successor must compare all keys. */
 const MIRROR_SILENT_MS_MAX = 3000;
+const NO_REPORT = 'its version may be too old; upgrade it';
 
 export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private readonly leases = new LeaseTable();
@@ -159,11 +160,17 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   holdBlocker(): string {
     if (routesOutside(this.present)) return '';
     for (const { address, runId } of this.host.state.proxies.values()) {
-      const report = this.proxyReports.get(runId) ?? 'its version may be too old; upgrade it';
+      const report = this.proxyReports.get(runId) ?? NO_REPORT;
       if (report !== reachableReport(this.present!) && Number(this.proxies.describe(runId)['lease-left-ms']) > 0)
         return `proxy ${address} cannot use ${addressText(this.present!)}: ${report}`;
     }
     return '';
+  }
+
+  /** Whether a switch would be refused because the last probe of a proxy has failed. @internal */
+  get isBlockedByProbe(): boolean {
+    const blocker = this.present === null ? '' : this.holdBlocker();
+    return blocker !== '' && !blocker.endsWith(NO_REPORT);
   }
 
   switchBlocker(): string {
