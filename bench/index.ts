@@ -20,6 +20,7 @@ import { benchExpiry } from './expiry';
 import { benchLarge } from './large';
 import { benchMemory } from './memory';
 import { benchMisses } from './misses';
+import { benchModules } from './modules';
 import { benchMoves } from './moves';
 import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
@@ -52,6 +53,7 @@ Questions
   expiry       CPU of active expiry, and the expired keys that stay: cache-server, Redis and Valkey
   collections  CPU per operation on hashes, lists, sets, sorted sets: cache-server and redis-server
   commands     CPU per operation on bitmaps, payloads, streams, places, pairs of sets: cache-server and redis-server
+  modules      CPU and memory of JSON documents and Bloom filters: cache-server, valkey-json and RedisBloom
   gateway      cache-proxy over two groups: MGET, p99, a frozen server, 10,000 clients, a hot key
   dualwrite    cache-mirror: copying, verifying, and what clients notice of a switch
   moves        moving slots: rate, CPU per key beside MIGRATE, and what clients notice
@@ -81,6 +83,7 @@ Options
 Environment
   SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
                    basket, server, memory and expiry measure the newest of each
+  SLOTCACHE_JSON_MODULE, SLOTCACHE_BLOOM_MODULE  for modules: the shared libraries of valkey-json and RedisBloom
   SLOTCACHE_TEST_DATA  for misses: a directory with traces/*.trace.gz
 `;
 
@@ -95,6 +98,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['expiry', benchExpiry],
   ['collections', benchCollections],
   ['commands', benchCommands],
+  ['modules', benchModules],
   ['gateway', benchGateway],
   ['dualwrite', benchDualWrite],
   ['moves', benchMoves],

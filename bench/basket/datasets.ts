@@ -21,6 +21,21 @@ export const padded = (number: number): string => String(number).padStart(12, '0
 export const series = (count: number, wordsOf: (i: number) => string): string =>
   Array.from({ length: count }, (_, i) => wordsOf(i)).join(' ');
 
+/** A JSON document of ten members, which has this length when its `#` is a number. */
+export function profile(bytes: number): string {
+  const head =
+    '{"id":"#","name":"Ada","age":36,"score":7.5,"active":true,"plan":null,"tags":["a","b"],' +
+    '"address":{"city":"Turin"},"visits":1,"note":"';
+  return `${head}${value(bytes - head.replace('#', padded(0)).length - 2)}"}`;
+}
+
+/** One document of 100 KB. `part` is repeated between the two brackets, with each number of the range. */
+function largeDocument(key: string, [open, close]: string, part: string): Dataset {
+  const range = 500;
+  const parts = Array.from({ length: range }, (_, i) => part.replaceAll('#', padded(i)));
+  return { range, fill: (server) => sendAll(server, [['JSON.SET', key, '$', open + parts.join() + close]]) };
+}
+
 /** Each line is sent with each number below `range`, whose only prime factors must be 2 and 5. */
 function numbered(range: number, ...lines: string[]): Dataset {
   const templates = lines.map((line) => new Template(...line.replaceAll('#', '00000#######').split(' ')));
@@ -48,6 +63,20 @@ export const DATASETS = {
   documents: numbered(100_000, `SET document:# ${value(1000)}`),
   fragments: numbered(2000, `SET fragment:# ${value(16_384)}`),
   pages: numbered(250, `SET page:# ${value(100_000)}`),
+  profiles: numbered(100_000, `JSON.SET profile:# $ ${profile(200)}`),
+  shortProfiles: numbered(1_000_000, `JSON.SET # $ ${profile(165)}`),
+  directory: largeDocument('directory', '{}', `"user#":${profile(180)}`),
+  roster: largeDocument('roster', '[]', profile(200)),
+  filters: {
+    range: 2_000_000,
+    async fill(server) {
+      await sendAll(
+        server,
+        ['growing', 'half'].map((key) => ['BF.RESERVE', key, '0.01', '2000000']),
+      );
+      await numbered(1_000_000, 'BF.ADD half item:#').fill(server);
+    },
+  },
   counters: numbered(100_000, 'SET counter:# 1 EX 3600', 'SET amount:# 1.5'),
   users: numbered(20_000, `HSET user:# visits 1 ${series(9, (i) => `field${i} ${value(30)}`)}`),
   index: numbered(100_000, `HSET index id:# ${value(30)}`),
