@@ -1,4 +1,5 @@
 /** values: one folder for each type of value, and for each family of commands over such a type. */
+export { BLOOM_SETTINGS } from './bloom/settings';
 export { Hash } from './hash/hash';
 export { List } from './list/list';
 export { allocated, DICT_ENTRY_BYTES, OBJECT_BYTES, sdsBytes } from './redis-memory';
