@@ -6,8 +6,10 @@
 import { ascii } from '../base';
 import type { CommandCall, CommonHandler } from './call';
 import { WRONG_PASS } from './errors';
+import { moduleRefusals } from './families/module';
 import { areValidCredentials, HELLO_NEEDS_AUTH, parseAuth, parseHello, writeHello, type Credentials } from './hello';
 import { containerHelp } from './help';
+import { MODULES } from './modules';
 
 const PONG = ascii('+PONG\r\n');
 
@@ -39,6 +41,7 @@ export const commonConnectionHandlers = {
       id: session.id,
       role,
       mode: session.mode ?? node.mode ?? 'standalone',
+      modules: session.mode === 'sentinel' ? [] : MODULES,
     });
   },
 
@@ -61,6 +64,8 @@ export const commonConnectionHandlers = {
 
 /** Shared handlers of the family `server`. */
 export const commonServerHandlers = {
+  ...moduleRefusals,
+
   'CONFIG GET'(call) {
     const found = new Map<string, [name: string, text: string]>();
     for (let i = 2; i < call.argc; i++) {

@@ -6,6 +6,7 @@
  */
 import { asBuffer } from '../base';
 import type { CommandArguments } from './keys';
+import { absentFamilyOf } from './modules';
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
@@ -45,7 +46,20 @@ export function unknownCommand(args: CommandArguments): string {
   for (let i = 1; i < Math.min(args.argc, WORDS_MAX) && preview.length < QUOTED_MAX; i++) {
     preview += `'${quotedWord(args, i).slice(0, QUOTED_MAX - preview.length)}' `;
   }
-  return `ERR unknown command '${quotedWord(args, 0)}', with args beginning with: ${preview}`;
+  const name = quotedWord(args, 0);
+  return `ERR unknown command '${name}', with args beginning with: ${preview}${absenceOf(name) ?? ''}`;
+}
+
+export function unknownCommandInScript(args: CommandArguments): string {
+  const name = quotedWord(args, 0);
+  const absence = absenceOf(name);
+  return `ERR Unknown Redis command called from script${absence === null ? '' : `: unknown command '${name}' ${absence}`}`;
+}
+
+/** These words follow the whole text of Redis, by which clients find out that a feature is missing. */
+function absenceOf(command: string): string | null {
+  const family = absentFamilyOf(command);
+  return family === null ? null : `(slotcache does not have ${family})`;
 }
 
 /** The error for an unknown subcommand of `container`. */

@@ -12,6 +12,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { Bytes, parseInt64 } from '../base';
 import type { ReplyWriter } from '../resp';
 import { BAD_CLIENT_NAME, SYNTAX_ERROR } from './errors';
+import { writeModules, type Module } from './modules';
 
 export interface Credentials {
   readonly user: string;
@@ -33,6 +34,8 @@ export interface ServerIdentity {
   readonly id: number;
   readonly role: 'master' | 'replica';
   readonly mode?: 'standalone' | 'cluster' | 'sentinel';
+  /** @internal */
+  readonly modules?: readonly Module[];
 }
 
 const DEFAULT_USER = 'default';
@@ -97,7 +100,7 @@ export function areValidCredentials({ user, password }: Credentials, requiredPas
 /** Writes the reply to HELLO, in the protocol that the client chose. */
 export function writeHello(
   reply: ReplyWriter,
-  { server, version, id, role, mode = 'standalone' }: ServerIdentity,
+  { server, version, id, role, mode = 'standalone', modules = [] }: ServerIdentity,
 ): void {
   reply.map(7);
   reply.text('server');
@@ -113,7 +116,7 @@ export function writeHello(
   reply.text('role');
   reply.text(role);
   reply.text('modules');
-  reply.emptyArray();
+  writeModules(reply, modules);
 }
 
 /** Whether all characters are printable ASCII other than blanks, as a field in CLIENT LIST requires. */

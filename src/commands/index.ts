@@ -25,6 +25,7 @@ export {
   NOT_AN_INTEGER,
   SYNTAX_ERROR,
   unknownCommand,
+  unknownCommandInScript,
   unknownSubcommand,
   unknownSubcommandOrArity,
   WRONG_PASS,
@@ -71,6 +72,7 @@ export {
 export { containerHelp } from './help';
 export { introspectionHandlers } from './introspection';
 export { KEYS_INVALID, keyFlagsOf, KeyPositions, type CommandArguments } from './keys';
+export { absentFamilyOf, MODULE_FIELDS, MODULES, writeModules } from './modules';
 export { replyName } from './replies';
 export { pubsub } from './families/pubsub';
 export { scripting } from './families/scripting';

@@ -15,6 +15,7 @@ import type { server } from './families/server';
 import { categoryBit, FLAG_NO_MANDATORY_KEYS } from './flags';
 import { containerHelp } from './help';
 import { KeyPositions, type CommandArguments } from './keys';
+import { moduleOf } from './modules';
 import { commandDocs, commandInfoWith, keyFlags, replyName, writeReplyTree, type ReplyTree } from './replies';
 import { findKeys, resolve, type CommandSpec } from './table';
 
@@ -143,7 +144,7 @@ function* namedFrom(call: CommandCall, first: number): Generator<CommandSpec | u
 function listFilter(call: CommandCall): ((spec: CommandSpec) => boolean) | null {
   if (call.argc === 2) return () => true;
   if (call.argc !== 5 || !call.is(2, 'filterby')) return null;
-  if (call.is(3, 'module')) return () => false;
+  if (call.is(3, 'module')) return (spec) => moduleOf(spec)?.toLowerCase() === call.shortText(4).toLowerCase();
   if (call.is(3, 'aclcat')) {
     const bit = categoryBit(call.shortText(4));
     return (spec) => (spec.categories & bit) !== 0;

@@ -7,7 +7,7 @@
  * `used_memory_dataset` (exactly: see MemoryGauge), which `maxmemory` limits. The allocator's fields describe arena
  * and heap together. `used_memory_rss` is the whole process.
  */
-import { commands, replyName } from '../commands';
+import { commands, MODULE_FIELDS, replyName } from '../commands';
 import {
   byteRateFields,
   clientMemory,
@@ -41,7 +41,7 @@ export const SECTIONS: Sections<DataNode> = {
   stats: sectionInParts('Stats', (node) => [...statisticsFields(node), node.hitEstimator.fields()]),
   replication: sectionInParts('Replication', (node) => [replicationFields(node), controlPlaneFields(node)]),
   cpu: { title: 'CPU', fields: cpuFields },
-  modules: { title: 'Modules', fields: () => ({}) },
+  modules: { title: 'Modules', fields: () => MODULE_FIELDS },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: ({ statistics }) => errorFields(statistics.errors) },
   latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: latencyFields },

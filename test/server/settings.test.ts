@@ -46,6 +46,20 @@ describe('settings of the data node', () => {
     expect(load('list-max-ziplist-value')).toThrow('Bad directive');
   });
 
+  it('accept the modules of Redis 8, and warn of those that are not built in', () => {
+    const warnings: string[] = [];
+    const load = (text: string): void =>
+      loadSettingsText(serverSettings(), text, reader, {
+        directives: SERVER_DIRECTIVES,
+        warn: (line) => warnings.push(line),
+      });
+    for (const name of ['redisbloom', 'redisearch', 'rejson', 'redistimeseries'])
+      load(`loadmodule ./modules/${name}.so`);
+    load('search-workers 4\nts-compaction-policy ""\ncf-bucket-size 2');
+    expect(warnings).toEqual([expect.stringContaining('redisearch.so'), expect.stringContaining('redistimeseries.so')]);
+    expect(() => load('loadmodule redisbloom.so ERROR_RATE 0.001')).toThrow('bf-error-rate');
+  });
+
   it('accept directives of other versions if ignoring them is harmless', () => {
     const load = (text: string) => {
       const settings = serverSettings();

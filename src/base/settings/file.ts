@@ -26,8 +26,13 @@ const INCLUDE_DEPTH_MAX = 16;
 /** Characters that word processors and web pages put in the place of blanks and quotes. */
 const TYPOGRAPHIC = /[\u00a0\u200b\u202f]|\s[\u2018-\u201e]/;
 
-/** Directives that are not settings, by lower-case name. Each returns null, or the reason why the line is invalid. */
-export type Directives = Readonly<Record<string, (words: readonly string[]) => string | null>>;
+/**
+ * Directives that are not settings, by lower-case name; `abc-*` stands for all names with that first word. Each returns
+ * null, or the reason why the line is invalid.
+ */
+export type Directives = Readonly<
+  Record<string, (words: readonly string[], warn?: LoadOptions['warn']) => string | null>
+>;
 
 export interface SettingsReader {
   /** Returns the text of a file; the path is relative to the working directory. Throws like `fs.readFileSync`. */
@@ -152,7 +157,8 @@ class Loader<Table extends SettingsTable> {
       this.include(words[0], source, depth + 1);
       return null;
     }
-    return Object.hasOwn(this.directives, name) ? this.directives[name](words) : BAD_DIRECTIVE;
+    const known = [name, name.replace(/-.*/, '-*')].find((each) => Object.hasOwn(this.directives, each));
+    return known === undefined ? BAD_DIRECTIVE : this.directives[known](words, this.warn);
   }
 
   /** A pattern may match no file, so that a directory for further files may be empty. */

@@ -6,6 +6,7 @@
  */
 import { ACL_COMMANDS } from './acl';
 import { family } from '../declaration';
+import { MODULE_COMMANDS } from './module';
 import { REPLICATION_COMMANDS } from './replication';
 import { SLOTCACHE_COMMANDS } from './slotcache';
 import { TRACING_COMMANDS } from './tracing';
@@ -358,6 +359,7 @@ export const server = family(
       since: '4.0.0',
       cost: 'O(N), N = samples, or nodes of a stream',
     },
+    ...MODULE_COMMANDS,
     SAVE: {
       usage: '',
       flags: 'admin noscript no_async_loading no_multi',
@@ -413,6 +415,7 @@ export const server = family(
     LATENCY: { does: 'Commands about delays.', since: '2.8.13' },
     SLOWLOG: { does: 'Commands about the log of slow commands.', since: '2.2.12' },
     MEMORY: { does: 'Reports the use of memory.', since: '4.0.0' },
+    MODULE: { does: 'Lists the types that Redis has as modules.', since: '4.0.0' },
     SLOTCACHE: { does: 'Contains the commands of the control plane of a cluster.', since: '7.2.0' },
   },
 );

@@ -3,7 +3,7 @@
  * them. What is about clients, their commands and the process is the proxy's own. What is about the data comes from
  * the masters (server-totals.ts). The last section has the fields that only a proxy has.
  */
-import { commands, replyName } from '../../commands';
+import { commands, MODULE_FIELDS, replyName } from '../../commands';
 import {
   byteRateFields,
   clientMemory,
@@ -35,7 +35,7 @@ export const SECTIONS: Sections<ProxyNode> = {
   // What clients see behind the proxy is one master. Its replicas are not theirs to use.
   replication: { title: 'Replication', fields: () => ({ role: 'master', connected_slaves: 0 }) },
   cpu: { title: 'CPU', fields: cpuFields },
-  modules: { title: 'Modules', fields: () => ({}) },
+  modules: { title: 'Modules', fields: () => MODULE_FIELDS },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: allErrorFields },
   latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: () => ({}) },

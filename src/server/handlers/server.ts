@@ -1,10 +1,18 @@
 /**
- * Server commands: INFO and LOLWUT. The others have files of their own: CONFIG, DEBUG, SLOTCACHE, and those for
+ * Server commands: INFO, LOLWUT and MODULE. The others have files of their own: CONFIG, DEBUG, SLOTCACHE, and those for
  * whole databases, persistence and replication. All nodes share COMMAND and TIME.
  */
 import { aclHandlers } from '../../acl';
 import { VERSION } from '../../base';
-import { commonServerHandlers, introspectionHandlers, type Handlers, type server } from '../../commands';
+import {
+  commonServerHandlers,
+  containerHelp,
+  introspectionHandlers,
+  MODULES,
+  writeModules,
+  type Handlers,
+  type server,
+} from '../../commands';
 import { infoText } from '../../metrics';
 import { SECTIONS } from '../info-sections';
 import type { NodeCall, NodeHandler } from '../node-call';
@@ -50,6 +58,9 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
       `${labyrinth(call)}\nslotcache ${VERSION}, Redis ver. ${call.node.settings.values['redis-version']}\n`,
     );
   },
+
+  'MODULE HELP': containerHelp,
+  'MODULE LIST': ({ reply }) => writeModules(reply, MODULES),
 
   TIME(call) {
     if (!call.isInScript) return commonServerHandlers.TIME(call);

@@ -16,6 +16,7 @@ import {
   FLAG_STALE,
   FLAG_WRITE,
   resolve,
+  unknownCommandInScript,
   type CommandSpec,
 } from '../../commands';
 import { LuaError, paced, type LuaValue, type Outcome } from '../../lua';
@@ -109,7 +110,7 @@ export class CommandBridge {
     const invalid = encoder.encode(args);
     if (invalid !== null) return failure(errorTable(invalid), raises);
     const spec = this.specs.get(args[0]) ?? this.lookUp(encoder.command);
-    if (spec === null) return this.refuse(null, 'ERR Unknown Redis command called from script', raises);
+    if (spec === null) return this.refuse(null, unknownCommandInScript(encoder.command), raises);
     const refusal = this.reasonAgainst(spec, args.length);
     if (refusal !== null) return this.refuse(spec, refusal, raises);
     const startMs = statistics.measuredMs;

@@ -85,12 +85,32 @@ export const SERVER_DIRECTIVES: Directives = {
   ...Object.fromEntries(Object.entries(IGNORED_VALUES).map(([name, value]) => [name, only(name, value)])),
   // Without rdma-port it has no effect.
   'rdma-bind': () => null,
+  // These are the settings of modules that are skipped.
+  ...Object.fromEntries(['cf-*', 'search-*', 'ts-*'].map((name) => [name, oneWord])),
+  loadmodule: loadModule,
   // These are always refused.
   'rename-command': () => 'rename-command is not supported by this server',
-  loadmodule: () => 'loadmodule is not supported by this server',
   unixsocketgroup: () =>
     'unixsocketgroup is not supported by this server: start it with that group, or use unixsocketperm',
 };
+
+/** The files of the modules of Redis 8, Redis Stack and Valkey whose types are built in. */
+const BUILT_IN_MODULE = /^(?:lib)?(?:rejson|json|redisbloom|valkey_?bloom|valkeylua)\b/i;
+/** Their stock files also load these, whether they are used or not. Keys of such types still stop the start. */
+const SKIPPED_MODULE = /^(?:lib)?(?:redisearch|search|redistimeseries|rediscompat|redisgears)\b/i;
+
+function loadModule([path = '', ...options]: readonly string[], warn?: (message: string) => void): string | null {
+  const file = path.replace(/^.*[/\\]/, '');
+  if (SKIPPED_MODULE.test(file)) {
+    warn?.(`The module ${file} is not loaded: slotcache does not have its commands`);
+    return null;
+  }
+  if (!BUILT_IN_MODULE.test(file))
+    return 'loadmodule is not supported by this server; JSON and Bloom filters are built in';
+  return options.length === 0
+    ? null
+    : 'this module is built in and takes no arguments; Bloom filters have the settings bf-error-rate, bf-initial-size and bf-expansion-factor';
+}
 
 function oneWord(given: readonly string[]): string | null {
   return given.length === 1 ? null : 'Bad directive or wrong number of arguments';
