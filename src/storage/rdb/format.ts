@@ -57,7 +57,7 @@ export const RDB_HASH_LISTPACK_METADATA_EARLY = 23;
 export const RDB_HASH_METADATA = 24;
 export const RDB_HASH_LISTPACK_METADATA = 25;
 
-/** Streams of Redis 8.6 (version 13) and 8.8 (version 14). They are only read. */
+/** Streams of Redis 8.6 (version 13) and 8.8 (version 14). */
 export const RDB_STREAM_LISTPACKS_4 = 26;
 export const RDB_STREAM_LISTPACKS_5 = 27;
 /** An array of Redis 8.8. It can only be skipped. */
@@ -101,6 +101,10 @@ export const RDB_VERSION = 10;
 export const RDB_VERSION_PACKED_SETS = 11;
 /** The version of Redis 7.4. It is written if a hash has fields with expiries. */
 export const RDB_VERSION_FIELD_EXPIRIES = 12;
+/** The version of Redis 8.6. It is written if a stream has used XADD IDMP or XCFGSET. */
+export const RDB_VERSION_PRODUCERS = 13;
+/** The version of Redis 8.8. It is written while a stream has entries that XNACK has released. */
+export const RDB_VERSION_RELEASED = 14;
 /** The newest version of Redis that is known, that of 8.8. */
 export const RDB_VERSION_MAX = 14;
 /** The version of Valkey 9: version 11 and RDB_VALKEY_HASH_2. It is read, and written for replicas that are Valkey 9. */
