@@ -27,6 +27,8 @@ export interface Introduction {
   readonly handsOver: boolean;
   /** It keeps no data, so our masters do not count it as a replica. */
   readonly isObserver?: boolean;
+  /** Further words for REPLCONF CAPA. @internal */
+  readonly capabilities?: readonly string[];
   /** Commands that only the right master answers without an error. */
   readonly expectation?: readonly (readonly string[])[];
 }
@@ -92,6 +94,7 @@ function stepsOf({
   place,
   handsOver,
   isObserver = false,
+  capabilities = [],
   expectation = [],
 }: Introduction): Step[] {
   const steps: Step[] = [{ command: ['PING'], refusal: refusalOfPing }];
@@ -113,7 +116,8 @@ function stepsOf({
   };
   sendConfig('listening-port', String(port));
   if (address !== '') sendConfig('ip-address', address);
-  sendConfig('capa', 'eof', 'capa', 'psync2', 'capa', SAME_VERSION, ...(isObserver ? ['capa', OBSERVER] : []));
+  const all = ['eof', 'psync2', SAME_VERSION, ...capabilities, ...(isObserver ? [OBSERVER] : [])];
+  sendConfig(...all.flatMap((capability) => ['capa', capability]));
   sendConfig('version', version);
   const from = place === null ? ['?', '-1'] : [place.id, String(place.offset + 1)];
   const psync = ['PSYNC', ...from, ...(handsOver ? ['FAILOVER'] : [])];

@@ -13,13 +13,25 @@ export { type Connect } from './link-attempt';
 export { LinkLine } from './link-attempt';
 export { MasterLink, type LinkState, type LinkUser } from './master-link';
 export {
+  commonModules,
+  modulesOfReader,
+  moduleTypesIn,
+  readsModulePayload,
+  supportOfCommand,
+  supportOfType,
+} from './module-types';
+export {
   ANNOUNCED_VERSION,
+  EARLIER_SLOTCACHE,
+  GUESSED_RELEASE,
+  knowsVersion,
   NEWEST_RELEASE,
   OLDEST_RELEASE,
   probeRelease,
   releaseOfVersion,
   RELEASES,
   SAME_VERSION,
+  STREAM_LEVEL,
   type Release,
 } from './releases';
 export { Transfer } from './transfer';

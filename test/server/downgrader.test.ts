@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import { commands } from '../../src/commands';
-import { OLDEST_RELEASE, RELEASES } from '../../src/replication';
+import { knowsVersion, OLDEST_RELEASE, RELEASES } from '../../src/replication';
 import { Downgrader } from '../../src/server/replication/downgrader';
 import { isKnownTo } from '../../src/server/replication/known-commands';
 import { StreamReader } from '../../src/replication/stream-reader';
@@ -84,8 +84,10 @@ test('random commands', () => {
 });
 
 test('the newest release knows all commands that propagate themselves', () => {
-  const newest = RELEASES.at(-1)!.since;
-  const unknown = commands.all.filter(({ declaration, effect }) => effect === 'verbatim' && declaration.since > newest);
+  const newest = RELEASES.at(-1)!;
+  const unknown = commands.all.filter(
+    ({ declaration, effect }) => effect === 'verbatim' && !knowsVersion(newest, declaration.since),
+  );
   expect(unknown.map(({ name }) => name)).toEqual([]);
 });
 

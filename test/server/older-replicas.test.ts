@@ -19,7 +19,7 @@ async function portKnowing(commands: readonly string[] | null): Promise<number> 
   const answer = (name: string): string =>
     commands === null ? '-DENIED' : commands.includes(name) ? '-ERR wrong number of arguments' : '-ERR unknown command';
   const server = createServer((socket) => {
-    socket.on('error', () => undefined).on('data', (data) => socket.write(data.toString().replace(/\w+/g, answer)));
+    socket.on('error', () => undefined).on('data', (data) => socket.write(data.toString().replace(/\S+/g, answer)));
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');

@@ -20,7 +20,14 @@ import {
   type CommandSpec,
 } from '../../commands';
 import { networkOf } from '../../net';
-import { ANNOUNCED_VERSION, MasterLink, STREAM_LIMITS, type Introduction, type LinkUser } from '../../replication';
+import {
+  ANNOUNCED_VERSION,
+  STREAM_LEVEL,
+  MasterLink,
+  STREAM_LIMITS,
+  type Introduction,
+  type LinkUser,
+} from '../../replication';
 import { COMMAND, CommandParser, NEED_MORE } from '../../resp';
 import type { ChangeFeed, FeedSite } from './change-feed';
 import { Markers, MARKERS_FOR_ALL_SHARDS } from './markers';
@@ -150,6 +157,7 @@ export class ReplicationFeed implements ChangeFeed, LinkUser {
       port: 0,
       address: '',
       version: ANNOUNCED_VERSION,
+      capabilities: [STREAM_LEVEL],
       place: this.place,
       handsOver: false,
       isObserver: true,

@@ -7,10 +7,13 @@
  *                    has gone, so that it can continue
  *   a partial sync   only if the replica knows all commands that it lacks
  *
- * If fields of hashes have expiries and a replica has no such hashes, it waits: it keeps its old data, and gets a
- * snapshot when these fields are gone. If the release cannot be found, the replica is served as the newest one. If it
- * then leaves twice without having loaded its snapshot, it is served as the oldest one. Replicas that fail again and
- * again wait longer each time, so that full syncs do not follow each other for ever.
+ * A replica waits if there are values that it lacks: hashes whose fields have expiries, or those of a module. It keeps its
+ * old data, and gets a snapshot when these values are gone. An earlier slotcache is also sent a command that no server
+ * knows (REFUSAL). It then reports an error and the priority 0, so that no failover makes its old data those of the group.
+ *
+ * If the release cannot be found, it is guessed, and the replica proves its modules by loading a snapshot. If it leaves
+ * twice without having loaded one, it is served as the oldest release. Replicas that fail again and again wait longer
+ * each time, so that full syncs do not follow each other for ever.
  *
  * A node that is itself a replica cannot change the stream. It disconnects its older replicas before a command that
  * they do not know.
@@ -20,15 +23,22 @@ import { backOffMs, type World } from '../../base';
 import type { CommandArguments } from '../../commands';
 import { clientTls } from '../../net';
 import {
+  commonModules,
+  EARLIER_SLOTCACHE,
+  GUESSED_RELEASE,
+  modulesOfReader,
+  moduleTypesIn,
   NEWEST_RELEASE,
   OLDEST_RELEASE,
   probeRelease,
   RELEASES,
   StreamReader,
+  supportOfType,
   type Feeds,
   type Release,
   type ReplicaFeed,
 } from '../../replication';
+import { encodeCommand } from '../../resp';
 import type { Journal, Keyspace } from '../../storage';
 import type { BackgroundTasks } from '../background-tasks';
 import type { ServerSettings } from '../settings';
@@ -44,6 +54,7 @@ const FAILURES_BEFORE_FALLBACK = 2;
 /** The pause after one more failure. It doubles with each further one. */
 const PAUSE_MS_MIN = 2000;
 const PAUSE_MS_MAX = 300_000;
+const REFUSAL = encodeCommand(['UPGRADE-THIS-REPLICA']);
 
 interface OlderReplicasHost {
   readonly world: World;
@@ -71,8 +82,8 @@ interface FormerReplica {
 export class OlderReplicas {
   /** By the name of the replica. */
   private readonly former = new Map<string, FormerReplica>();
-  /** When a replica of each release was last connected. */
-  private readonly seenAtMs = new Map<Release, number>();
+  /** When a replica of each release was last connected. Releases with other modules have other keys. */
+  private readonly seen = new Map<string, { readonly release: Release; readonly atMs: number }>();
   private readonly probed = new Set<ReplicaFeed>();
   /** Replicas that were disconnected before a command that they do not know. */
   private readonly rejected = new WeakSet<ReplicaFeed>();
@@ -98,7 +109,10 @@ export class OlderReplicas {
   identify(feed: ReplicaFeed, done: () => void): void {
     // Not the announced address: a client must not be able to make this node connect to a third host.
     const { remoteHost: host, listeningPort: port } = feed;
-    if (feed.release !== null || port === 0 || isIP(host) === 0) return done();
+    if (feed.isObserver) feed.release = NEWEST_RELEASE;
+    const announced = feed.release;
+    if (announced === NEWEST_RELEASE || announced === EARLIER_SLOTCACHE || port === 0 || isIP(host) === 0)
+      return done();
     const { settings, tasks, world } = this.node;
     const tls = settings.values['tls-replication'] ? clientTls(settings.values) : null;
     feed.isBeingProbed = true;
@@ -108,19 +122,40 @@ export class OlderReplicas {
         this.probed.delete(feed);
         feed.isBeingProbed = false;
         if (feed.state === 'gone') return;
-        feed.release = release ?? this.guessRelease(feed);
-        const served = `Replica ${feed.name} is served as ${(feed.release ?? NEWEST_RELEASE).name}`;
-        if (release === null) this.warn(`${served}. Its version is unknown, because ${host}:${port} gives no answer`);
+        // The commands of Valkey do not tell its release.
+        if (announced === null) feed.release = release ?? this.guessRelease(feed);
+        else feed.release = { ...announced, modules: (release ?? this.guessRelease(feed)).modules ?? {} };
+        const types = Object.keys(feed.release.modules ?? {}).join(' and ');
+        const served = `Replica ${feed.name} is served as ${feed.release.name}${types && ` with ${types}`}`;
+        const unknown = announced === null ? 'version is' : 'modules are';
+        if (release === null) this.warn(`${served}. Its ${unknown} unknown, because ${host}:${port} gives no answer`);
         else world.log('notice', served);
         done();
       }),
     );
   }
 
-  private guessRelease({ name }: ReplicaFeed): Release | null {
+  private guessRelease({ name }: ReplicaFeed): Release {
     const former = this.former.get(name);
-    if (former === undefined) return null;
-    return former.release ?? (former.failures >= FAILURES_BEFORE_FALLBACK ? OLDEST_RELEASE : null);
+    if (former === undefined) return GUESSED_RELEASE;
+    return former.release ?? (former.failures >= FAILURES_BEFORE_FALLBACK ? OLDEST_RELEASE : GUESSED_RELEASE);
+  }
+
+  /** Must be called when a snapshot for these replicas has begun. */
+  snapshotBegan(group: readonly ReplicaFeed[]): void {
+    const modules = modulesOfReader(moduleTypesIn(this.node.keyspace));
+    for (const feed of group) if (isGuessed(feed.release)) feed.release = { ...GUESSED_RELEASE, modules };
+    this.update();
+  }
+
+  /** Ends the PSYNC of an earlier slotcache that has data, and cannot load ours. Returns false for any other. */
+  turnsAway(feed: ReplicaFeed): boolean {
+    const reason = feed.release === EARLIER_SLOTCACHE ? this.lackOf(feed) : null;
+    if (reason === null) return false;
+    this.warn(`Replica ${feed.name} must wait: ${reason}`);
+    feed.connection.write(Buffer.concat([Buffer.from('+CONTINUE\r\n'), REFUSAL]));
+    feed.connection.finish();
+    return true;
   }
 
   /** The RDB version for a snapshot that begins now. */
@@ -154,19 +189,28 @@ export class OlderReplicas {
    * Chooses the release for which the stream is written. Called when replicas or the role have changed, and regularly.
    */
   update(): void {
-    const { former, node, nowMs, replication, seenAtMs } = this;
+    const { former, node, nowMs, replication, seen } = this;
     for (const [name, { leftAtMs }] of former) {
       if (nowMs - leftAtMs > REMEMBERED_MS) former.delete(name);
     }
-    for (const { release } of replication.feeds.all) if (release !== null) seenAtMs.set(release, nowMs);
-    const oldest = RELEASES.find((release) => nowMs - (seenAtMs.get(release) ?? -Infinity) <= REMEMBERED_MS);
-    if (oldest === undefined || oldest === NEWEST_RELEASE || replication.isReplica) {
-      node.downgrader = null;
-    } else if (oldest !== node.downgrader?.release) {
-      node.downgrader = new Downgrader(node, oldest, (args) => {
-        for (const feed of replication.feeds.all.slice()) this.rejectUnlessKnown(feed, args, 'has no older form');
-      });
+    const present: Release[] = [];
+    for (const { needsStream, release } of replication.feeds.all) {
+      if (!lacksCommands(release)) continue;
+      seen.set(JSON.stringify(release), { release, atMs: nowMs });
+      if (needsStream) present.push(release);
     }
+    for (const [key, { atMs }] of seen) if (nowMs - atMs > REMEMBERED_MS) seen.delete(key);
+    if (seen.size === 0 || replication.isReplica) {
+      node.downgrader = null;
+      return;
+    }
+    const recent = Array.from(seen.values(), ({ release }) => release);
+    const oldest = RELEASES.find(({ name }) => recent.some((release) => release.name === name))!;
+    const common = { ...oldest, modules: commonModules(present, recent) };
+    if (JSON.stringify(common) === JSON.stringify(node.downgrader?.release)) return;
+    node.downgrader = new Downgrader(node, common, (args) => {
+      for (const feed of replication.feeds.all.slice()) this.rejectUnlessKnown(feed, args, 'has no older form');
+    });
   }
 
   /** Checks whole commands of the master's stream that are about to be sent to this node's replicas. */
@@ -184,14 +228,18 @@ export class OlderReplicas {
   }
 
   private rejectUnlessKnown(feed: ReplicaFeed, args: CommandArguments, reason: string): void {
-    if (feed.release === null || !feed.needsStream || isKnownTo(feed.release, args)) return;
+    if (!lacksCommands(feed.release) || !feed.needsStream || isKnownTo(feed.release, args)) return;
     const { feeds } = this.replication;
     this.warn(
       `Disconnecting replica ${feed.name}: ${feed.release.name} cannot apply a command ${JSON.stringify(optionAt(args, 0))}, which ${reason}`,
     );
     this.rejected.add(feed);
-    if (feed.state === 'online') feeds.finish(feed);
-    else feeds.drop(feed);
+    if (feed.state !== 'online') return feeds.drop(feed);
+    if (feed.release === EARLIER_SLOTCACHE) {
+      feeds.sentBytes += feed.sendRest(feeds.backlog!);
+      feed.connection.write(REFUSAL);
+    }
+    feeds.finish(feed);
   }
 
   // ── failures ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -203,22 +251,31 @@ export class OlderReplicas {
     const before = this.former.get(name)?.failures ?? 0;
     const hasFailed = this.rejected.has(feed) || (feed.hasSnapshot && !feed.hasAcknowledged);
     const failures = hasFailed ? before + 1 : feed.hasAcknowledged ? 0 : before;
-    this.former.set(name, { release, failures, leftAtMs: this.nowMs });
+    const isUnproven = isGuessed(release) && !feed.hasAcknowledged;
+    this.former.set(name, { release: isUnproven ? null : release, failures, leftAtMs: this.nowMs });
   }
 
   /** Whether a snapshot for a waiting replica may begin now. */
   mayBegin(feed: ReplicaFeed): boolean {
-    const reason = this.reasonToWait(feed);
+    const reason = this.lackOf(feed) ?? this.reasonToPause(feed);
     if (reason === null) return true;
     if (!this.explained.has(feed)) this.warn(`Replica ${feed.name} must wait: ${reason}`);
     this.explained.add(feed);
     return false;
   }
 
-  private reasonToWait({ name, release }: ReplicaFeed): string | null {
+  /** Why a replica cannot load the data; null if it can. */
+  private lackOf({ release, wantsOnlySnapshot }: ReplicaFeed): string | null {
     if (release?.fieldExpiriesVersion === null && this.node.keyspace.hasFieldExpiries) {
       return 'fields of hashes have expiries, so it needs Redis 7.4, Valkey 9 or later';
     }
+    if (!lacksCommands(release) || isGuessed(release) || wantsOnlySnapshot) return null;
+    const type = moduleTypesIn(this.node.keyspace).find((each) => supportOfType(release, each) === 'none');
+    const remedy = release === EARLIER_SLOTCACHE ? 'an upgrade' : 'that module, and a port at which it can be asked';
+    return type === undefined ? null : `there are keys of the type ${type}, so it needs ${remedy}`;
+  }
+
+  private reasonToPause({ name }: ReplicaFeed): string | null {
     const former = this.former.get(name);
     if (former === undefined || former.failures <= FAILURES_BEFORE_FALLBACK) return null;
     const pauseMs = backOffMs(PAUSE_MS_MIN, PAUSE_MS_MAX, former.failures - FAILURES_BEFORE_FALLBACK - 1);
@@ -231,6 +288,10 @@ export class OlderReplicas {
   }
 }
 
+function isGuessed(release: Release | null): boolean {
+  return release?.name === GUESSED_RELEASE.name;
+}
+
 function lacksCommands(release: Release | null): release is Release {
-  return release !== null && release.since < NEWEST_RELEASE.since;
+  return release !== null && release !== NEWEST_RELEASE;
 }

@@ -19,6 +19,7 @@ import { CacheError } from '../../base';
 import { addressText, clientTls, networkOf, type Flushable } from '../../net';
 import {
   ANNOUNCED_VERSION,
+  STREAM_LEVEL,
   MasterLink,
   type Connect,
   type Introduction,
@@ -270,6 +271,7 @@ export class ReplicaRole implements Flushable {
       port: values['replica-announce-port'] === 0 ? ownPort : values['replica-announce-port'],
       address: values['replica-announce-ip'],
       version: ANNOUNCED_VERSION,
+      capabilities: [STREAM_LEVEL],
       place: position,
       handsOver: isFailover,
       expectation: this.node.controlPlane?.expectationOf(this.replication.master!) ?? [],

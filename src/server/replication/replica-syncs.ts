@@ -66,6 +66,7 @@ export class ReplicaSyncs {
       this.replication.startTicking();
       return;
     }
+    if (id !== '?' && older.turnsAway(feed)) return;
     if (id === '?') {
       this.log(`Full resync requested by replica ${feed.name}`);
     } else {
@@ -206,6 +207,7 @@ export class ReplicaSyncs {
       this.dropGroup(group);
       return;
     }
+    this.replication.older.snapshotBegan(group);
     node.persistence.snapshotBegan(beganMs);
   }
 
