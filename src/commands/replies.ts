@@ -9,6 +9,7 @@ import type { ReplyWriter } from '../resp';
 import { categoryNames, flagNames, wordsOf } from './flags';
 import type { Argument } from './grammar';
 import { keyFlagsOf, type CommandArguments, type KeySpec } from './keys';
+import { moduleOf } from './modules';
 import type { CommandSpec } from './table';
 
 /** A reply as data. Strings are bulk strings, numbers are integers. */
@@ -63,6 +64,8 @@ export function commandDocs(spec: CommandSpec): ReplyTree {
     ['group', spec.family],
     ['complexity', cost],
   ];
+  const module = moduleOf(spec);
+  if (module !== null) pairs.push(['module', module]);
   if (deprecated !== undefined) {
     pairs.push(['doc_flags', statuses(['deprecated'])]);
     pairs.push(['deprecated_since', deprecated.since], ['replaced_by', deprecated.instead]);

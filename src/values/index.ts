@@ -6,6 +6,7 @@ export { allocated, DICT_ENTRY_BYTES, OBJECT_BYTES, sdsBytes } from './redis-mem
 export { MemberSet } from './set/set';
 export { SortedSet } from './sorted-set/sorted-set';
 export { layoutsOf, StandardKeyspace, TYPE_NAMES, type TypeEvent, type TypeName } from './standard';
+export { STREAM_SETTINGS } from './stream/settings';
 export { Stream } from './stream/stream';
 export { StreamId } from './stream/stream-id';
 export { VALUE_TYPES } from './types';
