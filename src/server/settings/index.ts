@@ -21,6 +21,7 @@ import {
 } from '../../base';
 import { clientSettings, listenerSettings } from '../../net';
 import { EVICTION_POLICIES } from '../../storage';
+import { BLOOM_SETTINGS } from '../../values';
 import { followerSettings, guardConfigServers } from '../../views';
 import { ACCESS_SETTINGS } from '../../acl';
 import { keyspaceEvents } from './checks';
@@ -83,6 +84,7 @@ const WORKING_SETTINGS = {
     does: 'Seconds that a shutdown waits for the config servers to make a replica the master; 0 for not at all.',
   }),
   'hll-sparse-max-bytes': memory(3000, { does: 'Bytes up to which a HyperLogLog is sparse.' }),
+  ...BLOOM_SETTINGS,
   'busy-reply-threshold': integer(5000, {
     max: LONG_MAX,
     alias: 'lua-time-limit',
