@@ -93,8 +93,8 @@ function encodingOf({ form, isInteger, length, parts, type }: Entry, packsLists:
 export const MEMORY_MODELS: Readonly<Record<MemoryModelName, MemoryModel>> = { slotcache: SLOTCACHE, redis: REDIS };
 
 /**
- * The model for the field `redis-ver` of a file. cache-server calls itself 7.2.5 by default. Whatever it calls itself,
- * no Redis from 7.2 on writes a version below 11.
+ * The model for the field `redis-ver` of a file that has no field `slotcache-ver`. A cache-server that writes such files
+ * calls itself 7.2.5 by default. Whatever it calls itself, no Redis from 7.2 on writes a version below 11.
  */
 export function modelOf(release: string, version: number): MemoryModel {
   const isOurs = release === '7.2.5' || (parseFloat(release) >= 7.2 && version < RDB_VERSION_PACKED_SETS);

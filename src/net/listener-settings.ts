@@ -10,7 +10,7 @@ import { defaultProtocolLimits, type ProtocolLimits } from '../resp';
 import { tlsSettings } from './tls-settings';
 
 /** The Redis version that clients see, unless `redis-version` sets another. */
-export const REDIS_VERSION = '7.2.5';
+export const REDIS_VERSION = '8.6.2';
 
 const BIND_ADDRESSES_MAX = 16;
 
@@ -56,7 +56,7 @@ export function clientSettings() {
       does: 'Largest size of one argument of a command, in bytes.',
     }),
     'redis-version': text(REDIS_VERSION, {
-      check: (version) => (/^\d+\.\d+\.\d+$/.test(version) ? null : 'argument must be a version such as 7.2.5'),
+      check: (version) => (/^\d+\.\d+\.\d+$/.test(version) ? null : 'argument must be a version such as 8.6.2'),
       does: 'Version of Redis that INFO and HELLO report; clients choose features by it. Redis has no such setting.',
     }),
   };

@@ -44,7 +44,7 @@ function load(argv: string[], files: Record<string, string> = {}, directives: Di
 
 function report(line: number, shown: string, reason: string): string {
   return [
-    '*** FATAL CONFIG FILE ERROR (Redis 7.2.5) ***',
+    '*** FATAL CONFIG FILE ERROR (Redis 8.6.2) ***',
     `Reading the configuration file, at line ${line}`,
     `>>> '${shown}'`,
     reason,

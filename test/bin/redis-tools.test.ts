@@ -24,7 +24,7 @@ describe.skipIf(!hasProgram('redis-cli'))('redis-cli', () => {
     expect(await cli(protocol, 'GET', 'greeting')).toBe('hello\n');
     expect(await cli(protocol, 'DEL', 'missing')).toBe('0\n');
     expect(await cli(protocol, 'CONFIG', 'GET', 'maxclients')).toMatch(/^maxclients\s10000\n$/);
-    expect(await cli(protocol, 'INFO', 'server')).toContain('redis_version:7.2.');
+    expect(await cli(protocol, 'INFO', 'server')).toContain('redis_version:8.6.');
   });
 
   test('-n, --scan, -r, -x', async () => {

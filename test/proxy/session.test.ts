@@ -183,7 +183,7 @@ test('clients are listed, named, and closed', async () => {
 test('INFO, CONFIG and COMMAND are about the proxy', async () => {
   await client.command('SET', ONE, 1);
   const info = (await client.command('INFO', 'server', 'slotcache', 'commandstats')) as string;
-  expect(info).toMatch(/redis_version:7\.2\./);
+  expect(info).toMatch(/redis_version:8\.6\./);
   expect(info).toMatch(/view_version:1\r\n/);
   expect(info).toMatch(/server=test:700\d,resp=2,state=open,in_flight=0,commands=1,/);
   expect(info).toMatch(/cmdstat_set:calls=1,/);

@@ -54,7 +54,7 @@ test('every line is a title, a field or empty', async () => {
 });
 
 test('the version of Redis is a setting, ours is that of the package', async () => {
-  expect((await fields('server')).get('redis_version')).toMatch(/^7\.2\.\d+$/);
+  expect((await fields('server')).get('redis_version')).toMatch(/^8\.6\.\d+$/);
   expect((await fields('slotcache')).get('slotcache_version')).toBe(VERSION);
   expect(VERSION).toBe(packageJson.version);
   await say('CONFIG SET redis-version 7.0.11');

@@ -132,6 +132,6 @@ test('DEBUG ERROR, LOG and STRINGMATCH-LEN', async () => {
 
 test('LOLWUT names the server', async () => {
   const say = start().client();
-  expect(await say('LOLWUT')).toMatch(/^([╱╲]{64}\n){16}\nslotcache \d+\.\d+\.\d+, Redis ver\. 7\.2\.\d+\n$/);
+  expect(await say('LOLWUT')).toMatch(/^([╱╲]{64}\n){16}\nslotcache \d+\.\d+\.\d+, Redis ver\. 8\.6\.\d+\n$/);
   await expect(say('LOLWUT VERSION x')).rejects.toThrow('ERR value is not an integer or out of range');
 });

@@ -19,6 +19,7 @@ import { splitArguments } from '../quoting';
 import { BAD_DIRECTIVE, type Settings, type SettingSource, type SettingsTable } from './settings';
 import { UNKNOWN_CHARACTER } from '../text-encoding';
 import { withoutCredentials } from './typed';
+import { REDIS_VERSION } from '../version';
 
 /** Deepest nesting of `include`; deeper nesting is taken for a cycle. */
 const INCLUDE_DEPTH_MAX = 16;
@@ -61,7 +62,7 @@ export function loadSettings<Table extends SettingsTable>(
   reader: SettingsReader,
   options: LoadOptions = {},
 ): void {
-  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? '7.2.5', options.warn);
+  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? REDIS_VERSION, options.warn);
   let text = commandLine.file === null ? '' : loader.open(commandLine.file);
   if (commandLine.readStdin) text += reader.readStdin();
   const lines = text.split('\n');
@@ -77,7 +78,7 @@ export function loadSettingsText<Table extends SettingsTable>(
   reader: SettingsReader,
   options: LoadOptions = {},
 ): void {
-  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? '7.2.5', options.warn);
+  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? REDIS_VERSION, options.warn);
   loader.load(text.split('\n'), 1, 'file', 0);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Options for a snapshot of this node, from its settings, and the fields that an RDB file says about itself.
  */
-import type { ProcessGauge, World } from '../../base';
+import { VERSION, type ProcessGauge, type World } from '../../base';
 import { RDB_VERSION, SWEEP_MARK, type SnapshotOptions, type StreamPosition } from '../../storage';
 import type { MemoryGauge } from '../memory-gauge';
 import type { ServerSettings } from '../settings';
@@ -42,6 +42,7 @@ export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBas
     version: isBase ? Math.max(RDB_VERSION, values['rdb-version']) : values['rdb-version'],
     aux: [
       ['redis-ver', values['redis-version']],
+      ['slotcache-ver', VERSION],
       ['redis-bits', String(node.processGauge.pointerBits)],
       ['ctime', String(Math.floor(node.world.clock.wallMs() / 1000))],
       ['used-mem', String(node.memory.usedBytes())],

@@ -6,8 +6,6 @@ from redis import Redis
 from redis.cache import CacheConfig
 
 writer = Redis.from_url(os.environ["REDIS_URL"])
-version = writer.info("server")["redis_version"]
-writer.config_set("redis-version", "7.4.0")
 reader = Redis.from_url(os.environ["REDIS_URL"], protocol=3, cache_config=CacheConfig())
 
 for key in (f"price:{i}" for i in range(20)):
@@ -17,4 +15,3 @@ for key in (f"price:{i}" for i in range(20)):
     while reader.get(key) != b"new":
         time.sleep(0.01)
 assert reader.get_cache().size > 0
-writer.config_set("redis-version", version)
