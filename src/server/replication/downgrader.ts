@@ -9,14 +9,14 @@
  *   - else with the new values of the keys that the entry writes, as RESTORE. This costs O(N), as most of these commands
  *     do themselves (COPY, ZRANGESTORE, GEOSEARCHSTORE)
  *
- * The fields of a hash cannot expire in older releases, and they lack the types that are modules. Such an entry stays as
+ * The fields of a hash cannot expire in older releases, and a replica may lack a module. Such an entry stays as
  * it is, and the older replicas are disconnected (`disconnect`). Nothing may commit the journal between a command and
  * its translation.
  */
 import { Bytes } from '../../base';
 import { writeTime } from '../../call';
 import { commands, findKeys, KeyPositions, resolve, type CommandArguments, type CommandSpec } from '../../commands';
-import { StreamReader, type Release } from '../../replication';
+import { StreamReader, supportOfCommand, type Release } from '../../replication';
 import { BatchedCommand, doubleText, type ReceivedCommand } from '../../resp';
 import { Dumps, NO_EXPIRY, type Database, type Journal, type Keyspace, type UnitPosition } from '../../storage';
 import { List, SortedSet, Stream, StreamId } from '../../values';
@@ -117,7 +117,8 @@ export class Downgrader {
   private rewrite(args: CommandArguments, database: Database): boolean {
     const spec = resolve(commands, args)!;
     // Otherwise each such command would cost a dump of its value while an older replica waits.
-    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST' || spec.family === 'module') return false;
+    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST') return false;
+    if (spec.family === 'module' && supportOfCommand(this.release, spec) === 'none') return false;
     // The replica gets a snapshot without functions instead.
     if (spec.name.startsWith('FUNCTION ')) return false;
     if (!(spec.name in REWRITERS)) return this.writeValues(spec, args, database);
