@@ -128,6 +128,7 @@ export class Analyzer {
     if (name === 'ctime' && /^\d{1,11}$/.test(value)) this.savedAtMs = 1000 * Number(value);
     if (name === 'used-mem' && /^\d{1,15}$/.test(value)) this.usedMemoryBytes = Number(value);
     if (name === 'redis-ver' && this.origin.model === undefined) this.model = modelOf(value, this.scanner.version);
+    if (name === 'slotcache-ver' && this.origin.model === undefined) this.model = MEMORY_MODELS.slotcache;
   }
 
   private count(entry: Entry): void {
