@@ -64,6 +64,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/base/world.ts': 'makes the real World',
   'src/testing/faked-globals.ts': 'reads what test runners have faked',
   'src/documents/time-text.ts': 'formats a given time',
+  'src/net/tls-reload.ts': 'parses the dates of a certificate',
   'src/base/process-gauge.ts': 'measures this process for INFO',
   'src/server/watchdog/thread.ts': 'runs in a thread that has no World',
   'src/agent/processes.ts': 'signals other processes',
