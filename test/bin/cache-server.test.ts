@@ -34,7 +34,7 @@ function writeConfig(...lines: string[]): string {
 describe('the command line', () => {
   test.each(['--version', '-v'])('%s', async (flag) => {
     const { code, stdout, stderr } = await runServer([flag]);
-    expect(stdout).toMatch(/^cache-server v=\d+\.\d+\.\d+ \(Redis 7\.2\.\d+ compatible\) bits=64\n$/);
+    expect(stdout).toMatch(/^cache-server v=\d+\.\d+\.\d+ \(Redis 8\.6\.\d+ compatible\) bits=64\n$/);
     expect([code, stderr]).toEqual([0, '']);
   });
 
@@ -70,7 +70,7 @@ describe('the command line', () => {
 describe('refuses to start, says why on standard error, and exits with 1', () => {
   test('an unknown setting in the file', async () => {
     const { code, stderr } = await runServer([writeConfig('port 0', 'no-such-setting 1')]);
-    expect(stderr).toContain('*** FATAL CONFIG FILE ERROR (Redis 7.2.');
+    expect(stderr).toContain('*** FATAL CONFIG FILE ERROR (Redis 8.6.');
     expect(stderr).toContain("Reading the configuration file, at line 2\n>>> 'no-such-setting 1'\n");
     expect(stderr).toContain('Bad directive or wrong number of arguments');
     expect(code).toBe(1);

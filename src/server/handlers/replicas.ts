@@ -8,7 +8,14 @@
  */
 import { parseInt64, parseInteger } from '../../base';
 import { isPrintable, type Handlers, type server } from '../../commands';
-import { NEWEST_RELEASE, OBSERVER, releaseOfVersion, SAME_VERSION } from '../../replication';
+import {
+  EARLIER_SLOTCACHE,
+  NEWEST_RELEASE,
+  OBSERVER,
+  releaseOfVersion,
+  SAME_VERSION,
+  STREAM_LEVEL,
+} from '../../replication';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { replyRole } from '../replication/info';
 
@@ -141,7 +148,8 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     if (call.is(value, 'eof')) feed.knowsEndMark = true;
     else if (call.is(value, 'psync2')) feed.knowsPsync2 = true;
     else if (call.is(value, OBSERVER)) feed.isObserver = true;
-    else if (call.is(value, SAME_VERSION)) feed.release = NEWEST_RELEASE;
+    else if (call.is(value, SAME_VERSION)) feed.release ??= EARLIER_SLOTCACHE;
+    else if (call.is(value, STREAM_LEVEL)) feed.release = NEWEST_RELEASE;
   } else if (call.is(i, 'version')) {
     feed.version = call.shortText(value);
     feed.release ??= releaseOfVersion(feed.version);

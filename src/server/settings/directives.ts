@@ -61,8 +61,6 @@ const IGNORED = [
   'slot-migration-max-failover-repl-bytes',
   'slowlog-entry-max-argc',
   'slowlog-entry-max-string-len',
-  'stream-idmp-duration',
-  'stream-idmp-maxsize',
   'tcp-keepalive-probes',
   'vset-force-single-threaded-execution',
 ];

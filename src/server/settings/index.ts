@@ -21,7 +21,7 @@ import {
 } from '../../base';
 import { clientSettings, listenerSettings } from '../../net';
 import { EVICTION_POLICIES } from '../../storage';
-import { BLOOM_SETTINGS } from '../../values';
+import { BLOOM_SETTINGS, STREAM_SETTINGS } from '../../values';
 import { followerSettings, guardConfigServers } from '../../views';
 import { ACCESS_SETTINGS } from '../../acl';
 import { keyspaceEvents } from './checks';
@@ -85,6 +85,7 @@ const WORKING_SETTINGS = {
   }),
   'hll-sparse-max-bytes': memory(3000, { does: 'Bytes up to which a HyperLogLog is sparse.' }),
   ...BLOOM_SETTINGS,
+  ...STREAM_SETTINGS,
   'busy-reply-threshold': integer(5000, {
     max: LONG_MAX,
     alias: 'lua-time-limit',
