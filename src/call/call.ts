@@ -63,8 +63,13 @@ const KEPT_BYTES_MAX = 1024 * 1024;
 const RESULT_BYTES_UNCHECKED = 1024 * 1024;
 
 interface DataSettings {
+  readonly 'bf-error-rate': number;
+  readonly 'bf-expansion-factor': number;
+  readonly 'bf-initial-size': number;
   readonly 'client-output-buffer-limit': { readonly normal: { readonly hardBytes: number } };
   readonly 'hll-sparse-max-bytes': number;
+  readonly maxmemory: number;
+  readonly 'maxmemory-policy': string;
   readonly 'rdb-version': number;
   readonly rdbcompression: boolean;
 }

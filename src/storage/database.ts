@@ -15,7 +15,7 @@ import type { Address } from './memory/arena';
 import { KeyIndex } from './tables/key-index';
 import type { KeyProbe } from './key-probe';
 import type { Keyspace } from './keyspace';
-import { NO_EXPIRY, TYPE_STRING, type Records } from './memory/records';
+import { NO_EXPIRY, TYPE_FIRST_MODULE, TYPE_STRING, type Records } from './memory/records';
 
 /** How many expired keys that may not be deleted `randomRecord` draws before it returns one of them. */
 const EXPIRED_DRAWS_MAX = 100;
@@ -138,6 +138,7 @@ export class Database {
     const record = this.records.create(key, type, encoding, valueLength, expiryAtMs, this.keyspace.newStamp());
     this.keys.insert(this.slot, this.hash, record);
     this.size++;
+    this.countType(type, 1);
     if (expiryAtMs !== NO_EXPIRY) this.noteExpiry(NO_EXPIRY, expiryAtMs);
     this.keyspace.eviction.s3fifo?.added(this, record);
     this.probe?.written(this, record);
@@ -192,6 +193,8 @@ export class Database {
       copyBytes(buffer, start, end, to.buffer, to.start);
     }
     this.keys.replaceFound(fresh);
+    this.countType(records.type(record), -1);
+    this.countType(type, 1);
     if (oldExpiry !== expiryAtMs) this.changeExpiry(fresh, oldExpiry, expiryAtMs);
     records.free(record);
     return fresh;
@@ -388,9 +391,14 @@ export class Database {
     this.changing(record);
     this.keys.removeFound();
     this.size--;
+    this.countType(this.records.type(record), -1);
     if (expiry !== NO_EXPIRY) this.noteExpiry(expiry, NO_EXPIRY);
     this.discardValue(record);
     this.records.free(record);
+  }
+
+  private countType(type: number, change: 1 | -1): void {
+    if (type >= TYPE_FIRST_MODULE) this.keys.moduleKeys[type] += change;
   }
 
   private discardValue(record: Address): void {

@@ -17,6 +17,7 @@ import { Compactor } from './memory/compactor';
 import { Reclaimer, type ReclaimJob } from './memory/reclaimer';
 import { Records, TYPE_HASH } from './memory/records';
 import { Walks } from './snapshot/walks';
+import { StreamTotals } from './stream-totals';
 import { KeyHash } from './tables/key-hash';
 import type { KeyIndex } from './tables/key-index';
 import { KeySlots } from './tables/key-slots';
@@ -91,6 +92,8 @@ export class Keyspace {
   readonly lookahead: Lookahead;
   readonly memberLookahead: MemberLookahead;
   readonly turnLookahead = new TurnLookahead(this);
+  /** @internal */
+  readonly streams = new StreamTotals();
   /** Up to which size collections are packed. May be changed at any time. */
   readonly limits: PackingLimits = { ...DEFAULT_LIMITS };
 
@@ -380,6 +383,7 @@ export class Keyspace {
   private startOver(): void {
     this.reclaimer.clear();
     this.arena.reset();
+    this.streams.clear();
     for (const database of this.databases) database?.reset();
     this.eviction.s3fifo?.fit();
   }

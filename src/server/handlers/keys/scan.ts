@@ -40,7 +40,7 @@ export const scanHandlers = {
     if (!options.parse(call, 2, 'SCAN')) return;
     const filter = new KeyFilter(call, options.pattern);
     if (options.typeAt !== 0) {
-      const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name));
+      const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name.toLowerCase()));
       filter.type = type < 0 ? UNKNOWN_TYPE : type;
     }
     const next = scan(call.database, cursor, options.count, (record) => filter.visit(record), hiddenTables(call));
