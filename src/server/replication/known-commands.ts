@@ -6,7 +6,7 @@
  */
 import { asBuffer, Bytes } from '../../base';
 import { commands, resolve, type CommandArguments } from '../../commands';
-import { NEWEST_RELEASE, type Release } from '../../replication';
+import { knowsVersion, readsModulePayload, supportOfCommand, type Release } from '../../replication';
 import { payloadVersion, RDB_MODULE } from '../../storage';
 
 /** Longer arguments are no options. */
@@ -75,25 +75,26 @@ const NEWER_FORMS: Readonly<Record<string, NewerForm>> = {
 };
 
 /** Whether a release knows a command of this name with all options that streams contain. */
-export function knowsAllForms({ since }: Release, name: string): boolean {
+export function knowsAllForms(release: Release, name: string): boolean {
   if (name.startsWith('RESTORE')) return false;
-  return (NEWER_FORMS[name]?.since ?? '') <= since && (commands.byName(name)?.declaration.since ?? '') <= since;
+  return [NEWER_FORMS[name], commands.byName(name)?.declaration].every((each) =>
+    knowsVersion(release, each?.since ?? ''),
+  );
 }
 
 /** Whether a release knows this command of a stream. */
 export function isKnownTo(release: Release, args: CommandArguments): boolean {
-  const { since } = release;
   const spec = resolve(commands, args);
   // Such commands change no data here either.
   if (spec === null || spec.family === 'pubsub') return true;
-  if (spec.family === 'module') return release === NEWEST_RELEASE;
-  if (spec.declaration.since > since) return false;
+  if (spec.family === 'module') return supportOfCommand(release, spec) === 'commands';
+  if (!knowsVersion(release, spec.declaration.since)) return false;
   if (spec.name.startsWith('RESTORE')) return canRestore(release, argumentAt(args, 3));
   const form = NEWER_FORMS[spec.name];
-  return form === undefined || form.since <= since || !form.isIn(args);
+  return form === undefined || knowsVersion(release, form.since) || !form.isIn(args);
 }
 
 export function canRestore(release: Release, payload: Bytes): boolean {
-  if (payload.buffer[payload.start] === RDB_MODULE && release !== NEWEST_RELEASE) return false;
+  if (payload.buffer[payload.start] === RDB_MODULE && !readsModulePayload(release, payload)) return false;
   return payloadVersion(payload) <= release.rdbVersion;
 }
