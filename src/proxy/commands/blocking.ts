@@ -33,6 +33,8 @@ const RESTORED_WORDS_MAX = 4096;
 const ID_BYTES = 42;
 /** A switch of a dual write waits for the end of a slice. */
 const SLICE_MS = 250;
+/** The position of the timeout, if it is not the last argument. */
+const TIMEOUT_AT: Readonly<Record<string, number>> = { BLMOVEM: 5, BLMPOP: 1, BZMPOP: 1 };
 const keyPositions = new KeyPositions();
 
 export function block(call: LocalCall): void {
@@ -40,7 +42,7 @@ export function block(call: LocalCall): void {
   const master = call.masterOfKeys();
   if (master === null) return;
   const isStream = spec.family === 'stream';
-  const timeoutAt = isStream ? blockTimeoutAt(args) : spec.name.endsWith('MPOP') ? 1 : args.argc - 1;
+  const timeoutAt = isStream ? blockTimeoutAt(args) : (TIMEOUT_AT[spec.name] ?? args.argc - 1);
   if (timeoutAt === 0) return node.dispatch.forward(session, master);
   if (!session.passesBarrier()) return;
   const timeoutMs = (isStream ? timeoutMsOf : timeoutMsOfSeconds)(call.arg(timeoutAt), node.world.clock.wallMs());
