@@ -102,7 +102,7 @@ describe('settings of the data node', () => {
   });
 
   it.each([
-    ['notify-keyspace-events', 'q', "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."],
+    ['notify-keyspace-events', 'q', "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'."],
     ['proc-title-template', '{foo}', 'template format is invalid or contains unknown variables'],
     ['cluster-announce-hostname', 'a b', 'Hostnames may only contain alphanumeric characters, hyphens or dots'],
     ['shutdown-on-sigint', 'save nosave', "shutdown options SAVE and NOSAVE can't be used simultaneously"],

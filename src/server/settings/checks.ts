@@ -59,24 +59,27 @@ export function shutdownOptions(traits: Traits): Setting<readonly (typeof SHUTDO
 
 /** The event classes that "A" includes, in the order in which they are shown. */
 const EVENTS_OF_ALL = 'g$lshzxetd';
-/** The other letters: targets of events (K, E), misses (m), new keys (n). */
-const EVENTS_APART = 'nKEm';
+/**
+ * The other letters: arrays (a), which have no events here, new and overwritten keys (n, o), changes of type (c), misses (m),
+ * and the channels for keys (K, E) and for fields (S, T, I, V).
+ */
+const EVENTS_APART = 'anocKEmSTIV';
 
 /** Classes of keyspace events by Redis' letters, sorted as Redis shows them: "KEA" becomes "AKE". */
 export function keyspaceEvents(traits: Traits): Setting<string> {
   return single(
     '',
-    { takes: 'letters of `Ag$lshzxeKEtmdn`', ...traits },
+    { takes: 'letters of `Ag$lshzxeKEtmdnocaSTIV`', ...traits },
     (text) => {
-      if (!/^[Ag$lshzxeKEtmdn]*$/.test(text)) {
-        return new Refusal("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+      if (!/^[Ag$lshzxeKEtmdnocaSTIV]*$/.test(text)) {
+        return new Refusal("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.");
       }
       const chosen = EVENTS_OF_ALL.split('').filter((letter) => text.includes('A') || text.includes(letter));
       const all = chosen.length === EVENTS_OF_ALL.length;
       return (
         (all ? 'A' : chosen.join('')) +
         EVENTS_APART.split('')
-          .filter((letter) => text.includes(letter))
+          .filter((letter) => text.includes(letter) && !(all && letter === 'a'))
           .join('')
       );
     },

@@ -4,6 +4,7 @@
  */
 import { integer, LONG_MAX, memory } from '../../base';
 import { DEFAULT_LIMITS, type Keyspace, type PackingLimits } from '../../storage';
+import { STREAM_SETTINGS } from '../../values';
 import type { ServerSettings } from '.';
 
 /** Hashes and sorted sets were ziplists before Redis 7, and their settings still have those names too. */
@@ -39,10 +40,14 @@ export const PACKING_SETTINGS = {
 };
 
 /** Copies the settings to the limits of a keyspace, now and after each change. */
-export function bindPacking(settings: ServerSettings, { limits }: Keyspace): void {
+export function bindPacking(settings: ServerSettings, { limits, streams }: Keyspace): void {
   for (const name of Object.keys(PACKING_SETTINGS) as (keyof PackingLimits)[]) {
     limits[name] = settings.values[name];
     settings.onChange(name, (value) => (limits[name] = value));
+  }
+  for (const name of Object.keys(STREAM_SETTINGS) as (keyof typeof STREAM_SETTINGS)[]) {
+    streams.defaults[name] = settings.values[name];
+    settings.onChange(name, (value) => (streams.defaults[name] = value));
   }
 }
 
