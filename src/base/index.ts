@@ -41,7 +41,7 @@ export {
   type World,
 } from './world';
 export { decodeText, encodingOf } from './text-encoding';
-export { VERSION } from './version';
+export { REDIS_VERSION, VERSION } from './version';
 export { globMatch, isGlob } from './glob';
 export { parseCommandLine, type CommandLine } from './settings/command-line';
 export { changeFailed, Settings, type SettingsInput, type SettingsValues } from './settings/settings';
@@ -77,3 +77,4 @@ export { DAY_MS, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS } from './units';
 export { nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
+export { similarName } from './settings/advice';

@@ -25,3 +25,4 @@ export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';
 export { fetchText, httpRequest, keepAliveAgent, type HttpAnswer } from './http';
 export { closedError, DecodedRequests, Requests, type ReplyHandler } from './requests';
+export { reloadingClientTls, reloadServerTls } from './tls-reload';

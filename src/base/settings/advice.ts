@@ -38,7 +38,7 @@ function adviceOnName(name: string, isFlag: boolean, names: readonly string[]): 
 }
 
 /** Finds a name that differs in its hyphens, or by one letter that is wrong, missing, added or out of place. */
-function similarName(given: string, names: readonly string[]): string | undefined {
+export function similarName(given: string, names: readonly string[]): string | undefined {
   const lettersOf = (name: string): string => name.slice(0, 100).toLowerCase().replace(/[-_]/g, '');
   const shortened = (word: string): string[] => [
     word,
