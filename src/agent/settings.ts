@@ -4,7 +4,7 @@
 import { isIP } from 'node:net';
 import { daemonSettings, integer, memory, Settings, text } from '../base';
 
-const { daemonize, logfile, loglevel, pidfile } = daemonSettings();
+const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();
 
 const table = {
   admin: text('http://127.0.0.1:6399', {
@@ -37,6 +37,8 @@ const table = {
   daemonize,
   pidfile,
   loglevel,
+  'log-format': others['log-format'],
+  'log-timestamp-format': others['log-timestamp-format'],
   logfile,
 } as const;
 

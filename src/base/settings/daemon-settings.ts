@@ -30,6 +30,15 @@ export function daemonSettings() {
     loglevel: oneOf('notice', ['debug', 'verbose', 'notice', 'warning', 'nothing'], {
       does: 'Lowest level of messages that are logged.',
     }),
+    'log-format': oneOf('legacy', ['legacy', 'logfmt', 'json'], {
+      does: 'Form of the lines of the log, as in Valkey.',
+    }),
+    'log-timestamp-format': oneOf('legacy', ['legacy', 'iso8601', 'milliseconds'], {
+      does: 'Form of the times in the log, as in Valkey.',
+    }),
+    'hide-user-data-from-log': yesNo(false, {
+      does: 'Keeps keys, arguments, and the names of clients and users out of the log.',
+    }),
     logfile: text('', {
       immutable: true,
       does: 'File that the log goes to, relative to `dir`; empty for standard output.',
