@@ -37,6 +37,9 @@ export function listenerSettings(port: number) {
       does: 'Password that clients must give by AUTH or HELLO; empty for none.',
     }),
     ...tlsSettings(),
+    'tls-auto-reload-interval': integer(0, {
+      does: 'Seconds between checks whether the files of certificates and keys have changed; 0 for never.',
+    }),
   };
 }
 
@@ -54,6 +57,10 @@ export function clientSettings() {
     'proto-max-bulk-len': memory(512 * MIB, {
       min: MIB,
       does: 'Largest size of one argument of a command, in bytes.',
+    }),
+    'availability-zone': text('', {
+      check: (zone) => (/[\r\n]/.test(zone) ? 'argument must be one line' : null),
+      does: 'Zone that INFO and HELLO report, so that clients of Valkey can choose a near server.',
     }),
     'redis-version': text(REDIS_VERSION, {
       check: (version) => (/^\d+\.\d+\.\d+$/.test(version) ? null : 'argument must be a version such as 8.6.2'),

@@ -14,6 +14,7 @@ import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
 import { listenForTls, TlsGate } from './tls';
 import { followTls, serverTls } from './tls-context';
+import { reloadServerTls } from './tls-reload';
 import { connect, listen, networkOf } from './transport';
 import { currentTransport } from './transport-choice';
 
@@ -28,6 +29,7 @@ export class Listeners {
   /** Those that `add` has opened. */
   private readonly added = new Set<Listener>();
   private tlsGate: TlsGate | null = null;
+  private stopTlsReload: (() => void) | null = null;
   private isClosed = false;
   private hasOpened = false;
 
@@ -119,7 +121,9 @@ export class Listeners {
       this.world.log('verbose', `Error accepting a client connection: ${reason} (addr=${peer})`);
     const fellBack = (reason: string): void =>
       this.world.log('notice', `The native transport cannot handle TLS: ${reason}; using node:tls`);
-    const gate = new TlsGate(serverTls(settings.values), { accept: this.accept, failed, fellBack });
+    const first = serverTls(settings.values);
+    const gate = new TlsGate(first, { accept: this.accept, failed, fellBack });
+    this.stopTlsReload = reloadServerTls(this.world, settings.values, gate, first);
     followTls(settings, (context) => {
       gate.renew(context);
       this.world.log('notice', 'TLS certificates and settings were reloaded; new connections use them');
@@ -158,6 +162,7 @@ export class Listeners {
   /** Stops accepting connections. Open connections stay. */
   async close(): Promise<void> {
     this.isClosed = true;
+    this.stopTlsReload?.();
     await Promise.all(this.listeners.map((listener) => listener.close()));
   }
 }

@@ -3,7 +3,8 @@
  *
  * Certificates, keys and authorities are PEM files. They are read when the port is opened, and again
  * whenever a client sets one of these settings, even to the same value: this is how renewed certificates
- * are loaded. Open connections are not affected. Settings of one CONFIG SET are checked together (a key
+ * are loaded, unless tls-reload.ts does it. Open connections are not affected.
+ * Settings of one CONFIG SET are checked together (a key
  * and its certificate). If they are unusable, the command is refused and the former context stays in use.
  */
 import { integer, oneOf, text, yesNo, type SettingsValues } from '../base';

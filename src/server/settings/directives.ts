@@ -15,7 +15,6 @@ const IGNORED = [
   'array-slice-size',
   'array-sparse-kmax',
   'array-sparse-kmin',
-  'availability-zone',
   'cluster-announce-client-ipv4',
   'cluster-announce-client-ipv6',
   'cluster-announce-client-port',
@@ -38,7 +37,6 @@ const IGNORED = [
   'dual-channel-replication-enabled',
   'events-per-io-thread',
   'extended-redis-compatibility',
-  'hide-user-data-from-log',
   'key-memory-histograms',
   // Redis itself ignores these three, because they no longer have a meaning.
   'list-max-ziplist-entries',
@@ -69,13 +67,10 @@ const IGNORED = [
 export const IGNORED_VALUES: Readonly<Record<string, string>> = {
   'gopher-enabled': 'no',
   'import-mode': 'no',
-  'log-format': 'legacy',
-  'log-timestamp-format': 'legacy',
   'lua-enable-deprecated-api': 'no',
   'lua-enable-insecure-api': 'no',
   'rdma-port': '0',
   'tls-auth-clients-user': 'off',
-  'tls-auto-reload-interval': '0',
 };
 
 export const SERVER_DIRECTIVES: Directives = {
