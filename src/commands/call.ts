@@ -36,6 +36,8 @@ export interface CallSession {
   name: string;
   libraryName: string;
   libraryVersion: string;
+  /** @internal Whether the client has sent CLIENT CAPA redirect. */
+  followsRedirects?: boolean;
   /** Set when the node is to read no more commands; the connection is closed after the reply. */
   closing: boolean;
   setAuthenticated(authenticated: boolean): void;
@@ -68,7 +70,12 @@ export interface CallNode {
   readonly sessions: ReadonlyMap<number, CallSession>;
   readonly statistics: { deniedAuthentications: number };
   readonly settings: {
-    readonly values: { readonly requirepass: string; readonly 'redis-version': string };
+    readonly values: {
+      readonly requirepass: string;
+      readonly 'redis-version': string;
+      readonly 'availability-zone'?: string;
+      readonly databases?: number;
+    };
     match(patterns: readonly string[]): [name: string, text: string][];
   };
 }

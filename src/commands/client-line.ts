@@ -18,6 +18,8 @@ export interface ClientDescription {
   readonly lastActiveMs: number;
   /** Letters as in Redis; an empty text is shown as "N". */
   readonly flags: string;
+  /** @internal */
+  readonly followsRedirects?: boolean;
   readonly database: number;
   /** Input that was received but not yet processed. */
   readonly parser: { readonly bufferedBytes: number; readonly memoryBytes: number };
@@ -52,6 +54,8 @@ export function clientLine(client: ClientDescription): string {
     ['age', seconds(client.createdMs)],
     ['idle', seconds(client.lastActiveMs)],
     ['flags', client.flags === '' ? 'N' : client.flags],
+    // Only Valkey has this field, and some clients of Redis refuse fields that they do not know.
+    ...(client.followsRedirects === true ? [['capa', 'r'] as const] : []),
     ['db', client.database],
     ['sub', client.subscriptions?.channel.size ?? 0],
     ['psub', client.subscriptions?.pattern.size ?? 0],

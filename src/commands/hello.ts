@@ -36,6 +36,8 @@ export interface ServerIdentity {
   readonly mode?: 'standalone' | 'cluster' | 'sentinel';
   /** @internal */
   readonly modules?: readonly Module[];
+  /** @internal It is named only if it is not empty, as in Valkey. */
+  readonly zone?: string;
 }
 
 const DEFAULT_USER = 'default';
@@ -100,9 +102,9 @@ export function areValidCredentials({ user, password }: Credentials, requiredPas
 /** Writes the reply to HELLO, in the protocol that the client chose. */
 export function writeHello(
   reply: ReplyWriter,
-  { server, version, id, role, mode = 'standalone', modules = [] }: ServerIdentity,
+  { server, version, id, role, mode = 'standalone', modules = [], zone = '' }: ServerIdentity,
 ): void {
-  reply.map(7);
+  reply.map(zone === '' ? 7 : 8);
   reply.text('server');
   reply.text(server);
   reply.text('version');
@@ -117,6 +119,9 @@ export function writeHello(
   reply.text(role);
   reply.text('modules');
   writeModules(reply, modules);
+  if (zone === '') return;
+  reply.text('availability_zone');
+  reply.text(zone);
 }
 
 /** Whether all characters are printable ASCII other than blanks, as a field in CLIENT LIST requires. */

@@ -74,6 +74,7 @@ export { introspectionHandlers } from './introspection';
 export { KEYS_INVALID, keyFlagsOf, KeyPositions, type CommandArguments } from './keys';
 export { absentFamilyOf, MODULE_FIELDS, MODULES, writeModules } from './modules';
 export { replyName } from './replies';
+export { replyValue, type ReplyValue } from './reply-value';
 export { pubsub } from './families/pubsub';
 export { scripting } from './families/scripting';
 export { server } from './families/server';

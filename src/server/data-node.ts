@@ -54,6 +54,7 @@ import type { ServerSettings } from './settings';
 import { bindEviction, bindPacking } from './settings/keyspace';
 import { HitEstimator } from './sizing/hit-estimator';
 import { Statistics } from './statistics';
+import { KeySizes } from './tracing/key-sizes';
 import { Tracing } from './tracing/tracing';
 import { Watches } from './watch';
 
@@ -127,6 +128,7 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal */ readonly broker: Broker = new Broker(this.pushes);
   /** @internal */ readonly keyEvents: KeyEvents;
   /** @internal */ readonly tracing: Tracing;
+  /** @internal */ readonly keySizes: KeySizes = new KeySizes(this);
   /** @internal */ readonly scripting: Scripting;
   /** @internal */ readonly suspension: Suspension = new Suspension(this);
   /** @internal */ readonly pauses: Pauses = new Pauses(this);
@@ -294,6 +296,7 @@ export class DataNode extends DeprecatedDataNode {
     this.isStopping = true;
     this.suspension.abandon();
     this.controlPlane?.stop();
+    this.keySizes.stop();
     this.periodicWork.stop();
     this.unpause();
     this.turn.flush();

@@ -41,7 +41,7 @@ import type { ReceivedCommand } from '../resp';
 import { DEBUG_NOT_ALLOWED, execAborted, FOR_SUBSCRIBERS, NOT_IN_TRANSACTION, notForSubscribers } from '../sessions';
 import { MONITOR_CLIENT_NAME } from '../views';
 import type { DataNode } from './data-node';
-import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, RULES_CHANGED } from './error-replies';
+import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, READ_ONLY, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';
 import { takeNote } from './moves/notes';
 import { NodeCall, type NodeHandler } from './node-call';
@@ -141,7 +141,7 @@ export class Dispatch {
     if (node.gate !== null) {
       const refusal = node.gate.reasonAgainst(spec, transaction, flags);
       if (refusal !== null) {
-        this.reject(session, spec, refusal);
+        this.reject(session, spec, session.followsRedirects ? this.asRedirect(refusal) : refusal);
         return;
       }
     }
@@ -166,6 +166,12 @@ export class Dispatch {
     }
     this.perform(session, spec, handler, args);
     if (node.blocking.isAnyReady && !node.suspension.isActive) this.serveBlocked();
+  }
+
+  /** A replica names its master instead of refusing a write, as in Valkey. */
+  private asRedirect(refusal: string): string {
+    const { master } = this.node.replication;
+    return refusal === READ_ONLY && master !== null ? `REDIRECT ${master.host}:${master.port}` : refusal;
   }
 
   private serveBlocked(): void {

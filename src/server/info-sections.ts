@@ -1,5 +1,5 @@
 /**
- * The sections of INFO. Names, order and format of the fields are those of Redis 7.2, because dashboards and exporters
+ * The sections of INFO. Names, order and format of the fields are those of Redis, because dashboards and exporters
  * expect them. The last section is our own.
  *
  * Fields that have a meaning here are filled. Others (forks, cluster links) have the value of a fresh Redis, nearly
@@ -7,6 +7,7 @@
  * `used_memory_dataset` (exactly: see MemoryGauge), which `maxmemory` limits. The allocator's fields describe arena
  * and heap together. `used_memory_rss` is the whole process.
  */
+import { sum } from '../base';
 import { commands, MODULE_FIELDS, replyName } from '../commands';
 import {
   byteRateFields,
@@ -41,12 +42,14 @@ export const SECTIONS: Sections<DataNode> = {
   stats: sectionInParts('Stats', (node) => [...statisticsFields(node), node.hitEstimator.fields()]),
   replication: sectionInParts('Replication', (node) => [replicationFields(node), controlPlaneFields(node)]),
   cpu: { title: 'CPU', fields: cpuFields },
+  hotkeys: { title: 'Hotkeys', fields: hotKeysFields },
   modules: { title: 'Modules', fields: () => MODULE_FIELDS },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: ({ statistics }) => errorFields(statistics.errors) },
   latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: latencyFields },
   cluster: { title: 'Cluster', fields: () => ({ cluster_enabled: 0 }) },
   keyspace: { title: 'Keyspace', fields: keyspaceFields },
+  keysizes: { title: 'Keysizes', onlyOnRequest: true, fields: ({ keySizes }) => keySizes.fields() },
   slotcache: sectionInParts('Slotcache', slotcacheFields),
 };
 
@@ -61,6 +64,7 @@ function nodeFields(node: DataNode): Fields[] {
       executable: node.processGauge.executable,
       config_file: node.configFile ?? '',
       io_threads_active: 0,
+      availability_zone: values['availability-zone'],
     },
     node.isShuttingDown ? { shutdown_in_milliseconds: node.gracefulShutdown.remainingMs } : {},
     node.serverSockets.infoFields,
@@ -68,24 +72,35 @@ function nodeFields(node: DataNode): Fields[] {
 }
 
 function clientFields(node: DataNode): Fields {
-  const { maxInputBytes, maxOutputBytes } = memoryOfClients(node);
+  const { memory, subscribers, watchers } = totalsOf(node);
   return {
     connected_clients: node.sessions.size - node.replication.feeds.all.length,
     cluster_connections: 0,
     maxclients: node.settings.values['maxclients'],
-    client_recent_max_input_buffer: maxInputBytes,
-    client_recent_max_output_buffer: maxOutputBytes,
+    client_recent_max_input_buffer: memory.maxInputBytes,
+    client_recent_max_output_buffer: memory.maxOutputBytes,
     blocked_clients: node.paused.size + node.blocking.count,
     tracking_clients: node.tracing.tracking.clients.size,
+    pubsub_clients: subscribers,
+    watching_clients: watchers,
     clients_in_timeout_table: node.blocking.timedCount,
+    total_watched_keys: node.watches.keyCount,
     total_blocking_keys: node.blocking.keyCount,
     total_blocking_keys_on_nokey: node.blocking.deletionKeyCount,
+    paused_actions: node.pauses.mode === 'writes' ? 'write' : node.pauses.mode,
+    paused_timeout_milliseconds: node.pauses.remainingMs,
   };
 }
 
-const memoryOfClients = clientTotals(({ sessions }: DataNode) =>
-  clientMemory([...sessions.values()].filter(({ isReplica }) => !isReplica)),
-);
+const totalsOf = clientTotals(({ sessions }: DataNode) => {
+  const clients = [...sessions.values()].filter(({ isReplica }) => !isReplica);
+  return {
+    memory: clientMemory(clients),
+    subscribers: sum(clients, ({ isSubscriber }) => Number(isSubscriber)),
+    // A change of a watched key ends all watches of its client.
+    watchers: sum(clients, ({ watcher }) => Number(watcher?.isTouched === false)),
+  };
+});
 
 function memoryFields(node: DataNode): Fields[] {
   const { values } = node.settings;
@@ -142,7 +157,7 @@ function memoryFields(node: DataNode): Fields[] {
     },
     replicationMemoryFields(node),
     {
-      mem_clients_normal: memoryOfClients(node).totalBytes,
+      mem_clients_normal: totalsOf(node).memory.totalBytes,
       mem_cluster_links: 0,
       mem_aof_buffer: node.persistence.appendOnly.pendingBytes,
       mem_allocator: 'arena',
@@ -153,7 +168,8 @@ function memoryFields(node: DataNode): Fields[] {
   ];
 }
 
-function statisticsFields({ statistics, keyspace, persistence, replication, broker, tracing }: DataNode): Fields[] {
+function statisticsFields(node: DataNode): Fields[] {
+  const { statistics, keyspace, persistence, replication, broker, tracing } = node;
   return [
     trafficFields(statistics),
     {
@@ -169,12 +185,9 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
       sync_partial_ok: statistics.partialSyncs,
       sync_partial_err: statistics.partialRefusals,
     },
-    ...expiryFields({ keyspace, statistics }),
+    expiryFields(node),
+    evictionFields(node),
     {
-      evicted_keys: keyspace.eviction.evictedKeys - statistics.evictedBefore,
-      evicted_clients: statistics.evictedClients,
-      total_eviction_exceeded_time: statistics.overMemoryLimit.totalMs,
-      current_eviction_exceeded_time: statistics.overMemoryLimit.currentMs,
       keyspace_hits: statistics.keyspaceHits,
       keyspace_misses: statistics.keyspaceMisses,
       pubsub_channels: broker.topics.channel.size,
@@ -221,18 +234,29 @@ function statisticsFields({ statistics, keyspace, persistence, replication, brok
   ];
 }
 
-function expiryFields({ keyspace, statistics }: Pick<DataNode, 'keyspace' | 'statistics'>): Fields[] {
-  const expiredFields = keyspace.expiredFields - statistics.expiredFieldsBefore;
-  return [
-    // Redis has this field since 7.4.
-    expiredFields > 0 ? { expired_subkeys: expiredFields } : {},
-    {
-      expired_keys: keyspace.expiredKeys - statistics.expiredBefore,
-      expired_stale_perc: fixed(statistics.staleShare * 100),
-      expired_time_cap_reached_count: statistics.unfinishedExpiries,
-      expire_cycle_cpu_milliseconds: Math.floor(statistics.expiryMs),
-    },
-  ];
+function expiryFields({ keyspace, statistics }: DataNode): Fields {
+  return {
+    expired_subkeys: keyspace.expiredFields - statistics.expiredFieldsBefore,
+    expired_keys: keyspace.expiredKeys - statistics.expiredBefore,
+    expired_stale_perc: fixed(statistics.staleShare * 100),
+    expired_time_cap_reached_count: statistics.unfinishedExpiries,
+    expire_cycle_cpu_milliseconds: Math.floor(statistics.expiryMs),
+  };
+}
+
+function evictionFields({ keyspace, scripting, statistics }: DataNode): Fields {
+  return {
+    evicted_keys: keyspace.eviction.evictedKeys - statistics.evictedBefore,
+    evicted_clients: statistics.evictedClients,
+    evicted_scripts: scripting.cache.evictions,
+    total_eviction_exceeded_time: statistics.overMemoryLimit.totalMs,
+    current_eviction_exceeded_time: statistics.overMemoryLimit.currentMs,
+  };
+}
+
+function hotKeysFields({ tracing: { hotKeys } }: DataNode): Fields {
+  if (hotKeys === null) return {};
+  return { 'hotkeys-tracking-active': Number(hotKeys.isActive), 'hotkeys-cmd-cpu-time': Math.floor(hotKeys.ownMs) };
 }
 
 function commandFields({ statistics }: DataNode): Fields {

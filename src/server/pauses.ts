@@ -31,6 +31,11 @@ export class Pauses {
 
   constructor(private readonly node: PausesHost) {}
 
+  /** The rest of a CLIENT PAUSE. */
+  get remainingMs(): number {
+    return Math.max(0, Math.ceil(this.endMs - this.node.world.clock.monotonicMs()));
+  }
+
   /** Whether a command with these flags must wait. */
   holds({ transaction, isReplica }: Session, spec: CommandSpec, flags: number): boolean {
     // The pause may be waiting for acknowledgements of replicas.

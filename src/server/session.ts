@@ -27,6 +27,8 @@ export class ClientState {
   name = '';
   libraryName = '';
   libraryVersion = '';
+  /** @internal */
+  followsRedirects = false;
   noEvict = false;
   noTouch = false;
   /** The commands queued since MULTI; null outside a transaction. */
@@ -519,6 +521,7 @@ export function clientListLine(session: Session, nowMs: number): string {
     createdMs: session.createdMs,
     lastActiveMs: session.lastActiveMs,
     flags: flagsOf(session),
+    followsRedirects: session.followsRedirects,
     database: session.database.index,
     parser: session.parser,
     replyBytes: out.length,

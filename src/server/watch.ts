@@ -39,6 +39,10 @@ export class Watches implements KeyspaceObserver {
     this.queues = new KeyQueues(keyspace.hash);
   }
 
+  get keyCount(): number {
+    return this.queues.queueCount;
+  }
+
   /** Watches one more key. Does nothing if a watched key was already changed. */
   watch(watcher: Watcher, database: Database, key: Bytes): void {
     const { queues } = this;

@@ -177,3 +177,22 @@ test('estimates of the hit ratio count by the reads of their groups, and are lef
     slotcache_hit_ratio_at_2x: '0.8000',
   });
 });
+
+test('subscribers and watchers are the clients of the proxy', async () => {
+  for (const name of ['SUBSCRIBE', 'SUBSCRIBE', 'WATCH']) await (await cluster.client()).command(name, ONE);
+  expect(await info('clients')).toContain('pubsub_clients:2\r\nwatching_clients:1\r\n');
+});
+
+test('the section Keysizes has the sums over all groups, also if these must count their keys first', async () => {
+  await client.command('MSET', ...Array.from({ length: 4000 }, (_, i) => [`k${i}`, 'abc']).flat());
+  await client.command('MSET', ONE, 'x'.repeat(1024), TWO, 'x'.repeat(512));
+  await client.command('HSET', `h{${ONE}}`, 'a', 'b');
+  await client.command('RPUSH', `l{${TWO}}`, 'a', 'b');
+  for (const text of await Promise.all([info('keysizes'), info('keysizes')])) {
+    expect(text.match(/^db.*/gm)).toEqual([
+      'db0_distrib_strings_sizes:2=4000,512=1,1K=1',
+      'db0_distrib_lists_items:2=1',
+      'db0_distrib_hashes_items:1=1',
+    ]);
+  }
+});

@@ -129,3 +129,18 @@ test('CLIENT NO-TOUCH: only TOUCH counts as a use', async () => {
   await say('GET k');
   expect(await say('OBJECT IDLETIME k')).toBe(0);
 });
+
+test('filters choose clients by several ids, by idle time and by address', async () => {
+  const [say, ...others] = [0, 1, 2, 3].map(() => server.client());
+  const ids = await Promise.all(others.map(async (other) => Number(await other('CLIENT ID'))));
+  const listed = async (filters: string): Promise<number[]> =>
+    [...(await textOf(say(`CLIENT LIST ID ${ids.join(' ')} ${filters}`))).matchAll(/^id=(\d+)/gm)].map(([, id]) =>
+      Number(id),
+    );
+  server.nowMs += 5000;
+  await others[0]('PING');
+  expect(await listed('IDLE 5')).toEqual(ids.slice(1));
+  expect(await listed('IP memory')).toEqual(ids);
+  expect(await listed(`NOT-ID ${ids[0]} NOT-ID ${ids[2]}`)).toEqual([ids[1]]);
+  expect(await say(`CLIENT KILL ID ${ids[0]} ${ids[1]} ID ${ids[2]}`)).toBe(3);
+});

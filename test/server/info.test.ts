@@ -35,11 +35,13 @@ const names = (text: string): string[] => [...text.matchAll(/^(?:# )?\w+(?=[:\r]
 test('INFO without arguments omits the long sections', async () => {
   const defaults = titles(await info());
   expect(defaults).toEqual(
-    'Server Clients Memory Persistence Stats Replication CPU Modules Errorstats Cluster Keyspace Slotcache'.split(' '),
+    'Server Clients Memory Persistence Stats Replication CPU Hotkeys Modules Errorstats Cluster Keyspace Slotcache'.split(
+      ' ',
+    ),
   );
   expect(titles(await info('default'))).toEqual(defaults);
   const all = titles(await info('all'));
-  expect(all.filter((title) => !defaults.includes(title))).toEqual(['Commandstats', 'Latencystats']);
+  expect(all.filter((title) => !defaults.includes(title))).toEqual(['Commandstats', 'Latencystats', 'Keysizes']);
   expect(titles(await info('everything'))).toEqual(all);
   expect(titles(await info('default COMMANDSTATS nosuch'))).toContain('Commandstats');
 });
@@ -106,6 +108,31 @@ test('CONFIG RESETSTAT resets the counters, and keeps the data', async () => {
   }
   expect([...(await fields('commandstats')).keys()].sort()).toEqual(['cmdstat_config|resetstat', 'cmdstat_info']);
   expect((await fields('keyspace')).get('db0')).toBe('keys=1,expires=0,avg_ttl=0');
+});
+
+test('subscribers, watchers and evicted scripts are counted', async () => {
+  await server.client()('SUBSCRIBE news');
+  await server.client()('WATCH a b');
+  const clients = async (): Promise<object> => Object.fromEntries(await fields('clients'));
+  expect(await clients()).toMatchObject({ pubsub_clients: '1', watching_clients: '1', total_watched_keys: '2' });
+  await say('SET a 1');
+  await Promise.all(Array.from({ length: 502 }, (_, i) => say(`EVAL return(${i}) 0`)));
+  expect(Object.fromEntries(await fields('stats'))).toMatchObject({ evicted_scripts: '2', expired_subkeys: '0' });
+  await say('CONFIG RESETSTAT');
+  expect((await fields('stats')).get('evicted_scripts')).toBe('0');
+  await say('CLIENT PAUSE 60000 WRITE');
+  expect(await clients()).toMatchObject({
+    watching_clients: '0',
+    paused_actions: 'write',
+    paused_timeout_milliseconds: '60000',
+  });
+});
+
+test('INFO and HELLO name the availability zone', async () => {
+  expect(await say('HELLO')).not.toContain('availability_zone');
+  await say('CONFIG SET availability-zone east');
+  expect((await fields('server')).get('availability_zone')).toBe('east');
+  expect(((await say('HELLO')) as unknown[]).slice(-2)).toEqual(['availability_zone', 'east']);
 });
 
 test('memory is the sum of arena and heap', async () => {

@@ -6,6 +6,25 @@
  */
 import { family } from '../declaration';
 
+/** Redis has only a few of these filters; the others are Valkey's. */
+const CLIENT_FILTERS = [
+  'ID client-id...',
+  'TYPE <NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB>',
+  'USER username',
+  'ADDR ip:port',
+  'LADDR ip:port',
+  'IP address',
+  'NAME name',
+  'LIB-NAME libname',
+  'LIB-VER libver',
+  'DB db',
+  'FLAGS letters',
+  'CAPA letters',
+]
+  .flatMap((filter) => [filter, `NOT-${filter}`])
+  .concat('SKIPME <YES | NO>', 'MAXAGE maxage', 'IDLE seconds')
+  .join(' | ');
+
 export const connection = family(
   'connection',
   {
@@ -25,6 +44,15 @@ export const connection = family(
       does: 'Says whether the keys of the next command are tracked.',
       since: '6.0.0',
       cost: 'O(1)',
+    },
+    'CLIENT CAPA': {
+      usage: 'name...',
+      flags: 'noscript loading stale allow_busy',
+      reply: 'OK',
+      does: 'Names capabilities of the client, as in Valkey; after `redirect`, a replica answers writes with its master.',
+      since: '8.0.0',
+      notInRedis: true,
+      cost: 'O(N), N = capabilities',
     },
     'CLIENT GETNAME': {
       usage: '',
@@ -58,6 +86,15 @@ export const connection = family(
       since: '5.0.0',
       cost: 'O(1)',
     },
+    'CLIENT IMPORT-SOURCE': {
+      usage: '<ON | OFF>',
+      flags: 'noscript loading stale',
+      reply: 'OK',
+      does: 'Accepts only OFF, like a Valkey that is not in import mode.',
+      since: '8.1.0',
+      notInRedis: true,
+      cost: 'O(1)',
+    },
     'CLIENT INFO': {
       usage: '',
       flags: 'noscript loading stale',
@@ -68,9 +105,7 @@ export const connection = family(
       tips: 'nondeterministic_output',
     },
     'CLIENT KILL': {
-      usage:
-        'ip:port | (ID client-id | TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB> | USER username | ' +
-        'ADDR ip:port | LADDR ip:port | SKIPME <YES | NO> | MAXAGE maxage)...',
+      usage: `ip:port | (${CLIENT_FILTERS})...`,
       flags: 'admin noscript loading stale',
       reply: 'OK | integer',
       does: 'Closes the connection with an address, or all that match the filters, and returns their number.',
@@ -85,10 +120,10 @@ export const connection = family(
       },
     },
     'CLIENT LIST': {
-      usage: '[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id...]',
+      usage: `[${CLIENT_FILTERS}]...`,
       flags: 'admin noscript loading stale',
       reply: 'verbatim',
-      does: 'Describes the connections, one per line.',
+      does: 'Describes the connections that match the filters, one per line.',
       since: '2.4.0',
       cost: 'O(N), N = connections',
       history: {

@@ -192,6 +192,15 @@ export const scripting = family(
       tips: ALL_NODES,
       proxy: 'joins transactions',
     },
+    'SCRIPT SHOW': {
+      usage: 'sha1',
+      flags: 'noscript stale',
+      reply: 'bulk',
+      does: 'Returns the source of a cached script, as in Valkey.',
+      since: '8.0.0',
+      notInRedis: true,
+      cost: 'O(N) in the length of the script',
+    },
   },
   {
     FUNCTION: { does: 'Commands about libraries of functions.', since: '7.0.0' },

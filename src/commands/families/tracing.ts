@@ -4,6 +4,52 @@
 import type { Declaration } from '../declaration';
 
 export const TRACING_COMMANDS = {
+  'HOTKEYS GET': {
+    usage: '',
+    flags: 'admin noscript',
+    reply: 'map[] | null',
+    does: 'Returns the keys that have cost the most since HOTKEYS START.',
+    since: '8.6.0',
+    cost: 'O(N), N = keys in the rankings',
+    tips: 'nondeterministic_output request_policy:special response_policy:special',
+  },
+  'HOTKEYS HELP': {
+    usage: '',
+    flags: 'loading stale',
+    reply: 'status[]',
+    does: 'Explains the subcommands of HOTKEYS.',
+    since: '8.6.1',
+    cost: 'O(1)',
+  },
+  'HOTKEYS RESET': {
+    usage: '',
+    flags: 'admin noscript',
+    reply: 'OK',
+    does: 'Discards the result of a measurement that has stopped.',
+    since: '8.6.0',
+    cost: 'O(1)',
+    tips: 'request_policy:special',
+  },
+  'HOTKEYS START': {
+    usage: 'METRICS count [CPU] [NET] [COUNT number] [DURATION seconds] [SAMPLE ratio]',
+    flags: 'admin noscript',
+    reply: 'OK',
+    does: 'Begins to measure the time and the bytes that each key costs.',
+    since: '8.6.0',
+    cost: 'O(1)',
+    tips: 'request_policy:special',
+    arity: -2,
+    types: { number: 'integer', ratio: 'integer' },
+  },
+  'HOTKEYS STOP': {
+    usage: '',
+    flags: 'admin noscript',
+    reply: 'OK | null',
+    does: 'Ends the measurement, and keeps its result.',
+    since: '8.6.0',
+    cost: 'O(1)',
+    tips: 'request_policy:special',
+  },
   'LATENCY DOCTOR': {
     usage: '',
     flags: 'admin noscript loading stale',

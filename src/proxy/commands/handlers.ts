@@ -3,6 +3,7 @@
  * (../routing/route.ts), or refused.
  */
 import { commands, containerHelp, FLAG_BLOCKING, type CommandSpec } from '../../commands';
+import { isError } from '../servers/replies';
 import { acrossWorkers } from '../workers/across-workers';
 import { administrationCommands } from './administration';
 import { allGroupCommands } from './all-groups';
@@ -10,10 +11,12 @@ import { block } from './blocking';
 import { orChangeListeners, orGetFromServer, orSetAtServers } from './config';
 import { connectionCommands } from './connection';
 import { discoveryCommands } from './discovery';
-import { toAnyGroup } from './fan-out';
+import { toAllGroups, toAnyGroup } from './fan-out';
+import { hotKeysCommands } from './hot-keys';
 import type { LocalCommand, LocalCommands } from './local-call';
 import { publisherCommands, subscriberCommands } from './pubsub';
 import { listKeys, scan } from './scan';
+import { digestIn } from './script-cache';
 import { runScript, scriptCommands } from './scripts';
 import { exec, transactionCommands, watchKeys } from './transaction';
 import { wait } from './wait';
@@ -24,6 +27,17 @@ export type Handling = 'routed' | 'split' | 'all_groups' | 'pinned' | 'local' | 
 const toOwner: LocalCommand = (call) => {
   const master = call.masterOfKeys();
   if (master !== null) call.session.forward(master, call.args);
+};
+
+/** Every master gets the command, and one success is enough. */
+const toSomeGroup = toAllGroups((parts, reply) => reply.raw(parts.find((part) => !isError(part)) ?? parts[0]));
+
+/** A script is shown wherever EVALSHA would find it: at a master, or only in the proxy. */
+const showScript: LocalCommand = (call) => {
+  const master = call.node.backends.any(call.reply.protocol);
+  if (!call.session.admits(master)) return;
+  call.node.scripts.load(digestIn(call.args, 2), master);
+  toSomeGroup(call);
 };
 
 /** Handlers that answer for this process only. */
@@ -57,7 +71,20 @@ const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
       EXEC: exec,
     },
   ],
-  ['all_groups', { ...allGroupCommands, ...scriptCommands, ...subscriberCommands, KEYS: listKeys, SCAN: scan }],
+  [
+    'all_groups',
+    {
+      ...allGroupCommands,
+      ...hotKeysCommands,
+      ...scriptCommands,
+      ...subscriberCommands,
+      // Some groups may have finished their saves.
+      BGSAVE: (call) => (call.argc === 2 && call.is(1, 'cancel') ? toSomeGroup : allGroupCommands['BGSAVE'])(call),
+      'SCRIPT SHOW': showScript,
+      KEYS: listKeys,
+      SCAN: scan,
+    },
+  ],
   [
     'pinned',
     { ...forAll(({ flags }) => (flags & FLAG_BLOCKING) !== 0, block), WAIT: wait, WAITAOF: wait, WATCH: watchKeys },

@@ -4,6 +4,9 @@
  * A group that does not answer in time is named in `slotcache_missing_groups`, because sums that silently lack a group
  * would look like lost keys. INFO is never parked like other commands: clients send it when they connect, and tools
  * when something is wrong. A server that is only being connected is waited for.
+ *
+ * `INFO keysizes` blocks until a data node has counted its keys, so it must not use a shared connection. It is sent over
+ * another one first, and `INFO all` then fetches the result.
  */
 import { infoText, selectedSections, type Fields } from '../../metrics';
 import { decodeReply, writeCommand, type ReplyWriter } from '../../resp';
@@ -12,6 +15,8 @@ import type { ProxyNode } from '../proxy-node';
 import { completeFields, SECTIONS } from '../reports/info';
 import { SERVER_SECTIONS } from '../reports/server-totals';
 import type { Backend } from '../servers/backend';
+import { loginOf } from '../servers/link';
+import { SideLink } from '../servers/side-link';
 import type { LocalCall } from './local-call';
 import { Split } from './split';
 
@@ -20,13 +25,37 @@ const ANSWER_MS_MAX = 1000;
 /** How often connections that are being opened are checked, ms. */
 const CHECK_EVERY_MS = 20;
 /** The first of these sections that a client wants names the missing groups. */
-const NAMING_MISSING = ['keyspace', 'stats', 'memory', 'persistence'];
+const NAMING_MISSING = ['keyspace', 'stats', 'memory', 'persistence', 'keysizes'];
+/** The connections on which servers are counting their keys. */
+const countingLinks = new WeakMap<Backend, SideLink>();
 
 export function info(call: LocalCall): void {
   const { node, reply, session } = call;
   const sections = selectedSections(SECTIONS, call.shortTextsFrom(1));
   const servers = sections.some((name) => name in SERVER_SECTIONS) ? node.backends.owners(reply.protocol) : [];
-  new InfoQuery(session.openParent(), node, sections, servers).begin();
+  const query = new InfoQuery(session.openParent(), node, sections, servers);
+  for (let i = 1; i < call.argc; i++) if (call.is(i, 'keysizes')) return recount(node, servers, () => query.begin());
+  query.begin();
+}
+
+/** Calls `done` when all servers have counted, or have failed to within `server-timeout`. */
+function recount(node: ProxyNode, servers: readonly Backend[], done: () => void): void {
+  const present = servers.filter((server) => (server.isReady && !server.isStalled) || isComing(server));
+  let left = present.length;
+  if (left === 0) done();
+  for (const server of present) {
+    const known = countingLinks.get(server);
+    const link =
+      known?.isClosed === false
+        ? known
+        : new SideLink(node, server.member, { greeting: loginOf(node, 2, server.member) });
+    countingLinks.set(server, link);
+    link.request(['INFO', 'keysizes'], () => {
+      if (link.owed === 0) link.close();
+      left--;
+      if (left === 0) done();
+    });
+  }
 }
 
 /** CONFIG RESETSTAT. The shared connection keeps the question in order with the commands of the client. */
@@ -44,7 +73,7 @@ export function resetStatistics({ node, reply }: LocalCall): void {
 /** Returns one word of INFO that selects what the servers must tell, because Redis 6.2 takes no more. */
 function wordFor(sections: readonly string[]): string {
   const needed = sections.filter((name) => name in SERVER_SECTIONS);
-  if (needed.length === 1) return needed[0];
+  if (needed.length === 1 && needed[0] !== 'keysizes') return needed[0];
   return needed.some((name) => SECTIONS[name].onlyOnRequest) ? 'all' : 'default';
 }
 

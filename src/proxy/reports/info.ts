@@ -35,6 +35,7 @@ export const SECTIONS: Sections<ProxyNode> = {
   // What clients see behind the proxy is one master. Its replicas are not theirs to use.
   replication: { title: 'Replication', fields: () => ({ role: 'master', connected_slaves: 0 }) },
   cpu: { title: 'CPU', fields: cpuFields },
+  hotkeys: { title: 'Hotkeys', fields: () => ({}) },
   modules: { title: 'Modules', fields: () => MODULE_FIELDS },
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: allErrorFields },
@@ -44,6 +45,7 @@ export const SECTIONS: Sections<ProxyNode> = {
     fields: ({ settings }) => ({ cluster_enabled: Number(settings.values['cluster-protocol']) }),
   },
   keyspace: { title: 'Keyspace', fields: () => ({}) },
+  keysizes: { title: 'Keysizes', onlyOnRequest: true, fields: () => ({}) },
   slotcache: { title: 'Slotcache', fields: slotcacheFields },
 };
 
@@ -107,6 +109,7 @@ function nodeFields(node: ProxyNode): Fields {
     executable: node.processGauge.executable,
     config_file: node.configFile ?? '',
     io_threads_active: 0,
+    availability_zone: node.settings.values['availability-zone'],
     ...node.serverSockets.infoFields,
   };
 }
@@ -114,16 +117,20 @@ function nodeFields(node: ProxyNode): Fields {
 const totalsOf = clientTotals(({ sessions }: ProxyNode) => {
   let blockedCount = 0;
   let repliesOwed = 0;
-  for (const { blocked, owed } of sessions.values()) {
+  let subscribers = 0;
+  let watchers = 0;
+  for (const { blocked, isSubscriber, owed, watch } of sessions.values()) {
     if (blocked?.isSent === true) blockedCount++;
+    if (isSubscriber) subscribers++;
+    if (watch !== null) watchers++;
     repliesOwed += owed;
   }
-  return { ...clientMemory(sessions.values()), blockedCount, repliesOwed };
+  return { ...clientMemory(sessions.values()), blockedCount, repliesOwed, subscribers, watchers };
 });
 
 function clientFields(node: ProxyNode): Fields {
   const { clientPause, sessions, settings, tracing } = node;
-  const { maxInputBytes, maxOutputBytes, blockedCount } = totalsOf(node);
+  const { maxInputBytes, maxOutputBytes, blockedCount, subscribers, watchers } = totalsOf(node);
   return {
     connected_clients: sessions.size,
     cluster_connections: 0,
@@ -132,6 +139,8 @@ function clientFields(node: ProxyNode): Fields {
     client_recent_max_output_buffer: maxOutputBytes,
     blocked_clients: blockedCount + clientPause.sessions.length,
     tracking_clients: tracing.tracking.clients.size,
+    pubsub_clients: subscribers,
+    watching_clients: watchers,
     // The servers keep the timeouts of blocked commands.
     clients_in_timeout_table: 0,
   };

@@ -26,18 +26,29 @@ export const SERVER_SECTIONS: Readonly<Record<string, Fields>> = {
   },
   persistence: {},
   stats: { expired_keys: 0, evicted_keys: 0, keyspace_hits: 0, keyspace_misses: 0 },
+  hotkeys: {},
   commandstats: {},
   latencystats: {},
   keyspace: {},
+  keysizes: {},
 };
 
-const RESET_COUNTERS = ['expired_keys', 'expired_subkeys', 'evicted_keys', 'keyspace_hits', 'keyspace_misses'];
+const RESET_COUNTERS = [
+  'expired_keys',
+  'expired_subkeys',
+  'evicted_keys',
+  'evicted_scripts',
+  'keyspace_hits',
+  'keyspace_misses',
+];
 
 const total = (values: readonly string[]): number => sum(values, Number.parseFloat);
 
 /** The first rule that matches the name of a field applies. */
 const RULES: readonly (readonly [RegExp, Combine])[] = [
   [/^db\d+$/, keyCounts],
+  [/^db\d+_distrib_/, sizeCounts],
+  [/^hotkeys-tracking-active$/, (values) => Number(values.includes('1'))],
   [/^cmdstat_/, (lines) => combineCounts(lines, (counts) => sum(counts, Number))],
   [/^latency_percentiles_/, (lines) => combineCounts(lines, (counts) => fixed(Math.max(...counts), 3))],
   [/^maxmemory$/, (values) => (values.includes('0') ? 0 : total(values))],
@@ -62,7 +73,7 @@ export class ServerTotals {
   take(group: number, text: string | null): void {
     const sections = sectionsOf(text ?? '');
     this.subtractBaseline(group, sections.get('stats'));
-    this.answers.get(group)?.delete('keyspace');
+    for (const section of ['keyspace', 'keysizes']) this.answers.get(group)?.delete(section);
     this.answers.set(group, new Map([...(this.answers.get(group) ?? []), ...sections]));
   }
 
@@ -87,6 +98,7 @@ export class ServerTotals {
     if (answers.length === 0) return { ...SERVER_SECTIONS[section] };
     const names = [...new Set(answers.flatMap((values) => [...values.keys()]))];
     if (section === 'keyspace') names.sort((a, b) => Number(a.slice(2)) - Number(b.slice(2)));
+    if (section === 'keysizes') names.sort((a, b) => rankOfSizes(a) - rankOfSizes(b));
     const fields: Fields = {};
     for (const name of names) {
       if (name.startsWith('slotcache_hit_ratio_at_')) {
@@ -141,6 +153,24 @@ export function combineCounts(
   const names = new Set(all.flatMap((counts) => [...counts.keys()]));
   const countsOf = (name: string): number[] => all.map((counts) => counts.get(name) ?? 0);
   return [...names].map((name) => `${name}=${join(countsOf(name), name)}`).join();
+}
+
+/** The lines of the section Keysizes are in the order of their databases, and then of these types. Others come last. */
+const SIZED_TYPES = ['strings', 'lists', 'sets', 'zsets', 'hashes'];
+
+function rankOfSizes(name: string): number {
+  const parts = /^db(\d+)_distrib_([a-z]+)/.exec(name);
+  return parts === null
+    ? Number.MAX_SAFE_INTEGER
+    : Number(parts[1]) * SIZED_TYPES.length + SIZED_TYPES.indexOf(parts[2]);
+}
+
+/** Adds up histograms such as `512=3,4K=1`, and keeps their bins in order. */
+function sizeCounts(lines: readonly string[]): string {
+  const sizeOf = (bin: string): number =>
+    Number.parseInt(bin) * 1024 ** ('KMGTPE'.indexOf(bin[bin.indexOf('=') - 1]) + 1);
+  const bins = combineCounts(lines, (counts) => sum(counts, Number)).split(',');
+  return bins.sort((a, b) => sizeOf(a) - sizeOf(b)).join();
 }
 
 /** The average TTL is that of all keys with an expiry. */

@@ -17,6 +17,7 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
     const { eviction, expiredFields, expiredKeys } = call.keyspace;
     call.node.statistics.reset(expiredKeys, eviction.evictedKeys, expiredFields);
     call.node.hitEstimator.resetCounts();
+    call.node.scripting.cache.evictions = 0;
     call.keyspace.lazyFrees.freed = 0;
     call.node.replication.feeds.sentBytes = 0;
     call.reply.ok();

@@ -43,6 +43,7 @@ export const persistenceHandlers: Pick<ServerHandlers, Names> = {
   },
 
   BGSAVE(call) {
+    if (call.argc === 2 && call.is(1, 'cancel')) return cancelSave(call);
     const schedules = call.argc === 2 && call.is(1, 'schedule');
     if (call.argc > 1 && !schedules) return call.syntaxError();
     const { persistence } = call.node;
@@ -112,6 +113,20 @@ export const persistenceHandlers: Pick<ServerHandlers, Names> = {
     }
   },
 };
+
+/** A cancelled save is not a failed one, so writes go on. A save point or a move that needs a save begins another. */
+function cancelSave({ node, reply }: NodeCall): void {
+  const { saves } = node.persistence;
+  if (saves.running !== null) {
+    saves.abandon();
+    reply.simple('Background saving cancelled');
+  } else if (saves.isScheduled) {
+    saves.isScheduled = false;
+    reply.simple('Scheduled background saving cancelled');
+  } else {
+    reply.error('ERR Background saving is currently not in progress or scheduled');
+  }
+}
 
 /** Blocks the client until the node stops, which is the only successful outcome. */
 function waitForShutdown(call: NodeCall): void {

@@ -1,7 +1,7 @@
 /**
  * EVAL, FCALL and SCRIPT. The work is done in ../scripts/, and the other subcommands of FUNCTION are in functions.ts.
  */
-import { containerHelp, NOT_AN_INTEGER, replyError, type Handlers, type scripting } from '../../commands';
+import { containerHelp, NOT_AN_INTEGER, replyBulk, replyError, type Handlers, type scripting } from '../../commands';
 import { MASTER_DOWN } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { FIRST_KEY } from '../scripts/runner';
@@ -53,6 +53,13 @@ export const scriptingHandlers: Handlers<typeof scripting, NodeHandler> = {
     if (typeof script !== 'string') reply.text(script.name);
     // Redis 5 and 6 propagate SCRIPT LOAD even if they send only the effects of the script.
     else if (!isReplay) replyError(reply, script);
+  },
+
+  'SCRIPT SHOW'({ args, node, reply }) {
+    const { cache } = node.scripting;
+    const script = cache.find(args, 2);
+    if (script === null) reply.error('NOSCRIPT No matching script.');
+    else replyBulk(reply, cache.sourceOf(script));
   },
 };
 

@@ -4,6 +4,7 @@
  */
 import { aclHandlers } from '../../acl';
 import { VERSION } from '../../base';
+import { NO_KEYS } from '../../call';
 import {
   commonServerHandlers,
   containerHelp,
@@ -13,12 +14,13 @@ import {
   type Handlers,
   type server,
 } from '../../commands';
-import { infoText } from '../../metrics';
+import { infoText, selectedSections } from '../../metrics';
 import { SECTIONS } from '../info-sections';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { configHandlers } from './config';
 import { controlHandlers } from './control';
 import { debugHandlers } from './debug';
+import { hotKeysHandlers } from './hot-keys';
 import { databaseHandlers } from './keys/keyspace-wide';
 import { latencyHandlers } from './latency';
 import { memoryHandlers, memoryReportHandlers } from './memory-reports';
@@ -39,6 +41,7 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...controlHandlers,
   ...databaseHandlers,
   ...debugHandlers,
+  ...hotKeysHandlers,
   ...latencyHandlers,
   ...memoryHandlers,
   ...memoryReportHandlers,
@@ -49,6 +52,8 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...tracingHandlers,
 
   INFO(call) {
+    for (let i = 1; i < call.argc; i++)
+      if (call.is(i, 'keysizes') && call.mayBlock && call.node.keySizes.needsPass) return infoAfterRecount(call);
     call.reply.verbatim(infoText(SECTIONS, call.node, call.shortTextsFrom(1)));
   },
 
@@ -71,6 +76,14 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
     call.reply.bulkInteger(Math.floor((nowMs % 1000) * 1000));
   },
 };
+
+function infoAfterRecount(call: NodeCall): void {
+  const { node, session } = call;
+  const sections = selectedSections(SECTIONS, call.shortTextsFrom(1));
+  call.block({ ...NO_KEYS, timeoutMs: 0, replyTimeout: (reply) => reply.verbatim(infoText(SECTIONS, node, sections)) });
+  const { parked } = session;
+  node.keySizes.recount(() => session.parked === parked && session.unblock(null));
+}
 
 /** A random maze of slanted walls, after a famous one-line BASIC program of 38 characters. */
 function labyrinth({ node }: NodeCall): string {

@@ -24,6 +24,7 @@ interface Entry {
 
 export class ScriptCache {
   sourceBytes = 0;
+  evictions = 0;
   private environment: Environment | null = null;
   private readonly bySha = new Map<string, Entry>();
   /** Saves EVAL the SHA-1. */
@@ -65,6 +66,11 @@ export class ScriptCache {
     return entry.script;
   }
 
+  /** The script must be in the cache. */
+  sourceOf({ name }: Script): string {
+    return this.bySha.get(name)!.source;
+  }
+
   flush(): void {
     for (const entry of this.bySource.values()) this.remove(entry);
     this.environment = null;
@@ -87,6 +93,7 @@ export class ScriptCache {
   }
 
   private evictOldest(): void {
+    this.evictions++;
     this.remove([...this.evictable].reduce((oldest, entry) => (entry.lastUse < oldest.lastUse ? entry : oldest)));
   }
 

@@ -1,6 +1,6 @@
 /**
- * Tracing: the features that look at each command: MONITOR, tracking of reads, and a slow log with a low threshold.
- * While none is in use, Dispatch checks one field for all of them.
+ * Tracing: the features that look at each command: MONITOR, HOTKEYS, tracking of reads, and a slow log with a low
+ * threshold. While none is in use, Dispatch checks one field for all of them.
  */
 import type { World } from '../../base';
 import {
@@ -12,9 +12,11 @@ import {
   type CommandArguments,
   type CommandSpec,
 } from '../../commands';
+import type { ReceivedCommand } from '../../resp';
 import { monitorLine, SlowCommands, type StartedCommand } from '../../sessions';
 import type { Session } from '../session';
 import type { Statistics } from '../statistics';
+import type { HotKeys } from './hot-keys';
 import { LatencyMonitor } from './latency-monitor';
 import { Tracking, type TrackingHost } from './tracking';
 
@@ -34,6 +36,8 @@ export class Tracing {
   readonly slowLog: SlowLog;
   readonly latency: LatencyMonitor;
   readonly tracking: Tracking;
+  /** The last measurement of HOTKEYS, which may have stopped. */
+  hotKeys: HotKeys | null = null;
   private readonly monitors = new Set<Session>();
 
   constructor(private readonly node: TrackingHost & { readonly world: World; readonly statistics: Statistics }) {
@@ -52,6 +56,11 @@ export class Tracing {
     this.update();
   }
 
+  setHotKeys(hotKeys: HotKeys | null): void {
+    this.hotKeys = hotKeys;
+    this.update();
+  }
+
   forget(session: Session): void {
     session.isMonitor = false;
     this.monitors.delete(session);
@@ -63,9 +72,13 @@ export class Tracing {
     this.tracking.beforeCommand(session, spec, call.mayBlock && call.retried === null);
     // A script is shown before its commands.
     if ((spec.flags & FLAG_SKIP_MONITOR) !== 0) this.show(call, session, spec, args);
+    if (this.hotKeys?.isActive && !call.isInScript) this.hotKeys.beforeCommand(session);
   }
 
-  after(call: Circumstances, session: Session, spec: CommandSpec, args: CommandArguments): void {
+  after(call: Circumstances, session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    if (this.hotKeys?.isActive === false) this.update();
+    else if (!call.isInScript && spec.name !== 'EXEC')
+      this.hotKeys?.afterCommand(session, spec, args, call.retried !== null);
     if ((spec.flags & (FLAG_READONLY | FLAG_RUNS_SCRIPT)) === FLAG_READONLY)
       this.tracking.afterRead(session, spec, args);
     if ((spec.flags & (FLAG_SKIP_MONITOR | FLAG_ADMIN)) === 0) this.show(call, session, spec, args);
@@ -85,7 +98,11 @@ export class Tracing {
 
   private update(): void {
     this.timesAllCommands = this.slowLog.thresholdMs < BRIEF_COMMAND_MS_MAX;
-    this.isActive = this.timesAllCommands || this.monitors.size > 0 || this.tracking.clients.size > 0;
+    this.isActive =
+      this.timesAllCommands ||
+      this.monitors.size > 0 ||
+      this.tracking.clients.size > 0 ||
+      this.hotKeys?.isActive === true;
   }
 }
 
