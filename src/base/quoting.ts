@@ -70,7 +70,7 @@ export function unquoteArguments(
 
 /** Formats bytes as redis-cli does: in double quotes, with all characters escaped that are not printable ASCII. */
 export function quote(bytes: Bytes | Uint8Array): string {
-  const view = bytes instanceof Uint8Array ? bytes : bytes.buffer.subarray(bytes.start, bytes.end);
+  const view = ArrayBuffer.isView(bytes) ? bytes : bytes.buffer.subarray(bytes.start, bytes.end);
   // With `+=`, V8 would keep an object for each byte until the text is read.
   return `"${Array.from(view, escapeByte).join('')}"`;
 }

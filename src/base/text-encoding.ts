@@ -9,6 +9,7 @@
  * the text matters.
  */
 import { isUtf8 } from 'node:buffer';
+import { TextDecoder } from 'node:util';
 
 /** The character that stands for bytes that are not UTF-8. */
 export const UNKNOWN_CHARACTER = '\uFFFD';

@@ -58,7 +58,7 @@ export abstract class Requests<Request> {
   /** Adds a command, as words or as bytes, which leaves with the next `flush`. Without a request, nothing waits for it. */
   append(command: readonly CommandArgument[] | Uint8Array, request?: Request): void {
     if (request !== undefined) this.waiting.push(request);
-    if (command instanceof Uint8Array) this.out.constant(command);
+    if (ArrayBuffer.isView(command)) this.out.constant(command);
     else writeCommand(this.out, command);
   }
 

@@ -26,6 +26,8 @@ import {
 } from './sockets';
 import { StreamWriter } from './stream-writer';
 
+/** Bun and Deno have internals with the names of Node's, which behave differently. */
+const HAS_NODE_INTERNALS = !('Bun' in globalThis || 'Deno' in globalThis);
 /** Up to this length, a copy costs less than a new view. */
 const SHORT_BYTES_MAX = 128;
 /** While bytes wait, writes up to this length are copied. Else each would keep a whole chunk of its writer. */
@@ -70,7 +72,8 @@ class TcpConnection extends SocketConnection {
   private send(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
     const { socket } = this;
     if (!this.isWritable) return true;
-    if (this.direct === null && socket.writableLength === 0) this.direct = DirectWriter.of(socket, this.drained);
+    if (this.direct === null && HAS_NODE_INTERNALS && socket.writableLength === 0)
+      this.direct = DirectWriter.of(socket, this.drained);
     if (this.direct === null) return (this.stream ??= new StreamWriter(socket)).write(bytes, sent);
     const waiting = this.direct.write(bytes, sent);
     if (waiting < 0) {
@@ -96,7 +99,7 @@ export async function listenOverNode(
   };
   const server = net.createServer((socket) => handleSocket(socket, null));
   const listener = listenerOf(server, await startListening(server, address, options.backlog), options);
-  acceptWithSharedBuffer(server, handleSocket);
+  if (HAS_NODE_INTERNALS) acceptWithSharedBuffer(server, handleSocket);
   return listener;
 }
 
