@@ -61,6 +61,15 @@ const dropComments: typeof foldConstants = {
   }),
 };
 
+/** `require('ioredis')` returns a class, so its replacement must too. The class has the other exports as properties. */
+const exportClass: typeof foldConstants = {
+  name: 'export-class',
+  renderChunk(code, { entryPoint }) {
+    const isReplacement = this.format === 'cjs' && entryPoint === library['testing/ioredis/index'];
+    return isReplacement ? { code: `${code}module.exports = exports.default;\n` } : null;
+  },
+};
+
 /** scripts/build.mjs chooses one of these passes by its name. */
 const PASSES: Record<string, Options> = {
   esm: { entry: { ...library, ...programs }, format: 'esm' },
@@ -85,6 +94,6 @@ export default defineConfig(({ name = 'esm' }) => ({
   target: 'node20',
   platform: 'node',
   splitting: true,
-  plugins: [dropComments, foldConstants],
+  plugins: [dropComments, foldConstants, exportClass],
   ...PASSES[name],
 }));

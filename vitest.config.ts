@@ -32,7 +32,7 @@ const WITH_DEADLINES = [
  * The other files share processes, because loading the source again for each one would take longer than their tests.
  */
 const ISOLATED = [
-  /^test\/(base\/buffers|embedded\/faked-timers|server\/blocking|testing\/examples|transcripts\/transcripts)\./,
+  /^test\/(base\/buffers|embedded\/faked-timers|server\/blocking|testing\/(drop-in|examples)|transcripts\/transcripts)\./,
   /\/(arena|register-kernel|conformance|without-webassembly)\.test\.ts$/,
 ];
 

@@ -29,7 +29,8 @@ export async function buildDeclarations() {
 /** A module is named by its path below src/, without an extension. The set grows while it is walked. */
 function publish(emitted) {
   const fileOf = (module) => join(emitted, `${module}.d.ts`);
-  const modules = new Set(readdirSync('src/public').map((name) => `public/${posix.basename(name, '.ts')}`));
+  const entries = readdirSync('src/public', { recursive: true }).filter((name) => name.endsWith('.ts'));
+  const modules = new Set(entries.map((name) => `public/${name.slice(0, -'.ts'.length).replaceAll('\\', '/')}`));
   for (const module of modules) {
     const text = readFileSync(fileOf(module), 'utf8');
     const folder = posix.dirname(pathInDist(module));
@@ -49,5 +50,5 @@ function publish(emitted) {
 /** The declarations of an entry point lie beside its code. */
 function pathInDist(module) {
   if (module === 'public/index') return 'dist/index';
-  return module.startsWith('public/') ? `dist/${posix.basename(module)}/index` : `dist/types/${module}`;
+  return module.startsWith('public/') ? `dist/${module.slice('public/'.length)}/index` : `dist/types/${module}`;
 }

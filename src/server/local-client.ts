@@ -11,6 +11,7 @@ import {
   encodeCommand,
   ReplyError,
   type CommandArgument,
+  type DecodeOptions,
   type Reply,
 } from '../resp';
 import type { DataNode } from './data-node';
@@ -31,7 +32,7 @@ export class LocalClient {
   }
 
   /** @throws CacheError REPLY for an error reply */
-  run(words: readonly CommandArgument[]): Reply {
+  run(words: readonly CommandArgument[], options: DecodeOptions = {}): Reply {
     const { node, session } = this;
     const [parser, message] = [new CommandParser(STREAM_LIMITS), encodeCommand(words)];
     parser.feed(message, 0, message.length);
@@ -42,7 +43,8 @@ export class LocalClient {
         session.reply.error(`ERR ${spec.name} needs a client with a connection`);
       else if (spec !== null) node.dispatch.executeNested(session, spec, parser);
     });
-    const reply = decodeReply(session.out.take());
+    const bytes = session.out.take();
+    const reply = decodeReply(bytes, 0, bytes.length, options);
     if (reply instanceof ReplyError) throw reply;
     return reply;
   }

@@ -23,3 +23,21 @@ export function keepRunning(): () => void {
   }
   return () => cancel();
 }
+
+/** Runs a task after a time that the test itself can advance. Returns a function that cancels it. */
+export function afterFakedTime(delayMs: number, task: () => void): () => void {
+  const clear = clearTimeout;
+  const timer = setTimeout(task, delayMs);
+  return () => clear(timer);
+}
+
+/** Runs a task in the next tick, and again at the end of the turn, because the tick may be faked. */
+export function inNextTick(task: () => void): void {
+  process.nextTick(task);
+  realTimers.endOfTurn(task);
+}
+
+/** Jest fakes `queueMicrotask`, but no runner fakes promises. */
+export function inMicrotask(task: () => void): void {
+  void Promise.resolve().then(task);
+}

@@ -1,7 +1,8 @@
 /**
  * Faults: rules by which commands of clients fail instead of running. The first rule that matches applies.
  */
-import { CacheError, globMatch } from '../base';
+import { isRegExp, isUint8Array } from 'node:util/types';
+import { globMatch } from '../base';
 import {
   commands,
   findKeys,
@@ -14,12 +15,16 @@ import {
   type CommandSpec,
 } from '../commands';
 import type { Interceptor } from '../server';
+import { checkOptions, demand } from './mistakes';
 
 export interface Fault {
-  /** A name such as `GET`, `CONFIG` or `CONFIG SET`. By default only commands on data fail, so that clients can connect. */
-  readonly command?: string;
-  /** A pattern as for KEYS, which one of the command's keys must match. */
-  readonly key?: string;
+  /**
+   * A name such as `GET`, `CONFIG` or `CONFIG SET`, or a list of names. By default only commands on data fail, so that
+   * clients can connect.
+   */
+  readonly command?: string | readonly string[];
+  /** A pattern as for KEYS or a RegExp, which one of the command's keys must match. */
+  readonly key?: string | RegExp;
   /** The error reply, beginning with its code: `OOM no memory`. */
   readonly reply?: string;
   /** Closes the connection instead of replying. */
@@ -42,23 +47,16 @@ export class Faults {
   readonly rules = new Set<Rule>();
 
   /** Returns a function that removes the rule. */
-  add({
-    command,
-    key,
-    reply = 'ERR injected fault',
-    disconnect = false,
-    times = Infinity,
-    ...unknown
-  }: Fault): () => void {
-    const wanted = command === undefined ? null : commands.byName(command);
-    if (Object.keys(unknown).length > 0)
-      throw new CacheError('BAD_SETTING', `a fault has no option '${Object.keys(unknown)[0]}'`);
-    if (wanted === undefined) throw new CacheError('BAD_SETTING', `there is no command '${command}'`);
-    if (!/^[^\r\n]+$/.test(reply)) throw new CacheError('BAD_SETTING', 'the reply of a fault is one line of text');
-    const isWanted = (spec: CommandSpec): boolean =>
-      wanted === null ? (spec.flags & ON_DATA) !== 0 : spec === wanted || spec.name.startsWith(`${wanted.name} `);
+  add(fault: Fault): () => void {
+    checkOptions('a fault', fault, ['command', 'key', 'reply', 'disconnect', 'times']);
+    const { command, key, reply = 'ERR injected fault', disconnect = false, times = Infinity } = fault;
+    demand(typeof reply === 'string' && /^[^\r\n]+$/.test(reply), 'the reply of a fault is one line of text');
+    demand(typeof disconnect === 'boolean', "'disconnect' of a fault is true or false");
+    demand(times >= 0 && Math.floor(times) === times, "'times' of a fault is a count of commands");
+    const isWanted = commandMatcher(command);
+    const isWantedKey = key === undefined ? null : keyMatcher(key);
     const rule: Rule = {
-      matches: (spec, args) => isWanted(spec) && (key === undefined || hasKey(spec, args, Buffer.from(key))),
+      matches: (spec, args) => isWanted(spec) && (isWantedKey === null || keysOf(spec, args).some(isWantedKey)),
       reply: reply.replace(/^-/, ''),
       disconnect,
       left: times,
@@ -78,7 +76,33 @@ export class Faults {
   };
 }
 
-function hasKey(spec: CommandSpec, args: CommandArguments, pattern: Buffer): boolean {
-  const keys = Array.from({ length: findKeys(spec, args, positions) }, (_, i) => positions.positions[i]);
-  return keys.some((at) => globMatch(pattern, 0, pattern.length, args.buffer, args.starts[at], args.ends[at], false));
+function commandMatcher(command: Fault['command']): (spec: CommandSpec) => boolean {
+  if (command === undefined) return (spec) => (spec.flags & ON_DATA) !== 0;
+  const names = [command].flat();
+  demand(
+    names.length > 0 && names.every((name) => typeof name === 'string'),
+    'the command of a fault is a name or a list of names',
+  );
+  const wanted = names.map((name) => {
+    const spec = commands.byName(name);
+    demand(spec !== undefined, `there is no command '${name}'`);
+    return spec;
+  });
+  return (spec) => wanted.some((each) => spec === each || spec.name.startsWith(`${each.name} `));
+}
+
+function keyMatcher(pattern: string | RegExp): (key: Buffer) => boolean {
+  // Unlike `test`, `search` keeps no position between the calls of a global expression.
+  if (isRegExp(pattern)) return (key) => key.toString().search(pattern) >= 0;
+  demand(
+    typeof pattern === 'string' || isUint8Array(pattern),
+    "the key of a fault is a pattern such as 'user:*', or a RegExp",
+  );
+  const bytes = Buffer.from(pattern);
+  return (key) => globMatch(bytes, 0, bytes.length, key, 0, key.length, false);
+}
+
+function keysOf(spec: CommandSpec, args: CommandArguments): Buffer[] {
+  const places = Array.from({ length: findKeys(spec, args, positions) }, (_, i) => positions.positions[i]);
+  return places.map((at) => Buffer.from(args.buffer.subarray(args.starts[at], args.ends[at])));
 }

@@ -4,6 +4,7 @@
 import type { GatewayOptions, RunningGateway } from '../proxy';
 import type { ClusterOptions } from './cluster/formation';
 import type { TestCluster } from './cluster/test-cluster';
+import { demand } from './mistakes';
 
 /**
  * Starts config servers, data nodes and proxies in this process. Resolves when every group serves.
@@ -23,5 +24,6 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
 export async function startGateway<Server extends GatewayOptions['servers'][number]>(
   options: GatewayOptions<Server>,
 ): Promise<RunningGateway> {
+  demand(Array.isArray(options?.servers), 'startGateway() takes an object such as { servers: [server] }');
   return (await import('../proxy')).startGateway(options);
 }

@@ -2,12 +2,12 @@
  * TestBed: what a test can do with a single server and with a cluster alike.
  */
 import { CacheError, disposable, realClock, realTimers, sleep, type Log } from '../base';
-import { addressText } from '../net';
 import { LocalClient, type DataNode } from '../server';
 import { ExpiryCycle } from '../storage';
 import { commandsOf, type Data } from './data';
 import { keepRunning } from './faked-globals';
 import { Faults, type Fault } from './faults';
+import { checkOptions, demand } from './mistakes';
 import { HOST } from './runtime/endpoint';
 import { TestNetwork } from './runtime/test-network';
 import type { TestProcess } from './runtime/test-process';
@@ -29,6 +29,11 @@ export interface KeyOptions {
 
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
+export function databaseOf(options: KeyOptions): number {
+  checkOptions('the second argument', options, ['database']);
+  return options.database ?? 0;
+}
+
 export abstract class TestBed {
   host = HOST;
   port = 0;
@@ -38,7 +43,9 @@ export abstract class TestBed {
   private release: (() => void) | null = null;
   private stopped: Promise<void> | null = null;
 
-  constructor({ followFakeTimers }: CommonOptions) {
+  constructor({ followFakeTimers = false, log }: CommonOptions) {
+    demand(typeof followFakeTimers === 'boolean', "'followFakeTimers' is true or false");
+    demand(log === undefined || typeof log === 'function', "'log' is a function, such as console.log");
     this.clock = new TestClock(followFakeTimers);
   }
 
@@ -48,9 +55,11 @@ export abstract class TestBed {
   protected abstract masterOf(key: string, database: number): DataNode;
   protected abstract close(): Promise<void>;
 
-  /** `redis://host:port`, for clients. */
-  get url(): string {
-    return `redis://${addressText(this)}`;
+  /** `redis://host:port`, for clients. It includes the password of `requirepass`. */
+  abstract get url(): string;
+
+  /** @internal */ get hasStopped(): boolean {
+    return this.stopped !== null;
   }
 
   /**
@@ -58,7 +67,9 @@ export abstract class TestBed {
    * @example
    * server.seed({ greeting: 'hello', user: { name: 'Ada' }, queue: ['a', 'b'], tags: new Set(['x']) });
    */
-  seed(data: Data, { database = 0 }: KeyOptions = {}): void {
+  seed(data: Data, options: KeyOptions = {}): void {
+    this.checkRunning();
+    const database = databaseOf(options);
     const clients = new Map(this.masters.map((node) => [node, new LocalClient(node)]));
     if (database !== 0) for (const client of clients.values()) client.run(['SELECT', database]);
     for (const words of commandsOf(data)) clients.get(this.masterOf(String(words[1]), database))!.run(words);
@@ -70,6 +81,7 @@ export abstract class TestBed {
    * beforeEach(() => server.flush());
    */
   async flush(): Promise<void> {
+    this.checkRunning();
     this.delay(0);
     await this.network.quiet();
     this.faults.rules.clear();
@@ -83,6 +95,7 @@ export abstract class TestBed {
    * @example await redis.set('code', '1234', 'EX', 60); await server.advance(61_000);
    */
   async advance(durationMs: number): Promise<void> {
+    this.checkRunning();
     await this.network.quiet();
     this.clock.advance(durationMs);
     await this.atMasters((client, node) =>
@@ -97,6 +110,7 @@ export abstract class TestBed {
    * server.fail({ command: 'GET', key: 'user:*', reply: 'ERR boom', times: 1 });
    */
   fail(fault: Fault = {}): () => void {
+    this.checkRunning();
     return this.faults.add(fault);
   }
 
@@ -106,7 +120,8 @@ export abstract class TestBed {
    * server.delay(50);
    */
   delay(delayMs: number): void {
-    if (!(delayMs >= 0)) throw new CacheError('BAD_SETTING', `a delay is in milliseconds, not ${delayMs}`);
+    this.checkRunning();
+    demand(delayMs >= 0, `a delay is in milliseconds, not ${delayMs}`);
     for (const each of this.serverProcesses) {
       each.delayMs = Math.min(delayMs, DELAY_MS_MAX);
       each.deliver();
@@ -120,6 +135,10 @@ export abstract class TestBed {
    */
   stop(): Promise<void> {
     return (this.stopped ??= this.close().finally(this.release));
+  }
+
+  protected checkRunning(): void {
+    if (this.hasStopped) throw new CacheError('CLOSED', 'the server or cluster has stopped; start another one');
   }
 
   /** If the start fails, nothing stays open. */

@@ -3,14 +3,16 @@
  */
 import { tmpdir, platform } from 'node:os';
 import { join } from 'node:path';
-import { CacheError, Random, realTimers, type ReadableFile, type SettingsInput } from '../base';
-import { addressText, memoryPair, type MemoryEnd } from '../net';
+import { CacheError, Random, realTimers, type ReadableFile, type SettingsInput, type Timers } from '../base';
+import { addressText, memoryPair, type Connection, type ConnectionHandler, type MemoryEnd } from '../net';
 import type { CommandArgument, Reply } from '../resp';
 import { DataNode, LocalClient, serverSettings, type ServerSettings } from '../server';
 import { SimulatedDisk } from '../disk';
 import { RDB_VERSION_PACKED_SETS, RdbLoader, SnapshotStream } from '../storage';
 import { connectorClass, type ConnectorClass } from './connector';
-import { HOST } from './runtime/endpoint';
+import { isScalar } from './data';
+import { checkSettings, demand, isPlainObject } from './mistakes';
+import { HOST, urlOf } from './runtime/endpoint';
 import { acceptIn } from './runtime/test-network';
 import { TestProcess } from './runtime/test-process';
 import { TestBed, type CommonOptions } from './test-bed';
@@ -37,6 +39,9 @@ export function startServer(options: ServerOptions = {}): Promise<TestServer & A
   return TestServer.start(options);
 }
 
+/** Suites that were written for a mock never close their clients. */
+const SEALED_CLIENTS_MAX = 1_000_000;
+
 export class TestServer extends TestBed {
   /** The node itself, for its keyspace and its statistics. */
   readonly node: DataNode;
@@ -44,14 +49,15 @@ export class TestServer extends TestBed {
   private readonly client: LocalClient;
   private socketPath: Promise<string> | null = null;
 
-  private constructor(options: ServerOptions) {
+  private constructor(options: ServerOptions, timers?: Timers) {
     super(options);
     const { data: _data, followFakeTimers: _follows, log, ...given } = options;
     const settings = serverSettings();
+    checkSettings(settings, given, ['data', 'followFakeTimers', 'log']);
     settings.assign({ bind: [HOST], save: [], port: 0 });
     settings.assign(given);
     const disk = (given.dir ?? given.aclfile) === undefined ? new SimulatedDisk(new Random(1)) : null;
-    this.runner = new TestProcess('server', this.network, this.clock, disk, log);
+    this.runner = new TestProcess('server', this.network, this.clock, disk, log, timers);
     this.node = new DataNode(this.runner.world, settings);
     this.node.dispatch.interceptor = this.faults.intercept;
     this.node.once('shutdown', () => void this.stop());
@@ -59,6 +65,7 @@ export class TestServer extends TestBed {
   }
 
   static async start(options: ServerOptions): Promise<TestServer & AsyncDisposable> {
+    demand(isPlainObject(options), 'startServer() takes an object of options, such as { port: 6379 }');
     const server = new TestServer(options);
     const { node } = server;
     return server.begin(async () => {
@@ -72,6 +79,31 @@ export class TestServer extends TestBed {
     });
   }
 
+  /** @internal Starts a server that serves at once, opens no socket, and does not keep the process alive. */
+  static startSealed(timers: Timers): TestServer {
+    const server = new TestServer({ followFakeTimers: true, maxclients: SEALED_CLIENTS_MAX }, timers);
+    const { node } = server;
+    server.network.isSealed = true;
+    // Without ports and files the start cannot fail, and has nothing to load.
+    void node.start();
+    node.states.isLoading = false;
+    node.statesChanged();
+    return server;
+  }
+
+  /** @throws CacheError BAD_SETTING if the server has no port */
+  get url(): string {
+    demand(
+      this.port !== 0,
+      'this server has no port, and so no URL. Use connector() or socket(), or start it without `port: 0` for a free port',
+    );
+    return urlOf(this, this.node.settings);
+  }
+
+  /** @internal */ accept(connection: Connection): ConnectionHandler {
+    return acceptIn(this.runner, connection, this.node.serverSockets.accept);
+  }
+
   /**
    * Runs a command at once, whatever passwords and faults there are. Not for scripts, transactions and subscriptions.
    * @throws CacheError REPLY for an error reply
@@ -79,6 +111,12 @@ export class TestServer extends TestBed {
    * expect(server.command('GET', 'greeting')).toBe('hello');
    */
   command(...words: readonly CommandArgument[]): Reply {
+    this.checkRunning();
+    const areWords = words.every((word) => isScalar(word) || typeof word === 'bigint' || typeof word === 'boolean');
+    demand(
+      areWords && !String(words[0]).includes(' '),
+      "command() takes each word as a string, number or Buffer, as in command('GET', 'a')",
+    );
     return this.client.run(words);
   }
 
@@ -88,10 +126,11 @@ export class TestServer extends TestBed {
    * const redis = new Redis({ Connector: server.connector() });
    */
   connector(): ConnectorClass {
+    this.checkRunning();
     const { serverSockets } = this.node;
     const open = (): MemoryEnd => {
       const [near, far] = memoryPair(realTimers);
-      far.attach(acceptIn(this.runner, far.connection, serverSockets.accept));
+      far.attach(this.accept(far.connection));
       return near;
     };
     return connectorClass(open, () => serverSockets.isOpen);
@@ -103,6 +142,7 @@ export class TestServer extends TestBed {
    * const redis = await createClient({ socket: await server.socket() }).connect();
    */
   async socket(): Promise<{ path: string; tls: false }> {
+    this.checkRunning();
     const name = `slotcache-${this.node.runId.slice(0, 16)}`;
     const path = platform() === 'win32' ? `\\\\.\\pipe\\${name}` : join(tmpdir(), `${name}.sock`);
     return { path: await (this.socketPath ??= this.node.listen({ path }).then(addressText)), tls: false };
@@ -114,6 +154,7 @@ export class TestServer extends TestBed {
    * const saved = server.snapshot();
    */
   snapshot(): Snapshot {
+    this.checkRunning();
     const { keyspace, persistence } = this.node;
     const parts: Buffer[] = [];
     const sink = { isBehind: false, write: (bytes: Uint8Array) => parts.push(Buffer.from(bytes)) > 0 };
@@ -140,7 +181,9 @@ export class TestServer extends TestBed {
    * @example
    * beforeEach(() => server.restore(saved));
    */
-  restore({ advancedMs, bytes }: Snapshot): void {
+  restore(snapshot: Snapshot): void {
+    demand(Buffer.isBuffer(snapshot?.bytes) && snapshot.advancedMs >= 0, 'restore() takes the result of snapshot()');
+    const { advancedMs, bytes } = snapshot;
     const { journal, keyspace, persistence } = this.node;
     if (journal.isActive || this.node.isReplica)
       throw new CacheError('BAD_SETTING', 'restore() needs a server without appendonly and replication');

@@ -43,7 +43,7 @@ describe('packed in a fresh clone', () => {
     await run(fromTarball, 'git', 'clone', '--quiet', ROOT, clone);
     const tarball = await pack(fromTarball, clone);
     rmSync(clone, { recursive: true });
-    await install(fromTarball, tarball, 'typescript@5.9', '@types/node@20', 'jest@29');
+    await install(fromTarball, tarball, 'typescript@5.9', '@types/node@20', 'jest@29', 'ioredis@5');
   });
 
   test('it works, and has no script that runs at its installation', async () => {

@@ -4,7 +4,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { basename, resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import type TypeScript from 'typescript';
 import { test } from 'vitest';
 import { expectCurrent } from '../generated';
@@ -13,11 +13,13 @@ const ts: typeof TypeScript = createRequire(import.meta.url)('typescript');
 const folder = resolve(import.meta.dirname, '../../src/public');
 
 test('the public names and their members are those of the committed list', () => {
-  const entries = readdirSync(folder).map((name) => resolve(folder, name));
+  const entries = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => resolve(folder, name));
   const program = ts.createProgram(entries, { strict: true, lib: ['lib.es2022.d.ts'], types: [] });
   const checker = program.getTypeChecker();
   const lines = entries.flatMap((path) => {
-    const entry = `slotcache/${basename(path, '.ts')}`.replace('/index', '');
+    const entry = `slotcache/${relative(folder, path).slice(0, -'.ts'.length)}`.replace('/index', '');
     return checker
       .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(path)!)!)
       .map((symbol) => [entry, symbol.name, ...membersOf(checker, symbol)].join(' '));

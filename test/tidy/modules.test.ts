@@ -9,8 +9,8 @@ import { expect, test } from 'vitest';
 import manifest from '../../package.json';
 
 const root = resolve(import.meta.dirname, '../..');
-const modules = readdirSync(join(root, 'src/public'))
-  .filter((name) => name !== 'index.ts')
+const modules = readdirSync(join(root, 'src/public'), { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.ts') && name !== 'index.ts')
   .map((name) => name.slice(0, -'.ts'.length));
 const page = readFileSync(join(root, 'docs/MODULES.md'), 'utf8');
 const architecture = readFileSync(join(root, 'docs/ARCHITECTURE.md'), 'utf8');
@@ -36,7 +36,7 @@ function gapsOf(module: string): string[] {
   }
   if (!page.includes(`| \`slotcache/${module}\` `))
     gaps.push(`docs/MODULES.md: add \`slotcache/${module}\` to the table of modules`);
-  if (!new RegExp(`^ +\\d .*\\b${module}\\b`, 'm').test(architecture)) {
+  if (!new RegExp(`^ +\\d .*\\b${module.split('/')[0]}\\b`, 'm').test(architecture)) {
     gaps.push(`docs/ARCHITECTURE.md: add ${module} to its layer in the table of modules`);
   }
   return gaps;

@@ -3,11 +3,10 @@
  */
 import { Random, type Log, type World } from '../../base';
 import type { ConfigNode } from '../../config';
-import { addressText } from '../../net';
 import type { ProxyNode } from '../../proxy';
 import type { DataNode } from '../../server';
 import { SimulatedDisk } from '../../disk';
-import { HOST } from '../runtime/endpoint';
+import { HOST, urlOf } from '../runtime/endpoint';
 import type { TestNetwork } from '../runtime/test-network';
 import { TestProcess } from '../runtime/test-process';
 import type { TestClock } from '../test-clock';
@@ -37,7 +36,7 @@ export class ClusterNode<Node extends AnyNode = AnyNode> {
   }
 
   get url(): string {
-    return `redis://${addressText(this)}`;
+    return urlOf(this, this.node.settings);
   }
 
   get isRunning(): boolean {

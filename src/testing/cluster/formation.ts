@@ -9,6 +9,7 @@ import { DataNode, serverSettings, type ServerSettings } from '../../server';
 import type { ClusterView, DatabaseMode, Role } from '../../slots';
 import { requestPatiently } from '../../views';
 import type { Faults } from '../faults';
+import { checkSettings, demand, isPlainObject } from '../mistakes';
 import { HOST } from '../runtime/endpoint';
 import type { CommonOptions } from '../test-bed';
 import { ClusterNode, type AnyNode, type NodeContext } from './cluster-node';
@@ -81,6 +82,14 @@ export class Formation {
       if (!Number.isInteger(count) || count < least || count > COUNT_MAX)
         throw new CacheError('BAD_SETTING', `${name} is ${least} to ${COUNT_MAX}`);
     }
+    demand(isPlainObject(options.settings ?? {}), "'settings' is an object, such as { 'down-after-ms': 300 }");
+    demand(typeof (options.databases ?? {}) === 'object', "'databases' is an object, such as { 1: 'whole' }");
+    if (options.serverSettings !== undefined) checkSettings(serverSettings(), options.serverSettings);
+    if (options.proxySettings !== undefined) checkSettings(proxySettings(), options.proxySettings);
+    demand(
+      (options.serverSettings?.port ?? options.proxySettings?.port) === undefined,
+      'the nodes of a cluster choose their ports; read them from cluster.port and cluster.node(name).port',
+    );
     await this.startConfigs(configs);
     for (const [name, value] of Object.entries({ ...SETTINGS, ...options.settings }))
       await this.setUp('SET', name, value);

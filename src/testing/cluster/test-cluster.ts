@@ -4,9 +4,10 @@
 import { CacheError, realTimers, silentLog, sleep } from '../../base';
 import type { DataNode } from '../../server';
 import type { DatabaseMode } from '../../slots';
+import { checkOptions, demand } from '../mistakes';
 import type { TestProcess } from '../runtime/test-process';
-import { TestBed, type KeyOptions } from '../test-bed';
-import type { ClusterNode } from './cluster-node';
+import { databaseOf, TestBed, type KeyOptions } from '../test-bed';
+import { ClusterNode } from './cluster-node';
 import { Formation, waitFor, type ClusterOptions } from './formation';
 import { Settling } from './settling';
 
@@ -39,9 +40,7 @@ export class TestCluster extends TestBed {
   }
 
   static async start(options: ClusterOptions): Promise<TestCluster & AsyncDisposable> {
-    const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name));
-    if (unknown !== undefined)
-      throw new CacheError('BAD_SETTING', `a cluster has no option '${unknown}', only: ${OPTIONS.join(', ')}`);
+    checkOptions('a cluster', options, OPTIONS);
     const cluster = new TestCluster(options);
     return cluster.begin(async () => {
       await cluster.formation.start(options);
@@ -54,6 +53,10 @@ export class TestCluster extends TestBed {
       cluster.seed(options.data ?? {});
       await cluster.settled();
     });
+  }
+
+  get url(): string {
+    return this.node('proxy').url;
   }
 
   /**
@@ -70,7 +73,9 @@ export class TestCluster extends TestBed {
    * @example
    * await cluster.kill(cluster.groupOf('user:1'));
    */
-  groupOf(key: string, { database = 0 }: KeyOptions = {}): number {
+  groupOf(key: string, options: KeyOptions = {}): number {
+    demand(typeof key === 'string' || Buffer.isBuffer(key), 'groupOf() takes a key');
+    const database = databaseOf(options);
     const [{ view }, bytes] = [this.formation, Buffer.from(key)];
     return view.ownerOf(view.slotOf(database, bytes, 0, bytes.length))!.id;
   }
@@ -82,6 +87,7 @@ export class TestCluster extends TestBed {
    * await cluster.setMode(1, 'whole');
    */
   async setMode(database: number, mode: DatabaseMode): Promise<void> {
+    this.checkRunning();
     await this.formation.request('DATABASES', 'SET', database, mode);
     await this.settled();
   }
@@ -93,6 +99,7 @@ export class TestCluster extends TestBed {
    * await cluster.moveDatabase(1, 2);
    */
   async moveDatabase(database: number, group: number): Promise<void> {
+    this.checkRunning();
     const { formation } = this;
     const isThere = (): boolean =>
       formation.view.databases.modeOf(database) === 'whole' && this.groupOf('', { database }) === group;
@@ -119,6 +126,7 @@ export class TestCluster extends TestBed {
    * await cluster.restart();
    */
   async restart(name?: NodeName): Promise<void> {
+    this.checkRunning();
     const nodes =
       name === undefined ? this.formation.all.filter(({ runner }) => runner.state === 'dead') : this.named([name]);
     for (const { runner } of nodes) await runner.kill();
@@ -153,6 +161,7 @@ export class TestCluster extends TestBed {
    * await cluster.heal();
    */
   async heal(): Promise<void> {
+    this.checkRunning();
     this.network.heal();
     for (const { runner } of this.formation.all) runner.resume();
   }
@@ -164,7 +173,9 @@ export class TestCluster extends TestBed {
    * await cluster.kill(1);
    * await cluster.settled();
    */
-  settled(timeoutMs?: number): Promise<void> {
+  async settled(timeoutMs?: number): Promise<void> {
+    this.checkRunning();
+    demand(timeoutMs === undefined || timeoutMs >= 0, 'settled() takes a limit in milliseconds');
     const settling = new Settling(this.formation);
     return waitFor(() => settling.obstacle(), timeoutMs);
   }
@@ -175,6 +186,7 @@ export class TestCluster extends TestBed {
    * await cluster.control('GROUP', 'SWITCH', 1);
    */
   async control(...words: readonly (string | number)[]): Promise<unknown> {
+    this.checkRunning();
     // The leader judges a switch by its last INFO of the replicas, which `settled` does not wait for.
     await sleep(realTimers, INFO_AGE_MS_MAX);
     return this.formation.request(...words);
@@ -216,13 +228,16 @@ export class TestCluster extends TestBed {
   }
 
   private named(names: readonly NodeName[]): ClusterNode[] {
+    this.checkRunning();
+    demand(Array.isArray(names), "a side of a partition is a list of nodes, such as ['1 master']");
     return names.flatMap((name) => nodesNamed(this.formation, name));
   }
 }
 
 /** Finds nodes by their names or by their present roles. @throws CacheError BAD_SETTING if there is none */
 function nodesNamed(formation: Formation, name: NodeName): ClusterNode[] {
-  if (typeof name === 'object') return [name];
+  if (name instanceof ClusterNode) return [name];
+  demand(typeof name !== 'object', "a node is named by one number or text, such as '1 replica'");
   const { all, configs, leader, proxies, view } = formation;
   const named = new Map<unknown, ClusterNode[]>([
     ['config leader', configs.filter((config) => config === leader)],

@@ -4,10 +4,20 @@
  */
 import Denque from 'denque';
 import { realClock, realTimers } from '../../base';
-import type { Connection, ConnectionHandler } from '../../net';
+import { addressText, type Connection, type ConnectionHandler } from '../../net';
 import type { TestProcess } from './test-process';
 
 export const HOST = '127.0.0.1';
+
+/** Returns a URL with all that a client needs to reach a node with these settings. */
+export function urlOf(
+  address: { host: string; port: number },
+  settings: { getText(name: string): string | null },
+): string {
+  const password = settings.getText('requirepass');
+  const scheme = settings.getText('tls-port') === String(address.port) ? 'rediss' : 'redis';
+  return `${scheme}://${password ? `default:${encodeURIComponent(password)}@` : ''}${addressText(address)}`;
+}
 
 export class Endpoint implements Connection, ConnectionHandler {
   handler: ConnectionHandler | null = null;

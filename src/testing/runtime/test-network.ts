@@ -2,7 +2,7 @@
  * TestNetwork: connects the processes of one test. Clients use real ports. Nodes connect to each other in memory, so
  * that both ends of a connection are known and a partition can hold its bytes.
  */
-import { nextTurn, realTimers, sleep } from '../../base';
+import { CacheError, nextTurn, realTimers, sleep } from '../../base';
 import {
   connect,
   listen,
@@ -27,6 +27,8 @@ const QUIET_ROUNDS_MAX = 50;
 export class TestNetwork {
   /** Counts connections and reads that carry commands of clients. */
   clientEvents = 0;
+  /** Whether the real network is out of reach, even for REPLICAOF and MIGRATE. */
+  isSealed = false;
   private readonly cuts = new Set<string>();
   /** The listener of each of our ports. It is null while no process listens there. */
   private readonly ports = new Map<number, { readonly owner: TestProcess; readonly accept: Accept } | null>();
@@ -78,8 +80,9 @@ export class TestNetwork {
     return {
       listen: (address, options, accept) => this.listen(owner, address, options, accept),
       connect: (address, handler, opened, tls) => {
-        if ('port' in address && this.ports.has(address.port))
-          realTimers.endOfTurn(() => this.connect(owner, address.port, handler, opened));
+        const port = 'port' in address ? address.port : 0;
+        if (this.isSealed || this.ports.has(port))
+          realTimers.endOfTurn(() => this.connect(owner, port, handler, opened));
         else connect(address, handler, opened, tls);
       },
     };
@@ -91,6 +94,8 @@ export class TestNetwork {
     options: ListenOptions,
     accept: Accept,
   ): Promise<Listener> {
+    if (this.isSealed)
+      throw new CacheError('LISTEN_FAILED', 'this server opens no sockets; use startServer() for one that does');
     const port = 'port' in address ? address.port : 0;
     const real = this.reserved.has(port)
       ? this.reserved.get(port)

@@ -20,19 +20,32 @@ export class TestProcess {
   private readonly postponed = new Set<() => void>();
   private readonly cancels = new Set<() => void>();
 
-  /** @param disk null for the real one */
+  /**
+   * @param disk null for the real one
+   * @param base the timers below those of the process. A blocked command ends by them or by the clock, whichever is first
+   */
   constructor(
     readonly name: string,
     readonly network: TestNetwork,
     clock: TestClock,
     readonly disk: SimulatedDisk | null,
     log: Log = silentLog,
+    base: Timers = realTimers,
   ) {
     const timers: Timers = {
-      every: (intervalMs, task) => this.plan(task, true, (due) => realTimers.every(intervalMs, due)),
-      after: (delayMs, task, isAwaited) => this.plan(task, false, (due) => realTimers.after(delayMs, due, isAwaited)),
-      commandTimeout: (delayMs, task) => this.plan(task, false, (due) => clock.after(delayMs, due)),
-      endOfTurn: (task) => realTimers.endOfTurn(() => this.run(task)),
+      every: (intervalMs, task) => this.plan(task, true, (due) => base.every(intervalMs, due)),
+      after: (delayMs, task, isAwaited) => this.plan(task, false, (due) => base.after(delayMs, due, isAwaited)),
+      commandTimeout: (delayMs, task) =>
+        this.plan(task, false, (due) => {
+          const cancel = (): void => cancels.forEach((each) => each?.());
+          const timeOut = (): void => {
+            cancel();
+            due();
+          };
+          const cancels = [clock.after(delayMs, timeOut), base.commandTimeout?.(delayMs, timeOut)];
+          return cancel;
+        }),
+      endOfTurn: (task) => base.endOfTurn(() => this.run(task)),
     };
     if (disk !== null) disk.onPending = () => timers.endOfTurn(() => disk.runPending(1));
     this.world = {

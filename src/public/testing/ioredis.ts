@@ -1,0 +1,13 @@
+/** testing/ioredis: takes the place of ioredis in a test. Its clients talk to real servers in the same process. */
+export { Cluster, print, Redis, Redis as default, serverOf } from '../../testing/ioredis/exports';
+export {
+  AbstractConnector,
+  Command,
+  Pipeline,
+  ReplyError,
+  ScanStream,
+  SentinelConnector,
+  SentinelIterator,
+} from '../../testing/ioredis/original';
+export type { ClusterOptions, RedisOptions } from '../../testing/ioredis/types';
+export type { Callback, ChainableCommander, ClusterNode, RedisKey, RedisValue } from 'ioredis';
