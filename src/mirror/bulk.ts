@@ -2,7 +2,7 @@
  * Bulk: copies and compares many small keys without decoding the replies, at a fraction of the cost of values.ts.
  *
  * It is only a shortcut. Each method returns the keys for which anything was unusual: an error, a redirection, a missing
- * key, a larger value, a stream. Those take the general way, which starts anew with them.
+ * key, a larger value, a stream, a filter. Those take the general way, which starts anew with them.
  *
  * While nearly all values are strings, they are read by GETRANGE, whose reply has a limit. Otherwise MEMORY USAGE comes
  * before DUMP, because each GETRANGE of another type counts as an error in the statistics of the server.
@@ -26,6 +26,7 @@ import { RDB_MODULE, RDB_STRING, TYPE_STREAM, typesByForm } from '../storage';
 import { VALUE_TYPES } from '../values';
 import { LARGE_BYTES_MIN } from './large-values';
 import type { Mirror } from './mirror';
+import { isDocumentPayload } from './payloads';
 import type { MirroredServer } from './servers/mirrored-server';
 import { allEnded, type ServerClient } from './servers/server-client';
 import type { Side } from './servers/side';
@@ -125,6 +126,7 @@ export class Bulk {
   private async read(round: Round, asStrings: boolean): Promise<Round> {
     const { copier, node, primary } = this.mirror;
     const { keys } = round;
+    round.takesDocuments = copier.unknown.isShared('ReJSON-RL');
     await round.askForExpiries();
     await round.send('PTTL', round.hasExpiries ? 2 : 1, (out, i) => {
       begin(out, asStrings ? GETRANGE : MEMORY_USAGE, keys[i]);
@@ -152,6 +154,8 @@ class Round {
   readMs = 0;
   /** Whether any key of the database may have an expiry. */
   hasExpiries = true;
+  /** Whether both sides are known to have JSON. */
+  takesDocuments = false;
   bytes = 0;
   private buffer: Uint8Array = EMPTY_BUFFER;
   /** The start and the end of each reply. They are equal if there is none. */
@@ -264,7 +268,10 @@ class Round {
   hasValue(i: number, isText: boolean, into: Bytes): boolean {
     if (!this.bulk(i, into) || into.length >= LARGE_BYTES_MIN || !(this.ttlMs(i) >= -1)) return false;
     const form = into.buffer[into.start];
-    return isText || (form !== RDB_MODULE && (TYPE_BY_FORM[form]?.tag ?? TYPE_STREAM) !== TYPE_STREAM);
+    if (isText) return true;
+    return form === RDB_MODULE
+      ? this.takesDocuments && isDocumentPayload(into)
+      : (TYPE_BY_FORM[form]?.tag ?? TYPE_STREAM) !== TYPE_STREAM;
   }
 
   expiresAtMs(i: number): number {

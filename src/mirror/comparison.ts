@@ -169,7 +169,7 @@ export class Comparison {
         const original = originals[at++];
         const kind = this.differenceOf(original, copy);
         if (kind === 'undecided') this.pairs.set(original, null);
-        else if (kind === 'surplus' && unknown.isSkipped(copy.type)) unknown.count(copy, true);
+        else if (kind === 'surplus' && unknown.spares(copy.type)) unknown.count(copy, true);
         else if (kind !== null) {
           const isExpected = kind === 'missing' && (this.isExpiring(original) || unknown.isSkipped(original.type));
           if (!isExpected) differences.push({ name: original.name, kind });

@@ -13,7 +13,6 @@ import { KeyQueue, type QueuedKey } from './key-queue';
 import { LargeValues } from './large-values';
 import type { Mirror } from './mirror';
 import { Payloads } from './payloads';
-import { kindOf } from './pieces/kinds';
 import { Transfers } from './pieces/transfers';
 import type { MirroredServer } from './servers/mirrored-server';
 import { allEnded, type ServerClient } from './servers/server-client';
@@ -28,7 +27,7 @@ const LANE_KEYS = 2048;
 const DEFERRED_MAX = 10_000;
 const RETRY_FAILED_MS = 1000;
 const PAUSE_WHEN_FAILING_MS = 100;
-const STREAMS_EVERY_MS = 5000;
+const UNREPORTED_EVERY_MS = 5000;
 const ERROR_CHARS_MAX = 160;
 /** With this lease, a switch may hold clients for as long as the lag may be. */
 const USUAL_LEASE_MS = 800;
@@ -52,9 +51,9 @@ export class Copier {
     KeyName,
     { readonly sinceMs: number; readonly dueMs: number; readonly error: string }
   >();
-  /** The keys that hold streams. They are kept only if a side is tracked; see tracking-feed.ts. */
-  private readonly streams = new NameSet();
-  private streamsQueuedMs = -Infinity;
+  /** The keys whose changes a feed may not report: streams (tracking-feed.ts) and filters (notification-feed.ts). */
+  private readonly unreported = new NameSet();
+  private unreportedQueuedMs = -Infinity;
   /** All collections that remember something about a key. */
   private readonly lists: LargeValues['lists'];
 
@@ -65,8 +64,8 @@ export class Copier {
     this.transfers = new Transfers(mirror, (value, restMs) => this.ended(value, restMs));
     this.unknown = new UnknownTypes(mirror);
     this.bulk = new Bulk(mirror);
-    const { deferred, large, streams, transfers, unknown } = this;
-    this.lists = [...large.lists, deferred, streams, transfers.jobs, transfers.restlessMs, unknown.typeByName];
+    const { deferred, large, unreported, transfers, unknown } = this;
+    this.lists = [...large.lists, deferred, unreported, transfers.jobs, transfers.restlessMs, unknown.typeByName];
     this.queue = new KeyQueue({
       files: world.files,
       directory: spoolDirectory,
@@ -120,7 +119,7 @@ export class Copier {
     const deferred = this.deferred.get(name);
     if (deferred !== undefined) return deferred.error === '';
     if (this.queue.has(name) || this.queue.spooledBytes > 0 || this.transfers.jobs.has(name)) return true;
-    return this.streams.has(name) && this.mirror.primary.isTracked;
+    return this.unreported.has(name) && this.mirror.primary.isTracked;
   }
 
   /** Whether nothing is remembered about the key that a copy would have to update. */
@@ -159,11 +158,11 @@ export class Copier {
       if (!this.queue.has(name) && this.queue.spooledBytes === 0) this.large.settle(name);
   }
 
-  queueStreams(): void {
-    this.streamsQueuedMs = this.mirror.nowMs;
-    for (const name of this.mirror.primary.isTracked ? this.streams : []) {
+  queueUnreported(): void {
+    this.unreportedQueuedMs = this.mirror.nowMs;
+    for (const name of this.mirror.primary.isTracked ? this.unreported : []) {
       if (this.large.isReplayable(name)) this.large.forgetCopy(name);
-      this.queue.add(name, this.streamsQueuedMs);
+      this.queue.add(name, this.unreportedQueuedMs);
     }
   }
 
@@ -173,7 +172,7 @@ export class Copier {
    */
   async copyBatch(isUrgent = false): Promise<boolean> {
     const { mirror, transfers } = this;
-    if (mirror.nowMs - this.streamsQueuedMs > STREAMS_EVERY_MS) this.queueStreams();
+    if (mirror.nowMs - this.unreportedQueuedMs > UNREPORTED_EVERY_MS) this.queueUnreported();
     if (this.batch.length === 0 && transfers.jobs.size < DEFERRED_MAX)
       this.batch = this.nextBatch(isUrgent ? Infinity : mirror.nowMs);
     if (this.batch.length > 0) {
@@ -197,13 +196,15 @@ export class Copier {
   async *read(values: readonly Value[]): AsyncGenerator<Value[]> {
     const { external, node, nowMs, own, primary } = this.mirror;
     const keepsStreams = own.isTracked || external.isTracked;
+    const keepsFilters = [...own.servers, ...external.servers].some(({ feed }) => feed.name === 'notifications');
     for await (const portion of readValues(primary, values, node.world.clock, (type) => this.unknown.mayTake(type))) {
+      await this.unknown.meet(portion.map(({ type }) => type));
       for (const { error, form, name, sizeBytes, type } of portion) {
         if (error !== null) continue;
         this.readBytes += name.length + (form === 'unread' ? 0 : sizeBytes);
         if (form !== 'unread') this.large.measured(name, sizeBytes, nowMs);
-        if (keepsStreams && type === 'stream') this.streams.add(name);
-        else if (this.streams.size > 0) this.streams.delete(name);
+        if (type === 'stream' ? keepsStreams : keepsFilters && type === 'MBbloom--') this.unreported.add(name);
+        else if (this.unreported.size > 0) this.unreported.delete(name);
       }
       yield portion;
     }
@@ -216,14 +217,14 @@ export class Copier {
     const allowed = await unknown.harmless(values.filter(({ error }) => error === null));
     for (const { name } of allowed) unknown.forget(name);
     await send(allowed.filter(({ form }) => form !== 'unread'));
-    const foreign = allowed.filter(({ form, type }) => form === 'unread' && kindOf(type) === null);
+    const foreign = allowed.filter(({ form, type }) => form === 'unread' && unknown.isForeign(type));
     for (const value of foreign) unknown.refused(value);
     // This deletes what the secondary has from before the key got its type.
     await send(foreign.filter(({ error }) => error === null));
     for (const value of values) {
       const { error, form, name, type } = value;
       if (form === 'unread') large.forgetCopy(name);
-      if (error === null && form === 'unread' && kindOf(type) !== null) {
+      if (error === null && form === 'unread' && !unknown.isForeign(type)) {
         if (deferred.get(name)?.error === '') deferred.delete(name);
         transfers.add(value);
       } else {

@@ -111,6 +111,11 @@ export class Mirror {
     return side === this.primary || this.isDrained;
   }
 
+  /** Whether a JSON command has the same result on both sides. */
+  get repeatsJson(): boolean {
+    return this.servers.every(({ hasOurJson }) => hasOurJson);
+  }
+
   /** Any key may differ now. */
   copyAll(reason: string): void {
     if (this.fullCopy?.checked !== 0) this.node.world.log('notice', `All keys are compared again: ${reason}`);
@@ -268,7 +273,7 @@ export class Mirror {
     await this.refresh();
     await primary.sync();
     if (primary.feed === 'none' && !(await this.compareIfWritten(version))) return;
-    copier.queueStreams();
+    copier.queueUnreported();
     while (copier.pendingCount > 0) {
       await copier.copyBatch(true);
       if (copier.problem !== '' || this.dualWrite.version !== version) return;

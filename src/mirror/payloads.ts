@@ -5,8 +5,18 @@
  * service or a proxy accepts, so the form is found by trial, for each version and type of payload.
  */
 import { createHash } from 'node:crypto';
-import { byteAt, Bytes, stringOfBytes, type Random } from '../base';
-import { Dumps, NO_EXPIRY, payloadVersion, type Database, type Keyspace } from '../storage';
+import { asBuffer, byteAt, Bytes, Output, sameBytes, stringOfBytes, widen, type Random } from '../base';
+import {
+  Dumps,
+  MODULE_END,
+  NO_EXPIRY,
+  payloadVersion,
+  RDB_MODULE,
+  RdbWriter,
+  sealPayload,
+  type Database,
+  type Keyspace,
+} from '../storage';
 import { StandardKeyspace } from '../values';
 
 /** Unchanged, or an RDB version: that of Redis 7, of Valkey 9 (for hash fields that expire), and of Redis 6. */
@@ -15,6 +25,9 @@ const PLAIN_BYTES_MAX = 1024;
 const FOOTER_BYTES = 10;
 const KEY = Bytes.of('value');
 const STRING_BYTES_MAX = 2 ** 31 - 1;
+/** The type of a module, the id of ReJSON-RL in version 3, and the opcode of a string. */
+const DOCUMENT_HEAD = widen(Buffer.from('078145e25238df912c0305', 'hex'));
+const DOCUMENT_VERSION_AT = 9;
 
 export class Payloads {
   private readonly keyspace: Keyspace;
@@ -55,6 +68,11 @@ export class Payloads {
     return first === null || second === null ? null : first === second;
   }
 
+  /** The modules write numbers and escapes in their own ways, so texts that differ are compared as values. */
+  areSameDocuments(a: Buffer, b: Buffer): boolean {
+    return a.equals(b) || this.areEqual(payloadOfDocument(a), payloadOfDocument(b)) === true;
+  }
+
   /** Adds up two hashes of each element, which needs no memory and does not depend on their order. */
   private digestOf(database: Database, record: number): string {
     const { types } = this.keyspace;
@@ -81,6 +99,20 @@ export class Payloads {
       keyspace.reclaim(() => false);
     }
   }
+}
+
+/** Whether this is the payload of a JSON document, in any version of its module. */
+export function isDocumentPayload({ buffer, start, length }: Bytes): boolean {
+  return length > DOCUMENT_HEAD.length && sameBytes(buffer, start, DOCUMENT_HEAD, 0, DOCUMENT_VERSION_AT);
+}
+
+function payloadOfDocument(text: Buffer): Buffer {
+  const writer = new RdbWriter(new Output());
+  writer.compresses = false;
+  writer.out.bytes(DOCUMENT_HEAD, 0, DOCUMENT_HEAD.length);
+  writer.string(new Bytes(text));
+  writer.length(MODULE_END);
+  return asBuffer(sealPayload(writer.out, RDB_MODULE));
 }
 
 function kindOf(payload: Bytes): number {

@@ -22,7 +22,7 @@ const SAMPLES = 32;
 /** The size that is assumed for an element, if a server refuses MEMORY USAGE. */
 const ELEMENT_BYTES = 512;
 const UNKNOWN_FORM = /payload version|Bad data format/;
-const UNKNOWN_COMMAND = /^ERR unknown command/;
+export const UNKNOWN_COMMAND = /^ERR unknown command/;
 /** Later times cannot be counted exactly in a double. */
 const EXPIRY_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
 /** Times to live are read at different moments. */

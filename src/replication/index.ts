@@ -15,6 +15,7 @@ export { MasterLink, type LinkState, type LinkUser } from './master-link';
 export {
   commonModules,
   modulesOfReader,
+  modulesOfVersion,
   moduleTypesIn,
   readsModulePayload,
   supportOfCommand,
@@ -24,6 +25,7 @@ export {
   ANNOUNCED_VERSION,
   EARLIER_SLOTCACHE,
   GUESSED_RELEASE,
+  hasOurJson,
   knowsVersion,
   NEWEST_RELEASE,
   OLDEST_RELEASE,

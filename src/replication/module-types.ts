@@ -9,7 +9,7 @@ import { asBuffer, type Bytes } from '../base';
 import type { CommandSpec } from '../commands';
 import { typeOfModule, type Keyspace } from '../storage';
 import { VALUE_TYPES } from '../values';
-import { NEWEST_RELEASE, type ModuleSupport, type Release } from './releases';
+import { hasOurJson, NEWEST_RELEASE, type ModuleSupport, type Release } from './releases';
 
 /** The type that a command changes, by the part of its name before the dot. */
 const TYPE_BY_PREFIX: Readonly<Record<string, string>> = { BF: 'MBbloom--', JSON: 'ReJSON-RL' };
@@ -34,7 +34,9 @@ export function supportOfType(release: Release, type: string): ModuleSupport {
 
 /** The command must be of the family 'module'. */
 export function supportOfCommand(release: Release, { name }: CommandSpec): ModuleSupport {
-  return supportOfType(release, TYPE_BY_PREFIX[name.slice(0, name.indexOf('.'))]);
+  return release === NEWEST_RELEASE
+    ? 'commands'
+    : supportOfType(release, TYPE_BY_PREFIX[name.slice(0, name.indexOf('.'))]);
 }
 
 /** Whether a release reads the module's value in this payload. Only the form that we write is known to be read by all. */
@@ -50,6 +52,11 @@ export function readsModulePayload(release: Release, payload: Bytes): boolean {
 /** The modules of a server of which it is only known that it reads values of these types. */
 export function modulesOfReader(types: readonly string[]): Record<string, ModuleSupport> {
   return Object.fromEntries(types.map((type) => [type, type === TYPE_BY_PREFIX.BF ? 'commands' : 'values']));
+}
+
+/** The modules that a stock server is taken to have if it answers each command, so that a lack shows as an error. */
+export function modulesOfVersion(version: string): Record<string, ModuleSupport> {
+  return { [TYPE_BY_PREFIX.BF]: 'commands', [TYPE_BY_PREFIX.JSON]: hasOurJson(version) ? 'commands' : 'values' };
 }
 
 /** What a stream may contain that must suit the present receivers, and should suit those that may return. */

@@ -92,6 +92,11 @@ export function knowsVersion({ since }: Release, version: string): boolean {
   return version === '' || rankOf(version) <= rankOf(since);
 }
 
+/** Whether the JSON commands of a stock server with this `redis_version` have the same results as ours. */
+export function hasOurJson(version: string): boolean {
+  return rankOf(version) >= rankOf(REDIS_8_8.since);
+}
+
 /** Patch versions add no commands. */
 function rankOf(version: string): number {
   return Number.parseInt(version, 10) * 1000 + Number.parseInt(version.slice(version.indexOf('.') + 1), 10);
@@ -150,6 +155,7 @@ function releaseOfAnswers(lines: readonly string[]): Release | null {
   // A module counts its arguments itself, so any other error shows that the server has the command.
   const modules: Record<string, ModuleSupport> = {};
   if (knows('BF.LOADCHUNK')) modules['MBbloom--'] = 'commands';
-  if (knows('JSON.SET')) modules['ReJSON-RL'] = release === REDIS_8_8 && knows('JSON.NUMPOWBY') ? 'commands' : 'values';
+  if (knows('JSON.SET'))
+    modules['ReJSON-RL'] = hasOurJson(release.since) && knows('JSON.NUMPOWBY') ? 'commands' : 'values';
   return Object.keys(modules).length === 0 ? release : { ...release, modules };
 }

@@ -48,11 +48,21 @@ function judged(theirs: string, ours = '', move: Partial<Move> = {}, more: Parti
 }
 
 test('a loaded module is no obstacle, its commands are a warning, and its keys need a decision', () => {
-  expect(judged('cmdstat_json.get:calls=0 cmdstat_module|list:calls=3', '', {}, { modules: ['ReJSON'] })).toBe('');
-  expect(judged('cmdstat_json.get:calls=1 cmdstat_swapdb:calls=1')).toMatch(/^warning: .* lacks JSON.GET, SWAPDB,/);
-  const sample = { types: new Map([['ReJSON-RL', 2]]), isComplete: true };
-  expect(judged('', '', {}, { sample })).toMatch(/^obstacle: .*ReJSON-RL \(2\)$/);
+  expect(judged('cmdstat_ts.get:calls=0 cmdstat_module|list:calls=3', '', {}, { modules: ['timeseries'] })).toBe('');
+  expect(judged('cmdstat_ts.get:calls=1 cmdstat_swapdb:calls=1')).toMatch(/^warning: .* lacks SWAPDB, TS.GET,/);
+  const sample = { types: new Map([['TSDB-TYPE', 2]]), isComplete: true };
+  expect(judged('', '', {}, { sample })).toMatch(/^obstacle: .*TSDB-TYPE \(2\)$/);
   expect(judged('', '', { skipsUnknownKeys: true }, { sample })).toMatch(/^warning: .*left out$/);
+});
+
+test('JSON moves only to servers that have it', () => {
+  const sample = { types: new Map([['ReJSON-RL', 2]]), isComplete: true };
+  expect(judged('', 'slotcache_version:1 module:name=ReJSON', {}, { sample })).toBe('');
+  expect(judged('', 'slotcache_version:1', {}, { sample })).toMatch(/^obstacle: .*ReJSON-RL/);
+  expect(judged('', 'module:name=json', {}, { sample })).toMatch(/^unknown: .*ReJSON-RL/);
+  const refusals = new Map([['ReJSON-RL' as const, 'ERR unknown command']]);
+  expect(judged('', 'slotcache_module_types:MBbloom--', OUT, { refusals })).toBe('');
+  expect(judged('', 'slotcache_module_types:MBbloom--,ReJSON-RL', OUT, { refusals })).toMatch(/^obstacle: .*ReJSON-RL/);
 });
 
 test('each group must have room for its share, and a whole database needs it in one group', () => {

@@ -37,6 +37,8 @@ export interface FeedSite {
   readonly databases: ReadonlySet<number>;
   /** The slots in which a master of a Redis Cluster takes keys; null for any other server. */
   readonly clusterSlots: readonly number[] | null;
+  /** Whether keys of this module's type were found. */
+  hasMet?(type: string): boolean;
   /** @param database null if it is unknown */
   changed(database: number | null, buffer: Uint8Array, start: number, end: number, change?: StreamChange): void;
   /** A master of a Redis Cluster has deleted all its keys of these slots, without naming them. */

@@ -29,6 +29,7 @@ export const TYPED_WRITES = [
   { letter: 'z', event: 'zadd', values: ['1', '1'] },
   { letter: 't', event: 'xadd', values: ['*', '1', '1'] },
 ] as const;
+const JSON_WRITE = { letter: 'd', event: 'json.set', values: ['$', '1'] } as const;
 
 export function isMarker(buffer: Uint8Array, start = 0, end = buffer.length): boolean {
   if (end - start < PREFIX_BYTES.length) return false;
@@ -37,6 +38,8 @@ export function isMarker(buffer: Uint8Array, start = 0, end = buffer.length): bo
 }
 
 export class Markers {
+  /** Whether the events of JSON must be proven too. */
+  includesJson = false;
   /** The events that have not arrived, as `event key`, each with the letter of its class. */
   private readonly awaited = new Map<string, string>();
   private id: string | null = null;
@@ -92,9 +95,10 @@ export class Markers {
 
   private async write(count: number, hasClasses: boolean): Promise<Error | null> {
     const { awaited } = this;
-    const markers = this.newKeys(count).map((key, i) => ({
+    const writes = this.includesJson ? [...TYPED_WRITES, JSON_WRITE] : TYPED_WRITES;
+    const markers = this.newKeys(hasClasses ? Math.max(count, writes.length) : count).map((key, i) => ({
       key,
-      ...TYPED_WRITES[hasClasses ? i % TYPED_WRITES.length : 0],
+      ...writes[hasClasses ? i % writes.length : 0],
     }));
     for (const { event, key, letter } of markers) {
       awaited.set(`${event} ${key}`, letter);
@@ -113,8 +117,8 @@ export class Markers {
       if (outcomes[3 * i + 2] !== 1) awaited.delete(`del ${key}`);
       if (!(written instanceof Error)) continue;
       awaited.delete(`${event} ${key}`);
-      const lacksStreams = event === 'xadd' && written.message.startsWith('ERR');
-      if (!lacksStreams && redirectionIn(written.message, this.site.client.member) === null) refusal = written;
+      const lacksType = (event === 'xadd' || event === JSON_WRITE.event) && written.message.startsWith('ERR');
+      if (!lacksType && redirectionIn(written.message, this.site.client.member) === null) refusal = written;
     }
     return refusal;
   }

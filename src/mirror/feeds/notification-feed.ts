@@ -7,6 +7,7 @@
  *   FLUSHALL, FLUSHDB, SWAPDB    SilentChanges
  *   CONFIG SET                   the same, because the events may have been off between two proofs
  *   consumer groups              the Copier copies streams regularly
+ *   Bloom filters                the same. Only the class `n` reports a new one; without it, a write ends the feed
  *   eviction                     if `evicted_keys` grows, such events must have come
  *   expiry                       the copy expires by itself
  */
@@ -21,6 +22,7 @@ const BY_KEY = '__keyspace@*__:*';
 const CHANNEL = /^__key(event|space)@(\d{1,5})__:/;
 const CHANNEL_BYTES_READ = 64;
 const NEEDED_CLASSES = ['g', ...TYPED_WRITES.map(({ letter }) => letter), 'x', 'e'];
+const FILTER_WRITES = /^bf\.(?:add|madd|insert|reserve|loadchunk)$/;
 
 export class NotificationFeed implements ChangeFeed {
   readonly name = 'notifications';
@@ -29,6 +31,9 @@ export class NotificationFeed implements ChangeFeed {
   private hasEventChannels = false;
   private readonly markers: Markers;
   private readonly silent: SilentChanges;
+  /** Whether the last markers were reported as new keys. */
+  private hasNewKeyEvents = false;
+  private filterWrites: number | null = null;
   private evictedKeys = NaN;
   private checksSinceEviction = Infinity;
 
@@ -100,8 +105,21 @@ export class NotificationFeed implements ChangeFeed {
 
   private async prove(markerCount: number): Promise<void> {
     await this.silent.check();
+    this.markers.includesJson ||= this.site.hasMet?.('ReJSON-RL') === true || Boolean(this.silent.callsOf(/^json\./));
+    this.hasNewKeyEvents = false;
     const refusal = await this.markers.prove(markerCount, () => this.subscriber!.ask(['PING']), true);
     if (refusal !== null) throw this.site.client.failure(`it refuses a test write: ${refusal.message}`);
+    this.checkFilters();
+  }
+
+  private checkFilters(): void {
+    const { site } = this;
+    const writes = this.silent.callsOf(FILTER_WRITES);
+    const mayBeNew = writes === null ? site.hasMet?.('MBbloom--') === true : writes !== (this.filterWrites ?? writes);
+    this.filterWrites = writes;
+    if (!mayBeNew || this.hasNewKeyEvents || !site.wantsChanges) return;
+    this.isProven = false;
+    throw site.client.failure('its Bloom filters send no events; add n to its notify-keyspace-events');
   }
 
   private published(channel: Buffer, message: Buffer): void {
@@ -113,6 +131,7 @@ export class NotificationFeed implements ChangeFeed {
     const event = isByEvent ? text.slice(match[0].length) : message.toString('latin1', 0, CHANNEL_BYTES_READ);
     const key = isByEvent ? message : channel.subarray(match[0].length);
     this.hasEventChannels ||= isByEvent;
+    this.hasNewKeyEvents ||= event === 'new';
     if (event === 'evicted') this.checksSinceEviction = 0;
     // The mirror's own read of a deleted key is a miss, and would queue the key for ever.
     if (event === 'keymiss' || markers.take(key, 0, key.length, event)) return;

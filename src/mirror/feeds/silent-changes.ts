@@ -4,6 +4,7 @@
  * It compares the numbers of their calls in INFO commandstats. A server that has no such statistics gets a *canary* in
  * each database instead: a marker that stays, and that is gone after a flush, a swap or a restart without data.
  */
+import { sum } from '../../base';
 import { infoCounts } from '../../metrics';
 import type { ServerClient } from '../servers/server-client';
 import type { FeedSite } from './change-feed';
@@ -29,6 +30,12 @@ export class SilentChanges {
     private readonly commands: readonly string[],
     private readonly markers: Markers | null,
   ) {}
+
+  /** How often the commands with such names had been called at the last check; null if the server does not tell. */
+  callsOf(names: RegExp): number | null {
+    if (this.calls === null || this.calls.size === 0) return null;
+    return sum([...this.calls], ([name, count]) => (names.test(name) ? count : 0));
+  }
 
   async check(): Promise<void> {
     const { markers, site } = this;

@@ -1,5 +1,5 @@
 /**
- * Kind: how values of one type are copied and compared in pieces, by commands that Redis has since version 5.
+ * Kind: how values of one type are copied and compared in pieces, by commands of Redis 5 or of the type's module.
  *
  * Both jobs are generators, which yield after each piece. The mirror copies other keys in between.
  */
@@ -17,8 +17,10 @@ export const SNAPSHOT_BYTES_MAX = 16 * PIECE_BYTES;
 export type Steps<Result = void> = AsyncGenerator<void, Result>;
 
 export interface Kind {
-  /** The command that returns the number of elements. */
+  /** The command that returns the number of elements. It is EXISTS if no such number tells the size. */
   readonly length: string;
+  /** For a module's type: a read that a server does not know unless it has the type. */
+  readonly probe?: (key: string) => CommandWords;
   /** The commands that `copy` can follow while it runs. */
   readonly follows: readonly string[];
   /** Whether pieces that were read at different times make a usable value, because each element has a name. */

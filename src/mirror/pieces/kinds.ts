@@ -1,4 +1,6 @@
 import type { TypeName } from '../../values';
+import { bloomKind } from './bloom';
+import { jsonKind } from './json';
 import type { Kind } from './kind';
 import { listKind } from './list';
 import { hashKind, setKind } from './members';
@@ -14,7 +16,9 @@ const KINDS = new Map<string, Kind>(
     zset: sortedSetKind,
     hash: hashKind,
     stream: streamKind,
-  } satisfies Record<TypeName, Kind>),
+    'MBbloom--': bloomKind,
+    'ReJSON-RL': jsonKind,
+  } satisfies Record<TypeName | 'MBbloom--' | 'ReJSON-RL', Kind>),
 );
 
 /** The kind for a reply to TYPE; null for a type that we lack. */

@@ -3,6 +3,7 @@
  */
 import type { Reply } from '../../resp';
 import type { Mirror } from '../mirror';
+import type { Payloads } from '../payloads';
 import { allEnded, NO_LEASE, type CommandWords, type Outcome } from '../servers/server-client';
 import type { Side } from '../servers/side';
 import type { Value } from '../values';
@@ -25,6 +26,10 @@ export class Pair {
     this.key = value.key;
     this.primary = mirror.primary;
     this.secondary = mirror.secondary;
+  }
+
+  get payloads(): Payloads {
+    return this.mirror.copier.payloads;
   }
 
   async ask(side: Side, commands: readonly CommandWords[]): Promise<Outcome[]> {

@@ -3,6 +3,7 @@
  */
 import { sum } from '../../base';
 import { CLUSTER_SLOT_COUNT } from '../../external';
+import { hasOurJson } from '../../replication';
 import type { ChangeFeed, FeedSite, StreamChange } from '../feeds/change-feed';
 import { FeedChoice, noFeedText } from '../feeds/feed-choice';
 import { isMarker } from '../feeds/markers';
@@ -20,6 +21,8 @@ export class MirroredServer implements FeedSite {
   keyCount = 0;
   /** It is null except at a master of a Redis Cluster that allows CLUSTER NODES. */
   clusterNode: ClusterNode | null = null;
+  /** Whether its JSON commands, if it has any, have the same results as ours. */
+  hasOurJson = false;
   private readonly emptiedSlots = new Set<number>();
   private evictions: string | undefined;
   private isClosed = false;
@@ -79,6 +82,7 @@ export class MirroredServer implements FeedSite {
       this.choice.restart();
       throw client.failure('it is a replica');
     }
+    this.hasOurJson = client.isSlotcache || hasOurJson(info.get('redis_version') ?? '');
     if (side.isCluster) await this.readClusterNode();
     const counts = await this.keyCounts(info);
     this.keyCount = sum([...counts.values()]);
@@ -125,8 +129,13 @@ export class MirroredServer implements FeedSite {
     // The feed of another master may not name databases, or the database may be flushed before it has a canary.
     if (!databases.has(database) && side.isTracked) this.missed(`database ${database} is in use now`);
     databases.add(database);
-    if (change === undefined || !isOwner) copier.changed(name, nowMs);
+    const mayDiffer = change?.spec?.name.startsWith('JSON.') === true && !mirror.repeatsJson;
+    if (change === undefined || !isOwner || mayDiffer) copier.changed(name, nowMs);
     else copier.commanded(name, this, change, nowMs);
+  }
+
+  hasMet(type: string): boolean {
+    return this.mirror.copier.unknown.hasMet(type);
   }
 
   emptied(from: number, to: number): void {

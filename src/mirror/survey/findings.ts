@@ -10,7 +10,7 @@ import { bytesText } from '../../documents';
 import type { Topology } from '../../external';
 import { infoCounts } from '../../metrics';
 import { NO_HOME, SLOT_COUNT, type ClusterView, type DualWrite, type SlotId } from '../../slots';
-import { TYPE_NAMES } from '../../values';
+import { kindOf } from '../pieces/kinds';
 import type { ExternalFacts, ServerFacts, Trial } from './inspection';
 
 export interface Judgement {
@@ -153,18 +153,29 @@ function* judgeTypes({ ours, skipsUnknownKeys, theirs }: Move): Iterable<Judgeme
   const types = [...new Set(samples.flatMap((sample) => [...sample.types.keys()]))].sort();
   const countOf = (type: string): number => sum(samples, (sample) => sample.types.get(type) ?? 0);
   const counted = (names: string[]): string => listed(names.map((type) => `${type} (${countOf(type)})`));
-  const foreign = types.filter((type) => !(TYPE_NAMES as readonly string[]).includes(type));
+  // Stock servers and earlier versions of slotcache may lack the types that are modules.
+  const others = ours.filter(({ info }) => info.size > 0 && !(info.has('slotcache_version') && info.has('module')));
+  const isModule = (type: string): boolean => kindOf(type)?.probe !== undefined;
+  const foreign = types.filter((type) => kindOf(type) === null || (others.length > 0 && isModule(type)));
+  const asked = foreign.every(isModule) ? others : ours;
+  const upgrade = foreign.some(isModule) ? 'upgrade its data nodes or give them the modules, ' : '';
   const lack = `this cluster cannot store keys of the type ${counted(foreign)}`;
   if (foreign.length === 0) yield ok(counted(types));
   else if (skipsUnknownKeys) yield warning(`${lack}, which are left out`, 'keep the source for them');
-  else if (ours.every(({ info }) => info.has('module')))
+  else if (asked.every(({ info }) => info.has('module') && !info.has('slotcache_version')))
     yield unknown(`whether the stock servers of this cluster know ${counted(foreign)}`, 'give them the same modules');
-  else yield obstacle(lack, 'delete them at the source, or leave them out with --skip-unknown-keys');
+  else yield obstacle(lack, `${upgrade}delete them at the source, or leave them out with --skip-unknown-keys`);
   if (!samples.every(({ isComplete }) => isComplete))
     yield unknown(`only ${sum(types, countOf)} keys were looked at`, 'the copy reports any other type that it meets');
 }
 
-function* judgeFeatures({ address, ours, theirs }: Move): Iterable<Judgement> {
+function* judgeFeatures({ address, ours, skipsUnknownKeys, theirs }: Move): Iterable<Judgement> {
+  for (const type of moduleTypesOf(ours).filter((each) => refusalOf(theirs, each as Trial) !== null)) {
+    const lack = `this cluster has keys of the type ${type}, which ${address} lacks`;
+    yield skipsUnknownKeys
+      ? warning(`${lack}, so they are left out`, 'load that module there to keep them')
+      : obstacle(lack, 'load that module there, delete the keys, or leave them out with --skip-unknown-keys');
+  }
   const hasExpiringFields = ours.some(({ info }) => [...info.values()].some((value) => /subexpiry=[1-9]/.test(value)));
   if (hasExpiringFields && refusalOf(theirs, 'HPTTL') !== null)
     yield obstacle(
@@ -268,6 +279,11 @@ function shareOf({ theirs, view }: Move, masterId: string): number {
 /** The databases that have keys, in ascending order. */
 export function databasesOf(servers: readonly ServerFacts[]): number[] {
   return [...new Set(servers.flatMap(({ keys }) => [...(keys?.keys() ?? [])]))].sort((a, b) => a - b);
+}
+
+/** The types of modules of which these data nodes have keys. */
+export function moduleTypesOf(servers: readonly ServerFacts[]): string[] {
+  return [...new Set(servers.flatMap(({ info }) => info.get('slotcache_module_types')?.split(',') ?? []))];
 }
 
 /** The commands that these servers have run, as INFO names them. */

@@ -15,7 +15,7 @@ const DATABASES_PER_STEP = 16;
 const DATABASES_TRIED_MAX = 1024;
 const PAGE_KEYS = 1000;
 const KEY = '__slotcache:check';
-/** A harmless call of each command that matters. The key does not exist and the payload is invalid, so nothing is written. */
+/** A harmless call of each command and module that matters. The key is missing and the payload invalid, so nothing is written. */
 const TRIALS = {
   SCAN: ['SCAN', 0, 'COUNT', 1],
   DUMP: ['DUMP', KEY],
@@ -27,9 +27,11 @@ const TRIALS = {
   RESTORE: ['RESTORE', KEY, 0, 'invalid'],
   HPTTL: ['HPTTL', KEY, 'FIELDS', 1, 'field'],
   FUNCTION: ['FUNCTION', 'LIST', 'LIBRARYNAME', KEY],
+  'ReJSON-RL': ['JSON.TYPE', KEY],
+  'MBbloom--': ['BF.SCANDUMP', KEY, 0],
 } as const;
 /** These errors come only for a command that is known and permitted. */
-const PERMITTED = /^(MOVED|ASK|TRYAGAIN|OOM|NOREPLICAS|WRONGTYPE|BUSYKEY)\b|payload|data format/i;
+const PERMITTED = /^(MOVED|ASK|TRYAGAIN|OOM|NOREPLICAS|WRONGTYPE|BUSYKEY)\b|payload|data format|^ERR not found$/i;
 
 export type Trial = keyof typeof TRIALS;
 
@@ -60,6 +62,8 @@ interface Sample {
 export interface Questions {
   readonly databases: readonly number[];
   readonly commands: readonly string[];
+  /** The types of modules that it should have. */
+  readonly types: readonly string[];
   /** How long the types of keys may be read at a server with this INFO. */
   readonly sampleMsOf: (info: ServerFacts['info']) => number;
 }
@@ -80,13 +84,13 @@ export class Inspection {
   ) {}
 
   /** Rejects if the server cannot be reached, refuses the login, or is silent. */
-  async run({ commands, databases, sampleMsOf }: Questions): Promise<ExternalFacts> {
+  async run({ commands, databases, sampleMsOf, types }: Questions): Promise<ExternalFacts> {
     try {
       const sections = [await this.ask('INFO'), await this.ask('INFO', 'commandstats')];
       const text = sections.filter((each) => !(each instanceof Error)).join('\r\n');
       const info = parseInfo(text);
       const sampleMs = sampleMsOf(info);
-      const refusals = await this.tryCommands();
+      const refusals = await this.tryCommands(types);
       const keys = keysIn(info).size > 0 ? keysIn(info) : await this.countKeys();
       const selected = await this.send(databases.map((database) => ['SELECT', database]));
       const known = commands.length === 0 ? [] : await this.ask('COMMAND', 'INFO', ...commands);
@@ -106,9 +110,10 @@ export class Inspection {
     }
   }
 
-  private async tryCommands(): Promise<Map<Trial, string>> {
+  private async tryCommands(types: readonly string[]): Promise<Map<Trial, string>> {
     const refusals = new Map<Trial, string>();
     for (const [name, words] of Object.entries(TRIALS)) {
+      if (name !== words[0] && !types.includes(name)) continue;
       const reply = await this.ask(...words);
       if (!(reply instanceof Error) || PERMITTED.test(reply.message)) continue;
       if (/^(NOAUTH|LOADING|BUSY|CLUSTERDOWN)\b/.test(reply.message)) throw reply;

@@ -10,7 +10,7 @@ import { printable } from '../../documents';
 import type { Endpoint } from '../../external';
 import type { FeedName } from '../../slots';
 import { probeFeeds } from '../feeds/probe';
-import { commandsOf, databasesOf, isLacking, RULES, type Judgement, type Move } from './findings';
+import { commandsOf, databasesOf, isLacking, moduleTypesOf, RULES, type Judgement, type Move } from './findings';
 import { Inspection, keysIn, type ServerFacts } from './inspection';
 
 const TEXT_CHARS_MAX = 700;
@@ -36,10 +36,11 @@ export async function surveyMove(world: World, endpoint: Endpoint, plan: Planned
     Math.max(plan.sampleMs, !plan.skipsUnknownKeys && commandsOf([{ info }]).some(isLacking) ? SEARCH_MS : 0);
   const questions =
     plan.external === 'source'
-      ? { databases: [], commands: [], sampleMsOf }
+      ? { databases: [], commands: [], types: [], sampleMsOf }
       : {
           databases: databasesOf(ours),
           commands: commandsOf(ours).filter((name) => !name.includes('|') && hasKeys(name)),
+          types: moduleTypesOf(ours),
           sampleMsOf: () => 0,
         };
   const theirs = await Promise.all(

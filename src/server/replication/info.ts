@@ -5,7 +5,7 @@
  * and their lag.
  */
 import type { Fields } from '../../metrics';
-import { NO_OFFSET, type FeedState, type ReplicaFeed } from '../../replication';
+import { moduleTypesIn, NO_OFFSET, type FeedState, type ReplicaFeed } from '../../replication';
 import type { ReplyWriter } from '../../resp';
 import type { DataNode } from '../data-node';
 import type { Replication } from './replication';
@@ -37,6 +37,8 @@ export function replicationFields(node: DataNode): Fields {
     fields.min_slaves_good_slaves = feeds.countGood(values['min-replicas-max-lag']);
   }
   feeds.all.forEach((feed, i) => (fields[`slave${i}`] = replicaText(feed, secondsSince(node, feed.ackedAtMs))));
+  const moduleTypes = moduleTypesIn(node.keyspace);
+  if (moduleTypes.length > 0) fields.slotcache_module_types = moduleTypes.join();
   return Object.assign(fields, {
     master_failover_state: replication.manualFailover.state,
     master_replid: history.id,

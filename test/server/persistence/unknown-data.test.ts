@@ -9,7 +9,7 @@ import { RdbFeed, RdbLoader } from '../../../src/storage';
 import { mended } from '../../storage/rdb/rdb-files';
 import { infoOf, OwnPeer, stopAll, stopLater } from '../replicas';
 
-const MODULE = '\x81\x30\x16\xe5\xa2\x89\xbe\xf8\x04\x02\x02\x01\x07\x03four\x04eight...\x05\x02ab\x00';
+const MODULE = '\x81\x6e\x5a\x28\x99\xf9\x6d\xac\x01\x02\x02\x01\x07\x03four\x04eight...\x05\x02ab\x00';
 const ARRAY = '\x04\x01\x00\x00\x03\x01x\x01\x01integer.\x02\x02double..\x80\x00\x01\x86\xa0\x00\x02ab';
 const EXPIRED = '\xfd\x01\x00\x00\x00';
 const UNKNOWN_KEYS = `\x07\x01m${MODULE}${EXPIRED}\x1c\x01a${ARRAY}`;
@@ -29,7 +29,7 @@ test.each(['REDIS0017', 'VALKEY081'])('a file and a payload of %s are loaded', a
   await load(peer, fileOf(header));
   await peer.say('RESTORE', 'k', '0', bytesOf(`\x00\x01v${String.fromCharCode(Number(header.slice(-2)))}\x00`));
   expect(await peer.say('EXISTS', 's', 'k')).toBe(2);
-  expect(peer.log.join()).toMatch(/newer than this server.*auxiliary data of the module 'MBbloom--'/);
+  expect(peer.log.join()).toMatch(/newer than this server.*auxiliary data of the module 'bloomfltr'/);
 });
 
 test('unknown keys are skipped only with the setting that the refusal names', async () => {
@@ -39,7 +39,7 @@ test('unknown keys are skipped only with the setting that the refusal names', as
   await peer.say('CONFIG', 'SET', 'skip-unknown-keys', 'yes');
   await load(peer, fileOf('REDIS0014', UNKNOWN_KEYS));
   expect(await peer.say('KEYS', '*')).toEqual(['s']);
-  expect(await infoOf(peer, 'slotcache_skipped_types')).toBe('MBbloom--=1,array=1');
+  expect(await infoOf(peer, 'slotcache_skipped_types')).toBe('bloomfltr=1,array=1');
 });
 
 test('a feed and an analysis skip them byte by byte', async () => {
@@ -55,5 +55,5 @@ test('a feed and an analysis skip them byte by byte', async () => {
   }
   const analysis = analyzer.finish();
   expect([loader.keysLoaded, analysis.totals.keys, analysis.totals.keysWithoutTtl]).toEqual([1, 1, 1]);
-  expect(merge(analysis, analysis).skippedKeys).toEqual({ 'MBbloom--': 2, array: 2 });
+  expect(merge(analysis, analysis).skippedKeys).toEqual({ bloomfltr: 2, array: 2 });
 });
