@@ -18,6 +18,7 @@ import type { Backend } from '../servers/backend';
 import { RETRIES_MAX } from '../servers/retries';
 import { mergeReplies, type PartReplies } from './merge';
 import type { TransactionPart } from './transaction-part';
+import { sharedArgumentCount } from '../routing/command-facts';
 import type { Route } from '../routing/route';
 import { releaseTicket, type ReplyReceiver, type Ticket } from '../clients/ticket';
 
@@ -106,7 +107,7 @@ export class Division {
 
   /** Divides a command that has waited, by the present view. Each of its keys must have a server. */
   static of(node: ProxyNode, database: number, protocol: 2 | 3, spec: CommandSpec, args: CommandArguments): Division {
-    const division = new Division(Math.floor((args.argc - spec.firstKey) / spec.keyStep));
+    const division = new Division(Math.floor((args.argc - spec.firstKey - sharedArgumentCount(spec)) / spec.keyStep));
     for (let key = 0; key < division.owners.length; key++) {
       const at = spec.firstKey + key * spec.keyStep;
       const slot = node.route.rules.slotOf(args.buffer, args.starts[at], args.ends[at]);
@@ -129,22 +130,26 @@ export class Division {
   }
 
   /** Returns each part as a command of its own. */
-  pieces({ firstKey, keyStep }: CommandSpec, args: CommandArguments): ReceivedCommand[] {
-    const positions = this.keyCounts.map((count) => new Int32Array(1 + count * keyStep));
+  pieces(spec: CommandSpec, args: CommandArguments): ReceivedCommand[] {
+    const { firstKey, keyStep } = spec;
+    const shared = sharedArgumentCount(spec);
+    const positions = this.keyCounts.map((count) => new Int32Array(1 + count * keyStep + shared));
     const filled = positions.map(() => 1);
     let at = firstKey;
     for (const part of this.owners) for (let i = 0; i < keyStep; i++) positions[part][filled[part]++] = at++;
+    for (const own of positions) for (let i = 1; i <= shared; i++) own[own.length - i] = args.argc - i;
     return positions.map((own) => commandOf(args, own));
   }
 
-  /** Appends each part to its backend's output: the command's name, then its keys with their values. */
+  /** Appends each part to its backend's output: the command's name, its keys with their values, and what follows them. */
   write(route: Route, args: CommandArguments): void {
     const { backends, keyCounts, owners } = this;
     const step = route.spec.keyStep;
+    const shared = sharedArgumentCount(route.spec);
     for (let part = 0; part < backends.length; part++) {
       const { out } = backends[part];
       out.reserve(HEAD_BYTES_MAX);
-      out.position = writeHead(out.buffer, out.position, STAR, 1 + keyCounts[part] * step);
+      out.position = writeHead(out.buffer, out.position, STAR, 1 + keyCounts[part] * step + shared);
       writeBulk(out, args.buffer, args.starts[0], args.ends[0]);
     }
     for (let key = 0; key < owners.length; key++) {
@@ -152,5 +157,7 @@ export class Division {
       const first = route.keys.positions[key];
       for (let i = first; i < first + step; i++) writeBulk(out, args.buffer, args.starts[i], args.ends[i]);
     }
+    for (let i = args.argc - shared; i < args.argc; i++)
+      for (const { out } of backends) writeBulk(out, args.buffer, args.starts[i], args.ends[i]);
   }
 }

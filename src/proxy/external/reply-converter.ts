@@ -8,12 +8,16 @@
 import { ascii, Bytes, EMPTY_BUFFER, Output } from '../../base';
 import { AggregateHead, HEAD_BYTES_MAX, replyEnd, replyTypes, writeHead } from '../../resp';
 
-const { ARRAY, BULK, DOUBLE, MAP, VERBATIM } = replyTypes;
+const { ARRAY, BULK, DOUBLE, ERROR, INTEGER, MAP, VERBATIM } = replyTypes;
 const NULL = ascii('_\r\n');
+const TRUE = ascii('#t\r\n');
+const FALSE = ascii('#f\r\n');
+const JSON_NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i;
 const TEXT_FORMAT = ascii('txt:');
 const LF = 10;
 const CR = 13;
 const MINUS = 45;
+const ZERO = 48;
 
 export type Form = (reply: ReplyConverter) => void;
 
@@ -93,6 +97,46 @@ export const verbatim: Form = (reply) => {
   reply.out.constant(TEXT_FORMAT);
   copyContent(reply, text);
 };
+
+export const boolean: Form = (reply) => {
+  if (reply.buffer[reply.at] !== INTEGER) return plain(reply);
+  reply.out.constant(reply.buffer[reply.at + 1] === ZERO ? FALSE : TRUE);
+  reply.skip();
+};
+
+/** Any value but an error becomes the only element of an array. */
+export const wrapped: Form = (reply) => {
+  if (reply.buffer[reply.at] !== ERROR) reply.writeHead(ARRAY, 1);
+  plain(reply);
+};
+
+/** A JSON text such as `2` or `[2.5,null]` becomes an array of numbers and nulls. */
+export const jsonNumbers: Form = (reply) => {
+  const text = reply.string()?.toLatin1();
+  if (text === undefined) return plain(reply);
+  const words = () => text.matchAll(/[^[\],]+/g);
+  let count = 0;
+  for (const _ of words()) count++;
+  reply.skip();
+  reply.writeHead(ARRAY, count);
+  for (const [word] of words()) {
+    const line = JSON_NUMBER.test(word)
+      ? ascii(`${/[.e]/i.test(word) ? ',' : ':'}${word.replace(/\.0$/, '')}\r\n`)
+      : NULL;
+    reply.out.bytes(line, 0, line.length);
+  }
+};
+
+/** An array of one value becomes a map, in which the value has this name. */
+export function named(name: string): Form {
+  const head = ascii(`%1\r\n+${name}\r\n`);
+  return (reply) => {
+    if (reply.arrayLength() !== 1) return plain(reply);
+    reply.enter();
+    reply.out.constant(head);
+    plain(reply);
+  };
+}
 
 function hasLineEnd({ buffer, start, end }: Bytes): boolean {
   return buffer.indexOf(CR, start) < end || buffer.indexOf(LF, start) < end;

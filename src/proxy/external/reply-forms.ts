@@ -2,11 +2,26 @@
  * The RESP3 form of each command that the proxy sends to servers, where it differs from RESP2 in more than its nulls.
  *
  * The result of a script has no form, because only the server knows whether the script has returned a map or an array.
+ * For the same reason, a fraction in the reply of JSON.RESP stays a string.
  */
 import { Bytes, parseIntegerAt } from '../../base';
 import { commands, type CommandArguments, type CommandSpec } from '../../commands';
 import { replyTypes } from '../../resp';
-import { aggregate, array, double, map, mapOfPairs, pairs, plain, verbatim, type Form } from './reply-converter';
+import {
+  aggregate,
+  array,
+  boolean,
+  double,
+  jsonNumbers,
+  map,
+  mapOfPairs,
+  named,
+  pairs,
+  plain,
+  verbatim,
+  wrapped,
+  type Form,
+} from './reply-converter';
 
 interface Row {
   readonly names: string;
@@ -17,6 +32,13 @@ interface Row {
 
 const set = aggregate(replyTypes.SET, [plain]);
 const scored = array(plain, double);
+const FILTER_FIELDS = {
+  capacity: 'Capacity',
+  size: 'Size',
+  filters: 'Number of filters',
+  items: 'Number of items inserted',
+  expansion: 'Expansion rate',
+};
 
 const ROWS: readonly Row[] = [
   { names: 'CONFIG|GET HGETALL LCS', form: map() },
@@ -47,10 +69,20 @@ const ROWS: readonly Row[] = [
   { names: 'FUNCTION|LIST', form: array(map({ functions: array(map({ flags: set })) })) },
   { names: 'FUNCTION|STATS', form: map({ engines: map({}, map()) }, map()) },
   { names: 'INFO LATENCY|DOCTOR LATENCY|GRAPH LOLWUT MEMORY|DOCTOR', form: verbatim },
+  { names: 'BF.ADD BF.EXISTS', form: boolean },
+  { names: 'BF.INSERT BF.MADD BF.MEXISTS', form: array(boolean) },
+  ...Object.entries(FILTER_FIELDS).map(([option, name]): Row => ({
+    names: 'BF.INFO',
+    form: named(name),
+    when: ({ argc, buffer, ends, starts }) => argc === 3 && word.set(buffer, starts[2], ends[2]).is(option),
+  })),
+  { names: 'BF.INFO', form: map() },
+  { names: 'JSON.NUMINCRBY JSON.NUMMULTBY JSON.NUMPOWBY', form: jsonNumbers },
+  { names: 'JSON.TYPE', form: wrapped },
 ];
 
 const rowsById: Row[][] = commands.all.map(() => []);
-for (const row of ROWS) for (const name of row.names.split(' ')) rowsById[commands.byName(name)!.id].push(row);
+for (const row of ROWS) for (const name of row.names.split(' ')) rowsById[commands.byName(name)?.id ?? -1]?.push(row);
 
 export function formOf({ id }: CommandSpec, args: CommandArguments): Form {
   for (const { form, when } of rowsById[id]) if (when === undefined || when(args)) return form;

@@ -23,6 +23,11 @@ export function isPlainRead(spec: CommandSpec): boolean {
   return PLAIN_READS[spec.id];
 }
 
+/** How many arguments follow the keys of a command that is divided by key. Each part needs them: the path of JSON.MGET. */
+export function sharedArgumentCount({ lastKey }: CommandSpec): number {
+  return -1 - lastKey;
+}
+
 /** The keys of a command, one at a time, with one character per byte. Longer names are cut. */
 export function* eachKeyName(spec: CommandSpec, args: CommandArguments, bytesMax = NAME_BYTES_MAX): Generator<string> {
   const count = Math.max(0, findKeys(spec, args, positions));

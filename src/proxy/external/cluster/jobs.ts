@@ -16,6 +16,7 @@ import { BatchedCommand, CommandParser, NO_LIMITS, ReplyWriter, type ReceivedCom
 import { commandOf } from '../../clients/well-formed';
 import { mergeReplies } from '../../commands/merge';
 import { blockTimeoutAt } from '../../routing/argument-checks';
+import { sharedArgumentCount } from '../../routing/command-facts';
 import { errorLine, errorTextOf, isError } from '../../servers/replies';
 import { NOT_RUN } from '../../servers/retries';
 import type { MasterLink } from './master-link';
@@ -126,8 +127,13 @@ export function partsOf(job: Job, labels: Int16Array, slotOf: (label: number) =>
     if (!parts.has(label)) parts.set(label, { part: parts.size, words: NO_WORDS, count: 0 });
     parts.get(label)!.count += spec.keyStep;
   }
-  for (const each of parts.values()) each.words = new Int32Array(1 + each.count);
-  for (let at = command.args.argc - 1; at > 0; at--) {
+  const shared = sharedArgumentCount(spec);
+  const lastOwn = command.args.argc - 1 - shared;
+  for (const each of parts.values()) {
+    each.words = new Int32Array(1 + each.count + shared);
+    for (let i = 1; i <= shared; i++) each.words[each.count + i] = lastOwn + i;
+  }
+  for (let at = lastOwn; at > 0; at--) {
     const each = parts.get(labels[Math.floor((at - 1) / spec.keyStep)])!;
     each.words[each.count--] = at;
   }
