@@ -32,8 +32,10 @@ import {
   type Keyspace,
   type KeyspaceObserver,
   type LargeLimits,
+  type LargeValue,
 } from '../storage';
 import { NO_OFFSET } from './history';
+import { NEWEST_RELEASE, type Release } from './releases';
 import { flushedKeys } from './slot-flush';
 import { PORTION_BYTES, SlotTail } from './slot-tail';
 import type { StaleKeys } from './stale-keys';
@@ -79,7 +81,8 @@ export class SlotFeed implements KeyspaceObserver {
   /** By slot: 1 if the feed sends it. */
   private readonly chosen = new Uint8Array(SLOT_COUNT);
   private readonly slots: readonly number[];
-  private readonly format: TransferFormat;
+  private readonly format: NotingFormat;
+  private receiver = NEWEST_RELEASE;
   private walk: SnapshotWalk | null = null;
   private tail: SlotTail;
 
@@ -100,10 +103,21 @@ export class SlotFeed implements KeyspaceObserver {
       assert(Number.isInteger(slot) && slot >= 0 && slot < SLOT_COUNT, `there is no slot ${slot}`);
       this.chosen[slot] = 1;
     }
-    this.format = new TransferFormat(source.keyspace);
+    this.format = new NotingFormat(source.keyspace);
     source.journal.commit();
     this.tail = this.begin();
     source.keyspace.observe(this);
+  }
+
+  /** The names of the modules' types of which values were sent, or wait to be sent. @internal */
+  get moduleTypes(): string[] {
+    const { all } = this.source.keyspace.types;
+    return all.filter(({ rdb, tag }) => rdb.module !== null && this.format.has(tag)).map(({ name }) => name);
+  }
+
+  /** Must be called before the first change, if the receiver has other modules than we do. @internal */
+  writeFor(receiver: Release): void {
+    this.receiver = this.tail.receiver = receiver;
   }
 
   /** Bytes of memory that wait for `run`: earlier values of changed keys, and entries of the journal. */
@@ -175,6 +189,7 @@ export class SlotFeed implements KeyspaceObserver {
     this.keysDone = 0;
     this.keysTotal = this.walk.keysTotal;
     const tail = new SlotTail(keyspace.placement, this.chosen, journal.selectedDatabase);
+    tail.receiver = this.receiver;
     journal.addReader(tail);
     this.sink.begin();
     return tail;
@@ -230,6 +245,29 @@ export class SlotFeed implements KeyspaceObserver {
     }
     missing.flush(sink);
     return walk;
+  }
+}
+
+/** It remembers the types of the values that it has written. */
+class NotingFormat extends TransferFormat {
+  private tags = 0;
+
+  constructor(private readonly source: Keyspace) {
+    super(source);
+  }
+
+  has(tag: number): boolean {
+    return (this.tags & (1 << tag)) !== 0;
+  }
+
+  override whole(out: Output, database: Database, record: Address): void {
+    this.tags |= 1 << this.source.records.type(record);
+    super.whole(out, database, record);
+  }
+
+  override open(out: Output, value: LargeValue): void {
+    this.tags |= 1 << value.type;
+    super.open(out, value);
   }
 }
 

@@ -33,6 +33,8 @@ import {
   writeHead,
 } from '../resp';
 import { fixedWord, NumberList, type JournalSink, type Keyspace } from '../storage';
+import { supportOfCommand } from './module-types';
+import { NEWEST_RELEASE, type Release } from './releases';
 import { StaleKeys } from './stale-keys';
 
 /** Bytes that are sent at once. Larger pieces cost the receiver up to four times as much CPU (measured). */
@@ -65,6 +67,8 @@ export class SlotTail implements JournalSink {
   isVoid = false;
   /** The receiver lacks keys that have not changed yet. */
   isCopying = true;
+  /** A command of a module makes its keys stale, unless this receiver gets the same result from it. */
+  receiver: Release = NEWEST_RELEASE;
 
   private readonly parser = new CommandParser(NO_LIMITS);
   private readonly positions = new KeyPositions();
@@ -142,7 +146,8 @@ export class SlotTail implements JournalSink {
     }
     if (inside === 0) return;
     const places = other === database ? count : 2 * count;
-    const isInside = inside === places && !(this.isCopying && count > 1 && READS_NAMED[spec.id]);
+    const mayDiffer = spec.family === 'module' && supportOfCommand(this.receiver, spec) !== 'commands';
+    const isInside = inside === places && !mayDiffer && !(this.isCopying && count > 1 && READS_NAMED[spec.id]);
     if (isInside && this.stale.count === 0 && !READS_UNNAMED[spec.id]) this.copyEntry();
     else this.takeMixed(spec, isInside);
   }

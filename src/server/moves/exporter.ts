@@ -8,7 +8,14 @@
  * never a timer: the target may be the owner by now.
  */
 import { backOffMs, isFailpointOn, MIB } from '../../base';
-import { ExpiryWatch, SlotFeed, type SlotFeedSink } from '../../replication';
+import {
+  EARLIER_SLOTCACHE,
+  ExpiryWatch,
+  NEWEST_RELEASE,
+  SlotFeed,
+  type Release,
+  type SlotFeedSink,
+} from '../../replication';
 import { encodeCommand } from '../../resp';
 import { parseSlots, type SlotId, type SlotMove } from '../../slots';
 import { payloadOfLibraries, type StreamPosition } from '../../storage';
@@ -27,6 +34,7 @@ const URGENT_BYTES = 4 * 1024 * 1024;
 const CONFIRM_EVERY_MS = 4;
 const RETRY_MS_MIN = 5;
 const RETRY_MS_MAX = 1000;
+const NOT_UNDERSTOOD = /ERR (?:Bad data format|unknown command)/;
 
 type Position = Pick<StreamPosition, 'id' | 'offset'>;
 
@@ -36,6 +44,7 @@ class Copy implements SlotFeedSink {
   begins = 0;
   /** The target waits for the feed. */
   isPrepared = false;
+  release = NEWEST_RELEASE;
   sentBytes = 0;
   markedBytes = 0;
   acknowledgedBytes = 0;
@@ -149,7 +158,11 @@ export class Exporter implements PacedJob {
       this.lose(error.message, false);
       return false;
     }
-    if (copy.begins > 1) this.lose(`a database of group ${this.move.source} was flushed`, false);
+    // With `skip-unknown-keys`, such a target would pass over the commands of the type without an error.
+    const [lacked] = copy.release === EARLIER_SLOTCACHE ? copy.feed.moduleTypes : [];
+    if (lacked !== undefined)
+      this.end('refused', `group ${this.move.target} lacks the type ${lacked}; upgrade its nodes`);
+    else if (copy.begins > 1) this.lose(`a database of group ${this.move.source} was flushed`, false);
     else if (isAllSent && isCommitted && closedHold !== 0 && this.hasReachedPosition) this.sendSeal(copy);
     else this.requestAnswers(copy, isAllSent);
     return !isAllSent;
@@ -188,7 +201,8 @@ export class Exporter implements PacedJob {
       ? new StockTarget(connection, moves, slots, move.importer)
       : ownTarget(connection, move);
     const copy = (this.copy = new Copy(connection, target));
-    const prepared = (): void => {
+    const prepared = (release: Release): void => {
+      copy.release = release;
       copy.isPrepared = true;
       this.problem = '';
       moves.pacer.wake();
@@ -199,11 +213,13 @@ export class Exporter implements PacedJob {
   private beginFeed(copy: Copy): void {
     const { node, slots } = this;
     copy.feed = new SlotFeed(node, slots, copy);
+    copy.feed.writeFor(copy.release);
     if (copy.connection.isStock) copy.feed.expiries = new ExpiryWatch(node.keyspace);
   }
 
   private lose(reason: string, isFinal: boolean): void {
-    if (isFinal) return this.end('refused', reason);
+    const types = NOT_UNDERSTOOD.test(reason) ? (this.copy?.feed?.moduleTypes ?? []).join(' and ') : '';
+    if (isFinal) return this.end('refused', reason + (types && `; it needs the modules for ${types}`));
     if (this.copy?.connection.isStock === true && this.copy.feed !== null) return this.end('broken', reason);
     this.stop();
     this.problem = reason;

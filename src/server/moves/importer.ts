@@ -3,7 +3,7 @@
  *
  * After SLOTCACHE IMPORT the connection is no longer that of a client:
  *
- *   the reply to IMPORT     +READY, when the slots are empty
+ *   the reply to IMPORT     +READY and the STREAM_LEVEL, when the slots are empty
  *   commands of the feed    run as those of a master do, without a reply, and go into this node's journal
  *   SLOTCACHE MARK urgent   +OK, when all before it has run
  *   SLOTCACHE SYNC hold     :1 when that is safe; :0 if replicas lack it, :2 if files do. A hold other than 0 is the seal
@@ -14,7 +14,7 @@
  */
 import Denque from 'denque';
 import { ascii, backOffMs, isFailpointOn, parseIntegerAt } from '../../base';
-import { commandsToUndoFlush, SlotSweep, STREAM_LIMITS } from '../../replication';
+import { commandsToUndoFlush, SlotSweep, STREAM_LEVEL, STREAM_LIMITS } from '../../replication';
 import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../resp';
 import { parseSlots, type SlotId, type SlotMove } from '../../slots';
 import type { Database, KeyspaceObserver } from '../../storage';
@@ -139,7 +139,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
     if (copy.sweep !== null) {
       if (!copy.sweep.run(isTimeUp)) return true;
       copy.sweep = null;
-      copy.reply('+READY');
+      copy.reply(`+READY ${STREAM_LEVEL}`);
     }
     do {
       if (node.isOutOfMemory()) this.stop('IMPORTFAILED it has reached its maxmemory');

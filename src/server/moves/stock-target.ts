@@ -5,6 +5,7 @@
  * compares them with those at the beginning.
  */
 import { isFailpointOn, type Clock } from '../../base';
+import { GUESSED_RELEASE, modulesOfVersion, type Release } from '../../replication';
 import type { Reply } from '../../resp';
 import type { ClusterView, SlotId } from '../../slots';
 import { syncLimitMs } from './importer';
@@ -44,7 +45,7 @@ export class StockTarget implements Target {
     private readonly runId: string,
   ) {}
 
-  prepare(ready: () => void): void {
+  prepare(ready: (release: Release) => void): void {
     const { connection } = this;
     claim(connection, this.host, this.runId, () =>
       connection.request(['INFO', 'server'], (server) => {
@@ -54,7 +55,7 @@ export class StockTarget implements Target {
         this.checkClock();
         connection.request(INFO, (info) => {
           this.before = this.latest = info;
-          this.checkEmpty(ready);
+          this.checkEmpty(() => ready({ ...GUESSED_RELEASE, modules: modulesOfVersion(version) }));
         });
       }),
     );

@@ -7,6 +7,7 @@
  */
 import { ascii, AwakeClock, sameBytes, type ByteSink } from '../../base';
 import { addressText, Requests, type Connection, type ConnectionHandler } from '../../net';
+import { EARLIER_SLOTCACHE, NEWEST_RELEASE, STREAM_LEVEL, type Release } from '../../replication';
 import { decodeReply, ReplyError, replyTypes, type CommandArgument, type Reply, type ReplyParser } from '../../resp';
 import type { Group, SlotMove } from '../../slots';
 import { expectationOf } from '../../views';
@@ -131,7 +132,7 @@ export class TargetConnection extends Requests<Request> implements ConnectionHan
 /** The requests by which an exporter leads the receiver of its slots. stock-target.ts has those for stock servers. */
 export interface Target {
   /** Calls `ready` when the target has no keys in the slots, and waits for the feed. */
-  prepare(ready: () => void): void;
+  prepare(ready: (release: Release) => void): void;
   /** Calls `done` when the target has run everything that was sent. */
   mark(isUrgent: boolean, done: () => void): void;
   /** Like `mark`, and tells whether its replicas and files have it too. @param hold 0, or the hold after which nothing follows */
@@ -141,7 +142,10 @@ export interface Target {
 /** Returns the requests for a cache-server; importer.ts is the other side. */
 export function ownTarget(connection: TargetConnection, { attempt }: SlotMove): Target {
   return {
-    prepare: (ready) => connection.request(['SLOTCACHE', 'IMPORT', attempt], ready),
+    prepare: (ready) =>
+      connection.request(['SLOTCACHE', 'IMPORT', attempt], (reply) =>
+        ready(String(reply).includes(STREAM_LEVEL) ? NEWEST_RELEASE : EARLIER_SLOTCACHE),
+      ),
     mark: (isUrgent, done) => connection.request(['SLOTCACHE', 'MARK', Number(isUrgent)], done),
     confirm: (hold, done) => connection.request(['SLOTCACHE', 'SYNC', hold], (reply) => done(reply === 1, reply === 2)),
   };
