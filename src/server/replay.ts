@@ -107,8 +107,9 @@ export class Replayer {
     // The number of errors would not show an error within EXEC.
     session.reply.lastError = '';
     const spec = dispatch.resolve(session, command);
-    if (spec !== null) dispatch.replay(session, spec, command);
-    else if (node.skippedData?.skipCommand(command) === true) this.forgetRefusal();
+    const isSkipped = spec?.family === 'module' && node.skippedData?.skipForeignFilter(spec, command) === true;
+    if (spec !== null && !isSkipped) dispatch.replay(session, spec, command);
+    else if (spec === null && node.skippedData?.skipCommand(command) === true) this.forgetRefusal();
     if (node.discardedReplies.length > UNREAD_BYTES_MAX) node.discardedReplies.clear();
     journal.isActive = isActive;
     keyspace.expiredKeyPolicy = expiredKeyPolicy;

@@ -74,6 +74,27 @@ const NEWER_FORMS: Readonly<Record<string, NewerForm>> = {
   },
 };
 
+const countAggregate: NewerForm = {
+  since: '8.8.0',
+  isIn: (args) => has(args, 4, 'AGGREGATE') && has(args, 5, 'COUNT'),
+};
+const XADD_OPTIONS: Options = { ACKED: 0, DELREF: 0, KEEPREF: 0, LIMIT: 1, MAXLEN: 1, MINID: 1, NOMKSTREAM: 0 };
+
+/** Our commands never propagate these forms, but the stream of a stock master may have them. */
+const RELAYED_FORMS: Readonly<Record<string, NewerForm>> = {
+  XADD: {
+    since: '8.6.0',
+    isIn(args) {
+      let at = endOfOptions(args, 2, XADD_OPTIONS);
+      // A sign before the threshold was taken for the threshold.
+      if (at > 2 && ['=', '~'].includes(optionAt(args, at - 1))) at = endOfOptions(args, at + 1, XADD_OPTIONS);
+      return at < args.argc && optionAt(args, at).startsWith('IDMP');
+    },
+  },
+  ZINTERSTORE: countAggregate,
+  ZUNIONSTORE: countAggregate,
+};
+
 /** Whether a release knows a command of this name with all options that streams contain. */
 export function knowsAllForms(release: Release, name: string): boolean {
   if (name.startsWith('RESTORE')) return false;
@@ -90,7 +111,10 @@ export function isKnownTo(release: Release, args: CommandArguments): boolean {
   if (spec.family === 'module') return supportOfCommand(release, spec) === 'commands';
   if (!knowsVersion(release, spec.declaration.since)) return false;
   if (spec.name.startsWith('RESTORE')) return canRestore(release, argumentAt(args, 3));
-  const form = NEWER_FORMS[spec.name];
+  return knowsForm(release, NEWER_FORMS[spec.name], args) && knowsForm(release, RELAYED_FORMS[spec.name], args);
+}
+
+function knowsForm(release: Release, form: NewerForm | undefined, args: CommandArguments): boolean {
   return form === undefined || knowsVersion(release, form.since) || !form.isIn(args);
 }
 
