@@ -35,6 +35,8 @@ export interface LargeValue {
 }
 
 export interface SnapshotFormat {
+  /** @internal Whether the parts of a value become commands. A type may then divide it in another way. */
+  readonly writesCommands?: boolean;
   /** Called before everything else. */
   begin(out: Output): void;
   /**

@@ -41,6 +41,8 @@ const RESTORE_WORDS = 6;
 const FILLER_REPEATS = 16;
 
 export class TransferFormat extends PartFormat implements SnapshotFormat {
+  /** @internal */
+  readonly writesCommands = true;
   private readonly commands: CommandFormat;
   private readonly dumps: Dumps;
   private readonly key = new Bytes();
