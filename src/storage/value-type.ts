@@ -54,6 +54,8 @@ export interface RdbCodec<Cursor extends Collection> {
   readonly forms: Readonly<Record<number, RdbForm<Cursor>>>;
   /** Chooses the RDB type to write. For a value that is written in parts, `encoding` is ENCODING_ROOT. */
   formFor(encoding: number, version: number, hasExpiringFields: boolean): number;
+  /** Chooses the version of a payload, if a value may need a newer one than `wanted`. It exceeds `max` only if it must. */
+  versionFor?(value: Cursor, wanted: number, max: number): number;
   /** Writes a value in that form. `stored` is the value in its record. */
   encode(value: Cursor, writer: RdbWriter, form: number, stored: Bytes): void;
 }

@@ -37,6 +37,8 @@ export interface RdbFormatOptions {
   readonly compresses: boolean;
   /** The RDB version to write. If fields of hashes have expiries, the file gets the version that has them. */
   readonly version: number;
+  /** Whether the version stays as it is if streams ask for a newer one. Their idempotent producers are then left out. */
+  readonly isVersionFixed?: boolean;
   /** Auxiliary fields, which describe the file: names and values. */
   readonly aux: readonly (readonly [name: string, value: string])[];
   /** The code of the function libraries. */
@@ -64,6 +66,8 @@ export class RdbFormat extends PartFormat implements SnapshotFormat {
   begin(out: Output): void {
     const writer = this.over(out);
     const { aux, functions } = this.options;
+    if (this.options.isVersionFixed !== true)
+      writer.version = Math.max(writer.version, this.keyspace.streams.rdbVersion);
     const version = this.keyspace.hasFieldExpiries ? versionWithFieldExpiries(writer.version) : writer.version;
     writer.raw(Bytes.of(headerOf(version)));
     for (const [name, value] of aux) {
