@@ -3,7 +3,7 @@
  */
 import { failOnArgument, numberAt, stringAt, type Arguments } from '../runtime/arguments';
 import { fail } from '../runtime/errors';
-import { formatExponential, formatFixed, formatGeneral } from '../runtime/float-format';
+import { formatExponential, formatFixed, formatGeneral } from '../../base/float-format';
 import { mustPause } from '../runtime/machine';
 import { hasSign, toInteger, toUnsigned } from '../runtime/numbers';
 import { StringBuilder, untilZero } from '../runtime/strings';

@@ -2,7 +2,7 @@
  * Coercions between numbers and strings, with the results of C on x86-64: `strtod`, `%.14g`, and casts to integers.
  */
 import { byteAt } from '../../base';
-import { formatGeneral } from './float-format';
+import { formatGeneral } from '../../base/float-format';
 import { chargeIfLong } from './strings';
 import type { LuaValue } from './values';
 

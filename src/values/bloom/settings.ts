@@ -43,7 +43,7 @@ function count(name: string, initial: number, [min, max]: readonly [number, numb
     const value = Number(parseInt64(Bytes.of(text)) ?? NaN);
     return value >= min && value <= max ? value : refusal(name, value, `[${min}, ${max}]`);
   };
-  return single(initial, { takes: `integer ${min} … ${max}`, does }, parse, String);
+  return single(initial, { takes: `integer from ${min} to ${max}`, does }, parse, String);
 }
 
 function refusal(name: string, value: number, range: string): Refusal {

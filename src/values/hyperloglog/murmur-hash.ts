@@ -1,5 +1,5 @@
 /**
- * MurmurHash64A over bytes, with the seed of Redis' HyperLogLogs.
+ * MurmurHash64A over bytes, for HyperLogLogs and Bloom filters.
  *
  * JavaScript has no fast 64-bit integers: a BigInt per element would cost a microsecond and create garbage.
  * Therefore a 64-bit number is a pair of 32-bit halves here. Products are computed from 16-bit parts, because a
@@ -9,7 +9,9 @@
  * little-endian order on every machine.
  */
 import { readInt32 } from '../../base';
-const SEED = 0xadc83b19;
+
+/** The seed of Redis' HyperLogLogs. */
+const SEED = 0xadc83b19 | 0;
 
 /** The multiplier, 0xc6a4a7935bd1e995: its halves, and the two quarters of the lower half. */
 const M_HIGH = 0xc6a4a793;
@@ -24,10 +26,10 @@ export class MurmurHash {
   high = 0;
 
   /** Hashes `buffer[start, end)`. */
-  of(buffer: Uint8Array, start: number, end: number): void {
+  of(buffer: Uint8Array, start: number, end: number, seedLow = SEED, seedHigh = 0): void {
     const length = end - start;
-    let high = productHigh(length, 0);
-    let low = Math.imul(length, M_LOW) ^ SEED;
+    let high = productHigh(length, 0) ^ seedHigh;
+    let low = Math.imul(length, M_LOW) ^ seedLow;
     let at = start;
     for (; at + 8 <= end; at += 8) {
       let wordLow = readInt32(buffer, at);
