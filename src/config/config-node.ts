@@ -11,8 +11,8 @@
 import { join } from 'node:path';
 import type { World } from '../base';
 import {
-  clientTls,
   Listeners,
+  reloadingClientTls,
   refusalOf,
   Turn,
   rejectConnection,
@@ -164,7 +164,7 @@ export class ConfigNode extends DeprecatedConfigNode {
     const dial = serverDialer(world, {
       username: values['server-username'],
       password: values['server-password'],
-      tls: values['tls-servers'] ? clientTls(values) : null,
+      tls: values['tls-servers'] ? reloadingClientTls(world, values) : null,
     });
     const configured = { electionTimeoutMs: values['election-timeout-ms'], heartbeatMs: values['heartbeat-ms'] };
     const times = me.peerListener === null ? ALONE : configured;

@@ -66,7 +66,7 @@ describe('over TCP', () => {
     const back = new PeerMesh(
       realWorld({ log: silentLog }),
       { id: 2, incarnation: 'disk-2', clusterName: 'north', secret: 'of the house' },
-      peerSockets({ log: silentLog }, null),
+      peerSockets(realWorld({ log: silentLog }), null),
     );
     open.push(back);
     back.follow([], true);
@@ -79,7 +79,7 @@ describe('over TCP', () => {
     const mesh = new PeerMesh(
       realWorld({ log: silentLog }),
       { id: 2, incarnation: 'x', clusterName: '', secret: '' },
-      peerSockets({ log: silentLog }, null),
+      peerSockets(realWorld({ log: silentLog }), null),
     );
     open.push(mesh);
     await expect(mesh.listen({ host: '127.0.0.1', port })).rejects.toMatchObject({ code: 'LISTEN_FAILED' });
@@ -103,6 +103,18 @@ describe('over TCP', () => {
 describe.skipIf(!hasOpenssl)('over TLS', () => {
   const folder = makeFolder();
   afterAll(() => removeFolder(folder));
+
+  test('both directions use certificates that were replaced after the start', async () => {
+    const [former, trusted] = ['former', 'trusted'].map((name) => new Authority(folder, name));
+    const { cert, key } = former.issue('replaced');
+    const settings = new Settings(listenerSettings(0));
+    settings.assign({ 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': trusted.cert });
+    const tls = { ...settings.values, 'tls-auto-reload-interval': 0.1 };
+    const made = await Promise.all([1, 2].map((id) => listening(id, {}, tls)));
+    trusted.issue('replaced');
+    for (const { mesh } of made) mesh.follow(made.map(({ address }, i) => ({ id: i + 1, address, incarnation: '' })));
+    await until(() => made.every(({ mesh }) => mesh.connected.length === 1));
+  });
 
   test('a peer with a certificate of the authority is accepted even without a secret; others are not', async () => {
     const [ours, theirs] = ['ours', 'theirs'].map((name) => new Authority(folder, name));

@@ -7,9 +7,10 @@
  */
 import type { World } from '../../base';
 import {
-  clientTls,
   listenForTls,
   networkOf,
+  reloadingClientTls,
+  reloadServerTls,
   serverTls,
   TlsGate,
   type Address,
@@ -36,20 +37,29 @@ const TLS_SOCKETS_MAX = 512;
  * @param tls null for plain TCP; its files are read at once
  * @throws CacheError BAD_SETTING if a file is invalid
  */
-export function peerSockets(world: Pick<World, 'log'>, tls: TlsSettings | null): PeerSockets {
+export function peerSockets(world: World, tls: TlsSettings | null): PeerSockets {
   const { connect, listen } = networkOf(world);
   if (tls === null) {
     return { requireCertificates: false, connect, listen: (address, accept) => listen(address, {}, accept) };
   }
   const ours = serverTls(tls);
-  const theirs = clientTls(tls);
+  const theirs = reloadingClientTls(world, tls);
   return {
     requireCertificates: ours.clientCertificates === 'yes',
     connect: (address, handler, opened) => connect(address, handler, opened, theirs),
-    listen(address, accept) {
+    async listen(address, accept) {
       const failed = (peer: string, reason: string): void =>
         world.log('verbose', `Error accepting a connection of a config server: ${reason} (addr=${peer})`);
-      return listenForTls(address, { socketsMax: TLS_SOCKETS_MAX }, new TlsGate(ours, { accept, failed }));
+      const gate = new TlsGate(ours, { accept, failed });
+      const listener = await listenForTls(address, { socketsMax: TLS_SOCKETS_MAX }, gate);
+      const stopReload = reloadServerTls(world, tls, gate, ours);
+      return {
+        ...listener,
+        close() {
+          stopReload();
+          return listener.close();
+        },
+      };
     },
   };
 }
