@@ -1,6 +1,6 @@
 import { daemonSettings, integer, Refusal, Settings, single, text, yesNo, type Setting } from '../base';
 
-const { daemonize, logfile, loglevel, pidfile } = daemonSettings();
+const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();
 
 function receiver(does: string): Setting<string> {
   const isUrl = (url: string): boolean => /^https?:\/\/[^@/]+(\/|$)/.test(url) && URL.canParse(url);
@@ -47,6 +47,8 @@ const table = {
   daemonize,
   pidfile,
   loglevel,
+  'log-format': others['log-format'],
+  'log-timestamp-format': others['log-timestamp-format'],
   logfile,
 } as const;
 
