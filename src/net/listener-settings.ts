@@ -5,12 +5,11 @@
  * Names, defaults and bounds are those of Redis. If Redis can change a setting at run time and we
  * cannot, it is immutable here.
  */
-import { commaList, integer, memory, MIB, octal, text, UINT32_MAX, yesNo, type Settings } from '../base';
+import { commaList, integer, memory, MIB, octal, REDIS_VERSION, text, UINT32_MAX, yesNo, type Settings } from '../base';
 import { defaultProtocolLimits, type ProtocolLimits } from '../resp';
 import { tlsSettings } from './tls-settings';
 
-/** The Redis version that clients see, unless `redis-version` sets another. */
-export const REDIS_VERSION = '8.6.2';
+export { REDIS_VERSION };
 
 const BIND_ADDRESSES_MAX = 16;
 

@@ -4,14 +4,16 @@
  * A handler does exactly one of these: it writes a reply, sends the command to servers, parks it, or begins a task.
  */
 import { Output } from '../../base';
-import { CommandCall, LimitReached, replyBulk, type CommandSpec } from '../../commands';
-import type { ReceivedCommand, ReplyWriter } from '../../resp';
+import { CommandCall, LimitReached, type CommandSpec } from '../../commands';
+import type { ReceivedCommand } from '../../resp';
 import type { SlotId } from '../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { placesOf } from '../routing/places';
 import { CROSS_SLOTS, FORWARD } from '../routing/route';
 import type { Backend } from '../servers/backend';
+
+export { replyValue, type ReplyValue } from '../../commands';
 
 export type LocalCommand = (call: LocalCall) => void;
 export type LocalCommands = Readonly<Record<string, LocalCommand>>;
@@ -89,18 +91,4 @@ export function afterBarrier(handler: LocalCommand): LocalCommand {
   return (call) => {
     if (call.session.passesBarrier()) handler(call);
   };
-}
-
-export type ReplyValue = string | number | readonly ReplyValue[] | { readonly [name: string]: ReplyValue };
-
-/**
- * Writes plain values as replies: an object as a map, a number as an integer, a string with one character per byte.
- */
-export function replyValue(reply: ReplyWriter, value: ReplyValue): void {
-  if (typeof value === 'string') return replyBulk(reply, value);
-  if (typeof value === 'number') return reply.integer(value);
-  const items: readonly ReplyValue[] = Array.isArray(value) ? value : Object.entries(value).flat();
-  if (Array.isArray(value)) reply.array(items.length);
-  else reply.map(items.length / 2);
-  for (const item of items) replyValue(reply, item);
 }
