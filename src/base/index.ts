@@ -78,3 +78,4 @@ export { nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
 export { similarName } from './settings/advice';
+export { formatExponential, formatFixed, formatGeneral } from './float-format';
