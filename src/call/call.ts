@@ -402,6 +402,19 @@ export class Call extends CommandCall {
     if (keyEvents.isOn) keyEvents.notify(event, database, this.arg(i));
   }
 
+  /** @internal Must be called before the key in argument i gets a whole new value of this type. It may look the key up. */
+  replacing(i: number, type: number): void {
+    const { keyEvents } = this.node;
+    if (!keyEvents.isOn) return;
+    keyEvents.replaced(this.database, this.arg(i), keyEvents.typeToReplace(this.database, this.arg(i)), type);
+  }
+
+  /** @internal Names the field in argument i in the next event. */
+  noteField(i: number): void {
+    const { keyEvents } = this.node;
+    if (keyEvents.namesFields) keyEvents.noteField(this.arg(i));
+  }
+
   /** For helpers of several commands whose events have their names. */
   get eventOfCommand(): KeyEvent {
     return this.spec.lowerCaseName as KeyEvent;

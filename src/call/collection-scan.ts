@@ -8,7 +8,7 @@
  * and the elements are written from these positions.
  */
 import { Bytes } from '../base';
-import { NumberList, TYPE_HASH, type Collection } from '../storage';
+import { NumberList, type Collection } from '../storage';
 import type { Call } from './call';
 import { parseCursor, ScanOptions } from './scan-arguments';
 
@@ -38,7 +38,7 @@ export function replyScan<T extends Scannable>(call: Call, type: T, replyTail: (
     return;
   }
   const options = new ScanOptions();
-  if (!options.parse(call, 3, collection.type === TYPE_HASH ? 'HSCAN' : 'other')) return;
+  if (!options.parse(call, 3)) return;
   const { pattern } = options;
   const tail = options.hasNoValues ? null : replyTail;
   const found = new NumberList();

@@ -19,6 +19,9 @@ export const PXAT = fixedWord('PXAT');
 export const SET = fixedWord('SET');
 const PEXPIREAT = fixedWord('PEXPIREAT');
 
+/** A collection may have more elements than a command may have arguments. */
+const PART_ELEMENTS_MAX = 64;
+
 /** Propagates that the key in argument `keyAt` was deleted. */
 export function propagateDeletion(call: Call, keyAt: number): void {
   if (call.isPropagating) call.propagate(2).fixed(DEL).word(call.arg(keyAt));
@@ -53,6 +56,26 @@ export function propagateAs(call: Call, name: Uint8Array, from: number, to: numb
   if (!call.isPropagating) return;
   const entry = call.propagate(1 + to - from).fixed(name);
   for (let i = from; i < to; i++) entry.word(call.arg(i));
+}
+
+/**
+ * Propagates `count` elements of `wordsEach` words for the key in argument `keyAt`, in as many commands `name` as it
+ * takes. The caller must have checked `isPropagating`.
+ */
+export function propagateInParts(
+  call: Call,
+  name: Uint8Array,
+  keyAt: number,
+  count: number,
+  wordsEach: number,
+  writeNext: (entry: Journal) => void,
+): void {
+  for (let left = count; left > 0; left -= PART_ELEMENTS_MAX) {
+    const elements = Math.min(left, PART_ELEMENTS_MAX);
+    const entry = call.propagate(2 + elements * wordsEach);
+    entry.fixed(name).word(call.arg(keyAt));
+    for (let i = 0; i < elements; i++) writeNext(entry);
+  }
 }
 
 /** Writes a time in ms as a word; times beyond int64 become the largest or smallest int64. */

@@ -9,6 +9,7 @@ export {
   propagateAs,
   propagateDeletion,
   propagateExpiry,
+  propagateInParts,
   propagatePop,
   propagateString,
   PXAT,

@@ -6,6 +6,7 @@ import { NOT_AN_INTEGER } from '../commands';
 import type { Call } from './call';
 
 const NOVALUES_NEEDS_HSCAN = 'ERR NOVALUES option can only be used in HSCAN';
+const NOSCORES_NEEDS_ZSCAN = 'ERR NOSCORES option can only be used in ZSCAN';
 const INVALID_CURSOR = 'ERR invalid cursor';
 
 /** The default of COUNT: elements per call. */
@@ -39,15 +40,17 @@ export class ScanOptions {
   readonly pattern = new NamePattern();
   /** Position of the argument with the type; 0 if there is none. */
   typeAt = 0;
-  /** Whether HSCAN returns only the names of fields. */
+  /** Whether HSCAN or ZSCAN returns only names. */
   hasNoValues = false;
 
-  /** Reads the arguments from `first` on; false after the error reply. `command` decides about TYPE and NOVALUES. */
-  parse(call: Call, first: number, command: 'SCAN' | 'HSCAN' | 'other'): boolean {
+  /** Reads the arguments from `first` on; false after the error reply. */
+  parse(call: Call, first: number): boolean {
+    const command = call.spec.name;
     for (let i = first; i < call.argc; i += 2) {
-      if (call.is(i, 'novalues')) {
-        if (command !== 'HSCAN') {
-          call.reply.error(NOVALUES_NEEDS_HSCAN);
+      const isOfHash = call.is(i, 'novalues');
+      if (isOfHash || call.is(i, 'noscores')) {
+        if (command !== (isOfHash ? 'HSCAN' : 'ZSCAN')) {
+          call.reply.error(isOfHash ? NOVALUES_NEEDS_HSCAN : NOSCORES_NEEDS_ZSCAN);
           return false;
         }
         this.hasNoValues = true;

@@ -27,6 +27,10 @@ export class Removals implements RemovalListener {
   fieldRemoved(database: Database, key: Bytes, field: Bytes): void {
     this.journal.fieldRemoved(database, key, field);
     this.tracking.invalidate(key);
+    this.events.noteField(field);
+  }
+
+  fieldsRemoved(database: Database, key: Bytes): void {
     this.events.notify('hexpired', database, key);
   }
 

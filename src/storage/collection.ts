@@ -139,7 +139,7 @@ export abstract class Collection {
 
   /** Like `touch`, for a change that only snapshots must know of. For others (WATCH) the key stays unchanged. */
   protected touchSilently(): void {
-    if (this.keyspace.walks.isAny && this.record !== 0) this.database.changingSilently(this.record);
+    if (this.record !== 0) this.database.changingSilently(this.record);
   }
 
   /** Like `touch`, before a member with this hash is added to a large collection, changed or removed. */

@@ -284,14 +284,23 @@ export class Database {
    * Must be called before the value of a record is changed in place. All other methods notify the observer themselves.
    */
   changing(record: Address): void {
+    this.stampChange(record);
     const { observer } = this.keyspace;
     if (observer === null || this.index === INTERNAL_DATABASE) return;
     observer.keyChanging(this, this.records.key(record, this.scratch));
   }
 
-  /** Like `changing`, but notifies only snapshot walks. The caller must have checked that there are any. */
+  /** Like `changing`, but notifies only snapshot walks. */
   changingSilently(record: Address): void {
-    if (this.index !== INTERNAL_DATABASE) this.keyspace.walks.keyChanging(this, this.records.key(record, this.scratch));
+    this.stampChange(record);
+    const { walks } = this.keyspace;
+    if (walks.isAny && this.index !== INTERNAL_DATABASE)
+      walks.keyChanging(this, this.records.key(record, this.scratch));
+  }
+
+  /** Under other policies than LRM, the lookup has stamped the key. */
+  private stampChange(record: Address): void {
+    if (this.keyspace.eviction.timesChanges) this.records.setAccess(record, this.keyspace.accessClock);
   }
 
   /** Returns the record of a random key, or 0 if the database is empty. All keys are about equally likely. */
@@ -335,8 +344,7 @@ export class Database {
     const key = this.records.key(record, new Bytes());
     // If the key has expired, the lookup removes it, and it counts as expired.
     if (this.peek(key) === 0) return false;
-    this.keyspace.removals?.keyRemoved(this, key, true);
-    this.removeFound(record, this.records.expiry(record));
+    this.evictFound(key, record);
     return true;
   }
 
@@ -347,6 +355,10 @@ export class Database {
     this.slot = slot;
     this.hash = hash >>> 0;
     this.keys.find(slot, this.hash, key);
+    this.evictFound(key, record);
+  }
+
+  private evictFound(key: Bytes, record: Address): void {
     this.keyspace.removals?.keyRemoved(this, key, true);
     this.removeFound(record, this.records.expiry(record));
   }

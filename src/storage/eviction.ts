@@ -4,9 +4,9 @@
  * Keys are not kept sorted. Redis' policies compare random keys (tables/key-sampler.ts). S3-FIFO has a queue and
  * stamps of its own (victims/s3fifo.ts), and resorts to random keys if it finds no victim quickly.
  *
- * The access stamp (24 bits of a record) is the time of the last access in seconds. Under an LFU policy it has
- * Redis' format: 16 bits for the minute of the last counter update, and a counter of 8 bits that grows
- * logarithmically and decays with time (Redis documentation, "The new LFU mode").
+ * The access stamp (24 bits of a record) is the time of the last access in seconds; under an LRM policy, of the last
+ * change. Under an LFU policy it has Redis' format: 16 bits for the minute of the last counter update, and a counter of
+ * 8 bits that grows logarithmically and decays with time (Redis documentation, "The new LFU mode").
  */
 import { MINUTE_MS, type Random } from '../base';
 import type { Keyspace } from './keyspace';
@@ -19,7 +19,7 @@ interface Policy {
   /** Which keys may be removed. */
   readonly keys: 'all' | 'expiring' | 'none';
   /** What the policy reads from the access stamp of a record. */
-  readonly stamp: 'time' | 'frequency' | 'credit' | 'none';
+  readonly stamp: 'time' | 'time of change' | 'frequency' | 'credit' | 'none';
   /** Of the keys that were drawn, the one with the highest score is removed. */
   readonly score: Score;
 }
@@ -41,6 +41,8 @@ const POLICIES = {
   noeviction: { keys: 'none', stamp: 'none', score: firstDrawn },
   'volatile-s3fifo': { keys: 'expiring', stamp: 'credit', score: leastUsed },
   'allkeys-s3fifo': { keys: 'all', stamp: 'credit', score: leastUsed },
+  'volatile-lrm': { keys: 'expiring', stamp: 'time of change', score: longestIdle },
+  'allkeys-lrm': { keys: 'all', stamp: 'time of change', score: longestIdle },
 } satisfies Record<string, Policy>;
 
 export type EvictionPolicy = keyof typeof POLICIES;
@@ -59,8 +61,12 @@ export class Eviction {
   s3fifo: S3Fifo | null = null;
   /** Whether access stamps count accesses (LFU, S3-FIFO) instead of storing the time of the last one. */
   countsUses = false;
-  /** Whether the policy uses the time of the last access (LRU). */
+  /** Whether the policy uses the time of the last access (LRU) or change (LRM). */
   timesUses = false;
+  /** @internal Whether a lookup stamps a key with the time. */
+  timesReads = true;
+  /** @internal Whether only changes do so (LRM). */
+  timesChanges = false;
   /** How many random keys are compared for each eviction (maxmemory-samples). */
   samples = 5;
   /** How slowly the LFU counter grows, and after how many minutes it decreases by one (0: never). */
@@ -94,7 +100,9 @@ export class Eviction {
     this.sampler = new KeySampler(this.keyspace, this.victim, this.policy.score);
     this.s3fifo = this.policy.stamp === 'credit' ? new S3Fifo(this.keyspace, this.victim) : null;
     this.countsUses = this.policy.stamp === 'frequency' || this.policy.stamp === 'credit';
-    this.timesUses = this.policy.stamp === 'time';
+    this.timesChanges = this.policy.stamp === 'time of change';
+    this.timesReads = !this.countsUses && !this.timesChanges;
+    this.timesUses = this.policy.stamp === 'time' || this.timesChanges;
   }
 
   /**
@@ -127,6 +135,7 @@ export class Eviction {
   /** The new stamp of a key that is accessed again. */
   usedStamp(stamp: number): number {
     if (this.s3fifo !== null) return this.s3fifo.usedStamp(stamp);
+    if (this.timesChanges) return stamp;
     let counter = this.frequency(stamp);
     if (counter < LFU_COUNTER_MAX) {
       const base = Math.max(0, counter - LFU_INITIAL);

@@ -60,7 +60,9 @@ export interface RemovalListener {
   keyRemoved(database: Database, key: Bytes, isEvicted?: boolean): void;
   /** The same for a field of a hash that has expired. If it is the last one, the key is removed with it. */
   fieldRemoved?(database: Database, key: Bytes, field: Bytes): void;
-  /** That has just happened. */
+  /** Follows the calls of `fieldRemoved` for the fields of one hash that were removed together. */
+  fieldsRemoved?(database: Database, key: Bytes): void;
+  /** Follows that if the key was removed with them. */
   lastFieldRemoved?(database: Database, key: Bytes): void;
 }
 
@@ -308,7 +310,7 @@ export class Keyspace {
 
   /** The new access stamp of a key when it is read. */
   usedStamp(record: number): number {
-    return this.eviction.countsUses ? this.eviction.usedStamp(this.records.access(record)) : this.accessClock;
+    return this.eviction.timesReads ? this.accessClock : this.eviction.usedStamp(this.records.access(record));
   }
 
   /** The new access stamp of a key when its value is replaced. */

@@ -46,7 +46,9 @@ export const SKIPPED: ReadonlyMap<string, string> = new Map([
 /** Commands that block if there is no data. They are sent inside MULTI, where they do not block. */
 export function mustNotWait(spec: CommandSpec): boolean {
   return (
-    (spec.name.startsWith('B') && spec.name.includes('POP')) || spec.name === 'BLMOVE' || spec.name.startsWith('XREAD')
+    (spec.name.startsWith('B') && spec.name.includes('POP')) ||
+    spec.name.startsWith('BLMOVE') ||
+    spec.name.startsWith('XREAD')
   );
 }
 
@@ -59,14 +61,14 @@ export function isSpoken(spec: CommandSpec, servers: 'ours' | 'any' = 'any'): bo
   return FAMILIES.has(spec.family) && !SKIPPED.has(spec.name) && spec.subcommands === null;
 }
 
-/** Options of Redis 8, which older servers refuse. */
+/** Options of Redis 8 and Valkey, which older servers refuse. */
 const NEWER_OPTIONS: ReadonlySet<string> = new Set(
-  'IFEQ IFNE IFDEQ IFDNE KEEPREF DELREF ACKED DIFF DIFF1 ANDOR ONE CLAIM'.split(' '),
+  'IFEQ IFNE IFDEQ IFDNE KEEPREF DELREF ACKED DIFF DIFF1 ANDOR ONE CLAIM NOSCORES BYPOLYGON'.split(' '),
 );
 
 /** Whether a sentence has an option that only a newer Redis knows. */
 export function hasNewerOption(sentence: Sentence): boolean {
-  return sentence.some((word) => NEWER_OPTIONS.has(word.toUpperCase()));
+  return sentence.some((word) => NEWER_OPTIONS.has(word.toUpperCase())) || /AGGREGATE COUNT/i.test(sentence.join(' '));
 }
 
 /** Commands with random replies. Only the structure of the reply is compared. */
@@ -145,6 +147,9 @@ export function areSame(sentence: Sentence, ours: string, theirs: string): boole
   if (name.startsWith('SORT') && leavesOrder(sentence)) {
     return sentence.some((word) => /^limit$/i.test(word)) || sortReply(ours, 'deep') === sortReply(theirs, 'deep');
   }
+  // Since 7.4, these two check their arguments before they look at the key.
+  if (/^BIT(COUNT|POS)$/.test(name) && ours.startsWith('(error) ERR') && /WRONGTYPE|\(integer\) (0|-1)$/.test(theirs))
+    return true;
   if (name === 'LPOS' && ours.includes('value must between')) return true;
   if (name === 'OBJECT' && isNewerEncoding(ours, theirs)) return true;
   if (HAS_DOUBLES.test(name) && haveSameNumbers(name, ours, theirs)) return true;

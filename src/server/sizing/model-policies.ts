@@ -54,11 +54,12 @@ class BestOfSample implements ModelPolicy {
 
   use(entry: number): void {
     const { accessClock, eviction } = this.context.keyspace;
-    this.stamps[entry] = eviction.countsUses ? eviction.usedStamp(this.stamps[entry]) : accessClock;
+    this.stamps[entry] = eviction.timesReads ? accessClock : eviction.usedStamp(this.stamps[entry]);
   }
 
   overwrite(entry: number): void {
-    if (!this.context.keyspace.eviction.countsUses) this.use(entry);
+    const { accessClock, eviction } = this.context.keyspace;
+    if (!eviction.countsUses) this.stamps[entry] = accessClock;
   }
 
   remove(entry: number): void {
@@ -115,4 +116,6 @@ export const MODEL_POLICIES: Record<Exclude<EvictionPolicy, 'noeviction'>, (cont
   'allkeys-random': random,
   'volatile-s3fifo': s3fifo,
   'allkeys-s3fifo': s3fifo,
+  'volatile-lrm': lru,
+  'allkeys-lrm': lru,
 };

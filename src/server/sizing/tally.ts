@@ -4,6 +4,8 @@
  * The sampled keys are divided into parts by their hashes. The spread between the parts gives the standard error of
  * their sum. It is large if the sample is small, or if a few keys cause most of the difference.
  */
+import { sumOfDoubles } from '../../metrics';
+
 export const PARTS = 32;
 
 export class Tally {
@@ -13,7 +15,7 @@ export class Tally {
   readonly parts = new Float64Array(PARTS);
 
   get extraMisses(): number {
-    return this.parts.reduce((sum, part) => sum + part);
+    return sumOfDoubles(this.parts);
   }
 
   /** `rate` is the share of the keys that are sampled. */

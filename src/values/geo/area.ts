@@ -1,5 +1,5 @@
 /**
- * Area: the circle or box of a geo search, and the grid cells that cover it.
+ * Area: the circle, box or polygon of a geo search, and the grid cells that cover it.
  *
  * The grid is coarse enough that the cell of the center and its eight neighbours cover the area. Neighbours that
  * the area does not reach are omitted. Each remaining cell is one range of scores (see geohash.ts). Members in the
@@ -16,6 +16,7 @@ import {
   Limit,
   RADIANS_PER_DEGREE,
 } from './distance';
+import type { Polygon } from './polygon';
 import { cosine, sine } from './trigonometry';
 
 /** Half of the equator's length on a Mercator map. */
@@ -32,6 +33,7 @@ const WEST_CELL = 4;
 
 export class Area {
   isBox = false;
+  polygon: Polygon | null = null;
   longitude = 0;
   latitude = 0;
   /** Meters per unit of radius, width and height. */
@@ -83,12 +85,24 @@ export class Area {
     this.unit = unit;
   }
 
+  /** The grid of a polygon is chosen as for the circle around it. */
+  setPolygon(polygon: Polygon): void {
+    this.polygon = polygon;
+    this.setCenter(polygon.center);
+    this.setCircle(polygon.radius, 1);
+  }
+
   /** Finds the cells that cover the area, and prepares `distanceOf`. */
   cover(): void {
     this.findBounds();
     this.step = this.estimateStep();
     this.placeCells();
     if (this.step > 1 && !this.isCovered()) {
+      this.step--;
+      this.placeCells();
+    }
+    // The center of a wide polygon can be far from its middle.
+    while (this.polygon !== null && this.step > 1 && !this.isCoveredWithoutWrapping()) {
       this.step--;
       this.placeCells();
     }
@@ -103,6 +117,8 @@ export class Area {
 
   /** The distance in meters from the center; -1 if the place is outside the area. */
   distanceOf({ longitude, latitude }: Place): number {
+    const { polygon } = this;
+    if (polygon !== null) return polygon.contains(longitude, latitude) ? polygon.distanceTo(longitude, latitude) : -1;
     return this.isBox ? this.distanceInBox(longitude, latitude) : this.distanceInCircle(longitude, latitude);
   }
 
@@ -136,6 +152,10 @@ export class Area {
 
   /** Finds the bounds of the area in degrees; for a circle, those of the square around it. */
   private findBounds(): void {
+    if (this.polygon !== null) {
+      ({ west: this.west, east: this.east, south: this.south, north: this.north } = this.polygon);
+      return;
+    }
     const { isBox, longitude, latitude, unit } = this;
     const eastward = unit * (isBox ? this.width / 2 : this.radius);
     const degreesNorth = degreesOfMeridian(unit * (isBox ? this.height / 2 : this.radius));
@@ -166,9 +186,14 @@ export class Area {
   /** Finds the center's cell and its neighbours, in a grid that wraps around. */
   private placeCells(): void {
     const { columns, rows, step } = this;
-    const column = columnOf(this.longitude, step);
-    const row = rowOf(this.latitude, step);
     const last = 2 ** step - 1;
+    let column = columnOf(this.longitude, step);
+    let row = rowOf(this.latitude, step);
+    if (this.polygon !== null) {
+      // Its center may be outside the grid, which ends before the poles.
+      column = Math.min(last, column);
+      row = Math.max(0, Math.min(last, row));
+    }
     for (let i = 0; i < CELL_COUNT; i++) {
       columns[i] = EAST[i] === 0 ? column : (column + EAST[i]) & last;
       rows[i] = NORTH[i] === 0 ? row : (row + NORTH[i]) & last;
@@ -183,6 +208,16 @@ export class Area {
       latitudeAt(rows[SOUTH_CELL], step) > this.south ||
       longitudeAt(columns[EAST_CELL] + 1, step) < this.east ||
       longitudeAt(columns[WEST_CELL], step) > this.west
+    );
+  }
+
+  private isCoveredWithoutWrapping(): boolean {
+    const { columns, rows, step } = this;
+    return (
+      latitudeAt(rows[0] + 2, step) >= this.north &&
+      latitudeAt(rows[0] - 1, step) <= this.south &&
+      longitudeAt(columns[0] + 2, step) >= this.east &&
+      longitudeAt(columns[0] - 1, step) <= this.west
     );
   }
 

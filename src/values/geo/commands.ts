@@ -18,6 +18,7 @@ const ANY = { '6.2.0': '`ANY`.' };
 const UNIT = '<M | KM | FT | MI>';
 const CENTER = '<FROMMEMBER member | FROMLONLAT longitude latitude>';
 const AREA = `<BYRADIUS radius ${UNIT} | BYBOX width height ${UNIT}>`;
+const SHAPE = `<${CENTER} ${AREA} | BYPOLYGON num-vertices (longitude latitude)...>`;
 const DETAILS = '[WITHCOORD] [WITHDIST] [WITHHASH]';
 const SELECTION = '[COUNT count [ANY]] [ASC | DESC]';
 
@@ -111,24 +112,29 @@ export const geo = family('geo', {
     deprecated: { since: '6.2.0', instead: '`GEOSEARCH` with `BYRADIUS`' },
   },
   GEOSEARCH: {
-    usage: `key ${CENTER} ${AREA} [ASC | DESC] [COUNT count [ANY]] ${DETAILS}`,
+    usage: `key ${SHAPE} [ASC | DESC] [COUNT count [ANY]] ${DETAILS}`,
     flags: 'readonly',
     keys: 'ro access',
     reply: 'any[]',
-    does: 'Returns the members in a circle or box around a point or a member.',
+    does: 'Returns the members in a circle or box around a point or a member, or in a polygon.',
     since: '6.2.0',
     cost: SEARCH_COST,
     history: UPPERCASE_UNITS,
+    types: { 'num-vertices': 'integer' },
+    arity: -7,
   },
   GEOSEARCHSTORE: {
-    usage: `destination source ${CENTER} ${AREA} [ASC | DESC] [COUNT count [ANY]] [STOREDIST]`,
+    usage: `destination source ${SHAPE} [ASC | DESC] [COUNT count [ANY]] [STOREDIST]`,
     flags: 'write denyoom',
     keys: 'ow update; ro access',
     reply: 'integer',
-    does: 'Stores the members in a circle or box around a point or a member, with their scores or distances.',
+    does: 'Stores the members in a circle, box or polygon, with their scores or distances.',
     since: '6.2.0',
     cost: SEARCH_COST,
     history: UPPERCASE_UNITS,
+    effect: 'rewritten',
+    types: { 'num-vertices': 'integer' },
+    arity: -8,
   },
 });
 

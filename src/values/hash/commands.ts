@@ -241,7 +241,7 @@ export const hash = family('hash', {
   },
   HSETEX: {
     usage:
-      'key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] ' +
+      'key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] ' +
       'FIELDS numfields (field value)...',
     flags: 'write denyoom fast',
     keys: 'rw update',

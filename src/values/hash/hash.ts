@@ -13,6 +13,7 @@ import type { Keyspace } from '../../storage/keyspace';
 import { LISTPACK_HEADER_BYTES, NO_POSITION } from '../../storage/structures/listpack';
 import { writeBulks } from '../../storage/structures/listpack-bulks';
 import { NO_EXPIRY } from '../../storage/memory/records';
+import type { KeyedCommand } from '../../storage/tables/lookahead';
 
 /** Which fields a cursor finds: those that have not expired, or all that are stored, which snapshots need. */
 export type VisibleFields = 'live' | 'all';
@@ -70,6 +71,25 @@ export class Hash extends HashFields {
 
   /** Removes expired fields until `isTimeUp()` returns true. Returns whether none are left. */
   removeExpired(isTimeUp: () => boolean): boolean {
+    const { expiredFields } = this.keyspace;
+    const isDone = this.sweep(isTimeUp);
+    if (this.keyspace.expiredFields > expiredFields) this.reportExpired();
+    return isDone;
+  }
+
+  /** @internal Removes the expired ones of the fields that a command is about to look up, so that they share one event. */
+  removeExpiredAmong({ buffer, starts, ends }: KeyedCommand, first: number, end: number): void {
+    if (!this.mayExpire || this.keyspace.expiredKeyPolicy !== 'delete' || !this.isHidden(this.soonestExpiry)) return;
+    const { expiredFields } = this.keyspace;
+    const field = new Bytes();
+    for (let i = first; i < end; i++) {
+      const expiry = this.storedExpiryOf(field.set(buffer, starts[i], ends[i]));
+      if (expiry > NO_EXPIRY && this.isHidden(expiry)) this.expire(field);
+    }
+    if (this.keyspace.expiredFields > expiredFields) this.reportExpired();
+  }
+
+  private sweep(isTimeUp: () => boolean): boolean {
     const { nowMs } = this.keyspace;
     if (this.root !== 0) {
       const remove = (member: Address): boolean => {
@@ -98,7 +118,10 @@ export class Hash extends HashFields {
   /** The same for a field that a command has looked up; removes it if keys expire here. */
   private loses(field: Bytes, expiryAtMs: number): boolean {
     if (!this.isHidden(expiryAtMs)) return false;
-    if (this.keyspace.expiredKeyPolicy === 'delete') this.expire(field);
+    if (this.keyspace.expiredKeyPolicy === 'delete') {
+      this.expire(field);
+      this.reportExpired();
+    }
     return true;
   }
 
@@ -106,6 +129,10 @@ export class Hash extends HashFields {
     this.keyspace.removals?.fieldRemoved?.(this.database, this.keyView, field);
     this.keyspace.expiredFields++;
     this.delete(field);
+  }
+
+  private reportExpired(): void {
+    this.keyspace.removals?.fieldsRemoved?.(this.database, this.keyView);
     if (this.record === 0) this.keyspace.removals?.lastFieldRemoved?.(this.database, this.keyView);
   }
 

@@ -25,6 +25,16 @@ export const list = family('list', {
     cost: 'O(1)',
     effect: 'rewritten',
   },
+  BLMOVEM: {
+    usage: 'source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout [<COUNT count | EXACTLY count> <OBO | BULK>]',
+    flags: 'write denyoom blocking',
+    keys: 'rw access delete; rw insert',
+    reply: 'bulk[] | null',
+    does: 'Moves several elements from one end of a list to one end of another; blocks until there are enough.',
+    since: '8.10.0',
+    cost: 'O(N), N = elements moved',
+    effect: 'rewritten',
+  },
   BLMPOP: {
     usage: 'timeout numkeys key... <LEFT | RIGHT> [COUNT count]',
     flags: 'write blocking',
@@ -104,6 +114,16 @@ export const list = family('list', {
     does: 'Moves an element from one end of a list to one end of another or the same list.',
     since: '6.2.0',
     cost: 'O(1)',
+  },
+  LMOVEM: {
+    usage: 'source destination <LEFT | RIGHT> <LEFT | RIGHT> [<COUNT count | EXACTLY count> <OBO | BULK>]',
+    flags: 'write denyoom',
+    keys: 'rw access delete; rw insert',
+    reply: 'bulk[] | null',
+    does: 'Moves several elements from one end of a list to one end of another or the same list.',
+    since: '8.10.0',
+    cost: 'O(N), N = elements moved',
+    effect: 'rewritten',
   },
   LMPOP: {
     usage: 'numkeys key... <LEFT | RIGHT> [COUNT count]',

@@ -39,6 +39,15 @@ export const set = family('set', {
     cost: 'O(N), N = members of all sets',
     tips: UNORDERED,
   },
+  SDIFFCARD: {
+    usage: 'numkeys key... [LIMIT limit]',
+    flags: 'readonly',
+    keys: 'ro access',
+    reply: 'integer',
+    does: 'Counts the members of the first set that are in none of the others, up to a limit.',
+    since: '8.10.0',
+    cost: 'O(N), N = members of all sets',
+  },
   SDIFFSTORE: {
     usage: 'destination key...',
     flags: 'write denyoom',
@@ -166,6 +175,15 @@ export const set = family('set', {
     since: '1.0.0',
     cost: 'O(N), N = members of all sets',
     tips: UNORDERED,
+  },
+  SUNIONCARD: {
+    usage: 'numkeys key... [APPROX] [LIMIT limit]',
+    flags: 'readonly',
+    keys: 'ro access',
+    reply: 'integer',
+    does: 'Counts the members that are in any of the sets, up to a limit; exactly, also with APPROX.',
+    since: '8.10.0',
+    cost: 'O(N), N = members of all sets',
   },
   SUNIONSTORE: {
     usage: 'destination key...',

@@ -16,7 +16,7 @@ const FRACTIONS = { '6.0.0': 'Fractions of seconds.' };
 const SEVERAL = { '2.4.0': 'Several members.' };
 const SCORED_RANK = { '7.2.0': '`WITHSCORE`.' };
 
-const COMBINATION = 'numkeys key... [WEIGHTS weight...] [AGGREGATE <SUM | MIN | MAX>]';
+const COMBINATION = 'numkeys key... [WEIGHTS weight...] [AGGREGATE <SUM | MIN | MAX | COUNT>]';
 const RANGE_OPTIONS = '[BYSCORE | BYLEX] [REV] [LIMIT offset count]';
 const SCORES = { min: 'double', max: 'double' } as const;
 
@@ -125,6 +125,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Returns the members that are in all of the sorted sets, with weighted and aggregated scores.',
     since: '6.2.0',
     cost: INTERSECTION_COST,
+    history: { '8.8.0': '`AGGREGATE COUNT`.' },
   },
   ZINTERCARD: {
     usage: 'numkeys key... [LIMIT limit]',
@@ -143,6 +144,8 @@ export const sortedSet = family('sorted-set', {
     does: 'Stores the members that are in all of the sorted sets, with weighted and aggregated scores.',
     since: '2.0.0',
     cost: INTERSECTION_COST,
+    history: { '8.8.0': '`AGGREGATE COUNT`.' },
+    effect: 'rewritten',
   },
   ZLEXCOUNT: {
     usage: 'key min max',
@@ -339,7 +342,7 @@ export const sortedSet = family('sorted-set', {
     history: SCORED_RANK,
   },
   ZSCAN: {
-    usage: 'key cursor [MATCH pattern] [COUNT count]',
+    usage: 'key cursor [MATCH pattern] [COUNT count] [NOSCORES]',
     flags: 'readonly',
     keys: 'ro access',
     reply: 'any[]',
@@ -366,6 +369,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Returns the members that are in at least one of the sorted sets, with weighted and aggregated scores.',
     since: '6.2.0',
     cost: UNION_COST,
+    history: { '8.8.0': '`AGGREGATE COUNT`.' },
   },
   ZUNIONSTORE: {
     usage: `destination ${COMBINATION}`,
@@ -375,5 +379,7 @@ export const sortedSet = family('sorted-set', {
     does: 'Stores the members that are in at least one of the sorted sets, with weighted and aggregated scores.',
     since: '2.0.0',
     cost: UNION_COST,
+    history: { '8.8.0': '`AGGREGATE COUNT`.' },
+    effect: 'rewritten',
   },
 });

@@ -143,6 +143,19 @@ export const string = family('string', {
     effect: 'rewritten',
     types: { increment: 'double' },
   },
+  INCREX: {
+    usage:
+      'key [BYFLOAT float | BYINT increment] [SATURATE] [LBOUND lowerbound] [UBOUND upperbound] ' +
+      '[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]',
+    flags: 'write denyoom fast',
+    keys: 'rw access update',
+    reply: 'any[]',
+    does: 'Adds to the value of a key within bounds and sets its expiry; returns the value and what was added.',
+    since: '8.8.0',
+    cost: 'O(1)',
+    effect: 'rewritten',
+    types: { float: 'double', lowerbound: 'double', upperbound: 'double' },
+  },
   LCS: {
     usage: 'key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]',
     flags: 'readonly',

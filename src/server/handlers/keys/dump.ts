@@ -58,11 +58,13 @@ export const dumpHandlers = {
           call.changed(1, 'del');
         }
       } else {
+        const oldType = call.node.keyEvents.typeToReplace(database, key);
         dumps.store(database, key, expiryMs);
         const { idleSeconds, frequency } = options;
         if (idleSeconds >= 0 || frequency >= 0) keyspace.eviction.setUse(database.peek(key), idleSeconds, frequency);
         if (call.isPropagating) propagateRestore(call, options.isAbsolute ? NO_EXPIRY : expiryMs);
         call.changed(1, 'restore');
+        call.node.keyEvents.replaced(database, key, oldType);
       }
       call.reply.ok();
     } finally {

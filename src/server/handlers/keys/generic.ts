@@ -49,9 +49,11 @@ export const genericHandlers: Handlers<typeof generic, NodeHandler> = {
     const record = call.lookup(1);
     if (record === 0) return call.reply.integer(0);
     if (!mayReplace && target.peek(call.arg(2)) !== 0) return call.reply.integer(0);
+    const oldType = call.node.keyEvents.typeToReplace(target, call.arg(2));
     target.putCopy(call.arg(2), record);
     call.changed();
     call.notify('copy_to', 2, target);
+    call.node.keyEvents.replaced(target, call.arg(2), oldType);
     call.reply.integer(1);
   },
 
@@ -126,9 +128,11 @@ function rename(call: Call, mayReplace: boolean): number {
     return WRONG;
   }
   if (from.equals(to) || (!mayReplace && database.peek(to) !== 0)) return 0;
+  const oldType = call.node.keyEvents.typeToReplace(database, to);
   database.putMoved(to, database, from, record);
   call.changed(1, 'rename_from');
   call.notify('rename_to', 2);
+  call.node.keyEvents.replaced(database, to, oldType);
   return 1;
 }
 

@@ -37,7 +37,7 @@ export const scanHandlers = {
     const cursor = parseCursor(call, 1);
     if (Number.isNaN(cursor)) return;
     const options = new ScanOptions();
-    if (!options.parse(call, 2, 'SCAN')) return;
+    if (!options.parse(call, 2)) return;
     const filter = new KeyFilter(call, options.pattern);
     if (options.typeAt !== 0) {
       const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name.toLowerCase()));

@@ -257,6 +257,7 @@ function store(call: Call, { gets, destination }: Options, chosen: Chosen, isOrd
     }
     if (stored > 0) {
       if (isOrderArbitrary && call.isPropagating) propagateList(call, destination, list);
+      call.replacing(destination, TYPE_LIST);
       draft.moveTo(call.database, call.arg(destination));
       call.changed(stored, 'sortstore', destination);
     } else if (call.database.delete(call.arg(destination))) {

@@ -71,32 +71,20 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
   },
 
   BITCOUNT(call) {
+    if (call.argc === 3 || call.argc > 5) return call.syntaxError();
+    const start = call.argc > 2 ? call.clampedInteger(2) : 0;
+    if (Number.isNaN(start)) return;
+    const end = call.argc > 2 ? call.clampedInteger(3) : -1;
+    if (Number.isNaN(end)) return;
+    const unitBits = call.argc === 5 ? rangeUnit(call, 4) : 8;
+    if (unitBits === 0) return;
     const record = call.lookupString(1);
     if (record === WRONG) return;
-    if (record === 0) {
-      // Redis 7.2 checks the other arguments only if the key exists.
-      call.reply.integer(0);
-      return;
-    }
+    if (record === 0 || (start < 0 && end < 0 && start > end)) return call.reply.integer(0);
     const value = call.stringOf(record);
-    let from = 0;
-    let to = value.length * 8 - 1;
-    if (call.argc > 2) {
-      if (call.argc !== 4 && call.argc !== 5) return call.syntaxError();
-      const start = call.clampedInteger(2);
-      if (Number.isNaN(start)) return;
-      const end = call.clampedInteger(3);
-      if (Number.isNaN(end)) return;
-      if (start < 0 && end < 0 && start > end) {
-        call.reply.integer(0);
-        return;
-      }
-      const unitBits = call.argc === 5 ? rangeUnit(call, 4) : 8;
-      if (unitBits === 0) return;
-      const units = (value.length * 8) / unitBits;
-      from = fromStart(start, units) * unitBits;
-      to = lastBit(end, units, unitBits);
-    }
+    const units = (value.length * 8) / unitBits;
+    const from = fromStart(start, units) * unitBits;
+    const to = lastBit(end, units, unitBits);
     call.reply.integer(from > to ? 0 : countBitsBetween(value, from, to, countManyBits));
   },
 
@@ -107,28 +95,21 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
       call.reply.error(BIT_IS_NOT_0_OR_1);
       return;
     }
+    if (call.argc > 6) return call.syntaxError();
+    const start = call.argc > 3 ? call.clampedInteger(3) : 0;
+    if (Number.isNaN(start)) return;
+    const unitBits = call.argc === 6 ? rangeUnit(call, 5) : 8;
+    if (unitBits === 0) return;
+    const end = call.argc > 4 ? call.clampedInteger(4) : -1;
+    if (Number.isNaN(end)) return;
     const record = call.lookupString(1);
     if (record === WRONG) return;
-    if (record === 0) {
-      call.reply.integer(bit === 1 ? -1 : 0);
-      return;
-    }
-    if (call.argc > 6) return call.syntaxError();
+    if (record === 0) return call.reply.integer(bit === 1 ? -1 : 0);
     const value = call.stringOf(record);
     const lengthBits = value.length * 8;
-    let from = 0;
-    let to = lengthBits - 1;
-    if (call.argc > 3) {
-      const start = call.clampedInteger(3);
-      if (Number.isNaN(start)) return;
-      const unitBits = call.argc === 6 ? rangeUnit(call, 5) : 8;
-      if (unitBits === 0) return;
-      const end = call.argc > 4 ? call.clampedInteger(4) : -1;
-      if (Number.isNaN(end)) return;
-      const units = lengthBits / unitBits;
-      from = fromStart(start, units) * unitBits;
-      to = lastBit(end, units, unitBits);
-    }
+    const units = lengthBits / unitBits;
+    const from = fromStart(start, units) * unitBits;
+    const to = lastBit(end, units, unitBits);
     const found = from > to ? -1 : findBitBetween(value, bit, from, to);
     // Without an explicit end, a search for 0 continues beyond the value, unless the range is empty.
     if (found < 0 && bit === 0 && call.argc < 5 && from <= to) call.reply.integer(lengthBits);
@@ -153,6 +134,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
       if (record !== 0) length = Math.max(length, call.stringOf(record).length);
     }
     if (length > 0) {
+      call.replacing(2, TYPE_STRING);
       prepareResult(call, length);
       for (let at = 0; at < length; at += BIT_BLOCK_BYTES) {
         combineBlock(call, operation, at, Math.min(BIT_BLOCK_BYTES, length - at));

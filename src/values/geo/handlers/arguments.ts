@@ -6,13 +6,14 @@
  * and errors have Redis' order: first the type of the key, then argument by argument. If an option is given twice,
  * the last one counts.
  */
-import { parseDouble } from '../../../base';
+import { parseDouble, type Bytes } from '../../../base';
 import { NOT_A_FLOAT, type Call } from '../../../call';
 import type { SortedSet } from '../../sorted-set/sorted-set';
 import { Area } from '../area';
 import { quotedDegrees } from '../decimal';
 import { decode, isEncodable, Place } from '../geohash';
 import { ASCENDING, DESCENDING, UNSORTED } from '../matches';
+import { Polygon } from '../polygon';
 
 const UNSUPPORTED_UNIT = 'ERR unsupported unit provided. please use M, KM, FT, MI';
 const RADIUS_IS_NOT_NUMERIC = 'ERR need numeric radius';
@@ -20,6 +21,8 @@ const RADIUS_IS_NEGATIVE = 'ERR radius cannot be negative';
 const WIDTH_IS_NOT_NUMERIC = 'ERR need numeric width';
 const HEIGHT_IS_NOT_NUMERIC = 'ERR need numeric height';
 const BOX_IS_NEGATIVE = 'ERR height or width cannot be negative';
+const CORNERS_ARE_NOT_NUMERIC = 'ERR invalid number of vertices';
+const TOO_FEW_CORNERS = 'ERR GEOSEARCH BYPOLYGON must have at least 3 vertices';
 const NO_SUCH_PLACE = 'ERR could not decode requested zset member';
 const COUNT_IS_NOT_ABOVE_0 = 'ERR COUNT must be > 0';
 const ANY_NEEDS_COUNT = 'ERR the ANY argument requires COUNT argument';
@@ -122,6 +125,25 @@ function readBox(call: Call, i: number, area: Area): boolean {
   return !Number.isNaN(unit);
 }
 
+/** Reads the number of corners in argument i, and the corners. Returns their number, or 0 after the error reply. */
+function readPolygon(call: Call, i: number, area: Area): number {
+  const count = call.int32(i, CORNERS_ARE_NOT_NUMERIC, CORNERS_ARE_NOT_NUMERIC);
+  if (Number.isNaN(count)) return 0;
+  if (count < 3 || i + 2 * count >= call.argc) {
+    call.reply.error(TOO_FEW_CORNERS);
+    return 0;
+  }
+  const longitudes = new Float64Array(count);
+  const latitudes = new Float64Array(count);
+  for (let corner = 0; corner < count; corner++) {
+    if (!readPlace(call, i + 1 + 2 * corner)) return 0;
+    longitudes[corner] = place.longitude;
+    latitudes[corner] = place.latitude;
+  }
+  area.setPolygon(new Polygon(longitudes, latitudes));
+  return count;
+}
+
 /** Makes the member in argument i the center; false after the error reply. */
 function centerOnMember(call: Call, set: SortedSet, i: number, area: Area): boolean {
   const score = set.scoreOf(call.arg(i));
@@ -182,19 +204,10 @@ function readOptions(
     const option = call.arg(i);
     /** Number of arguments after this one. */
     const following = call.argc - 1 - i;
-    if (option.is('withdist')) {
-      query.withDistance = true;
-    } else if (option.is('withhash')) {
-      query.withHash = true;
-    } else if (option.is('withcoord')) {
-      query.withPlace = true;
-    } else if (option.is('any')) {
-      query.isAny = true;
-    } else if (option.is('asc')) {
-      query.order = ASCENDING;
-    } else if (option.is('desc')) {
-      query.order = DESCENDING;
-    } else if (option.is('count') && following >= 1) {
+    const takesShape = isSearch && area.polygon === null;
+    const takesPolygon = isSearch && !hasMember && !hasPlace && !hasCircle && !hasBox;
+    if (readFlag(option, query)) continue;
+    if (option.is('count') && following >= 1) {
       query.count = call.clampedInteger(++i);
       if (Number.isNaN(query.count)) return false;
       if (query.count <= 0) return refuse(call, COUNT_IS_NOT_ABOVE_0);
@@ -203,23 +216,27 @@ function readOptions(
     } else if (mayStore && !isSearch && following >= 1 && (option.is('store') || option.is('storedist'))) {
       query.storesDistances = option.is('storedist');
       query.storeAt = ++i;
-    } else if (isSearch && option.is('frommember') && following >= 1 && !hasPlace) {
+    } else if (takesShape && option.is('frommember') && following >= 1 && !hasPlace) {
       hasMember = true;
       i++;
       if (set.exists && !centerOnMember(call, set, i, area)) return false;
-    } else if (isSearch && option.is('fromlonlat') && following >= 2 && !hasMember) {
+    } else if (takesShape && option.is('fromlonlat') && following >= 2 && !hasMember) {
       hasPlace = true;
       if (!readPlace(call, i + 1)) return false;
       area.setCenter(place);
       i += 2;
-    } else if (isSearch && option.is('byradius') && following >= 2 && !hasBox) {
+    } else if (takesShape && option.is('byradius') && following >= 2 && !hasBox) {
       hasCircle = true;
       if (!readCircle(call, i + 1, area)) return false;
       i += 2;
-    } else if (isSearch && option.is('bybox') && following >= 3 && !hasCircle) {
+    } else if (takesShape && option.is('bybox') && following >= 3 && !hasCircle) {
       hasBox = true;
       if (!readBox(call, i + 1, area)) return false;
       i += 3;
+    } else if (takesPolygon && option.is('bypolygon') && following >= 2) {
+      const corners = readPolygon(call, i + 1, area);
+      if (corners === 0) return false;
+      i += 1 + 2 * corners;
     } else {
       call.syntaxError();
       return false;
@@ -227,9 +244,22 @@ function readOptions(
   }
   if (query.storeAt !== 0 && query.hasDetails)
     return refuse(call, notStorable(isSearch ? 'GEOSEARCHSTORE' : 'STORE option in GEORADIUS'));
-  if (isSearch && !hasMember && !hasPlace) return refuse(call, oneCenterNeeded(call.shortText(0)));
-  if (isSearch && !hasCircle && !hasBox) return refuse(call, oneShapeNeeded(call.shortText(0)));
+  const needsShape = isSearch && area.polygon === null;
+  if (needsShape && !hasMember && !hasPlace) return refuse(call, oneCenterNeeded(call.shortText(0)));
+  if (needsShape && !hasCircle && !hasBox) return refuse(call, oneShapeNeeded(call.shortText(0)));
   if (query.isAny && query.count === 0) return refuse(call, ANY_NEEDS_COUNT);
+  return true;
+}
+
+/** Reads an option without arguments. Returns false for another word. */
+function readFlag(option: Bytes, query: GeoQuery): boolean {
+  if (option.is('withdist')) query.withDistance = true;
+  else if (option.is('withhash')) query.withHash = true;
+  else if (option.is('withcoord')) query.withPlace = true;
+  else if (option.is('any')) query.isAny = true;
+  else if (option.is('asc')) query.order = ASCENDING;
+  else if (option.is('desc')) query.order = DESCENDING;
+  else return false;
   return true;
 }
 

@@ -8,7 +8,7 @@
  */
 import { widen } from '../../../base';
 import type { Call } from '../../../call';
-import { withDraft } from '../../sorted-set/handlers/replies';
+import { propagateStored, withDraft } from '../../sorted-set/handlers/replies';
 import type { SortedSet } from '../../sorted-set/sorted-set';
 import { degreesText, writeDistance } from '../decimal';
 import { decode } from '../geohash';
@@ -30,8 +30,8 @@ const digits = widen(new Uint8Array(32));
 export function search(call: Call, sourceAt: number, syntax: number, mayStore: boolean): void {
   const set = call.readable(call.sortedSet, sourceAt);
   if (set === null) return;
-  if (!readQuery(call, set, syntax, sourceAt + 1, mayStore, query)) return;
   try {
+    if (!readQuery(call, set, syntax, sourceAt + 1, mayStore, query)) return;
     if (set.exists) findMatches(set);
     const { count, isAny } = query;
     // COUNT without ANY means the nearest members.
@@ -41,6 +41,7 @@ export function search(call: Call, sourceAt: number, syntax: number, mayStore: b
     else storeMatches(call, set, chosen);
   } finally {
     matches.clear();
+    query.area.polygon = null;
   }
 }
 
@@ -82,6 +83,7 @@ function replyMatches(call: Call, set: SortedSet, chosen: Uint32Array): void {
 function storeMatches(call: Call, set: SortedSet, chosen: Uint32Array): void {
   const { storeAt, storesDistances, area } = query;
   const { length } = chosen;
+  const { changes } = call.node;
   withDraft(call, (result) => {
     result.expect(length);
     for (const i of chosen) {
@@ -90,12 +92,14 @@ function storeMatches(call: Call, set: SortedSet, chosen: Uint32Array): void {
       result.add(score, set.name(call.value));
     }
     if (length > 0) {
+      call.replacing(storeAt, result.type);
       call.sortedSetDraft.moveTo(call.database, call.arg(storeAt));
       call.changed(length, call.spec.name === 'GEOSEARCHSTORE' ? 'geosearchstore' : 'georadiusstore', storeAt);
     } else if (call.database.delete(call.arg(storeAt))) {
       call.changed(1, 'del', storeAt);
     }
   });
+  if (area.polygon !== null && call.node.changes > changes) propagateStored(call, storeAt);
   call.reply.integer(length);
 }
 

@@ -27,7 +27,7 @@ import {
 import { replyName, wrongArity, type Handlers } from '../../../commands';
 import { NumberList } from '../../../storage';
 import type { hash } from '../commands';
-import { firstField, hashExpireHandlers, propagateFieldDeletions, propagateFieldValue } from './expire';
+import { firstField, hashExpireHandlers, propagateFieldDeletions, propagateFieldValue, reportFields } from './expire';
 
 const VALUE_IS_NOT_FINITE = 'ERR value is NaN or Infinity';
 const HASH_VALUE_IS_NOT_AN_INTEGER = 'ERR hash value is not an integer';
@@ -46,7 +46,11 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     const hash = call.writable(call.hash, 1);
     if (hash === null) return;
     let removed = 0;
-    for (let i = 2; i < call.argc && hash.exists; i++) if (hash.delete(memberAt(call, hash, i))) removed++;
+    for (let i = 2; i < call.argc && hash.exists; i++) {
+      if (!hash.delete(memberAt(call, hash, i))) continue;
+      call.noteField(i);
+      removed++;
+    }
     call.removed(removed, 'hdel', hash);
     call.reply.integer(removed);
   },
@@ -75,6 +79,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (hash === null) return;
     const first = firstField(call, 2);
     if (first === 0) return;
+    hash.removeExpiredAmong(call.args, first, call.argc);
     const deleted = new NumberList();
     call.reply.array(call.argc - first);
     for (let i = first; i < call.argc; i++) {
@@ -87,7 +92,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
       deleted.push(i);
     }
     propagateFieldDeletions(call, deleted.all);
-    call.removed(deleted.length, 'hdel', hash);
+    reportFields(call, hash, deleted.all, 'hdel');
   },
 
   HINCRBY(call) {
@@ -102,6 +107,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (Number.isSafeInteger(small)) {
       digits.end = writeInteger(digits.buffer, 0, small);
       hash.set(field, digits, true);
+      call.noteField(2);
       call.changed(1, 'hincrby');
       call.reply.integer(small);
       return;
@@ -111,6 +117,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     const sum = value + (Number.isNaN(increment) ? exact : BigInt(increment));
     if (sum < INT64_MIN || sum > INT64_MAX) return call.reply.error(WOULD_OVERFLOW);
     hash.set(field, Bytes.of(sum.toString()), true);
+    call.noteField(2);
     call.changed(1, 'hincrby');
     call.reply.int64(sum);
   },
@@ -128,6 +135,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (text === null) return;
     hash.set(call.arg(2), text, true);
     propagateFieldValue(call, hash, 2, text);
+    call.noteField(2);
     call.changed(1, 'hincrbyfloat');
     call.reply.bulk(text);
   },
@@ -147,6 +155,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
   HMGET(call) {
     const hash = call.readable(call.hash, 1);
     if (hash === null) return;
+    hash.removeExpiredAmong(call.args, 2, call.argc);
     const replyStart = call.reply.out.length;
     call.reply.array(call.argc - 2);
     for (let i = 2; i < call.argc; i++) {
@@ -194,6 +203,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (hash === null) return;
     if (hash.has(call.arg(2))) return call.reply.integer(0);
     hash.set(call.arg(2), call.arg(3));
+    call.noteField(2);
     call.changed(1, 'hset');
     call.reply.integer(1);
   },
@@ -224,6 +234,7 @@ function setFields(call: Call): number {
   if (hash === null) return -1;
   let added = 0;
   for (let i = 2; i < call.argc; i += 2) if (hash.set(memberAt(call, hash, i, 2), call.arg(i + 1))) added++;
+  if (call.node.keyEvents.namesFields) for (let i = 2; i < call.argc; i += 2) call.noteField(i);
   call.changed((call.argc - 2) / 2, 'hset');
   return added;
 }

@@ -10,6 +10,7 @@ import type { Handlers } from '../../../commands';
 import type { list } from '../commands';
 import type { List } from '../list';
 import { blockingListHandlers } from './blocking';
+import { moveManyHandlers } from './move-many';
 import { listPopHandlers } from './pop';
 import { listSearchHandlers } from './search';
 
@@ -17,6 +18,7 @@ const INDEX_OUT_OF_RANGE = 'ERR index out of range';
 
 export const listHandlers: Handlers<typeof list, Handler> = {
   ...listPopHandlers,
+  ...moveManyHandlers,
   ...listSearchHandlers,
   ...blockingListHandlers,
 

@@ -34,6 +34,8 @@ export const setOperationHandlers = {
     });
   },
 
+  SDIFFCARD: (call) => replyCount(call, false, countDifference),
+
   SDIFFSTORE(call) {
     const sets = openAll(call, 2, call.argc - 2);
     if (sets === null) return;
@@ -51,24 +53,7 @@ export const setOperationHandlers = {
     if (sets !== null) replyWhere(call, smallestFirst(sets), true);
   },
 
-  SINTERCARD(call) {
-    const count = call.natural(1, NUMKEYS_NOT_POSITIVE);
-    if (Number.isNaN(count)) return;
-    if (count === 0) return call.reply.error(NUMKEYS_NOT_POSITIVE);
-    if (count > call.argc - 2) return call.reply.error(TOO_MANY_KEYS);
-    let limit = 0;
-    for (let i = 2 + count; i < call.argc; i += 2) {
-      if (i + 1 === call.argc || !call.is(i, 'limit')) return call.syntaxError();
-      limit = call.natural(i + 1, LIMIT_NEGATIVE);
-      if (Number.isNaN(limit)) return;
-    }
-    const sets = openAll(call, 2, count);
-    if (sets === null) return;
-    const ordered = smallestFirst(sets);
-    let found = 0;
-    for (ordered.at(0)!.start(); (limit === 0 || found < limit) && nextWhere(ordered, true);) found++;
-    call.reply.integer(found);
-  },
+  SINTERCARD: (call) => replyCount(call, false, countIntersection),
 
   SINTERSTORE(call) {
     const sets = openAll(call, 2, call.argc - 2);
@@ -95,6 +80,8 @@ export const setOperationHandlers = {
       replyAll(call, result);
     });
   },
+
+  SUNIONCARD: (call) => replyCount(call, true, countUnion),
 
   SUNIONSTORE(call) {
     const sets = openAll(call, 2, call.argc - 2);
@@ -255,9 +242,63 @@ function subtract(sets: Operands<MemberSet>, result: MemberSet): void {
   }
 }
 
-function withDraft(call: Call, make: (result: MemberSet) => void): void {
+/** Counts the members of a result. It may stop at `limit`. */
+type Counter = (sets: Operands<MemberSet>, limit: number, call: Call) => number;
+
+/** Executes `numkeys key… [APPROX] [LIMIT limit]`. */
+function replyCount(call: Call, takesApprox: boolean, counter: Counter): void {
+  const count = call.positive(1, NUMKEYS_NOT_POSITIVE);
+  if (Number.isNaN(count)) return;
+  if (count > call.argc - 2) return call.reply.error(TOO_MANY_KEYS);
+  let limit = 0;
+  for (let i = 2 + count; i < call.argc; i++) {
+    if (takesApprox && call.is(i, 'approx')) continue;
+    if (i + 1 === call.argc || !call.is(i, 'limit')) return call.syntaxError();
+    limit = call.natural(++i, LIMIT_NEGATIVE);
+    if (Number.isNaN(limit)) return;
+  }
+  if (limit === 0) limit = Infinity;
+  const sets = openAll(call, 2, count);
+  if (sets !== null) call.reply.integer(Math.min(limit, counter(sets, limit, call)));
+}
+
+function countWhere(sets: Operands<MemberSet>, shared: boolean, limit: number): number {
+  if (sets.length === 1) return sets.at(0)!.length;
+  let found = 0;
+  for (sets.at(0)!.start(); found < limit && nextWhere(sets, shared);) found++;
+  return found;
+}
+
+function countIntersection(sets: Operands<MemberSet>, limit: number): number {
+  return countWhere(smallestFirst(sets), true, limit);
+}
+
+function countDifference(sets: Operands<MemberSet>, limit: number, call: Call): number {
+  if (sets.length <= CURSORS_MAX) return countWhere(likeliestFirst(sets), false, limit);
+  return withDraft(call, (result) => {
+    subtract(sets, result);
+    return result.length;
+  });
+}
+
+function countUnion(sets: Operands<MemberSet>, limit: number, call: Call): number {
+  if (sets.length <= UNION_LOOKUPS_MAX) {
+    const ordered = [...largestFirst(sets)];
+    return ordered.reduce(
+      (found, set, i) => found + countWhere([set, ...ordered.slice(0, i)], false, limit - found),
+      0,
+    );
+  }
+  return withDraft(call, (result) => {
+    result.startAs(ENCODING_INTSET, 0);
+    for (const set of sets) for (set.start(); result.length < limit && set.next();) result.add(set.name(member));
+    return result.length;
+  });
+}
+
+function withDraft<T>(call: Call, make: (result: MemberSet) => T): T {
   try {
-    make(call.setDraft.begin());
+    return make(call.setDraft.begin());
   } finally {
     call.setDraft.discard();
   }
@@ -272,6 +313,7 @@ function store(call: Call, make: (result: MemberSet) => void): void {
     make(result);
     const { length } = result;
     if (length > 0) {
+      call.replacing(1, TYPE_SET);
       call.setDraft.moveTo(call.database, call.arg(1));
       call.changed(1, call.eventOfCommand);
     } else if (call.database.delete(call.arg(1))) {

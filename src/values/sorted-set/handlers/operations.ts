@@ -19,7 +19,7 @@ import { MemberSet } from '../../set/set';
 import type { sortedSet } from '../commands';
 import { SortedSet } from '../sorted-set';
 import { withTally, type Tally } from '../tally';
-import { storeDraft } from './replies';
+import { propagateStored, storeDraft } from './replies';
 
 const BAD_WEIGHT = 'ERR weight value is not a float';
 
@@ -38,6 +38,10 @@ interface Combination {
   /** The weight of each key; null if all are 1. */
   weights: Float64Array | null;
   aggregate: Aggregate;
+  /** AGGREGATE COUNT: each score is taken as 1. */
+  counts: boolean;
+  /** Whether any AGGREGATE says COUNT, which servers before Redis 8.8 refuse. */
+  namesCount: boolean;
   withScores: boolean;
   /** The limit of ZINTERCARD; 0 for none. */
   limit: number;
@@ -122,11 +126,11 @@ class Source {
   }
 }
 
-function unite({ sources, aggregate, weights }: Combination, result: Tally): void {
+function unite({ sources, aggregate, counts, weights }: Combination, result: Tally): void {
   for (const source of smallestFirst(sources)) {
     for (source.start(); source.next();) {
       const name = source.name(member);
-      const score = orZero(source.score * (weights?.[source.key] ?? 1));
+      const score = orZero((counts ? 1 : source.score) * (weights?.[source.key] ?? 1));
       const number = result.numberOf(name);
       const known = result.scores[number];
       result.scores[number] = Number.isNaN(known) ? score : aggregate(known, score);
@@ -134,17 +138,17 @@ function unite({ sources, aggregate, weights }: Combination, result: Tally): voi
   }
 }
 
-function intersect({ sources, aggregate, weights }: Combination, result: Tally): void {
+function intersect({ sources, aggregate, counts, weights }: Combination, result: Tally): void {
   const ordered = smallestFirst(sources);
   const smallest = ordered.at(0)!;
   search: for (smallest.start(); smallest.next();) {
     const name = smallest.name(member);
-    let score = orZero(smallest.score * (weights?.[smallest.key] ?? 1));
+    let score = orZero((counts ? 1 : smallest.score) * (weights?.[smallest.key] ?? 1));
     for (let i = 1; i < sources.length; i++) {
       const source = ordered.at(i)!;
       const other = source.scoreOf(name);
       if (Number.isNaN(other)) continue search;
-      score = aggregate(score, other * (weights?.[source.key] ?? 1));
+      score = aggregate(score, (counts ? 1 : other) * (weights?.[source.key] ?? 1));
     }
     result.add(score, name);
   }
@@ -198,11 +202,13 @@ function replyResult(call: Call, options: Options, make: Make): void {
 function storeResult(call: Call, options: Options, make: Make): void {
   const combination = parse(call, 2, options);
   if (combination === null) return;
+  const { changes } = call.node;
   withTally(call.keyspace, (result) => {
     make(combination, result);
     result.sort();
     storeDraft(call, 1, (draft) => draft.fill(result));
   });
+  if (combination.namesCount && call.node.changes > changes) propagateStored(call, 1);
 }
 
 /**
@@ -222,7 +228,15 @@ function parse(call: Call, i: number, options: Options): Combination | null {
   }
   const sources = openAll(call, i + 1, count);
   if (sources === null) return null;
-  const combination: Combination = { sources, weights: null, aggregate: sum, withScores: false, limit: 0 };
+  const combination: Combination = {
+    sources,
+    weights: null,
+    aggregate: sum,
+    counts: false,
+    namesCount: false,
+    withScores: false,
+    limit: 0,
+  };
   for (let at = i + 1 + count; at < call.argc;) {
     const taken = parseOption(call, at, options, combination);
     if (taken === 0) return null;
@@ -249,6 +263,8 @@ function parseOption(call: Call, i: number, options: Options, combination: Combi
     const aggregate = aggregateAt(call, i + 1);
     if (aggregate === null) return 0;
     combination.aggregate = aggregate;
+    combination.counts = call.is(i + 1, 'count');
+    combination.namesCount ||= combination.counts;
     return 2;
   }
   if (options.withScores === true && call.is(i, 'withscores')) {
@@ -264,7 +280,7 @@ function parseOption(call: Call, i: number, options: Options, combination: Combi
 }
 
 function aggregateAt(call: Call, i: number): Aggregate | null {
-  if (call.is(i, 'sum')) return sum;
+  if (call.is(i, 'sum') || call.is(i, 'count')) return sum;
   if (call.is(i, 'min')) return least;
   if (call.is(i, 'max')) return greatest;
   call.syntaxError();

@@ -1,8 +1,13 @@
 /**
  * Functions that several sorted-set commands use: replying members in order, and storing a new sorted set.
  */
-import { BRIEF_ELEMENTS_MAX, type Call } from '../../../call';
+import { Bytes } from '../../../base';
+import { BRIEF_ELEMENTS_MAX, propagateDeletion, propagateInParts, type Call } from '../../../call';
+import { doubleText } from '../../../resp';
+import { fixedWord } from '../../../storage';
 import type { SortedSet } from '../sorted-set';
+
+const ZADD = fixedWord('ZADD');
 
 /**
  * How a reply contains scores: not at all, each after its member in a flat array, or each in a pair with its
@@ -69,11 +74,28 @@ export function storeDraft(call: Call, i: number, make: (result: SortedSet) => v
     make(result);
     const { length } = result;
     if (length > 0) {
+      call.replacing(i, result.type);
       call.sortedSetDraft.moveTo(call.database, call.arg(i));
       call.changed(1, call.eventOfCommand, i);
     } else if (call.database.delete(call.arg(i))) {
       call.changed(1, 'del', i);
     }
     call.reply.integer(length);
+  });
+}
+
+/** Propagates the sorted set that was stored under the key in argument i, for options that other servers lack. */
+export function propagateStored(call: Call, i: number): void {
+  if (!call.isPropagating) return;
+  const { database, sortedSet: set } = call;
+  propagateDeletion(call, i);
+  set.open(database, call.arg(i), database.peek(call.arg(i)));
+  set.start();
+  propagateInParts(call, ZADD, i, set.length, 2, (entry) => {
+    set.next();
+    const { score } = set;
+    if (Number.isSafeInteger(score) && score !== 0) entry.integer(score);
+    else entry.word(Bytes.of(doubleText(score)));
+    entry.word(set.name(call.value));
   });
 }

@@ -23,6 +23,7 @@ import {
 import type { Handlers } from '../../../commands';
 import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, TYPE_STRING } from '../../../storage';
 import type { string } from '../commands';
+import { addWithinBounds } from './bounded-counter';
 import { isComparable, isMet, stringConditionHandlers } from './conditions';
 import { counterHandlers } from './counters';
 import { lcsHandlers } from './lcs';
@@ -48,12 +49,14 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
   ...counterHandlers,
   ...lcsHandlers,
   ...stringConditionHandlers,
+  INCREX: addWithinBounds,
 
   SET(call) {
     if (call.argc > 3) {
       setWithOptions(call);
       return;
     }
+    call.replacing(1, TYPE_STRING);
     call.strings.set(call.database, call.arg(1), call.arg(2), NO_EXPIRY);
     call.changed(1, 'set');
     call.reply.ok();
@@ -78,6 +81,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
 
   GETSET(call) {
     if (replyString(call) === WRONG) return;
+    call.replacing(1, TYPE_STRING);
     call.strings.set(call.database, call.arg(1), call.arg(2), NO_EXPIRY);
     propagateAs(call, SET, 1, 3);
     call.changed(1, 'set');
@@ -228,6 +232,7 @@ function setWithOptions(call: Call): void {
   // A key that expires at once is set and then deleted, so that a client that watches it notices a change even if
   // the key did not exist before.
   const isExpired = expiresAtOnce(call, expiryAtMs);
+  if (!isExpired) call.replacing(1, TYPE_STRING);
   call.strings.set(call.database, key, call.arg(2), isExpired ? NO_EXPIRY : expiryAtMs);
   if (isExpired) call.database.delete(key);
   if (call.isPropagating) propagateSet(call, expiryAtMs, isExpired);
@@ -255,6 +260,7 @@ function isGetOption(call: Call, i: number): boolean {
 function setExpiring(call: Call, unitMs: number): void {
   const expiryAtMs = readExpiryAt(call, 2, unitMs, call.keyspace.nowMs);
   if (Number.isNaN(expiryAtMs)) return;
+  call.replacing(1, TYPE_STRING);
   call.strings.set(call.database, call.arg(1), call.arg(3), expiryAtMs);
   propagateString(call, call.arg(3), expiryAtMs);
   reportSet(call, 1, expiryAtMs, false);
@@ -265,6 +271,7 @@ function setExpiring(call: Call, unitMs: number): void {
 function setManyUntil(call: Call, expiryAtMs: number, end: number): void {
   const isExpired = expiresAtOnce(call, expiryAtMs);
   for (let i = 2; i < end; i += 2) {
+    call.replacing(i, TYPE_STRING);
     call.strings.set(call.database, call.arg(i), call.arg(i + 1), isExpired ? NO_EXPIRY : expiryAtMs);
     if (isExpired) call.database.delete(call.arg(i));
     if (isExpired) propagateDeletion(call, i);
@@ -288,6 +295,7 @@ function propagatePair(call: Call, keyAt: number, expiryAtMs: number): void {
 
 /** Sets the key in argument i to the argument after it. */
 function setPair(call: Call, i: number): boolean {
+  call.replacing(i, TYPE_STRING);
   call.strings.set(call.database, call.arg(i), call.arg(i + 1), NO_EXPIRY);
   call.changed(1, 'set', i);
   return true;

@@ -129,9 +129,18 @@ export class SetOptions {
     const { expiry } = this;
     if (expiry === NOT_GIVEN || expiry === PERSIST) return NO_EXPIRY;
     if (expiry === KEEPTTL) return KEEP_EXPIRY;
-    const unitMs = expiry === EX || expiry === EXAT ? SECOND_MS : MILLISECOND_MS;
-    return readExpiryAt(call, this.timeAt, unitMs, expiry === EX || expiry === PX ? call.keyspace.nowMs : 0);
+    return expiryOfOption(call, this.timeAt, expiry);
   }
+}
+
+export function isTimeOption(word: Bytes): boolean {
+  return timeOption(word) !== NOT_GIVEN;
+}
+
+/** The time in argument i, which follows EX, PX, EXAT or PXAT, in ms since the epoch; NaN after the error reply. */
+export function expiryOfOption(call: Call, i: number, option = timeOption(call.arg(i - 1))): number {
+  const unitMs = option === EX || option === EXAT ? SECOND_MS : MILLISECOND_MS;
+  return readExpiryAt(call, i, unitMs, option === EX || option === PX ? call.keyspace.nowMs : 0);
 }
 
 /**
