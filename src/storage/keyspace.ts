@@ -139,6 +139,8 @@ export class Keyspace {
   readonly lazyFrees = this.reclaimer.values;
   /** The snapshot walks in progress. */
   readonly walks = new Walks(this.reclaimer);
+  /** @internal Whether the data come from a Valkey, whose replayed JSON.DEL keeps a document that it has emptied. */
+  keepsEmptyRoots = false;
   /** The number of `ShadowDatabases` that are being filled (shadow.ts). */
   shadows = 0;
   /** @internal The value types that this keyspace can hold. */

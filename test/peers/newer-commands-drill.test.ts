@@ -168,7 +168,7 @@ describe.each(installedPeers())('$name', (installed) => {
       await run(master, sentencesOf(random, [...OF_REDIS, ...OF_FIELDS, ...OF_VALKEY, ...LENIENT], 150));
       await expectToFollow(master, replica, round);
     }
-    expect(await infoOf(replica, 'unexpected_error_replies')).toBe('0');
+    expect(await infoOf(replica, 'unexpected_error_replies'), replica.log.join('\n')).toBe('0');
   });
 
   test.runIf(installed.level === 6.2)('it applies what the new writes propagate', async () => {
