@@ -89,14 +89,13 @@ export { LOOKAHEAD_MAX } from './tables/lookahead';
 export type { Packing, ValueType } from './value-type';
 export { Ghosts } from './victims/ghosts';
 export {
-  BURST_CREDIT,
-  CREDIT_MAX,
+  BURST_EPOCHS,
+  creditAfterUse,
   EPOCHS_PER_TURNOVER,
-  MEAN_RENT,
   PROMOTED_CREDIT_MAX,
   QUEUE_SLACK_SHARE,
-  RENT_MAX,
-  SPARED_EPOCHS,
+  rentFor,
+  roundsPaid,
   STAYING_CREDIT,
   STEPS_MAX,
   USE_CREDIT,

@@ -5,14 +5,13 @@
  */
 import {
   Ghosts,
-  BURST_CREDIT,
-  CREDIT_MAX,
+  BURST_EPOCHS,
+  creditAfterUse,
   EPOCHS_PER_TURNOVER,
-  MEAN_RENT,
   PROMOTED_CREDIT_MAX,
   QUEUE_SLACK_SHARE,
-  RENT_MAX,
-  SPARED_EPOCHS,
+  rentFor,
+  roundsPaid,
   STAYING_CREDIT,
   STEPS_MAX,
   USE_CREDIT,
@@ -52,13 +51,12 @@ export class ModelS3Fifo implements ModelPolicy {
   }
 
   use(entry: number): void {
-    const earned = this.ageOf(entry) <= 1 ? BURST_CREDIT : USE_CREDIT;
-    this.credits[entry] = Math.min(CREDIT_MAX, this.credits[entry] + earned);
+    this.credits[entry] = creditAfterUse(this.credits[entry], this.ageOf(entry));
     if (this.isQueued[entry] === 0) this.epochs[entry] = this.epoch;
   }
 
   overwrite(entry: number): void {
-    if (this.ageOf(entry) > 1) this.use(entry);
+    if (this.ageOf(entry) > BURST_EPOCHS) this.use(entry);
   }
 
   grow(entry: number, bytes: number): void {
@@ -94,13 +92,13 @@ export class ModelS3Fifo implements ModelPolicy {
   }
 
   private sweep(): number {
-    const rentPerByte = (MEAN_RENT * (this.count - this.queuedCount)) / Math.max(1, this.bytes - this.queuedBytes);
+    const meanBytes = Math.max(1, this.bytes - this.queuedBytes) / (this.count - this.queuedCount);
     let victim = 0;
     let fewestRounds = Infinity;
     for (let i = 0; i < STEPS_MAX && fewestRounds >= 1; i++) {
       const entry = this.next[MAIN];
-      const rent = Math.max(1, Math.min(RENT_MAX, Math.round(rentPerByte * this.context.keys.bytes[entry])));
-      const rounds = this.credits[entry] / rent + (this.ageOf(entry) < SPARED_EPOCHS ? CREDIT_MAX : 0);
+      const rent = rentFor(this.context.keys.bytes[entry], meanBytes);
+      const rounds = roundsPaid(this.credits[entry], rent, this.ageOf(entry));
       this.credits[entry] = Math.max(0, this.credits[entry] - rent);
       this.moveToMain(entry);
       if (rounds >= fewestRounds) continue;

@@ -29,21 +29,21 @@ const QUEUED = 0x080000;
 
 /** The credit for a use. Uses within one epoch often belong to one request, and earn less. */
 export const USE_CREDIT = 16;
-export const BURST_CREDIT = 4;
-const BURST_EPOCHS = 1;
-export const CREDIT_MAX = 127;
+const BURST_CREDIT = 4;
+export const BURST_EPOCHS = 1;
+const CREDIT_MAX = 127;
 /** A key needs this credit at the end of the queue. */
 export const STAYING_CREDIT = 8;
 /** It keeps no more than this, because many keys are used often at first and then never again. */
 export const PROMOTED_CREDIT_MAX = 24;
 /** The rent of a key of the mean size. The limit lets a key that is used all the time stay, however large it is. */
-export const MEAN_RENT = 8;
-export const RENT_MAX = 96;
+const MEAN_RENT = 8;
+const RENT_MAX = 96;
 /** So many epochs pass while as many keys arrive as the cache has. */
 export const EPOCHS_PER_TURNOVER = 128;
 const EPOCH_KEYS_MIN = 8;
 /** The hand spares a key for so many epochs after its last use. */
-export const SPARED_EPOCHS = 4;
+const SPARED_EPOCHS = 4;
 /** So many new keys stay, however large they are. */
 const QUEUED_KEYS_MIN = 4;
 /** While nothing is evicted, keys pass to the main part when the queue exceeds its share by this one. */
@@ -55,6 +55,20 @@ const PAGES_MAX = 8;
 const AVERAGED_KEYS = 1024;
 /** An element of a large collection is taken to have this size, because measuring some types reads the whole value. */
 const ELEMENT_BYTES = 48;
+
+/** The age of a key is in epochs, here and below. */
+export function creditAfterUse(credit: number, age: number): number {
+  return Math.min(CREDIT_MAX, credit + (age <= BURST_EPOCHS ? BURST_CREDIT : USE_CREDIT));
+}
+
+export function rentFor(bytes: number, meanBytes: number): number {
+  return Math.max(1, Math.min(RENT_MAX, Math.round((MEAN_RENT * bytes) / meanBytes)));
+}
+
+/** For how many rounds of the hand a key can pay. A key that is spared outlasts all others. */
+export function roundsPaid(credit: number, rent: number, age: number): number {
+  return credit / rent + (age < SPARED_EPOCHS ? CREDIT_MAX : 0);
+}
 
 export class S3Fifo {
   private queue: NewKeys;
@@ -114,8 +128,8 @@ export class S3Fifo {
   }
 
   usedStamp(stamp: number): number {
-    const credit = this.creditOf(stamp) + (this.ageOf(stamp) <= BURST_EPOCHS ? BURST_CREDIT : USE_CREDIT);
-    return this.isQueued(stamp) ? (stamp & ~0xff) | Math.min(CREDIT_MAX, credit) : this.stampWith(credit);
+    const credit = creditAfterUse(this.creditOf(stamp), this.ageOf(stamp));
+    return this.isQueued(stamp) ? (stamp & ~0xff) | credit : this.stampWith(credit);
   }
 
   /** A write counts as a use, unless the key has just arrived or was just used, such as by the same command. */
@@ -228,7 +242,7 @@ export class S3Fifo {
         const rent = this.rentOf(this.bytesOf(database, record));
         const credit = this.creditOf(stamp);
         records.setAccess(record, (stamp & ~(QUEUED | 0xff)) | Math.max(0, credit - rent));
-        rounds = credit / rent + (this.ageOf(stamp) < SPARED_EPOCHS ? CREDIT_MAX : 0);
+        rounds = roundsPaid(credit, rent, this.ageOf(stamp));
       }
       if (rounds >= fewestRounds) continue;
       fewestRounds = rounds;
@@ -249,7 +263,7 @@ export class S3Fifo {
   private rentOf(bytes: number): number {
     if (this.averagedKeys < AVERAGED_KEYS) this.averagedKeys++;
     this.meanBytes += (bytes - this.meanBytes) / this.averagedKeys;
-    return Math.max(1, Math.min(RENT_MAX, Math.round((MEAN_RENT * bytes) / this.meanBytes)));
+    return rentFor(bytes, this.meanBytes);
   }
 }
 
