@@ -55,8 +55,9 @@ const OF_VALKEY: readonly Form[] = [
   ['HSETEX h NX|XX FNX|FXX|KEEPTTL|XX FIELDS 1 a|b 1|2'],
   ['DEL d|h'],
 ];
-/** Valkey accepts and propagates these, but Redis and we refuse them from a client. */
+/** Valkey accepts and propagates these, but we refuse them from a client. */
 const LENIENT: readonly Form[] = [
+  ['LSET {t}l1|{t}l2 4294967296|-4294967297 a|b'],
   [`HPEXPIREAT h ${TIME} XX GT|LT ${FIELDS}`],
   ['HSETEX h KEEPTTL KEEPTTL FIELDS 1 a|b 4'],
   ['HSETEX h FXX FXX PXAT 4000000000000 PXAT 4100000000000 FIELDS 1 a|b 5'],

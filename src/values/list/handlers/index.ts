@@ -54,7 +54,9 @@ export const listHandlers: Handlers<typeof list, Handler> = {
     }
     const index = call.clampedInteger(2);
     if (Number.isNaN(index)) return;
-    if (!list.seek(index)) {
+    // Redis and Valkey use only 32 bits of the index, so a master may have accepted one that is far out of range.
+    const isCut = call.isReplay && index !== (index | 0);
+    if (!list.seek(isCut ? Number(BigInt.asIntN(32, call.int64(2)!)) : index)) {
       call.reply.error(INDEX_OUT_OF_RANGE);
       return;
     }
