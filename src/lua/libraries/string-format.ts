@@ -1,9 +1,9 @@
 /**
  * `string.format`, with the results of `sprintf` in the GNU C library on x86-64.
  */
+import { formatExponential, formatFixed, formatGeneral } from '../../base';
 import { failOnArgument, numberAt, stringAt, type Arguments } from '../runtime/arguments';
 import { fail } from '../runtime/errors';
-import { formatExponential, formatFixed, formatGeneral } from '../../base/float-format';
 import { mustPause } from '../runtime/machine';
 import { hasSign, toInteger, toUnsigned } from '../runtime/numbers';
 import { StringBuilder, untilZero } from '../runtime/strings';

@@ -1,8 +1,7 @@
 /**
  * Coercions between numbers and strings, with the results of C on x86-64: `strtod`, `%.14g`, and casts to integers.
  */
-import { byteAt } from '../../base';
-import { formatGeneral } from '../../base/float-format';
+import { byteAt, formatGeneral } from '../../base';
 import { chargeIfLong } from './strings';
 import type { LuaValue } from './values';
 

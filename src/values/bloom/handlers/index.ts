@@ -1,6 +1,5 @@
 /** The handlers of the Bloom filter commands. Error texts are those of Redis, also where they lack a code. */
-import { ascii, MIB } from '../../../base';
-import { formatGeneral } from '../../../base/float-format';
+import { ascii, formatGeneral, MIB } from '../../../base';
 import type { Call, Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
 import { bloomType } from '..';
