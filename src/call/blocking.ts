@@ -12,6 +12,8 @@
  * (BLMOVE); `serve` ends when none is left. Redis 7.2 does the same (blocked.c), except that there a command that ran
  * in vain moves to the end of the queue.
  *
+ * A command may also ask to run again at a certain time, because a value can become useful by age (XREADGROUP CLAIM).
+ *
  * A queue belongs to a database number, like a watched key: SWAPDB exchanges contents, and clients keep their numbers.
  * The keyspace is observed only while a command waits for a key; then a write to another key costs one table lookup.
  */
@@ -102,6 +104,8 @@ export class Blocking implements KeyspaceObserver {
   private readonly queues: KeyQueues<Parked>;
   /** It may also have queues that are gone by now. Their tags tell them apart. */
   private readonly ready = new NumberList();
+  /** When commands run again without a change of their keys, in ms since the epoch. */
+  private readonly retriesAtMs = new Map<Parked, number>();
 
   constructor(
     private readonly keyspace: Keyspace,
@@ -146,6 +150,7 @@ export class Blocking implements KeyspaceObserver {
   /** Removes a command from all queues and stops its timer. */
   remove(parked: Parked): void {
     this.leaveQueues(parked);
+    this.retriesAtMs.delete(parked);
     parked.onEnd?.();
     this.count--;
     if (parked.cancelTimer !== null) {
@@ -170,6 +175,24 @@ export class Blocking implements KeyspaceObserver {
   /** Gives back the memory that wide commands have needed. Must be called between commands. */
   trim(): void {
     if (!this.isAnyReady) this.queues.trim();
+  }
+
+  // ── retries by time ──────────────────────────────────────────────────────────────────────────────────────────
+
+  /** @internal Lets a command that waits for keys run again after the first `checkRetries` from this time on. */
+  retryAt(parked: Parked, atMs: number): void {
+    this.retriesAtMs.set(parked, atMs);
+  }
+
+  /** @internal A change that observers do not see may have brought that time forward for the commands of a key. */
+  retryEarly(database: Database, key: Bytes): void {
+    if (this.retriesAtMs.size > 0) this.keyChanging(database, key);
+  }
+
+  /** @internal */
+  checkRetries(): void {
+    for (const [parked, atMs] of this.retriesAtMs)
+      if (atMs <= this.keyspace.nowMs) this.makeReady(this.queues.queueOf(parked.lastEntry));
   }
 
   // ── changes of keys ──────────────────────────────────────────────────────────────────────────────────────────

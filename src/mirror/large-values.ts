@@ -9,6 +9,7 @@ import { NameMap, NameSet, sum } from '../base';
 import { changeOf, type Change } from './changes';
 import type { StreamChange } from './feeds/change-feed';
 import type { KeyName } from './key-name';
+import { withReceiptApart } from './pieces/receipts';
 import type { MirroredServer } from './servers/mirrored-server';
 
 export const LARGE_BYTES_MIN = 8 * 1024;
@@ -97,9 +98,11 @@ export class LargeValues {
     if (recording === undefined) return;
     recording.server ??= server;
     if (change === null || recording.server !== server) return this.forgetCopy(name);
-    const bytes = WORD_BYTES + sum(change.rest, ({ length }) => length + WORD_BYTES);
-    recording.commands.push({ offset: command.offset, change, bytes });
-    this.bytes += bytes;
+    for (const part of withReceiptApart(change)) {
+      const bytes = WORD_BYTES + sum(part.rest, ({ length }) => length + WORD_BYTES);
+      recording.commands.push({ offset: command.offset, change: part, bytes });
+      this.bytes += bytes;
+    }
     if (this.bytes > this.bytesMax) this.forgetCopy(name);
   }
 

@@ -52,7 +52,9 @@ export class Payloads {
   convert(payload: Buffer, form: number): Uint8Array {
     const version = PAYLOAD_FORMS[form % PAYLOAD_FORMS.length];
     if (version === null) return payload;
-    return this.decoded(payload, (database, record) => this.dumps.dump(database, record, false, version)) ?? payload;
+    return (
+      this.decoded(payload, (database, record) => this.dumps.dump(database, record, false, version, version)) ?? payload
+    );
   }
 
   taken(payload: Buffer, form: number): void {

@@ -1,6 +1,7 @@
 /**
  * PeriodicWork: regular work of a data node without a request: deletes expired keys, frees flushed tables, evicts
- * keys, returns memory, checks idle sessions and samples rates.
+ * keys, returns memory, checks idle sessions and samples rates. For streams it removes expired receipts, and wakes the
+ * readers that wait for idle entries.
  *
  * Long work is divided into slices of about a millisecond, so that no client waits for it. A slice that did not finish
  * is followed by another one 3 ms later. So this takes at most a quarter of a core. ActiveExpiry may wait for the
@@ -8,6 +9,7 @@
  */
 import { RATE_SAMPLE_EVERY_MS } from '../metrics';
 import { ExpiryCycle } from '../storage';
+import { Stream } from '../values';
 import type { DataNode } from './data-node';
 import type { Session } from './session';
 import type { ServerSettings } from './settings';
@@ -26,9 +28,11 @@ export class PeriodicWork {
   private readonly runSlice = (): void => this.slice(true);
   private readonly continueSlice = (): void => this.slice(false);
   private readonly expiry: ActiveExpiry;
+  private readonly stream: Stream;
 
   constructor(private readonly node: DataNode) {
     this.expiry = new ActiveExpiry(node);
+    this.stream = new Stream(node.keyspace);
   }
 
   start(): void {
@@ -61,6 +65,8 @@ export class PeriodicWork {
     if (expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
     if (!this.isTimeUp()) node.makeRoom(this.isTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
+    if (!this.isTimeUp()) this.stream.producers.sweep(this.isTimeUp);
+    if (isTick) node.blocking.checkRetries();
     if (isTick) node.hitEstimator.tick();
     // Commands that wait for a key may have to end because it was deleted, and deletions must leave the journal.
     if (node.blocking.isAnyReady || node.journal.isPending) {

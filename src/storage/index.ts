@@ -101,5 +101,5 @@ export {
   USE_CREDIT,
 } from './victims/s3fifo';
 export { forEachKey, scan } from './walk';
-export { CONSUMER_ACTIVE, noteOf, SWEEP_MARK } from './notes';
+export { CONSUMER_ACTIVE, noteOf, STREAM_NOTE, SWEEP_MARK } from './notes';
 export { NumberList, type Numbers } from './number-list';

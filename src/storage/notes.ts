@@ -9,6 +9,12 @@
 export const SWEEP_MARK = 'slotcache:swept';
 /** When a consumer of a stream was last active: key, group and consumer in hexadecimal, and the time. */
 export const CONSUMER_ACTIVE = 'slotcache:active';
+/**
+ * While an older replica is connected, XCFGSET and XIDMPRECORD travel as `XACK key <this group> <command> <arguments>`.
+ * In the same way, DUPLICATE says that XADD IDMP has recognised a message.
+ * Every server ignores an XACK for a group that it lacks. Unlike ECHO it has a key, so it follows a slot that moves.
+ */
+export const STREAM_NOTE = 'slotcache:note';
 
 export function noteOf(name: string, text: string): string[] {
   return ['ECHO', `${name} ${text}`];

@@ -24,6 +24,8 @@ export class StreamTotals {
   /** The ledger, and the rank of its producer, at which the removal of expired ids continues. */
   sweptLedger: Address = 0;
   sweptRank = 0;
+  /** Whether the running XADD propagates its receipt as a note. So no XADD has to be read again for an older replica. */
+  propagatesNotes = false;
 
   /** The oldest RDB version that holds everything about the streams; 0 if they ask for none. */
   get rdbVersion(): number {

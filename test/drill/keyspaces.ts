@@ -80,13 +80,14 @@ async function factsOfKey(client: Client, key: string, strictness: Strictness): 
   return type === 'stream' ? `${facts} ${await streamFacts(client, key, strictness)}` : facts;
 }
 
-/** Fields about internal structure or access times. */
+/** Fields about internal structure or access times, and those that Redis 7 lacks. */
 const NOT_COMPARED: ReadonlySet<string> = new Set([
   'radix-tree-keys',
   'radix-tree-nodes',
   'seen-time',
   'active-time',
   'entries',
+  ...'idmp-duration idmp-maxsize pids-tracked iids-tracked iids-added iids-duplicates nacked-count'.split(' '),
 ]);
 const NOT_REPLICATED: ReadonlySet<string> = new Set(['consumers', 'entries-read', 'lag', 'pel']);
 

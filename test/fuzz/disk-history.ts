@@ -33,7 +33,7 @@ export type State = ReadonlyMap<string, Facts>;
 
 const INSPECTOR_ID = 1_000_000;
 /** Properties of a stream that depend on its memory layout or on the time of the last access. */
-const UNIMPORTANT = /\$\d+\r\n(radix-tree-keys|radix-tree-nodes|seen-time|active-time)\r\n:-?\d+\r\n/g;
+const UNIMPORTANT = /\$\d+\r\n(radix-tree-keys|radix-tree-nodes|seen-time|active-time|[pi]ids-tracked)\r\n:-?\d+\r\n/g;
 
 /** All units since the beginning. */
 export class History {

@@ -4,7 +4,8 @@
  *
  * Ids are few and small, so that commands use the same ones; now and then an id is at the limit of the range.
  * The setup of a run sets small nodes. Consumers are created together with their group, because Redis 7.2 and
- * 7.0 create them at different times. Replies with times are not compared.
+ * 7.0 create them at different times. Replies with times are not compared. Redis 8 has corrected the lag of
+ * groups, so XINFO is compared with that version (test/peers/streams-drill.test.ts).
  *
  * The fuzzer (test/fuzz/differential-fuzzer.ts) seldom reaches the limit of approximate trimming (LIMIT), because its
  * streams are short.
@@ -26,7 +27,7 @@ const plainId = fc
 const id = fc.oneof(
   { weight: 20, arbitrary: plainId },
   { weight: 4, arbitrary: fc.integer({ min: 0, max: 9 }).map(String) },
-  { weight: 1, arbitrary: fc.constantFrom('55-18446744073709551615', '18446744073709551615-3', 'x', '-', '+', '') },
+  { weight: 1, arbitrary: fc.constantFrom('55-18446744073709551615', '18446744073709551615-3', 'x', '-', '') },
 );
 /** Growing ids, so that most are accepted. Sequence numbers from which 7.0 could not continue are left out. */
 const newId = fc.oneof(
@@ -91,7 +92,6 @@ export const randomStreamCommand: fc.Arbitrary<Words> = fc.oneof(
   { weight: 1, arbitrary: words(is('XLEN'), key) },
   { weight: 2, arbitrary: words(is('XREAD'), maybeCount, is('STREAMS'), key, fc.oneof(id, is('$'))) },
   { weight: 1, arbitrary: words(is('XREAD'), is('STREAMS'), key, key, id, id) },
-  { weight: 1, arbitrary: words(is('XINFO'), is('GROUPS'), key) },
   {
     weight: 10,
     arbitrary: words(is('XREADGROUP'), is('GROUP'), group, consumer, maybeCount, is('STREAMS'), is(GROUPED), is('>')),
@@ -175,7 +175,6 @@ export const STREAM_INSPECTION: Words[] = [
     ['XLEN', name],
     ['XRANGE', name, '-', '+'],
     ['XREVRANGE', name, '+', '-'],
-    ['XINFO', 'GROUPS', name],
   ]),
   ...PLAIN.flatMap((name) => [
     ['DUMP', name],

@@ -138,9 +138,12 @@ function keysIn(client: DirectClient): string[] {
   return reply === '*0\r\n' ? [] : entriesOf(Buffer.from(reply, 'latin1'))[0].sort();
 }
 
-/** The parts of a stream that DIGEST-VALUE ignores, except its nodes and when consumers were last seen. */
+/** The parts of a stream that DIGEST-VALUE ignores, except its nodes and what depends on a node's clock. */
 function streamFacts(client: DirectClient, key: string): string {
   return client
     .say('XINFO', 'STREAM', key, 'FULL', 'COUNT', '0')
-    .replace(/\$\d+\r\n(radix-tree-keys|radix-tree-nodes|seen-time|active-time)\r\n:-?\d+\r\n/g, '');
+    .replace(
+      /\$\d+\r\n(radix-tree-keys|radix-tree-nodes|seen-time|active-time|pids-tracked|iids-tracked)\r\n:-?\d+\r\n/g,
+      '',
+    );
 }

@@ -65,6 +65,8 @@ function loadByteByByte({ node }: OwnPeer, file: Buffer): void {
 test.each([
   ['a stream of Redis 8.6', STREAM_OF_8_6, ['XPENDING', 'k', 'g'], PENDING],
   ['a stream of Redis 8.8', STREAM_OF_8_8, ['XPENDING', 'k', 'g'], PENDING],
+  ['a released entry', AFTER_XNACK, ['XPENDING', 'k', 'g', '-', '+', '1'], [['1-1', '', -1, 1]]],
+  ['a producer', AFTER_XADD_IDMP, ['XLEN', 'k'], 1],
   ['a hash of Valkey 9', HASH_OF_VALKEY_9, EXPIRIES, [4102444800000, -1]],
 ])('%s is read', async (_, payload, question, answer) => {
   const peer = stopLater(await OwnPeer.start());
@@ -73,16 +75,6 @@ test.each([
   await peer.say('DEL', 'k');
   loadByteByByte(peer, fileWith(payload));
   expect(await peer.say(...question)).toEqual(answer);
-});
-
-test.each([
-  ['XNACK', AFTER_XNACK],
-  ['XADD IDMP', AFTER_XADD_IDMP],
-])('a stream with state of %s is refused by name', async (name, payload) => {
-  const peer = stopLater(await OwnPeer.start());
-  await expect(peer.say('RESTORE', 'k', '0', payload)).rejects.toThrow('Bad data format');
-  expect(() => loadByteByByte(peer, fileWith(payload))).toThrow(name);
-  expect(await peer.say('DBSIZE')).toBe(0);
 });
 
 test('a newer payload is propagated in version 10', async () => {

@@ -6,16 +6,33 @@
  *
  * Entries never change. So an older copy catches up without the commands: its pending entries are compared, new entries
  * are appended, and the head is trimmed. If the first entry is wrong after that, the stream is built anew.
+ *
+ * The receipts of idempotent producers are recorded at their turn too, if the secondary knows them. Entries that XNACK has
+ * released are released in the order of their ids.
  */
-import { NameMap, stringOfBytes } from '../../base';
+import { MIB, NameMap, stringOfBytes } from '../../base';
 import type { Reply } from '../../resp';
 import type { CommandWords, Outcome } from '../servers/server-client';
-import { areSame, commandsWith, listOf, repliesOf, textsOf, type Kind, type Steps } from './kind';
+import { areSame, commandsWith, listOf, repliesOf, SNAPSHOT_BYTES_MAX, textsOf, type Kind, type Steps } from './kind';
 import type { Pair } from './pair';
+import { RECEIPTS_MAX, receiptsIn, type Receipt } from './receipts';
 import type { Transfer } from './transfer';
 
-const REPLAYED = ['XACK', 'XACKDEL', 'XCLAIM', 'XDEL', 'XDELEX', 'XGROUP CREATECONSUMER', 'XGROUP DELCONSUMER'];
+const REPLAYED = [
+  'XACK',
+  'XACKDEL',
+  'XCLAIM',
+  'XDEL',
+  'XDELEX',
+  'XGROUP CREATECONSUMER',
+  'XGROUP DELCONSUMER',
+  'XNACK',
+];
 const PENDING_PER_PIECE = 2048;
+/** Receipts are read by DUMP, which stops the primary for some ms per MB. A copy that only catches up has a lower limit. */
+const DUMPED_BYTES_MAX = 64 * MIB;
+/** The idle time of a released entry in XPENDING. */
+const RELEASED = -1;
 const LAST_ID = 2n ** 128n - 1n;
 
 type Fields = ReadonlyMap<string, Reply>;
@@ -24,7 +41,7 @@ type Row = Reply[];
 
 export const streamKind: Kind = {
   length: 'XLEN',
-  follows: [...REPLAYED, 'XADD', 'XTRIM', 'XSETID', 'XGROUP CREATE', 'XGROUP SETID'],
+  follows: [...REPLAYED, 'XADD', 'XIDMPRECORD', 'XTRIM', 'XSETID', 'XGROUP CREATE', 'XGROUP SETID'],
   hasNamedElements: true,
   catchesUp: true,
   copy: (transfer) => new StreamCopy(transfer).run(),
@@ -64,13 +81,16 @@ class StreamCopy {
   private done = 0n;
   /** The names of the groups that the target has. */
   private groups: Buffer[] = [];
+  private takesReceipts = false;
+  /** The receipts that the target lacks. */
+  private receipts: { readonly id: bigint; readonly words: Receipt }[] = [];
 
   constructor(private readonly transfer: Transfer) {}
 
   async *run(): Steps {
     const { transfer } = this;
     const { key, target } = transfer;
-    const { replies } = await transfer.read([['XINFO', 'GROUPS', key]]);
+    const { replies } = await transfer.read(['GROUPS', 'STREAM'].map((part) => ['XINFO', part, key]));
     const groups = listOf(replies[0]).map(fieldsOf);
     if (transfer.draft === null) yield* this.catchUp(groups);
     else {
@@ -81,8 +101,37 @@ class StreamCopy {
       ]);
       this.setGroups(groups);
     }
+    await this.readProducers(fieldsOf(replies[1]));
     for (const group of this.groups) yield await this.copyConsumers(group);
     while (!(await this.step())) yield;
+  }
+
+  /** Copies the limits of producers, and reads their receipts. */
+  private async readProducers(info: Fields): Promise<void> {
+    const { transfer } = this;
+    const { draft, key, primary, target, value } = transfer;
+    if (!info.has('idmp-duration')) return;
+    const limits = ['idmp-duration', 'idmp-maxsize'].flatMap((name) => [name, String(info.get(name))]);
+    // A command that the secondary lacks would discard its whole transaction.
+    this.takesReceipts = (await this.describeTarget()).info.has('idmp-duration');
+    if (!this.takesReceipts) return;
+    transfer.add([['XCFGSET', target, ...limits]]);
+    const count = Number(info.get('iids-tracked'));
+    if (count === 0) return;
+    const isSmall =
+      count <= RECEIPTS_MAX && value.sizeBytes <= (draft === null ? SNAPSHOT_BYTES_MAX : DUMPED_BYTES_MAX);
+    const [payload] = await transfer.ask(primary, isSmall ? [['DUMP', key]] : []);
+    const receipts = Buffer.isBuffer(payload) ? receiptsIn(payload) : null;
+    if (receipts !== null) this.addReceipts(receipts);
+    else if (draft !== null)
+      transfer.warn(`is copied without its ${count} ids of XADD IDMP, which expire within ${limits[1]} s`);
+  }
+
+  private addReceipts(receipts: readonly Receipt[]): void {
+    if (!this.takesReceipts) return;
+    this.receipts = this.receipts
+      .concat(receipts.map((words) => ({ id: idOf(words[2]), words })))
+      .slice(-2 * RECEIPTS_MAX);
   }
 
   /** Returns whether it was the last. */
@@ -105,24 +154,35 @@ class StreamCopy {
     this.setGroups(groupInfos);
     const replays = changes.filter(({ name }) => REPLAYED.includes(name)).map((change) => transfer.replayOf(change));
     if ((await transfer.write(replays)).some((outcome) => outcome instanceof Error)) transfer.loseTrack();
+    this.addReceipts(changes.filter(({ name }) => name === 'XIDMPRECORD').map(({ rest }) => rest));
     // The piece lacks the pending entries of a new group.
     if (!areSame(groups, this.groups)) return false;
     this.done = pending.reduce((end, rows) => lesser(end, coveredBy(rows, pendingCount)), coveredBy(entries, count));
-    this.append(entries, pending, firstIdOf(info));
+    await this.append(entries, pending, info, done);
     if (this.done === LAST_ID) await this.finish(info, groupInfos);
     return this.done === LAST_ID;
   }
 
-  private append(entries: readonly Row[], pending: readonly Row[][], firstId: bigint | null): void {
+  /** Adds what lies after the id `after`, up to `done`. */
+  private async append(entries: readonly Row[], pending: readonly Row[][], info: Fields, after: bigint): Promise<void> {
     const { done, groups, transfer } = this;
     const { target } = transfer;
     const wordsById = new Map(upTo(entries, done).map(([id, words]) => [String(id), textsOf(words)]));
     const claimed = pending.map((rows) => upTo(rows, done));
-    const deleted = [...new Set(claimed.flat().map(([id]) => String(id)))].filter((id) => !wordsById.has(id));
+    const end = lesser(done, idOf(textIn(info, 'last-generated-id')));
+    const receipts = this.receipts.filter(({ id }) => id <= end);
+    this.receipts = this.receipts.filter(({ id }) => id > end);
+    const recorded = receipts.filter(({ id }) => id > after).map(({ id }) => idText(id));
+    const deleted = [...new Set([...claimed.flat().map(([id]) => String(id)), ...recorded])].filter(
+      (id) => !wordsById.has(id),
+    );
     const ids = [...wordsById.keys(), ...deleted];
     if (deleted.length > 0) ids.sort((a, b) => Number(idOf(a) - idOf(b)));
     transfer.add(ids.map((id) => ['XADD', target, id, ...(wordsById.get(id) ?? ['', ''])]));
     transfer.add(claimed.flatMap((rows, i) => rows.map((row) => this.claimOf(groups[i], row))));
+    // An older copy refuses the receipts of entries that it has deleted, but it has had them before.
+    if (receipts.length > 0) await transfer.write(receipts.map(({ words }) => ['XIDMPRECORD', target, ...words]));
+    const firstId = firstIdOf(info);
     // The others are trimmed at the end. XDEL would count them as gaps, which hides the lag of groups.
     const gaps = deleted.filter((id) => firstId !== null && idOf(id) > firstId);
     transfer.add(commandsWith(['XDEL', target], gaps));
@@ -197,11 +257,25 @@ class StreamCopy {
       if (copy === undefined || !areSame(row[1], copy[1]) || row[3] !== copy[3]) claims.push(this.claimOf(group, row));
     }
     transfer.add(commandsWith(['XACK', transfer.target, group], [...surplus.keys()]));
-    if ((await transfer.write(claims)).some((ids) => listOf(ids).length === 0)) transfer.abandon();
+    if ((await transfer.write(claims)).some((done) => (typeof done === 'number' ? done : listOf(done).length) === 0))
+      transfer.abandon();
     return end;
   }
 
   private claimOf(group: Buffer, [id, consumer, idleMs, deliveries]: Row): CommandWords {
+    if (idleMs === RELEASED)
+      return [
+        'XNACK',
+        this.transfer.target,
+        group,
+        'FAIL',
+        'IDS',
+        1,
+        String(id),
+        'RETRYCOUNT',
+        String(deliveries),
+        'FORCE',
+      ];
     const [owner] = textsOf([consumer]);
     const details = ['IDLE', String(idleMs), 'RETRYCOUNT', String(deliveries), 'FORCE', 'JUSTID'];
     return ['XCLAIM', this.transfer.target, group, owner, 0, String(id), ...details];
@@ -229,7 +303,7 @@ class StreamCopy {
 }
 
 function idOf(text: Reply): bigint {
-  const [ms, sequence] = String(text).split('-');
+  const [ms, sequence = '0'] = String(text).split('-');
   return (BigInt(ms) << 64n) + BigInt(sequence);
 }
 

@@ -9,7 +9,7 @@
  * If the feed has no commands, or one cannot be followed, a change makes the transfer *stale*. It still runs to its end,
  * which shows how long a copy during a switch would take, and the key stays pending.
  */
-import { CacheError } from '../../base';
+import { CacheError, quote } from '../../base';
 import { infoField } from '../../metrics';
 import type { Reply } from '../../resp';
 import { wordsOf, type Change } from '../changes';
@@ -24,6 +24,7 @@ import { Pair } from './pair';
 
 /** These need not be followed, because each piece is read with the time to live. */
 const EXPIRY_COMMANDS = new Set(['EXPIRE', 'EXPIREAT', 'PEXPIRE', 'PEXPIREAT', 'PERSIST']);
+const KEY_BYTES_SHOWN = 64;
 
 export class Transfer extends Pair {
   /** The key that is written: the draft, or the real key once that has a whole value. */
@@ -147,6 +148,11 @@ export class Transfer extends Pair {
     this.target = key;
     if (this.epoch === this.large.epoch && (!this.isStale || this.primary.isTracked))
       this.large.based.add(this.value.name);
+  }
+
+  /** Logs a sentence whose subject is the key. */
+  warn(predicate: string): void {
+    this.mirror.node.world.log('warning', `The key ${quote(this.key.subarray(0, KEY_BYTES_SHOWN))} ${predicate}`);
   }
 
   /** A change cannot be applied to the target. */

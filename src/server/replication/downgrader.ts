@@ -9,16 +9,28 @@
  *   - else with the new values of the keys that the entry writes, as RESTORE. This costs O(N), as most of these commands
  *     do themselves (COPY, ZRANGESTORE, GEOSEARCHSTORE)
  *
- * The fields of a hash cannot expire in older releases, and a replica may lack a module. Such an entry stays as
- * it is, and the older replicas are disconnected (`disconnect`). Nothing may commit the journal between a command and
- * its translation.
+ * Older releases get the entries of idempotent producers, but do not remember them. What newer replicas and the file need
+ * for that travels as notes (storage/notes.ts).
+ *
+ * In older releases the fields of a hash cannot expire and pending entries cannot be released, and a replica may lack a
+ * module. Such an entry stays as it is, and the older replicas are disconnected (`disconnect`). Nothing may commit the
+ * journal between a command and its translation.
  */
 import { Bytes } from '../../base';
 import { writeTime } from '../../call';
 import { commands, findKeys, KeyPositions, resolve, type CommandArguments, type CommandSpec } from '../../commands';
 import { StreamReader, supportOfCommand, type Release } from '../../replication';
 import { BatchedCommand, doubleText, type ReceivedCommand } from '../../resp';
-import { Dumps, NO_EXPIRY, type Database, type Journal, type Keyspace, type UnitPosition } from '../../storage';
+import {
+  Dumps,
+  NO_EXPIRY,
+  STREAM_NOTE,
+  TYPE_STREAM,
+  type Database,
+  type Journal,
+  type Keyspace,
+  type UnitPosition,
+} from '../../storage';
 import { List, SortedSet, Stream, StreamId } from '../../values';
 import { argumentAt, canRestore, endOfOptions, isKnownTo, knowsAllForms, optionAt } from './known-commands';
 
@@ -44,6 +56,7 @@ export class Downgrader {
   private readonly sortedSet: SortedSet;
   private readonly stream: Stream;
   private readonly dumps: Dumps;
+  private readonly knowsReceipts: boolean;
   private reader = new StreamReader();
   private before: UnitPosition | null = null;
 
@@ -55,6 +68,7 @@ export class Downgrader {
   ) {
     const { keyspace } = node;
     this.concerned = Uint8Array.from(commands.all, (spec) => (mayNotKnow(release, spec) ? 1 : 0));
+    this.knowsReceipts = knowsAllForms(release, 'XIDMPRECORD');
     this.list = new List(keyspace);
     this.sortedSet = new SortedSet(keyspace);
     this.stream = new Stream(keyspace);
@@ -64,6 +78,7 @@ export class Downgrader {
   /** Must be called before a command runs, within its unit. */
   begin(spec: CommandSpec): void {
     this.before = this.concerned[spec.id] === 1 ? this.node.journal.unitPosition : null;
+    this.node.keyspace.streams.propagatesNotes = !this.knowsReceipts;
   }
 
   /** Must be called after the command has run, within its unit. */
@@ -71,6 +86,7 @@ export class Downgrader {
     const { before, node } = this;
     const { journal, keyspace } = node;
     this.before = null;
+    keyspace.streams.propagatesNotes = false;
     if (before === null || journal.unitPosition.position === before.position) return;
     const bytes = journal.copyFrom(before);
     if (this.reader.read(bytes, 0, bytes.length, (args) => this.isKnown(args))) return;
@@ -117,7 +133,7 @@ export class Downgrader {
   private rewrite(args: CommandArguments, database: Database): boolean {
     const spec = resolve(commands, args)!;
     // Otherwise each such command would cost a dump of its value while an older replica waits.
-    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST') return false;
+    if (spec.name === 'HPEXPIREAT' || spec.name === 'HPERSIST' || spec.name === 'XNACK') return false;
     if (spec.family === 'module' && supportOfCommand(this.release, spec) === 'none') return false;
     // The replica gets a snapshot without functions instead.
     if (spec.name.startsWith('FUNCTION ')) return false;
@@ -150,15 +166,36 @@ export class Downgrader {
       const words = this.valueOf(target, argumentAt(args, keys.positions[i]));
       if (words === null) return false;
       this.write(target, words);
+      this.writeProducers(target, argumentAt(args, keys.positions[i]));
     }
     return true;
+  }
+
+  /** Writes notes with what the payload of a stream lacks in an older version. */
+  private writeProducers(database: Database, key: Bytes): void {
+    const { stream } = this;
+    const record = database.peek(key);
+    if (record === 0 || this.node.keyspace.records.type(record) !== TYPE_STREAM) return;
+    stream.open(database, key, record);
+    if (stream.ledger === 0) return;
+    const note = ['XACK', key, STREAM_NOTE];
+    this.write(database, [
+      ...note,
+      'XCFGSET',
+      'IDMP-DURATION',
+      stream.receiptSeconds,
+      'IDMP-MAXSIZE',
+      stream.receiptsMax,
+    ]);
+    for (const words of stream.receipts()) this.write(database, [...note, 'XIDMPRECORD', ...words]);
   }
 
   private valueOf(database: Database, key: Bytes): readonly Word[] | null {
     const { records } = this.node.keyspace;
     const record = database.peek(key);
     if (record === 0) return ['DEL', key];
-    const payload = new Bytes(this.dumps.dump(database, record, false, this.release.rdbVersion));
+    const { rdbVersion } = this.release;
+    const payload = new Bytes(this.dumps.dump(database, record, false, rdbVersion, rdbVersion));
     if (!canRestore(this.release, payload)) return null;
     const expiryMs = records.expiry(record);
     return ['RESTORE', key, expiryMs === NO_EXPIRY ? 0 : expiryMs, payload, 'REPLACE', 'ABSTTL'];
@@ -212,6 +249,8 @@ export class Downgrader {
  * options with which old commands are propagated.
  */
 function mayNotKnow(release: Release, { family, isWrite, name }: CommandSpec): boolean {
+  // The newer forms of XADD come only from masters of Redis.
+  if (name === 'XADD') return isBeforeRedis7(release);
   return isWrite && (isBeforeRedis7(release) || family === 'module' || !knowsAllForms(release, name));
 }
 
@@ -226,6 +265,9 @@ type Rewriter = (args: CommandArguments, keyspace: Downgrader, database: Databas
 
 const firstThree: Rewriter = (args) => [[...wordsOf(args, 0, 3)]];
 const withoutArguments: Rewriter = (args) => [[argumentAt(args, 0)]];
+const asNote: Rewriter = (args) => [
+  ['XACK', argumentAt(args, 1), STREAM_NOTE, argumentAt(args, 0), ...wordsOf(args, 2)],
+];
 
 const XADD_OPTIONS = { LIMIT: 1, NOMKSTREAM: 0 };
 
@@ -235,6 +277,8 @@ const REWRITERS: Readonly<Record<string, Rewriter>> = {
   PEXPIRE: firstThree,
   PEXPIREAT: firstThree,
   XSETID: firstThree,
+  XCFGSET: asNote,
+  XIDMPRECORD: asNote,
   FLUSHALL: withoutArguments,
   FLUSHDB: withoutArguments,
 

@@ -159,9 +159,11 @@ export class OlderReplicas {
   }
 
   /** The RDB version for a snapshot that begins now. */
-  rdbVersionFor({ release }: ReplicaFeed): number {
+  rdbVersionFor({ release, wantsOnlySnapshot }: ReplicaFeed): number {
     const { keyspace, settings } = this.node;
     const { fieldExpiriesVersion, rdbVersion } = release ?? NEWEST_RELEASE;
+    const ofStreams = keyspace.streams.rdbVersion;
+    if (ofStreams > 0 && (ofStreams <= rdbVersion || wantsOnlySnapshot)) return ofStreams;
     if (keyspace.hasFieldExpiries && fieldExpiriesVersion !== null) return fieldExpiriesVersion;
     return Math.min(settings.values['rdb-version'], rdbVersion);
   }
@@ -268,6 +270,14 @@ export class OlderReplicas {
   private lackOf({ release, wantsOnlySnapshot }: ReplicaFeed): string | null {
     if (release?.fieldExpiriesVersion === null && this.node.keyspace.hasFieldExpiries) {
       return 'fields of hashes have expiries, so it needs Redis 7.4, Valkey 9 or later';
+    }
+    const { streams } = this.node.keyspace;
+    if (
+      streams.releasedEntries > 0 &&
+      !wantsOnlySnapshot &&
+      (release ?? NEWEST_RELEASE).rdbVersion < streams.rdbVersion
+    ) {
+      return 'streams have entries that XNACK has released, so it needs Redis 8.8 or this version of slotcache';
     }
     if (!lacksCommands(release) || isGuessed(release) || wantsOnlySnapshot) return null;
     const type = moduleTypesIn(this.node.keyspace).find((each) => supportOfType(release, each) === 'none');

@@ -227,7 +227,7 @@ export class ReplicaSyncs {
     const general = rdbOptions(node, 'rdb', false);
     const functions = wantsFunctions ? general.functions : [];
     const version = this.replication.older.rdbVersionFor(group[0]);
-    const options = { ...general, functions, isWithoutKeys: !wantsKeys, version };
+    const options = { ...general, functions, isWithoutKeys: !wantsKeys, version, isVersionFixed: true };
     const mark = world.random.identifier();
     this.announceSnapshot(group, position);
     for (const feed of group) feed.state = 'receiving';
@@ -277,7 +277,7 @@ export class ReplicaSyncs {
     persistence.lockDirectory();
     const path = persistence.saves.temporaryPath();
     const version = this.replication.older.rdbVersionFor(group[0]);
-    const options = { ...rdbOptions(node, 'rdb', false), version };
+    const options = { ...rdbOptions(node, 'rdb', false), version, isVersionFixed: true };
     this.run = new SnapshotRun(
       node,
       (done) => new SnapshotFile(keyspace, world.files, path, options, done),

@@ -16,7 +16,7 @@ import type { Keyspace } from '../keyspace';
 import { AREA_BYTES, DUMP_AT, RESTORE_AT, stage, workspace } from '../memory/wasm/workspace';
 import { ValueDecoder } from './decode';
 import { ValueEncoder } from './encode';
-import { RDB_VERSION, RDB_VERSION_VALKEY } from './format';
+import { RDB_VERSION, RDB_VERSION_MAX, RDB_VERSION_VALKEY } from './format';
 import { openPayload, payloadVersion, sealPayload, sealPayloadInto } from './payload';
 import { RdbReader } from './reader';
 import { typeIn } from './versions';
@@ -44,10 +44,16 @@ export class Dumps {
 
   /**
    * The payload of a record of `database`, in a new buffer. O(N). It has RDB version 10, or 9 or 80 on request, unless
-   * only a newer version has the value.
+   * only a newer version has the value. What a value can do without is left out if it needs more than `versionMax`.
    */
-  dump(database: Database, record: Address, compresses: boolean, version = RDB_VERSION): Uint8Array {
-    const written = writtenVersion(version);
+  dump(
+    database: Database,
+    record: Address,
+    compresses: boolean,
+    version = RDB_VERSION,
+    versionMax = RDB_VERSION_MAX,
+  ): Uint8Array {
+    const written = this.versionOf(database, record, version, versionMax);
     return sealPayload(out, this.encode(out, database, record, compresses, written), written);
   }
 
@@ -57,8 +63,14 @@ export class Dumps {
     const isSmall = records.root(record) === 0 && records.sizeOf(record) <= SMALL_RECORD_BYTES;
     const target = isSmall ? outputInWorkspace() : out;
     const start = target.position;
-    const written = writtenVersion(version);
+    const written = this.versionOf(database, record, version, RDB_VERSION_MAX);
     sealPayloadInto(to, target, start, this.encode(target, database, record, compresses, written), written);
+  }
+
+  private versionOf(database: Database, record: Address, wanted: number, max: number): number {
+    const { types } = this.keyspace;
+    const version = writtenVersion(wanted);
+    return types.of(record).rdb.versionFor?.(types.open(database, record), version, max) ?? version;
   }
 
   /** Writes the type and the value of a record to `to`. Returns the type. */
@@ -76,12 +88,10 @@ export class Dumps {
 
   /** The length of a record's value in a payload or RDB file, without its type. O(N). */
   valueBytes(database: Database, record: Address, compresses: boolean): number {
-    this.writer.out = out;
-    this.writer.compresses = compresses;
-    this.encoder.encode(database, record, this.writer);
+    this.encode(out, database, record, compresses, this.versionOf(database, record, RDB_VERSION, RDB_VERSION_MAX));
     const { length } = out;
     out.clear();
-    return length;
+    return length - 1;
   }
 
   /**

@@ -1,22 +1,23 @@
 /**
- * StreamCommands: writes streams as commands that every Redis 7 can run.
+ * StreamCommands: writes streams as commands that every Redis 7 can run, unless they use features of Redis 8.
  *
  * Each entry is an XADD, followed by one XSETID. An empty stream is created by an XADD that keeps no entry.
  *
  * XCLAIM, which Redis writes for pending entries, cannot express those that the stream no longer contains, nor when
  * consumers were seen. So a stream with groups begins as the RESTORE of a stream that has these groups and no entries.
  * Redis 7.0 refuses a payload with the times at which consumers were last active, so these follow as notes.
+ * Idempotent producers and released entries are in that payload too, which then has the version that they need.
  */
 import { Bytes, isFailpointOn, Output } from '../../base';
 import { writeCommand } from '../../resp';
 import { CONSUMER_ACTIVE, noteOf } from '../../storage/notes';
-import { RDB_STREAM_LISTPACKS_2, RDB_VERSION } from '../../storage/rdb/format';
+import { RDB_VERSION } from '../../storage/rdb/format';
 import { sealPayload } from '../../storage/rdb/payload';
 import { RdbWriter } from '../../storage/rdb/writer';
 import type { Arena } from '../../storage/memory/arena';
 import { fixedWord } from '../../storage/journal';
 import type { Stream } from './stream';
-import { StreamEncoder } from './encode-stream';
+import { StreamEncoder, streamForm, streamVersion } from './encode-stream';
 import { StreamId } from './stream-id';
 import { StreamNode } from './stream-node';
 import { beginCommand, writeText, writeNumber } from '../../storage/snapshot/command-words';
@@ -45,7 +46,7 @@ export class StreamCommands {
   whole(out: Output, key: Bytes, stream: Stream): void {
     this.head(out, key, stream);
     stream.eachNode((id, listpack) => this.entries(out, key, id, listpack));
-    if (stream.length === 0 && stream.groupCount === 0) {
+    if (stream.length === 0 && !hasHead(stream)) {
       beginCommand(out, 2 + DISCARDED_ENTRY.length, XADD);
       writeText(out, key);
       for (const word of DISCARDED_ENTRY) out.constant(word);
@@ -53,13 +54,15 @@ export class StreamCommands {
     this.rest(out, key, stream);
   }
 
-  /** Writes the groups, which come before the entries. */
+  /** Writes the groups and producers, which come before the entries. */
   head(out: Output, key: Bytes, stream: Stream): void {
     const { writer } = this;
-    if (stream.groupCount === 0) return;
-    writer.byte(RDB_STREAM_LISTPACKS_2);
+    if (!hasHead(stream)) return;
+    writer.version = streamVersion(stream, RDB_VERSION);
+    const form = streamForm(writer.version);
+    writer.byte(form);
     this.encoder.encodeWithoutEntries(stream, writer);
-    writeCommand(out, ['RESTORE', key.copy(), 0, sealPayload(writer.out, RDB_STREAM_LISTPACKS_2, RDB_VERSION)]);
+    writeCommand(out, ['RESTORE', key.copy(), 0, sealPayload(writer.out, form, writer.version)]);
     this.notes(out, key, stream);
     if (isFailpointOn('stream-pending-dropped')) this.dropDeleted(out, key, stream);
   }
@@ -120,4 +123,8 @@ export class StreamCommands {
   private writeId(out: Output, id: StreamId): void {
     writeText(out, id.text(this.text));
   }
+}
+
+function hasHead(stream: Stream): boolean {
+  return stream.groupCount > 0 || stream.ledger !== 0;
 }

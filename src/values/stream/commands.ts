@@ -12,6 +12,8 @@ import { family } from '../../commands/declaration';
 
 const REFERENCES = 'KEEPREF | DELREF | ACKED';
 const TRIMMING = '<MAXLEN | MINID> [= | ~] threshold [LIMIT count]';
+const READING = '[COUNT count] [MAXCOUNT maxcount] [MAXSIZE maxsize] [BLOCK milliseconds]';
+const TOTALS = { maxcount: 'integer', maxsize: 'integer' } as const;
 const EXCLUSIVE = { '6.2.0': 'Bounds that are excluded.' };
 const BY_IDS = { start: 'string', end: 'string' } as const;
 
@@ -38,7 +40,7 @@ export const stream = family(
       effect: 'rewritten',
     },
     XADD: {
-      usage: `key [NOMKSTREAM] [${REFERENCES}] [${TRIMMING}] <* | id> (field value)...`,
+      usage: `key [NOMKSTREAM] [${REFERENCES}] [IDMPAUTO pid | IDMP pid iid] [${TRIMMING}] <* | id> (field value)...`,
       flags: 'write denyoom fast',
       keys: 'rw update',
       reply: 'bulk | null',
@@ -49,6 +51,7 @@ export const stream = family(
         '6.2.0': '`NOMKSTREAM`, `MINID` and `LIMIT`.',
         '7.0.0': 'Ids with an automatic sequence number.',
         '8.2.0': '`KEEPREF`, `DELREF` and `ACKED`.',
+        '8.6.0': '`IDMP` and `IDMPAUTO`.',
       },
       effect: 'rewritten',
       tips: 'nondeterministic_output',
@@ -65,6 +68,16 @@ export const stream = family(
       effect: 'rewritten',
       tips: 'nondeterministic_output',
       types: { start: 'string' },
+    },
+    XCFGSET: {
+      usage: 'key [IDMP-DURATION idmp-duration] [IDMP-MAXSIZE idmp-maxsize]',
+      flags: 'write fast',
+      keys: 'rw update',
+      reply: 'OK',
+      does: 'Sets how long and how many ids of XADD IDMP a stream remembers; a change makes it forget all of them.',
+      since: '8.6.0',
+      cost: 'O(N), N = ids forgotten',
+      types: { 'idmp-duration': 'integer', 'idmp-maxsize': 'integer' },
     },
     XCLAIM: {
       usage:
@@ -107,6 +120,7 @@ export const stream = family(
       since: '5.0.0',
       cost: 'O(1)',
       history: { '7.0.0': '`ENTRIESREAD`.' },
+      effect: 'rewritten',
     },
     'XGROUP CREATECONSUMER': {
       usage: 'key group consumer',
@@ -152,6 +166,16 @@ export const stream = family(
       since: '5.0.0',
       cost: 'O(1)',
       history: { '7.0.0': '`ENTRIESREAD`.' },
+      effect: 'rewritten',
+    },
+    XIDMPRECORD: {
+      usage: 'key pid iid stream-id',
+      flags: 'write denyoom fast',
+      keys: 'rw update',
+      reply: 'OK',
+      does: 'Remembers the producer and the idempotent id of an existing entry; used by replication.',
+      since: '8.6.2',
+      cost: 'O(log(N)), N = producers and their ids',
     },
     'XINFO CONSUMERS': {
       usage: 'key group',
@@ -189,11 +213,13 @@ export const stream = family(
       reply: 'map',
       does: 'Describes a stream: length, ids, first and last entry; with FULL also the details of its groups.',
       since: '5.0.0',
-      cost: 'O(N), N = entries and pending entries returned',
+      cost: 'O(N), N = idempotent producers, and entries and pending entries returned',
       history: {
         '6.0.0': '`FULL`.',
         '7.0.0': '`max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, `entries-read` and `lag`.',
         '7.2.0': '`active-time`, and another meaning of `seen-time`.',
+        '8.6.0': 'The limits and counters of idempotent producers.',
+        '8.8.0': '`nacked-count`.',
       },
     },
     XLEN: {
@@ -204,6 +230,15 @@ export const stream = family(
       does: 'Returns the number of entries of a stream; 0 if there is no such key.',
       since: '5.0.0',
       cost: 'O(1)',
+    },
+    XNACK: {
+      usage: 'key group <SILENT | FAIL | FATAL> IDS numids id... [RETRYCOUNT count] [FORCE]',
+      flags: 'write fast',
+      keys: 'rw update',
+      reply: 'integer',
+      does: 'Takes pending entries from their consumers, so that they can be claimed at once; returns their number.',
+      since: '8.8.0',
+      cost: 'O(N*log(M)), N = ids named, M = pending entries of the group',
     },
     XPENDING: {
       usage: 'key group [[IDLE min-idle-time] start end count [consumer]]',
@@ -229,25 +264,29 @@ export const stream = family(
       types: BY_IDS,
     },
     XREAD: {
-      usage: '[COUNT count] [BLOCK milliseconds] STREAMS key... id...',
+      usage: `${READING} STREAMS key... id...`,
       flags: 'readonly blocking',
       keys: 'ro access',
       reply: 'map | null',
       does: 'Returns the entries of one or more streams after the given ids; with BLOCK, waits until there is one.',
       since: '5.0.0',
       cost: 'O(N), N = keys and entries returned',
+      history: { '7.4.0': 'The id `+`.', '8.10.0': '`MAXCOUNT` and `MAXSIZE`.' },
       proxy: 'blocks by option',
+      types: TOTALS,
     },
     XREADGROUP: {
-      usage: 'GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key... id...',
+      usage: `GROUP group consumer ${READING} [CLAIM min-idle-time] [NOACK] STREAMS key... id...`,
       flags: 'write blocking',
       keys: 'ro access',
       reply: 'map | null',
       does: 'Delivers new entries to a consumer of a group, or returns its pending entries; BLOCK waits for new ones.',
       since: '5.0.0',
       cost: 'O(N), N = keys and entries returned',
+      history: { '8.4.0': '`CLAIM`.', '8.10.0': '`MAXCOUNT` and `MAXSIZE`.' },
       effect: 'rewritten',
       proxy: 'blocks by option',
+      types: { ...TOTALS, 'min-idle-time': 'integer' },
     },
     XREVRANGE: {
       usage: 'key end start [COUNT count]',

@@ -1,13 +1,9 @@
 /**
- * StreamDecoder: reads streams from untrusted RDB bytes. It accepts the format that encode-stream.ts writes
- * and four others. That of Redis 5 and 6 lacks the first id, the largest deleted id, the number of entries
- * added and the number of entries read. That of Redis 7.2 adds the time when a consumer was last active. Redis 8.6
- * adds the ids of idempotent producers (XADD IDMP), and 8.8 the entries that XNACK has released. Our streams have
- * neither, so a stream that has some is refused.
+ * StreamDecoder: reads streams from untrusted RDB bytes. It accepts all forms that encode-stream.ts describes.
  *
  * Values that an older format lacks are estimated as Redis does it. Inconsistent data is refused: invalid
  * nodes (see stream-check.ts), counts that do not match, and entries that are pending for two consumers or
- * for none.
+ * for none, unless they are released.
  */
 import { Bytes } from '../../base';
 import type { Address } from '../../storage/memory/arena';
@@ -17,6 +13,9 @@ import { UNKNOWN } from './stream-groups';
 import { STREAM_ID_BYTES, StreamId } from './stream-id';
 import * as rdb from '../../storage/rdb/format';
 import type { RdbReader } from '../../storage/rdb/reader';
+import { IDMP_DURATION_SECONDS, IDMP_MAXSIZE } from '../../storage/stream-totals';
+import { narrowDeliveries, PLAIN_DELIVERIES_MAX } from './deliveries';
+import { ADDED, DUPLICATES } from './stream-producers';
 import { StreamCheck } from './stream-check';
 
 const HALF = 2 ** 32;
@@ -47,17 +46,29 @@ export class StreamDecoder {
       stream.entriesAdded = this.readNumber(reader);
     }
     for (let left = reader.length(); left > 0 && !reader.isFailed; left--) this.readGroup(stream, type, reader);
-    if (type >= rdb.RDB_STREAM_LISTPACKS_4) this.readProducers(reader);
+    if (type >= rdb.RDB_STREAM_LISTPACKS_4) this.readProducers(stream, reader);
   }
 
-  /** Two limits, the idempotent producers, and two counters. Limits and counters mean nothing without producers. */
-  private readProducers(reader: RdbReader): void {
-    this.readNumber(reader);
-    this.readNumber(reader);
-    if (reader.length() > 0)
-      return reader.fail('the stream has idempotent producers (XADD IDMP), which are not supported');
-    this.readNumber(reader);
-    this.readNumber(reader);
+  /** A stream that has never had producers, and has the limits of a new stream, gets no ledger. */
+  private readProducers(stream: Stream, reader: RdbReader): void {
+    const seconds = this.readNumber(reader);
+    const receiptsMax = this.readNumber(reader);
+    if (seconds < 1 || seconds > IDMP_DURATION_SECONDS.max) return reader.fail();
+    if (receiptsMax < 1 || receiptsMax > IDMP_MAXSIZE.max) return reader.fail();
+    stream.setReceiptLimits(seconds, receiptsMax);
+    for (let left = reader.length(); left > 0 && !reader.isFailed; left--) {
+      const producer = stream.openProducer(reader.string(this.text));
+      for (let receipts = reader.length(); receipts > 0; receipts--) {
+        const name = reader.string(this.text);
+        this.readId(reader);
+        if (reader.isFailed) return;
+        stream.addReceipt(producer, name, this.id);
+      }
+    }
+    for (const counter of [ADDED, DUPLICATES] as const) {
+      const count = this.readNumber(reader);
+      if (count > 0) stream.producers.count(stream.changeLedger(), counter, count);
+    }
   }
 
   private readNodes(stream: Stream, reader: RdbReader): void {
@@ -86,17 +97,22 @@ export class StreamDecoder {
     for (let left = pending; left > 0; left--) {
       this.readRawId(reader);
       const deliveredMs = this.readTime(reader);
-      const deliveries = this.readNumber(reader);
+      const deliveries = this.readDeliveries(reader);
       if (reader.isFailed || !groups.addUnassigned(group, this.id, deliveredMs, deliveries)) return reader.fail();
     }
     let assigned = 0;
     for (let left = reader.length(); left > 0 && !reader.isFailed; left--) {
       assigned += this.readConsumer(stream, group, type, reader);
     }
-    if (type >= rdb.RDB_STREAM_LISTPACKS_5 && reader.length() > 0) {
-      return reader.fail('a group has entries that XNACK has released, which is not supported');
+    const released = type >= rdb.RDB_STREAM_LISTPACKS_5 ? reader.length() : 0;
+    if (assigned + released !== pending) return reader.fail();
+    for (let left = released; left > 0; left--) {
+      this.readRawId(reader);
+      const entry = reader.isFailed ? 0 : groups.findPending(group, this.id);
+      if (entry === 0 || groups.pending.consumer(entry) !== 0) return reader.fail();
+      groups.release(group, entry, this.id);
     }
-    if (assigned !== pending) reader.fail();
+    if (groups.pending.order.releasedCount(group) !== released) reader.fail();
   }
 
   /** Reads a consumer. Returns the number of its pending entries. */
@@ -149,6 +165,12 @@ export class StreamDecoder {
     reader.wideLength(wide);
     if ((wide.high & wide.low) === -1) return UNKNOWN;
     return Math.min(Number.MAX_SAFE_INTEGER, (wide.high >>> 0) * HALF + (wide.low >>> 0));
+  }
+
+  private readDeliveries(reader: RdbReader): number {
+    const count = this.readNumber(reader);
+    if (count <= PLAIN_DELIVERIES_MAX) return count;
+    return narrowDeliveries((BigInt(this.wide.high >>> 0) << 32n) + BigInt(this.wide.low >>> 0));
   }
 
   /** Reads 64 bits of milliseconds, limited to the safe integers. */

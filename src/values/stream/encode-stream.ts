@@ -8,18 +8,41 @@
  *     pending: number, then for each its id (16 bytes), delivery time (int64, ms), number of deliveries (a length)
  *     consumers: number, then for each
  *       name | last seen (int64, ms) | last active (the same; −1: never) | its pending ids: number, 16 bytes each
+ *     released ids: number, 16 bytes each
+ *   seconds for which receipts are kept | receipts of a producer
+ *   producers: number, then for each its name and its receipts: number, then for each its name and its id
+ *   receipts ever added | duplicates
  *
  * The time when a consumer was last active was added in RDB version 11, and the first id, the largest deleted id and the
- * numbers of entries added and read in version 10. They are not written in older versions.
+ * numbers of entries added and read in version 10. What follows the groups came with 13, and the released ids with 14.
+ * None of these is written in older versions.
  */
-import { Bytes } from '../../base';
+import { assert, Bytes } from '../../base';
 import { Int64 } from '../../storage/int64';
 import type { Address } from '../../storage/memory/arena';
-import { RDB_VERSION, RDB_VERSION_PACKED_SETS } from '../../storage/rdb/format';
+import * as rdb from '../../storage/rdb/format';
 import type { RdbWriter } from '../../storage/rdb/writer';
+import { PLAIN_DELIVERIES_MAX, widenDeliveries } from './deliveries';
 import type { Stream } from './stream';
 import type { StreamGroups } from './stream-groups';
 import { StreamId } from './stream-id';
+import { ADDED, DUPLICATES } from './stream-producers';
+
+/** The RDB type of streams in a version. */
+export function streamForm(version: number): number {
+  if (version >= rdb.RDB_VERSION_VALKEY) return rdb.RDB_STREAM_LISTPACKS_3;
+  if (version >= rdb.RDB_VERSION_RELEASED) return rdb.RDB_STREAM_LISTPACKS_5;
+  if (version >= rdb.RDB_VERSION_PRODUCERS) return rdb.RDB_STREAM_LISTPACKS_4;
+  if (version >= rdb.RDB_VERSION_PACKED_SETS) return rdb.RDB_STREAM_LISTPACKS_3;
+  return version >= rdb.RDB_VERSION ? rdb.RDB_STREAM_LISTPACKS_2 : rdb.RDB_STREAM_LISTPACKS;
+}
+
+/** The version for a payload. Producers are left out if they need more than `max`; released entries cannot be. */
+export function streamVersion(stream: Stream, wanted: number, max = rdb.RDB_VERSION_MAX): number {
+  for (const group of stream.groupAddresses())
+    if (stream.groups.pending.order.releasedCount(group) > 0) return rdb.RDB_VERSION_RELEASED;
+  return stream.ledger !== 0 && streamForm(max) >= rdb.RDB_STREAM_LISTPACKS_4 ? rdb.RDB_VERSION_PRODUCERS : wanted;
+}
 
 export class StreamEncoder {
   private readonly id = new StreamId();
@@ -45,15 +68,16 @@ export class StreamEncoder {
     const { id } = this;
     writer.length(stream.length);
     this.writeId(stream.lastId(id), writer);
-    if (writer.version >= RDB_VERSION) {
+    if (writer.version >= rdb.RDB_VERSION) {
       this.writeId(stream.firstId(id), writer);
       this.writeId(stream.maxDeletedId(id), writer);
       this.writeNumber(stream.entriesAdded, writer);
     }
     this.writeGroups(stream, writer);
+    this.writeProducers(stream, writer);
   }
 
-  /** Writes a stream that has these groups, and to which all entries can still be added. Needs version 10 or later. */
+  /** Writes a stream that has these groups and producers, and takes all entries. Needs version 10 or later. */
   encodeWithoutEntries(stream: Stream, writer: RdbWriter): void {
     // There are no nodes and no entries. The last, the first and the largest deleted id follow.
     writer.length(0);
@@ -61,6 +85,7 @@ export class StreamEncoder {
     for (let i = 0; i < 3; i++) this.writeId(SMALLEST, writer);
     this.writeNumber(stream.entriesAdded, writer);
     this.writeGroups(stream, writer);
+    this.writeProducers(stream, writer);
   }
 
   private writeGroups(stream: Stream, writer: RdbWriter): void {
@@ -73,22 +98,50 @@ export class StreamEncoder {
     const { pending } = groups;
     writer.string(groups.name(group, this.view));
     this.writeId(groups.lastId(group, this.id), writer);
-    if (writer.version >= RDB_VERSION) this.writeNumber(groups.entriesRead(group), writer);
+    if (writer.version >= rdb.RDB_VERSION) this.writeNumber(groups.entriesRead(group), writer);
     writer.length(groups.pendingOfGroup(group));
     for (const walk = groups.pendingFrom(group, SMALLEST); walk.next();) {
       writer.raw(walk.id.name());
       writer.int64(this.wide.setClamped(pending.delivered(walk.entry)));
-      this.writeNumber(pending.deliveries(walk.entry), writer);
+      this.writeDeliveries(pending.deliveries(walk.entry), writer);
     }
     const consumers = groups.consumerAddresses(group);
     writer.length(consumers.length);
     for (const consumer of consumers) {
       writer.string(groups.consumerName(consumer, this.view));
       writer.int64(this.wide.setClamped(groups.seen(consumer)));
-      if (writer.version >= RDB_VERSION_PACKED_SETS) writer.int64(this.wide.setClamped(groups.active(consumer)));
+      if (writer.version >= rdb.RDB_VERSION_PACKED_SETS) writer.int64(this.wide.setClamped(groups.active(consumer)));
       writer.length(groups.pendingOfConsumer(consumer));
       for (const walk = groups.pendingOfConsumerFrom(consumer, SMALLEST); walk.next();) writer.raw(walk.id.name());
     }
+    const released = pending.order.releasedCount(group);
+    if (streamForm(writer.version) === rdb.RDB_STREAM_LISTPACKS_5) writer.length(released);
+    else assert(released === 0, 'entries that XNACK has released need RDB version 14');
+    for (const entry of groups.released(group)) writer.raw(pending.id(entry, this.id).name());
+  }
+
+  private writeProducers(stream: Stream, writer: RdbWriter): void {
+    if (streamForm(writer.version) < rdb.RDB_STREAM_LISTPACKS_4) return;
+    const { ledger, producers } = stream;
+    writer.length(stream.receiptSeconds);
+    writer.length(stream.receiptsMax);
+    writer.length(producers.size(ledger));
+    for (const producer of producers.all(ledger)) {
+      writer.string(producers.name(producer, this.view));
+      writer.length(producers.size(producer));
+      for (const receipt of producers.receiptsOf(producer)) {
+        writer.string(producers.name(receipt, this.view));
+        this.writeId(producers.id(receipt, this.id), writer);
+      }
+    }
+    this.writeNumber(producers.counter(ledger, ADDED), writer);
+    this.writeNumber(producers.counter(ledger, DUPLICATES), writer);
+  }
+
+  private writeDeliveries(deliveries: number, writer: RdbWriter): void {
+    if (deliveries <= PLAIN_DELIVERIES_MAX) return this.writeNumber(deliveries, writer);
+    const exact = widenDeliveries(deliveries);
+    writer.wideLength(Number(BigInt.asIntN(32, exact)), Number(exact >> 32n));
   }
 
   private writeId(id: StreamId, writer: RdbWriter): void {

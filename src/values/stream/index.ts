@@ -12,8 +12,6 @@ import {
   RDB_STREAM_LISTPACKS_3,
   RDB_STREAM_LISTPACKS_4,
   RDB_STREAM_LISTPACKS_5,
-  RDB_VERSION,
-  RDB_VERSION_PACKED_SETS,
 } from '../../storage/rdb/format';
 import type { RdbReader } from '../../storage/rdb/reader';
 import type { FrozenSource } from '../../storage/snapshot/frozen';
@@ -22,10 +20,11 @@ import { valueType, type RdbForm } from '../../storage/value-type';
 import { allocated } from '../redis-memory';
 import { StreamCommands } from './command-streams';
 import { StreamDecoder } from './decode-stream';
-import { StreamEncoder } from './encode-stream';
+import { StreamEncoder, streamForm, streamVersion } from './encode-stream';
 import { Stream } from './stream';
 import { STREAM_ID_BYTES, StreamId } from './stream-id';
 import { StreamNodes } from './stream-nodes';
+import { MEMORY_BYTES } from './stream-producers';
 
 /** In Redis, the number of modules comes before that of streams. */
 const DIGEST_TYPE = 6;
@@ -71,10 +70,8 @@ export const streamType = valueType({
       [RDB_STREAM_LISTPACKS_4]: formOf('(SS)LLLLLLLL(SLLL(I8L)(S88(I)))LL(S(SLL))LL'),
       [RDB_STREAM_LISTPACKS_5]: formOf('(SS)LLLLLLLL(SLLL(I8L)(S88(I))(I))LL(S(SLL))LL'),
     },
-    formFor(_encoding, version) {
-      if (version < RDB_VERSION) return RDB_STREAM_LISTPACKS;
-      return version < RDB_VERSION_PACKED_SETS ? RDB_STREAM_LISTPACKS_2 : RDB_STREAM_LISTPACKS_3;
-    },
+    formFor: (_encoding, version) => streamForm(version),
+    versionFor: streamVersion,
     encode: (stream, writer) => encoder.encode(stream, writer),
   },
   writeCommands: (stream, out, keyspace) => commandsOf(keyspace).whole(out, stream.keyView, stream),
@@ -94,8 +91,11 @@ export const streamType = valueType({
   },
   memoryBytes(stream) {
     let bytes = stream.allocatedBytes + Math.max(TREE_BYTES_MIN, stream.nodeCount * TREE_ENTRY_BYTES);
-    for (const group of stream.groupAddresses()) bytes += stream.groups.pendingOfGroup(group) * PENDING_ENTRY_BYTES;
-    return bytes;
+    const { groups } = stream;
+    for (const group of stream.groupAddresses())
+      bytes +=
+        groups.pendingOfGroup(group) * PENDING_ENTRY_BYTES + groups.pending.order.count(group) * TREE_ENTRY_BYTES;
+    return bytes + stream.producers.counter(stream.ledger, MEMORY_BYTES);
   },
   digest(stream, into) {
     into.mixNumber(DIGEST_TYPE);
@@ -133,7 +133,7 @@ function commandsOf(keyspace: Keyspace): StreamCommands {
   return commandWriters.get(keyspace)!;
 }
 
-/** The times and counters of consumer groups are left out, because Redis does not keep them equal even on a replica. */
+/** Producers, and the times and counters of groups, are left out: Redis does not keep them equal even on a replica. */
 function* elements(stream: Stream, textOf: (bytes: Bytes) => string): Iterable<string> {
   const { groups } = stream;
   yield `last ${String(stream.lastId(new StreamId()))}`;
@@ -145,6 +145,7 @@ function* elements(stream: Stream, textOf: (bytes: Bytes) => string): Iterable<s
   for (const group of stream.groupAddresses()) {
     const name = textOf(groups.name(group, view));
     yield `group ${name}${String(groups.lastId(group, new StreamId()))}`;
+    for (const entry of groups.released(group)) yield `released ${name}${String(groups.pending.id(entry, nodeId))}`;
     for (const consumer of groups.consumerAddresses(group)) {
       const owner = textOf(groups.consumerName(consumer, view));
       for (const walk = groups.pendingOfConsumerFrom(consumer, new StreamId()); walk.next();)
@@ -156,7 +157,7 @@ function* elements(stream: Stream, textOf: (bytes: Bytes) => string): Iterable<s
 /** Counts the root, the tree of nodes, the pending entries, and the room in the last node, which grows by doubling. */
 function restBytes({ length, parts, pending }: ValueSizes): number {
   const room = parts === 0 ? 0 : Math.max(170, Math.min(Math.round(length / 3), NODE_BYTES_MAX - length));
-  return 96 + Math.max(TREE_BYTES_MIN, parts * TREE_ENTRY_BYTES) + PENDING_ENTRY_BYTES * pending + room;
+  return 104 + Math.max(TREE_BYTES_MIN, parts * TREE_ENTRY_BYTES) + PENDING_ENTRY_BYTES * pending + room;
 }
 
 /**

@@ -5,7 +5,7 @@
  * blocks that do not move: their addresses identify them until they are deleted.
  *
  *   group     words 0–3 last delivered ID, double 2 entries read (−1: unknown), words 6–9 tree of pending entries,
- *             words 10–13 tree of consumers, name
+ *             words 10–13 tree of consumers, words 14–25 the order of claims (claim-order.ts), name
  *   consumer  double 0 when it was last seen, double 1 when it last got an entry (−1: never), words 4–7 tree of pending
  *             entries, name
  *
@@ -16,9 +16,11 @@
  */
 import { Bytes } from '../../base';
 import { NumberList, type Numbers } from '../../storage';
-import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
+import { SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
 import { Members } from '../../storage/structures/members';
 import { OrderedTree } from '../../storage/structures/ordered-tree';
+import type { StreamTotals } from '../../storage/stream-totals';
+import { doubleOf, wordOf } from './blocks';
 import { StreamId } from './stream-id';
 import { PendingEntries, PendingWalk } from './stream-pending';
 import { TreeCursor } from '../../storage/structures/tree-cursor';
@@ -31,7 +33,7 @@ const LAST_ID = 0;
 const ENTRIES_READ = 2;
 const GROUP_PENDING = 6;
 const CONSUMERS = 10;
-const GROUP_PREFIX_BYTES = 56;
+const GROUP_PREFIX_BYTES = 104;
 
 const SEEN = 0;
 const ACTIVE = 1;
@@ -53,8 +55,9 @@ export class StreamGroups {
   constructor(
     private readonly arena: Arena,
     private readonly changing: () => void,
+    totals?: StreamTotals,
   ) {
-    this.pending = new PendingEntries(arena, changing);
+    this.pending = new PendingEntries(arena, changing, totals);
     this.walk = new PendingWalk(this.pending);
     this.groups = new Members(arena, GROUP_PREFIX_BYTES, 'none');
     this.groupTree = new OrderedTree(arena, this.groups);
@@ -82,7 +85,7 @@ export class StreamGroups {
     this.changing();
     const group = this.groups.create(name, 0);
     const start = wordOf(group);
-    this.wordsOf(group).fill(0, start + GROUP_PENDING, start + CONSUMERS + TREE_WORDS);
+    this.wordsOf(group).fill(0, start + GROUP_PENDING, start + GROUP_PREFIX_BYTES / 4);
     this.setLastId(group, lastId);
     this.setEntriesRead(group, entriesRead);
     this.groupTree.insert(words, at, 0, group);
@@ -117,7 +120,11 @@ export class StreamGroups {
     for (const group of this.all(fromWords, fromAt)) {
       const lastId = this.lastId(group, this.id);
       const copy = this.create(words, at, this.name(group, new Bytes()), lastId, this.entriesRead(group));
+      const { pending } = this;
+      pending.order.copyCount(group, copy);
       for (const consumer of this.consumerAddresses(group)) this.duplicateConsumer(consumer, copy);
+      for (const entry of this.released(group))
+        this.addReleased(copy, pending.id(entry, this.id), pending.deliveries(entry));
     }
   }
 
@@ -181,6 +188,7 @@ export class StreamGroups {
     const at = wordOf(group);
     pending.tree.free(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, (entry) => {
       pending.remove(words, at + GROUP_PENDING, pending.id(entry, id));
+      pending.order.remove(group, entry, false);
       pending.free(entry);
     });
     this.consumerTree.remove(words, at + CONSUMERS, 0, this.consumers.key(consumer, this.scratch));
@@ -197,8 +205,9 @@ export class StreamGroups {
     return members(this.consumerTree, this.wordsOf(group), wordOf(group) + CONSUMERS, this.consumerCursor);
   }
 
+  /** The consumer of a released entry is 0, and has an empty name. */
   consumerName(consumer: Address, into: Bytes): Bytes {
-    return this.consumers.key(consumer, into);
+    return consumer === 0 ? into.set(into.buffer, 0, 0) : this.consumers.key(consumer, into);
   }
 
   /** When the consumer last tried to get entries: ms since the epoch. */
@@ -267,9 +276,10 @@ export class StreamGroups {
   /** Adds a pending entry, which must be new. */
   addPending(group: Address, consumer: Address, id: StreamId, deliveredMs: number, deliveries: number): Address {
     this.changing();
-    const entry = this.pending.create(id, consumer, deliveredMs, deliveries);
+    const entry = this.pending.create(id, consumer, deliveredMs, deliveries, group);
     this.pending.insert(this.wordsOf(group), wordOf(group) + GROUP_PENDING, id, entry);
     this.pending.insert(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id, entry);
+    this.pending.order.add(group, entry);
     return entry;
   }
 
@@ -280,7 +290,7 @@ export class StreamGroups {
   addUnassigned(group: Address, id: StreamId, deliveredMs: number, deliveries: number): boolean {
     if (this.findPending(group, id) !== 0) return false;
     this.changing();
-    const entry = this.pending.create(id, 0, deliveredMs, deliveries);
+    const entry = this.pending.create(id, 0, deliveredMs, deliveries, group);
     this.pending.insert(this.wordsOf(group), wordOf(group) + GROUP_PENDING, id, entry);
     return true;
   }
@@ -304,6 +314,7 @@ export class StreamGroups {
     if (before === consumer) return;
     this.changing();
     this.pending.insert(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id, entry);
+    if (before === 0) return this.pending.adopt(entry, consumer);
     this.pending.remove(this.wordsOf(before), wordOf(before) + CONSUMER_PENDING, id);
     this.pending.setConsumer(entry, consumer);
   }
@@ -313,8 +324,54 @@ export class StreamGroups {
     this.changing();
     const consumer = this.pending.consumer(entry);
     this.pending.remove(this.wordsOf(group), wordOf(group) + GROUP_PENDING, id);
-    this.pending.remove(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id);
+    if (consumer !== 0) this.pending.remove(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id);
+    this.pending.order.remove(group, entry, consumer === 0);
     this.pending.free(entry);
+  }
+
+  // ── released entries, and the order of claims ────────────────────────────────────────────────────────────────
+
+  /** @internal Takes a pending entry from its consumer, if it has one, and makes it the last released one. */
+  release(group: Address, entry: Address, id: StreamId): void {
+    this.changing();
+    const { pending } = this;
+    const consumer = pending.consumer(entry);
+    pending.order.release(group, entry, consumer === 0 && pending.order.hasReleased(group, entry));
+    if (consumer !== 0) pending.remove(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id);
+    pending.setConsumer(entry, 0);
+  }
+
+  /** @internal Adds a released entry, which must not be pending yet. */
+  addReleased(group: Address, id: StreamId, deliveries: number): Address {
+    this.addUnassigned(group, id, 0, deliveries);
+    const entry = this.findPending(group, id);
+    try {
+      this.release(group, entry, id);
+    } catch (error) {
+      // No server loads a file in which an entry is neither released nor a consumer's.
+      this.removePending(group, entry, id);
+      throw error;
+    }
+    return entry;
+  }
+
+  /** @internal The released entries, in the order of their release. */
+  *released(group: Address): Generator<Address> {
+    const { order } = this.pending;
+    for (let rank = 0; rank < order.releasedCount(group); rank++) yield order.at(group, rank);
+  }
+
+  /** @internal The pending entry with this rank in the order of claims, or 0. The first call costs O(N log N). */
+  claimableAt(group: Address, rank: number): Address {
+    const { pending } = this;
+    const count = this.pendingOfGroup(group);
+    if (rank >= count) return 0;
+    if (pending.order.count(group) < count) {
+      pending.order.keep(group);
+      for (const walk = this.pendingFrom(group, this.id.setZero()); walk.next();)
+        if (pending.consumer(walk.entry) !== 0) pending.order.add(group, walk.entry);
+    }
+    return pending.order.at(group, rank);
   }
 
   // ── removing and copying ─────────────────────────────────────────────────────────────────────────────────────
@@ -331,6 +388,7 @@ export class StreamGroups {
     const { pending, consumers } = this;
     const words = this.wordsOf(group);
     const at = wordOf(group);
+    if (!pending.order.free(group, isTimeUp)) return false;
     while (this.consumerTree.seekFirst(words, at + CONSUMERS, this.consumerCursor)) {
       const consumer = this.consumerCursor.member;
       const tree = wordOf(consumer) + CONSUMER_PENDING;
@@ -347,7 +405,9 @@ export class StreamGroups {
     this.setActive(copy, this.active(consumer));
     const walk = this.pendingOfConsumerFrom(consumer, id.setZero());
     while (walk.next()) {
-      this.addPending(group, copy, walk.id, pending.delivered(walk.entry), pending.deliveries(walk.entry));
+      const { entry } = walk;
+      const added = this.addPending(group, copy, walk.id, pending.delivered(entry), pending.deliveries(entry));
+      pending.order.copyStamp(entry, added);
     }
   }
 
@@ -358,16 +418,6 @@ export class StreamGroups {
   private doublesOf(block: Address): Float64Array {
     return this.arena.f64s[block >>> SEGMENT_SHIFT];
   }
-}
-
-/** The position of a block's first word in the words of its segment. */
-function wordOf(block: Address): number {
-  return (block & SEGMENT_MASK) << 1;
-}
-
-/** The position of a block's first double in the doubles of its segment. */
-function doubleOf(block: Address): number {
-  return block & SEGMENT_MASK;
 }
 
 function members(tree: OrderedTree, words: Uint32Array, at: number, cursor: TreeCursor): Numbers {

@@ -55,6 +55,11 @@ export class StreamId {
     return ((this.msHigh >>> 0) * HALF + (this.msLow >>> 0)) * SCORED_SEQUENCES + sequence;
   }
 
+  /** @internal The milliseconds, rounded if they are beyond 2^53. */
+  get ms(): number {
+    return (this.msHigh >>> 0) * HALF + (this.msLow >>> 0);
+  }
+
   get isZero(): boolean {
     return (this.msHigh | this.msLow | this.seqHigh | this.seqLow) === 0;
   }

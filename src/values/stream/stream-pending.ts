@@ -7,15 +7,21 @@
  * (`words`, `at`).
  *
  *   double 0 time of delivery (ms since the epoch)    double 1 number of deliveries
- *   word 4   its consumer                             word 5   –         then the ID as a name
+ *   word 4   its consumer                             word 5   its group    then the ID as a name, and its stamp
  *
- * Invariants: each entry is in the tree of its group and in the tree of its consumer. The stream is notified
- * (`changing`) before an entry is changed.
+ * An entry that XNACK has released has no consumer and no time of delivery. For the order in which entries are claimed,
+ * see claim-order.ts.
+ *
+ * Invariants: each entry is in the tree of its group, and either released or in the tree of its consumer. The stream is
+ * notified (`changing`) before an entry is changed.
  */
 import { Bytes } from '../../base';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
 import { Members } from '../../storage/structures/members';
 import { OrderedTree } from '../../storage/structures/ordered-tree';
+import { StreamTotals } from '../../storage/stream-totals';
+import { ClaimOrder, STAMP_TAIL_BYTES } from './claim-order';
+import { DELIVERIES_MAX } from './deliveries';
 import { StreamId } from './stream-id';
 import { TreeCursor } from '../../storage/structures/tree-cursor';
 
@@ -23,9 +29,12 @@ const PREFIX_BYTES = 24;
 const DELIVERED = 0;
 const DELIVERIES = 1;
 const CONSUMER = 4;
+const GROUP = 5;
 
 export class PendingEntries {
   readonly tree: OrderedTree;
+  /** @internal */
+  readonly order: ClaimOrder;
   private readonly members: Members;
   private readonly cursor: TreeCursor;
   private readonly scratch = new Bytes();
@@ -33,18 +42,22 @@ export class PendingEntries {
   constructor(
     private readonly arena: Arena,
     private readonly changing: () => void,
+    totals = new StreamTotals(),
   ) {
-    this.members = new Members(arena, PREFIX_BYTES, 'none');
+    this.order = new ClaimOrder(arena, totals);
+    this.members = new Members(arena, PREFIX_BYTES, STAMP_TAIL_BYTES);
     this.tree = new OrderedTree(arena, this.members);
     this.cursor = new TreeCursor(this.tree);
   }
 
   /** Creates a block. The caller must insert it into the trees. */
-  create(id: StreamId, consumer: Address, deliveredMs: number, deliveries: number): Address {
+  create(id: StreamId, consumer: Address, deliveredMs: number, deliveries: number, group: Address = 0): Address {
     const pending = this.members.create(id.name(), 0);
     this.setConsumer(pending, consumer);
     this.putDouble(pending, DELIVERED, deliveredMs);
     this.putDouble(pending, DELIVERIES, deliveries);
+    this.arena.u32s[pending >>> SEGMENT_SHIFT][((pending & SEGMENT_MASK) << 1) + GROUP] = group;
+    if (group !== 0) this.order.stamp(group, pending);
     return pending;
   }
 
@@ -87,24 +100,42 @@ export class PendingEntries {
     this.arena.u32s[pending >>> SEGMENT_SHIFT][((pending & SEGMENT_MASK) << 1) + CONSUMER] = consumer;
   }
 
-  /** The time of the last delivery: ms since the epoch. */
+  /** The time of the last delivery: ms since the epoch; 0 for a released entry. */
   delivered(pending: Address): number {
+    if (this.consumer(pending) === 0) return 0;
     return this.arena.f64s[pending >>> SEGMENT_SHIFT][(pending & SEGMENT_MASK) + DELIVERED];
   }
 
+  /** The entry must have a consumer. */
   setDelivered(pending: Address, deliveredMs: number): void {
     this.changing();
+    const group = this.group(pending);
+    if (group === 0) return this.putDouble(pending, DELIVERED, deliveredMs);
+    this.order.remove(group, pending, false);
     this.putDouble(pending, DELIVERED, deliveredMs);
+    this.order.stamp(group, pending);
+    this.order.add(group, pending);
   }
 
-  /** The number of deliveries. */
+  /** The number of deliveries; for very large ones see deliveries.ts. */
   deliveries(pending: Address): number {
     return this.arena.f64s[pending >>> SEGMENT_SHIFT][(pending & SEGMENT_MASK) + DELIVERIES];
   }
 
   setDeliveries(pending: Address, deliveries: number): void {
     this.changing();
-    this.putDouble(pending, DELIVERIES, deliveries);
+    this.putDouble(pending, DELIVERIES, Math.min(deliveries, DELIVERIES_MAX));
+  }
+
+  /** @internal Gives a consumer to a released entry. Its time of delivery is 0 until the caller sets it. */
+  adopt(pending: Address, consumer: Address): void {
+    this.order.remove(this.group(pending), pending, true);
+    this.putDouble(pending, DELIVERED, 0);
+    this.setConsumer(pending, consumer);
+  }
+
+  private group(pending: Address): Address {
+    return this.arena.u32s[pending >>> SEGMENT_SHIFT][((pending & SEGMENT_MASK) << 1) + GROUP];
   }
 
   private putDouble(pending: Address, double: number, value: number): void {

@@ -5,6 +5,7 @@
  *
  *   word 0 entries   word 1 the last node   double 1 entries ever added   words 4–7 last ID   words 8–11 first ID
  *   words 12–15 largest ID that was deleted   words 16–19 tree of nodes   words 20–23 tree of groups
+ *   word 24 the ledger of idempotent producers (stream-producers.ts), or 0   word 25 the limits of their receipts
  *
  * Nodes contain the entries (stream-node.ts, stream-nodes.ts), a StreamWalk visits them, and StreamGroups manages
  * the groups.
@@ -24,10 +25,12 @@ import { Collection } from '../../storage/collection';
 import type { Keyspace } from '../../storage/keyspace';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import { ENCODING_STREAM, TYPE_STREAM } from '../../storage/memory/records';
+import { contentName } from './content-name';
 import { StreamGroups, UNKNOWN } from './stream-groups';
 import { StreamId } from './stream-id';
 import type { StreamNode } from './stream-node';
 import { STREAM_NODE_BYTES_MAX, StreamNodes, textBytes, type EntryFields } from './stream-nodes';
+import { StreamProducers } from './stream-producers';
 import { StreamWalk } from './stream-walk';
 import { TreeCursor } from '../../storage/structures/tree-cursor';
 
@@ -39,7 +42,11 @@ const FIRST_ID = 8;
 const MAX_DELETED_ID = 12;
 const NODES = 16;
 const GROUPS = 20;
-const ROOT_WORDS = 24;
+const LEDGER = 24;
+const RECEIPT_LIMITS = 25;
+/** The lower bits of that word are the number of receipts, and the others their duration. */
+const RECEIPTS_MAX_BITS = 14;
+const ROOT_WORDS = 26;
 const ROOT_SIZE = ROOT_WORDS * 4;
 
 /** How far a stream is trimmed. */
@@ -55,7 +62,12 @@ export interface Trim {
 }
 
 export class Stream extends Collection {
+  /** @internal The name that XADD IDMPAUTO gives to a message. */
+  static readonly contentName = contentName;
+
   readonly groups: StreamGroups;
+  /** @internal */
+  readonly producers: StreamProducers;
   private readonly nodes: StreamNodes;
   /** For callers that read the stream: see `range`. */
   private readonly walk: StreamWalk;
@@ -73,7 +85,8 @@ export class Stream extends Collection {
     this.walk = new StreamWalk(keyspace.arena, this.nodes);
     this.probe = new StreamWalk(keyspace.arena, this.nodes);
     this.cursor = new TreeCursor(this.nodes.tree);
-    this.groups = new StreamGroups(keyspace.arena, () => this.touchSilently());
+    this.groups = new StreamGroups(keyspace.arena, () => this.touchSilently(), keyspace.streams);
+    this.producers = new StreamProducers(keyspace);
   }
 
   override get length(): number {
@@ -358,16 +371,72 @@ export class Stream extends Collection {
     return this.root === 0 ? [] : this.groups.all(this.words, this.at + GROUPS);
   }
 
+  // ── idempotent producers ─────────────────────────────────────────────────────────────────────────────────────
+
+  /** @internal It is 0 unless the stream has had producers, or has limits of its own. */
+  get ledger(): Address {
+    return this.root === 0 ? 0 : this.words[this.at + LEDGER];
+  }
+
+  /** @internal Returns the ledger for a change, and creates it if necessary. */
+  changeLedger(): Address {
+    this.touchSilently();
+    return (this.words[this.at + LEDGER] ||= this.producers.createLedger());
+  }
+
+  /** @internal How long after the time in its ID a receipt expires. */
+  get receiptSeconds(): number {
+    return this.words[this.at + RECEIPT_LIMITS] >>> RECEIPTS_MAX_BITS;
+  }
+
+  /** @internal How many receipts each producer keeps. */
+  get receiptsMax(): number {
+    return this.words[this.at + RECEIPT_LIMITS] & ((1 << RECEIPTS_MAX_BITS) - 1);
+  }
+
+  /** @internal Returns whether the limits differ from the present ones. Then all receipts are removed. */
+  setReceiptLimits(seconds: number, receiptsMax: number): boolean {
+    if (seconds === this.receiptSeconds && receiptsMax === this.receiptsMax) return false;
+    this.producers.clear(this.changeLedger());
+    this.words[this.at + RECEIPT_LIMITS] = (seconds << RECEIPTS_MAX_BITS) | receiptsMax;
+    return true;
+  }
+
+  /** @internal Returns a producer for `addReceipt`. */
+  openProducer(name: Bytes): Address {
+    return this.producers.open(this.changeLedger(), name);
+  }
+
+  /** @internal */
+  addReceipt(producer: Address, name: Bytes, id: StreamId, expiryMsMin = 0): void {
+    const expiryMs = Math.max(expiryMsMin, id.ms + this.receiptSeconds * 1000);
+    this.producers.add(this.ledger, producer, name, id, expiryMs, this.receiptsMax);
+  }
+
+  /** @internal The arguments of an XIDMPRECORD for each receipt. Allocates. */
+  *receipts(): Generator<[producer: Bytes, name: Bytes, id: string]> {
+    const { producers } = this;
+    for (const producer of producers.all(this.ledger))
+      for (const receipt of producers.receiptsOf(producer))
+        yield [
+          producers.name(producer, new Bytes()),
+          producers.name(receipt, new Bytes()),
+          String(producers.id(receipt, this.id)),
+        ];
+  }
+
   // ── progress of groups ──────────────────────────────────────────────────────────────────────────────────────────
 
   /**
    * The number of entries that a group has not delivered yet; null if deleted entries make it unknown. Negative if
-   * XGROUP has set a number of read entries that is greater than the number ever added.
+   * XGROUP or XSETID have set counts that do not fit the entries.
    */
   lag(group: Address): number | null {
     const { groups, entriesAdded } = this;
-    if (entriesAdded === 0) return 0;
+    if (entriesAdded === 0 || this.length === 0) return 0;
     const lastId = groups.lastId(group, this.lastOfGroup);
+    const firstId = this.firstId(this.edge);
+    if (lastId.compare(firstId) < 0 && this.maxDeletedId(this.id).compare(firstId) < 0) return this.length;
     const known = groups.entriesRead(group);
     if (known !== UNKNOWN && !this.hasDeletedFrom(lastId)) return entriesAdded - known;
     const read = this.countUpTo(lastId);
@@ -378,19 +447,18 @@ export class Stream extends Collection {
   noteRead(group: Address, id: StreamId): void {
     const { groups } = this;
     const known = groups.entriesRead(group);
-    if (known !== UNKNOWN && !this.hasDeletedFrom(id)) groups.setEntriesRead(group, known + 1);
+    const lastId = groups.lastId(group, this.lastOfGroup);
+    // Entries that were trimmed or deleted before the group came to them count as read too.
+    const isNext = lastId.compare(this.firstId(this.edge)) >= 0 && !this.hasDeletedFrom(lastId);
+    if (known !== UNKNOWN && isNext) groups.setEntriesRead(group, known + 1);
     else if (this.entriesAdded > 0) groups.setEntriesRead(group, this.countUpTo(id));
     groups.setLastId(group, id);
   }
 
-  /**
-   * Whether an entry from `id` on is known to have been deleted individually. Deleted entries before the first
-   * existing one do not count.
-   */
+  /** Whether an entry from `id` on is known to have been deleted individually. */
   private hasDeletedFrom(id: StreamId): boolean {
     const deleted = this.maxDeletedId(this.id);
-    if (this.length === 0 || deleted.isZero || this.firstId(this.edge).compare(deleted) > 0) return false;
-    return id.compare(deleted) <= 0;
+    return !deleted.isZero && id.compare(deleted) <= 0;
   }
 
   /**
@@ -405,6 +473,7 @@ export class Stream extends Collection {
     if (toLast > 0) return UNKNOWN;
     const firstId = this.firstId(this.edge);
     const deleted = this.maxDeletedId(this.id);
+    if (!id.isZero && id.compare(deleted) < 0) return UNKNOWN;
     const isUnbroken = deleted.isZero || deleted.compare(firstId) < 0;
     const toFirst = id.compare(firstId);
     if (!isUnbroken || toFirst > 0) return UNKNOWN;
@@ -420,6 +489,8 @@ export class Stream extends Collection {
     return (isTimeUp) => {
       if (!this.nodes.tree.free(words, at + NODES, free, isTimeUp)) return false;
       if (!this.groups.dismantle(words, at + GROUPS, isTimeUp)) return false;
+      if (!this.producers.clear(words[at + LEDGER], isTimeUp)) return false;
+      if (words[at + LEDGER] !== 0) this.producers.freeLedger(words[at + LEDGER]);
       this.arena.free(root, ROOT_SIZE);
       return true;
     };
@@ -440,13 +511,19 @@ export class Stream extends Collection {
       words[at + TAIL] = node;
     }
     this.groups.duplicate(fromWords, fromAt + GROUPS, words, at + GROUPS);
+    words[at + RECEIPT_LIMITS] = fromWords[fromAt + RECEIPT_LIMITS];
+    if (fromWords[fromAt + LEDGER] !== 0) words[at + LEDGER] = this.producers.duplicate(fromWords[fromAt + LEDGER]);
     return copy;
   }
 
   private createRoot(): Address {
     const root = this.arena.allocate(ROOT_SIZE);
     const at = (root & SEGMENT_MASK) << 1;
-    this.arena.u32s[root >>> SEGMENT_SHIFT].fill(0, at, at + ROOT_WORDS);
+    const words = this.arena.u32s[root >>> SEGMENT_SHIFT];
+    const { defaults } = this.keyspace.streams;
+    words.fill(0, at, at + ROOT_WORDS);
+    words[at + RECEIPT_LIMITS] =
+      (defaults['stream-idmp-duration'] << RECEIPTS_MAX_BITS) | defaults['stream-idmp-maxsize'];
     return root;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * XXH3, 64 bits, without a seed: the hash of a string that DIGEST returns.
+ * XXH3 without a seed: the 64 bits that DIGEST returns for a string, and the 128 bits that XADD IDMPAUTO needs.
  *
  * Values of up to 240 bytes take a few multiplications of 64-bit numbers, for which BigInt is good enough. Longer ones
  * are read in stripes of 64 bytes into eight accumulators. There a BigInt for each word would create garbage, so an
@@ -20,9 +20,11 @@ const SECRET = Buffer.from(
 );
 
 const PRIME32_1 = 0x9e3779b1;
+const PRIME32_2 = 0x85ebca77n;
 const PRIME64_1 = 0x9e3779b185ebca87n;
 const PRIME64_2 = 0xc2b2ae3d27d4eb4fn;
 const PRIME64_3 = 0x165667b19e3779f9n;
+const PRIME64_4 = 0x85ebca77c2b2ae63n;
 const PRIME_MIX_1 = 0x165667919e3779f9n;
 const PRIME_MIX_2 = 0x9fb21c651e98df25n;
 
@@ -35,6 +37,7 @@ const ACCUMULATORS = 8;
 const SECRET_OF_SCRAMBLE = 128;
 const SECRET_OF_LAST_STRIPE = 121;
 const SECRET_OF_MERGE = 11;
+const SECRET_OF_UPPER_MERGE = 117;
 
 /** The hash of `value`. */
 export function xxh3({ buffer, start, end }: Bytes): bigint {
@@ -94,7 +97,7 @@ function wrapped(value: bigint): bigint {
   return BigInt.asUintN(64, value);
 }
 
-function rotated(value: bigint, by: bigint): bigint {
+export function rotated(value: bigint, by: bigint): bigint {
   return wrapped(value << by) | (value >> (64n - by));
 }
 
@@ -127,6 +130,60 @@ function finishAsXxh64(value: bigint): bigint {
   return hash ^ (hash >> 32n);
 }
 
+// ── 128 bits ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+type Halves = [low: bigint, high: bigint];
+
+/** The hash of at least four bytes. */
+export function xxh3Wide(bytes: Buffer): Halves {
+  const { length } = bytes;
+  if (length <= 16) return length <= 8 ? wideUpTo8(bytes) : wideUpTo16(bytes);
+  if (length <= SHORT_BYTES_MAX) return wideUpTo240(bytes);
+  const low = hashLong(bytes);
+  return [low, merged(~(BigInt(length) * PRIME64_2), SECRET_OF_UPPER_MERGE)];
+}
+
+function wideUpTo8(bytes: Buffer): Halves {
+  const { length } = bytes;
+  const joined = BigInt(bytes.readUInt32LE(0)) + (BigInt(bytes.readUInt32LE(length - 4)) << 32n);
+  const product = (joined ^ word(SECRET, 16) ^ word(SECRET, 24)) * (PRIME64_1 + BigInt(4 * length));
+  const high = wrapped((product >> 64n) + (product << 1n));
+  let low = wrapped(product) ^ (high >> 3n);
+  low = wrapped((low ^ (low >> 35n)) * PRIME_MIX_2);
+  return [low ^ (low >> 28n), finish(high)];
+}
+
+function wideUpTo16(bytes: Buffer): Halves {
+  const { length } = bytes;
+  const last = word(bytes, length - 8);
+  const product = (word(bytes, 0) ^ last ^ word(SECRET, 32) ^ word(SECRET, 40)) * PRIME64_1;
+  const keyed = last ^ word(SECRET, 48) ^ word(SECRET, 56);
+  const high = wrapped((product >> 64n) + keyed + BigInt.asUintN(32, keyed) * (PRIME32_2 - 1n));
+  const low = wrapped(product + (BigInt(length - 1) << 54n)) ^ swapped(high);
+  const result = ((high << 64n) + low) * PRIME64_2;
+  return [finish(result), finish(result >> 64n)];
+}
+
+function wideUpTo240(bytes: Buffer): Halves {
+  const { length } = bytes;
+  let low = BigInt(length) * PRIME64_1;
+  let high = 0n;
+  const mix = (first: number, second: number, secretAt: number): void => {
+    low = (low + mixed(bytes, first, secretAt)) ^ (word(bytes, second) + word(bytes, second + 8));
+    high = (high + mixed(bytes, second, secretAt + 16)) ^ (word(bytes, first) + word(bytes, first + 8));
+  };
+  if (length <= 128) {
+    for (let i = (length - 1) >> 5; i >= 0; i--) mix(16 * i, length - 16 * (i + 1), 32 * i);
+  } else {
+    for (let at = 0; at < 128; at += 32) mix(at, at + 16, at);
+    low = finish(low);
+    high = finish(high);
+    for (let at = 128; at + 32 <= length; at += 32) mix(at, at + 16, at - 128 + 3);
+    mix(length - 16, length - 32, 103);
+  }
+  return [finish(low + high), wrapped(-finish(low * PRIME64_1 + high * PRIME64_4 + BigInt(length) * PRIME64_2))];
+}
+
 // ── long values ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** The accumulators at the beginning: their lower and upper halves. */
@@ -147,9 +204,12 @@ function hashLong(bytes: Buffer): bigint {
     if (inBlock === STRIPES_PER_BLOCK - 1) scramble();
   }
   addStripe(bytes, length - STRIPE_BYTES, SECRET_OF_LAST_STRIPE);
-  let hash = BigInt(length) * PRIME64_1;
+  return merged(BigInt(length) * PRIME64_1, SECRET_OF_MERGE);
+}
+
+function merged(hash: bigint, secretStart: number): bigint {
   for (let i = 0; i < ACCUMULATORS; i += 2) {
-    const secretAt = SECRET_OF_MERGE + 8 * i;
+    const secretAt = secretStart + 8 * i;
     hash += foldedProduct(accumulator(i) ^ word(SECRET, secretAt), accumulator(i + 1) ^ word(SECRET, secretAt + 8));
   }
   return finish(hash);

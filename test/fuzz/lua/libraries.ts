@@ -125,7 +125,7 @@ const REDIS: Grammar = {
       'hset',<key>,'f',<word> 'hgetall',<key> 'sadd',<key>,'m' 'smembers',<key> 'zadd',<key>,1.5,'m' 'zscore',<key>,'m'
       'zrange',<key>,0,-1,'withscores' 'mget',<key>,<key> 'type',<key> 'lpop',<key>,2 'select',1 'ping' <refused>`,
   ],
-  refused: words`'get' 'nothing' 'multi' 'object','x' 'get',{} 'eval','',0 'xread','block',1,'streams','s',0 unpack{}`,
+  refused: words`'get' 'nothing' 'multi' 'object','x' 'get',{} 'eval','',0 unpack{}`,
   result: lines`
     <scalar>
     redis.call(<command>)

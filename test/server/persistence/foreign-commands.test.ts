@@ -57,7 +57,7 @@ test('scripts in a file of Redis 6 or older run again', async () => {
 test.each([
   'VADD k VALUES 1 1 e',
   'ZUNIONSTORE k 1 z AGGREGATE COUNT',
-  'XADD k IDMP p i 1-1 f v',
+  'XADD k NEWER p i 1-1 f v',
   'RESTORE k 0 newer',
   'FUNCTION RESTORE newer',
   'EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0',

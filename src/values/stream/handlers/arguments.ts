@@ -4,6 +4,7 @@
  */
 import { Bytes } from '../../../base';
 import type { Call } from '../../../call';
+import { narrowDeliveries, PLAIN_DELIVERIES_MAX } from '../deliveries';
 import type { Trim } from '../stream';
 import { StreamId } from '../stream-id';
 
@@ -16,6 +17,9 @@ const LIMIT_IS_NEGATIVE = 'ERR The LIMIT argument must be >= 0.';
 const LIMIT_WITHOUT_TRIMMING = 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy';
 const LIMIT_WITHOUT_ABOUT = 'ERR syntax error, LIMIT cannot be used without the special ~ option';
 const TRIMMING_MISSING = 'ERR syntax error, XTRIM must be called with a trimming strategy';
+const PRODUCER_TWICE = 'ERR syntax error, IDMP/IDMPAUTO specified multiple times';
+const PRODUCER_WITH_ID = 'ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs';
+const MESSAGE_NAME_IS_EMPTY = 'ERR syntax error, IDMP requires a non-empty idempotent ID';
 
 const OPENING = 40;
 const MINUS = 45;
@@ -37,6 +41,17 @@ const LIMIT_UNLIMITED_NODES = 10_000;
 const LIMIT_MAX = 1_000_000;
 
 const view = new Bytes();
+
+export function fail(call: Call, error: string): false {
+  call.reply.error(error);
+  return false;
+}
+
+/** Parses argument i as a number of deliveries, which may be negative; NaN after the error reply. */
+export function parseDeliveries(call: Call, i: number, error?: string): number {
+  const count = call.clampedInteger(i, error);
+  return count > PLAIN_DELIVERIES_MAX ? narrowDeliveries(call.int64(i)!) : count;
+}
 
 /** Parses argument i as an id; without a sequence number it is the first id of its millisecond. */
 export function parseId(call: Call, i: number, into: StreamId): boolean {
@@ -129,6 +144,9 @@ export class StreamOptions implements Trim {
   readonly id = new StreamId();
   /** For XADD: NOMKSTREAM, so that a missing stream is not created. */
   mustExist = false;
+  /** For XADD: the position of the idempotent producer, or 0. Unless the option is IDMPAUTO, the name follows it. */
+  producerAt = 0;
+  isNamedByContent = false;
 
   private isLimitGiven = false;
 
@@ -137,7 +155,7 @@ export class StreamOptions implements Trim {
     this.reset();
     for (let i = 2; i < call.argc; i++) {
       if (isSign(call, i, '*')) return this.isConsistent(call) ? i : -1;
-      const taken = this.takeOption(call, i);
+      const taken = this.takeOption(call, i) || this.takeProducer(call, i);
       if (taken < 0) return -1;
       if (taken > 0) {
         i += taken - 1;
@@ -175,6 +193,24 @@ export class StreamOptions implements Trim {
     this.isReferencesGiven = false;
     this.idKind = ID_AUTOMATIC;
     this.mustExist = false;
+    this.producerAt = 0;
+  }
+
+  /** Like `takeOption`, for IDMP and IDMPAUTO. */
+  private takeProducer(call: Call, i: number): number {
+    const isByContent = call.is(i, 'idmpauto');
+    const taken = isByContent ? 2 : 3;
+    if (!(isByContent || call.is(i, 'idmp')) || i + taken > call.argc) return 0;
+    if (this.producerAt !== 0) call.reply.error(PRODUCER_TWICE);
+    else if (call.arg(i + 1).length === 0)
+      call.reply.error(`ERR syntax error, ${isByContent ? 'IDMPAUTO' : 'IDMP'} requires a non-empty producer ID`);
+    else if (!isByContent && call.arg(i + 2).length === 0) call.reply.error(MESSAGE_NAME_IS_EMPTY);
+    else {
+      this.producerAt = i + 1;
+      this.isNamedByContent = isByContent;
+      return taken;
+    }
+    return -1;
   }
 
   private parseAddId(call: Call, i: number): boolean {
@@ -182,7 +218,8 @@ export class StreamOptions implements Trim {
     const isOpen = end - start > 2 && buffer[end - 1] === STAR && buffer[end - 2] === MINUS;
     this.idKind = isOpen ? ID_SEQUENCE_AUTOMATIC : ID_GIVEN;
     if (isOpen ? this.id.parseMs(view.set(buffer, start, end - 2)) : this.id.parse(view.set(buffer, start, end))) {
-      return true;
+      // Redis propagates the producer together with the id that it chose.
+      return this.producerAt === 0 || call.isReplay || fail(call, PRODUCER_WITH_ID);
     }
     call.reply.error(BAD_STREAM_ID);
     return false;

@@ -11,9 +11,9 @@ import type { Address } from '../../../storage';
 import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
-import { parseId, parseStart } from './arguments';
+import { parseDeliveries, parseId, parseStart } from './arguments';
 import { ConsumerArguments } from './effects';
-import { noKeyOrGroup } from './groups';
+import { pendingGroup } from './groups';
 import { IdList } from './id-list';
 import { appendAside, beginAside, endAside, replyEntryOf, replyId } from './replies';
 
@@ -65,7 +65,7 @@ class ClaimOptions {
       else if (call.is(i, 'justid')) this.isIdOnly = true;
       else if (hasValue && call.is(i, 'idle')) deliveredMs = nowMs - call.clampedInteger(++i, BAD_IDLE);
       else if (hasValue && call.is(i, 'time')) deliveredMs = call.clampedInteger(++i, BAD_TIME);
-      else if (hasValue && call.is(i, 'retrycount')) this.deliveries = call.clampedInteger(++i, BAD_RETRYCOUNT);
+      else if (hasValue && call.is(i, 'retrycount')) this.deliveries = parseDeliveries(call, ++i, BAD_RETRYCOUNT);
       else if (hasValue && call.is(i, 'lastid')) {
         if (!parseId(call, ++i, this.lastId)) return false;
       } else {
@@ -101,23 +101,16 @@ export const streamClaimHandlers = {
       }
     }
     const stream = call.readable(call.stream, 1);
-    const group = stream === null ? 0 : claimedGroup(call, stream);
+    const group = stream === null ? 0 : pendingGroup(call, stream);
     if (stream !== null && group !== 0) claimIdle(call, stream, group, minIdleMs, count, isIdOnly);
   },
 
   XCLAIM(call) {
     const stream = call.readable(call.stream, 1);
-    const group = stream === null ? 0 : claimedGroup(call, stream);
+    const group = stream === null ? 0 : pendingGroup(call, stream);
     if (stream !== null && group !== 0 && options.parse(call)) claimNamed(call, stream, group);
   },
 } satisfies Partial<Handlers<typeof stream, Handler>>;
-
-/** The group in argument 2, which must exist; 0 after the error reply. */
-function claimedGroup(call: Call, stream: Stream): Address {
-  const group = stream.findGroup(call.arg(2));
-  if (group === 0) call.reply.error(noKeyOrGroup(call.shortText(1), call.shortText(2)));
-  return group;
-}
 
 /** Whether `claimant` has created the consumer. */
 let isNewConsumer = false;
@@ -162,7 +155,7 @@ function claimNamed(call: Call, stream: Stream, group: Address): void {
     if (entry === 0) {
       if (!options.isForced) continue;
       entry = groups.addPending(group, consumer, id, options.deliveredMs, 1);
-    } else if (isTooRecent(keyspace.nowMs - pending.delivered(entry), options.minIdleMs)) {
+    } else if (isTooRecent(call, stream, entry, options.minIdleMs)) {
       continue;
     }
     groups.givePending(entry, id, consumer);
@@ -179,6 +172,7 @@ function claimNamed(call: Call, stream: Stream, group: Address): void {
     if (isNewConsumer) claimer.propagateConsumer(call);
     if (isLastIdSet) claimer.propagateLastId(call, stream, group);
   }
+  if (claimed > 0 && options.deliveredMs < keyspace.nowMs) call.node.blocking.retryEarly(call.database, call.arg(1));
   call.changed(claimed + gone + (isLastIdSet ? 1 : 0));
   reply.array(claimed);
   appendAside(reply, aside);
@@ -215,7 +209,7 @@ function claimIdle(
       groups.removePending(group, entry, id);
       gone.push(id);
       walk = groups.pendingFrom(group, id);
-    } else if (!isTooRecent(keyspace.nowMs - pending.delivered(entry), minIdleMs)) {
+    } else if (!isTooRecent(call, stream, entry, minIdleMs)) {
       groups.givePending(entry, id, consumer);
       pending.setDelivered(entry, keyspace.nowMs);
       if (!isIdOnly) pending.setDeliveries(entry, pending.deliveries(entry) + 1);
@@ -239,10 +233,10 @@ function claimIdle(
 
 /**
  * Whether an entry was delivered too recently to be claimed. Without a minimum idle time it never is, even if the
- * idle time is negative because the clock was set back.
+ * idle time is negative because the clock was set back. Nor is a released entry.
  */
-function isTooRecent(idleMs: number, minIdleMs: number): boolean {
-  return minIdleMs > 0 && idleMs < minIdleMs;
+function isTooRecent(call: Call, { groups: { pending } }: Stream, entry: Address, minIdleMs: number): boolean {
+  return minIdleMs > 0 && pending.consumer(entry) !== 0 && call.keyspace.nowMs - pending.delivered(entry) < minIdleMs;
 }
 
 function replyClaimed(call: Call, stream: Stream, claimed: StreamId, isIdOnly: boolean): void {

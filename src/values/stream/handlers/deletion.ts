@@ -232,15 +232,25 @@ export function trimReferenced(call: Call, stream: Stream, trimming: StreamOptio
   return ids.length;
 }
 
-/** The ids of the entries that trimming deletes. */
+/**
+ * The ids of the entries that trimming deletes. As in Redis, it ends with the first node that could not go as a whole,
+ * and before a node that might exceed the limit.
+ */
 function idsToTrim(stream: Stream, groups: Numbers, trimming: StreamOptions): IdList {
   const ids = new IdList();
   const { length, firstId, limit, references } = trimming;
   const countMax = length >= 0 ? stream.length - length : Infinity;
   const walk = stream.range(SMALLEST_ID, LARGEST_ID, false);
+  let node = 0;
+  let isLastNode = false;
   while (ids.length < countMax && walk.next()) {
     if (length < 0 && walk.id.compare(firstId) >= 0) break;
-    if (limit > 0 && ids.length >= limit) break;
+    if (walk.node.node !== node) {
+      const withNode = ids.length + walk.node.count;
+      if (isLastNode || (limit > 0 && withNode > limit)) break;
+      node = walk.node.node;
+      isLastNode = withNode > countMax;
+    }
     if (references === UNREFERENCED && isReferenced(stream, groups, walk.id)) continue;
     ids.push(walk.id);
   }

@@ -10,6 +10,7 @@
 import { Bytes } from '../../../base';
 import type { Call } from '../../../call';
 import { fixedWord, type Address } from '../../../storage';
+import { PLAIN_DELIVERIES_MAX, widenDeliveries } from '../deliveries';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
 
@@ -47,7 +48,8 @@ export class ConsumerArguments {
   propagateClaim(call: Call, { groups }: Stream, group: Address, entry: Address, id: StreamId): void {
     if (!call.isPropagating) return;
     const { pending } = groups;
-    call
+    const deliveries = pending.deliveries(entry);
+    const claim = call
       .propagate(14)
       .fixed(XCLAIM)
       .word(call.arg(this.keyAt))
@@ -57,12 +59,10 @@ export class ConsumerArguments {
       .word(id.text(text))
       .fixed(TIME)
       .integer(pending.delivered(entry))
-      .fixed(RETRYCOUNT)
-      .integer(pending.deliveries(entry))
-      .fixed(FORCE)
-      .fixed(JUSTID)
-      .fixed(LASTID)
-      .word(groups.lastId(group, last).text(text));
+      .fixed(RETRYCOUNT);
+    if (deliveries <= PLAIN_DELIVERIES_MAX) claim.integer(deliveries);
+    else claim.word(Bytes.of(String(widenDeliveries(deliveries))));
+    claim.fixed(FORCE).fixed(JUSTID).fixed(LASTID).word(groups.lastId(group, last).text(text));
   }
 
   /** Propagates the last id that the group has delivered, and the number of entries it has read. */

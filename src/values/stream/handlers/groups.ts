@@ -12,7 +12,8 @@ import type { Stream } from '../stream';
 import { UNKNOWN } from '../stream-groups';
 import { StreamId } from '../stream-id';
 import { isSign, parseEnd, parseId, parseIdOrExtreme, parseStart } from './arguments';
-import { appendAside, beginAside, endAside, replyId, SMALLEST_ID } from './replies';
+import { takeStreamNote } from './producers';
+import { appendAside, beginAside, endAside, replyDeliveries, replyId, SMALLEST_ID } from './replies';
 
 const GROUP_NEEDS_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option ' +
@@ -29,6 +30,7 @@ const name = new Bytes();
 
 export const streamGroupHandlers = {
   XACK(call) {
+    if (takeStreamNote(call)) return;
     const stream = call.readable(call.stream, 1);
     if (stream === null) return;
     const group = stream.findGroup(call.arg(2));
@@ -60,7 +62,7 @@ export const streamGroupHandlers = {
     }
     stream.create();
     if (stream.findGroup(call.arg(3)) !== 0) return call.reply.error(GROUP_EXISTS);
-    stream.createGroup(call.arg(3), id, options.entriesRead);
+    stream.createGroup(call.arg(3), id, possibleEntriesRead(call, stream));
     call.changed(1, 'xgroup-create', 2);
     call.reply.ok();
   },
@@ -109,7 +111,7 @@ export const streamGroupHandlers = {
     if (isSign(call, 4, '$')) stream.lastId(id);
     else if (!parseIdOrExtreme(call, 4, id)) return;
     stream.groups.setLastId(group, id);
-    stream.groups.setEntriesRead(group, options.entriesRead);
+    stream.groups.setEntriesRead(group, possibleEntriesRead(call, stream));
     call.changed(1, 'xgroup-setid', 2);
     call.reply.ok();
   },
@@ -176,6 +178,21 @@ class GroupOptions {
 
 const options = new GroupOptions();
 
+/**
+ * A client cannot say that a group has read more entries than were ever added. Reading can take the count beyond that, so
+ * a replay takes any value, and a corrected one is propagated.
+ */
+function possibleEntriesRead(call: Call, { entriesAdded }: Stream): number {
+  if (options.entriesRead <= entriesAdded || call.isReplay) return options.entriesRead;
+  if (!call.isPropagating) return entriesAdded;
+  const entry = call.propagate(call.argc);
+  for (let i = 0; i < call.argc; i++) {
+    if (i > 5 && call.is(i - 1, 'entriesread')) entry.integer(entriesAdded);
+    else entry.word(call.arg(i));
+  }
+  return entriesAdded;
+}
+
 // ── XPENDING ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** The arguments of XPENDING. One object serves all commands. */
@@ -215,13 +232,13 @@ function refuse(call: Call): false {
 }
 
 /** The group in argument 2, which must exist; 0 after the error reply. */
-function pendingGroup(call: Call, stream: Stream): Address {
+export function pendingGroup(call: Call, stream: Stream): Address {
   const group = stream.findGroup(call.arg(2));
   if (group === 0) call.reply.error(noKeyOrGroup(call.shortText(1), call.shortText(2)));
   return group;
 }
 
-export function noKeyOrGroup(key: string, group: string): string {
+function noKeyOrGroup(key: string, group: string): string {
   return `NOGROUP No such key '${key}' or consumer group '${group}'`;
 }
 
@@ -266,12 +283,13 @@ function replyPendingRange(call: Call, stream: Stream, group: Address): void {
   let count = 0;
   while (count < range.limit && walk.next() && walk.id.compare(range.last) <= 0) {
     const idleMs = keyspace.nowMs - pending.delivered(walk.entry);
-    if (range.minIdleMs !== 0 && idleMs < range.minIdleMs) continue;
+    const isReleased = pending.consumer(walk.entry) === 0;
+    if (!isReleased && range.minIdleMs !== 0 && idleMs < range.minIdleMs) continue;
     reply.array(4);
     replyId(reply, walk.id);
     reply.bulk(groups.consumerName(pending.consumer(walk.entry), name));
-    reply.integer(Math.max(0, idleMs));
-    reply.integer(pending.deliveries(walk.entry));
+    reply.integer(isReleased ? -1 : Math.max(0, idleMs));
+    replyDeliveries(reply, pending.deliveries(walk.entry));
     count++;
   }
   const aside = endAside(reply, out);

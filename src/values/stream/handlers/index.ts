@@ -1,6 +1,7 @@
 /**
  * Stream commands that add, read and delete entries of one stream. Commands that read several streams or block are
- * in read.ts, consumer groups in stream-groups.ts and claims.ts, XINFO in info.ts.
+ * in read.ts, consumer groups in groups.ts, claims.ts and release.ts, idempotent producers in producers.ts, XINFO in
+ * info.ts.
  */
 import { Bytes } from '../../../base';
 import { EXACTLY, MAXLEN, NO_SUCH_KEY, type Call, type Handler } from '../../../call';
@@ -23,7 +24,9 @@ import { streamClaimHandlers } from './claims';
 import { streamDeletionHandlers, trimReferenced } from './deletion';
 import { streamGroupHandlers } from './groups';
 import { streamInfoHandlers } from './info';
+import { messageName, recordAdded, replyDuplicate, streamProducerHandlers } from './producers';
 import { streamReadHandlers } from './read';
+import { streamReleaseHandlers } from './release';
 import { replyId, replyRange } from './replies';
 
 const ID_IS_ZERO = 'ERR The ID specified in XADD must be greater than 0-0';
@@ -54,6 +57,8 @@ export const streamHandlers: Handlers<typeof stream, Handler> = {
     const stream = call.writable(call.stream, 1);
     if (stream === null) return;
     if (!stream.exists && options.mustExist) return call.reply.null();
+    const name = options.producerAt === 0 ? null : messageName(call, options, fieldsAt);
+    if (name !== null && replyDuplicate(call, stream, options, name)) return;
     if (stream.exists) stream.lastId(last);
     else last.setZero();
     if (last.isMax) return call.reply.error(IDS_EXHAUSTED);
@@ -63,9 +68,8 @@ export const streamHandlers: Handlers<typeof stream, Handler> = {
     const untrimmedLength = stream.length;
     const isTrimmedFirst = options.references === KEEP_REFERENCES;
     if (options.isTrimming && isTrimmedFirst) stream.trim(options);
-    if (call.isPropagating && (options.isAbout || options.isReferencesGiven || options.idKind !== ID_GIVEN)) {
-      propagateAdded(call, stream, idAt);
-    }
+    if (call.isPropagating && (dropsOptions() || options.idKind !== ID_GIVEN)) propagateAdded(call, stream, idAt);
+    if (name !== null) recordAdded(call, stream, call.arg(options.producerAt), name, id);
     if (options.isTrimming && !isTrimmedFirst) trimReferenced(call, stream, options);
     call.changed(1, 'xadd');
     if (stream.length < untrimmedLength) call.notify('xtrim');
@@ -121,16 +125,23 @@ export const streamHandlers: Handlers<typeof stream, Handler> = {
   ...streamClaimHandlers,
   ...streamDeletionHandlers,
   ...streamInfoHandlers,
+  ...streamProducerHandlers,
+  ...streamReleaseHandlers,
 };
+
+/** Whether an XADD has options that are not propagated as they came. */
+function dropsOptions(): boolean {
+  return options.isAbout || options.isReferencesGiven || options.producerAt !== 0;
+}
 
 /**
  * Propagates an XADD with the chosen id in place of argument `idAt`. If the stream was trimmed approximately, the
  * entry has the resulting exact length, because the result depends on a setting. Options about references of groups
- * are left out: older replicas do not know them.
+ * and about producers are left out: older replicas do not know them.
  */
 function propagateAdded(call: Call, stream: Stream, idAt: number): void {
   const id = options.id.text(text);
-  if (options.isAbout || options.isReferencesGiven) {
+  if (dropsOptions()) {
     const hasTrimmed = options.isTrimming && options.references === KEEP_REFERENCES;
     const entry = call
       .propagate((hasTrimmed ? 5 : 2) + call.argc - idAt)

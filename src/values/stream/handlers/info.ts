@@ -12,8 +12,9 @@ import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { UNKNOWN } from '../stream-groups';
 import { StreamId } from '../stream-id';
+import { ADDED, DUPLICATES, TRACKED } from '../stream-producers';
 import { noSuchGroup } from './groups';
-import { LARGEST_ID, replyEntry, replyId, replyRange, SMALLEST_ID } from './replies';
+import { LARGEST_ID, replyDeliveries, replyEntry, replyId, replyRange, SMALLEST_ID } from './replies';
 
 /** The default of COUNT for FULL: the most entries of each list. */
 const COUNT_DEFAULT = 10;
@@ -82,7 +83,7 @@ function existing(call: Call): Stream | null {
 }
 
 function replyInfo(call: Call, stream: Stream): void {
-  call.reply.map(10);
+  call.reply.map(16);
   replyFigures(call, stream);
   replyNumber(call, 'groups', stream.groupCount);
   call.reply.text('first-entry');
@@ -94,7 +95,7 @@ function replyInfo(call: Call, stream: Stream): void {
 /** Replies XINFO STREAM FULL. `count` limits each list; 0 means no limit. */
 function replyFull(call: Call, stream: Stream, count: number): void {
   const { reply } = call;
-  reply.map(9);
+  reply.map(15);
   replyFigures(call, stream);
   reply.text('entries');
   replyRange(reply, stream, SMALLEST_ID, LARGEST_ID, count, false);
@@ -112,6 +113,14 @@ function replyFigures(call: Call, stream: Stream): void {
   replyIdField(call, 'max-deleted-entry-id', stream.maxDeletedId(id));
   replyNumber(call, 'entries-added', stream.entriesAdded);
   replyIdField(call, 'recorded-first-entry-id', stream.firstId(id));
+  const { ledger, producers } = stream;
+  producers.removeExpired(ledger);
+  replyNumber(call, 'idmp-duration', stream.receiptSeconds);
+  replyNumber(call, 'idmp-maxsize', stream.receiptsMax);
+  replyNumber(call, 'pids-tracked', producers.size(ledger));
+  replyNumber(call, 'iids-tracked', producers.counter(ledger, TRACKED));
+  replyNumber(call, 'iids-added', producers.counter(ledger, ADDED));
+  replyNumber(call, 'iids-duplicates', producers.counter(ledger, DUPLICATES));
 }
 
 /** Replies the first or the last entry; null if there is none. */
@@ -125,13 +134,14 @@ function replyGroup(call: Call, stream: Stream, group: Address, count: number): 
   const { reply } = call;
   const { groups } = stream;
   const { pending } = groups;
-  reply.map(7);
+  reply.map(8);
   reply.text('name');
   reply.bulk(groups.name(group, name));
   replyIdField(call, 'last-delivered-id', groups.lastId(group, id));
   replyNumberOrNull(call, 'entries-read', nullIfUnknown(groups.entriesRead(group)));
   replyNumberOrNull(call, 'lag', stream.lag(group));
   replyNumber(call, 'pel-count', groups.pendingOfGroup(group));
+  replyNumber(call, 'nacked-count', pending.order.releasedCount(group));
   reply.text('pending');
   const left = atMost(groups.pendingOfGroup(group), count);
   const walk = groups.pendingFrom(group, SMALLEST_ID);
@@ -142,7 +152,7 @@ function replyGroup(call: Call, stream: Stream, group: Address, count: number): 
     replyId(reply, walk.id);
     reply.bulk(groups.consumerName(pending.consumer(walk.entry), name));
     reply.integer(pending.delivered(walk.entry));
-    reply.integer(pending.deliveries(walk.entry));
+    replyDeliveries(reply, pending.deliveries(walk.entry));
   }
   const consumers = groups.consumerAddresses(group);
   reply.text('consumers');
@@ -170,7 +180,7 @@ function replyConsumer(call: Call, { groups }: Stream, consumer: Address, count:
     reply.array(3);
     replyId(reply, walk.id);
     reply.integer(pending.delivered(walk.entry));
-    reply.integer(pending.deliveries(walk.entry));
+    replyDeliveries(reply, pending.deliveries(walk.entry));
   }
 }
 

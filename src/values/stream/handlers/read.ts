@@ -3,89 +3,90 @@
  *
  * XREADGROUP reads for a consumer of a group. With the id ">" it delivers entries that the group has not delivered
  * yet; these are pending from then on. With another id it returns the entries that are already pending for this
- * consumer, including those that have been deleted.
+ * consumer, including those that have been deleted. With CLAIM, ">" first takes the pending entries of any consumer
+ * that have been idle for long enough (claim-order.ts). A blocked command then also runs again when the next one will be.
  *
  * All keys, groups and ids are checked before anything is changed, so an error in the last of them changes nothing.
- * "$" means the last id at the time of the call, even if the command is run again after it was blocked.
+ * "$" means the last id at the time of the call, even if the command is run again after it was blocked. "+" asks
+ * for the last entry.
  */
-import type { Bytes } from '../../../base';
+import type { Bytes, Output } from '../../../base';
 import type { Call, Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
 import { TYPE_STREAM, type Address } from '../../../storage';
 import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
-import { isSign, parseId } from './arguments';
+import { fail, isSign, parseId } from './arguments';
 import { ConsumerArguments } from './effects';
-import { appendAside, beginAside, endAside, LARGEST_ID, replyEntry, replyEntryOf, replyId, replyRest } from './replies';
+import { NO_CLAIM, NO_WAIT, ReadOptions } from './read-options';
+import {
+  appendAside,
+  beginAside,
+  endAside,
+  LARGEST_ID,
+  replyDeliveries,
+  replyEntry,
+  replyEntryOf,
+  replyId,
+} from './replies';
 
-const GROUP_NOT_FOR_XREAD = 'ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.';
-const NOACK_NOT_FOR_XREAD = 'ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.';
-const GROUP_MISSING = 'ERR Missing GROUP option for XREADGROUP';
 const NEW_NOT_FOR_XREAD =
   'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.';
-const LATEST_NOT_FOR_XREADGROUP =
-  'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by ' +
-  'specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.';
 
-/** The timeout of a command without BLOCK. */
-const NO_WAIT = -1;
+/** With CLAIM, each entry also has its idle time and its number of earlier deliveries. */
+const CLAIM_DETAILS = 2;
 
-/** The options of a command. One object serves all commands. */
-class ReadOptions {
-  timeoutMs = NO_WAIT;
-  /** The most entries to return from each stream; 0 for all. */
-  limit = 0;
-  /** Positions of the arguments with the names of the group and the consumer; 0 for XREAD. */
-  groupAt = 0;
-  consumerAt = 0;
-  isUnacknowledged = false;
-  /** Position of the first key, and the number of keys; the same number of ids follows. */
-  keysAt = 0;
-  keyCount = 0;
+/** Writes the list of entries of each stream, and knows when a limit of the command is reached. */
+class EntryLists {
+  /** The entries of the current list, and of all lists. */
+  private count = 0;
+  private total = 0;
+  private bytesBefore = 0;
 
-  /** Parses the options; false after the error reply. */
-  parse(call: Call, isForGroup: boolean): boolean {
-    this.timeoutMs = NO_WAIT;
-    this.limit = this.groupAt = this.consumerAt = this.keysAt = this.keyCount = 0;
-    this.isUnacknowledged = false;
-    for (let i = 1; i < call.argc && this.keysAt === 0; i++) {
-      const more = call.argc - 1 - i;
-      if (more > 0 && call.is(i, 'block')) {
-        if (call.isInScript) {
-          call.reply.error(`ERR ${call.shortText(0)} command is not allowed with BLOCK option from scripts`);
-          return false;
-        }
-        this.timeoutMs = call.timeoutMs(++i);
-        if (Number.isNaN(this.timeoutMs)) return false;
-      } else if (more > 0 && call.is(i, 'count')) {
-        this.limit = Math.max(0, call.clampedInteger(++i));
-        if (Number.isNaN(this.limit)) return false;
-      } else if (more > 0 && call.is(i, 'streams')) {
-        this.keysAt = i + 1;
-        this.keyCount = more / 2;
-        if (more % 2 !== 0) return fail(call, unbalanced(isForGroup));
-      } else if (more > 1 && call.is(i, 'group')) {
-        if (!isForGroup) return fail(call, GROUP_NOT_FOR_XREAD);
-        this.groupAt = i + 1;
-        this.consumerAt = i + 2;
-        i += 2;
-      } else if (call.is(i, 'noack')) {
-        if (!isForGroup) return fail(call, NOACK_NOT_FOR_XREAD);
-        this.isUnacknowledged = true;
-      } else {
-        call.syntaxError();
-        return false;
-      }
-    }
-    if (this.keysAt === 0) {
-      call.syntaxError();
-      return false;
-    }
-    return !isForGroup || this.groupAt !== 0 || fail(call, GROUP_MISSING);
+  reset(): void {
+    this.total = 0;
+  }
+
+  /** Whether a reply of this size takes no more entries. The first entry always fits. */
+  isFull(bytes: number): boolean {
+    const { bytesMax, entriesMax } = options;
+    return this.total > 0 && (this.total === entriesMax || (bytesMax > 0 && bytes >= bytesMax));
+  }
+
+  /** Replies the key in argument i: in RESP2 as the first part of a pair. Returns the output for `end`. */
+  begin(call: Call, i: number): Output {
+    const { reply } = call;
+    if (reply.protocol === 2) reply.array(2);
+    reply.bulk(call.arg(i));
+    this.count = 0;
+    this.bytesBefore = reply.out.length;
+    return beginAside(reply);
+  }
+
+  /** Counts an entry that was written. Returns whether the list takes another one. */
+  added({ reply }: Call): boolean {
+    this.count++;
+    this.total++;
+    return this.count !== options.limit && !this.isFull(this.bytesBefore + reply.out.length);
+  }
+
+  end({ reply }: Call, out: Output): void {
+    const aside = endAside(reply, out);
+    reply.array(this.count);
+    appendAside(reply, aside);
   }
 }
 
+/** The search for entries that CLAIM takes. */
+const claims = {
+  /** So many entries at the head of the current group's order were deleted from the stream. They stay pending. */
+  skipped: 0,
+  /** The earliest time of delivery among the entries that are too recent, in all groups so far. */
+  soonestMs: 0,
+};
+
+const lists = new EntryLists();
 const options = new ReadOptions();
 const reader = new ConsumerArguments();
 const after = new StreamId();
@@ -112,8 +113,8 @@ function checkKeys(call: Call): boolean {
       return fail(call, noGroup(call.shortText(i), call.shortText(groupAt)));
     }
     const idAt = i + keyCount;
-    if (isSign(call, idAt, '$')) {
-      if (groupAt !== 0) return fail(call, LATEST_NOT_FOR_XREADGROUP);
+    if (isSign(call, idAt, '$') || isSign(call, idAt, '+')) {
+      if (groupAt !== 0) return fail(call, notForGroups(call.shortText(idAt)));
     } else if (isSign(call, idAt, '>')) {
       if (groupAt === 0) return fail(call, NEW_NOT_FOR_XREAD);
     } else if (!parseId(call, idAt, after)) {
@@ -129,7 +130,9 @@ function replyStreams(call: Call, read: (call: Call, stream: Stream, i: number) 
   const { keysAt, keyCount } = options;
   const out = beginAside(reply);
   let found = 0;
-  for (let i = keysAt; i < keysAt + keyCount; i++) {
+  lists.reset();
+  claims.soonestMs = call.keyspace.nowMs;
+  for (let i = keysAt; i < keysAt + keyCount && !lists.isFull(reply.out.length); i++) {
     // Each delivery so far has been propagated, so the command may end here.
     call.checkResultSize(reply.out.length);
     const stream = call.readable(call.stream, i);
@@ -153,6 +156,8 @@ function waitOrReplyNull(call: Call): void {
     wakesOnDeletion: groupAt !== 0,
     replacementOf: (i) => latestId(call, i),
   });
+  if (options.minIdleMs !== NO_CLAIM)
+    call.node.blocking.retryAt(call.session.parked!, claims.soonestMs + options.minIdleMs);
 }
 
 /** The id that argument i means at present if it is "$"; else null. */
@@ -169,13 +174,19 @@ function latestId(call: Call, i: number): Bytes | null {
 function readStream(call: Call, stream: Stream, i: number): boolean {
   const idAt = i + options.keyCount;
   if (isSign(call, idAt, '$')) return false;
-  after.parse(call.arg(idAt));
-  if (stream.length === 0 || stream.lastId(other).compare(after) <= 0) return false;
-  after.increment();
+  if (isSign(call, idAt, '+')) {
+    if (!stream.lastEntryId(after)) return false;
+  } else {
+    after.parse(call.arg(idAt));
+    if (stream.length === 0 || stream.lastId(other).compare(after) <= 0) return false;
+    after.increment();
+  }
   const walk = stream.range(after, LARGEST_ID, false);
   if (!walk.next()) return false;
-  replyKey(call, i);
-  replyRest(call.reply, walk, options.limit);
+  const out = lists.begin(call, i);
+  do replyEntry(call.reply, walk);
+  while (lists.added(call) && walk.next());
+  lists.end(call, out);
   return true;
 }
 
@@ -197,12 +208,59 @@ function readGroup(call: Call, stream: Stream, i: number): boolean {
   const isNew = isSign(call, idAt, '>') || (after.parse(call.arg(idAt)) && after.isMax);
   const isNothingNew = isNew && !stream.hasAfter(groups.lastId(group, after));
   if (isNewConsumer && (!isNew || isNothingNew || options.isUnacknowledged)) reader.propagateConsumer(call);
-  if (isNothingNew) return false;
-  replyKey(call, i);
+  // As in Redis, a request for the history switches CLAIM off for the following streams too.
+  if (!isNew) options.minIdleMs = NO_CLAIM;
+  claims.skipped = 0;
+  const idle = options.minIdleMs === NO_CLAIM ? 0 : nextIdle(call, stream, group);
+  if (isNothingNew && idle === 0) return false;
+  const out = lists.begin(call, i);
   after.increment();
-  if (isNew) handOut(call, stream, group, consumer);
-  else replyPending(call, stream, group, consumer);
+  const hasRoom = idle === 0 || claimIdle(call, stream, group, consumer, idle);
+  if (!isNew) replyPending(call, stream, group, consumer);
+  else if (hasRoom && !isNothingNew) handOut(call, stream, group, consumer);
+  lists.end(call, out);
   call.changed();
+  return true;
+}
+
+/** The next pending entry that CLAIM takes, or 0. */
+function nextIdle(call: Call, stream: Stream, group: Address): Address {
+  const { pending } = stream.groups;
+  for (; ; claims.skipped++) {
+    const entry = stream.groups.claimableAt(group, claims.skipped);
+    if (entry === 0) return 0;
+    if (idleMs(call, stream, entry) < options.minIdleMs) {
+      claims.soonestMs = Math.min(claims.soonestMs, pending.delivered(entry));
+      return 0;
+    }
+    if (stream.has(pending.id(entry, other))) return entry;
+  }
+}
+
+function idleMs(call: Call, stream: Stream, entry: Address): number {
+  return Math.max(0, call.keyspace.nowMs - stream.groups.pending.delivered(entry));
+}
+
+/** Delivers idle entries from `first` on to a consumer. Returns whether the list takes more entries. */
+function claimIdle(call: Call, stream: Stream, group: Address, consumer: Address, first: Address): boolean {
+  const { reply, keyspace } = call;
+  const { groups } = stream;
+  const { pending } = groups;
+  groups.setActive(consumer, keyspace.nowMs);
+  let entry = first;
+  // Claimed entries go behind all earlier deliveries, where CLAIM 0 meets the first of them again.
+  do {
+    const id = pending.id(entry, other);
+    replyEntryOf(reply, stream, id, CLAIM_DETAILS);
+    reply.integer(idleMs(call, stream, entry));
+    replyDeliveries(reply, pending.deliveries(entry));
+    groups.givePending(entry, id, consumer);
+    pending.setDelivered(entry, keyspace.nowMs);
+    pending.setDeliveries(entry, pending.deliveries(entry) + 1);
+    reader.propagateClaim(call, stream, group, entry, id);
+    if (!lists.added(call)) return false;
+    entry = nextIdle(call, stream, group);
+  } while (entry !== 0 && entry !== first);
   return true;
 }
 
@@ -213,11 +271,11 @@ function handOut(call: Call, stream: Stream, group: Address, consumer: Address):
   const walk = stream.range(after, LARGEST_ID, false);
   // Unless the group's last id was set back, the entries that follow are not pending yet.
   const isFresh = groups.pendingOfGroup(group) === 0 || groups.lastPendingId(group, other).compare(after) < 0;
-  const out = beginAside(call.reply);
-  let count = 0;
+  const details = options.minIdleMs === NO_CLAIM ? 0 : CLAIM_DETAILS;
   while (walk.next()) {
     stream.noteRead(group, walk.id);
-    replyEntry(call.reply, walk);
+    replyEntry(call.reply, walk, details);
+    for (let i = 0; i < details; i++) call.reply.integer(0);
     if (!options.isUnacknowledged) {
       const entry = isFresh
         ? groups.addPending(group, consumer, walk.id, nowMs, 1)
@@ -225,13 +283,10 @@ function handOut(call: Call, stream: Stream, group: Address, consumer: Address):
       groups.setActive(consumer, nowMs);
       reader.propagateClaim(call, stream, group, entry, walk.id);
     }
-    if (++count === options.limit) break;
+    if (!lists.added(call)) break;
   }
   // A propagated XCLAIM updates the group's last id, but not the number of entries that it has read.
   reader.propagateLastId(call, stream, group);
-  const aside = endAside(call.reply, out);
-  call.reply.array(count);
-  appendAside(call.reply, aside);
 }
 
 /** Replies the pending entries of a consumer from `after` on; deleted entries have null instead of fields. */
@@ -240,8 +295,6 @@ function replyPending(call: Call, stream: Stream, group: Address, consumer: Addr
   const { pending } = stream.groups;
   const walk = stream.groups.pendingOfConsumerFrom(consumer, after);
   const { id } = walk;
-  const out = beginAside(reply);
-  let count = 0;
   while (walk.next()) {
     const { entry } = walk;
     if (stream.has(id)) {
@@ -254,27 +307,15 @@ function replyPending(call: Call, stream: Stream, group: Address, consumer: Addr
       replyId(reply, id);
       reply.nullArray();
     }
-    if (++count === options.limit) break;
+    if (!lists.added(call)) break;
   }
-  const aside = endAside(reply, out);
-  reply.array(count);
-  appendAside(reply, aside);
 }
 
-/** Replies the key before its entries: in RESP2 as the first part of a pair, in RESP3 as a key of the map. */
-function replyKey(call: Call, i: number): void {
-  if (call.reply.protocol === 2) call.reply.array(2);
-  call.reply.bulk(call.arg(i));
-}
-
-function fail(call: Call, error: string): false {
-  call.reply.error(error);
-  return false;
-}
-
-function unbalanced(isForGroup: boolean): string {
-  const [name, sign] = isForGroup ? ['xreadgroup', '>'] : ['xread', '$'];
-  return `ERR Unbalanced '${name}' list of streams: for each stream key an ID or '${sign}' must be specified.`;
+function notForGroups(sign: string): string {
+  return (
+    `ERR The ${sign} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by ` +
+    `specifying a proper ID, or use the > ID to get new messages. The ${sign} ID would just return an empty result set.`
+  );
 }
 
 function noGroup(key: string, group: string): string {

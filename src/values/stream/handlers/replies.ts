@@ -7,6 +7,7 @@
  */
 import { Bytes, Output } from '../../../base';
 import type { ReplyWriter } from '../../../resp';
+import { PLAIN_DELIVERIES_MAX, widenDeliveries } from '../deliveries';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
 import type { StreamWalk } from '../stream-walk';
@@ -23,9 +24,17 @@ export function replyId(reply: ReplyWriter, id: StreamId): void {
   reply.bulk(id.text(text));
 }
 
-/** Replies the current entry of an iteration: its id, and its fields with their values. */
-export function replyEntry(reply: ReplyWriter, walk: StreamWalk): void {
-  reply.array(2);
+export function replyDeliveries(reply: ReplyWriter, deliveries: number): void {
+  if (deliveries <= PLAIN_DELIVERIES_MAX) reply.integer(deliveries);
+  else reply.int64(widenDeliveries(deliveries));
+}
+
+/**
+ * Replies the current entry of an iteration: its id, and its fields with their values. The caller writes `more` further
+ * elements of it.
+ */
+export function replyEntry(reply: ReplyWriter, walk: StreamWalk, more = 0): void {
+  reply.array(2 + more);
   replyId(reply, walk.id);
   reply.array(walk.fieldCount * 2);
   walk.node.writeFields(reply.out);
@@ -46,7 +55,7 @@ export function replyRange(
 }
 
 /** Replies the current entry of an iteration and those after it, at most `limit` of them; 0 for all. */
-export function replyRest(reply: ReplyWriter, walk: StreamWalk, limit: number): void {
+function replyRest(reply: ReplyWriter, walk: StreamWalk, limit: number): void {
   const out = beginAside(reply);
   let count = 0;
   do replyEntry(reply, walk);
@@ -57,10 +66,10 @@ export function replyRest(reply: ReplyWriter, walk: StreamWalk, limit: number): 
 }
 
 /** Replies the entry with this id, which must exist. */
-export function replyEntryOf(reply: ReplyWriter, stream: Stream, id: StreamId): void {
+export function replyEntryOf(reply: ReplyWriter, stream: Stream, id: StreamId, more = 0): void {
   const walk = stream.range(id, id, false);
   walk.next();
-  replyEntry(reply, walk);
+  replyEntry(reply, walk, more);
 }
 
 /** Makes `reply` write to a separate output. Returns the original one, for `endAside`. */
