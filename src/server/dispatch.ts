@@ -97,6 +97,8 @@ export class Dispatch {
     args: CommandArguments,
   ): string {
     if (root === null) return unknownCommand(args);
+    if (root.family === 'module' && root.container !== null)
+      return spec === null ? `ERR unknown subcommand - try \`${root.name} HELP\`` : wrongArity(replyName(root));
     if (root.container?.hidesSubcommands === true && args.argc > 1) {
       return this.mayDebug(session) ? unknownSubcommandOrArity(args, root.name) : DEBUG_NOT_ALLOWED;
     }
