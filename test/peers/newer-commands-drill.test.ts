@@ -60,7 +60,7 @@ const LENIENT: readonly Form[] = [
   ['LSET {t}l1|{t}l2 4294967296|-4294967297 a|b'],
   [`HPEXPIREAT h ${TIME} XX GT|LT ${FIELDS}`],
   ['HSETEX h KEEPTTL KEEPTTL FIELDS 1 a|b 4'],
-  ['HSETEX h FXX FXX PXAT 4000000000000 PXAT 4100000000000 FIELDS 1 a|b 5'],
+  ['HSETEX h FXX FXX PXAT x PXAT 4100000000000 FIELDS 1 a|b 5'],
 ];
 const OF_LISTS: readonly Form[] = [
   ['RPUSH k|l a|b|c 1|2|3'],
@@ -166,7 +166,10 @@ describe.each(installedPeers())('$name', (installed) => {
         master,
         writes.flatMap((words) => [['MULTI'], words, ['EXEC']]),
       );
-      await run(master, sentencesOf(random, [...OF_REDIS, ...OF_FIELDS, ...OF_VALKEY, ...LENIENT], 150));
+      await run(
+        master,
+        sentencesOf(random, [...OF_REDIS, ...OF_FIELDS, ...OF_VALKEY, ...LENIENT, ['SPOP s', '1|9']], 150),
+      );
       await expectToFollow(master, replica, round);
     }
     expect(await infoOf(replica, 'unexpected_error_replies'), replica.log.join('\n')).toBe('0');

@@ -11,10 +11,11 @@ import { SECOND_MS, type Bytes } from '../../../base';
 import type { Call, Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
 import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, NumberList, type Numbers } from '../../../storage';
+import { MILLISECOND_MS } from '../../string/handlers/set-options';
 import type { hash } from '../commands';
 import type { Hash } from '../hash';
 import { NO_FIELD } from '../hash-fields';
-import { FieldOptions, FNX, FXX, GT, LT, MILLISECOND_MS, NX, XX } from './field-options';
+import { FieldOptions, FNX, FXX, GT, LT, NX, XX } from './field-options';
 
 const FIELDS_MISSING = 'ERR Mandatory argument FIELDS is missing or not at the right position';
 const NUMFIELDS_NOT_POSITIVE = 'ERR Number of fields must be a positive integer';

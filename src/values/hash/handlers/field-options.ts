@@ -8,6 +8,7 @@ import { parseInteger, SECOND_MS } from '../../../base';
 import { invalidExpireTime, type Call } from '../../../call';
 import { replyName, SYNTAX_ERROR } from '../../../commands';
 import { KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
+import { isTimeOption, MILLISECOND_MS } from '../../string/handlers/set-options';
 
 const FIELDS_MISSING = 'ERR missing FIELDS argument';
 const FIELDS_TWICE = 'ERR FIELDS keyword specified multiple times';
@@ -20,7 +21,6 @@ const FXX_AND_FNX = 'ERR Only one of FXX or FNX arguments can be specified';
 const TIME_IS_NEGATIVE = 'ERR invalid expire time, must be >= 0';
 const TIME_MISSING = 'ERR missing expire time';
 
-export const MILLISECOND_MS = 1;
 /** The latest expiry of a field, as in Redis: a quarter of 48 bits, in the year 4199. */
 const FIELD_EXPIRY_MAX_MS = 2 ** 46 - 1;
 const NUMFIELDS_MAX = 2 ** 31 - 1;
@@ -73,24 +73,26 @@ export class FieldOptions {
     this.first = this.conditions = 0;
     this.whenMs = isSet ? NO_EXPIRY : KEEP_EXPIRY;
     let hasExpiry = false;
+    let timeAt = 0;
     for (let i = 2; i < call.argc; i++) {
       const word = call.arg(i);
-      const isRelative = word.is('ex') || word.is('px');
       if (word.is('fields')) {
         if (!this.readFields(call, i, isSet ? 2 : 1, NUMFIELDS_INVALID)) return false;
         i = this.end - 1;
-      } else if (isRelative || word.is('exat') || word.is('pxat') || word.is(withoutTime)) {
+      } else if (isTimeOption(word) || word.is(withoutTime)) {
         if (hasExpiry && !call.isReplay) return refuse(call, twoExpiries(withoutTime));
         hasExpiry = true;
-        const unitMs = word.is('ex') || word.is('exat') ? SECOND_MS : MILLISECOND_MS;
         if (word.is(withoutTime)) this.whenMs = isSet ? KEEP_EXPIRY : NO_EXPIRY;
-        else if (!this.readTime(call, ++i, unitMs, isRelative ? call.keyspace.nowMs : 0)) return false;
+        else timeAt = ++i;
+        if (timeAt !== 0 && !call.isReplay && !this.readTimeOption(call, timeAt)) return false;
       } else if (!isSet) {
         return refuseUnknown(call, i);
       } else if (!this.readConditionOfSet(call, i)) {
         return false;
       }
     }
+    // Of several times, Valkey has checked only the last.
+    if (timeAt !== 0 && call.isReplay && !this.readTimeOption(call, timeAt)) return false;
     return this.first !== 0 || refuse(call, FIELDS_MISSING);
   }
 
@@ -114,6 +116,13 @@ export class FieldOptions {
     this.first = i + 2;
     this.end = this.first + count * step;
     return this.end <= call.argc || refuse(call, TOO_FEW_FIELDS);
+  }
+
+  /** Reads the time in argument i, which follows EX, PX, EXAT or PXAT. */
+  private readTimeOption(call: Call, i: number): boolean {
+    const option = call.arg(i - 1);
+    const unitMs = option.is('ex') || option.is('exat') ? SECOND_MS : MILLISECOND_MS;
+    return this.readTime(call, i, unitMs, option.is('ex') || option.is('px') ? call.keyspace.nowMs : 0);
   }
 
   private readTime(call: Call, i: number, unitMs: number, fromMs: number): boolean {
