@@ -63,7 +63,9 @@ export function isSpoken(spec: CommandSpec, servers: 'ours' | 'any' = 'any'): bo
 
 /** Options of Redis 8 and Valkey, which older servers refuse. */
 const NEWER_OPTIONS: ReadonlySet<string> = new Set(
-  'IFEQ IFNE IFDEQ IFDNE KEEPREF DELREF ACKED DIFF DIFF1 ANDOR ONE CLAIM NOSCORES BYPOLYGON'.split(' '),
+  'IFEQ IFNE IFDEQ IFDNE KEEPREF DELREF ACKED DIFF DIFF1 ANDOR ONE CLAIM NOSCORES BYPOLYGON IDMP IDMPAUTO MAXCOUNT MAXSIZE'.split(
+    ' ',
+  ),
 );
 
 /** Whether a sentence has an option that only a newer Redis knows. */
@@ -107,6 +109,7 @@ const NEWER_REPLIES: ReadonlyMap<string, string> = new Map([
   ['XGROUP CREATECONSUMER', 'XREADGROUP, XCLAIM and XAUTOCLAIM make the consumer in any case (7.2)'],
   ['XGROUP DELCONSUMER', 'the same'],
   ['XINFO GROUPS', 'the same; and lag'],
+  ['XINFO STREAM', '8.6 tells more'],
   ['ZLEXCOUNT', 'scores differ here, and then ranges by name are whatever the tree says'],
   ['ZRANGEBYLEX', 'the same'],
   ['ZREVRANGEBYLEX', 'the same'],
@@ -150,6 +153,8 @@ export function areSame(sentence: Sentence, ours: string, theirs: string): boole
   // Since 7.4, these two check their arguments before they look at the key.
   if (/^BIT(COUNT|POS)$/.test(name) && ours.startsWith('(error) ERR') && /WRONGTYPE|\(integer\) (0|-1)$/.test(theirs))
     return true;
+  // 7.4 knows the id "+".
+  if (name.startsWith('XREAD') && sentence.includes('+')) return true;
   if (name === 'LPOS' && ours.includes('value must between')) return true;
   if (name === 'OBJECT' && isNewerEncoding(ours, theirs)) return true;
   if (HAS_DOUBLES.test(name) && haveSameNumbers(name, ours, theirs)) return true;

@@ -57,6 +57,8 @@ const OF_VALKEY: readonly Form[] = [
 ];
 /** Valkey accepts and propagates these, but we refuse them from a client. */
 const LENIENT: readonly Form[] = [
+  ['HPERSIST|HGETDEL h FIELD 1 a|b'],
+  ['HPEXPIREAT h 4000000000000 FIELD 1 a|b'],
   ['LSET {t}l1|{t}l2 4294967296|-4294967297 a|b'],
   [`HPEXPIREAT h ${TIME} XX GT|LT ${FIELDS}`],
   ['HSETEX h KEEPTTL KEEPTTL FIELDS 1 a|b 4'],
@@ -160,7 +162,7 @@ describe.each(installedPeers())('$name', (installed) => {
     await follow(replica, master);
     const random = new Random(SEED);
     for (let round = 0; round < 20; round++) {
-      const writes = WRITES.map((spec) => randomSentence(random, spec)).filter((words) => !mayExpireSoon(words));
+      const writes = WRITES.map((spec) => randomSentence(random, spec)).filter((words) => isComparable(words));
       // Within a transaction, no command blocks.
       await run(
         master,
@@ -188,7 +190,9 @@ describe.each(installedPeers())('$name', (installed) => {
   });
 });
 
-/** A random time to live may be one of the numbers at the edges of ranges. */
-function mayExpireSoon(words: Sentence): boolean {
-  return words.some((word) => /[EP]X/i.test(word)) && words.some((word) => /^([1-9]\d{1,4})$/.test(word));
+function isComparable(words: Sentence): boolean {
+  // If all writes of a BITFIELD fail, Redis enlarges the string and does not propagate that.
+  if (words.some((word) => /^FAIL$/i.test(word))) return false;
+  // A random time to live may be one of the small numbers at the edges of ranges.
+  return !words.some((word) => /[EP]X/i.test(word)) || !words.some((word) => /^[1-9]\d{1,4}$/.test(word));
 }

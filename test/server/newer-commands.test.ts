@@ -5,6 +5,8 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import { TextClient } from '../net/text-client';
+import { startPeers, startProxy } from '../proxy/over-tcp';
+import { rounds } from '../rounds';
 import { contentsOf, entriesOf, JournaledNode, replayed } from './journaled';
 import { OwnPeer } from './replicas';
 
@@ -44,7 +46,7 @@ test.each(['4', '-2'])('LMOVEM agrees with arrays, list-max-listpack-size %s', (
   const random = new Random(1);
   const lists = [Array.from({ length: 90 }, (_, i) => (i % 2 === 0 ? `${i}` : `e${i}`)), []];
   say(`RPUSH 0 ${lists[0].join(' ')}`);
-  for (let i = 0; i < 200; i++) {
+  for (let i = 0; i < rounds(40, 300); i++) {
     const [from, to] = [random.below(2), random.below(2)];
     const [out, into] = [0, 1].map(() => ['LEFT', 'RIGHT'][random.below(2)]);
     const order = ['OBO', 'BULK'][random.below(2)];
@@ -64,7 +66,7 @@ test('SUNIONCARD and SDIFFCARD count what SUNION and SDIFF return', () => {
   const { say, list } = start({ 'set-max-listpack-entries': '8' });
   const random = new Random(1);
   for (let i = 0; i < 200; i++) say(`SADD ${random.below(25)} ${i % 9 === 0 ? 'm' : ''}${random.below(150)}`);
-  for (let i = 0; i < 120; i++) {
+  for (let i = 0; i < rounds(40, 200); i++) {
     const keys = Array.from({ length: 1 + (i % 20) }, () => random.below(30));
     const limit = random.below(2) * random.below(20);
     for (const name of ['SUNION', 'SDIFF']) {
@@ -80,7 +82,7 @@ test('a polygon finds all its members, also if it is wide or near a pole', () =>
   const latitudes = [-85, -84, -80, -30, 0, 60, 83, 84, 85];
   const places = Array.from({ length: 240 }, (_, i) => [random.below(360) - 179.5, latitudes[i % 8] + 0.5]);
   places.forEach(([x, y], i) => say(`GEOADD g ${x} ${y} ${i}`));
-  for (let i = 0; i < 200; i++) {
+  for (let i = 0; i < rounds(40, 300); i++) {
     const [west, east] = [0, 1].map(() => random.below(37) * 10 - 180).sort((a, b) => a - b);
     const [south, north] = latitudes.slice(i % 8);
     const inside = places.filter(([x, y]) => x > west && x < east && y > south && y < north);
@@ -118,4 +120,40 @@ test.each([
   client.send(`${after}; DEBUG SET-ACTIVE-EXPIRE 1`);
   expect(await subscriber.until('hexpired|')).toMatch(/hexpired\|1:[ab],1:[ab]/);
   await peer.stop();
+});
+
+test('a subscriber at the proxy gets the events of fields and of replaced values', async () => {
+  const { port, say } = await startProxy(await startPeers(2));
+  await say('CONFIG SET notify-keyspace-events EhocSTIV');
+  const subscriber = new TextClient(port);
+  await subscriber.ask('PSUBSCRIBE __*key*', ':1');
+  await say('HSET k a 1 b,c 2');
+  await say('SET k v');
+  expect((await subscriber.until('type_changed k')).split(/ ?\*4 pmessage \S+ /).slice(1)).toEqual([
+    '__keyevent@0__:hset k',
+    '__subkeyspace@0__:k hset|1:a,3:b,c',
+    '__subkeyevent@0__:hset 1:k|1:a,3:b,c',
+    '__subkeyspaceitem@0__:k\na hset',
+    '__subkeyspaceitem@0__:k\nb,c hset',
+    '__subkeyspaceevent@0__:hset|k 1:a,3:b,c',
+    '__keyevent@0__:overwritten k',
+    '__keyevent@0__:type_changed k',
+  ]);
+});
+
+test('permissions and tracking know the keys of the new commands', () => {
+  const { say } = start();
+  for (const line of ['HELLO 3', 'CLIENT TRACKING ON', 'RPUSH a x', 'SUNIONCARD 1 b', 'SDIFFCARD 1 c']) say(line);
+  expect(say('LMOVEM a b LEFT LEFT') + say('PING')).toContain('invalidate\r\n*1\r\n$1\r\nb');
+  expect(say('INCREX c') + say('PING')).toContain('invalidate\r\n*1\r\n$1\r\nc');
+  say('ACL SETUSER default resetkeys ~a %W~b');
+  for (const line of [
+    'INCREX b',
+    'LMOVEM b a LEFT LEFT',
+    'BLMOVEM a c LEFT LEFT 0',
+    'SUNIONCARD 2 a b',
+    'SDIFFCARD 2 a b',
+  ])
+    expect(say(line), line).toMatch(/^-NOPERM/);
+  expect(say('LMOVEM a b LEFT LEFT')).toBe('_\r\n');
 });

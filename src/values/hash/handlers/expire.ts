@@ -196,7 +196,8 @@ function replyExpiries(call: Call, unitMs: number, fromMs: number): void {
 
 /** Checks `FIELDS numfields field…` at argument `at`. Returns the position of the first field; 0 after the error reply. */
 export function firstField(call: Call, at: number): number {
-  if (!call.is(at, 'fields')) {
+  // Valkey takes any word for FIELDS here, and propagates it.
+  if (!call.is(at, 'fields') && !call.isReplay) {
     call.reply.error(FIELDS_MISSING);
     return 0;
   }
