@@ -1,12 +1,12 @@
 /** JSON.MERGE (RFC 7396). As in Redis, a patch for a missing key or member is stored as it is, with its nulls. */
 import type { Bytes } from '../../../base';
 import type { Call } from '../../../call';
-import { NONE, ROOT, type Ref } from '../document/reader';
+import { NONE, ROOT, type JsonReader, type Ref } from '../document/reader';
 import { escapedName } from '../path/comparer';
 import { CLOSE_OBJECT, COLON, COMMA, OPEN_OBJECT } from '../text/syntax';
 import { TOO_DEEP } from './errors';
 import { addAtPath, checkAddable, checkInputFormat, replaceMatches, replyWritten, setRoot } from './set';
-import { anyValue, type Workspace } from './workspace';
+import { anyValue, CHANGE_STEPS, type Workspace } from './workspace';
 
 export function merge(call: Call, work: Workspace): void {
   for (let i = 4; i < call.argc; i += 2) if (!checkInputFormat(work, i)) return;
@@ -33,6 +33,7 @@ function mergeMatches(work: Workspace, patch: Bytes): void {
   if (!isObject && !overlap) return replaceMatches(work, patch);
   if (overlap) work.select(routes);
   work.budget.read(matches.length * patch.length);
+  if (matches.length > 1) work.budget.spend(matches.length * countMembers(work.given, ROOT) * CHANGE_STEPS);
   if (!work.admit(matches.length * patch.length)) return;
   let count = 0;
   for (let i = 0; i < matches.length; i++) {
@@ -43,6 +44,16 @@ function mergeMatches(work: Workspace, patch: Bytes): void {
   }
   if (count > 0) work.markWritten();
   replyWritten(work, count);
+}
+
+/** Each member of a patch, at any level, may be one change. */
+function countMembers(given: JsonReader, patch: Ref): number {
+  if (given.kind(patch) !== 'object') return 0;
+  let count = 0;
+  for (let name = given.first(patch); name !== NONE; name = given.next(given.valueAfter(name))) {
+    count += 1 + countMembers(given, given.valueAfter(name));
+  }
+  return count;
 }
 
 function mergeInto(work: Workspace, target: Ref, patch: Ref): void {

@@ -32,7 +32,7 @@ export const ofKind =
     values.kind(value) === kind;
 
 /** What it costs to change one value. */
-const CHANGE_STEPS = 8;
+export const CHANGE_STEPS = 8;
 
 const workspaces = new WeakMap<Call, Workspace>();
 

@@ -15,6 +15,9 @@ import type { Routes } from './routes';
 /** The bytes of a name besides its contents: two quotes and a colon. */
 export const NAME_FRAME_BYTES = 3;
 
+/** What it costs to find an element by its index. */
+const LOOKUP_STEPS = 8;
+
 export class Evaluator {
   readonly matches = new IntList();
   readonly comparer: Comparer;
@@ -133,7 +136,7 @@ export class Evaluator {
     const stop = Math.min(this.index(array, end), values.length(array));
     let child = NONE;
     for (let index = this.index(array, start); index < stop; index += stride) {
-      budget.spend(stride === 1 ? 1 : 4);
+      if (stride > 1) budget.spend(LOOKUP_STEPS);
       child = stride === 1 && child !== NONE ? values.next(child) : values.element(array, index);
       budget.skip(values.size(child));
       this.enter(child, index, next);

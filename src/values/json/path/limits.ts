@@ -4,7 +4,7 @@
  * None of them holds for a command from the master or from a file: it was accepted once, and to refuse it would make the
  * copies differ. A handler spends its work before its first change, so a refusal changes nothing.
  */
-import { KIB } from '../../../base';
+import { KIB, MIB } from '../../../base';
 import { LimitReached } from '../../../commands';
 
 export const PATH_BYTES_MAX = 128 * KIB;
@@ -14,10 +14,12 @@ export const NESTING_MAX = 128;
 export const OPEN_STEPS_MAX = 512;
 export const MATCHES_MAX = 2 ** 24;
 export const PATTERN_STATES_MAX = 10_000;
-/** Every command may take so many steps. A step is the visit of one value, or of one state of a pattern. */
+/** Every command may take so many steps. A step is the visit of one value, or of three states of a pattern. */
 const STEPS_MIN = 4_000_000;
 /** It may take so many more for each byte of its documents and arguments. */
-const STEPS_PER_BYTE = 8;
+const STEPS_PER_BYTE = 4;
+/** Documents earn steps up to this size, so that a path that runs away in a huge one ends too. */
+const GRANTED_BYTES_MAX = 16 * MIB;
 /** Reading or comparing so many bytes counts as one step. */
 const BYTES_PER_STEP = 16;
 
@@ -37,7 +39,7 @@ export class Budget {
   begin(argumentBytes: number, storedBytes: number): void {
     this.isLimited = true;
     this.steps = STEPS_MIN + argumentBytes * STEPS_PER_BYTE;
-    this.grantableBytes = storedBytes;
+    this.grantableBytes = Math.min(storedBytes, GRANTED_BYTES_MAX);
   }
 
   /** Ends all limits, for a command that must not be refused any more. */

@@ -18,6 +18,7 @@ interface State {
 
 /** What it costs to compile one character of a pattern, or to make one state. */
 const COMPILE_STEPS = 8;
+const VISIT_STEPS = 1 / 3;
 
 export class Pattern {
   private readonly accept: State = { term: null, next: null, other: null, round: 0 };
@@ -58,7 +59,7 @@ export class Pattern {
       if (state === this.accept) return true;
       if (state.round === round) continue;
       state.round = round;
-      this.budget.spend(1);
+      this.budget.spend(VISIT_STEPS);
       const { term } = state;
       if (term === null) current.push(state.next!, state.other!);
       else if (term.kind === 'position') {
