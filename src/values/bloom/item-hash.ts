@@ -29,15 +29,28 @@ export class ItemHash {
     }
   }
 
-  /** Returns bit i of the item. The division takes 48 bits and then 16, so doubles are exact for up to 2^37 `bits`. */
-  bit(i: number, bits: number): number {
+  /**
+   * Returns the byte that has bit i of the item, in a layer of fewer than 2^31 − 2^12 bytes. `inverse` is 1 / `bytes`.
+   *
+   * The dividend has 61 bits, so doubles give a quotient that leaves a rest which is off by up to 2^11. That rest still
+   * fits into 32 bits, and is therefore exact if it is computed from the lowest 32 bits of all numbers.
+   */
+  byte(i: number, bytes: number, inverse: number): number {
     const { first, step } = this;
-    const lowest = (first.low & 0xffff) + i * (step.low & 0xffff);
-    const middle = (first.low >>> 16) + i * (step.low >>> 16) + (lowest >>> 16);
-    const high = (first.high + Math.imul(i, step.high) + (middle >>> 16)) >>> 0;
-    const upper = high * 0x10000 + (middle & 0xffff);
-    const rest = (upper - Math.floor(upper / bits) * bits) * 0x10000 + (lowest & 0xffff);
-    return rest - Math.floor(rest / bits) * bits;
+    const lowest = ((first.low & 0xffff) + Math.imul(i, step.low & 0xffff)) | 0;
+    const middle = ((first.low >>> 16) + Math.imul(i, step.low >>> 16) + (lowest >>> 16)) | 0;
+    const high = (first.high + Math.imul(i, step.high) + (middle >>> 16)) | 0;
+    const low = (first.low + Math.imul(i, step.low)) >>> 3;
+    const quotient = ((high >>> 0) * 2 ** 29 + low) * inverse;
+    const rest = (((high << 29) | low) - Math.imul(quotient, bytes)) | 0;
+    if (rest >= 0 && rest < bytes) return rest;
+    const signed = (rest % bytes) | 0;
+    return (signed + (bytes & (signed >> 31))) | 0;
+  }
+
+  /** Returns the position of bit i in its byte. */
+  shift(i: number): number {
+    return (this.first.low + Math.imul(i, this.step.low)) & 7;
   }
 }
 

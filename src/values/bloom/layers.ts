@@ -18,7 +18,8 @@ import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import type { ItemHash } from './item-hash';
 import type { LayerShape } from './shape';
 
-export const PAGE_BYTES = 16_384;
+const PAGE_SHIFT = 14;
+export const PAGE_BYTES = 1 << PAGE_SHIFT;
 export const PAGE_BITS = PAGE_BYTES * 8;
 export const BLANK = 0;
 /** The contents of every blank page. They must not be changed. */
@@ -30,12 +31,13 @@ const FIRST_PAGE = 1;
 const BYTES = 2;
 const HASHES = 3;
 const POWER = 4;
+const USED_BYTES = 5;
 /** Its doubles, which follow these words. */
 const ERROR_RATE = 3;
 const BITS_PER_ITEM = 4;
 const CAPACITY = 5;
 const ITEMS = 6;
-const USED_BITS = 7;
+const INVERSE_OF_USED = 7;
 /** The words of its first page. */
 const READ_AT = 16;
 const ALLOCATED_AT = 17;
@@ -94,13 +96,14 @@ export class Layers {
     words[at + FIRST_PAGE] = previous === 0 ? 0 : this.pagesThrough(previous);
     words[at + HASHES] = shape.hashes;
     words[at + POWER] = power;
+    words[at + USED_BYTES] = power === 0 ? bytes : 2 ** power / 8;
     const doubles = arena.f64s[layer >>> SEGMENT_SHIFT];
     const first = layer & SEGMENT_MASK;
     doubles[first + ERROR_RATE] = shape.errorRate;
     doubles[first + BITS_PER_ITEM] = shape.bitsPerItem;
     doubles[first + CAPACITY] = shape.capacity;
     doubles[first + ITEMS] = shape.items;
-    doubles[first + USED_BITS] = power === 0 ? bytes * 8 : 2 ** power;
+    doubles[first + INVERSE_OF_USED] = 1 / words[at + USED_BYTES];
     return layer;
   }
 
@@ -159,15 +162,19 @@ export class Layers {
     const { u8s, u32s, f64s } = this.arena;
     const words = u32s[layer >>> SEGMENT_SHIFT];
     const at = (layer & SEGMENT_MASK) << 1;
-    const bits = f64s[layer >>> SEGMENT_SHIFT][(layer & SEGMENT_MASK) + USED_BITS];
+    const used = words[at + USED_BYTES] | 0;
+    const inverse = f64s[layer >>> SEGMENT_SHIFT][(layer & SEGMENT_MASK) + INVERSE_OF_USED];
+    let found = 1;
     for (let i = 0, hashes = words[at + HASHES]; i < hashes; i++) {
-      const bit = hash.bit(i, bits);
-      const address = words[at + READ_AT + 2 * ((bit / PAGE_BITS) | 0)];
+      const byte = hash.byte(i, used, inverse);
+      const address = words[at + READ_AT + 2 * (byte >>> PAGE_SHIFT)];
       if (address === BLANK) return false;
-      const byte = u8s[address >>> SEGMENT_SHIFT][((address & SEGMENT_MASK) << 3) + ((bit & (PAGE_BITS - 1)) >>> 3)];
-      if ((byte & (1 << (bit & 7))) === 0) return false;
+      found &=
+        u8s[address >>> SEGMENT_SHIFT][((address & SEGMENT_MASK) << 3) + (byte & (PAGE_BYTES - 1))] >>> hash.shift(i);
+      // A branch on each of the first bits would often be mispredicted, and their waits for memory would not overlap.
+      if (i >= 2 && found === 0) return false;
     }
-    return true;
+    return found === 1;
   }
 
   /** Adds an item to a layer of the filter with this root. */
@@ -177,17 +184,18 @@ export class Layers {
     const words = u32s[layer >>> SEGMENT_SHIFT];
     const at = (layer & SEGMENT_MASK) << 1;
     const doubles = f64s[layer >>> SEGMENT_SHIFT];
-    const bits = doubles[(layer & SEGMENT_MASK) + USED_BITS];
+    const used = words[at + USED_BYTES] | 0;
+    const inverse = doubles[(layer & SEGMENT_MASK) + INVERSE_OF_USED];
     for (let i = 0, hashes = words[at + HASHES]; i < hashes; i++) {
-      const bit = hash.bit(i, bits);
-      const page = (bit / PAGE_BITS) | 0;
+      const byte = hash.byte(i, used, inverse);
+      const page = byte >>> PAGE_SHIFT;
       if (words[at + READ_AT + 2 * page] === BLANK) this.clear(layer, page);
       const address = words[at + READ_AT + 2 * page];
       const bytes = u8s[address >>> SEGMENT_SHIFT];
-      const position = ((address & SEGMENT_MASK) << 3) + ((bit & (PAGE_BITS - 1)) >>> 3);
-      const mask = 1 << (bit & 7);
+      const position = ((address & SEGMENT_MASK) << 3) + (byte & (PAGE_BYTES - 1));
+      const mask = 1 << hash.shift(i);
       if (walks.isAny && (bytes[position] & mask) === 0)
-        walks.memberChanging(root, words[at + FIRST_PAGE] * PAGE_BITS + bit);
+        walks.memberChanging(root, words[at + FIRST_PAGE] * PAGE_BITS + byte * 8 + hash.shift(i));
       bytes[position] |= mask;
     }
     doubles[(layer & SEGMENT_MASK) + ITEMS]++;

@@ -23,6 +23,8 @@ export const FILTER_BYTES_MAX = 2_000_000_000;
 /** The smallest double is 2^−1074, so no real filter has as many layers, and no real layer as many hashes. */
 export const LAYERS_MAX = 1100;
 const HASHES_MAX = 1100;
+/** A layer uses whole bytes. */
+const POWER_MIN = 3;
 
 // oxlint-disable-next-line approx-constant
 const ROUNDED_LN2 = 0.693147180559945;
@@ -74,7 +76,7 @@ function withLayer({ options, expansion, layers }: FilterShape, wanted: number, 
   if (wanted === 0 || errorRate === 0) return null;
   const bitsPerItem = -logarithm(errorRate) / ROUNDED_LN2_SQUARED;
   const neededBits = wanted * bitsPerItem;
-  const power = (options & OPTION_ANY_SIZE) === 0 ? Math.floor(neededBits).toString(2).length : 0;
+  const power = (options & OPTION_ANY_SIZE) === 0 ? Math.max(POWER_MIN, Math.floor(neededBits).toString(2).length) : 0;
   const bits = power === 0 ? Math.floor(neededBits) : 2 ** power;
   const spareItems = power === 0 ? 0 : Math.floor(Math.floor(bits - neededBits) / bitsPerItem);
   const bytes = Math.ceil(bits / 64) * 8;
@@ -108,6 +110,7 @@ export function isSoundLayer({ errorRate, bitsPerItem, hashes, bytes, power }: L
     hashes >= 1 &&
     hashes <= Math.min(HASHES_MAX, bytes * 8) &&
     Number.isSafeInteger(bytes) &&
+    (power === 0 || power >= POWER_MIN) &&
     2 ** power <= bytes * 8
   );
 }

@@ -2,8 +2,8 @@
  * MurmurHash64A over bytes, for HyperLogLogs and Bloom filters.
  *
  * JavaScript has no fast 64-bit integers: a BigInt per element would cost a microsecond and create garbage.
- * Therefore a 64-bit number is a pair of 32-bit halves here. Products are computed from 16-bit parts, because a
- * double can represent the products of these exactly. The result is in `low` and `high` until the next call.
+ * Therefore a 64-bit number is a pair of 32-bit halves here. Products are computed from 16-bit parts, because the
+ * products of these fit into 32 bits. The result is in `low` and `high` until the next call.
  *
  * Source: Austin Appleby, MurmurHash2, 64-bit version for 64-bit platforms (public domain). Bytes are read in
  * little-endian order on every machine.
@@ -14,7 +14,7 @@ import { readInt32 } from '../../base';
 const SEED = 0xadc83b19 | 0;
 
 /** The multiplier, 0xc6a4a7935bd1e995: its halves, and the two quarters of the lower half. */
-const M_HIGH = 0xc6a4a793;
+const M_HIGH = 0xc6a4a793 | 0;
 const M_LOW = 0x5bd1e995;
 const M_LOW_UPPER = 0x5bd1;
 const M_LOW_LOWER = 0xe995;
@@ -64,7 +64,9 @@ export class MurmurHash {
 function productHigh(low: number, high: number): number {
   const lower = low & 0xffff;
   const upper = low >>> 16;
-  const middle = upper * M_LOW_LOWER + ((lower * M_LOW_LOWER) >>> 16);
-  const carry = (lower * M_LOW_UPPER + (middle & 0xffff)) >>> 16;
-  return (upper * M_LOW_UPPER + (middle >>> 16) + carry + Math.imul(low, M_HIGH) + Math.imul(high, M_LOW)) | 0;
+  const middle = (Math.imul(upper, M_LOW_LOWER) + (Math.imul(lower, M_LOW_LOWER) >>> 16)) | 0;
+  const carry = (Math.imul(lower, M_LOW_UPPER) + (middle & 0xffff)) >>> 16;
+  return (
+    (Math.imul(upper, M_LOW_UPPER) + (middle >>> 16) + carry + Math.imul(low, M_HIGH) + Math.imul(high, M_LOW)) | 0
+  );
 }
