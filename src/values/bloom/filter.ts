@@ -10,7 +10,7 @@ import { Collection } from '../../storage/collection';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../storage/memory/arena';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import { ENCODING_ROOT } from '../../storage/memory/records';
-import { ItemHash } from './item-hash';
+import { itemHash } from './item-hash';
 import { layerMemory, Layers, ZEROS } from './layers';
 import { OPTION_NONSCALING, OPTION_WIDE_HASH, type FilterShape, type LayerShape } from './shape';
 
@@ -31,7 +31,6 @@ export function filterMemory({ layers }: FilterShape): number {
 
 export class BloomFilter extends Collection {
   private readonly layers = new Layers(this.keyspace);
-  private readonly hash = new ItemHash();
 
   /**
    * Eviction, snapshots and the compactor judge the size of a value by its length. The size of a filter does not follow
@@ -73,10 +72,10 @@ export class BloomFilter extends Collection {
 
   /** Whether the item `buffer[start, end)` may have been added. */
   has(buffer: Uint8Array, start: number, end: number): boolean {
-    const { hash, layers, words, at } = this;
-    hash.of(buffer, start, end, (words[at + OPTIONS] & OPTION_WIDE_HASH) !== 0);
+    const { layers, words, at } = this;
+    itemHash.of(buffer, start, end, (words[at + OPTIONS] & OPTION_WIDE_HASH) !== 0);
     for (let layer = words[at + LAST_LAYER]; layer !== 0; layer = layers.previous(layer)) {
-      if (layers.has(layer, hash)) return true;
+      if (layers.has(layer)) return true;
     }
     return false;
   }
@@ -84,7 +83,7 @@ export class BloomFilter extends Collection {
   /** Adds the item that the last call of `has` did not find. The filter must not be full. */
   addMissing(): void {
     this.touch();
-    this.layers.add(this.root, this.word(this.root, LAST_LAYER), this.hash);
+    this.layers.add(this.root, this.word(this.root, LAST_LAYER));
   }
 
   /** Yields views of the bytes from `start` to `end` of the layer with this index. */

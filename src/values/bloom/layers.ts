@@ -15,7 +15,7 @@ import { Bytes, copyBytes, widen } from '../../base';
 import type { Keyspace } from '../../storage/keyspace';
 import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
-import type { ItemHash } from './item-hash';
+import { itemHash } from './item-hash';
 import type { LayerShape } from './shape';
 
 const PAGE_SHIFT = 14;
@@ -69,6 +69,13 @@ export function pageAt(arena: Arena, address: Address, length: number): Bytes {
   return new Bytes(address === BLANK ? ZEROS : arena.u8s[address >>> SEGMENT_SHIFT], start, start + length);
 }
 
+/** Reads a bit of the layer whose block begins at `words[at]`. */
+function bitOf(u8s: readonly Uint8Array[], words: Uint32Array, at: number, byte: number, shift: number): number {
+  const address = words[(at + READ_AT + ((byte >>> PAGE_SHIFT) << 1)) | 0] | 0;
+  if (address === BLANK) return 0;
+  return (u8s[address >>> SEGMENT_SHIFT][((address & SEGMENT_MASK) << 3) + (byte & (PAGE_BYTES - 1))] >>> shift) & 1;
+}
+
 export class Layers {
   private readonly arena: Arena;
 
@@ -83,7 +90,7 @@ export class Layers {
     const layer = arena.allocate(headBytes(bytes));
     const words = arena.u32s[layer >>> SEGMENT_SHIFT];
     const at = (layer & SEGMENT_MASK) << 1;
-    words.fill(0, at, at + headBytes(bytes) / 4);
+    for (let i = headBytes(bytes) / 4 - 1; i >= 0; i--) words[at + i] = 0;
     words[at + BYTES] = bytes;
     try {
       for (let page = 0; page < pageCount(bytes); page++)
@@ -158,27 +165,33 @@ export class Layers {
 
   // ── items ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  has(layer: Address, hash: ItemHash): boolean {
+  /** Whether the layer has all bits of the item that was hashed last. */
+  has(layer: Address): boolean {
     const { u8s, u32s, f64s } = this.arena;
     const words = u32s[layer >>> SEGMENT_SHIFT];
     const at = (layer & SEGMENT_MASK) << 1;
     const used = words[at + USED_BYTES] | 0;
     const inverse = f64s[layer >>> SEGMENT_SHIFT][(layer & SEGMENT_MASK) + INVERSE_OF_USED];
-    let found = 1;
-    for (let i = 0, hashes = words[at + HASHES]; i < hashes; i++) {
-      const byte = hash.byte(i, used, inverse);
-      const address = words[at + READ_AT + 2 * (byte >>> PAGE_SHIFT)];
-      if (address === BLANK) return false;
-      found &=
-        u8s[address >>> SEGMENT_SHIFT][((address & SEGMENT_MASK) << 3) + (byte & (PAGE_BYTES - 1))] >>> hash.shift(i);
-      // A branch on each of the first bits would often be mispredicted, and their waits for memory would not overlap.
-      if (i >= 2 && found === 0) return false;
+    const hashes = words[at + HASHES] | 0;
+    let i = 0;
+    if (hashes >= 3) {
+      // Half of the bits are set, so a branch on each would often be mispredicted. Few layers pass these together.
+      itemHash.prepare(3);
+      let found = bitOf(u8s, words, at, itemHash.byte(0, used, inverse), itemHash.shift(0));
+      found &= bitOf(u8s, words, at, itemHash.byte(1, used, inverse), itemHash.shift(1));
+      found &= bitOf(u8s, words, at, itemHash.byte(2, used, inverse), itemHash.shift(2));
+      if (found === 0) return false;
+      i = 3;
     }
-    return found === 1;
+    for (; i < hashes; i++) {
+      itemHash.prepare(i + 1);
+      if (bitOf(u8s, words, at, itemHash.byte(i, used, inverse), itemHash.shift(i)) === 0) return false;
+    }
+    return true;
   }
 
-  /** Adds an item to a layer of the filter with this root. */
-  add(root: Address, layer: Address, hash: ItemHash): void {
+  /** Adds that item to a layer of the filter with this root. */
+  add(root: Address, layer: Address): void {
     const { u8s, u32s, f64s } = this.arena;
     const { walks } = this.keyspace;
     const words = u32s[layer >>> SEGMENT_SHIFT];
@@ -186,16 +199,18 @@ export class Layers {
     const doubles = f64s[layer >>> SEGMENT_SHIFT];
     const used = words[at + USED_BYTES] | 0;
     const inverse = doubles[(layer & SEGMENT_MASK) + INVERSE_OF_USED];
-    for (let i = 0, hashes = words[at + HASHES]; i < hashes; i++) {
-      const byte = hash.byte(i, used, inverse);
+    const hashes = words[at + HASHES] | 0;
+    itemHash.prepare(hashes);
+    for (let i = 0; i < hashes; i++) {
+      const byte = itemHash.byte(i, used, inverse);
       const page = byte >>> PAGE_SHIFT;
       if (words[at + READ_AT + 2 * page] === BLANK) this.clear(layer, page);
       const address = words[at + READ_AT + 2 * page];
       const bytes = u8s[address >>> SEGMENT_SHIFT];
       const position = ((address & SEGMENT_MASK) << 3) + (byte & (PAGE_BYTES - 1));
-      const mask = 1 << hash.shift(i);
+      const mask = 1 << itemHash.shift(i);
       if (walks.isAny && (bytes[position] & mask) === 0)
-        walks.memberChanging(root, words[at + FIRST_PAGE] * PAGE_BITS + byte * 8 + hash.shift(i));
+        walks.memberChanging(root, words[at + FIRST_PAGE] * PAGE_BITS + byte * 8 + itemHash.shift(i));
       bytes[position] |= mask;
     }
     doubles[(layer & SEGMENT_MASK) + ITEMS]++;

@@ -22,7 +22,7 @@ const ALL_OPTIONS = OPTION_ANY_SIZE | OPTION_WIDE_HASH | OPTION_NONSCALING;
 export const FILTER_BYTES_MAX = 2_000_000_000;
 /** The smallest double is 2^−1074, so no real filter has as many layers, and no real layer as many hashes. */
 export const LAYERS_MAX = 1100;
-const HASHES_MAX = 1100;
+export const HASHES_MAX = 1100;
 /** A layer uses whole bytes. */
 const POWER_MIN = 3;
 
