@@ -4,9 +4,9 @@
  * Whatever a client can make a daemon keep there (scripts, channels, watched keys, users) asks for room first, and is
  * refused with `noHeapRoomFor` if there is none. The heap is measured, so nothing has to be given back.
  */
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { statedOldBytes } from './process-gauge';
+import { heapStatistics, statedOldBytes } from './process-gauge';
 import { realClock } from './world';
 
 /** The limit of V8 includes the young generation, where nothing stays. This is its largest default size. */
@@ -28,12 +28,12 @@ class Heap {
   private collector: (() => void) | null = null;
 
   get usedBytes(): number {
-    return getHeapStatistics().used_heap_size;
+    return heapStatistics().used_heap_size;
   }
 
   /** How full the heap may be made by clients. @internal */
   get usableBytes(): number {
-    return usablePartOf(getHeapStatistics().heap_size_limit);
+    return usablePartOf(heapStatistics().heap_size_limit);
   }
 
   /** As `hasRoom`, but cheap enough for each command: small amounts are added up before the heap is measured. @internal */
@@ -47,7 +47,7 @@ class Heap {
 
   /** Whether so many more bytes may be allocated. */
   hasRoom(bytes: number): boolean {
-    const { heap_size_limit: limit, used_heap_size: used } = getHeapStatistics();
+    const { heap_size_limit: limit, used_heap_size: used } = heapStatistics();
     const usable = usablePartOf(limit);
     if (used <= usable) this.isFull = false;
     if (!this.isFull && used + bytes <= usable * COLLECT_FACTOR) return true;

@@ -7,7 +7,7 @@
  */
 import { openSync, readFileSync, readSync } from 'node:fs';
 import { machine, release, totalmem, type } from 'node:os';
-import { getHeapStatistics } from 'node:v8';
+import { getHeapStatistics, type HeapInfo } from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
 import { realClock } from './world';
 
@@ -69,6 +69,13 @@ function residentBytes(): number {
   return pages * pageBytes;
 }
 
+/** Bun walks its whole heap for the statistics of V8, which takes tens of milliseconds. Its heap has no limit of its own. */
+export function heapStatistics(): Pick<HeapInfo, 'used_heap_size' | 'total_heap_size' | 'heap_size_limit'> {
+  if (!('Bun' in globalThis)) return getHeapStatistics();
+  const { heapTotal, heapUsed } = process.memoryUsage();
+  return { used_heap_size: heapUsed, total_heap_size: heapTotal, heap_size_limit: totalmem() };
+}
+
 export class ProcessGauge {
   readonly id = process.pid;
   /** Path of the program: the script, if there is one. */
@@ -86,7 +93,7 @@ export class ProcessGauge {
 
   /** A part of `memory` that needs no system call. */
   heap(): { heapUsedBytes: number; heapTotalBytes: number } {
-    const { used_heap_size: heapUsedBytes, total_heap_size: heapTotalBytes } = getHeapStatistics();
+    const { used_heap_size: heapUsedBytes, total_heap_size: heapTotalBytes } = heapStatistics();
     return { heapUsedBytes, heapTotalBytes };
   }
 
