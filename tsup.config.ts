@@ -1,3 +1,6 @@
+import { writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { dirname, relative } from 'node:path';
 import { transform } from 'esbuild';
 import { defineConfig, type Options } from 'tsup';
 import manifest from './package.json';
@@ -52,13 +55,76 @@ const foldConstants: NonNullable<Options['plugins']>[number] = {
 
 /**
  * Comments are a sixth of the code that Node must parse at each start, and their characters beyond ASCII make it keep
- * the whole text with two bytes each. The second pass restores the lines, for stack traces.
+ * the whole text with two bytes each. The second pass restores the lines, which the other plugins read.
  */
 const dropComments: typeof foldConstants = {
   name: 'drop-comments',
   renderChunk: async (code) => ({
     code: (await transform((await transform(code, { minifyWhitespace: true })).code)).code,
   }),
+};
+
+/** These dependencies are CommonJS, and every node needs them. */
+const REQUIRED = ['crc-32', 'denque', 'eventemitter3'];
+const REQUIRING_FILE = 'dist/required.cjs';
+/** Node 21 to 22.2 lack `getBuiltinModule`, and bundlers do not understand every use of `createRequire`. */
+const GET_BUILTIN = `import { createRequire as $createRequire } from "module";
+const $builtin = process.getBuiltinModule ?? $createRequire(process.execPath);\n`;
+
+/** Turns the clause of an import into declarations that take their values from an expression. */
+const declarationsOf = (clause: string, value: string): string =>
+  clause
+    .match(/\{.*\}|[\w$]+(?=,|$)/g)!
+    .map((names) => `const ${names.replaceAll(' as ', ': ')} = ${value};\n`)
+    .join('');
+
+/**
+ * Avoids three costs of `import`, which together are a tenth of the start of a server (measured, Node 20):
+ *
+ * - An entry point imports chunks of which it uses nothing. The library has no side effects, so these imports go.
+ * - Node reads every export of a built-in module, and so loads what it would load lazily, such as WebCrypto.
+ * - Node scans the text of a CommonJS module for its exports. It need not scan those that a short file requires.
+ */
+const cheapenImports: typeof foldConstants = {
+  name: 'cheapen-imports',
+  renderChunk(code, { entryPoint, path }) {
+    if (this.options.outDir !== 'dist' || (entryPoint !== undefined && !/^src\/(public|testing)\//.test(entryPoint)))
+      return null;
+    const heads = new Set<string>();
+    const body = code.replace(IMPORT, (line, clause?: string) => {
+      const source = line.split('"')[1];
+      if (clause === undefined) return '';
+      if (this.format === 'cjs') return line;
+      if (isBuiltin(source)) {
+        heads.add(GET_BUILTIN);
+        return declarationsOf(clause, `$builtin("${source}")`);
+      }
+      if (!REQUIRED.includes(source)) return line;
+      heads.add(`import $required from "./${relative(dirname(path), REQUIRING_FILE).replaceAll('\\', '/')}";\n`);
+      return declarationsOf(clause, `$required["${source}"]`);
+    });
+    return { code: [...heads, body].join('') };
+  },
+  buildEnd() {
+    if (this.options.outDir === 'dist')
+      writeFileSync(REQUIRING_FILE, REQUIRED.map((name) => `exports["${name}"] = require("${name}");\n`).join(''));
+  },
+};
+
+/** Blanks are a fifth of the code of a chunk. Its names stay, and its lines stay short, for stack traces. */
+const dropBlanks: typeof foldConstants = {
+  name: 'drop-blanks',
+  async renderChunk(code, { entryPoint }) {
+    if (entryPoint !== undefined) return null;
+    // A limit on lines would also break the path of an import, which not every tool can read.
+    const imports = (code.match(IMPORT) ?? []).join('');
+    const exported = EXPORT.exec(code)?.[0] ?? '';
+    const body = await transform(code.replace(IMPORT, '').replace(EXPORT, ''), {
+      minifyWhitespace: true,
+      lineLimit: 200,
+    });
+    return { code: imports + body.code + exported };
+  },
 };
 
 /** `require('ioredis')` returns a class, so its replacement must too. The class has the other exports as properties. */
@@ -74,7 +140,15 @@ const exportClass: typeof foldConstants = {
 const PASSES: Record<string, Options> = {
   esm: { entry: { ...library, ...programs }, format: 'esm' },
   // The addon is found by `createRequire`, which takes a URL or a path.
-  cjs: { entry: library, format: 'cjs', define: { 'import.meta.url': '__filename' } },
+  cjs: {
+    entry: library,
+    format: 'cjs',
+    define: { 'import.meta.url': '__filename' },
+    // tsup would turn each of these operators into a call with closures.
+    esbuildOptions(options) {
+      options.supported = { 'optional-chain': false, 'nullish-coalescing': false };
+    },
+  },
   tools: {
     outDir: 'build',
     external: ['bullmq'],
@@ -94,6 +168,6 @@ export default defineConfig(({ name = 'esm' }) => ({
   target: 'node20',
   platform: 'node',
   splitting: true,
-  plugins: [dropComments, foldConstants, exportClass],
+  plugins: [dropComments, foldConstants, cheapenImports, dropBlanks, exportClass],
   ...PASSES[name],
 }));

@@ -17,6 +17,8 @@ const FIGURES: readonly (readonly [title: string, target: Target | null])[] = [
   ['`restore()`, first 5 calls, ms per 1,000', { must: 1, aim: 1 }],
   ['… next 20 calls', { must: 1, aim: 1 }],
   ['for comparison: import of ioredis, CPU ms', null],
+  ['then `slotcache/testing/ioredis` and its first reply, CPU ms', null],
+  ['… each further client and reply, CPU ms', null],
 ];
 
 const PROGRAM = `
@@ -40,6 +42,8 @@ server.seed(Object.fromEntries(Array.from({ length: 10000 }, (_, i) => ['key:' +
 const [saved] = await measure(wallMs, 20, () => server.snapshot(), 200);
 for (const count of [5, 20]) await measure(wallMs, count, () => server.restore(saved), 10 * count);
 await measure(cpuMs, 1, () => import('ioredis'));
+const ping = async () => new (await import('slotcache/testing/ioredis')).Redis().ping();
+for (const count of [1, 200]) await measure(cpuMs, count, ping);
 process.stdout.write(JSON.stringify(figures), () => process.exit());`;
 
 export async function benchTestKit(options: Options): Promise<Report> {
