@@ -42,9 +42,21 @@ function publish(emitted) {
         modules.add(imported);
         return posix.relative(folder, pathInDist(imported)).replace(/^(?!\.)/, './') + importExtension;
       });
-      writeFileSync(pathInDist(module) + extension, complete);
+      const isClass = module === 'public/testing/ioredis' && extension === '.d.cts';
+      writeFileSync(pathInDist(module) + extension, isClass ? asClassModule(complete) : complete);
     }
   }
+}
+
+/** For `require`, the replacement of ioredis is a class that has the other exports as its properties. */
+function asClassModule(text) {
+  const names = [...text.matchAll(/^export (?:type )?\{ (.*?),? \}/gm)].map((match) => match[1]);
+  return [
+    text.replaceAll(/^export /gm, 'import ').replace('Redis as default, ', ''),
+    'declare class RedisModule extends Redis {}',
+    `declare namespace RedisModule { export { ${names.join(', ')} }; }`,
+    'export = RedisModule;\n',
+  ].join('\n');
 }
 
 /** The declarations of an entry point lie beside its code. */

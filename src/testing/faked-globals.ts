@@ -31,13 +31,19 @@ export function afterFakedTime(delayMs: number, task: () => void): () => void {
   return () => clear(timer);
 }
 
-/** Runs a task in the next tick, and again at the end of the turn, because the tick may be faked. */
+/** Runs a task in the next tick, or at the end of the turn if ticks are faked. */
 export function inNextTick(task: () => void): void {
-  process.nextTick(task);
-  realTimers.endOfTurn(task);
+  if (isFaked((process as { nextTick: object }).nextTick)) realTimers.endOfTurn(task);
+  else process.nextTick(task);
 }
 
-/** Jest fakes `queueMicrotask`, but no runner fakes promises. */
+/** No runner fakes promises. They are the second choice, because Jest 29 ends its whole run if such a task throws. */
 export function inMicrotask(task: () => void): void {
-  void Promise.resolve().then(task);
+  if (isFaked(queueMicrotask)) void Promise.resolve().then(task);
+  else queueMicrotask(task);
+}
+
+/** The fakes of sinon have a `clock`, and the legacy ones of Jest a `mock`. */
+function isFaked(schedule: object): boolean {
+  return 'clock' in schedule || 'mock' in schedule;
 }

@@ -107,6 +107,7 @@ export function defineDropInExamples(
     await event(redis, 'end');
     same(heard.join(' '), 'connect ready close end connect ready close connect ready close end');
     await assert.rejects(redis.ping(), /closed/);
+    await assert.rejects(new Redis({ lazyConnect: true, enableOfflineQueue: false }).ping(), /enableOfflineQueue/);
   });
 
   test('a password is checked once the test has set one', async () => {

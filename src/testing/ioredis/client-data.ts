@@ -42,7 +42,7 @@ function inFormOfKit(value: unknown): unknown {
 
 /** ioredis sends these values as text. */
 function asSent(value: unknown): unknown {
-  return typeof value === 'boolean' || typeof value === 'bigint' || value === null ? String(value ?? '') : value;
+  return typeof value === 'boolean' || typeof value === 'bigint' ? String(value) : (value ?? '');
 }
 
 function read(ask: (name: string, ...args: (string | number)[]) => string[]): unknown {

@@ -47,6 +47,7 @@ export class MemoryRedis extends OriginalRedis {
   }
 
   override sendCommand(command: Command, stream?: unknown): unknown {
+    if (this.status === 'wait' && !this.options.enableOfflineQueue) return this.refuseEarly(command);
     // A listener hears 'ready' before the first reply, as it does with a real server.
     if (this.unsentEvents.length > 0 || this.status === 'wait') inMicrotask(() => this.emitStatuses());
     if (command.name === 'auth' && command.args.length > 0 && !hostOf(this).checksPasswordOf(command.args.at(-2)))
@@ -78,6 +79,15 @@ export class MemoryRedis extends OriginalRedis {
 
   set data(value: unknown) {
     defineFields(this, { data: value });
+  }
+
+  /** Without an offline queue, the commands that make a lazy client connect fail, in ioredis and in ioredis-mock. */
+  private refuseEarly(command: Command): unknown {
+    inMicrotask(() => {
+      if (this.status === 'wait') this.connect().catch(() => undefined);
+    });
+    command.reject(new Error("Stream isn't writeable and enableOfflineQueue options is false"));
+    return command.promise;
   }
 
   private emitStatuses(): void {

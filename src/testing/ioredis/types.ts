@@ -29,8 +29,11 @@ interface AddedMembers {
   readonly connected: boolean;
 }
 
-export type RedisClient = IORedis.default & AddedMembers;
-export type ClusterClient = IORedis.Cluster & AddedMembers;
+export type RedisClient = { duplicate(override?: RedisOptions): RedisClient } & IORedis.default & AddedMembers;
+export type ClusterClient = {
+  duplicate(nodes?: IORedis.ClusterNode[], override?: ClusterOptions): ClusterClient;
+} & IORedis.Cluster &
+  AddedMembers;
 
 type RedisArguments =
   | [address?: number | string | RedisOptions]
