@@ -1,13 +1,18 @@
 /**
  * The globals that a test runner may have replaced by fakes.
  */
-import { realTimers } from '../base';
+import { realClock, realTimers } from '../base';
+
+type Schedule = (task: () => void) => void;
 
 const CHECK_EVERY_MS = 20;
 
 /** The time that the test itself sees. */
 export function fakedWallMs(): number {
-  return Date.now();
+  // After a test file, Jest 30 deletes the members of a global that was ever faked, or puts getters with a warning there.
+  const date = globalThis.Date as Partial<DateConstructor> | undefined;
+  const isGone = date === undefined || Object.getOwnPropertyDescriptor(date, 'now')?.get !== undefined;
+  return isGone || date.now === undefined ? realClock.wallMs() : date.now();
 }
 
 /**
@@ -31,19 +36,17 @@ export function afterFakedTime(delayMs: number, task: () => void): () => void {
   return () => clear(timer);
 }
 
-/** Runs a task in the next tick, or at the end of the turn if ticks are faked. */
-export function inNextTick(task: () => void): void {
-  if (isFaked((process as { nextTick: object }).nextTick)) realTimers.endOfTurn(task);
-  else process.nextTick(task);
-}
+const { nextTick } = process as { nextTick: Schedule };
+
+/** Runs a task in the next real tick, or at the end of the turn if ticks were faked before this file was loaded. */
+export const inNextTick: Schedule = isFaked(nextTick) ? (task) => realTimers.endOfTurn(task) : nextTick;
 
 /** No runner fakes promises. They are the second choice, because Jest 29 ends its whole run if such a task throws. */
-export function inMicrotask(task: () => void): void {
-  if (isFaked(queueMicrotask)) void Promise.resolve().then(task);
-  else queueMicrotask(task);
-}
+export const inMicrotask: Schedule = isFaked(queueMicrotask)
+  ? (task) => void Promise.resolve().then(task)
+  : queueMicrotask.bind(globalThis);
 
 /** The fakes of sinon have a `clock`, and the legacy ones of Jest a `mock`. */
-function isFaked(schedule: object): boolean {
+function isFaked(schedule: Schedule): boolean {
   return 'clock' in schedule || 'mock' in schedule;
 }

@@ -26,3 +26,13 @@ test('an idle server ends its intervals, and a command starts them again', async
   await redis.ping();
   expect(running.size).toBeGreaterThan(0);
 });
+
+test('a server outlives the globals that Jest deletes after a test file', () => {
+  const server = dropIn.serverOf(new dropIn.Redis({ lazyConnect: true }));
+  vi.stubGlobal('Date', () => undefined);
+  try {
+    expect(server.command('PING')).toBe('PONG');
+  } finally {
+    vi.unstubAllGlobals();
+  }
+});

@@ -61,7 +61,9 @@ function faultsOf(page: string, text: string): string[] {
     .filter((target) => !/^\w+:/.test(target) && !isLinkValid(page, target))
     .map((target) => `link to ${target}`);
   const prose = text.replace(/\]\([^)\s]+\)/g, ']');
-  const fileNames = missingFiles(prose, /[\w./-]+\.(?:ts|mjs|md)\b/g);
+  // A block that begins with the name of its file belongs to the project of the reader.
+  const withoutRecipes = prose.replace(/^```js\n\/\/ \S+\n.*?^```$/gms, '');
+  const fileNames = missingFiles(withoutRecipes, /[\w./-]+\.(?:ts|mjs|md)\b/g);
   const quoted = [...prose.matchAll(/`([^`\n]+)`/g)].map((match) => match[1]);
   const folders = quoted.filter(
     (name) => /^[\w-]+\/[\w/-]*$/.test(name) && FOLDERS.includes(name.split('/')[0]) && !existsSync(join(root, name)),

@@ -152,9 +152,18 @@ export class Host implements SocketHost {
         : realTimers.after(REST_AFTER_MS, () => this.rest());
   }
 
+  private willAnnounceExpiry(): boolean {
+    const { keyspace, settings } = this.server.node;
+    if (settings.getText('notify-keyspace-events') === '') return false;
+    return Array.from({ length: keyspace.databaseCount }, (_, index) => index)
+      .filter((index) => keyspace.hasDatabase(index))
+      .map((index) => keyspace.database(index))
+      .some((database) => database.expiring + database.expiringHashes > 0);
+  }
+
   private rest(): void {
-    // A subscriber may wait for the expiry of a key.
-    if (this.isInTurn || this.server.node.settings.getText('notify-keyspace-events') !== '') return;
+    if (this.isInTurn || this.hasStopped) return;
+    if (this.willAnnounceExpiry()) return this.review();
     this.isResting = true;
     for (const cancel of this.intervals.values()) cancel();
   }
