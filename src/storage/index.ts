@@ -102,4 +102,5 @@ export {
 } from './victims/s3fifo';
 export { forEachKey, scan } from './walk';
 export { CONSUMER_ACTIVE, noteOf, STREAM_NOTE, SWEEP_MARK } from './notes';
+export { IDMP_DURATION_SECONDS, IDMP_MAXSIZE } from './stream-totals';
 export { NumberList, type Numbers } from './number-list';

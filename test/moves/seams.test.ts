@@ -158,6 +158,7 @@ slowTest.each([20, 300])('a stream of %i nodes keeps its state in a move, and in
     await stage.viaProxy(...adds, 'XGROUP CREATE t g 0', 'XREADGROUP GROUP g c COUNT 9 STREAMS t >');
     await stage.runFor(50);
     await stage.viaProxy('XGROUP CREATECONSUMER t g idle', 'XCLAIM t g d 0 8-0', 'XTRIM t MINID 4', 'XDEL t 6-0');
+    await stage.viaProxy('XNACK t g FAIL IDS 2 7 6', 'XCFGSET t IDMP-DURATION 9999', 'XADD t IDMP p i * f v');
     const before = await stage.viaProxy('XINFO STREAM t FULL');
     await stage.move(SLOT, 2);
     expect(await stage.viaProxy('XINFO STREAM t FULL')).toEqual(before);

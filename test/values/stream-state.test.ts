@@ -1,9 +1,10 @@
 /** Released entries and idempotent producers: their timing, their memory, and the ways on which a stream travels. */
 import { expect, test } from 'vitest';
-import { Bytes } from '../../src/base';
+import { Bytes, Output } from '../../src/base';
 import { RELEASES } from '../../src/replication';
 import { Downgrader } from '../../src/server/replication/downgrader';
 import { payloadVersion, RdbFeed, RdbFormat, RdbLoader, SnapshotWalk } from '../../src/storage';
+import { sealPayload } from '../../src/storage/rdb/payload';
 import { CommandFormat } from '../../src/storage/snapshot/command-format';
 import type { SnapshotFormat } from '../../src/storage/snapshot/format';
 import { TransferFormat } from '../../src/storage/snapshot/transfer-format';
@@ -115,6 +116,26 @@ test('a receipt expires, and its memory returns without a command', () => {
   say(`XNACK s g FAIL IDS 2 ${MS}-1 ${MS}-2`, 'XREADGROUP GROUP g b COUNT 1 CLAIM 0 STREAMS s >', 'DEL s empty');
   keyspace.reclaim(() => false);
   expect(keyspace.arena.usedBytes).toBe(0);
+});
+
+test('a damaged payload is refused or gives a usable stream, and leaves nothing behind', () => {
+  const leader = filled(2);
+  const { keyspace } = leader.node;
+  const client = leader.client();
+  const say = speaker(leader);
+  say(`XNACK s g FAIL IDS 2 ${MS}-1 ${MS}-0`);
+  const body = Buffer.from(payloadOf(leader, 's').slice(0, -10), 'latin1');
+  say('DEL s empty');
+  for (let at = body.indexOf('\x01g'); at < body.length; at++) {
+    const out = new Output();
+    out.constant(body.map((byte, i) => (i === at ? byte ^ 1 : byte)));
+    const reply = client.say('RESTORE', 's', '0', Buffer.from(sealPayload(out, body[0], 14)).toString('latin1'));
+    expect(reply).toMatch(/^\+OK|Bad data format/);
+    if (reply === '+OK\r\n') expect(client.say('RESTORE', 't', '0', payloadOf(leader, 's'))).toBe(reply);
+    say('XREADGROUP GROUP g b CLAIM 0 STREAMS s >', 'DEL s t');
+    keyspace.reclaim(() => false);
+    expect(keyspace.streams.rdbVersion).toBe(0);
+  }
 });
 
 test('a stream takes the settings when it is created', () => {

@@ -56,7 +56,7 @@ test('scripts in a file of Redis 6 or older run again', async () => {
 
 test.each([
   'VADD k VALUES 1 1 e',
-  'ZUNIONSTORE k 1 z AGGREGATE COUNT',
+  'ZUNIONSTORE k 1 z AGGREGATE NEWER',
   'XADD k NEWER p i 1-1 f v',
   'RESTORE k 0 newer',
   'FUNCTION RESTORE newer',

@@ -8,9 +8,7 @@
 import { Bytes } from '../../../base';
 import { NO_SUCH_KEY, type Call, type Handler } from '../../../call';
 import type { Handlers } from '../../../commands';
-import { fixedWord } from '../../../storage';
-import { STREAM_NOTE } from '../../../storage/notes';
-import { IDMP_DURATION_SECONDS, IDMP_MAXSIZE } from '../../../storage/stream-totals';
+import { fixedWord, IDMP_DURATION_SECONDS, IDMP_MAXSIZE, STREAM_NOTE } from '../../../storage';
 import type { stream } from '../commands';
 import { contentName } from '../content-name';
 import type { Stream } from '../stream';
