@@ -66,6 +66,13 @@ export class Walks {
     this.notify(root, (frozen) => frozen.nodeChanging(node));
   }
 
+  /** @internal The same if the value may have been deleted, so that one of another type may have its root. */
+  formerNodeChanging(type: number, root: Address, node: Address): void {
+    this.notify(root, (frozen) => {
+      if (frozen.type === type) frozen.nodeChanging(node);
+    });
+  }
+
   /** Keeps a deleted value if a walk needs it; `job` frees it afterwards. Returns false if no walk needs it. */
   retain(root: Address, job: ReclaimJob): boolean {
     if (!this.isFrozen(root)) return false;

@@ -133,6 +133,7 @@ export class Tree {
   /** Creates a job that frees a root, or a node that `discard` has taken out of its document. */
   reclaimJob(first: Address): ReclaimJob {
     const { names, nodes } = this;
+    const { walks } = this.keyspace;
     const root = nodes.get(first, PARENT);
     const pending = [first];
     let tablePosition = 0;
@@ -146,7 +147,8 @@ export class Tree {
         pending.pop();
         if (kind === LARGE) pending.push(nodes.get(node, TOP));
         else if (kind === BRANCH) pending.push(...nodes.children(node));
-        this.free(node, root);
+        if (walks.isAny) walks.formerNodeChanging(this.type, root, node);
+        nodes.free(node);
       }
       return true;
     };
@@ -250,13 +252,13 @@ export class Tree {
     this.keyspace.discardRoot(this.type, node);
   }
 
-  private free(node: Address, root = this.finger.root): void {
-    this.changing(node, root);
+  private free(node: Address): void {
+    this.changing(node);
     this.nodes.free(node);
   }
 
-  private changing(node: Address, root = this.finger.root): void {
+  private changing(node: Address): void {
     const { walks } = this.keyspace;
-    if (walks.isAny) walks.nodeChanging(root, node);
+    if (walks.isAny) walks.nodeChanging(this.finger.root, node);
   }
 }
