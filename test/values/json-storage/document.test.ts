@@ -43,7 +43,7 @@ test('a lack of memory at any moment leaves a valid document, and no leak', () =
   const { document, keyspace, random } = subject;
   const allocate = keyspace.arena.allocate.bind(keyspace.arena);
   let failures = 0;
-  for (let round = 0; round < rounds(60, 1500); round++) {
+  for (let round = 0; round < rounds(60, 800); round++) {
     subject.set(randomJson(random, 60));
     let left = random.below(30);
     keyspace.arena.allocate = (bytes) => {

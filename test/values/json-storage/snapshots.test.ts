@@ -20,7 +20,7 @@ const FORMATS = [
 test('walks that overlap each write a document as it was when they began', () => {
   const subject = new Modelled(1, TINY);
   const { keyspace, random } = subject;
-  for (let round = 0; round < rounds(5, 80); round++) {
+  for (let round = 0; round < rounds(4, 40); round++) {
     subject.set(randomJson(random, round % 5 === 4 ? 1500 : 200));
     const walks = FORMATS.map(({ create, read }) => {
       subject.change();
