@@ -15,8 +15,8 @@ import { Bytes, copyBytes, widen } from '../../base';
 import type { Keyspace } from '../../storage/keyspace';
 import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
-import { itemHash } from './item-hash';
-import type { LayerShape } from './shape';
+import { byteOf, itemHash } from './item-hash';
+import { HASHES_MAX, type LayerShape } from './shape';
 
 const PAGE_SHIFT = 14;
 export const PAGE_BYTES = 1 << PAGE_SHIFT;
@@ -45,6 +45,17 @@ const ALLOCATED_AT = 17;
 /** Freeing a blank page touches its memory for the first time, which is slow. */
 const PAGES_PER_TIME_CHECK = 16;
 
+/**
+ * For each bit of an item: its byte in the layer, where that is in the arena, and its position in the byte. The bits are
+ * located first and then used in a short loop, so that the waits for their memory overlap.
+ */
+const OFFSETS = new Int32Array(HASHES_MAX);
+const SEGMENTS = new Int32Array(HASHES_MAX);
+const POSITIONS = new Int32Array(HASHES_MAX);
+const SHIFTS = new Uint8Array(HASHES_MAX);
+/** A lookup tests so many bits as soon as they are located. Seven of eight missing items end there. */
+const EARLY_BITS = 3;
+
 export function pageCount(layerBytes: number): number {
   return Math.ceil(layerBytes / PAGE_BYTES);
 }
@@ -67,13 +78,6 @@ export function layerMemory(layerBytes: number): number {
 export function pageAt(arena: Arena, address: Address, length: number): Bytes {
   const start = (address & SEGMENT_MASK) << 3;
   return new Bytes(address === BLANK ? ZEROS : arena.u8s[address >>> SEGMENT_SHIFT], start, start + length);
-}
-
-/** Reads a bit of the layer whose block begins at `words[at]`. */
-function bitOf(u8s: readonly Uint8Array[], words: Uint32Array, at: number, byte: number, shift: number): number {
-  const address = words[(at + READ_AT + ((byte >>> PAGE_SHIFT) << 1)) | 0] | 0;
-  if (address === BLANK) return 0;
-  return (u8s[address >>> SEGMENT_SHIFT][((address & SEGMENT_MASK) << 3) + (byte & (PAGE_BYTES - 1))] >>> shift) & 1;
 }
 
 export class Layers {
@@ -167,53 +171,64 @@ export class Layers {
 
   /** Whether the layer has all bits of the item that was hashed last. */
   has(layer: Address): boolean {
-    const { u8s, u32s, f64s } = this.arena;
-    const words = u32s[layer >>> SEGMENT_SHIFT];
-    const at = (layer & SEGMENT_MASK) << 1;
-    const used = words[at + USED_BYTES] | 0;
-    const inverse = f64s[layer >>> SEGMENT_SHIFT][(layer & SEGMENT_MASK) + INVERSE_OF_USED];
-    const hashes = words[at + HASHES] | 0;
-    let i = 0;
-    if (hashes >= 3) {
-      // Half of the bits are set, so a branch on each would often be mispredicted. Few layers pass these together.
-      itemHash.prepare(3);
-      let found = bitOf(u8s, words, at, itemHash.byte(0, used, inverse), itemHash.shift(0));
-      found &= bitOf(u8s, words, at, itemHash.byte(1, used, inverse), itemHash.shift(1));
-      found &= bitOf(u8s, words, at, itemHash.byte(2, used, inverse), itemHash.shift(2));
-      if (found === 0) return false;
-      i = 3;
+    const { u8s } = this.arena;
+    const count = this.locate(layer, true);
+    for (let i = EARLY_BITS; i < count; i++) {
+      if (((u8s[SEGMENTS[i]][POSITIONS[i]] >>> SHIFTS[i]) & 1) === 0) return false;
     }
-    for (; i < hashes; i++) {
-      itemHash.prepare(i + 1);
-      if (bitOf(u8s, words, at, itemHash.byte(i, used, inverse), itemHash.shift(i)) === 0) return false;
-    }
-    return true;
+    return count > 0;
   }
 
   /** Adds that item to a layer of the filter with this root. */
   add(root: Address, layer: Address): void {
-    const { u8s, u32s, f64s } = this.arena;
+    const { u8s, f64s } = this.arena;
     const { walks } = this.keyspace;
+    const count = this.locate(layer, false);
+    for (let i = 0; walks.isAny && i < count; i++) {
+      if (((u8s[SEGMENTS[i]][POSITIONS[i]] >>> SHIFTS[i]) & 1) === 0)
+        walks.memberChanging(root, this.word(layer, FIRST_PAGE) * PAGE_BITS + OFFSETS[i] * 8 + SHIFTS[i]);
+    }
+    for (let i = 0; i < count; i++) u8s[SEGMENTS[i]][POSITIONS[i]] |= 1 << SHIFTS[i];
+    f64s[layer >>> SEGMENT_SHIFT][(layer & SEGMENT_MASK) + ITEMS]++;
+  }
+
+  /**
+   * Notes where the bits of that item are, and returns their number. A lookup returns 0 as soon as it knows that the item
+   * is missing. Otherwise, blank pages are cleared.
+   */
+  private locate(layer: Address, isLookup: boolean): number {
+    const { u8s, u32s, f64s } = this.arena;
     const words = u32s[layer >>> SEGMENT_SHIFT];
     const at = (layer & SEGMENT_MASK) << 1;
-    const doubles = f64s[layer >>> SEGMENT_SHIFT];
-    const used = words[at + USED_BYTES] | 0;
-    const inverse = doubles[(layer & SEGMENT_MASK) + INVERSE_OF_USED];
     const hashes = words[at + HASHES] | 0;
-    itemHash.prepare(hashes);
+    const used = words[at + USED_BYTES] | 0;
+    const inverse = f64s[layer >>> SEGMENT_SHIFT][(layer & SEGMENT_MASK) + INVERSE_OF_USED];
+    const stepLow = itemHash.step.low | 0;
+    const stepHigh = itemHash.step.high | 0;
+    let low = itemHash.first.low | 0;
+    let high = itemHash.first.high | 0;
     for (let i = 0; i < hashes; i++) {
-      const byte = itemHash.byte(i, used, inverse);
-      const page = byte >>> PAGE_SHIFT;
-      if (words[at + READ_AT + 2 * page] === BLANK) this.clear(layer, page);
-      const address = words[at + READ_AT + 2 * page];
-      const bytes = u8s[address >>> SEGMENT_SHIFT];
+      const byte = byteOf(low, high, used, inverse);
+      let address = words[at + READ_AT + ((byte >>> PAGE_SHIFT) << 1)] | 0;
+      if (address === BLANK) {
+        if (isLookup) return 0;
+        address = this.clear(layer, byte >>> PAGE_SHIFT) | 0;
+      }
       const position = ((address & SEGMENT_MASK) << 3) + (byte & (PAGE_BYTES - 1));
-      const mask = 1 << itemHash.shift(i);
-      if (walks.isAny && (bytes[position] & mask) === 0)
-        walks.memberChanging(root, words[at + FIRST_PAGE] * PAGE_BITS + byte * 8 + itemHash.shift(i));
-      bytes[position] |= mask;
+      if (isLookup && i < EARLY_BITS) {
+        if ((u8s[address >>> SEGMENT_SHIFT][position] & (1 << (low & 7))) === 0) return 0;
+      } else {
+        OFFSETS[i] = byte;
+        SEGMENTS[i] = address >>> SEGMENT_SHIFT;
+        POSITIONS[i] = position;
+        SHIFTS[i] = low & 7;
+      }
+      const next = (low + stepLow) | 0;
+      const carry = ((low & stepLow) | ((low | stepLow) & ~next)) >>> 31;
+      high = (high + stepHigh + carry) | 0;
+      low = next;
     }
-    doubles[(layer & SEGMENT_MASK) + ITEMS]++;
+    return hashes;
   }
 
   // ── bytes ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -258,13 +273,14 @@ export class Layers {
     return this.word(layer, FIRST_PAGE) + pageCount(this.word(layer, BYTES));
   }
 
-  /** Fills a blank page with zeros, so that it can be changed. */
-  private clear(layer: Address, page: number): void {
+  /** Fills a blank page with zeros, so that it can be changed. Returns its address. */
+  private clear(layer: Address, page: number): Address {
     const { u8s, u32s } = this.arena;
     const address = this.word(layer, ALLOCATED_AT + 2 * page);
     const start = (address & SEGMENT_MASK) << 3;
     u8s[address >>> SEGMENT_SHIFT].fill(0, start, start + pageLength(this.word(layer, BYTES), page));
     u32s[layer >>> SEGMENT_SHIFT][((layer & SEGMENT_MASK) << 1) + READ_AT + 2 * page] = address;
+    return address;
   }
 
   private word(layer: Address, index: number): number {

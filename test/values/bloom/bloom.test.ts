@@ -6,7 +6,7 @@ import { encodeCommand } from '../../../src/resp';
 import { Digests, RDB_MODULE, RDB_VERSION, type Keyspace } from '../../../src/storage';
 import { sealPayload } from '../../../src/storage/rdb/payload';
 import { encodeHeader } from '../../../src/values/bloom/header';
-import { itemHash } from '../../../src/values/bloom/item-hash';
+import { byteOf, itemHash } from '../../../src/values/bloom/item-hash';
 import { FILTER_BYTES_MAX, newShape, type LayerShape } from '../../../src/values/bloom/shape';
 import { MurmurHash } from '../../../src/values/hyperloglog/murmur-hash';
 import { rounds } from '../../rounds';
@@ -31,25 +31,28 @@ function expectSameAfterReplay(settings = {}): void {
   expect(digestOf(replayed(node.subject.taken(), 0, settings).node.keyspace)).toBe(digestOf(node.keyspace));
 }
 
-test('the bits of an item are exact in layers of any size', () => {
-  const murmur = new MurmurHash();
-  const hashOf = (item: Uint8Array, seed: bigint): bigint => {
-    murmur.of(item, 0, item.length, Number(BigInt.asIntN(32, seed)), Number(seed >> 32n));
-    return (BigInt(murmur.high >>> 0) << 32n) | BigInt(murmur.low >>> 0);
-  };
+test('the byte of a hash is exact in layers of any size', () => {
   const sizes = fc.oneof(...[20, 5000, FILTER_BYTES_MAX].map((max) => fc.integer({ min: 1, max })));
   fc.assert(
-    fc.property(fc.uint8Array(), fc.nat(1099), sizes, (item, i, bytes) => {
-      const first = hashOf(item, 0xc6a4a7935bd1e995n);
-      itemHash.of(item, 0, item.length, true);
-      itemHash.prepare(i + 1);
-      expect(itemHash.byte(i, bytes, 1 / bytes) * 8 + itemHash.shift(i)).toBe(
-        Number(BigInt.asUintN(64, first + BigInt(i) * hashOf(item, first)) % BigInt(bytes * 8)),
-      );
+    fc.property(fc.integer(), fc.integer(), sizes, (low, high, bytes) => {
+      const hash = (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
+      expect(byteOf(low, high, bytes, 1 / bytes)).toBe(Number((hash % BigInt(bytes * 8)) / 8n));
     }),
-    { numRuns: rounds(100, 5000), examples: [[new Uint8Array(70_001).fill(7), 5, 1_000_003]] },
+    { numRuns: rounds(100, 10_000) },
   );
 });
+
+test.each([0, 7, 8, 21, 65_536, 70_001])(
+  'an item of %i bytes has the same hashes with and without the kernel',
+  (length) => {
+    const item = Buffer.alloc(length + 9, 'été');
+    const murmur = new MurmurHash();
+    murmur.of(item, 1, 1 + length, 0x5bd1e995, 0xc6a4a793);
+    murmur.of(item, 1, 1 + length, murmur.low, murmur.high);
+    itemHash.of(item, 1, 1 + length, true);
+    expect(itemHash.step).toEqual(murmur);
+  },
+);
 
 test('a new filter has no bits of the values that had its memory', () => {
   node.say('BF.RESERVE f 0.01 30000', `BF.LOADCHUNK f 40001 ${'\xff'.repeat(40_000)}`, 'DEL f');
