@@ -17,7 +17,7 @@ const REDIS_TYPE = 5;
 /** The mirror compares the text in parts of this length. */
 const COMPARED_BYTES = 16 * 1024;
 /** The usual memory for a byte of text: in a tree of pieces, and in the tree of values that a module keeps. */
-const TREE_FACTOR = 1.2;
+const TREE_FACTOR = 1.3;
 const MODULE_FACTOR = 2;
 
 export const jsonType = valueType({
