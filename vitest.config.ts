@@ -24,7 +24,7 @@ const SLOW_BY_NATURE = [
 const WITH_DEADLINES = [
   /^test\/(?!sim\/|widest\/).*-drill\.test\.ts$/,
   /^test\/(bin|clients|mirror|net|platform|replication|testing)\//,
-  /^test\/(installed\/(drop-in|production)|proxy\/features|server\/replication-replica)\./,
+  /^test\/(installed\/production|proxy\/features|server\/replication-replica)\./,
 ];
 
 /**
