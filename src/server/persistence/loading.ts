@@ -16,6 +16,7 @@ import { libraryName, type Libraries } from '../scripts/library-codes';
 import { isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import type { ServerSettings } from '../settings';
 import { fileNameOf, TAIL_FIELD, tailIdsOf, tailPath } from './paths';
+import { keepsEmptyRoots } from './snapshot-options';
 
 interface Step {
   step(isTimeUp: () => boolean): boolean;
@@ -258,6 +259,7 @@ export class Loading implements LoadingProgress {
     this.addLibraries(loader.functions);
     this.streamPosition = positionOf(loader.aux);
     this.node.persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
+    this.node.keyspace.keepsEmptyRoots = keepsEmptyRoots(loader.aux);
     const tailId = loader.aux.get(TAIL_FIELD) ?? '';
     if (this.tailIds.includes(tailId)) {
       const path = tailPath(this.parts[0].path, tailId);

@@ -2,14 +2,23 @@
  * Options for a snapshot of this node, from its settings, and the fields that an RDB file says about itself.
  */
 import { VERSION, type ProcessGauge, type World } from '../../base';
-import { RDB_VERSION, SWEEP_MARK, type SnapshotOptions, type StreamPosition } from '../../storage';
+import { RDB_VERSION, SWEEP_MARK, type Keyspace, type SnapshotOptions, type StreamPosition } from '../../storage';
 import type { MemoryGauge } from '../memory-gauge';
 import type { ServerSettings } from '../settings';
+
+/** This field passes on to our replicas and restarts that the stream after the snapshot may be that of a Valkey. */
+const EMPTY_ROOTS_FIELD = 'slotcache-keeps-empty-roots';
+
+/** Whether JSON.DEL keeps an emptied document in the commands that follow a snapshot with these fields. */
+export function keepsEmptyRoots(aux: ReadonlyMap<string, string>): boolean {
+  return aux.has('valkey-ver') || aux.has(EMPTY_ROOTS_FIELD);
+}
 
 /** What a snapshot needs to know of its node. */
 export interface SnapshotOrigin {
   readonly world: World;
   readonly settings: ServerSettings;
+  readonly keyspace?: Keyspace;
   readonly memory: MemoryGauge;
   readonly processGauge: ProcessGauge;
   readonly replication: { readonly streamPosition: StreamPosition | null };
@@ -48,6 +57,7 @@ export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBas
       ['used-mem', String(node.memory.usedBytes())],
       ...positionAux(node),
       ...(sweepMark == null ? [] : [[SWEEP_MARK, sweepMark] as const]),
+      ...(node.keyspace?.keepsEmptyRoots === true ? [[EMPTY_ROOTS_FIELD, '1'] as const] : []),
       ['aof-base', isBase ? '1' : '0'],
     ],
     functions: node.persistence.functions,

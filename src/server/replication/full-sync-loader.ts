@@ -20,6 +20,7 @@ import { RdbFeed, RdbLoader, ShadowDatabases, SWEEP_MARK } from '../../storage';
 import type { DataNode } from '../data-node';
 import type { LoadingProgress } from '../persistence/loading';
 import { pathIn } from '../persistence/paths';
+import { keepsEmptyRoots } from '../persistence/snapshot-options';
 
 export type FullSyncMode = 'file' | 'direct' | 'shadow';
 
@@ -249,6 +250,7 @@ export class FullSyncLoader implements LoadingProgress {
     persistence.lastKeysExpired = loader.keysExpired;
     persistence.functions = loader.functions;
     persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
+    node.keyspace.keepsEmptyRoots = keepsEmptyRoots(loader.aux);
     node.skippedData.loaded(loader);
     node.changes += loader.keysLoaded;
     world.log('notice', `Done loading RDB, keys loaded: ${loader.keysLoaded}, keys expired: ${loader.keysExpired}.`);
