@@ -5,6 +5,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { commandFrom } from '../../src/proxy/external/cluster/jobs';
+import { GUESSED_RELEASE, SAME_VERSION } from '../../src/replication';
+import { encodeCommand } from '../../src/resp';
+import { isKnownTo } from '../../src/server/replication/known-commands';
 import { infoOf, OwnPeer, stopAll, stopLater, until } from './replicas';
 
 let master: OwnPeer;
@@ -111,4 +115,62 @@ test('a replica without expiries of fields is disconnected before the first one,
   await until(() => master.log.some((line) => line.includes('must wait: fields of hashes have expiries')));
   await master.say('HPERSIST', 'h', 'FIELDS', '1', 'f');
   expect(await second.snapshot()).toBe('REDIS0010');
+});
+
+test('options of Redis 8 are not relayed to an older replica', () => {
+  const lines = ['XADD s MAXLEN = 5 IDMP p i 1-1 f v', 'ZUNIONSTORE d 1 z AGGREGATE COUNT', 'XADD s 1-1 IDMP v'];
+  const known = lines.map((line) => isKnownTo(GUESSED_RELEASE, commandFrom(encodeCommand(line.split(' '))).args));
+  expect(known).toEqual([false, false, true]);
+});
+
+const REDIS_8_8 = ['LMOVE', 'XNACK'];
+
+test.each([
+  [[...REDIS_8_8, 'JSON.SET', 'JSON.NUMPOWBY'], '', 'JSON.MERGE k $ 1', 'JSON.MERGE'],
+  [['HGETDEL', 'JSON.SET', 'JSON.NUMPOWBY'], '', 'JSON.MERGE k $ 1', 'RESTORE'],
+  [['HGETDEL', 'JSON.SET'], 'version 9.1.0', 'JSON.MERGE k $ 1', 'RESTORE'],
+  [['WAITAOF', 'BF.LOADCHUNK'], '', 'BF.MADD k a', 'BF.MADD'],
+])('a replica that knows %j %s gets %s as %s', async (commands, options, line, name) => {
+  const replica = await FakeReplica.begin(await portKnowing(commands), undefined, options);
+  await replica.goOnline();
+  await master.say(...line.split(' '));
+  await replica.gets(new RegExp(name));
+});
+
+test.each(['DEL k', 'SET k v', 'FLUSHALL'])('a replica without a module gets no snapshot before %s', async (line) => {
+  await master.say('BF.ADD', 'first', 'item');
+  await master.say('RENAME', 'first', 'k');
+  await master.say('EXPIRE', 'k', '1000');
+  const replica = await FakeReplica.begin(await portKnowing([...REDIS_8_8, 'JSON.SET', 'BF.ADD']));
+  await until(() => master.log.some((each) => each.includes('must wait: there are keys of the type MBbloom--')));
+  expect(replica.received).not.toContain('FULLRESYNC');
+  await master.say(...line.split(' '));
+  await replica.snapshot();
+});
+
+test('a replica that gives no answer is sent only the modules that were in its snapshot', async () => {
+  await master.say('BF.ADD', 'k', 'first');
+  const replica = await FakeReplica.begin(await portKnowing(null));
+  await replica.goOnline();
+  await master.say('BF.ADD', 'k', 'second');
+  await replica.gets(/second/);
+  await master.say('JSON.SET', 'document', '$', '1');
+  await until(() => replica.socket.closed);
+  expect(replica.received).not.toContain('document');
+});
+
+test('an earlier slotcache is made to stop with an error, also when it returns', async () => {
+  const options = `capa ${SAME_VERSION} version 9.0.0`;
+  const first = await FakeReplica.begin(0, undefined, options);
+  const [, id, offset] = await first.gets(/FULLRESYNC (\w+) (\d+)/);
+  await first.goOnline();
+  await master.say('SET', 'known', 'v');
+  await first.gets(/known/);
+  await master.say('JSON.SET', 'document', '$', '1');
+  const second = await FakeReplica.begin(0, `PSYNC ${id} ${Number(offset) + 1}`, options);
+  for (const replica of [first, second]) {
+    await replica.gets(/UPGRADE-THIS-REPLICA\r\n$/);
+    expect(replica.received).not.toContain('document');
+  }
+  expect(await infoOf(master, 'sync_full')).toBe('1');
 });

@@ -6,16 +6,22 @@
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { fetchRdb } from '../../src/admin/backups/fetch-rdb';
+import { loadRdb } from '../../src/admin/backups/load-rdb';
 import { Analyzer } from '../../src/analysis';
 import { Bytes, Random } from '../../src/base';
 import { Payloads } from '../../src/mirror/payloads';
+import { kindOf } from '../../src/mirror/pieces/kinds';
 import { startCluster, startServer, type TestCluster } from '../../src/public/testing';
 import { slotOf } from '../../src/slots';
 import { Digests, SnapshotWalk, TransferFormat, type Keyspace } from '../../src/storage';
 import { crc64 } from '../../src/storage/rdb/crc64';
 import { VALUE_TYPES, type TypeName } from '../../src/values';
 import { connectTo } from '../bin/daemon';
+import { startBareMirror } from '../mirror/bare-mirror';
+import { startPeers } from '../proxy/over-tcp';
 import { replayed } from '../server/journaled';
 import { endAll, makeFolder, StoredNode } from '../server/persistence/stored-node';
 import { emptyKeyspace, loadFed } from '../storage/rdb/rdb-files';
@@ -45,7 +51,17 @@ const ADD_ELEMENT: Record<TypeName | 'toyledger', (key: string, i: number) => st
   zset: (key, i) => `ZADD ${key} ${i / 4} member${i}`,
   hash: (key, i) => `HSET ${key} field${i} value${i}`,
   stream: (key, i) => `XADD ${key} ${i + 1}-1 field value${i}`,
+  'MBbloom--': (key, i) => `BF.INSERT ${key} CAPACITY 100 EXPANSION 200 ERROR 0.001 ITEMS item${i}`,
+  'ReJSON-RL': (key, i) => `JSON.MERGE ${key} $ {"member${i}":[${i}.5,"text-in-a-document"]}`,
   toyledger: (key, i) => `LEDGER.ADD ${key} ${i}`,
+};
+
+/** The ACL category of a type, where that is not its name. */
+const CATEGORIES: Record<string, string> = {
+  zset: 'sortedset',
+  'MBbloom--': 'bloom',
+  'ReJSON-RL': 'json',
+  toyledger: 'write',
 };
 
 /** A large value has a root and is written in parts, and is still short enough for the compactor. */
@@ -108,8 +124,11 @@ describe.each(VALUE_TYPES)('$name', ({ name, events, parts, tag }) => {
       expect(say(`TYPE ${key}`)).toBe(`+${name}\r\n`);
       expect(say(`OBJECT ENCODING ${key}`)).toMatch(/^\$\d+\r\n[a-z]+\r\n$/);
       for (const other of VALUE_TYPES) {
-        expect(say(`SCAN 0 COUNT 10000 TYPE ${other.name}`).includes(key)).toBe(other.name === name);
-        if (other.name !== name) expect(say(ADD_ELEMENT[other.name](key, 0))).toMatch(/^-WRONGTYPE/);
+        expect(
+          say(`SCAN 0 COUNT 10000 TYPE ${key === 'small' ? other.name : other.name.toUpperCase()}`).includes(key),
+        ).toBe(other.name === name);
+        const refusal = other.name === 'ReJSON-RL' ? /^-Existing key has wrong/ : /^-WRONGTYPE/;
+        if (other.name !== name) expect(say(ADD_ELEMENT[other.name](key, 0))).toMatch(refusal);
       }
     }
   });
@@ -211,6 +230,41 @@ describe.each(VALUE_TYPES)('$name', ({ name, events, parts, tag }) => {
     expect(Math.abs(usage / node.keyspace.arena.usedBytes - 1)).toBeLessThan(0.4);
   });
 
+  test('is changed by a script, and the journal repeats that', () => {
+    node.speak(['EVAL', 'return redis.call(unpack(ARGV))', '1', 'small', ...add('small', SIZES.small).split(' ')]);
+    expect(digestOf(node.keyspace)).not.toBe(digest);
+    expect(digestOf(replayed(node.subject.taken(), 0).node.keyspace)).toBe(digestOf(node.keyspace));
+  });
+
+  test('needs its ACL category, and the right to the key', () => {
+    const client = node.subject.client();
+    const adds = (key: string): string => client.say(...add(key, SIZES.large).split(' '));
+    node.say(`ACL SETUSER clerk on nopass ~small +@${CATEGORIES[name] ?? name}`);
+    client.say('AUTH', 'clerk', 'any');
+    expect(adds('small')).not.toMatch(/^-/);
+    expect(adds('large')).toMatch(/^-NOPERM/);
+    node.say(`ACL SETUSER clerk +@all -@${CATEGORIES[name] ?? name}`);
+    expect(adds('small')).toMatch(/^-NOPERM/);
+  });
+
+  test('tells its changes to clients that track or watch it', () => {
+    for (const key of KEYS) {
+      const client = node.subject.client();
+      for (const line of ['HELLO 3', 'CLIENT TRACKING ON', `TYPE ${key}`, `WATCH ${key}`])
+        client.say(...line.split(' '));
+      node.say(add(key, SIZES.large));
+      expect(client.say('MULTI')).toContain(`invalidate\r\n*1\r\n$5\r\n${key}`);
+      expect(client.say('EXEC')).toBe('_\r\n');
+    }
+  });
+
+  test('does not grow in a full cache, and is evicted', () => {
+    node.say('CONFIG SET maxmemory-policy noeviction maxmemory 1');
+    expect(say(add('large', SIZES.large))).toMatch(/^-OOM/);
+    node.say('CONFIG SET maxmemory-policy allkeys-lru', add('other', 0));
+    expect(say('EXISTS small large')).toBe(':0\r\n');
+  });
+
   test('publishes its events under its letter', () => {
     const subscriber = node.subject.client();
     subscriber.say('SUBSCRIBE', '__keyspace@0__:small');
@@ -243,6 +297,22 @@ describe('in a cluster', () => {
       await expect.poll(() => direct.command('DEBUG', 'DIGEST'), { timeout: 30_000 }).toBe(digestOf(alone.keyspace));
     }
   });
+});
+
+test('all types are imported, and restored from a backup', async () => {
+  const [source, restored] = await startPeers(2);
+  const lines = VALUE_TYPES.flatMap(({ name }) => (kindOf(name) === null ? [] : linesOf(name, `${name}:`)));
+  await Promise.all(lines.map((line) => source.say(...line.split(' '))));
+  const { follows, own } = await startBareMirror({ port: source.port });
+  const { world } = source.node;
+  const { signal } = new AbortController();
+  const path = join(source.directory, 'backup.rdb');
+  const { sha256 } = await fetchRdb(world, { host: '127.0.0.1', port: source.port, password: '' }, path, signal);
+  const client = await connectTo(restored.port);
+  onTestFinished(() => client.close());
+  await loadRdb(world, { path, sha256 }, client, signal, () => {});
+  await follows();
+  for (const { node } of [own, restored]) expect(digestOf(node.keyspace)).toBe(digestOf(source.node.keyspace));
 });
 
 describe('a type that is a module', () => {

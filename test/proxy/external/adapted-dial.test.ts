@@ -100,6 +100,19 @@ test('a key or a bound that is spelled like an option does not change the form',
   expect(answer(`${NO_HELLO}|*2|$1|a|$1|1|*2|$1|a|$1|1`)).toBe('%0|*2|$1|a|$1|1|*2|$1|a|$1|1');
 });
 
+test.each([
+  ['BF.MADD k a b c', '*3|:1|:0|-ERR full', '*3|#t|#f|-ERR full'],
+  ['BF.INFO k ITEMS', '*1|:7', '%1|+Number of items inserted|:7'],
+  ['JSON.NUMINCRBY k $.* 1', '$12|[2,null,1.5]', '*3|:2|_|,1.5'],
+  ['JSON.NUMINCRBY k .a 1', '$3|2.0', '*1|,2'],
+  ['JSON.TYPE k', '$-1', '*1|_'],
+  ['JSON.TYPE k', '-WRONGTYPE no', '-WRONGTYPE no'],
+])('converts the reply of a module to %s', (line, given, converted) => {
+  const { answer, send } = open();
+  send('HELLO 3', line);
+  expect(answer(`${NO_HELLO}|${given}`)).toBe(`%0|${converted}`);
+});
+
 const args = Object.assign(new BatchedCommand(), { argc: 3 });
 
 test('each command with keys whose declared reply has a type of RESP3 has a form', () => {

@@ -5,7 +5,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { Analyzer, merge } from '../../../src/analysis';
+import { commandFrom } from '../../../src/proxy/external/cluster/jobs';
+import { encodeCommand } from '../../../src/resp';
 import { RdbFeed, RdbLoader } from '../../../src/storage';
+import { Replayer } from '../../../src/server/replay';
 import { mended } from '../../storage/rdb/rdb-files';
 import { infoOf, OwnPeer, stopAll, stopLater } from '../replicas';
 
@@ -20,6 +23,11 @@ const fileOf = (header: string, keys = ''): Buffer => bytesOf(`${header}\xf7${MO
 async function load(peer: OwnPeer, file: Buffer): Promise<void> {
   writeFileSync(join(peer.directory, 'dump.rdb'), file);
   await peer.say('DEBUG', 'RELOAD', 'NOSAVE');
+}
+
+function replay({ node }: OwnPeer, ...lines: string[]): void {
+  for (const line of lines)
+    expect(new Replayer(node).execute(commandFrom(encodeCommand(line.split(' '))).args)).toBeNull();
 }
 
 afterEach(stopAll);
@@ -56,4 +64,24 @@ test('a feed and an analysis skip them byte by byte', async () => {
   const analysis = analyzer.finish();
   expect([loader.keysLoaded, analysis.totals.keys, analysis.totals.keysWithoutTtl]).toEqual([1, 1, 1]);
   expect(merge(analysis, analysis).skippedKeys).toEqual({ bloomfltr: 2, array: 2 });
+});
+
+test('the commands of valkey-bloom are skipped with its filters', async () => {
+  const peer = stopLater(await OwnPeer.start({ 'skip-unknown-keys': 'yes' }));
+  replay(peer, 'BF.INSERT ours ITEMS seed', 'BF.INSERT m CAPACITY 9 SEED x ITEMS a', 'BF.ADD m b');
+  expect(await peer.say('KEYS', '*')).toEqual(['ours']);
+  await load(peer, fileOf('REDIS0014', UNKNOWN_KEYS));
+  replay(peer, 'BF.ADD m b');
+  expect(await peer.say('KEYS', '*')).toEqual(['s']);
+});
+
+test.each([
+  ['valkey-ver', '{}'],
+  ['redis-bits', null],
+])('after a file with %s, a replayed JSON.DEL of the last member leaves %s', async (field, left) => {
+  const peer = stopLater(await OwnPeer.start());
+  await load(peer, fileOf('REDIS0011', `\xfa\x0a${field}\x019`));
+  await peer.say('DEBUG', 'RELOAD');
+  replay(peer, 'JSON.SET k $ {"a":1}', 'JSON.DEL k $.a');
+  expect(await peer.say('JSON.GET', 'k')).toBe(left);
 });
