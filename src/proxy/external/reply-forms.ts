@@ -45,7 +45,7 @@ const ROWS: readonly Row[] = [
   { names: 'HRANDFIELD', form: pairs(plain), when: ({ argc }) => argc === 4 },
   { names: 'SDIFF SINTER SMEMBERS SPOP SUNION', form: set },
   { names: 'ZADD ZINCRBY ZSCORE', form: double },
-  { names: 'ZMSCORE', form: array(double) },
+  { names: 'INCREX ZMSCORE', form: array(double) },
   { names: 'ZPOPMAX ZPOPMIN', form: pairs(double), when: ({ argc }) => argc === 3 },
   { names: 'ZPOPMAX ZPOPMIN ZRANK ZREVRANK', form: scored },
   { names: 'BZPOPMAX BZPOPMIN', form: array(plain, plain, double) },

@@ -21,7 +21,7 @@ export interface SnapshotOrigin {
   readonly keyspace?: Keyspace;
   readonly memory: MemoryGauge;
   readonly processGauge: ProcessGauge;
-  readonly replication: { readonly streamPosition: StreamPosition | null };
+  readonly replication: { readonly streamPosition: StreamPosition | null; readonly isReplica?: boolean };
   readonly persistence: { readonly functions: readonly Uint8Array[]; readonly sweepMark?: string | null };
 }
 
@@ -42,6 +42,7 @@ function positionAux({ replication }: SnapshotOrigin): readonly (readonly [strin
  */
 export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBase: boolean): SnapshotOptions {
   const { values } = node.settings;
+  const followsValkey = node.replication.isReplica === true && node.keyspace?.keepsEmptyRoots === true;
   const { sweepMark } = node.persistence;
   return {
     kind,
@@ -57,7 +58,7 @@ export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBas
       ['used-mem', String(node.memory.usedBytes())],
       ...positionAux(node),
       ...(sweepMark == null ? [] : [[SWEEP_MARK, sweepMark] as const]),
-      ...(node.keyspace?.keepsEmptyRoots === true ? [[EMPTY_ROOTS_FIELD, '1'] as const] : []),
+      ...(followsValkey ? [[EMPTY_ROOTS_FIELD, '1'] as const] : []),
       ['aof-base', isBase ? '1' : '0'],
     ],
     functions: node.persistence.functions,

@@ -16,6 +16,7 @@ import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../r
 import { isNamed, isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import { STREAM_LIMITS } from '../../replication';
 import type { Marks } from './marks';
+import { mayDifferFromValkey, VALKEY_DIFFERS } from './valkey-json';
 
 /** So many bytes of a failed command are logged. */
 const SHOWN_BYTES = 128;
@@ -188,7 +189,8 @@ export class StreamApplier {
     }
     if (marks?.isAfterMark === true)
       marks.isAfterMark = isNamed(command, 'ping') || isNamed(command, 'publish') || isNamed(command, 'spublish');
-    const error = this.replayer.execute(command);
+    const mayDiffer = this.node.keyspace.keepsEmptyRoots && mayDifferFromValkey(command);
+    const error = mayDiffer ? VALKEY_DIFFERS : this.replayer.execute(command);
     if (error === null) return true;
     const { buffer, commandStart, commandEnd } = command;
     const shown = asBuffer(buffer).toString('latin1', commandStart, Math.min(commandEnd, commandStart + SHOWN_BYTES));

@@ -9,6 +9,7 @@ import { commandFrom } from '../../../src/proxy/external/cluster/jobs';
 import { encodeCommand } from '../../../src/resp';
 import { RdbFeed, RdbLoader } from '../../../src/storage';
 import { Replayer } from '../../../src/server/replay';
+import { StreamApplier } from '../../../src/server/replication/stream-applier';
 import { mended } from '../../storage/rdb/rdb-files';
 import { infoOf, OwnPeer, stopAll, stopLater } from '../replicas';
 
@@ -81,7 +82,19 @@ test.each([
 ])('after a file with %s, a replayed JSON.DEL of the last member leaves %s', async (field, left) => {
   const peer = stopLater(await OwnPeer.start());
   await load(peer, fileOf('REDIS0011', `\xfa\x0a${field}\x019`));
-  await peer.say('DEBUG', 'RELOAD');
   replay(peer, 'JSON.SET k $ {"a":1}', 'JSON.DEL k $.a');
   expect(await peer.say('JSON.GET', 'k')).toBe(left);
+});
+
+test('a replica of a Valkey needs a full sync after a command that may have had another result there', async () => {
+  const { node } = stopLater(await OwnPeer.start());
+  node.keyspace.keepsEmptyRoots = true;
+  const needsFullSync = (line: string): boolean => {
+    const applier = new StreamApplier(node, { relay() {}, acknowledgementRequested() {} });
+    const bytes = encodeCommand(`JSON.${line}`.split(' '));
+    return !applier.received(bytes, 0, bytes.length) && applier.failure!.needsFullSync;
+  };
+  const alike = ['SET k $ {"l":[0,0]}', 'SET k $.l[*] {}', 'SET k $.l[0].n "a"', 'SET k $["*"] 1', 'ARRTRIM k .l 0 1'];
+  const unlike = ['CLEAR k $..n', 'ARRTRIM k .l 0 -1', 'SET k $.l[*].n 1'];
+  expect([...alike, ...unlike].filter(needsFullSync)).toEqual(unlike);
 });
