@@ -18,6 +18,8 @@ const DATABASES = 3;
 const FAR_MS = '4102444800000';
 const WRITES = commands.all.filter((spec) => isSpoken(spec, 'ours') && spec.isWrite);
 const SETS_FIELD_EXPIRY = /^H(P?EXPIRE|[GS]ETEX)/;
+/** Our files keep what these commands do in a form that older versions lack. */
+const NEEDS_REDIS_8_8 = /^X(?:NACK|CFGSET|IDMPRECORD|ADD .* IDMP)/is;
 /** Redis 5 crashes at UNLINK of a stream whose groups were destroyed, and its INCRBYFLOAT loses the expiry on replicas. */
 const BROKEN_IN_5 = ['UNLINK', 'INCRBYFLOAT'];
 
@@ -38,6 +40,7 @@ export async function write(peer: Peer, seed: number, level: number): Promise<vo
   }
   for (let i = 0; i < COMMANDS; i++) {
     const words = random.fraction() < 0.1 ? manyElements(random, LARGE) : randomSentence(random, one(random, specs));
+    if (level < 8.8 && NEEDS_REDIS_8_8.test(words.join(' '))) continue;
     // Commands do not block in a transaction.
     if (!differsBetweenVersions(words)) sentences.push(['MULTI'], words, ['EXEC']);
   }
