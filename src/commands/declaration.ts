@@ -70,7 +70,7 @@ export interface Declaration {
   readonly keysOf?: (args: CommandArguments) => string;
   /**
    * The reply: alternatives separated by `|`. A word in capitals is that simple string, and `status` is any simple
-   * string. Others: bulk, verbatim, integer, double, null, map, set (of bulks), any; `x[]` is an array; `nothing`
+   * string. Others: bulk, verbatim, integer, double, boolean, null, map, set (of bulks), any; `x[]` is an array; `nothing`
    * means no reply.
    */
   readonly reply: string;

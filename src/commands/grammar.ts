@@ -86,7 +86,7 @@ const TYPES_OF_WORDS = new Map<string, ArgumentType>(
   } satisfies Record<string, ArgumentType>),
 );
 
-const LEXEME = /\s*(\.\.\.|[[\]<>()|]|[^\s[\]<>()|.]+)/y;
+const LEXEME = /\.\.\.|[[\]<>()|.]|[^\s[\]<>()|.]+/g;
 const WORD = /^[a-z][a-z0-9:_-]*$/;
 const CLOSING: Readonly<Record<string, string>> = { '[': ']', '<': '>', '(': ')' };
 
@@ -116,31 +116,19 @@ export function parseUsage(usage: string, types: Readonly<Record<string, Argumen
 
   function sequence(): Argument[] {
     const items: Argument[] = [];
-    /** The last token, which takes the values directly after it, and the index in `items` where these values begin. */
-    let owner: string | null = null;
-    let ownerAt = 0;
-    const settle = (): void => {
-      if (owner === null) return;
-      const values = items.splice(ownerAt);
-      items.push(values.length === 0 ? node('token', owner.toLowerCase(), { token: owner }) : withToken(owner, values));
-      owner = null;
-    };
-    while (at < lexemes.length) {
-      const lexeme = lexemes[at];
-      if (lexeme === '|' || lexeme === ']' || lexeme === '>' || lexeme === ')') break;
-      assert(lexeme !== '...', `nothing to repeat in usage "${usage}"`);
-      if (CLOSING[lexeme] === undefined && !WORD.test(lexeme)) {
-        settle();
-        owner = lexeme;
-        ownerAt = items.length;
-        at++;
-        continue;
-      }
-      if (lexeme === '[' || lexeme === '(') settle();
-      items.push(item());
+    while (at < lexemes.length && !'|]>)'.includes(lexemes[at])) {
+      const isToken = CLOSING[lexemes[at]] === undefined && !WORD.test(lexemes[at]);
+      items.push(isToken ? tokenWithValues() : item());
     }
-    settle();
     return items;
+  }
+
+  function tokenWithValues(): Argument {
+    const token = lexemes[at++];
+    assert(token !== '...', `nothing to repeat in usage "${usage}"`);
+    const values: Argument[] = [];
+    while (lexemes[at] === '<' || WORD.test(lexemes[at] ?? '')) values.push(item());
+    return values.length === 0 ? node('token', token.toLowerCase(), { token }) : withToken(token, values);
   }
 
   function item(): Argument {
@@ -167,15 +155,8 @@ export function parseUsage(usage: string, types: Readonly<Record<string, Argumen
 }
 
 function lexemesOf(usage: string): string[] {
-  const text = usage.trimEnd();
-  const lexemes: string[] = [];
-  LEXEME.lastIndex = 0;
-  while (LEXEME.lastIndex < text.length) {
-    const at = LEXEME.lastIndex;
-    const match = LEXEME.exec(text);
-    assert(match !== null, `invalid text in a usage: "${text.slice(at)}"`);
-    lexemes.push(match[1]);
-  }
+  const lexemes: string[] = usage.match(LEXEME) ?? [];
+  assert(!lexemes.includes('.'), `invalid text in a usage: "${usage}"`);
   return lexemes;
 }
 

@@ -6,7 +6,7 @@
  * so handlers and counters can be arrays. A container ('CLIENT') is a spec too; its subcommands have a table of
  * their own, indexed by the second word.
  */
-import { ascii, assert } from '../base';
+import { ascii, assert, groupBy } from '../base';
 import type { Container, Declaration, Effect, Family, FamilyName, Fanout, Merge } from './declaration';
 import { categoriesImpliedBy, categoriesOf, FLAG_MODULE, FLAG_MOVABLEKEYS, FLAG_WRITE, flagsOf } from './flags';
 import { arityOf, parseUsage, type Argument } from './grammar';
@@ -44,6 +44,15 @@ const FAMILY_CATEGORIES: Readonly<Record<FamilyName, string>> = {
   server: '',
   transactions: 'transaction',
 };
+
+/** Many commands have the same usage line, and every process parses all of them at its start. */
+const parsedUsages = new Map<string, readonly Argument[]>();
+
+function itemsOf({ types, usage }: Declaration): readonly Argument[] {
+  if (types !== undefined) return parseUsage(usage, types);
+  if (!parsedUsages.has(usage)) parsedUsages.set(usage, parseUsage(usage));
+  return parsedUsages.get(usage)!;
+}
 
 export class CommandSpec {
   /** COMMAND DOCS reports it as the group. */
@@ -94,7 +103,7 @@ export class CommandSpec {
   ) {
     const words = name.split(' ').length;
     this.family = family;
-    this.items = parseUsage(declaration.usage, declaration.types);
+    this.items = itemsOf(declaration);
     this.arity = declaration.arity ?? arityOf(words, this.items);
     this.argcMin = Math.abs(this.arity);
     this.argcMax = this.arity < 0 ? ARGC_UNLIMITED : this.arity;
@@ -188,9 +197,13 @@ export function compile(families: readonly Family[]): CommandTable {
   for (const { name: family, commands, containers } of families) {
     const names = Object.keys(commands);
     const containerOf = (name: string): string => name.slice(0, name.indexOf(' '));
+    const namesWithin = groupBy(
+      names.filter((name) => name.includes(' ')),
+      containerOf,
+    );
     const subcommandsOf = (word: string): CommandTable | null => {
-      const own = names.filter((name) => name.includes(' ') && containerOf(name) === word);
-      if (own.length === 0) return null;
+      const own = namesWithin.get(word);
+      if (own === undefined) return null;
       return new CommandTable(own.map((name) => new CommandSpec(id++, name, commands[name], family, null, null)));
     };
     for (const name of names) {
@@ -212,7 +225,7 @@ export function compile(families: readonly Family[]): CommandTable {
         since: container.since,
         cost: 'that of the subcommand',
         arity: -2,
-        categories: '',
+        categories: family === 'module' ? (subcommands.all[0].declaration.categories ?? '') : '',
         ...(subcommands.all.some(({ isInRedis }) => isInRedis) ? {} : { notInRedis: true }),
       };
       roots.push(new CommandSpec(id++, name, declaration, family, subcommands, container));

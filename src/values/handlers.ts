@@ -2,10 +2,12 @@
 import type { Handler } from '../call';
 import type { Handlers } from '../commands';
 import { bitmapHandlers } from './bitmap/handlers';
+import { bloomHandlers } from './bloom/handlers';
 import type { VALUE_FAMILIES } from './commands';
 import { geoHandlers } from './geo/handlers';
 import { hashHandlers } from './hash/handlers';
 import { hyperloglogHandlers } from './hyperloglog/handlers';
+import { jsonHandlers } from './json/handlers';
 import { listHandlers } from './list/handlers';
 import { setHandlers } from './set/handlers';
 import { sortedSetHandlers } from './sorted-set/handlers';
@@ -25,4 +27,6 @@ export const VALUE_HANDLERS: Record<TypeName | 'geo' | 'hyperloglog' | 'bitmap',
   geo: geoHandlers,
   hyperloglog: hyperloglogHandlers,
   bitmap: bitmapHandlers,
+  'MBbloom--': bloomHandlers,
+  'ReJSON-RL': jsonHandlers,
 };

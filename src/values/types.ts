@@ -3,11 +3,22 @@
  * for its lines in commands.ts and handlers.ts. These are files of their own, because the proxy loads only the
  * declarations, and users of the keyspace need no handlers.
  */
+import { bloomType } from './bloom';
 import { hashType } from './hash';
+import { jsonType } from './json';
 import { listType } from './list';
 import { setType } from './set';
 import { sortedSetType } from './sorted-set';
 import { streamType } from './stream';
 import { stringType } from './string';
 
-export const VALUE_TYPES = [stringType, listType, setType, sortedSetType, hashType, streamType] as const;
+export const VALUE_TYPES = [
+  stringType,
+  listType,
+  setType,
+  sortedSetType,
+  hashType,
+  streamType,
+  bloomType,
+  jsonType,
+] as const;

@@ -151,6 +151,16 @@ const OTHER_SHAPES = [
   'XTRIM',
   'ZRANK',
   'ZREVRANK',
+  // These have options of later versions.
+  'BGSAVE',
+  'MODULE LOADEX',
+  'XREAD',
+  'XREADGROUP',
+  'ZINTER',
+  'ZINTERSTORE',
+  'ZSCAN',
+  'ZUNION',
+  'ZUNIONSTORE',
 ];
 
 describe.skipIf(oracleVersion === null)('compared with a real redis-server', () => {

@@ -82,7 +82,7 @@ const ROWS: readonly Row[] = [
 ];
 
 const rowsById: Row[][] = commands.all.map(() => []);
-for (const row of ROWS) for (const name of row.names.split(' ')) rowsById[commands.byName(name)?.id ?? -1]?.push(row);
+for (const row of ROWS) for (const name of row.names.split(' ')) rowsById[commands.byName(name)!.id].push(row);
 
 export function formOf({ id }: CommandSpec, args: CommandArguments): Form {
   for (const { form, when } of rowsById[id]) if (when === undefined || when(args)) return form;
