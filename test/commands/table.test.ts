@@ -144,16 +144,27 @@ describe('declarations', () => {
   it('override facts that follow from the usage only for the commands listed here', () => {
     const using = (field: 'arity' | 'keysBy' | 'types' | 'categories'): string[] =>
       declared.filter(([, declaration]) => declaration[field] !== undefined).map(([name]) => name);
-    expect(using('arity')).toEqual(['QUIT', 'COMMAND', 'PSYNC', 'REPLCONF']);
+    expect(using('arity')).toEqual([
+      'GEOSEARCH',
+      'GEOSEARCHSTORE',
+      'QUIT',
+      'COMMAND',
+      'HOTKEYS START',
+      'PSYNC',
+      'REPLCONF',
+    ]);
     const others = (field: Parameters<typeof using>[0], ...names: string[]): string[] =>
-      using(field).filter((name) => !name.startsWith('COMMAND') && !names.includes(name));
+      using(field).filter((name) => !/^(COMMAND|JSON\.|BF\.)/.test(name) && !names.includes(name));
     expect(others('keysBy', 'MIGRATE', 'SORT', 'SORT_RO', 'GEORADIUS', 'GEORADIUSBYMEMBER')).toEqual([]);
     const scores = ['ZCOUNT', 'ZRANGEBYSCORE', 'ZREMRANGEBYSCORE', 'ZREVRANGEBYSCORE'];
     const ids = ['XAUTOCLAIM', 'XPENDING', 'XRANGE', 'XREVRANGE'];
     const milliseconds = ['CLIENT PAUSE', 'WAIT', 'WAITAOF', 'PSYNC', 'FAILOVER', 'REPLICAOF', 'SLAVEOF'];
     const numbers = ['INCRBYFLOAT', 'HINCRBYFLOAT', 'BITFIELD', 'BITPOS', 'SETBIT', 'DEBUG SLEEP', 'ACL GENPASS'];
     const channels = ['SPUBLISH', 'SSUBSCRIBE', 'SUNSUBSCRIBE'];
-    expect(others('types', ...numbers, ...scores, 'ZRANGE', ...ids, ...milliseconds, ...channels)).toEqual([]);
+    const newer = ['INCREX', 'GEOSEARCH', 'GEOSEARCHSTORE', 'XREAD', 'XREADGROUP', 'XCFGSET', 'HOTKEYS START'];
+    expect(others('types', ...newer, ...numbers, ...scores, 'ZRANGE', ...ids, ...milliseconds, ...channels)).toEqual(
+      [],
+    );
     const spread = ['KEYS', 'LASTSAVE', 'DBSIZE', 'FLUSHALL', 'FLUSHDB', 'INFO', 'SWAPDB'];
     const payloads = ['MIGRATE', 'RESTORE', 'RESTORE-ASKING'];
     const proxy = ['PROXY CARD', 'PROXY DRAIN', 'PROXY HOTKEYS', 'PROXY SLOTSTATS', 'PROXY SLOWLOG'];

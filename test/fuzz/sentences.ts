@@ -21,7 +21,7 @@ const MISCOUNTED = 0.05;
 
 /**
  * Words that are not used because the reply would depend on the clock or on a setting, or because the oracle (7.0)
- * does not know them (WITHSCORE, NOVALUES, the new parts of FULL).
+ * does not know them (WITHSCORE, NOVALUES, BYPOLYGON, the new parts of FULL).
  */
 const AVOIDED_TOKENS: ReadonlySet<string> = new Set([
   'IDLETIME',
@@ -30,6 +30,7 @@ const AVOIDED_TOKENS: ReadonlySet<string> = new Set([
   'NOVALUES',
   'FULL',
   'BYLEX',
+  'BYPOLYGON',
   '*',
 ]);
 

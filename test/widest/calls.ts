@@ -46,8 +46,9 @@ const LONG_NAME_BYTES = 16_400;
 const SIZE_PER_LONG_NAME = 32;
 const LONG_BYTES_PER_SIZE = 64;
 const ADDRESS_WORDS = /^(host|port|ip:port)$/;
-const COUNTING_WORDS = /^num(keys|fields|ids)$/;
-const NOT_FOUND = /no such key|NOGROUP|key to exist|key does not exist|could not decode requested zset member/;
+const COUNTING_WORDS = /^num(keys|fields|ids|-vertices)$/;
+const NOT_FOUND =
+  /no such key|NOGROUP|key to exist|key does not exist|key that doesn't exist|at the root|could not decode requested zset member/;
 
 export function widestCalls(spec: CommandSpec, options: CallOptions): WidestCall[] {
   if (spec.container !== null) return [];
@@ -138,7 +139,7 @@ class PlannedCall implements WidestCall {
     if (shape === 'large' && isShort && this.tokens.length > 0) return of(keys, 2);
     if (shape === 'large') return of(keys, this.hints.elementsMax?.(size) ?? size);
     if (shape === 'long' || data === 'same' || path.at(-1)!.type === 'pattern') return of(keys, 1);
-    return repeatsKeys ? of(this.repeatsAt(size), 1) : of(1, size);
+    return repeatsKeys ? of(this.repeatsAt(size), 1) : of(1, this.hints.wideElementsMax ?? size);
   }
 
   words(size: number): Words {

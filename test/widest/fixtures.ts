@@ -4,7 +4,18 @@
  */
 export type Words = readonly string[];
 
-export const DATA_TYPES = ['string', 'list', 'hash', 'set', 'sorted-set', 'stream', 'geo', 'hyperloglog'] as const;
+export const DATA_TYPES = [
+  'string',
+  'list',
+  'hash',
+  'set',
+  'sorted-set',
+  'stream',
+  'geo',
+  'hyperloglog',
+  'bloom',
+  'json',
+] as const;
 export type DataType = (typeof DATA_TYPES)[number];
 
 export interface Fixture {
@@ -18,12 +29,16 @@ export interface Fixture {
 
 const ELEMENTS_PER_COMMAND = 1000;
 
-const ADDITIONS: Record<Exclude<DataType, 'string' | 'stream'>, [command: string, element: (i: number) => Words]> = {
+const ADDITIONS: Record<
+  Exclude<DataType, 'string' | 'stream' | 'json'>,
+  [command: string, element: (i: number) => Words]
+> = {
   list: ['RPUSH', (i) => [`e${i}`]],
   hash: ['HSET', (i) => [`e${i}`, '1']],
   set: ['SADD', (i) => [`e${i}`]],
   'sorted-set': ['ZADD', (i) => ['1', `e${i}`]],
   geo: ['GEOADD', (i) => [String((i % 1000) / 1000), String(i / 2 ** 20), `e${i}`]],
+  bloom: ['BF.MADD', (i) => [`e${i}`]],
   hyperloglog: ['PFADD', (i) => [`e${i}`]],
 };
 
@@ -34,6 +49,8 @@ export function* commandsOf({ type, keyPrefix, keys, elements }: Fixture): Gener
 function* fill(type: DataType, key: string, elements: number): Generator<Words> {
   if (type === 'string') {
     yield ['SET', key, '1'.repeat(elements)];
+  } else if (type === 'json') {
+    yield ['JSON.SET', key, '$', JSON.stringify(Array.from({ length: elements }, (_, i) => (i % 2 ? i : `e${i}`)))];
   } else if (type === 'stream') {
     for (let i = 0; i < elements; i++) yield ['XADD', key, `${i + 1}-1`, 'e0', '1'];
     yield ['XGROUP', 'CREATE', key, 'group', '0'];

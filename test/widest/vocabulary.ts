@@ -29,6 +29,8 @@ export interface Hints {
   /** The command works on all keys. */
   readonly readsKeyspace?: true;
   readonly elementsMax?: (size: number) => number;
+  /** The elements of the key in a call with many arguments. */
+  readonly wideElementsMax?: number;
   /** Commands that run before and after the call, on other connections. */
   readonly before?: readonly Words[];
   readonly after?: readonly Words[];
@@ -48,7 +50,7 @@ const each = (words: string, value: Value) => Object.fromEntries(words.split(/\s
 /** Any bytes are legal for these words. */
 export const FREE_WORDS: ReadonlySet<string> = new Set(
   `value compared-value element pivot field member member1 member2 consumer message text name channel arg argument
-   section event shardchannel`.split(/\s+/),
+   section event shardchannel item pid iid`.split(/\s+/),
 );
 
 export const VALUES: Readonly<Record<string, Value>> = {
@@ -88,6 +90,16 @@ export const VALUES: Readonly<Record<string, Value>> = {
   category: 'string',
   protover: '3',
   parameter: 'slowlog-max-len',
+  ...each('float ratio json iterator data expansion', '1'),
+  ...each('upperbound maxcount maxsize', '1000000000'),
+  ...each('idmp-duration idmp-maxsize', '50'),
+  ...each('indent newline space', ' '),
+  ...each('error error_rate', '0.01'),
+  capacity: whole,
+  lowerbound: '0',
+  'stream-id': '1-1',
+  path: '$',
+  letters: 'r',
 };
 
 const ALL_NAMES = { min: '-', max: '+', start: '-', stop: '+', end: '+' };
@@ -113,6 +125,15 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
     { values: { min: '0', max: whole }, valuesWith: { BYLEX: ALL_NAMES }, needs: { LIMIT: 'BYSCORE' } },
   ],
   [/^(XADD|XTRIM)$/, { values: { id: '9999999-1' }, needs: { LIMIT: '~' } }],
+  [/^XADD$/, { valuesWith: { IDMP: { id: '*' }, IDMPAUTO: { id: '*' } } }],
+  [/^XCFGSET$/, { always: ['IDMP-DURATION'] }],
+  // A polygon needs three corners, and the work is the product of corners and members.
+  [/^GEOSEARCH/, { refusal: /BYPOLYGON/, wideElementsMax: 2 }],
+  [/^BF\./, { types: ['bloom'], refusal: /item exists|not found|received bad data|filter is full/ }],
+  [/^JSON\./, { types: ['json'], values: { json: '"a"' }, otherValues: [{ path: '$[*]' }] }],
+  // Each path is applied to the whole document, by definition.
+  [/^JSON\.(GET|MSET)$/, { wideElementsMax: 2 }],
+  [/^JSON\.MSET$/, { refusal: /at the root/ }],
   [/^XREAD/, { always: ['BLOCK'], values: { milliseconds: '1', id: '0' } }],
   [/^XREAD$/, { otherValues: [{ id: '$' }] }],
   [/^XREADGROUP$/, { otherValues: [{ id: '>' }] }],
@@ -128,7 +149,10 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
   [/^OBJECT FREQ$/, { refusal: /LFU maxmemory policy/ }],
   [/^(AUTH|HELLO)$/, { refusal: /WRONGPASS|without any password/ }],
   [/^CLIENT CACHING$/, { refusal: /tracking mode/ }],
-  [/^CLIENT KILL$/, { values: { username: 'default' }, refusal: /No such client/ }],
+  [/^CLIENT IMPORT/, { refusal: /import mode/ }],
+  [/^MODULE (UN)?LOAD/, { refusal: /not allowed/ }],
+  [/^HOTKEYS START$/, { always: ['CPU', 'NET'], values: { count: '2', seconds: '1' }, after: [['HOTKEYS', 'STOP']] }],
+  [/^CLIENT (KILL|LIST)$/, { values: { username: 'default' }, refusal: /No such client/ }],
   [
     /^CLIENT TRACKING$/,
     { needs: { PREFIX: 'BCAST' }, refusal: /redirect to does not exist|may track 1000 prefixes|must not overlap/ },
@@ -152,7 +176,7 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
     { values: { id: '1000000000', group: '1', milliseconds: '1' }, refusal: /config servers|Only a proxy/ },
   ],
   [/^(EXEC|DISCARD)$/, { refusal: /without MULTI/ }],
-  [/^EVALSHA/, { before: [['SCRIPT', 'LOAD', SCRIPT]] }],
+  [/^(EVALSHA|SCRIPT SHOW)/, { before: [['SCRIPT', 'LOAD', SCRIPT]] }],
   [/^(FCALL|FUNCTION)/, { before: [['FUNCTION', 'LOAD', 'REPLACE', LIBRARY]] }],
   [/^FUNCTION RESTORE$/, { refusal: /not a function/ }],
   [/^(FUNCTION|SCRIPT) KILL$/, { refusal: /NOTBUSY/ }],
