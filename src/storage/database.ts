@@ -177,14 +177,16 @@ export class Database {
   ): Address {
     const records = this.records;
     const oldExpiry = records.expiry(record);
-    if (!keepValue) this.discardValue(record);
-    if (records.type(record) === type && records.resizeInPlace(record, valueLength, expiryAtMs)) {
+    // What the old value owns is given up only when the new record exists, because there may be no memory for that.
+    const discards = !keepValue && (records.root(record) !== 0 || records.hasFieldExpiries(record));
+    if (!discards && records.type(record) === type && records.resizeInPlace(record, valueLength, expiryAtMs)) {
       records.stamp(record, encoding, expiryAtMs, stamp);
       if (oldExpiry !== expiryAtMs) this.changeExpiry(record, oldExpiry, expiryAtMs);
       return record;
     }
     const key = records.key(record, this.scratch);
     const fresh = records.create(key, type, encoding, valueLength, expiryAtMs, stamp);
+    if (discards) this.discardValue(record);
     if (keepValue) {
       const from = records.value(record, this.scratch);
       const { buffer, start } = from;
@@ -239,8 +241,17 @@ export class Database {
    * value. O(size of the value).
    */
   putCopy(key: Bytes, record: Address): void {
-    const copy = this.putShallowCopy(key, record);
-    this.keyspace.duplicateValue(copy);
+    const { keyspace, records } = this;
+    const type = records.type(record);
+    if (records.root(record) === 0) return void this.putShallowCopy(key, record);
+    // The contents are copied first. Otherwise a lack of memory would leave two keys with one root.
+    const root = keyspace.types.cursor(type).duplicate(records.root(record));
+    try {
+      records.setRoot(this.putShallowCopy(key, record), root);
+    } catch (error) {
+      keyspace.discardRoot(type, root);
+      throw error;
+    }
   }
 
   /**

@@ -11,7 +11,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFin
 import { fetchRdb } from '../../src/admin/backups/fetch-rdb';
 import { loadRdb } from '../../src/admin/backups/load-rdb';
 import { Analyzer } from '../../src/analysis';
-import { Bytes, Random } from '../../src/base';
+import { Bytes, CacheError, Random } from '../../src/base';
 import { Payloads } from '../../src/mirror/payloads';
 import { kindOf } from '../../src/mirror/pieces/kinds';
 import { startCluster, startServer, type TestCluster } from '../../src/public/testing';
@@ -257,6 +257,18 @@ describe.each(VALUE_TYPES)('$name', ({ name, events, parts, tag }) => {
       expect(client.say('EXEC')).toBe('_\r\n');
     }
   });
+
+  test.each(['COPY large small REPLACE', `SET large ${'x'.repeat(99)}`])(
+    'stays whole if there is no memory for %s',
+    (line) => {
+      const allocate = vi.spyOn(node.keyspace.arena, 'allocate').mockImplementation(() => {
+        throw new CacheError('OUT_OF_MEMORY', 'none is left');
+      });
+      expect(say(line)).toMatch(/^-OOM/);
+      allocate.mockRestore();
+      expect(digestOf(node.keyspace)).toBe(digest);
+    },
+  );
 
   test('does not grow in a full cache, and is evicted', () => {
     node.say('CONFIG SET maxmemory-policy noeviction maxmemory 1');

@@ -160,9 +160,7 @@ export class JsonDocument extends Collection {
 
   private store(text: Bytes): void {
     if (text.length > this.shape.pieceBytes) return this.storeLarge(text);
-    // An old tree is freed only when the new record exists, because there may be no memory for that.
-    const stored = this.place(ENCODING_RAW, text.length, this.root !== 0);
-    if (this.root !== 0) this.keyspace.discardRoot(TYPE_JSON, this.root);
+    const stored = this.place(ENCODING_RAW, text.length, false);
     copyBytes(text.buffer, text.start, text.end, stored.buffer, stored.start);
     this.root = 0;
     this.finger.overText(stored);
