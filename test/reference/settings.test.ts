@@ -69,7 +69,7 @@ function redisSections(): string {
     .filter((name) => !(name in IGNORED_VALUES))
     .sort();
   const ignored = directives.filter((name) => SERVER_DIRECTIVES[name](['any']) === null);
-  const refused = directives.filter((name) => !ignored.includes(name));
+  const refused = directives.filter((name) => !ignored.includes(name) && name !== 'loadmodule');
   const harmless = Object.entries(IGNORED_VALUES).map((words) => code(words.join(' ')));
   return `
 ### Settings of Redis that are ignored
@@ -85,6 +85,9 @@ ${ignored.map(code).join(', ')}.
 ### Settings of Redis that are refused
 
 cache-server does not start with these, because it would be unsafe to ignore them: ${refused.map(code).join(', ')}.
+
+\`loadmodule\` accepts the files of JSON and Bloom filters, which are built in. It skips those of search, time series and gears with a
+warning, and refuses all others.
 
 These are accepted only with the value shown: ${harmless.join(', ')}.
 `;

@@ -253,7 +253,7 @@ describe('a node', () => {
     expect(await say('WAIT 1 1')).toBe(0);
     expect(await say('PING')).toBe('PONG');
     const [patient, timed] = [await wait('MGET a b 0'), await wait('MGET a 100')];
-    expect(await textOf(say('INFO clients'))).toMatch(/clients_in_timeout_table:1\r\ntotal_blocking_keys:2\r\n/);
+    expect(await textOf(say('INFO clients'))).toMatch(/clients_in_timeout_table:1\r\n.*\r\ntotal_blocking_keys:2\r\n/);
     await say('SET a 1');
     await say('SET a 2');
     expect(await Promise.all([patient.reply, timed.reply])).toEqual([

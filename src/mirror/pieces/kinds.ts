@@ -18,7 +18,7 @@ const KINDS = new Map<string, Kind>(
     stream: streamKind,
     'MBbloom--': bloomKind,
     'ReJSON-RL': jsonKind,
-  } satisfies Record<TypeName | 'MBbloom--' | 'ReJSON-RL', Kind>),
+  } satisfies Record<TypeName, Kind>),
 );
 
 /** The kind for a reply to TYPE; null for a type that we lack. */

@@ -36,7 +36,7 @@ export type JsonKind = 'null' | 'boolean' | 'integer' | 'number' | 'string' | 'a
 /** The pieces of a document differ much more than the elements of a list, so an estimate needs more samples. */
 const SAMPLES_MIN = 32;
 /** The bytes of a name besides its contents: two quotes and a colon. */
-const NAME_FRAME_BYTES = 3;
+export const NAME_FRAME_BYTES = 3;
 
 export class JsonReader {
   private readonly view = new Bytes();

@@ -4,8 +4,7 @@
  */
 import type { Bytes } from '../../../base';
 import { BRIEF_BYTES_MAX, type Call } from '../../../call';
-import { NONE, ROOT, type Ref } from '../document/reader';
-import { NAME_FRAME_BYTES } from '../path/evaluator';
+import { NAME_FRAME_BYTES, NONE, ROOT, type Ref } from '../document/reader';
 import type { FloatType } from '../text/float-arrays';
 import { DOCUMENT_BYTES_MAX, TOO_LARGE } from '../text/syntax';
 import { NOT_AT_ROOT } from './errors';

@@ -5,15 +5,12 @@
  * filter put theirs on top of that list, and take them off when the condition is decided.
  */
 import type { Keyspace } from '../../../storage';
-import { JsonReader, NONE, ROOT, type Ref } from '../document/reader';
+import { JsonReader, NAME_FRAME_BYTES, NONE, ROOT, type Ref } from '../document/reader';
 import { Comparer } from './comparer';
 import { MATCHES_MAX, OPEN_STEPS_MAX, PATH_TOO_DEEP, TOO_MANY_MATCHES, type Budget } from './limits';
 import { IntList } from './lists';
 import type { Comparison, Condition, Operand, Path, Step } from './path';
 import type { Routes } from './routes';
-
-/** The bytes of a name besides its contents: two quotes and a colon. */
-export const NAME_FRAME_BYTES = 3;
 
 /** What it costs to find an element by its index. */
 const LOOKUP_STEPS = 8;
