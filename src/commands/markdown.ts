@@ -32,7 +32,7 @@ function entry(spec: CommandSpec): string[] {
     `- Replies: \`${reply}\``,
     `- Cost: ${cost.replaceAll('*', '\\*')}`,
     spec.isInRedis
-      ? `- Since Redis ${spec.family === 'module' ? '8.0.0, and before as a module' : since}${historyText(history)}`
+      ? `- Since Redis ${since}${historyText(history)}`
       : isOnlyInProxy(spec)
         ? '- Only in `cache-proxy`'
         : '- Not in Redis',

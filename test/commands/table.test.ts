@@ -125,7 +125,7 @@ describe('the table', () => {
   it('lets a gateway split only commands whose replies can be merged', () => {
     for (const spec of commands.all) {
       expect(spec.fanout === null, spec.name).toBe(spec.merge === null);
-      if (spec.fanout === 'by key') expect(spec.lastKey, spec.name).toBe(-1);
+      if (spec.fanout === 'by key') expect(spec.lastKey, spec.name).toBe(spec.name === 'JSON.MGET' ? -2 : -1);
       if (spec.fanout === 'all groups') expect(spec.firstKey, spec.name).toBe(0);
     }
   });
@@ -147,6 +147,7 @@ describe('declarations', () => {
     expect(using('arity')).toEqual([
       'GEOSEARCH',
       'GEOSEARCHSTORE',
+      'JSON.ARRAPPEND',
       'QUIT',
       'COMMAND',
       'HOTKEYS START',
@@ -182,7 +183,7 @@ describe('declarations', () => {
   });
 
   it('describe replies with known words', () => {
-    const word = /^(OK|PONG|RESET|status|bulk|verbatim|integer|double|null|map|set|any|nothing)$/;
+    const word = /^(OK|PONG|RESET|status|bulk|verbatim|integer|double|boolean|null|map|set|any|nothing)$/;
     for (const [name, { reply }] of declared) {
       for (const alternative of reply.replaceAll(/[()]|\[\]/g, '').split(' | ')) {
         expect(alternative, name).toMatch(word);

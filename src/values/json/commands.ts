@@ -1,7 +1,7 @@
-/** The commands on JSON documents. Arities, flags and versions are those of the module in Redis 8.8. */
+/** The commands on JSON documents. Arities and flags are those of the module in Redis 8.8. */
 import { family } from '../../commands/declaration';
 
-const COMMON = { categories: 'json', since: '1.0.0', cost: 'O(P), P = values that the path visits' };
+const COMMON = { categories: 'json', since: '8.0.0', cost: 'O(P), P = values that the path visits' };
 const READ = { ...COMMON, flags: 'readonly', keys: 'ro access' };
 const CHANGE = { ...COMMON, flags: 'write', keys: 'rw access update' };
 const GROW = { ...CHANGE, flags: 'write denyoom' };
@@ -24,7 +24,6 @@ export const json = family(
       usage: '(key path json)...',
       reply: 'OK',
       does: 'Sets values in several documents at once.',
-      since: '2.6.0',
       cost: costWith('bytes written'),
       fanout: 'by key',
       merge: 'all ok',
@@ -34,7 +33,6 @@ export const json = family(
       usage: 'key path json',
       reply: 'OK | null',
       does: 'Applies a merge patch (RFC 7396) to the values at a path.',
-      since: '2.6.0',
       cost: costWith('bytes written'),
     },
     'JSON.GET': {
@@ -73,7 +71,6 @@ export const json = family(
       usage: 'key [path]',
       reply: 'integer',
       does: 'Empties the arrays and objects at a path, and makes its numbers 0.',
-      since: '2.0.0',
       cost: costWith('bytes removed'),
     },
     'JSON.TYPE': {
@@ -108,7 +105,6 @@ export const json = family(
       usage: 'key path',
       reply: 'bulk | (integer | null)[]',
       does: 'Negates the booleans at a path.',
-      since: '2.0.0',
     },
     'JSON.STRAPPEND': {
       ...GROW,
@@ -202,5 +198,5 @@ export const json = family(
       proxy: 'any group',
     },
   },
-  { 'JSON.DEBUG': { does: 'Reports on JSON documents.', since: '1.0.0', flags: 'readonly', hidesSubcommands: true } },
+  { 'JSON.DEBUG': { does: 'Reports on JSON documents.', since: '8.0.0', flags: 'readonly', hidesSubcommands: true } },
 );
