@@ -82,7 +82,6 @@ test('reads the files of Valkey 9, those without a checksum, and every type that
     const types = layoutsOf(version).flatMap((layout, type) => (type < OPCODE_SLOT_INFO && layout !== 'S' ? type : []));
     expect(types.filter((type) => typesByForm(VALUE_TYPES)[typeIn(version, type)] === undefined)).toEqual([
       RDB_MODULE_EARLY,
-      RDB_MODULE,
       ...(version === 14 ? [RDB_ARRAY] : []),
     ]);
   }

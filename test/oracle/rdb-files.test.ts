@@ -95,8 +95,8 @@ describe.skipIf(folder === null || oracleVersion === null)('files of many versio
       const keyspace = emptyKeyspace(Date.now());
       const refusal = tryLoad(keyspace, readFileSync(path));
       if (redis.session === null) {
-        // Redis refuses the auxiliary records of a module that it lacks, and we skip them.
-        expect(refusal === null, redis.log).toBe(name.includes('module_aux'));
+        // Redis refuses the auxiliary records of a module that it lacks, and we skip them. It also lacks JSON.
+        expect(refusal === null, redis.log).toBe(name.includes('module_aux') || redis.log.includes("'ReJSON-RL'"));
         return;
       }
       expect(refusal).toBe(null);
