@@ -10,7 +10,7 @@ import { Analyzer, type Analysis } from '../../src/analysis';
 import { Scanner } from '../../src/analysis/scanner';
 import { runProgram } from '../../src/ctl/program';
 import { slotOf } from '../../src/slots';
-import { OPCODE_SLOT_INFO, RDB_MODULE, RDB_ARRAY, typeIn, typesByForm } from '../../src/storage';
+import { OPCODE_SLOT_INFO, RDB_ARRAY, typeIn, typesByForm } from '../../src/storage';
 import { RDB_MODULE_EARLY } from '../../src/storage/rdb/format';
 import { VALUE_TYPES } from '../../src/values';
 import { layoutsOf } from '../../src/values/standard';

@@ -27,7 +27,8 @@ afterEach(async () => {
 });
 
 function begin(settings: Readonly<Record<string, string>> = {}): TestNode {
-  const node = new TestNode({ ...SETTINGS, ...settings });
+  // A PING would be a part of the stream. The first period counts from time 0 of the clock.
+  const node = new TestNode({ ...SETTINGS, 'repl-ping-replica-period': '2147483647', ...settings });
   nodes.push(node);
   return node;
 }
@@ -76,8 +77,7 @@ describe('what a replica says about itself', () => {
 
 describe('a replica without data', () => {
   it('gets a snapshot between EOF marks, then nothing until it acknowledges, then the stream', async () => {
-    // A PING would be a part of the stream. The first period counts from time 0 of the clock.
-    const node = begin({ 'repl-ping-replica-period': '2147483647' });
+    const node = begin();
     const say = node.client();
     await say('SET before sync');
     const replica = new RawReplica(node);
@@ -257,7 +257,7 @@ describe('a replica among clients', () => {
   });
 
   it('gets pings, and requests to acknowledge', async () => {
-    const node = begin();
+    const node = begin({ 'repl-ping-replica-period': '10' });
     const replica = new RawReplica(node);
     await replica.join();
     node.nowMs += 11_000;
