@@ -4,7 +4,7 @@
  * Packages of Redis and Valkey lack the modules, so two variables name their files. All workloads of a type share one
  * process of each server, as in the basket.
  */
-import { DATASETS, profile } from './basket/datasets';
+import { DATASETS, padded, profile } from './basket/datasets';
 import { measureWorkloads } from './basket/measure';
 import type { Workload } from './basket/workloads';
 import { costMethod, middleOf, ratioOf } from './cost-comparison';
@@ -31,12 +31,21 @@ const JSON_ROWS: readonly Row[] = [
   ['JSON.GET, a field in 100 KB', 'directory', 'JSON.GET directory $.user#.address.city'],
   ['JSON.SET, a field in 100 KB', 'directory', 'JSON.SET directory $.user#.address.city "c#"'],
   ['JSON.GET, all of 100 KB', 'directory', 'JSON.GET directory', [1]],
+  [
+    'JSON.SET, all of 100 KB',
+    'none',
+    `JSON.SET whole $ [${Array(500)
+      .fill(profile(200).replace('#', padded(1)))
+      .join()}]`,
+    [1],
+  ],
   ['JSON.GET, a filter over 100 KB', 'roster', 'JSON.GET roster $[?(@.id=="#")].name', [1]],
 ];
 
 const BLOOM_ROWS: readonly Row[] = [
   ['BF.ADD', 'filters', 'BF.ADD growing item:#'],
   ['BF.EXISTS', 'filters', 'BF.EXISTS half item:#'],
+  ['BF.EXISTS, grown from the defaults to 14 layers', 'filters', 'BF.EXISTS layered item:#', [16]],
 ];
 
 export async function benchModules(options: Options): Promise<Report> {
@@ -50,7 +59,7 @@ export async function benchModules(options: Options): Promise<Report> {
     title: 'cache-server, valkey-json and RedisBloom: documents and filters',
     method: [
       `JSON: valkey-json in Valkey. Filters: RedisBloom in Redis. ${CLIENTS} clients of redis-benchmark; P is the pipeline.`,
-      'Small documents have ten members, and there are 100,000. A large one holds 500 of them. A filter has room for two million items at an error rate of 1 %, and the commands draw from as many.',
+      'Small documents have ten members, and there are 100,000. A large one holds 500 of them. A reserved filter has room for two million items at an error rate of 1 %, and the commands draw from as many.',
       costMethod(schedule),
       ...(await circumstances([CACHE_SERVER, valkey, redis], options)),
     ],

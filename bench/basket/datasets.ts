@@ -74,7 +74,7 @@ export const DATASETS = {
         server,
         ['growing', 'half'].map((key) => ['BF.RESERVE', key, '0.01', '2000000']),
       );
-      await numbered(1_000_000, 'BF.ADD half item:#').fill(server);
+      await numbered(1_000_000, 'BF.ADD half item:#', 'BF.ADD layered item:#').fill(server);
     },
   },
   counters: numbered(100_000, 'SET counter:# 1 EX 3600', 'SET amount:# 1.5'),

@@ -150,7 +150,10 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
   [/^(AUTH|HELLO)$/, { refusal: /WRONGPASS|without any password/ }],
   [/^CLIENT CACHING$/, { refusal: /tracking mode/ }],
   // The declared usage repeats ids within repeated filters.
-  [/^CLIENT (KILL|LIST)$/, { usage: 'ID client-id... | (ID client-id | NAME name | USER username | FLAGS letters)...' }],
+  [
+    /^CLIENT (KILL|LIST)$/,
+    { usage: 'ID client-id... | (ID client-id | NAME name | USER username | FLAGS letters)...' },
+  ],
   [/^CLIENT IMPORT/, { refusal: /import mode/ }],
   [/^MODULE (UN)?LOAD/, { refusal: /not allowed/ }],
   [/^HOTKEYS START$/, { always: ['CPU', 'NET'], values: { count: '2', seconds: '1' }, after: [['HOTKEYS', 'STOP']] }],

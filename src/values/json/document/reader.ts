@@ -11,6 +11,7 @@ import {
   COMMA,
   countOpen,
   isCloser,
+  isOpener,
   LETTER_E,
   LETTER_F,
   LETTER_N,
@@ -92,7 +93,16 @@ export class JsonReader {
     const { finger } = this;
     const large = finger.seekLarge(value);
     if (large !== 0) return value + this.nodes.valueBytes(large);
-    return value === ROOT ? finger.to : valueEnd(finger.buffer, value + finger.shift, finger.limit) - finger.shift;
+    if (value === ROOT) return finger.to;
+    const { buffer, from, limit, piece, shift } = finger;
+    // A leaf knows where its items end, so a filter over many objects does not read each of them.
+    if (piece !== 0 && isOpener(buffer[value + shift])) {
+      const index = this.nodes.itemAt(piece, value - from);
+      const item = from + this.nodes.itemStart(piece, index) + shift;
+      const outermost = buffer[item] === QUOTE ? stringEnd(buffer, item, limit) + 1 : item;
+      if (outermost === value + shift) return from + this.nodes.itemStart(piece, index + 1) - 1;
+    }
+    return valueEnd(buffer, value + shift, limit) - shift;
   }
 
   /** Returns the length of a value's text. */
