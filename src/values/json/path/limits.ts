@@ -15,7 +15,7 @@ export const OPEN_STEPS_MAX = 512;
 export const MATCHES_MAX = 2 ** 24;
 export const PATTERN_STATES_MAX = 10_000;
 /** Every command may take so many steps. A step is the visit of one value, or of three states of a pattern. */
-const STEPS_MIN = 4_000_000;
+const STEPS_MIN = 1_000_000;
 /** It may take so many more for each byte of its documents and arguments. */
 const STEPS_PER_BYTE = 4;
 /** Documents earn steps up to this size, so that a path that runs away in a huge one ends too. */
