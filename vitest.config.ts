@@ -103,6 +103,8 @@ export default defineConfig(({ mode }) => {
       setupFiles: ['test/equal-bytes.ts', 'test/property-seed.ts', 'test/transport-choice.ts'],
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
+      // The default of one second would assert a duration, which a loaded machine does not keep.
+      expect: { poll: { timeout: 20_000 } },
       // Many quick tests wait for timers or processes, so two workers would leave two cores idle for a quarter of the time.
       maxWorkers: process.env.SLOTCACHE_ROUNDS === 'full' ? 2 : 3,
       experimental: { fsModuleCache: true },
