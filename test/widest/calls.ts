@@ -48,7 +48,7 @@ const LONG_BYTES_PER_SIZE = 64;
 const ADDRESS_WORDS = /^(host|port|ip:port)$/;
 const COUNTING_WORDS = /^num(keys|fields|ids|-vertices)$/;
 const NOT_FOUND =
-  /no such key|NOGROUP|key to exist|key does not exist|key that doesn't exist|at the root|could not decode requested zset member/;
+  /no such key|NOGROUP|key to exist|(key|Path) does not exist|key that doesn't exist|at the root|could not decode requested zset member/;
 
 export function widestCalls(spec: CommandSpec, options: CallOptions): WidestCall[] {
   if (spec.container !== null) return [];

@@ -10,7 +10,7 @@ import { exchange, SIZE, Trial } from './trial';
 /** What these commands are given stays on the heap, or is handed to Lua. They refuse what has no room there. */
 const USES_HEAP = /^([PS]?SUBSCRIBE|CLIENT TRACKING|CONFIG SET|ACL SETUSER|EVAL.*|FCALL.*|(SCRIPT|FUNCTION) LOAD)$/;
 /** These do the same with a single argument, which they need as a text. */
-const TAKES_TEXT = /^(AUTH|HELLO|CLIENT SET.*|CONFIG [GS]ET|DEBUG (ERROR|LOG)|FUNCTION .*)$/;
+const TAKES_TEXT = /^(AUTH|HELLO|CLIENT (SET.*|KILL|LIST)|CONFIG [GS]ET|DEBUG (ERROR|LOG)|FUNCTION .*)$/;
 
 function mayUseHeap({ spec, shape }: WidestCall): boolean {
   return USES_HEAP.test(spec.name) || (shape === 'long' && TAKES_TEXT.test(spec.name));

@@ -10,7 +10,7 @@ import { encodeAll, exchange, SIZE, Trial } from './trial';
 /** What these commands are given stays on the heap. They refuse what has no room there. */
 const USES_HEAP = /^([PS]?SUBSCRIBE|CLIENT TRACKING|CONFIG [GS]ET|ACL SETUSER)$/;
 /** These do the same with a single argument, which they need as a text. */
-const TAKES_TEXT = /^(AUTH|HELLO|CLIENT SET.*|DEBUG ERROR|SENTINEL .*|PROXY CARD)$/;
+const TAKES_TEXT = /^(AUTH|HELLO|CLIENT (SET.*|KILL|LIST)|DEBUG ERROR|SENTINEL .*|PROXY CARD)$/;
 const REFUSED_BY_PROXY =
   /not supported|CROSSSLOT|too many channels|longer than 1 MiB|get the card|arguments of this command are too long/;
 /** They take no arguments. One would end the proxy, and the other has no file. */

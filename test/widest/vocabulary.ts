@@ -107,6 +107,7 @@ const ALL_NAMES = { min: '-', max: '+', start: '-', stop: '+', end: '+' };
 /** All rows whose pattern matches the name of a command apply to it. */
 const HINTS: readonly (readonly [RegExp, Hints])[] = [
   [/^(INCR|DECR)/, { elementsMax: () => 1 }],
+  [/^INCREX$/, { needs: { ENX: 'EX' } }],
   // The work is the product of both lengths, by definition.
   [/^LCS$/, { elementsMax: (size) => Math.floor(10 * Math.sqrt(size)) }],
   [/^(SETRANGE|[SG]ETBIT|BITFIELD)/, { values: { value: '1', offset: (i, size) => String(8 * (size + i)) } }],
@@ -129,11 +130,13 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
   [/^XCFGSET$/, { always: ['IDMP-DURATION'] }],
   // A polygon needs three corners, and the work is the product of corners and members.
   [/^GEOSEARCH/, { refusal: /BYPOLYGON/, wideElementsMax: 2 }],
-  [/^BF\./, { types: ['bloom'], refusal: /item exists|not found|received bad data|filter is full/ }],
+  [/^BF\./, { types: ['bloom'], refusal: /item exists|not found|received bad data|invalid offset|filter is full/ }],
   [/^JSON\./, { types: ['json'], values: { json: '"a"' }, otherValues: [{ path: '$[*]' }] }],
   // Each path is applied to the whole document, by definition.
   [/^JSON\.(GET|MSET)$/, { wideElementsMax: 2 }],
-  [/^JSON\.MSET$/, { refusal: /at the root/ }],
+  [/^JSON\.M?SET$/, { refusal: /at the root|wrong static path/ }],
+  // Without a path these meet the root, which is an array.
+  [/^JSON\.(STR|OBJ)/, { refusal: /(expected|not an?) (string|object)/ }],
   [/^XREAD/, { always: ['BLOCK'], values: { milliseconds: '1', id: '0' } }],
   [/^XREAD$/, { otherValues: [{ id: '$' }] }],
   [/^XREADGROUP$/, { otherValues: [{ id: '>' }] }],

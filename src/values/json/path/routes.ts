@@ -42,7 +42,7 @@ export class Routes {
       const turn = trail.items[i];
       if (i > 0) texts.byte(COMMA);
       if (turn < 0) values.write(~turn, texts);
-      else texts.ascii(String(turn));
+      else texts.integer(turn);
     }
     texts.byte(CLOSE_ARRAY);
     this.ends.push(texts.length);

@@ -1,5 +1,5 @@
 /** TextBuffer: text that grows at its end. Unlike an Output it is contiguous, so it can be read again. */
-import { Bytes, CacheError, copyBytes, EMPTY_BUFFER, widen } from '../../../base';
+import { Bytes, CacheError, copyBytes, EMPTY_BUFFER, INT64_TEXT_MAX, widen, writeInteger } from '../../../base';
 
 /** An Output or a TextBuffer. */
 export interface TextSink {
@@ -48,6 +48,11 @@ export class TextBuffer implements TextSink {
   ascii(text: string): void {
     this.reserve(text.length);
     for (let i = 0; i < text.length; i++) this.buffer[this.length++] = text.charCodeAt(i);
+  }
+
+  integer(value: number): void {
+    this.reserve(INT64_TEXT_MAX);
+    this.length = writeInteger(this.buffer, this.length, value);
   }
 
   /** Returns the text, which is valid until it is changed. */
