@@ -87,9 +87,11 @@ const NOT_COMPARED: ReadonlySet<string> = new Set([
   'seen-time',
   'active-time',
   'entries',
+  // It follows from the other fields, by rules that Redis 8 has corrected.
+  'lag',
   ...'idmp-duration idmp-maxsize pids-tracked iids-tracked iids-added iids-duplicates nacked-count'.split(' '),
 ]);
-const NOT_REPLICATED: ReadonlySet<string> = new Set(['consumers', 'entries-read', 'lag', 'pel']);
+const NOT_REPLICATED: ReadonlySet<string> = new Set(['consumers', 'entries-read', 'pel']);
 
 async function streamFacts(client: Client, key: string, strictness: Strictness): Promise<string> {
   try {

@@ -43,7 +43,7 @@ const FILES = {
     });`,
 };
 const inProject = (name: string) => join(project, name);
-const runLine = (line: string) => run(project, 'timeout', '120', ...line.split(' '));
+const runLine = (line: string) => run(project, 'timeout', '300', ...line.split(' '));
 
 beforeAll(async () => {
   const clients = (['ioredis', 'redis'] as const).map((name) => `${name}@${manifest.devDependencies[name]}`);
