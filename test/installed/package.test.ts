@@ -59,7 +59,7 @@ describe('packed in a fresh clone', () => {
   ])('its types compile with moduleResolution %s and without skipLibCheck', async (resolution, module) => {
     writeFileSync(
       join(fromTarball, 'all.ts'),
-      MODULES.map((name, i) => `export * as m${i} from '${name}';`).join('\n'),
+      MODULES.map((name, i) => `import * as m${i} from '${name}'; export { m${i} };`).join('\n'),
     );
     const options = `--noEmit --strict --target es2022 --types node --module ${module} --moduleResolution ${resolution}`;
     expect(await run(fromTarball, 'npx', '--no', '--', 'tsc', ...options.split(' '), 'all.ts')).toBe('');
