@@ -55,6 +55,7 @@ export const CONTROL_WORDS = {
   'dualwrite set-mode': command('DUALWRITE SET-MODE', 'force'),
   'dualwrite stop': command('DUALWRITE STOP', 'force'),
   'nodes list': command('NODE LIST'),
+  'nodes admit': command('NODE ADMIT'),
   'nodes accept': command('NODE ACCEPT', 'force'),
   'proxies list': command('PROXY LIST'),
   'proxies remove': command('PROXY DEREGISTER'),

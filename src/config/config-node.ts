@@ -30,6 +30,7 @@ import { DeprecatedConfigNode } from './deprecated';
 import { readViewFile, retireViewFile, ownIdentity, type OwnIdentity } from './peers/own-identity';
 import { PeerMesh } from './peers/peer-mesh';
 import { peerSockets } from './peers/sockets';
+import { initialCluster } from './forming/settings';
 import { serverDialer } from './failover/server-link';
 import type { ConfigSettings } from './settings';
 import type { ConfigEvent } from './state/state-parts';
@@ -139,6 +140,7 @@ export class ConfigNode extends DeprecatedConfigNode {
   private makePlane(me: OwnIdentity): ControlPlane {
     const { world } = this;
     const { values } = this.settings;
+    const initial = initialCluster(values);
     world.files.makeDirectory(values.dir);
     const log = new DiskLog(world.files, join(values.dir, 'raft'), { id: me.id, random: world.random });
     const saved = log.load();
@@ -174,7 +176,7 @@ export class ConfigNode extends DeprecatedConfigNode {
       world,
       identity,
       { storage, peers: mesh, dial, makeParts: controlParts, logins: values },
-      { ...times, ...(former !== null && { initialState: former }) },
+      { ...times, initialCluster: initial, ...(former !== null && { initialState: former }) },
     );
     plane.followers = () => [...this.sessions].filter((session) => session.followsView);
     plane.onChange = (events) => this.changed(events);

@@ -9,6 +9,7 @@ import type { Message, NodeId } from '../raft';
 import type { ClusterView } from '../slots';
 import type { ModeDriver } from './databases/driver';
 import type { DualWriteDriver } from './dual-write/driver';
+import type { NodeInfo } from './failover/info-reader';
 import type { MoveDriver } from './moves/driver';
 import type { ConfigCommand, FailoverKind } from './state/records';
 import type { Acceptance, ConfigState, Refusal } from './state/state';
@@ -146,6 +147,10 @@ export interface MonitorPart extends ControlPart {
   attested?(runId: string): void;
   /** The watchdog of a data node reports that its main thread has been in one command for so long. */
   busy?(runId: string, busyMs: number): void;
+  /** @internal Another process than the accepted one says that it has the address of this member. */
+  addressClaimed?(memberId: string): void;
+  /** @internal The newest INFO of a member; null before the first. */
+  info?(memberId: string): NodeInfo | null;
   /** The health and last report of a member; '' and −1 for unknown values. */
   describe(memberId: string): Figures;
 }

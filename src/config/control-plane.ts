@@ -50,8 +50,10 @@ import { TOO_OLD_FOR_HOMES } from './databases/old-nodes';
 import { ProxyWatch } from './proxy-watch';
 import { LEVEL, levelOf } from './state/levels';
 import { NO_LOGINS, type Logins } from './dual-write/facts';
+import { FormingDriver } from './forming/driver';
+import type { InitialCluster } from './forming/records';
 import { KNOWS_MOVES } from './moves/requests';
-import { Operations } from './api/operations';
+import { answerOf, Operations } from './api/operations';
 import { RequestForwarder, type ControlAnswer, type Verdict } from './api/request-forwarder';
 import type { ConfigCommand } from './state/records';
 import type { Follower, ClusterStatus } from './api/cluster-status';
@@ -73,6 +75,7 @@ export interface ControlOptions {
   readonly heartbeatMs?: number;
   /** Initial state of a new cluster. All founders must pass the same one. */
   readonly initialState?: ConfigState;
+  /** @internal */ readonly initialCluster?: InitialCluster;
 }
 
 const REQUEST_ID = /^[!-~]{1,64}$/;
@@ -96,6 +99,7 @@ export class ControlPlane implements ControlHost {
   /** @internal */ readonly proxyWatch: ProxyWatch;
   private readonly allParts: readonly ControlPart[];
   private readonly levelKeeper: LevelKeeper;
+  private readonly forming: FormingDriver;
   private readonly machine: ConfigMachine;
   private readonly storage: BootstrapLog;
   private readonly transport: Transport;
@@ -142,11 +146,12 @@ export class ControlPlane implements ControlHost {
     this.forwarder = new RequestForwarder(this);
     this.peerDirectory = new PeerDirectory(this, identity, this.forwarder);
     this.levelKeeper = new LevelKeeper(this, this.forwarder);
-    this.operations = new Operations(this, this.forwarder, this.levelKeeper);
+    this.forming = new FormingDriver(this, this.levelKeeper, options.initialCluster);
+    this.operations = new Operations(this, this.forwarder, this.levelKeeper, this.forming);
     this.membershipReconciler = new MembershipReconciler(world, this.raft, () => this.state, this.levelKeeper);
     this.parts = ports.makeParts(this);
     this.proxyWatch = new ProxyWatch(this, this.parts.leases);
-    this.allParts = [...this.parts.all, this.levelKeeper, this.proxyWatch];
+    this.allParts = [...this.parts.all, this.levelKeeper, this.proxyWatch, this.forming];
     this.status = this.makeStatus();
   }
 
@@ -331,6 +336,8 @@ export class ControlPlane implements ControlHost {
     const former = this.state.outcomeOf(requestId);
     switch (reply.kind) {
       case 'value':
+        // A request that has added a member finds it there when it is repeated, and must get its first answer.
+        return answered(former === null || treatmentOf(words).isRead ? reply : answerOf(former));
       case 'error':
         return answered(reply);
       case 'propose':
@@ -365,6 +372,7 @@ export class ControlPlane implements ControlHost {
       get followers() {
         return followers();
       },
+      forming: this.forming,
       levelObstacles: () => this.levelKeeper.obstacles,
       proxyProblem: (runId) =>
         this.state.view.databases.needsHomes && parts.modes?.oldFollowers.has(runId)

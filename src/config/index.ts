@@ -9,6 +9,7 @@
  * - who may serve: lease-manager.ts
  * - how a master is replaced: failover-driver.ts; the replica is selected in failover/choose.ts
  * - how lost config servers are replaced: recovery/request.ts
+ * - how a cluster forms by itself: forming/driver.ts and forming/admission.ts
  * - how slots move: moves/attempt.ts and moves/changes.ts
  * - how a database changes its mode: databases/driver.ts
  * - how data nodes learn their roles: lease-manager.ts for our own, reconciler.ts for stock servers
@@ -37,6 +38,7 @@ export type {
   MoveReportRow,
   ProxyListRow,
   RebalancePlanReply,
+  ShapeReply,
   StatusReply,
   UserListReply,
 } from './api/reply-types';

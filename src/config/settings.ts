@@ -3,6 +3,7 @@
  */
 import { commaList, daemonSettings, integer, Settings, shownWord, text, UINT32_MAX, yesNo } from '../base';
 import { listenerSettings } from '../net';
+import { FORMING_SETTINGS } from './forming/settings';
 
 /** Default distance from the client port to the peer port; Redis Cluster's bus has the same. */
 export const PEER_PORT_DISTANCE = 10_000;
@@ -21,6 +22,7 @@ const table = {
     does: 'The founders of the cluster, including this one, as id@host:peer-port; the same on all. Empty: a cluster of one.',
   }),
   join: yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (`cachectl configs add`).' }),
+  ...FORMING_SETTINGS,
   'peer-port': integer(0, {
     max: 65535,
     immutable: true,

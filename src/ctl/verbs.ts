@@ -59,6 +59,7 @@ export const VERBS: readonly Verb[] = [
   }),
   long('dualwrite stop', '', 'end the dual write; the proxies then use this cluster', { options: [FORCE] }),
   read('nodes list', '', 'all servers and their health'),
+  change('nodes admit', '<address>', 'let a node that was removed join its group again by itself'),
   change('nodes accept', '<address>', 'give a wrong node the role of the member at its address', { options: [FORCE] }),
   read('proxies list', '', 'all proxies and their leases'),
   change('proxies remove', '<address>', 'remove a proxy that will not return'),

@@ -8,7 +8,7 @@
  * replicas, and then the replies that ReplyGate permits leave.
  */
 import { AccessControl, Users } from '../acl';
-import { Output, ProcessGauge, type World } from '../base';
+import { CacheError, Output, ProcessGauge, type World } from '../base';
 import { Blocking, KeyEvents } from '../call';
 import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../commands';
 import {
@@ -217,6 +217,8 @@ export class DataNode extends DeprecatedDataNode {
    */
   async start(): Promise<void> {
     try {
+      if (this.settings.values['group'] > 0 && this.controlPlane === null)
+        throw new CacheError('BAD_SETTING', "'group' needs the setting 'config-servers'");
       this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
       this.users.loadAtStart();
       this.persistence.lockDirectoryAtStart();

@@ -76,8 +76,10 @@ export function serverMetrics(node: DataNode): MetricsSource {
   };
 }
 
-function isReady({ isReplica, isShuttingDown, replication, states }: DataNode): boolean {
+function isReady({ controlPlane, isReplica, isShuttingDown, replication, settings, states }: DataNode): boolean {
   if (states.isLoading || isShuttingDown) return false;
+  // A removed replica still follows its former master.
+  if (settings.values['group'] > 0 && controlPlane?.duty === 'unassigned') return false;
   return isReplica ? replication.replicaRole.isConnected : states.leaseRefusal === null;
 }
 

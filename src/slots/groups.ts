@@ -96,13 +96,21 @@ export function isIdentifier(text: string): boolean {
   return /^[A-Za-z0-9]{1,64}$/.test(text);
 }
 
+export function isHost(text: string): boolean {
+  return /^[A-Za-z0-9._:%-]+$/.test(text) && text.length <= HOST_CHARS_MAX;
+}
+
+export function isZone(text: string): boolean {
+  return /^[A-Za-z0-9._-]*$/.test(text) && text.length <= ZONE_CHARS_MAX;
+}
+
 /** Checks the values of one member. @throws CacheError BAD_VIEW */
 function makeMember({ host, port, zone, role, node }: MemberParts): Member {
-  if (!/^[A-Za-z0-9._:%-]+$/.test(host) || host.length > HOST_CHARS_MAX) {
+  if (!isHost(host)) {
     refuse(`${JSON.stringify(host)} is neither a host name nor an IP address`);
   }
   if (!Number.isInteger(port) || port < 1 || port > 65535) refuse(`a port is 1 to 65535, not ${port}`);
-  if (!/^[A-Za-z0-9._-]*$/.test(zone) || zone.length > ZONE_CHARS_MAX) {
+  if (!isZone(zone)) {
     refuse(`a zone is named with at most ${ZONE_CHARS_MAX} letters, digits, '.', '_' and '-'`);
   }
   if (role !== 'master' && role !== 'replica') refuse(`a role is master or replica, not ${String(role)}`);

@@ -144,6 +144,11 @@ export class ViewLink {
     return this.isConnected ? addressText(this.connection!.address) : null;
   }
 
+  /** `host:port` of this end of the connection; null if there is none. @internal */
+  get localAddress(): string | null {
+    return this.isConnected ? this.connection!.localAddress : null;
+  }
+
   /** The version of the view in force, as reported to the leader; −1 for none. */
   get versionInForce(): number {
     return this.inForce;
@@ -190,7 +195,12 @@ export class ViewLink {
 
   /** Sends a request, unless no config server of this cluster is connected. */
   ask(words: Words, answered: ReplyHandler): void {
-    if (this.isConnected && this.foreignCluster === '') this.connection!.send(words, answered);
+    if (this.foreignCluster === '') this.askAnyCluster(words, answered);
+  }
+
+  /** @internal */
+  askAnyCluster(words: Words, answered: ReplyHandler): void {
+    if (this.isConnected) this.connection!.send(words, answered);
   }
 
   /** Sends the introduction with the next renewal. */

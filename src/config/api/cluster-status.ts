@@ -7,6 +7,7 @@
 import type { NodeId } from '../../raft';
 import type { MirrorReport } from '../../views';
 import type { Figures } from '../control-host';
+import type { FormingDriver } from '../forming/driver';
 
 /** A reply as plain data: bulk string, integer, null, array, map. Config servers send it to each other as JSON. */
 export type ReplyValue = string | number | null | readonly ReplyValue[] | { readonly [name: string]: ReplyValue };
@@ -39,6 +40,7 @@ export interface ClusterStatus {
   /** Names a proxy or mirror of an older version; else ''. */
   readonly oldFollowerBlocker?: () => string;
   readonly mirror?: () => MirrorReport | null;
+  /** @internal */ readonly forming?: Pick<FormingDriver, 'initial' | 'waiting'>;
   /** The reply to MOVE LIST. */
   readonly moves?: () => ReplyValue;
 }

@@ -34,6 +34,7 @@ import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status
 import { DATABASE_COMMANDS } from '../databases/commands';
 import { COMMON_COMMANDS } from '../common/commands';
 import { DUAL_WRITE_COMMANDS } from '../dual-write/commands';
+import { FORMING_COMMANDS } from '../forming/commands';
 import { changeMoves, MOVE_COMMANDS } from '../moves/commands';
 import { RECOVER_COMMAND } from '../recovery/request';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
@@ -100,7 +101,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   },
   'GROUP CREATE': {
     usage: 'id',
-    does: 'Creates an empty group. The reply to a change is the new version.',
+    does: 'Creates an empty group, unless it exists. The reply to a change is the new version.',
     run: ({ args }) => withInteger(args[0], 0, (group) => propose({ does: 'create-group', group })),
   },
   'GROUP DELETE': {
@@ -154,6 +155,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     isRead: true,
     run: ({ state }) => value(state.view.ranges().map(([from, to, group]) => ({ from, to, group }))),
   },
+  ...FORMING_COMMANDS,
   ...MOVE_COMMANDS,
   ...DATABASE_COMMANDS,
   ...PROXY_RULE_COMMANDS,
@@ -379,6 +381,14 @@ function addMember({ state, args, options }: Call): ConfigReply {
       const role = (options.get('ROLE')?.toLowerCase() ?? (isFirst ? 'master' : 'replica')) as Role;
       const member: MemberParts = { host, port, zone: options.get('ZONE') ?? '', role };
       const engine = (options.get('ENGINE')?.toLowerCase() ?? null) as Engine | null;
+      const known = present?.members.find((each) => each.host === host && each.port === port);
+      // A repetition is compared only in what it names, because a failover may have changed the roles since.
+      const isRepeated =
+        known !== undefined &&
+        (options.get('ZONE') ?? known.zone) === known.zone &&
+        (!options.has('ROLE') || role === known.role) &&
+        (engine === null || engine === present?.engine);
+      if (isRepeated) return value(state.view.version);
       const [isForced, isChecked] = [options.has('FORCE'), !options.has('NOCHECK')];
       return operate({ does: 'add-member', group, member, engine, isForced, isChecked });
     }),

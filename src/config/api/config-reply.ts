@@ -8,6 +8,7 @@
 import type { Engine, MemberParts } from '../../slots';
 import type { DatabaseCommand } from '../databases/records';
 import type { DualWriteRequest } from '../dual-write/commands';
+import type { Applicant } from '../forming/admission';
 import type { MoveRequest } from '../moves/commands';
 import type { RecoveryRequest } from '../recovery/request';
 import type { ConfigCommand, ConfigMember, FailoverKind } from '../state/records';
@@ -47,6 +48,7 @@ export type Operation =
       readonly report?: string;
       readonly knowsHomes?: true;
     }
+  | { readonly does: 'join'; readonly applicant: Applicant }
   | { readonly does: 'list-databases' }
   | Extract<DatabaseCommand, { does: 'set-database-mode' }>
   | { readonly does: 'dual-write'; readonly request: DualWriteRequest }

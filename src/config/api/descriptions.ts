@@ -133,7 +133,7 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
   };
 }
 
-/** The members and proxies that answer but cannot do their work. The states of the groups do not show that. */
+/** The nodes and proxies that answer but cannot do their work. The states of the groups do not show that. */
 function describeProblems({ proxies, view }: ConfigState, status: ClusterStatus): NonNullable<StatusReply['problems']> {
   const ofProxies = [...proxies.values()].flatMap(({ address: id, runId }) => {
     const problem = status.proxyProblem?.(runId);
@@ -145,7 +145,14 @@ function describeProblems({ proxies, view }: ConfigState, status: ClusterStatus)
       return problem ? [{ group, id, role, health: String(health), problem: String(problem) }] : [];
     }),
   );
-  return [...ofMembers, ...ofProxies];
+  const ofApplicants = (status.forming?.waiting() ?? []).map(({ group, id, reason }) => ({
+    group,
+    id,
+    role: 'none',
+    health: 'waiting',
+    problem: `It does not join: ${reason}.`,
+  }));
+  return [...ofMembers, ...ofProxies, ...ofApplicants];
 }
 
 function onOff(isOn: boolean): 'on' | 'off' {

@@ -13,12 +13,14 @@ import type { ControlParts, LeaseAnswer, ServerDialer } from '../control-host';
 import { listDatabases, modeVerdict } from '../databases/replies';
 import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '../dual-write/commands';
 import { checkNewMember } from '../failover/new-member-check';
+import type { FormingDriver } from '../forming/driver';
 import { carryOutMoveRequest } from '../moves/requests';
 import type { LevelKeeper } from '../peers/level-keeper';
 import type { ProxyWatch } from '../proxy-watch';
 import { describeRecovery, recover } from '../recovery/request';
 import { askMasters, describeLogins, type Logins } from '../dual-write/facts';
 import { levelOf, needsNewNodes } from '../state/levels';
+import { isRepetition } from './repetition';
 import type { RequestForwarder, Verdict } from './request-forwarder';
 import type { ConfigCommand, ConfigMember } from '../state/records';
 import type { ConfigState } from '../state/state';
@@ -62,6 +64,7 @@ export class Operations {
     private readonly host: OperationsHost,
     private readonly forwarder: RequestForwarder,
     private readonly levelKeeper: LevelKeeper,
+    private readonly forming: FormingDriver,
   ) {}
 
   /** The request id for the `begin-failover` of a group; '' if no operator requested it. */
@@ -73,6 +76,10 @@ export class Operations {
     switch (operation.does) {
       case 'renew':
         return this.renew(operation, answered);
+      case 'join': {
+        const { order, reason } = this.forming.apply(operation.applicant);
+        return answered({ kind: 'value', value: [order, reason] });
+      }
       case 'add-member':
         return this.addMember(operation, by, requestId, answered);
       case 'change-master':
@@ -126,8 +133,11 @@ export class Operations {
 
   /** Proposes a command, and answers with the new version or the refusal. */
   propose(command: ConfigCommand, by: string, requestId: string, answered: Answered): void {
+    const { state } = this.host;
+    if (state.outcomeOf(requestId) === null && isRepetition(state, command))
+      return answered({ kind: 'value', value: state.view.version });
     // A cluster that was formed a moment ago is about to get its level, and its defaults with it.
-    const fixesRules = SLOT_COMMANDS.includes(command.does) && this.host.state.view.ranges().length === 0;
+    const fixesRules = SLOT_COMMANDS.includes(command.does) && state.view.ranges().length === 0;
     const dependsOnLevel = command.does === 'set' || fixesRules || levelOf(command) > 0;
     if (dependsOnLevel) this.levelKeeper.request();
     this.waitUntil(

@@ -147,3 +147,15 @@ export type MoveListReply = Numbers<'first-id' | 'done' | 'failed' | 'cancelled'
 export type MoveReportRow = MoveRow &
   Numbers<'keys' | 'hold-ms' | 'ended-at-ms'> &
   Readonly<{ outcome: 'done' | 'cancelled' | 'failed'; reason: string }>;
+
+/** SHAPE GET. A number is null if there is no limit. */
+export type ShapeReply = Readonly<{
+  groups: number | null;
+  replicas: number | null;
+  /** Whether slots have owners. */
+  formed: 'yes' | 'no';
+  /** The nodes that ask to join and are not let in. */
+  waiting: readonly (Numbers<'group'> & Texts<'id' | 'reason'>)[];
+  /** The former members that may not join their groups again. */
+  removed: readonly (Numbers<'group'> & Texts<'id'>)[];
+}>;

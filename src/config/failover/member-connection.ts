@@ -19,6 +19,7 @@ import { printable, readInfo, type NodeInfo } from './info-reader';
 
 const INFO_INTERVAL_MS = 250;
 const REDIAL_MS = 5000;
+const CLAIMED_SILENCE_MS = 1000;
 const ERROR_CHARS_MAX = 120;
 
 export interface MemberConnectionEvents {
@@ -75,6 +76,8 @@ export class MemberConnection {
   private isCheckDue = false;
   private isAddressInDoubt = false;
   private isEnded = false;
+  /** It grows with each attempt, so that a slow resolver gets enough time in the end. */
+  private claimedSilenceMs = CLAIMED_SILENCE_MS;
 
   constructor(
     private readonly host: ControlHost,
@@ -120,6 +123,15 @@ export class MemberConnection {
   /** Has the connection replaced soon, because its address may lead elsewhere by now. */
   doubtAddress(): void {
     this.isAddressInDoubt = true;
+  }
+
+  /** A new process has the member's name, so a silent connection probably leads to an address that is gone. */
+  redialIfSilent(): void {
+    const silentSinceMs = this.isOpen ? this.waitingSinceMs : this.dialledMs;
+    if (silentSinceMs === null || this.nowMs - silentSinceMs < this.claimedSilenceMs) return;
+    this.claimedSilenceMs += CLAIMED_SILENCE_MS / 4;
+    this.disconnect();
+    this.dial();
   }
 
   /** Asks for INFO now, unless a request for it is unanswered. */
@@ -184,6 +196,7 @@ export class MemberConnection {
     if (wrongNode !== null) return this.reject(wrongNode);
     this.wrongNode = null;
     this.isVerified = true;
+    this.claimedSilenceMs = CLAIMED_SILENCE_MS;
     this.noLeaseSinceMs = this.lacksLease(info) ? Math.min(this.noLeaseSinceMs, this.nowMs) : Infinity;
     if (this.info !== null && this.info.report.runId !== info.report.runId) {
       this.formerReport = this.info.report;

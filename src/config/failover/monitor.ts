@@ -136,6 +136,10 @@ export class Monitor implements MonitorPart {
     this.alive(connection);
   }
 
+  addressClaimed(memberId: string): void {
+    this.connections.get(memberId)?.redialIfSilent();
+  }
+
   /** Whether the member is alive, but in a long command. */
   isBusy(memberId: string): boolean {
     return this.connections.get(memberId)?.isBusy === true && !this.status(memberId).isDown;

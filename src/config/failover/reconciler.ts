@@ -22,8 +22,9 @@
  * Stock masters wait 5 s for more replicas before they send a snapshot (`repl-diskless-sync-delay`), and config servers
  * check ten times per second.
  */
+import { isIP } from 'node:net';
 import { isFailpointOn } from '../../base';
-import type { MemberReport } from '../../failover';
+import { CLOCK_RATE_MARGIN, type MemberReport } from '../../failover';
 import type { Group, Member } from '../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from './monitor';
@@ -120,6 +121,7 @@ export class Reconciler implements ControlPart {
     if (id === group.master?.id) {
       if (group.state !== 'serving' || isReplaced(this.host.state, this.monitor, group)) return false;
       if (!haveReportedSince(this.monitor, group)) return false;
+      if (known !== report.runId && this.mayStillServe(group.master)) return false;
     }
     this.orderedMs.set(id, this.nowMs);
     this.host.propose(
@@ -134,6 +136,16 @@ export class Reconciler implements ControlPart {
       () => {},
     );
     return true;
+  }
+
+  /**
+   * Whether the former process of a master may still have its lease. Two processes cannot listen on one IP address, but a
+   * name can lead to a new machine while the old one runs.
+   */
+  private mayStillServe({ host, id, node }: Member): boolean {
+    if (node === undefined || isIP(host) !== 0) return false;
+    const unheardMs = Math.min(this.monitor.unheardMs(id), this.nowMs - this.host.leaderSinceMs);
+    return unheardMs < this.host.state.settings['lease-ms'] * CLOCK_RATE_MARGIN;
   }
 
   /** Proposes to record the master's replication stream if it differs from the last recorded one. */

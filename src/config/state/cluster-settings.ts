@@ -159,6 +159,16 @@ export function withSetting(settings: ClusterSettings, name: ClusterSettingName,
   return { ...settings, 'down-after-ms': value, 'lease-ms': leaseMs };
 }
 
+/** Changes several settings. `lease-ms` comes last, because its limit depends on another. @throws CacheError BAD_VIEW */
+export function withSettings(settings: ClusterSettings, changes: Partial<ClusterSettings>): ClusterSettings {
+  const { 'lease-ms': leaseMs, ...others } = changes;
+  const changed = Object.entries(others).reduce(
+    (each, [name, value]) => withSetting(each, name as ClusterSettingName, value),
+    settings,
+  );
+  return leaseMs === undefined ? changed : withSetting(changed, 'lease-ms', leaseMs);
+}
+
 /** Older config servers do not know these. */
 export function isMoveSetting(name: string): boolean {
   return Object.hasOwn(CLUSTER_SETTINGS, name) && name.startsWith('move');

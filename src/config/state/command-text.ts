@@ -7,6 +7,7 @@ import { decodeUtf8, sum } from '../../base';
 import { parseSlots, type ClusterView, type SlotMove } from '../../slots';
 import { databaseCommandText, isDatabaseCommand } from '../databases/records';
 import { commonCommandText } from '../common/changes';
+import { formingCommandText, isFormingCommand } from '../forming/records';
 import { isMoveCommand, type MoveCommand } from '../moves/records';
 import type { ConfigCommand } from './records';
 
@@ -14,6 +15,7 @@ import type { ConfigCommand } from './records';
 export function commandText(command: ConfigCommand, before: ClusterView): string {
   if (isMoveCommand(command)) return moveCommandText(command, before);
   if (isDatabaseCommand(command)) return databaseCommandText(command);
+  if (isFormingCommand(command)) return formingCommandText(command);
   switch (command.does) {
     case 'create-group':
       return `GROUP CREATE ${command.group}`;

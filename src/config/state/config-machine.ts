@@ -13,6 +13,7 @@ import type { Entry, StateMachine } from '../../raft';
 import { JsonFields } from './json-fields';
 import { knownLevel } from './levels';
 import { DATABASE_COMMAND_NAMES } from '../databases/records';
+import { FORMING_COMMAND_NAMES } from '../forming/records';
 import { MOVE_COMMAND_NAMES } from '../moves/records';
 import type { ConfigCommand } from './records';
 import { ConfigState, type Acceptance, type Refusal } from './state';
@@ -72,6 +73,7 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   'remove-config': true,
   ...MOVE_COMMAND_NAMES,
   ...DATABASE_COMMAND_NAMES,
+  ...FORMING_COMMAND_NAMES,
 };
 
 export class ConfigMachine implements StateMachine {

@@ -6,11 +6,13 @@
  * order.
  *
  *     level 1   identities of nodes, leases of groups, settings in the view, recovery, modes of databases,
- *               slot rules that cover braces, dual writes with a URL, a Sentinel, a Redis Cluster or options
+ *               slot rules that cover braces, dual writes with a URL, a Sentinel, a Redis Cluster or options,
+ *               the shape and nodes that join by themselves
  */
 import { CacheError } from '../../base';
 import { plainRule } from '../../slots';
 import { isDatabaseCommand } from '../databases/records';
+import { isFormingCommand } from '../forming/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettingName, type ClusterSettings } from './cluster-settings';
 import type { ConfigCommand } from './records';
 import type { StateParts } from './state-parts';
@@ -46,7 +48,7 @@ export function needsNewNodes(dualWrite: Partial<Record<(typeof DUAL_WRITE_FIELD
 
 /** The level that a cluster needs for this command. */
 export function levelOf(command: ConfigCommand): number {
-  if (isDatabaseCommand(command)) return 1;
+  if (isDatabaseCommand(command) || isFormingCommand(command)) return 1;
   if (command.does === 'set-dual-write') return needsNewNodes(command.after) || command.after?.checksName ? 1 : 0;
   if (command.does === 'set-slot-rules') return command.rules.some((rule) => rule !== plainRule(rule)) ? 1 : 0;
   return (command.does === 'set' ? SETTING_LEVELS.get(command.name) : COMMAND_LEVELS[command.does]) ?? 0;

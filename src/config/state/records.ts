@@ -9,6 +9,7 @@ import type { HistoryEntry, ReplicationHistory } from '../../failover';
 import type { ClusterView, DualWrite, Engine, MemberParts } from '../../slots';
 import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
 import type { DatabaseCommand } from '../databases/records';
+import type { FormingCommand } from '../forming/records';
 import type { MoveCommand } from '../moves/records';
 
 /** Limit for the length of a replication id; those of Redis have 40 characters. */
@@ -154,6 +155,7 @@ export interface RecoveredGroup {
 export type ConfigCommand =
   | MoveCommand
   | DatabaseCommand
+  | FormingCommand
   | { readonly does: 'create-group'; readonly group: number }
   | { readonly does: 'delete-group'; readonly group: number }
   | {

@@ -15,6 +15,8 @@ import { ClusterView, spread } from '../../slots';
 import { checkAgainstModeChanges, viewChangedBy } from '../databases/changes';
 import { isDatabaseCommand, type DatabaseCommand } from '../databases/records';
 import { setCommon } from '../common/changes';
+import { formingChangedBy, withFormerMembers } from '../forming/changes';
+import { isFormingCommand, type FormingCommand } from '../forming/records';
 import { checkAgainstMoves, movesChangedBy, withoutDivisions, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
@@ -44,6 +46,7 @@ const CONFIG_ID_MAX = 4294967295;
  */
 export function changedBy(state: StateParts, command: ConfigCommand, atMs: number): Changes {
   if (command.does === 'set-common') return setCommon(state, command);
+  if (isFormingCommand(command)) return formingChangedBy(state, command, (each, step) => changedBy(each, step, atMs));
   if (isDatabaseCommand(command)) {
     const view = viewChangedBy(state, command);
     return state.moves === undefined ? { view } : withoutDivisions(state, { view, moves: state.moves }, atMs);
@@ -52,12 +55,13 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
   if (isMoveCommand(command)) return withoutDivisions(state, movesChangedBy(state, command, atMs), atMs);
   checkAgainstMoves(state, command);
   const changes = directChangesBy(state, command, atMs);
-  return { ...changes, ...withoutStaleAttempts(state, { ...state, ...changes }) };
+  const after = { ...state, ...changes };
+  return { ...changes, ...withoutStaleAttempts(state, after), ...withFormerMembers(state, after) };
 }
 
 function directChangesBy(
   state: StateParts,
-  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | Command<'set-common'>>,
+  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | FormingCommand | Command<'set-common'>>,
   atMs: number,
 ): Changes {
   const { view } = state;

@@ -11,6 +11,7 @@ import { ClusterView } from '../../slots';
 import { JsonFields } from './json-fields';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings';
 import { knownLevel } from './levels';
+import { readFormerMember, readShape } from '../forming/records';
 import { readMoveState } from '../moves/json';
 import type { CandidateRecord, FailoverKind, FailoverReport, MemberRecord, RunningFailover } from './records';
 import type { ConfigEvent, StateParts } from './state-parts';
@@ -43,6 +44,8 @@ export function stateJson(state: StateParts): object {
     requests: Array.from(state.requests, ([id, outcome]) => ({ id, outcome })),
     moves: state.moves,
     libraries: state.libraries,
+    shape: state.shape,
+    formerMembers: state.formerMembers,
   };
 }
 
@@ -92,6 +95,8 @@ export function readState(text: string, initial: StateParts): StateParts {
     libraries: fields.has('libraries')
       ? fields.items('libraries').map((each) => ({ name: each.text('name'), code: each.text('code') }))
       : undefined,
+    shape: fields.has('shape') ? readShape(fields.fields('shape')) : undefined,
+    formerMembers: fields.has('formerMembers') ? fields.items('formerMembers').map(readFormerMember) : undefined,
     moves: fields.has('moves') ? readMoveState(fields.fields('moves')) : undefined,
   };
 }

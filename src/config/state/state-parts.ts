@@ -8,6 +8,7 @@
 import { CacheError } from '../../base';
 import type { ReplicationHistory } from '../../failover';
 import { ClusterView, type Group } from '../../slots';
+import type { FormerMember, Shape } from '../forming/records';
 import type { MoveState } from '../moves/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
 import type { ConfigMember, FailoverReport, ForkPoint, MemberRecord, ProxyRecord, RunningFailover } from './records';
@@ -61,6 +62,10 @@ export interface StateParts {
   readonly moves?: MoveState | undefined;
   /** The code of the libraries in `view.common`, with one character per byte. */
   readonly libraries?: readonly { readonly name: string; readonly code: string }[] | undefined;
+  /** It is missing until an operator or the setting `groups` gives one. */
+  readonly shape?: Shape | undefined;
+  /** The last removed cache-servers that have not returned, oldest first. Level 1. */
+  readonly formerMembers?: readonly FormerMember[] | undefined;
 }
 
 /** Limits for remembered events, reports, and requests. */

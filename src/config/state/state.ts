@@ -65,6 +65,8 @@ export class ConfigState implements StateParts {
   readonly requests: StateParts['requests'];
   readonly moves: StateParts['moves'];
   readonly libraries: StateParts['libraries'];
+  readonly shape: StateParts['shape'];
+  readonly formerMembers: StateParts['formerMembers'];
 
   constructor(parts: StateParts) {
     this.view = parts.view;
@@ -83,6 +85,8 @@ export class ConfigState implements StateParts {
     this.requests = parts.requests;
     this.moves = parts.moves;
     this.libraries = parts.libraries;
+    this.shape = parts.shape;
+    this.formerMembers = parts.formerMembers;
   }
 
   /**

@@ -31,7 +31,7 @@ export class Readiness {
     if (mayServe) {
       this.probes.clear();
       this.checksWithRefusals = 0;
-      return router.view.groups.length > 0;
+      return router.view.ranges().length > 0;
     }
     const { masters } = backends;
     const probes = masters.filter(({ id }) => fence.allows(id)).map((master) => this.ask(master));

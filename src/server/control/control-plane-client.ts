@@ -37,6 +37,7 @@ import type { MasterAddress } from '../replication/replication';
 import { Grants } from './grants';
 import { GroupLease, type Tenure } from './group-lease';
 import { Identity } from './identity';
+import { JoinRequest } from './join-request';
 import { LeaseGuard } from './lease-guard';
 import { writeLostWrites, type Demotion } from './lost-writes';
 import { WriteFreeze } from './write-freeze';
@@ -94,6 +95,7 @@ export class ControlPlaneClient implements ViewFollower {
   private cancelTick: (() => void) | null = null;
   private lastWarning = '';
   private link: ViewLink | null = null;
+  private joinRequest: JoinRequest | null = null;
   /** Applies the newest answer that has come while a script was suspended. */
   private deferred: (() => void) | null = null;
   private readonly runDeferred = (): void => this.deferred?.();
@@ -128,6 +130,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.cancelTick = world.timers.every(TICK_MS, () => this.tick());
     this.link = new ViewLink(world, servers, this, this.connect);
     settings.onChange('config-servers', (addresses) => this.link?.useServers(addresses.map(addressOf)));
+    if (settings.values['group'] > 0) this.joinRequest = new JoinRequest(this.node, this, this.link);
     this.link.start();
     this.node.moves!.start();
   }
@@ -170,6 +173,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.guard.checkLease(nowMs);
     if (this.replicasAwaitedMs > 0) this.awaitReplicas(this.replicasAwaitedMs - TICK_MS);
     this.groupLease.tick(nowMs, identity.node);
+    this.joinRequest?.tick(nowMs);
     this.ticksToStore--;
     if (this.ticksToStore === 0) this.store();
     // A node that has never been in a group has no reason to stay with its first config servers.
@@ -211,6 +215,12 @@ export class ControlPlaneClient implements ViewFollower {
     this.link?.startOver();
   }
 
+  /** Makes a former member, whose keys are deleted, a new node of its cluster. */
+  startAfresh(): void {
+    this.leaveGroup(this.identity.cluster);
+    this.waitsForRole = true;
+  }
+
   private leaveGroup(cluster: string): void {
     this.guard.resign();
     this.setTenure(null);
@@ -244,6 +254,8 @@ export class ControlPlaneClient implements ViewFollower {
   private countUnassigned(): void {
     const { identity, node } = this;
     if (!this.waitsForRole || identity.group === GROUP_NONE || node.moves!.hasKeys) return;
+    // A node that joins by itself must keep its identity until it is told to start afresh, unless it is a member.
+    if (this.joinRequest?.isOutsider === true) return;
     this.unassignedAnswers++;
     if (this.unassignedAnswers >= UNASSIGNED_ANSWERS_MAX) this.leaveGroup(identity.cluster);
   }

@@ -62,10 +62,7 @@ export class BackgroundSave {
     this.count++;
     const changes = node.changes;
     try {
-      this.lockDirectory();
-      const path = this.temporaryPath();
-      new SnapshotFile(node.keyspace, node.world.files, path, rdbOptions(node, 'rdb', false), never).runToEnd();
-      this.putInPlace(path);
+      this.putInPlace(this.writeNow());
     } catch (error) {
       const reason = reasonOf(error);
       node.world.log('warning', `Error saving DB on disk: ${reason}`);
@@ -75,6 +72,27 @@ export class BackgroundSave {
     node.persistence.tail.saved(false);
     this.succeeded(changes);
     return null;
+  }
+
+  /** Like `save`, but to a file that no start loads. */
+  saveCopy(path: string): string | null {
+    const { settings, world } = this.node;
+    try {
+      world.files.rename(this.writeNow(), path);
+      world.files.syncDirectory(settings.values['dir']);
+      return null;
+    } catch (error) {
+      return reasonOf(error);
+    }
+  }
+
+  /** Writes a temporary file, and returns its path. */
+  private writeNow(): string {
+    const { node } = this;
+    this.lockDirectory();
+    const path = this.temporaryPath();
+    new SnapshotFile(node.keyspace, node.world.files, path, rdbOptions(node, 'rdb', false), never).runToEnd();
+    return path;
   }
 
   /**

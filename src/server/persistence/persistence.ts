@@ -325,6 +325,26 @@ export class Persistence {
     if (this.directoryLock.isHeld && this.node.settings.values['save'].length > 0) this.saves.save();
   }
 
+  /** Saves the data under another name in `dir`, and blocks meanwhile. Returns null, or the reason of a failure. */
+  saveCopy(name: string): string | null {
+    this.saves.abandon();
+    this.rewrites.abandon();
+    return this.saves.saveCopy(pathIn(this.node.settings.values['dir'], name));
+  }
+
+  /**
+   * Deletes all data, in the files too. The old append-only file stays while its state is `starting`.
+   * Returns null, or the reason why the RDB file could not be replaced.
+   */
+  startEmpty(): string | null {
+    this.suspend();
+    this.dropData();
+    this.sweepMark = null;
+    const failure = this.node.world.files.size(this.savePath) === null ? null : this.saves.save();
+    this.resume();
+    return failure;
+  }
+
   /** Whether the keyspace has incomplete data, which must not be saved. */
   private get isIncomplete(): boolean {
     return this.isLoading || this.isSuspended;

@@ -270,6 +270,16 @@ export class Replication {
     this.feeds.startReading();
   }
 
+  /** The data of this master are about to be deleted outside the stream, so nobody may continue from its position. */
+  leaveStream(): void {
+    const { feeds, history, node, replicaRole } = this;
+    replicaRole.stop();
+    this.commitPending();
+    history.begin();
+    feeds.startOver(node.journal.offset - node.journal.pendingBytes);
+    feeds.startReading();
+  }
+
   /** Keeps the setting `replicaof` up to date, for CONFIG REWRITE. */
   private saveMasterSetting(...words: readonly string[]): void {
     this.node.settings.set('replicaof', words, 'client');

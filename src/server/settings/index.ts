@@ -27,6 +27,7 @@ import { ACCESS_SETTINGS } from '../../acl';
 import { keyspaceEvents } from './checks';
 import { IGNORED_SETTINGS } from './ignored';
 import { PACKING_SETTINGS } from './keyspace';
+import { MEMBERSHIP_SETTINGS } from './membership';
 import { PERSISTENCE_SETTINGS } from './persistence';
 import { REPLICATION_SETTINGS } from './replication';
 
@@ -76,6 +77,7 @@ const WORKING_SETTINGS = {
   ...PACKING_SETTINGS,
   ...PERSISTENCE_SETTINGS,
   ...REPLICATION_SETTINGS,
+  ...MEMBERSHIP_SETTINGS,
   ...followerSettings(),
   'report-busy': yesNo(true, {
     does: 'A second thread tells the config servers that this node is alive while a long command runs.',

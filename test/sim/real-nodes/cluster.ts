@@ -52,6 +52,8 @@ export class Cluster<Swarm extends Layout = Layout> {
   readonly outside: Host;
   /** The newest state of this cluster that any config server has applied. */
   state = ConfigState.empty;
+  /** Further settings for the next run of each config server. */
+  configSettings: Parameters<ConfigNode['settings']['assign']>[0] = {};
   /** The second proxy does not know held slots, as one of an older version. */
   isProxyOld = false;
   failure: Error | null = null;
@@ -75,7 +77,7 @@ export class Cluster<Swarm extends Layout = Layout> {
       (id) =>
         new Process(this, `config ${id}`, CONFIG_PORT + id, (world, port) => {
           const settings = configSettings();
-          settings.assign({ id, peers, bind: [HOST], port });
+          settings.assign({ ...this.configSettings, id, peers, bind: [HOST], port });
           const node = new ConfigNode(world, settings);
           node.on('view', () => this.applied.push(node.plane.state));
           return node;
@@ -247,7 +249,7 @@ export class Cluster<Swarm extends Layout = Layout> {
     this.onState(before);
   }
 
-  private async form(): Promise<void> {
+  protected async form(): Promise<void> {
     const { configs, layout, servers } = this;
     for (const each of [...configs, ...servers]) each.start();
     await this.waitOut(() => (this.leader !== undefined && this.state.level > 0 ? null : 'no leader'), 5000);
