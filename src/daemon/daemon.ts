@@ -163,6 +163,11 @@ class DaemonProcess {
     for (const each of settings.inertInUse()) log('warning', `The setting ${each} is accepted but has no effect yet`);
     const refusal = daemon.check?.(log) ?? null;
     if (refusal !== null) return this.fail(refusal);
+    // Only in a container is a daemon the first process.
+    if (process.pid === 1) {
+      const { awaitPredecessor } = await import('./predecessor');
+      process.once('exit', await awaitPredecessor(world, '.', `${name} ${hostname()} ${settings.getText('port')}`));
+    }
     const supervisor = daemon.supervisor?.(log, launch);
     this.node = supervisor ?? (await daemon.make(world, launch.configFile));
     try {

@@ -66,7 +66,9 @@ describe('three config servers', () => {
     expect(cluster.ask(other, 'GROUP LIST')).toHaveLength(1);
     expect(answer).toMatchObject({ kind: 'value', value: expect.any(Number) });
     expect(cluster.ask(other, 'ONCE mine GROUP CREATE 7')).toBe((answer as unknown as { value: number }).value);
-    expect(cluster.ask(other, 'GROUP CREATE 7')).toBe('-REFUSED group 7 exists already');
+    cluster.ask(other, 'GROUP DELETE 7');
+    cluster.ask(other, 'ONCE mine GROUP CREATE 7');
+    expect(cluster.ask(other, 'GROUP LIST')).toEqual([]);
   });
 
   test('one that is cut off answers NOQUORUM, and changes nothing', () => {

@@ -165,8 +165,8 @@ test('a request with a request id is carried out once', async () => {
   await client.command('AUTH', 'secret');
   expect(await client.command('ONCE', 'mine', 'GROUP', 'CREATE', 4)).toBe(1);
   expect(await client.command('ONCE', 'mine', 'GROUP', 'CREATE', 4)).toBe(1);
-  await expect(client.command('ONCE', 'other', 'GROUP', 'CREATE', 4)).rejects.toThrow('REFUSED group 4 exists');
-  await expect(client.command('ONCE', 'other', 'GROUP', 'CREATE', 5)).rejects.toThrow('REFUSED group 4 exists');
+  await expect(client.command('ONCE', 'other', 'GROUP', 'DELETE', 3)).rejects.toThrow('REFUSED there is no group 3');
+  await expect(client.command('ONCE', 'other', 'GROUP', 'CREATE', 5)).rejects.toThrow('REFUSED there is no group 3');
   await expect(client.command('ONCE', 'a b', 'GROUP', 'CREATE', 5)).rejects.toThrow('ERR a request has one request id');
   await expect(client.command('ONCE', 'x', 'ONCE', 'y', 'GROUP', 'CREATE', 5)).rejects.toThrow('ERR');
 });

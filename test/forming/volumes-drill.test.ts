@@ -57,6 +57,7 @@ describe('a node with data', () => {
       await pods.ask('SHAPE', 'SET', 2, 'REPLICAS', 1);
       await pods.awaitMembers(...all);
       await pods.move('512-1023', 2);
+      await pods.runFor(1000);
       for (const group of [1, 2]) await pods.ask('GROUP', 'SWITCH', group);
       expect(await pods.values()).toEqual(['first']);
     }));
@@ -185,8 +186,12 @@ describe('a master whose pod is replaced', () => {
       const [master] = await pods.install();
       const successor = pods.pod(1, 0);
       const { nowMs } = pods.time;
-      master.kill('power');
+      master.kill();
+      // Its address vanishes, and its name still leads there for a moment.
+      master.host.isPowered = false;
       successor.disk = master.disk;
+      successor.start();
+      await pods.runFor(500);
       await pods.run(successor);
       await pods.awaitMembers(successor);
       expect(await pods.values()).toEqual(['first']);

@@ -99,8 +99,9 @@ export class JoinRequest {
       if (failure !== null) return failure;
       world.log('warning', `This node ${file === null ? 'deletes its keys' : `moves its keys to ${file}`}: ${reason}`);
     }
+    persistence.suspend();
     replication.leaveStream();
-    return persistence.startEmpty();
+    return persistence.resumeEmpty();
   }
 
   private logWait(reason: string): void {

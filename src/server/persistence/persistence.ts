@@ -333,11 +333,10 @@ export class Persistence {
   }
 
   /**
-   * Deletes all data, in the files too. The old append-only file stays while its state is `starting`.
+   * Like `resume`, but deletes all data, in the files too. The old append-only file stays while its state is `starting`.
    * Returns null, or the reason why the RDB file could not be replaced.
    */
-  startEmpty(): string | null {
-    this.suspend();
+  resumeEmpty(): string | null {
     this.dropData();
     this.sweepMark = null;
     const failure = this.node.world.files.size(this.savePath) === null ? null : this.saves.save();

@@ -270,13 +270,18 @@ export class Replication {
     this.feeds.startReading();
   }
 
-  /** The data of this master are about to be deleted outside the stream, so nobody may continue from its position. */
+  /**
+   * The data of this master are about to be deleted outside the stream. It begins a new one at offset 0, because a failover
+   * takes a node with a higher offset for one with data. The append-only file must be closed.
+   */
   leaveStream(): void {
     const { feeds, history, node, replicaRole } = this;
     replicaRole.stop();
-    this.commitPending();
+    node.journal.commit();
     history.begin();
-    feeds.startOver(node.journal.offset - node.journal.pendingBytes);
+    node.journal.moveTo(0);
+    node.journal.forgetDatabase();
+    feeds.startOver(0);
     feeds.startReading();
   }
 
