@@ -8,10 +8,10 @@ import { afterEach, beforeEach, describe, expect, it, test } from 'vitest';
 import { Random, realTimers } from '../../src/base';
 import { rounds } from '../rounds';
 import { TestNode, textOf, type Say } from './nodes';
-import { RawReplica } from './raw-replica';
+import { QUIET_MASTER, RawReplica } from './raw-replica';
 import { until } from './replicas';
 
-const SETTINGS = { 'repl-diskless-sync-delay': '0', 'enable-debug-command': 'yes' };
+const SETTINGS = { ...QUIET_MASTER, 'enable-debug-command': 'yes' };
 const NO_INTEGER = '-ERR value is not an integer or out of range\r\n';
 const FULL = expect.stringMatching(/^\+FULLRESYNC [0-9a-f]{40} \d+\r\n/) as unknown;
 

@@ -68,8 +68,8 @@ describe('replies', () => {
     say('SET a 1 PX 10', 'SET b 1');
     await settle();
     stage.acknowledge();
-    await stage.pass(20);
     const before = stage.offset;
+    await stage.pass(20);
     const replies = say('GET a', 'DEL a', 'SETNX b 2');
     await settle();
     expect(stage.offset).toBeGreaterThan(before);

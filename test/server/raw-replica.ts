@@ -8,6 +8,12 @@ import { until } from './replicas';
 
 const MARK = /\$EOF:([0-9a-f]{40})\r\n/;
 
+/**
+ * The settings of a master that syncs at once and puts no PING into its stream. The first period counts from time 0 of
+ * the clock, so a PING would come with the first tick of a real timer, at any point of a test.
+ */
+export const QUIET_MASTER = { 'repl-diskless-sync-delay': '0', 'repl-ping-replica-period': '2147483647' };
+
 export class RawReplica {
   /** Everything received, one character per byte. */
   received = '';

@@ -7,10 +7,8 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { oracleVersion } from '../oracle/oracle-stage';
 import { TestNode, textOf } from './nodes';
-import { RawReplica } from './raw-replica';
+import { QUIET_MASTER, RawReplica } from './raw-replica';
 import { digestOf, OwnPeer, RedisPeer, until, untilEqual, untilLinked, type Peer } from './replicas';
-
-const SETTINGS = { 'repl-diskless-sync-delay': '0' };
 
 async function field(node: TestNode, name: string): Promise<string> {
   const text = await textOf(node.client()('INFO everything'));
@@ -27,8 +25,7 @@ afterEach(async () => {
 });
 
 function begin(settings: Readonly<Record<string, string>> = {}): TestNode {
-  // A PING would be a part of the stream. The first period counts from time 0 of the clock.
-  const node = new TestNode({ ...SETTINGS, 'repl-ping-replica-period': '2147483647', ...settings });
+  const node = new TestNode({ ...QUIET_MASTER, ...settings });
   nodes.push(node);
   return node;
 }

@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TestNode, textOf, type Say } from './nodes';
-import { RawReplica } from './raw-replica';
+import { QUIET_MASTER, RawReplica } from './raw-replica';
 import { digestOf, follow, infoOf, OwnPeer, until, untilEqual, untilLinked, type Peer } from './replicas';
 
 const FAILED = 'ERR Errors trying to SHUTDOWN. Check logs.';
@@ -19,14 +19,13 @@ describe('a master with a replica that lags', () => {
   let ends: number;
 
   beforeEach(async () => {
-    master = new TestNode({ 'repl-diskless-sync-delay': '0', 'shutdown-timeout': '5' });
+    master = new TestNode({ ...QUIET_MASTER, 'shutdown-timeout': '5' });
     ends = 0;
     master.node.on('shutdown', () => ends++);
     say = master.client();
     replica = new RawReplica(master);
     await replica.join();
     await say('SET k v');
-    // The first PING of the master follows within 100 ms.
     await until(() => replica.received.includes('k\r\n$1\r\nv\r\n'), 'the write');
   });
   afterEach(() => master.node.stop());

@@ -115,6 +115,8 @@ describe('a restart after a sync that failed', () => {
     const node = await startOn(disk, { appendonly: 'yes' });
     expect(await node.say('MGET a b')).toEqual(['1', '1']);
     await expect(node.say('SET c 1')).rejects.toThrow(NO_SPACE);
+    // The node tries a rewrite at its first tick. The next one would come five seconds after that has failed.
+    await node.reaches('aof_last_bgrewrite_status', 'err');
     disk.capacityBytes = Infinity;
     await node.say('BGREWRITEAOF');
     await node.reaches('aof_last_write_status', 'ok');
