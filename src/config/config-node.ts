@@ -6,10 +6,13 @@
  * one connection are carried out one after the other, because a change is answered only when it is durable. Subscribers
  * get every new view. A subscriber that has not yet received the last one waits, and then gets only the newest.
  *
+ * When the server gets a number or gives one up (admission/admission.ts), its control plane is replaced. Its ports and
+ * its clients stay.
+ *
  * With default settings the server is alone: it creates a cluster of one, elects itself, and does not listen for peers.
  */
 import { join } from 'node:path';
-import type { World } from '../base';
+import { CacheError, type World } from '../base';
 import {
   Listeners,
   reloadingClientTls,
@@ -20,14 +23,18 @@ import {
   type Connection,
   type ConnectionHandler,
 } from '../net';
-import { DiskLog, NOBODY } from '../raft';
+import { NOBODY } from '../raft';
 import { defaultProtocolLimits, type ProtocolLimits } from '../resp';
 import type { ClusterView } from '../slots';
+import { Admission } from './admission/admission';
+import type { NumberChange } from './admission/decide';
+import { openOwnLog, writeNumber, type OwnLog } from './admission/own-log';
 import { ConfigSession } from './api/config-session';
 import { controlParts } from './control-parts';
 import { ControlPlane } from './control-plane';
 import { DeprecatedConfigNode } from './deprecated';
 import { readViewFile, retireViewFile, ownIdentity, type OwnIdentity } from './peers/own-identity';
+import type { ControlIdentity } from './peers/peer-directory';
 import { PeerMesh } from './peers/peer-mesh';
 import { peerSockets } from './peers/sockets';
 import { initialCluster } from './forming/settings';
@@ -45,6 +52,12 @@ export interface ConfigNodeEvents {
   /** `prepareToStop` has finished. */
   shutdown?: () => void;
   stopped: () => void;
+}
+
+/** What lasts as long as the server has one number. */
+interface Run {
+  readonly plane: ControlPlane;
+  readonly admission: Admission;
 }
 
 /** For a server that is alone: it has no other voters to wait for, and no followers that need heartbeats. */
@@ -67,6 +80,8 @@ export class ConfigNode extends DeprecatedConfigNode {
   /** @internal */ isShuttingDown = false;
   plane!: ControlPlane;
   private mesh: PeerMesh | null = null;
+  /** Its plane becomes `plane` when it has started. */
+  private run: Run | null = null;
   private hasViewFile = false;
   private readonly serverSockets: Listeners;
   private nextSessionId = 1;
@@ -87,14 +102,17 @@ export class ConfigNode extends DeprecatedConfigNode {
    */
   async start(): Promise<void> {
     const me = ownIdentity(this.settings);
-    this.plane = this.makePlane(me);
+    const mesh = this.makeMesh();
+    this.mesh = mesh;
     try {
-      if (me.peerListener !== null) await this.mesh!.listen(me.peerListener);
+      this.run = this.makeRun(me);
+      this.plane = this.run.plane;
+      if (me.peerListener !== null) await mesh.listen(me.peerListener);
       await this.begin(me);
       await this.serverSockets.open(this.settings);
     } catch (error) {
-      this.plane.stop();
-      await this.mesh!.close();
+      this.stopRun();
+      await mesh.close();
       throw error;
     }
     this.emit('ready', this.serverSockets.addresses);
@@ -130,57 +148,69 @@ export class ConfigNode extends DeprecatedConfigNode {
    */
   async stop(): Promise<void> {
     await this.serverSockets.close();
-    this.plane.stop();
+    this.stopRun();
     this.turn.flush();
     for (const session of this.sessions) session.close();
     await this.mesh?.close();
     this.emit('stopped');
   }
 
-  private makePlane(me: OwnIdentity): ControlPlane {
+  private get logDirectory(): string {
+    return join(this.settings.values.dir, 'raft');
+  }
+
+  private makeMesh(): PeerMesh {
     const { world } = this;
     const { values } = this.settings;
-    const initial = initialCluster(values);
-    world.files.makeDirectory(values.dir);
-    const log = new DiskLog(world.files, join(values.dir, 'raft'), { id: me.id, random: world.random });
-    const saved = log.load();
-    const storage = {
-      load: () => saved,
-      append: log.append.bind(log),
-      saveSnapshot: log.saveSnapshot.bind(log),
-      close: () => log.close(),
-    };
-    const identity = { ...me, incarnation: log.incarnation };
-    const mesh = new PeerMesh(
+    return new PeerMesh(
       world,
       {
-        id: me.id,
-        incarnation: log.incarnation,
+        id: NOBODY,
+        incarnation: '',
         clusterName: values['cluster-name'],
         secret: values['cluster-secret'],
         heartbeatMs: values['heartbeat-ms'],
       },
       peerSockets(world, values['tls-peers'] ? values : null),
     );
-    this.mesh = mesh;
+  }
+
+  /** @param founders given if this server writes the first state for all of them */
+  private makeRun(me: OwnIdentity, founders?: ControlIdentity['founders']): Run {
+    const mesh = this.mesh!;
+    this.world.files.makeDirectory(this.settings.values.dir);
+    const { storage, incarnation, number } = openOwnLog(this.world, this.logDirectory, me);
+    const id = typeof number === 'number' ? number : me.id;
+    const isJoining = number === 'configured' ? me.isJoining : founders === undefined;
+    mesh.reset(number === 'waiting' ? NOBODY : id, incarnation);
+    const plane = this.makePlane({ ...me, id, incarnation, isJoining, founders }, storage);
+    const admission = new Admission(plane, mesh, me, number);
+    admission.onChange = (change) => this.changeNumber(me, change);
+    return { plane, admission };
+  }
+
+  private makePlane(identity: OwnIdentity & ControlIdentity, storage: OwnLog['storage']): ControlPlane {
+    const { world } = this;
+    const { values } = this.settings;
+    const initial = initialCluster(values);
     const dial = serverDialer(world, {
       username: values['server-username'],
       password: values['server-password'],
       tls: values['tls-servers'] ? reloadingClientTls(world, values) : null,
     });
     const configured = { electionTimeoutMs: values['election-timeout-ms'], heartbeatMs: values['heartbeat-ms'] };
-    const times = me.peerListener === null ? ALONE : configured;
+    const times = identity.peerListener === null ? ALONE : configured;
     const former = readViewFile(world.files, values.dir);
     this.hasViewFile = former !== null;
     const plane = new ControlPlane(
       world,
       identity,
-      { storage, peers: mesh, dial, makeParts: controlParts, logins: values },
+      { storage, peers: this.mesh!, dial, makeParts: controlParts, logins: values },
       { ...times, initialCluster: initial, ...(former !== null && { initialState: former }) },
     );
     plane.followers = () => [...this.sessions].filter((session) => session.followsView);
     plane.onChange = (events) => this.changed(events);
-    plane.onFailed = (error) => this.emit('failed', error);
+    plane.onFailed = (error) => this.fail(error);
     return plane;
   }
 
@@ -188,18 +218,54 @@ export class ConfigNode extends DeprecatedConfigNode {
     const { plane, world } = this;
     const isAlone = me.peerListener === null;
     return new Promise((resolve, reject) => {
-      plane.start((error) => {
+      this.startRun(me, (error) => {
         if (error !== null) return reject(error);
-        if (this.hasViewFile) retireViewFile(world.files, this.settings.values.dir);
         if (!isAlone) return resolve();
         const poll = (): void => {
           if (plane.isLeader) resolve();
-          else if (plane.leader === NOBODY || plane.leader === me.id) world.timers.after(1, poll, true);
+          else if (plane.leader === NOBODY || plane.leader === plane.id) world.timers.after(1, poll, true);
           else resolve();
         };
         poll();
       });
     });
+  }
+
+  private startRun(me: OwnIdentity, done: (error: Error | null) => void): void {
+    const { plane, admission } = this.run!;
+    plane.start((error) => {
+      if (error !== null) return done(error);
+      this.plane = plane;
+      if (this.hasViewFile && !plane.identity.isJoining) retireViewFile(this.world.files, this.settings.values.dir);
+      if (me.peerListener !== null) admission.start();
+      done(null);
+    });
+  }
+
+  private stopRun(): void {
+    this.run?.admission.stop();
+    this.run?.plane.stop();
+  }
+
+  private changeNumber(me: OwnIdentity, change: NumberChange): void {
+    const { plane, world } = this;
+    const isTaken = change.kind === 'take';
+    if (isTaken) world.log('notice', `This config server has the number ${change.id} now`);
+    else world.log('warning', `This config server gives up the number ${plane.id}: ${change.reason}`);
+    try {
+      writeNumber(world.files, this.logDirectory, isTaken ? `${change.id} ${plane.identity.incarnation}` : 'discard');
+      this.stopRun();
+      this.run = this.makeRun(me, isTaken ? change.founders : undefined);
+      this.startRun(me, (error) => error !== null && this.run!.plane.fail(error));
+    } catch (error) {
+      if (!(error instanceof CacheError)) throw error;
+      this.run!.plane.fail(error);
+    }
+  }
+
+  private fail(error: Error): void {
+    this.stopRun();
+    this.emit('failed', error);
   }
 
   private changed(events: readonly ConfigEvent[]): void {

@@ -49,6 +49,8 @@ export type PeerMessage =
  * authenticated.
  */
 export interface PeerNetwork {
+  /** @internal The peers that have a connection now. */
+  readonly connected?: readonly NodeId[];
   send(to: NodeId, message: PeerMessage): void;
   onMessage: (from: NodeId, message: PeerMessage) => void;
   /** A peer's process is probably gone: its machine refused or closed a connection. */

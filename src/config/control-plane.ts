@@ -46,6 +46,7 @@ import type {
 import { MembershipReconciler } from './peers/membership-reconciler';
 import { handOver } from './peers/hand-over';
 import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';
+import { KNOWS_PROGRESS, Readiness } from './peers/readiness';
 import { TOO_OLD_FOR_HOMES } from './databases/old-nodes';
 import { ProxyWatch } from './proxy-watch';
 import { LEVEL, levelOf } from './state/levels';
@@ -97,6 +98,7 @@ export class ControlPlane implements ControlHost {
   readonly raft: RaftNode;
   readonly parts: ControlParts;
   /** @internal */ readonly proxyWatch: ProxyWatch;
+  /** @internal */ readonly readiness: Readiness;
   private readonly allParts: readonly ControlPart[];
   private readonly levelKeeper: LevelKeeper;
   private readonly forming: FormingDriver;
@@ -151,7 +153,8 @@ export class ControlPlane implements ControlHost {
     this.membershipReconciler = new MembershipReconciler(world, this.raft, () => this.state, this.levelKeeper);
     this.parts = ports.makeParts(this);
     this.proxyWatch = new ProxyWatch(this, this.parts.leases);
-    this.allParts = [...this.parts.all, this.levelKeeper, this.proxyWatch, this.forming];
+    this.readiness = new Readiness(this, this.forwarder);
+    this.allParts = [...this.parts.all, this.levelKeeper, this.readiness, this.proxyWatch, this.forming];
     this.status = this.makeStatus();
   }
 
@@ -290,6 +293,7 @@ export class ControlPlane implements ControlHost {
   carryOut(request: ForwardedRequest, from: NodeId, answered: (verdict: Verdict) => void): void {
     if (request.words.join(' ') === KNOWS_MOVES) return answered({ kind: 'value', value: 1 });
     if (request.words.join(' ') === KNOWS_LEVEL) return answered({ kind: 'value', value: LEVEL });
+    if (request.words.join(' ') === KNOWS_PROGRESS) return answered({ kind: 'value', value: this.readiness.progress });
     if (!this.isRunning || !this.raft.isLeader) return answered({ kind: 'not-leader' });
     this.raft.read((isCurrent) => {
       if (isCurrent) this.execute(request, from, answered);
@@ -467,7 +471,7 @@ export class ControlPlane implements ControlHost {
     for (const part of this.allParts) part.leadershipChanged?.();
   }
 
-  private fail(error: Error): void {
+  /** @internal */ fail(error: Error): void {
     this.world.log('warning', `This config server ends: ${error.message}`);
     this.stop();
     this.onFailed(error);

@@ -8,6 +8,7 @@
  * - which data nodes are down: monitor.ts
  * - who may serve: lease-manager.ts
  * - how a master is replaced: failover-driver.ts; the replica is selected in failover/choose.ts
+ * - how a config server with an empty directory gets its number: admission/admission.ts
  * - how lost config servers are replaced: recovery/request.ts
  * - how a cluster forms by itself: forming/driver.ts and forming/admission.ts
  * - how slots move: moves/attempt.ts and moves/changes.ts

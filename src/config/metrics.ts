@@ -6,7 +6,6 @@ import type { Sample } from '../prometheus';
 import { SLOT_COUNT, type SlotId } from '../slots';
 import type { ConfigNode } from './config-node';
 import type { ControlPlane } from './control-plane';
-import { PeerMesh } from './peers/peer-mesh';
 
 /** A server with such a health answers, but its group cannot rely on it. */
 const UNFIT = ['wrong-node', 'no-lease', 'disk-error'];
@@ -14,7 +13,7 @@ const UNFIT = ['wrong-node', 'no-lease', 'disk-error'];
 export function configMetrics(node: ConfigNode): MetricsSource {
   const hasStarted = (): boolean => node.addresses.length > 0;
   return {
-    isReady: () => hasStarted() && node.plane.status.leader !== 0,
+    isReady: () => hasStarted() && node.plane.readiness.isReady,
     samples: () => (hasStarted() ? samplesOf(node.plane) : []),
   };
 }
@@ -50,7 +49,7 @@ function* samplesOf(plane: ControlPlane): Iterable<Sample> {
 
 /** How many more config servers may fail before the others have no majority. */
 function toleranceOf({ id, peers, voters }: ControlPlane): number {
-  const reached = [id, ...(peers instanceof PeerMesh ? peers.connected : [])];
+  const reached = [id, ...(peers.connected ?? [])];
   return voters.filter((voter) => reached.includes(voter)).length - Math.floor(voters.length / 2) - 1;
 }
 

@@ -8,18 +8,25 @@ import { FORMING_SETTINGS } from './forming/settings';
 /** Default distance from the client port to the peer port; Redis Cluster's bus has the same. */
 export const PEER_PORT_DISTANCE = 10_000;
 
-const PEER = /^[1-9][0-9]{0,9}@(\[[0-9A-Fa-f:.%]+\]|[A-Za-z0-9._%-]+):[0-9]{1,5}$/;
+const PEER = /^([1-9][0-9]{0,9}@)?(\[[0-9A-Fa-f:.%]+\]|[A-Za-z0-9._%-]+):[0-9]{1,5}$/;
 
 const table = {
   ...listenerSettings(6390),
-  id: integer(1, { min: 1, max: UINT32_MAX, immutable: true, does: 'Number of this config server in its cluster.' }),
+  id: integer(1, {
+    min: 1,
+    max: UINT32_MAX,
+    immutable: true,
+    does: 'Number of this config server in its cluster, until it loses its disk. If peers has no numbers: its place there.',
+  }),
   peers: commaList([], {
     immutable: true,
     check(peers) {
       const wrong = peers.find((peer) => !PEER.test(peer));
-      return wrong === undefined ? null : `argument must be id@host:peer-port …, not ${shownWord(wrong)}`;
+      return wrong === undefined
+        ? null
+        : `argument must be id@host:peer-port … or host:peer-port …, not ${shownWord(wrong)}`;
     },
-    does: 'The founders of the cluster, including this one, as id@host:peer-port; the same on all. Empty: a cluster of one.',
+    does: 'The founders of the cluster, including this one, as host:peer-port or id@host:peer-port; the same on all. Empty: a cluster of one.',
   }),
   join: yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (`cachectl configs add`).' }),
   ...FORMING_SETTINGS,

@@ -66,6 +66,8 @@ export class RaftCore {
   private nowMs: number;
   private readonly timer: ElectionTimer;
   private lastReadNumber = 0;
+  /** The commit index on the disk is to reach this entry, even if nothing else has to be saved. */
+  private commitToKeep = 0;
 
   /** Starts as a follower. `membership` applies if the log has none; `NO_MEMBERS` for a node that others will add. */
   constructor(options: RaftOptions, savedLog: SavedLog, membership: Membership, nowMs: number) {
@@ -180,6 +182,16 @@ export class RaftCore {
     return this.leadership?.proposeMembership(steps) ?? null;
   }
 
+  /** @internal False unless this node leads; see Leadership. */
+  hasCaughtUp(node: NodeId): boolean {
+    return this.leadership?.hasCaughtUp(node) ?? false;
+  }
+
+  /** @internal Has the commit index saved, so that the next start applies these entries without a leader. */
+  saveCommit(): void {
+    this.commitToKeep = this.log.commit;
+  }
+
   /** Requests a linearizable read. Returns its number in a later `Ready.reads`; null if this node does not lead. */
   requestRead(nowMs: number): number | null {
     this.advanceClock(nowMs);
@@ -275,8 +287,9 @@ export class RaftCore {
     const { saved, log, currentTerm: term } = this;
     const vote = isFailpointOn('vote-not-saved') ? NOBODY : this.currentVote;
     const commit = log.commitToSave;
-    // A new commit index alone is not worth a write: it only makes the next start faster.
-    const isChanged = term !== saved.term || vote !== saved.vote || (log.hasUnsaved && commit !== saved.commit);
+    // A new commit index alone is seldom worth a write: it only makes the next start faster.
+    const isCommitDue = log.hasUnsaved || saved.commit < this.commitToKeep;
+    const isChanged = term !== saved.term || vote !== saved.vote || (isCommitDue && commit !== saved.commit);
     return isChanged ? { term, vote, commit } : null;
   }
 

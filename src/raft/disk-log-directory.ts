@@ -87,6 +87,13 @@ export function loadDirectory(files: Files, directory: string, id: NodeId, rando
   };
 }
 
+/** Removes a log that is not open, with its identity. After a crash in between, the caller must repeat it. */
+export function eraseLog(files: Files, directory: string): void {
+  for (const name of files.list(directory)) if (SEGMENT_NAME.test(name)) files.remove(join(directory, name));
+  for (const path of Object.values(namesOf(directory))) files.remove(path);
+  files.syncDirectory(directory);
+}
+
 /** Checks that the snapshot which the log builds on is there, and every entry after it. */
 function checkComplete(
   replay: Replay,

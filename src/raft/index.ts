@@ -1,5 +1,6 @@
 /** Raft: consensus, its log on the disk, and the shell around it. */
 export { DiskLog } from './disk-log';
+export { eraseLog } from './disk-log-directory';
 export { isJoint, isVoter, membersOf, membershipOf, NO_MEMBERS, votersOf } from './membership';
 export { RaftNode } from './node';
 export { type LogStorage, type SavedLog, type StateMachine, type Transport } from './ports';

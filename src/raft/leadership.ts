@@ -128,6 +128,11 @@ export class Leadership {
     return this.membershipIndex;
   }
 
+  /** Whether a member has the log up to the last change of membership, and an entry of this term. */
+  hasCaughtUp(node: NodeId): boolean {
+    return this.matchOf(node) >= this.membershipIndex;
+  }
+
   /** Leaves an applied joint configuration if it has `autoLeave`. */
   leaveJointIfDue(): void {
     if (!this.membership.autoLeave || this.log.applied < this.membershipIndex) return;

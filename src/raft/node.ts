@@ -103,6 +103,10 @@ export class RaftNode {
     return this.core.commit;
   }
 
+  /** @internal */ get lastIndex(): number {
+    return this.core.lastIndex;
+  }
+
   /** The last entry that the state machine has applied. */
   get applied(): number {
     return this.appliedIndex;
@@ -163,6 +167,17 @@ export class RaftNode {
   read(done: (isCurrent: boolean) => void): void {
     if (!this.isRunning) return done(false);
     this.requests.read(done);
+    this.wake();
+  }
+
+  /** @internal Whether this node leads, and that member has the log. */
+  hasCaughtUp(node: NodeId): boolean {
+    return this.core.hasCaughtUp(node);
+  }
+
+  /** @internal Saves the commit index soon, so that the next start applies these entries without a leader. */
+  saveCommit(): void {
+    this.core.saveCommit();
     this.wake();
   }
 
@@ -331,6 +346,8 @@ export class RaftNode {
       this.requests.restored(snapshot.index);
     }
     this.apply(ready.committed);
+    // With the former membership, a restarted node might wait for a voter that no majority needs any more.
+    if (ready.committed.some(({ kind }) => kind === 'membership')) this.core.saveCommit();
     this.requests.releaseReads(this.appliedIndex);
     this.core.advance();
   }

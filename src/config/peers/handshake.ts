@@ -17,7 +17,7 @@
  * The code has no side effects: it takes frames, and returns frames and verdicts. Proofs are compared in constant time.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import type { NodeId } from '../../raft';
+import { NOBODY, type NodeId } from '../../raft';
 import { encodeFrame, type FrameKind } from './frames';
 
 /** The supported versions of this protocol. */
@@ -146,13 +146,22 @@ export class AcceptorHandshake implements Handshake {
     const right = proofOf(self, 'dialer', [hello, challenge], [peer.incarnation]);
     if (!timingSafeEqual(right, proof.mac)) return unproven();
     const wanted = hello.readUInt32BE(8);
-    if (wanted !== self.id) return refused(`node ${peer.node} asks for node ${wanted}, and this is node ${self.id}`);
+    const isCall = wanted === NOBODY && peer.node === NOBODY;
+    const objection = isCall ? null : this.checkLink(peer, wanted);
+    if (objection !== null) return objection;
+    const mac = proofOf(self, 'acceptor', [hello, challenge], [peer.incarnation, self.incarnation]);
+    return { kind: 'proven', send: proofFrame(self.incarnation, mac), peer };
+  }
+
+  /** Null if this peer may have a link. */
+  private checkLink(peer: PeerProof, wanted: NodeId): Verdict | null {
+    const { id } = this.self;
+    if (id === NOBODY) return { kind: 'declined', tell: 'this node has no log, and waits for a number' };
+    if (wanted !== id) return refused(`node ${peer.node} asks for node ${wanted}, and this is node ${id}`);
     const refusal = this.refusalOf(peer);
     if (refusal !== null) return refused(refusal);
     const rival = this.whyRedundant(peer);
-    if (rival !== null) return { kind: 'declined', tell: rival };
-    const mac = proofOf(self, 'acceptor', [hello, challenge], [peer.incarnation, self.incarnation]);
-    return { kind: 'proven', send: proofFrame(self.incarnation, mac), peer };
+    return rival === null ? null : { kind: 'declined', tell: rival };
   }
 }
 

@@ -4,9 +4,9 @@
  * The state lists the config servers; Raft itself records which of them vote. The leader compares the two regularly,
  * and takes one step at a time:
  * - A listed server that Raft does not know becomes a learner, unless its version is too old for the log.
- * - A learner becomes a voter when the state has its incarnation. A learner reports that only after it has received
- *   enough of the log to find itself in the state. So no server gets a vote before it has the log.
- * - A server that is no longer listed is removed.
+ * - A learner becomes a voter when the state has its incarnation, and it has the log.
+ * - A server that is no longer listed is removed. One that has lost its disk goes before its successor comes, because
+ *   with both of them a majority would need one more server.
  *
  * Each step depends only on the current state, so any leader can continue what another one began.
  */
@@ -14,6 +14,7 @@ import type { World } from '../../base';
 import { isJoint, membersOf, votersOf, type MembershipStep, type RaftNode } from '../../raft';
 import type { ConfigState } from '../state/state';
 import type { LevelKeeper } from './level-keeper';
+import { ASSIGNED_ID_MIN } from './own-identity';
 
 const TICK_MS = 100;
 
@@ -53,13 +54,14 @@ export class MembershipReconciler {
     const { configs } = this.state();
     const members = membersOf(raft.membership);
     const voters = votersOf(raft.membership);
-    for (const { id, incarnation } of configs) {
-      if (!members.includes(id) && !this.levelKeeper.mayJoin(id)) continue;
-      if (!members.includes(id)) return { does: 'add-learner', node: id };
-      if (!voters.includes(id) && incarnation !== '') return { does: 'add-voter', node: id };
-    }
     // This may be the leader itself: Raft then hands over the leadership.
     const gone = members.find((id) => !configs.some((config) => config.id === id));
+    for (const { id, incarnation } of configs) {
+      if (id >= ASSIGNED_ID_MIN && gone !== undefined && gone !== raft.id) continue;
+      if (!members.includes(id) && !this.levelKeeper.mayJoin(id)) continue;
+      if (!members.includes(id)) return { does: 'add-learner', node: id };
+      if (!voters.includes(id) && incarnation !== '' && raft.hasCaughtUp(id)) return { does: 'add-voter', node: id };
+    }
     return gone === undefined ? null : { does: 'remove', node: gone };
   }
 }

@@ -16,28 +16,45 @@ import { ConfigState } from '../state/state';
 export type OwnIdentity = Omit<ControlIdentity, 'incarnation'> & {
   /** Address to listen on for peers; null if the server is alone. */
   readonly peerListener: { readonly host: string; readonly port: number } | null;
+  /** Whether a cluster is founded only when all founders are empty. Otherwise a majority of them is enough. */
+  readonly needsAllFounders: boolean;
 };
 
+/** The numbers that a leader gives to servers that have lost their disks begin here, far from those of operators. */
+export const ASSIGNED_ID_MIN = 100_000;
+
+interface Founder {
+  readonly id: number;
+  readonly host: string;
+  readonly port: number;
+}
+
 /** @throws CacheError BAD_SETTING if the settings contradict each other */
-export function ownIdentity({ values }: ConfigSettings): OwnIdentity {
-  const { id, port, zone } = values;
-  const founders = values.peers.map(readPeer);
+export function ownIdentity(settings: ConfigSettings): OwnIdentity {
+  const { values } = settings;
+  const { port, zone } = values;
+  const clientPort = port === 0 ? values['tls-port'] : port;
+  const [bound = ''] = values.bind;
+  const isNamed = /^[^-*].*/.test(bound) && bound !== '::*';
+  const boundHost = isNamed ? bound : '127.0.0.1';
+  const founders = readFounders(values.peers);
+  const isByPlace = values.peers.some((peer) => !peer.includes('@'));
+  const id =
+    isByPlace && !values.join && settings.sourceOf('id') === 'default'
+      ? placeOf(founders, values['announce-host'] || boundHost, values['peer-port'] || clientPort + PEER_PORT_DISTANCE)
+      : values.id;
   const own = founders.find((founder) => founder.id === id);
-  if (new Set(founders.map((founder) => founder.id)).size < founders.length) throw bad('peers contains a number twice');
   if (values['heartbeat-ms'] >= values['election-timeout-ms'])
     throw bad('heartbeat-ms must be less than election-timeout-ms');
   const isJoining = values.join;
   if (founders.length > 0 && own === undefined && !isJoining)
     throw bad(`peers does not contain this config server, ${id}`);
   const isAlone = founders.length === 0 && !isJoining;
-  const clientPort = port === 0 ? values['tls-port'] : port;
   const derivedPort = own?.port ?? (isAlone || clientPort === 0 ? 0 : clientPort + PEER_PORT_DISTANCE);
   const peerPort = values['peer-port'] === 0 ? derivedPort : values['peer-port'];
   if (peerPort > 65535) throw bad(`peer-port must be set, because ${port} + ${PEER_PORT_DISTANCE} is not a valid port`);
   if (!isAlone && peerPort === 0) throw bad('peer-port must be set, because there is no client port to derive it from');
-  const [bound = ''] = values.bind;
-  const isNamed = /^[^-*].*/.test(bound) && bound !== '::*';
-  const host = values['announce-host'] || own?.host || (isNamed ? bound : '127.0.0.1');
+  const host = values['announce-host'] || own?.host || boundHost;
   const peerAddress = peerPort === 0 ? '' : addressText({ host: own?.host ?? host, port: own?.port ?? peerPort });
   const alone: ConfigMember = { id, peerAddress, address: '', zone, incarnation: '' };
   return {
@@ -47,6 +64,7 @@ export function ownIdentity({ values }: ConfigSettings): OwnIdentity {
     peerAddress,
     initialConfigs: isAlone ? [alone] : founders.map((each) => ({ ...alone, ...each, peerAddress: addressText(each) })),
     isJoining,
+    needsAllFounders: (isByPlace || values.groups > 0) && founders.length > 1 && !isJoining,
     peerListener: peerPort === 0 ? null : { host: isNamed ? bound : '0.0.0.0', port: peerPort },
   };
 }
@@ -77,9 +95,26 @@ export function retireViewFile(files: Files, directory: string): void {
 
 const VIEW_FILE = 'view.json';
 
-function readPeer(text: string): { id: number; host: string; port: number } {
-  const split = text.indexOf('@');
-  return { id: Number(text.slice(0, split)), ...addressOf(text.slice(split + 1)) };
+/** Peers without numbers are numbered by their places. */
+function readFounders(peers: readonly string[]): Founder[] {
+  const founders = peers.map((text, place) => {
+    const split = text.indexOf('@');
+    return { id: split < 0 ? place + 1 : Number(text.slice(0, split)), ...addressOf(text.slice(split + 1)) };
+  });
+  const unnumbered = peers.filter((peer) => !peer.includes('@'));
+  if (unnumbered.length > 0 && unnumbered.length < peers.length) throw bad('either all peers have a number or none');
+  if (new Set(unnumbered).size < unnumbered.length) throw bad('peers contains an address twice');
+  if (new Set(founders.map(({ id }) => id)).size < founders.length) throw bad('peers contains a number twice');
+  return founders;
+}
+
+/** Names are compared as text, because they may not resolve yet. The port decides between founders on one host. */
+function placeOf(founders: readonly Founder[], host: string, port: number): number {
+  const onHost = founders.filter((founder) => founder.host === host);
+  const own = onHost.length === 1 ? onHost[0] : onHost.find((founder) => founder.port === port);
+  if (own !== undefined) return own.id;
+  const remedy = onHost.length === 0 ? 'announce-host to its host' : 'peer-port to its port';
+  throw bad(`peers does not contain this config server, ${addressText({ host, port })}; set ${remedy} in peers`);
 }
 
 function bad(message: string): CacheError {

@@ -11,7 +11,7 @@
  * may have been added without its knowledge, and one of them may lead.
  */
 import { assert, type Random, type World } from '../../base';
-import { membersOf, NOBODY, type NodeId, type RaftNode } from '../../raft';
+import { membersOf, NOBODY, type Membership, type NodeId, type RaftNode } from '../../raft';
 import { NEW_CLUSTER_RULES } from '../../slots';
 import type { PeerNetwork } from '../control-host';
 import type { RequestForwarder } from '../api/request-forwarder';
@@ -34,6 +34,8 @@ export interface ControlIdentity {
   readonly initialConfigs: readonly ConfigMember[];
   /** It is not a founder, and waits until CONFIG ADD adds it. */
   readonly isJoining: boolean;
+  /** @internal The disks of all founders, if this node alone writes the first state (admission/decide.ts). */
+  readonly founders?: readonly Omit<ConfigMember, 'address' | 'zone'>[] | undefined;
 }
 
 /** The config server that this directory belongs to. */
@@ -56,6 +58,7 @@ const ANNOUNCE_TIMEOUT_MS = 3000;
 export class PeerDirectory {
   /** The last known peer addresses. */
   private readonly addresses = new Map<NodeId, string>();
+  private followed: { configs: ConfigState['configs']; membership: Membership } | null = null;
   private isAnnouncing = false;
   private cancelAnnounce: (() => void) | null = null;
 
@@ -69,7 +72,10 @@ export class PeerDirectory {
 
   start(): void {
     this.follow();
-    this.cancelAnnounce = this.host.world.timers.every(ANNOUNCE_INTERVAL_MS, () => this.announce());
+    this.cancelAnnounce = this.host.world.timers.every(ANNOUNCE_INTERVAL_MS, () => {
+      if (this.followed?.membership !== this.host.raft.membership) this.follow();
+      this.announce();
+    });
   }
 
   stop(): void {
@@ -80,6 +86,9 @@ export class PeerDirectory {
   follow(): void {
     const { state, raft, peers: network } = this.host;
     const { configs } = state;
+    // After a restart, this node must know the disks of the others before it has a leader.
+    if (configs !== this.followed?.configs) raft.saveCommit();
+    this.followed = { configs, membership: raft.membership };
     for (const { id, peerAddress } of configs) if (peerAddress !== '') this.addresses.set(id, peerAddress);
     const known = new Set([...configs.map(({ id }) => id), ...membersOf(raft.membership), raft.leader]);
     const peers = Array.from(known, (id) => ({
@@ -126,8 +135,8 @@ export function announcementOf(words: readonly string[], from: NodeId): ConfigMe
 }
 
 /**
- * The state that founders begin with. It must be the same on all of them, so it has only their numbers. A single
- * founder needs no agreement and enters all its data.
+ * The state that founders begin with. It must be the same on all of them, so it has only their numbers, unless one
+ * of them writes it for all. A single founder needs no agreement and enters all its data.
  * @param initial the state to begin with
  */
 export function foundingState(self: ControlIdentity, initial: ConfigState, random: Random): ConfigState {
@@ -149,6 +158,12 @@ export function foundingState(self: ControlIdentity, initial: ConfigState, rando
     return initial.with({ view, clusterId, configs, settings, level: LEVEL });
   }
   const unknown = { peerAddress: '', address: '', zone: '', incarnation: '' };
-  const configs = initialConfigs.map((config) => ({ id: config.id, ...unknown }));
+  const configs =
+    self.founders?.map((each) => ({
+      ...unknown,
+      id: each.id,
+      peerAddress: each.peerAddress,
+      incarnation: each.incarnation,
+    })) ?? initialConfigs.map((config) => ({ id: config.id, ...unknown }));
   return initial.with({ configs: configs.sort((a, b) => a.id - b.id) });
 }

@@ -81,6 +81,10 @@ export class PeerLink implements ConnectionHandler {
     return this.hello !== null;
   }
 
+  get hasOpened(): boolean {
+    return this.connection !== null;
+  }
+
   get address(): string {
     return this.connection === null ? 'nowhere' : this.connection.remoteAddress;
   }

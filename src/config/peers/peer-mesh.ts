@@ -15,9 +15,10 @@
  */
 import { assert, backOffMs, isFailpointOn, jitterMs, type World } from '../../base';
 import type { Address, Connection, ConnectionHandler, Listener } from '../../net';
-import type { NodeId } from '../../raft';
+import { NOBODY, type NodeId } from '../../raft';
 import type { PeerMessage, PeerNetwork } from '../control-host';
 import { AcceptorHandshake, DialerHandshake, type PeerIdentity, type PeerProof } from './handshake';
+import { CALL_MS_MAX, PeerCall, type CallOutcome } from './peer-call';
 import { PeerLink, type LinkEnding, type LinkOwner } from './peer-link';
 import { RefusalLog } from './refusal-log';
 import type { PeerSockets } from './sockets';
@@ -53,14 +54,19 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
   onGone: PeerNetwork['onGone'] = () => undefined;
   /** A node has connected and proved this incarnation. */
   onIncarnation: (node: NodeId, incarnation: string) => void = () => undefined;
+  /** Answers a call (peer-call.ts). Null while this node cannot. */
+  onCall: ((words: readonly string[]) => string) | null = null;
+  /** Whether the messages of a peer are passed on. Otherwise they are dropped. */
+  isHeard: (node: NodeId) => boolean = () => true;
   readonly handshakeMsMax = HANDSHAKE_MS_MAX;
 
   private letsInUnknown = false;
   private readonly peers = new Map<NodeId, Peer>();
   /** Connections to peers that have proved their identity. */
   private readonly links = new Map<NodeId, PeerLink>();
-  /** Accepted connections without proof, oldest first. */
+  /** Accepted connections without proof of a number, oldest first. */
   private readonly unproven = new Set<PeerLink>();
+  private readonly calls = new Set<PeerLink>();
   private readonly firstIncarnations = new Map<NodeId, string>();
   private readonly refusals: RefusalLog;
   private readonly isGuarded: boolean;
@@ -75,7 +81,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
 
   constructor(
     readonly world: Pick<World, 'clock' | 'timers' | 'random' | 'log'>,
-    private readonly options: PeerMeshOptions,
+    private options: PeerMeshOptions,
     private readonly sockets: PeerSockets,
   ) {
     const { heartbeatMs = HEARTBEAT_MS, secret } = options;
@@ -122,18 +128,47 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
     return [...this.links.keys()];
   }
 
+  /** The incarnation with which a peer has first connected; '' if it never has. */
+  firstIncarnationOf(node: NodeId): string {
+    return this.firstIncarnations.get(node) ?? '';
+  }
+
+  /** Forgets all peers, and continues as another node on the same port. With the number 0 it takes only calls. */
+  reset(id: NodeId, incarnation: string): void {
+    this.follow([]);
+    for (const link of this.unproven) link.leave('this node changes its number');
+    this.firstIncarnations.clear();
+    this.options = { ...this.options, id, incarnation };
+  }
+
+  /** Asks whichever config server is at `host:port`. `done` is called once. */
+  call(peerAddress: string, words: readonly string[], done: (outcome: CallOutcome) => void): void {
+    const address = parseAddress(peerAddress);
+    if (address === null) return done({ kind: 'failed', reason: 'it is not a valid address' });
+    const { link } = new PeerCall(this.world, this.options, words, (outcome) => {
+      this.calls.delete(link);
+      done(outcome);
+    });
+    this.calls.add(link);
+    this.connect(address, link);
+  }
+
   /** Closes all connections, and accepts no more. Resolves when the port is closed. */
   async close(): Promise<void> {
     this.isClosed = true;
     this.cancelBeat();
     for (const { dialer } of this.peers.values()) dialer.stop('this node ends');
     // No farewell frame: this process ends, and its peers should notice that at once.
-    for (const link of [...this.unproven, ...this.links.values()]) link.refuse('this node ends');
+    for (const link of [...this.unproven, ...this.calls, ...this.links.values()]) link.refuse('this node ends');
     await this.listener?.close();
   }
 
   linkProven(link: PeerLink): void {
     const { node, incarnation } = link.peer!;
+    if (node === NOBODY) {
+      this.world.timers.after(CALL_MS_MAX, () => link.leave('the call takes too long'));
+      return;
+    }
     this.unproven.delete(link);
     link.provenAt = ++this.eventCount;
     const standing = this.links.get(node);
@@ -153,6 +188,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
 
   linkReceived(link: PeerLink, message: PeerMessage): void {
     const { node } = link.peer!;
+    if (node === NOBODY) return this.answerCall(link, message);
     if (message.kind === 'raft') {
       const { from, to } = message.message;
       if (from !== node || to !== this.options.id) {
@@ -160,7 +196,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
         return;
       }
     }
-    this.onMessage(node, message);
+    if (this.isHeard(node)) this.onMessage(node, message);
   }
 
   linkEnded(link: PeerLink, ending: LinkEnding): void {
@@ -184,6 +220,11 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
       if (kind === 'gone') this.onGone(id);
       return;
     }
+  }
+
+  private answerCall(link: PeerLink, message: PeerMessage): void {
+    if (message.kind !== 'request' || this.onCall === null) return link.leave('this node takes no call now');
+    link.send({ kind: 'answer', number: message.number, answer: this.onCall(message.request.words) });
   }
 
   private linkLost(link: PeerLink, node: NodeId, { kind, reason }: LinkEnding): void {
@@ -217,11 +258,15 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
     assert(address !== null, 'a peer without an address is not dialled');
     const handshake = new DialerHandshake(this.options, id, (proof) => this.refusalOf(proof));
     const link = new PeerLink(this, handshake, handshake.hello);
+    this.connect(address, link);
+    return link;
+  }
+
+  private connect(address: Address, link: PeerLink): void {
     this.sockets.connect(address, link, (connection) => {
       if (!this.isGuarded && !connection.isLocal) link.refuse(UNGUARDED);
       link.opened(connection);
     });
-    return link;
   }
 
   private accept(connection: Connection): ConnectionHandler {

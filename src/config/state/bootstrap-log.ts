@@ -17,6 +17,10 @@ export interface Seed {
 
 const FIRST = { index: 1, term: 1 };
 
+export function isEmptyLog({ snapshot, entries, hardState }: SavedLog): boolean {
+  return snapshot === null && entries.length === 0 && hardState.term === 0;
+}
+
 /** Wraps the log storage that is passed to a Raft node. */
 export class BootstrapLog implements LogStorage {
   readonly membership = NO_MEMBERS;
@@ -33,8 +37,7 @@ export class BootstrapLog implements LogStorage {
   open(seed: Seed | null, done: (error: Error | null) => void): void {
     const saved = this.storage.load();
     this.saved = saved;
-    const isNew = saved.snapshot === null && saved.entries.length === 0 && saved.hardState.term === 0;
-    if (!isNew || seed === null) return done(null);
+    if (!isEmptyLog(saved) || seed === null) return done(null);
     const snapshot: Snapshot = { ...FIRST, ...seed };
     const hardState = { term: FIRST.term, vote: NOBODY, commit: FIRST.index };
     this.saved = { hardState, snapshot, entries: [] };
