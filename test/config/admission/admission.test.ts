@@ -39,9 +39,12 @@ async function loseTwo(pods: Pods, third: 'up' | 'slow' | 'down'): Promise<void>
   const [first, second, survivor] = pods.all;
   for (const pod of [first, second]) pod.loseDisk();
   if (third === 'down') survivor.kill();
-  if (third === 'slow') survivor.host.machine.pause(5000);
+  // The kernel accepts connections for a slow process, which reads nothing.
+  let isSlow = third === 'slow';
+  pods.network.onWrite = ({ peer }) => (peer.isHeld = () => isSlow && peer.host === survivor.host);
   for (const pod of [first, second]) pod.start();
   await pods.run(5000);
+  isSlow = false;
   if (!survivor.isUp) survivor.start();
   await pods.until(() => first.lines.some((line) => line.includes('restart config-3:16390 with an empty')), 'remedy');
 }
