@@ -18,6 +18,8 @@ export interface JoinAnswer {
 /** An error, and an order of a newer version, mean that the node must wait. */
 export function readJoinAnswer(reply: Reply | Error): JoinAnswer {
   if (reply instanceof Error) {
+    // The link itself reports a lost connection or leader.
+    if (!reply.message.startsWith('ERR ')) return { order: 'wait', reason: '' };
     const isOld = reply.message.startsWith('ERR unknown command');
     return { order: 'wait', reason: isOld ? 'a config server has an older version (upgrade it)' : reply.message };
   }

@@ -82,6 +82,21 @@ describe('a node with data', () => {
       expect(await pods.values()).toEqual(['second']);
     }));
 
+  it.each([0, 2, 5, 300])('stays the master of a new cluster if it restarts %i ms after the formation', (delayMs) =>
+    play(PAIR, async (pods) => {
+      const [empty, full] = [0, 1].map((ordinal) => pods.pod(1, ordinal, { 'repl-diskless-sync-delay': 1 }));
+      await pods.fill(full);
+      await pods.run(empty, full);
+      await pods.runUntil(() => pods.view.groups.length > 0, 5000);
+      await pods.runFor(delayMs);
+      full.kill();
+      await pods.runFor(2000);
+      await pods.run(full);
+      await pods.awaitMembers(empty, full);
+      expect(await pods.values()).toEqual(['alone']);
+    }),
+  );
+
   it('takes a new zone at once, and a new group when it was removed from its own', () =>
     play(PAIR, async (pods) => {
       const [, replica] = await pods.install();

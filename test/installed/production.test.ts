@@ -14,6 +14,12 @@ import { emptyProject, install, pack } from './project';
 const PAGE = textOf('docs/PRODUCTION.md');
 const NAMES = ['a', 'b', 'c'];
 const [, PASSWORD] = /^PASSWORD=(.*)/m.exec(PAGE)!;
+const EARLIER = process.env['SLOTCACHE_UPGRADE_FROM'];
+/** A cluster of an earlier version does not form by itself. */
+const DROP_NEW_SETTINGS = "sed -i -E '/^(groups?|replicas|announce-host|zone) /d' /etc/slotcache/*.conf";
+const FORM_BY_HAND = `cachectl groups create 1
+for machine in a b c; do cachectl groups add 1 $machine:7001 --zone $machine; done
+cachectl slots spread 1`;
 
 function section(title: string): string[] {
   return blocksOf(
@@ -27,7 +33,7 @@ test.skipIf(!hasMachines)(
   async () => {
     const project = emptyProject();
     const tarball = await pack(project);
-    await install(project, process.env['SLOTCACHE_UPGRADE_FROM'] ?? tarball);
+    await install(project, EARLIER ?? tarball);
     const zones = Zones.make(NAMES.length);
     const machines = NAMES.map((name, i) => new Machine(name, project, zones.all[i].enter));
     onTestFinished(async ({ task }) => {
@@ -57,7 +63,11 @@ test.skipIf(!hasMachines)(
       }
     };
 
-    await follow(['Install', 'Start with systemd', 'Form the cluster'].flatMap(section));
+    await follow(section('Install'));
+    if (EARLIER) for (const machine of machines) await machine.run(DROP_NEW_SETTINGS);
+    await follow(section('Start with systemd'));
+    if (EARLIER) await a.run(FORM_BY_HAND);
+    await follow(section('Connect'));
     await expectEverywhere('hello');
     await follow(section('Back up'));
 
