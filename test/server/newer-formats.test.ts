@@ -7,7 +7,7 @@ import { Bytes } from '../../src/base';
 import { payloadVersion, RdbFeed, RdbLoader } from '../../src/storage';
 import { headerOf } from '../../src/storage/rdb/versions';
 import { mended } from '../storage/rdb/rdb-files';
-import { QUIET_MASTER, RawReplica } from './raw-replica';
+import { RawReplica } from './raw-replica';
 import { OwnPeer, stopAll, stopLater, until } from './replicas';
 
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
