@@ -192,6 +192,11 @@ export class RaftCore {
     this.commitToKeep = this.log.commit;
   }
 
+  /** @internal Whether that is still to be done. */
+  get isSavingCommit(): boolean {
+    return this.saved.commit < this.commitToKeep;
+  }
+
   /** Requests a linearizable read. Returns its number in a later `Ready.reads`; null if this node does not lead. */
   requestRead(nowMs: number): number | null {
     this.advanceClock(nowMs);
@@ -288,7 +293,7 @@ export class RaftCore {
     const vote = isFailpointOn('vote-not-saved') ? NOBODY : this.currentVote;
     const commit = log.commitToSave;
     // A new commit index alone is seldom worth a write: it only makes the next start faster.
-    const isCommitDue = log.hasUnsaved || saved.commit < this.commitToKeep;
+    const isCommitDue = log.hasUnsaved || this.isSavingCommit;
     const isChanged = term !== saved.term || vote !== saved.vote || (isCommitDue && commit !== saved.commit);
     return isChanged ? { term, vote, commit } : null;
   }

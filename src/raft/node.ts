@@ -181,6 +181,10 @@ export class RaftNode {
     this.wake();
   }
 
+  /** @internal */ get isSavingCommit(): boolean {
+    return this.core.isSavingCommit;
+  }
+
   /** Begins an election without waiting for the timeout, if this node knows no leader. */
   campaign(): void {
     const { core } = this;

@@ -206,6 +206,27 @@ describe('three config servers', () => {
     for (const id of [1, 2, 3]) expect(await stateAt(id)).toEqual(state);
   });
 
+  test('one that has lost its directory joins again with the same settings, and is part of the next majority', async () => {
+    const peers = [1, 2, 3].map((index) => `${HOST}:${peerPorts.get(index)}`);
+    const run = async (index: number): Promise<Daemon> => {
+      const daemon = new Daemon('dist/bin/cache-config.js', words(index, ...SECRET, '--peers', ...peers), folder);
+      await daemon.says(/Ready to accept connections/);
+      return daemon;
+    };
+    const [first, second] = await Promise.all([1, 2, 3].map(run));
+    const client = await connectTo(ports.get(3)!);
+    await until(client, ['SET', 'down-after-ms', '4321'], (reply) => reply !== null);
+    await first.kill('SIGKILL');
+    rmSync(directoryOf(1), { recursive: true });
+    await run(1);
+    await until(client, ['CONFIG', 'LIST'], (reply) => /\b1\d{5},"role","(voter|leader)"/.test(textOf(reply)));
+    // Whoever acknowledges a later change knows of the new voter.
+    await until(client, ['SET', 'lag-limit-bytes', '1000000'], (reply) => reply !== null);
+    await second.kill('SIGKILL');
+    expect(textOf(await until(client, ['SETTINGS'], (reply) => reply !== null))).toContain('4321');
+    await client.close();
+  });
+
   test('unauthenticated peers change nothing and are logged; a peer with the secret joins, votes, and is removed', async () => {
     const daemons = await startAll();
     const client = await connectTo(ports.get(1)!);

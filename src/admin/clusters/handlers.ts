@@ -10,7 +10,7 @@ import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { Control } from './control';
-import type { ConfigRow, MemberRow } from './readiness';
+import { configRowOf, type ConfigRow, type MemberRow } from './readiness';
 import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records';
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
@@ -131,7 +131,7 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
   const nodes = cluster.nodes.map((node) => {
     const member = members.find(({ id }) => id === endpointOf(node));
     const status = platform.agents.statusOf(node);
-    const config = configs.find(({ id }) => node.kind === 'config' && id === node.number);
+    const config = configRowOf(configs, node);
     return {
       ...node,
       state: platform.agents.stateOf(node),

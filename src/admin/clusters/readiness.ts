@@ -3,7 +3,7 @@
  */
 import { fetchText } from '../../net';
 import type { Control } from './control';
-import { metricsPortOf } from './ports';
+import { metricsPortOf, peerPortOf } from './ports';
 import { endpointOf, type ClusterRecord, type NodeRecord } from './records';
 
 const ANSWER_MS_MAX = 2000;
@@ -23,6 +23,13 @@ export interface MemberRow {
 export interface ConfigRow {
   readonly id: number;
   readonly role: string;
+  readonly 'peer-address': string;
+}
+
+/** The row of a config server. One that has lost its disk has another number than in the records. */
+export function configRowOf(configs: readonly ConfigRow[], node: NodeRecord): ConfigRow | undefined {
+  if (node.kind !== 'config') return undefined;
+  return configs.find((row) => row.id === node.number || row['peer-address'] === `${node.address}:${peerPortOf(node)}`);
 }
 
 /**
@@ -44,7 +51,7 @@ export async function whyNotReady(
     if (node.kind === 'balancer') return (await pageOf(control, node, '/metrics')) === null ? 'does not answer' : null;
     if ((await pageOf(control, node, '/ready')) === null) return 'is not ready';
     if (node.kind === 'config') {
-      const role = configs.find(({ id }) => id === node.number)?.role;
+      const role = configRowOf(configs, node)?.role;
       return role === 'leader' || role === 'voter' ? null : 'does not vote';
     }
     if (node.kind === 'proxy') {

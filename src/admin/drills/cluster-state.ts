@@ -5,6 +5,7 @@
 import { infoField } from '../../metrics';
 import type { ClusterView } from '../../slots';
 import { Control } from '../clusters/control';
+import { configRowOf, type ConfigRow } from '../clusters/readiness';
 import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import type { FailoverSummary } from './records';
@@ -49,7 +50,7 @@ export async function readClusterState(platform: Platform, cluster: ClusterRecor
   const [view, members, configs, groups, moves, settings, reports, checked] = await Promise.all([
     control.view(),
     control.read<Member[]>('NODE', 'LIST'),
-    control.read<{ id: number; role: string }[]>('CONFIG', 'LIST'),
+    control.read<ConfigRow[]>('CONFIG', 'LIST'),
     control.read<{ id: number; 'automatic-failover': string }[]>('GROUP', 'LIST'),
     control.read<{ left: number } | null>('MOVE', 'LIST'),
     control.read<Record<string, number>>('SETTINGS'),
@@ -58,7 +59,7 @@ export async function readClusterState(platform: Platform, cluster: ClusterRecor
   ]);
   const roleOf = (node: NodeRecord): NodeState['role'] => {
     if (node.kind === 'server') return roleOfMember(members, endpointOf(node));
-    return node.kind === 'config' && configs.find(({ id }) => id === node.number)?.role === 'leader' ? 'leader' : '';
+    return configRowOf(configs, node)?.role === 'leader' ? 'leader' : '';
   };
   return {
     nowMs: platform.world.clock.wallMs(),

@@ -58,7 +58,8 @@ export class Readiness implements ControlPart {
       this.hasCaughtUp = true;
       return this.stop();
     }
-    if (!this.isVoting || this.pendingAnswers > 0) return;
+    // The server must still know of its vote after a restart.
+    if (!this.isVoting || this.host.raft.isSavingCommit || this.pendingAnswers > 0) return;
     const voters = this.connectedVoters;
     let isLevel = true;
     this.pendingAnswers = voters.length;

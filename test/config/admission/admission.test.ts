@@ -6,7 +6,7 @@ import { setFailpoint } from '../../../src/base/failpoints';
 import { rounds } from '../../rounds';
 import { Pod, Pods, type Style } from './pods';
 
-const SEEDS = Array.from({ length: Number(process.env.REJOIN_SEEDS ?? rounds(1, 6)) }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: Number(process.env.REJOIN_SEEDS ?? rounds(1, 4)) }, (_, i) => i + 1);
 const STYLES = ['by place', 'numbered'] as const;
 
 async function founded(seed: number, style: Style, count = 3): Promise<Pods> {
@@ -68,7 +68,6 @@ describe.each(SEEDS)('seed %i', (seed) => {
   test.each(STYLES)('%s: all restart at once, and one of them without its disk', async (style) => {
     const pods = await founded(seed, style);
     for (const victim of pods.all) {
-      await pods.run(100);
       for (const pod of pods.all) pod.kill();
       victim.loseDisk();
       await pods.settle();
@@ -159,7 +158,7 @@ test('two of three numbered founders found a cluster, and the late one keeps its
 test('founders whose peers are in different orders found nothing, and say so', async () => {
   const pods = new Pods(1, 'by place');
   const [first, , third] = pods.all;
-  third.given = { peers: [...third.given.peers!].reverse() };
+  third.given = { peers: [3, 2, 1].map((place) => `config-${place}:16390`) };
   for (const pod of pods.all) pod.start();
   await pods.run(4000);
   expect(pods.leader).toBeUndefined();

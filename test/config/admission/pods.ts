@@ -50,7 +50,7 @@ export class Pod {
     for (const other of all) this.resolvesAtMs.set(other, time.nowMs + random.fraction() * pods.staleMsMax);
     disk.onPending = () => void timers.after(5 * random.fraction(), () => disk.runPending(1));
     const connect: Network['connect'] = (address, ...rest) => {
-      const target = all.find((pod) => pod.name === address.host);
+      const target = all.find((pod) => 'host' in address && pod.name === address.host);
       if (target?.isUp && time.nowMs >= (target.resolvesAtMs.get(this) ?? 0)) host.connect(address, ...rest);
     };
     const world = {
@@ -142,7 +142,7 @@ export class Pods {
   async settle(): Promise<void> {
     const isWhole = ({ isReady, node: { plane } }: Pod): boolean =>
       isReady &&
-      [...plane.voters].sort().join() === this.numbers.sort().join() &&
+      plane.voters.join() === this.numbers.sort((a, b) => a - b).join() &&
       this.acknowledgedGroups.every((group) => plane.state.view.group(group) != null);
     this.network.healAll();
     await this.until(() => {

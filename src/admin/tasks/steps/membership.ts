@@ -2,7 +2,7 @@
  * The steps that add data nodes to groups and config servers to the control plane, and take them out.
  */
 import { peerPortOf } from '../../clusters/ports';
-import type { ConfigRow } from '../../clusters/readiness';
+import { configRowOf, type ConfigRow } from '../../clusters/readiness';
 import { endpointOf, type NodeRecord } from '../../clusters/records';
 import type { StepContext, StepHandlers } from './context';
 
@@ -25,7 +25,7 @@ export async function stepDown(node: NodeRecord, successor: NodeRecord | null, c
   if (node.kind === 'config') {
     const configs = await context.control.read<ConfigRow[]>('CONFIG', 'LIST');
     const voter = configs.find(({ role }) => role === 'voter');
-    if (voter !== undefined && configs.some(({ id, role }) => id === node.number && role === 'leader'))
+    if (voter !== undefined && configRowOf(configs, node)?.role === 'leader')
       await context.change('CONFIG', 'LEADER', voter.id);
   } else if (node.kind === 'server') {
     // An interrupted try may have begun a switch.
@@ -40,7 +40,7 @@ export async function stepDown(node: NodeRecord, successor: NodeRecord | null, c
 }
 
 async function addConfig(node: NodeRecord, context: StepContext): Promise<void> {
-  if (await isListed(node, context)) return;
+  if ((await listedRow(node, context)) !== undefined) return;
   const peer = `${node.address}:${peerPortOf(node)}`;
   await context.change('CONFIG', 'ADD', node.number, peer, endpointOf(node), 'ZONE', node.zone);
 }
@@ -56,7 +56,8 @@ async function leave(ids: readonly string[], successor: string, context: StepCon
   const nodes = context.nodes(ids);
   const [first] = nodes;
   if (first.kind === 'config') {
-    if (await isListed(first, context)) await context.change('CONFIG', 'REMOVE', first.number);
+    const row = await listedRow(first, context);
+    if (row !== undefined) await context.change('CONFIG', 'REMOVE', row.id);
     return;
   }
   const group = (await context.control.view()).group(first.group);
@@ -71,6 +72,6 @@ async function leave(ids: readonly string[], successor: string, context: StepCon
   if (isWholeGroup) await context.change('GROUP', 'DELETE', first.group);
 }
 
-async function isListed({ number }: NodeRecord, context: StepContext): Promise<boolean> {
-  return (await context.control.read<ConfigRow[]>('CONFIG', 'LIST')).some(({ id }) => id === number);
+async function listedRow(node: NodeRecord, context: StepContext): Promise<ConfigRow | undefined> {
+  return configRowOf(await context.control.read<ConfigRow[]>('CONFIG', 'LIST'), node);
 }
