@@ -21,6 +21,8 @@ import { serveInZone } from './control/zone-process';
 import { drillFlips, FILE_KINDS } from './flips';
 import { drillFull } from './full';
 import { drillKill } from './kill';
+import { KubernetesDrill } from './kubernetes/drill';
+import { SCENARIOS as KUBERNETES_SCENARIOS } from './kubernetes/scenarios';
 import { drillMoves, MOVE_VARIANTS } from './moves/moves';
 import { drillPower } from './power';
 import { drillQuorum, QUORUMS, type Quorum } from './quorum';
@@ -51,28 +53,34 @@ Drills (default: all), each with its policies
   transport the contract of the transports: native, node
   upgrade   a cluster of the version in --from is upgraded under traffic (Linux): ${ORDER_NAMES.join(', ')}
   availability  faults of a cluster with default settings, under writers and blocked consumers (Linux):
-${Object.entries(SCENARIOS)
-  .map(([name, { does }]) => `    ${name.padEnd(18)}${does}`)
-  .join('\n')}
+${scenarioLines(SCENARIOS)}
+  kubernetes    the image and the Helm chart in a Kubernetes of its own (root on Debian):
+${scenarioLines(KUBERNETES_SCENARIOS)}
 
 Options
   --rounds N       how often each fault is tried
   --seconds N      availability: how long the fault lasts
   --loops N        availability: the number of busy loops
   --from DIR       upgrade: a built checkout of the older version
+  --shell LINE     kubernetes: no scenario, but this command with kubectl, helm and $CHART; try bash
+  --sandbox N      kubernetes: use the sandbox that a running --shell keeps
+  --new-image      kubernetes: build the image of that sandbox again
   --seed S         the first seed (1)
   --policy P,…     only these policies
   --peer           the same with redis-server, only to measure it
   --server SCRIPT  the cache-server to drill (dist/bin/cache-server.js)
   --help           this text`;
 
-const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loops', 'seed'], {
+const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loops', 'sandbox', 'seed'], {
   allowPositionals: true,
   options: {
     rounds: { type: 'string' },
     seconds: { type: 'string' },
     loops: { type: 'string' },
     from: { type: 'string' },
+    shell: { type: 'string' },
+    sandbox: { type: 'string' },
+    'new-image': { type: 'boolean', default: false },
     seed: { type: 'string', default: '1' },
     policy: { type: 'string', multiple: true },
     peer: { type: 'boolean', default: false },
@@ -81,6 +89,10 @@ const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loop
 });
 
 const programs = resolve(dirname(values.server));
+const kubernetes = new KubernetesDrill(process.cwd(), {
+  pid: numberOf(values.sandbox) ?? null,
+  loadsImage: values['new-image'],
+});
 
 interface Drill {
   /** The default of `--rounds`. */
@@ -167,7 +179,18 @@ const DRILLS: Readonly<Record<string, Drill>> = {
         loops: numberOf(values.loops),
       }),
   },
+  kubernetes: {
+    rounds: 1,
+    variants: Object.keys(KUBERNETES_SCENARIOS),
+    run: (_target, scenario) => kubernetes.play(scenario),
+  },
 };
+
+function scenarioLines(scenarios: Readonly<Record<string, { readonly does: string }>>): string {
+  return Object.entries(scenarios)
+    .map(([name, { does }]) => `    ${name.padEnd(18)}${does}`)
+    .join('\n');
+}
 
 function numberOf(text: string | undefined): number | undefined {
   return text === undefined ? undefined : Number(text);
@@ -214,4 +237,7 @@ function notDone(target: Target, error: Error): Report {
 // The servers are killed when this process exits.
 process.once('SIGTERM', () => process.exit(143));
 process.once('SIGINT', () => process.exit(130));
-await main();
+if (values.shell === undefined) await main();
+else if (!(await kubernetes.shell(values.shell).catch((error: Error) => console.error(error.message))))
+  process.exitCode = 1;
+await kubernetes.close();

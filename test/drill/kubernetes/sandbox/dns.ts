@@ -40,12 +40,9 @@ export async function setDnsFaults(faults: DnsFaults = { pinned: {}, cacheSecond
   await rename(draft, FAULTS_FILE);
 }
 
-export function serveDns(): void {
+export function serveDns(): Promise<never> {
   let services: Service[] = [];
   let slices: EndpointSlice[] = [];
-  void watch<Service>('/api/v1/services', (items) => (services = items));
-  void watch<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices', (items) => (slices = items));
-
   const cache = new Map<string, { addresses: string[]; atMs: number }>();
   const lookUp = (name: string): string[] => {
     const { pinned, cacheSeconds }: DnsFaults = JSON.parse(readFileSync(FAULTS_FILE, 'utf8'));
@@ -60,6 +57,10 @@ export function serveDns(): void {
     socket.send(answerTo(query, lookUp), port, address),
   );
   socket.bind(53, NODE_ADDRESS);
+  return Promise.race([
+    watch<Service>('/api/v1/services', (items) => (services = items)),
+    watch<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices', (items) => (slices = items)),
+  ]);
 }
 
 function addressesOf(name: string, services: readonly Service[], slices: readonly EndpointSlice[]): string[] {

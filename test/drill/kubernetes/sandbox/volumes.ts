@@ -25,9 +25,9 @@ export async function createStorageClass(): Promise<void> {
   });
 }
 
-export function provideVolumes(): void {
+export function provideVolumes(): Promise<never> {
   const provided = new Set<string>();
-  void watch<Claim>('/api/v1/persistentvolumeclaims', async (claims) => {
+  return watch<Claim>('/api/v1/persistentvolumeclaims', async (claims) => {
     for (const claim of claims.filter(({ metadata }) => !provided.has(metadata.uid))) {
       await createVolume(claim);
       provided.add(claim.metadata.uid);
