@@ -1,0 +1,3 @@
+import type { Scenario } from '../kubernetes';
+
+export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readonly does: string }>> = {};
