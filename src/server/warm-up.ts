@@ -22,6 +22,8 @@ const PIPELINE = 32;
 const FIRST_ROUNDS = 8;
 const ROUNDS = 80;
 const HZ = 500;
+/** On an overloaded machine all rounds took over 25 s (measured), in which a restarted node served no client. */
+const DURATION_MS_MAX = 2000;
 const SNAPSHOTS = 50;
 const SNAPSHOT_BYTES = 64 * 1024;
 
@@ -30,13 +32,14 @@ const SNAPSHOT_BYTES = 64 * 1024;
  * too.
  */
 export async function warmUp(world: World): Promise<void> {
+  const endMs = world.clock.monotonicMs() + DURATION_MS_MAX;
   const settings = serverSettings();
   settings.assign({ port: 0, save: '', hz: HZ });
   const node = new DataNode({ ...world, log: silentLog }, settings);
   try {
     const address = await node.listen({ host: '127.0.0.1', port: 0 });
     const converseAll = (rounds: number): Promise<unknown> =>
-      Promise.all(Array.from({ length: CONNECTIONS }, () => converse(address, world, rounds)));
+      Promise.all(Array.from({ length: CONNECTIONS }, () => converse(address, world, rounds, endMs)));
     // V8 discards compiled code when a field that it uses changes for the first time, or gets its first fraction. So
     // everything else happens first: periodic work, which a connection in memory starts, closing, and snapshots.
     node.connectInMemory().connection.end();
@@ -72,8 +75,8 @@ function warmSnapshots(node: DataNode): void {
 /** An abandoned snapshot does not call this. */
 function never(): void {}
 
-/** Sends pipelines one after the other, and waits for all replies of each. */
-function converse(address: Parameters<typeof connect>[0], world: World, rounds: number): Promise<void> {
+/** Sends pipelines one after the other, and waits for all replies of each. After `endMs` it sends only one. */
+function converse(address: Parameters<typeof connect>[0], world: World, rounds: number, endMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
     let connection: Connection;
     let round = 0;
@@ -91,7 +94,8 @@ function converse(address: Parameters<typeof connect>[0], world: World, rounds: 
         received(buffer, start, end) {
           for (let at = start; at < end; at++) if (buffer[at] === 10 && buffer[at - 1] === 13) missing--;
           if (missing > 0) return;
-          if (++round < rounds) send();
+          round++;
+          if (round < rounds && world.clock.monotonicMs() < endMs) send();
           else connection.end();
         },
         closed: (error) => (error === null ? resolve() : reject(error)),
