@@ -1,12 +1,23 @@
-import { daemonSettings, integer, Refusal, Settings, single, text, yesNo, type Setting } from '../base';
+import {
+  daemonSettings,
+  integer,
+  Refusal,
+  secret,
+  Settings,
+  single,
+  text,
+  withSecretFiles,
+  yesNo,
+  type Setting,
+} from '../base';
 
 const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();
 
-function receiver(does: string): Setting<string> {
+function receiver(does: string): ReturnType<typeof secret> {
   const isUrl = (url: string): boolean => /^https?:\/\/[^@/]+(\/|$)/.test(url) && URL.canParse(url);
   const check = (url: string): string | null =>
     url === '' || isUrl(url) ? null : 'argument must be an http or https URL without user and password';
-  return text('', { immutable: true, sensitive: true, check, takes: 'URL', does });
+  return secret({ immutable: true, check, takes: 'URL', does });
 }
 
 function price(does: string): Setting<number> {
@@ -17,7 +28,7 @@ function price(does: string): Setting<number> {
   return single(0, { immutable: true, takes: 'decimal number', does }, parse, String);
 }
 
-const table = {
+const table = withSecretFiles({
   port: integer(6399, {
     max: 65_535,
     immutable: true,
@@ -50,7 +61,7 @@ const table = {
   'log-format': others['log-format'],
   'log-timestamp-format': others['log-timestamp-format'],
   logfile,
-} as const;
+} as const);
 
 export type AdminSettings = Settings<typeof table>;
 

@@ -2,11 +2,11 @@
  * The settings of cache-agent. Its name, zone and business are not settings: the admin tells them when it joins.
  */
 import { isIP } from 'node:net';
-import { daemonSettings, integer, memory, Settings, text } from '../base';
+import { daemonSettings, integer, memory, secret, Settings, text, withSecretFiles } from '../base';
 
 const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();
 
-const table = {
+const table = withSecretFiles({
   admin: text('http://127.0.0.1:6399', {
     immutable: true,
     check: (url) => (/^https?:\/\//.test(url) && URL.canParse(url) ? null : 'argument must be an http or https URL'),
@@ -16,9 +16,8 @@ const table = {
     immutable: true,
     does: "File of the authorities that the admin's certificate is checked against, PEM; empty for those of Node.",
   }),
-  'join-token': text('', {
+  'join-token': secret({
     immutable: true,
-    sensitive: true,
     does: 'Token from cache-admin; needed at the first start.',
   }),
   bind: text('127.0.0.1', {
@@ -40,7 +39,7 @@ const table = {
   'log-format': others['log-format'],
   'log-timestamp-format': others['log-timestamp-format'],
   logfile,
-} as const;
+} as const);
 
 export type AgentSettings = Settings<typeof table>;
 

@@ -13,8 +13,7 @@
  * An operation that fails throws a CacheError FILE_FAILED, or passes it to its callback. Its `cause`
  * is the system's error (ENOSPC, EIO …).
  */
-import { CacheError } from './errors';
-import { systemReason } from './settings/file';
+import { CacheError, systemReason } from './errors';
 
 /** A file opened for reading. */
 export interface ReadableFile {

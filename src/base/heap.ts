@@ -6,7 +6,7 @@
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { heapStatistics, statedOldBytes } from './process-gauge';
+import { heapStatistics, statedOldBytes } from './system/process-gauge';
 import { realClock } from './world';
 
 /** The limit of V8 includes the young generation, where nothing stays. This is its largest default size. */

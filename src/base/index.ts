@@ -3,10 +3,11 @@ export { byteAt, decodeUtf8, encodeUtf8, flatCopy, HEAP_STRING_MAX, stringOfByte
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from './bits';
 export { BufferPool, buffers, lastingBuffers } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
+export { Cgroup, memoryLimitBytes, numberAfter, systemFile } from './system/cgroup';
 export { daemonSettings } from './settings/daemon-settings';
 export { discardBy, type DropPages } from './discard';
 export { parseDouble, POWERS_OF_TEN, readDouble, storeAsDoubles } from './doubles';
-export { assert, CacheError, type CacheErrorCode } from './errors';
+export { assert, CacheError, systemReason, type CacheErrorCode } from './errors';
 export { fileFailed, readWhole, type Files, type ReadableFile, type WritableFile } from './files';
 export {
   cutToInt64,
@@ -24,7 +25,7 @@ export { addLongDoubles, formatLongDouble, isFiniteLongDouble, parseLongDouble }
 export { addDecimals, DECIMAL_SUM_BYTES_MAX, isShortDecimal, NO_SUM } from './long-double-sum';
 export { isFailpointOn } from './failpoints';
 export { Output, type ByteSink } from './output';
-export { openFilesMax, ProcessGauge } from './process-gauge';
+export { openFilesMax, ProcessGauge } from './system/process-gauge';
 export { quote, splitArguments, UNBALANCED, unquoteArguments } from './quoting';
 export { Random } from './random';
 export { copyShort, sameShort } from './short-ranges';
@@ -46,7 +47,7 @@ export { globMatch, isGlob } from './glob';
 export { parseCommandLine, type CommandLine } from './settings/command-line';
 export { changeFailed, Settings, type SettingsInput, type SettingsValues } from './settings/settings';
 export { outputLimits, percentiles, savePoints, someOf } from './settings/composites';
-export { loadSettings, systemReason, type Directives } from './settings/file';
+export { loadSettings, type Directives } from './settings/file';
 export {
   formatMemory,
   INT32_MAX,
@@ -67,6 +68,7 @@ export {
   type Traits,
 } from './settings/kinds';
 export { commaList, inRedisUnits, listItems, shownWord, withoutCredentials } from './settings/typed';
+export { readSecretFile, secret, withSecretFiles } from './settings/secrets';
 export { settingsFromDisk } from './settings/reader';
 export { readSettingsBytes, rewriteSettingsFile, writeSettingsBytes } from './settings/rewrite';
 export { disposable } from './disposable';

@@ -1,7 +1,18 @@
 /**
  * The settings of a config server. Names that Redis has too mean the same here.
  */
-import { commaList, daemonSettings, integer, Settings, shownWord, text, UINT32_MAX, yesNo } from '../base';
+import {
+  commaList,
+  daemonSettings,
+  integer,
+  secret,
+  Settings,
+  shownWord,
+  text,
+  UINT32_MAX,
+  withSecretFiles,
+  yesNo,
+} from '../base';
 import { listenerSettings } from '../net';
 import { FORMING_SETTINGS } from './forming/settings';
 
@@ -10,7 +21,7 @@ export const PEER_PORT_DISTANCE = 10_000;
 
 const PEER = /^([1-9][0-9]{0,9}@)?(\[[0-9A-Fa-f:.%]+\]|[A-Za-z0-9._%-]+):[0-9]{1,5}$/;
 
-const table = {
+const table = withSecretFiles({
   ...listenerSettings(6390),
   id: integer(1, {
     min: 1,
@@ -40,9 +51,8 @@ const table = {
     does: 'Host where clients and peers reach this config server. Empty: the one in peers, or the first of bind.',
   }),
   zone: text('', { immutable: true, does: 'Zone (data center or rack) of this config server.' }),
-  'cluster-secret': text('', {
+  'cluster-secret': secret({
     immutable: true,
-    sensitive: true,
     does: 'Secret shared by all config servers. Empty: peers must run on this machine or have a TLS certificate.',
   }),
   'cluster-name': text('slotcache', { immutable: true, does: 'Keeps config servers of different clusters apart.' }),
@@ -64,11 +74,11 @@ const table = {
   }),
   'tls-peers': yesNo(false, { immutable: true, does: 'Speaks TLS with other config servers.' }),
   'server-username': text('', { does: 'User name for the data nodes; empty for the default user.' }),
-  'server-password': text('', { sensitive: true, does: 'Password for the data nodes; empty for none.' }),
+  'server-password': secret({ does: 'Password for the data nodes; empty for none.' }),
   'tls-servers': yesNo(false, { immutable: true, does: 'Speaks TLS with the data nodes.' }),
   dir: text('.', { immutable: true, does: 'Directory for the state; the log is in its folder raft/.' }),
   ...daemonSettings(),
-} as const;
+} as const);
 
 export type ConfigSettings = Settings<typeof table>;
 

@@ -8,6 +8,7 @@ import {
   serverMetrics,
   serverSettings,
   warmUp,
+  warnOfMemoryLimit,
 } from '../server';
 import { chooseTransport, type Daemon } from './daemon';
 import { inlineMore } from './node-flags';
@@ -32,6 +33,7 @@ export const serverDaemon: Daemon<DataNode> = {
     const reason = currentTransport() === 'native' ? useBatchThreads() : null;
     if (reason !== null) world.log('verbose', `Background threads keep their scheduling policy: ${reason}`);
     const node = new DataNode(world, settings, configFile);
+    warnOfMemoryLimit(settings, world.log);
     attachWatchdog(node);
     return node;
   },

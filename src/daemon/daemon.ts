@@ -169,8 +169,8 @@ class DaemonProcess {
       process.once('exit', await awaitPredecessor(world, '.', `${name} ${hostname()} ${settings.getText('port')}`));
     }
     const supervisor = daemon.supervisor?.(log, launch);
-    this.node = supervisor ?? (await daemon.make(world, launch.configFile));
     try {
+      this.node = supervisor ?? (await daemon.make(world, launch.configFile));
       await this.start(this.node, supervisor ? undefined : daemon.metrics);
     } catch (error) {
       // A stop during the start makes the start fail; that is no error.

@@ -1,14 +1,14 @@
 /**
  * The settings of a mirror. What it copies is not a setting: the config servers tell it.
  */
-import { daemonSettings, integer, memory, MIB, oneOf, Settings, text } from '../base';
+import { daemonSettings, integer, memory, MIB, oneOf, Settings, text, withSecretFiles } from '../base';
 import { tlsSettings } from '../net';
 import { followerSettings, serverAccessSettings } from '../views';
 
 // A mirror has no fault layer.
 const { 'fault-file': _faultFile, ...processSettings } = daemonSettings();
 
-const table = {
+const table = withSecretFiles({
   ...followerSettings(),
   ...serverAccessSettings(),
   ...tlsSettings(),
@@ -30,7 +30,7 @@ const table = {
     does: 'Disk space for names that exceed `mirror-queue-bytes`. Beyond it they are dropped, and all keys are compared.',
   }),
   dir: text('.', { immutable: true, does: 'Working directory; names of changed keys are in its folder spool/.' }),
-};
+});
 
 export type MirrorSettings = Settings<typeof table>;
 

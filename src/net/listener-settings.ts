@@ -5,7 +5,19 @@
  * Names, defaults and bounds are those of Redis. If Redis can change a setting at run time and we
  * cannot, it is immutable here.
  */
-import { commaList, integer, memory, MIB, octal, REDIS_VERSION, text, UINT32_MAX, yesNo, type Settings } from '../base';
+import {
+  commaList,
+  integer,
+  memory,
+  MIB,
+  octal,
+  REDIS_VERSION,
+  secret,
+  text,
+  UINT32_MAX,
+  yesNo,
+  type Settings,
+} from '../base';
 import { defaultProtocolLimits, type ProtocolLimits } from '../resp';
 import { tlsSettings } from './tls-settings';
 
@@ -31,8 +43,7 @@ export function listenerSettings(port: number) {
     'tcp-keepalive': integer(300, { does: 'Seconds between TCP keep-alives on idle connections; 0 for none.' }),
     maxclients: integer(10000, { min: 1, max: UINT32_MAX, does: 'How many clients may be connected at once.' }),
     'protected-mode': yesNo(true, { does: 'Refuses clients from other machines while there is no password.' }),
-    requirepass: text('', {
-      sensitive: true,
+    requirepass: secret({
       does: 'Password that clients must give by AUTH or HELLO; empty for none.',
     }),
     ...tlsSettings(),

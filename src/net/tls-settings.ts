@@ -7,7 +7,7 @@
  * Settings of one CONFIG SET are checked together (a key
  * and its certificate). If they are unusable, the command is refused and the former context stays in use.
  */
-import { integer, oneOf, text, yesNo, type SettingsValues } from '../base';
+import { integer, oneOf, secret, text, yesNo, type SettingsValues } from '../base';
 import { TLS_VERSIONS } from './tls-files';
 
 export function tlsSettings() {
@@ -15,12 +15,12 @@ export function tlsSettings() {
     'tls-port': integer(0, { max: 65535, immutable: true, does: 'TCP port to listen on for TLS; 0 for none.' }),
     'tls-cert-file': text('', { does: 'File of the certificate that this daemon presents, with its chain, PEM.' }),
     'tls-key-file': text('', { does: 'File of the private key for `tls-cert-file`, PEM.' }),
-    'tls-key-file-pass': text('', { sensitive: true, does: 'Password of `tls-key-file`, if it has one.' }),
+    'tls-key-file-pass': secret({ does: 'Password of `tls-key-file`, if it has one.' }),
     'tls-client-cert-file': text('', {
       does: 'File of the certificate for outgoing connections, PEM; empty for that of tls-cert-file.',
     }),
     'tls-client-key-file': text('', { does: 'File of the private key for `tls-client-cert-file`, PEM.' }),
-    'tls-client-key-file-pass': text('', { sensitive: true, does: 'Password of `tls-client-key-file`, if any.' }),
+    'tls-client-key-file-pass': secret({ does: 'Password of `tls-client-key-file`, if any.' }),
     'tls-dh-params-file': text('', {
       does: 'File of Diffie-Hellman parameters, PEM; only TLS 1.2 and older use them.',
     }),

@@ -18,6 +18,7 @@ import {
   Refusal,
   Settings,
   text,
+  withSecretFiles,
   words,
   yesNo,
   type Setting,
@@ -106,7 +107,7 @@ const FEATURE_SETTINGS = {
   'tracking-table-max-keys': integer(1_000_000, { max: LONG_MAX, does: 'Most keys that CLIENT TRACKING remembers.' }),
 };
 
-export const PROXY_SETTINGS = {
+export const PROXY_SETTINGS = withSecretFiles({
   ...listenerSettings(6380),
   ...clientSettings(),
   ...ACCESS_SETTINGS,
@@ -180,7 +181,7 @@ export const PROXY_SETTINGS = {
   }),
   ...daemonSettings(),
   dir: text('.', { immutable: true, does: 'Directory that files are relative to.' }),
-};
+});
 
 export type ProxySettings = Settings<typeof PROXY_SETTINGS>;
 

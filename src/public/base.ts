@@ -15,7 +15,7 @@ export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, 
 export { daemonSettings } from '../base/settings/daemon-settings';
 export { discardBy, type DropPages } from '../base/discard';
 export { parseDouble, POWERS_OF_TEN, readDouble } from '../base/doubles';
-export { assert, CacheError, type CacheErrorCode } from '../base/errors';
+export { assert, CacheError, systemReason, type CacheErrorCode } from '../base/errors';
 export { fileFailed, readWhole, type Files, type ReadableFile, type WritableFile } from '../base/files';
 export {
   cutToInt64,
@@ -39,7 +39,7 @@ export {
 export { addDecimals, DECIMAL_SUM_BYTES_MAX, isShortDecimal, NO_SUM } from '../base/long-double-sum';
 export { isFailpointOn } from '../base/failpoints';
 export { Output, type ByteSink } from '../base/output';
-export { openFilesMax, ProcessGauge } from '../base/process-gauge';
+export { openFilesMax, ProcessGauge } from '../base/system/process-gauge';
 export { quote, splitArguments, UNBALANCED, unquoteArguments } from '../base/quoting';
 export { Random } from '../base/random';
 export { copyShort, sameShort } from '../base/short-ranges';
@@ -82,7 +82,6 @@ export {
 export {
   loadSettings,
   loadSettingsText,
-  systemReason,
   type Directives,
   type LoadOptions,
   type SettingsReader,

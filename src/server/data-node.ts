@@ -52,6 +52,7 @@ import { Suspension } from './scripts/suspension';
 import { isOverOutputLimit, Session } from './session';
 import type { ServerSettings } from './settings';
 import { bindEviction, bindPacking } from './settings/keyspace';
+import { bindAutoMemory } from './settings/memory-limit';
 import { HitEstimator } from './sizing/hit-estimator';
 import { Statistics } from './statistics';
 import { KeySizes } from './tracing/key-sizes';
@@ -190,6 +191,7 @@ export class DataNode extends DeprecatedDataNode {
     this.diskHold = new DiskHold(this.turn);
     this.memory = new MemoryGauge(this.keyspace);
     this.limits = protocolLimitsOf(settings);
+    bindAutoMemory(settings, world.log);
     this.memoryBytesMax = values['maxmemory'];
     bindEviction(settings, this.keyspace);
     settings.onChange('maxmemory', (bytes) => (this.memoryBytesMax = bytes));

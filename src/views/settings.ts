@@ -1,7 +1,7 @@
 /**
  * The settings by which a node connects to the config servers, and to the servers of a view.
  */
-import { commaList, shownWord, text, yesNo, type Settings, type SettingsValues } from '../base';
+import { commaList, secret, shownWord, text, yesNo, type Settings, type SettingsValues } from '../base';
 import { addressOf, clientTls, systemNetwork, type Network, type TlsSettings } from '../net';
 import type { Connect } from './config-connection';
 
@@ -12,7 +12,7 @@ export function followerSettings() {
       check: checkAddresses,
       does: 'Addresses of the config servers, as host:port; empty to work without them.',
     }),
-    'config-password': text('', { sensitive: true, does: 'Password for the config servers; empty for none.' }),
+    'config-password': secret({ does: 'Password for the config servers; empty for none.' }),
     'tls-config': yesNo(false, { does: 'Speaks TLS to the config servers.' }),
   };
 }
@@ -61,13 +61,13 @@ export function connectAsSet(
 export function serverAccessSettings() {
   return {
     'server-username': text('', { does: 'User to authenticate as at the servers; empty for the default user.' }),
-    'server-password': text('', { sensitive: true, does: 'Password for the servers; empty for none.' }),
+    'server-password': secret({ does: 'Password for the servers; empty for none.' }),
     'tls-servers': yesNo(false, { does: 'Speaks TLS with the servers.' }),
 
     'dualwrite-username': text('', {
       does: 'User at the external server of a dual write; empty for the default user.',
     }),
-    'dualwrite-password': text('', { sensitive: true, does: 'Password for the external server of a dual write.' }),
+    'dualwrite-password': secret({ does: 'Password for the external server of a dual write.' }),
     'tls-dualwrite': yesNo(false, { does: 'Speaks TLS with the external server of a dual write.' }),
     'tls-dualwrite-ca-cert-file': text('', {
       does: "File of the authorities that are trusted for the external server alone, PEM; empty for Node's and this daemon's.",

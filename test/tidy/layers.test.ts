@@ -65,7 +65,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/testing/faked-globals.ts': 'reads what test runners have faked',
   'src/documents/time-text.ts': 'formats a given time',
   'src/net/tls-reload.ts': 'parses the dates of a certificate',
-  'src/base/process-gauge.ts': 'measures this process for INFO',
+  'src/base/system/process-gauge.ts': 'measures this process for INFO',
   'src/server/watchdog/thread.ts': 'runs in a thread that has no World',
   'src/agent/processes.ts': 'signals other processes',
   'src/net/native/addon.ts': 'loads the addon for this platform',

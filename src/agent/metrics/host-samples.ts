@@ -3,8 +3,9 @@
  */
 import { realpathSync, statfsSync } from 'node:fs';
 import { loadavg } from 'node:os';
+import { numberAfter, systemFile } from '../../base';
 import type { Sample } from '../../prometheus';
-import { numberAfter, readCores, readInterfaces, rowsOf, systemFile } from './system';
+import { readCores, readInterfaces, rowsOf } from './system';
 
 const MEMORY_FIELDS = ['MemFree', 'Buffers', 'Cached', 'SwapTotal', 'SwapFree'] as const;
 const NETWORK_COLUMNS = ['bytes', 'packets', 'errs', 'drop'] as const;

@@ -2,8 +2,8 @@
  * Reads the counters of the operating system. On Linux they come from /proc and /sys. Elsewhere, memory and CPU come from
  * node:os, and the rest is empty or 0.
  */
-import { readFileSync } from 'node:fs';
 import { cpus, freemem, totalmem } from 'node:os';
+import { numberAfter, systemFile } from '../../base';
 
 /** Linux counts in hundredths of a second, whatever the frequency of its timer. */
 const TICKS_PER_SECOND = 100;
@@ -12,21 +12,6 @@ const CPU_MODES = ['user', 'nice', 'system', 'idle', 'iowait', 'irq', 'softirq',
 const LOCAL_INTERFACE = /^(lo$|veth|ifb|docker|br-)/;
 /** The start of the dynamic range of IANA, which macOS and Windows use. */
 const DEFAULT_EPHEMERAL_PORT = 49_152;
-
-/** Returns '' if the file cannot be read. */
-export function systemFile(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
-/** The number after `name` at the start of a line; undefined if there is none. */
-export function numberAfter(name: string, text: string): number | undefined {
-  const match = new RegExp(`^${name}:?\\s+(\\d+)`, 'm').exec(text);
-  return match === null ? undefined : Number(match[1]);
-}
 
 export function rowsOf(text: string): string[][] {
   return text.split('\n').map((line) => line.trim().split(/\s+/));

@@ -13,10 +13,10 @@
 import { isAbsolute, join } from 'node:path';
 import { adviceOn, doubtAbout } from './advice';
 import { assignmentLine, type CommandLine } from './command-line';
-import { CacheError } from '../errors';
+import { CacheError, systemReason } from '../errors';
 import { isGlob } from '../glob';
 import { splitArguments } from '../quoting';
-import { BAD_DIRECTIVE, type Settings, type SettingSource, type SettingsTable } from './settings';
+import { BAD_DIRECTIVE, Settings, type SettingSource, type SettingsTable } from './settings';
 import { UNKNOWN_CHARACTER } from '../text-encoding';
 import { withoutCredentials } from './typed';
 import { REDIS_VERSION } from '../version';
@@ -69,6 +69,7 @@ export function loadSettings<Table extends SettingsTable>(
   loader.load(lines, 1, 'file', 0);
   const given = commandLine.assignments.map(([name, words]) => assignmentLine(name, words));
   loader.load(given, lines.length + 1, 'line', 0);
+  Settings.readSecrets(settings);
 }
 
 /** Applies a text in the format of redis.conf. @throws CacheError BAD_SETTING */
@@ -80,6 +81,7 @@ export function loadSettingsText<Table extends SettingsTable>(
 ): void {
   const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? REDIS_VERSION, options.warn);
   loader.load(text.split('\n'), 1, 'file', 0);
+  Settings.readSecrets(settings);
 }
 
 class Loader<Table extends SettingsTable> {
@@ -152,7 +154,7 @@ class Loader<Table extends SettingsTable> {
     if (parts.length === 0) return null;
     const [directive, ...words] = parts.map((part) => part.toString());
     const name = directive.toLowerCase();
-    if (this.settings.canonicalName(name) !== null) return this.settings.set(name, words, source);
+    if (this.settings.canonicalName(name) !== null) return Settings.setLine(this.settings, name, words, source);
     if (name === 'include' && words.length === 1) {
       if (depth === INCLUDE_DEPTH_MAX) return `include is nested deeper than ${INCLUDE_DEPTH_MAX} files`;
       this.include(words[0], source, depth + 1);
@@ -177,24 +179,3 @@ class Loader<Table extends SettingsTable> {
     return directory === null || isAbsolute(given) ? [given] : [join(directory, given), given];
   }
 }
-
-/** The text of `strerror` for an error of Node. */
-export function systemReason(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  const { code } = error as NodeJS.ErrnoException;
-  const known = code === undefined ? undefined : REASONS[code];
-  if (known !== undefined) return known;
-  return error.message;
-}
-
-const REASONS: Readonly<Record<string, string>> = {
-  EACCES: 'Permission denied',
-  EDQUOT: 'Disk quota exceeded',
-  EIO: 'Input/output error',
-  EISDIR: 'Is a directory',
-  ENOENT: 'No such file or directory',
-  ENOSPC: 'No space left on device',
-  ENOTDIR: 'Not a directory',
-  EPERM: 'Operation not permitted',
-  EROFS: 'Read-only file system',
-};

@@ -4,6 +4,7 @@
  * Comments, blank lines and the order of lines stay. A line whose meaning is still correct is not changed; otherwise
  * it is replaced at its position. A setting without a line is appended after a comment that says so, if it differs
  * from its default. Directives that are not settings (`include`, `rename-command`, `user`) stay unchanged.
+ * A secret that has a file of its own is never written.
  *
  * The file keeps its owner, its mode and the way its lines end. A link to the file stays a link. UTF-16 becomes UTF-8;
  * comments in a legacy code page stay as they are, because all text that is added is ASCII.
@@ -29,8 +30,9 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { splitArguments } from '../quoting';
-import type { Settings, SettingsTable } from './settings';
-import { systemReason } from './file';
+import { readSecretFile, secretFilesOf } from './secrets';
+import { Settings, type SettingsTable } from './settings';
+import { systemReason } from '../errors';
 import { Refusal, type Setting } from './kinds';
 import { decodeText, encodingOf } from '../text-encoding';
 
@@ -49,6 +51,7 @@ export function rewriteSettingsFile<Table extends SettingsTable>(
 ): string | null {
   if (path === null) return 'ERR The server is running without a config file';
   try {
+    checkSecretFiles(settings);
     let target = path;
     let bytes = Buffer.alloc(0);
     let former: Stats | null = null;
@@ -68,6 +71,14 @@ export function rewriteSettingsFile<Table extends SettingsTable>(
   }
 }
 
+/** CONFIG REWRITE promises that a restart keeps the values, so a secret that a client has set must be in its file. */
+function checkSecretFiles<Table extends SettingsTable>(settings: Settings<Table>): void {
+  for (const [name, path] of secretFilesOf(settings.table, settings.values)) {
+    if (settings.sourceOf(name) === 'client' && readSecretFile(path, `${name}-file`) !== settings.getText(name))
+      throw new Error(`${name} was changed: write it to ${name}-file '${path}' first`);
+  }
+}
+
 /** Returns the text of a configuration file, updated to the current values. */
 export function rewriteSettingsText<Table extends SettingsTable>(settings: Settings<Table>, text: string): string {
   // Lines keep the carriage return of Windows; new ones get it too.
@@ -76,9 +87,10 @@ export function rewriteSettingsText<Table extends SettingsTable>(settings: Setti
   if (lines[lines.length - 1] === '') lines.pop();
   const lineNumbers = lineNumbersBySetting(settings, lines);
   const added: string[] = [];
+  const secretFiles = secretFilesOf(settings.table, settings.values);
   for (const name of Object.keys(settings.table)) {
     const setting: Setting<unknown> = settings.table[name];
-    const value: unknown = settings.values[name];
+    const value: unknown = secretFiles.has(name) ? '' : Settings.given(settings, name);
     const wanted = setting.lines(value, settings.initialOf(name));
     const free = lineNumbers.get(name) ?? [];
     for (const { words, forced } of wanted) {

@@ -12,6 +12,7 @@
 import { CacheError } from '../errors';
 import { globMatch, isGlob } from '../glob';
 import { Refusal, type Setting } from './kinds';
+import { readSecretFile, secretFilesOf } from './secrets';
 import { inRedisUnits } from './typed';
 
 export type SettingsTable = Readonly<Record<string, Setting<unknown>>>;
@@ -42,6 +43,8 @@ interface Entry {
   plan: Plan | null;
   initial: unknown;
   source: SettingSource;
+  /** The value as it was set. The one in use differs if the program has derived it, as for `maxmemory auto`. */
+  given: unknown;
 }
 
 /** Checks values before they are set. Returns the reason to refuse them, or a function to call after they are set. */
@@ -61,6 +64,8 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
   private readonly entries = new Map<string, Entry>();
   /** The same entries by further names, which are not listed. */
   private readonly unlisted = new Map<string, Entry>();
+  /** For each secret that has been read from a file, the value of its `-file` setting. */
+  private readonly readFiles = new Map<string, unknown>();
 
   constructor(readonly table: Table) {
     for (const [name, setting] of Object.entries(table)) {
@@ -72,6 +77,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
         plan: null,
         initial: setting.initial,
         source: 'default',
+        given: setting.initial,
       };
       this.entries.set(name, entry);
       if (setting.traits.alias !== undefined) this.entries.set(setting.traits.alias, entry);
@@ -128,17 +134,48 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
    * reason in Redis' words, without "ERR".
    */
   set(name: string, words: readonly string[], source: SettingSource): string | null {
-    const entry = this.find(name);
+    const reason = Settings.setLine(this, name, words, source);
+    if (reason !== null) return reason;
+    try {
+      Settings.readSecrets(this);
+      return null;
+    } catch (error) {
+      return (error as CacheError).message;
+    }
+  }
+
+  /** Like `set`, but reads no file of a secret, because a later line may still change `dir`. @internal */
+  static setLine<Table extends SettingsTable>(
+    settings: Settings<Table>,
+    name: string,
+    words: readonly string[],
+    source: SettingSource,
+  ): string | null {
+    const entry = settings.find(name);
     if (entry === undefined) return BAD_DIRECTIVE;
     if (!entry.setting.takesWords && words.length !== 1) return 'wrong number of arguments';
     const repeated = entry.source === 'file' || entry.source === 'line';
     // One quoted word may contain several: `save "900 1"`.
     const given = entry.setting.takesWords && words.length === 1 && words[0] !== '' ? words[0].split(' ') : words;
-    const value = parseTyped(entry.setting, given, this.store[entry.name], repeated);
+    const value = parseTyped(entry.setting, given, settings.store[entry.name], repeated);
     if (value instanceof Refusal) return value.reason;
     if (source === 'default') entry.initial = value;
-    this.place(entry, value, source);
+    settings.place(entry, value, source);
     return null;
+  }
+
+  /** Reads the files of secrets that were named since the last call. @throws CacheError BAD_SETTING @internal */
+  static readSecrets<Table extends SettingsTable>(settings: Settings<Table>): void {
+    for (const [name, path] of secretFilesOf(settings.table, settings.store)) {
+      const option = `${name}-file`;
+      if (settings.readFiles.get(name) === settings.store[option]) continue;
+      const { given, setting } = settings.entry(name);
+      if (given !== '') throw new CacheError('BAD_SETTING', `${name} and ${option} are both set: use only one of them`);
+      const value = setting.parse([readSecretFile(path, option)], '', false);
+      if (value instanceof Refusal) throw new CacheError('BAD_SETTING', `${option} '${path}': ${value.reason}`);
+      Settings.derive(settings, name, value as SettingsValues<Table>[string]);
+      settings.readFiles.set(name, settings.store[option]);
+    }
   }
 
   /**
@@ -156,6 +193,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
       if (parsed instanceof Refusal) throw new CacheError('BAD_SETTING', `setting '${name}': ${parsed.reason}`);
       this.place(entry, parsed, 'line');
     }
+    Settings.readSecrets(this);
   }
 
   /**
@@ -202,10 +240,11 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     const before = changes.map(({ entry }) => this.store[entry.name]);
     changes.forEach(({ entry }, i) => {
       this.store[entry.name] = values[i];
+      entry.given = values[i];
       entry.source = 'client';
     });
     for (const run of actions.values()) run();
-    changes.forEach(({ entry }, i) => announce(entry, values[i], before[i]));
+    changes.forEach(({ entry }, i) => announce(entry, this.store[entry.name], before[i]));
     return null;
   }
 
@@ -276,6 +315,25 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     settings.place(settings.entry(name), value, 'client');
   }
 
+  /** Uses a value that follows from the given one. CONFIG REWRITE still writes the given one. @internal */
+  static derive<Table extends SettingsTable, Name extends keyof Table & string>(
+    settings: Settings<Table>,
+    name: Name,
+    value: SettingsValues<Table>[Name],
+  ): void {
+    const before = settings.store[name];
+    settings.store[name] = value;
+    announce(settings.entry(name), value, before);
+  }
+
+  /** The value as it was set, before any `derive`. @internal */
+  static given<Table extends SettingsTable, Name extends keyof Table & string>(
+    settings: Settings<Table>,
+    name: Name,
+  ): SettingsValues<Table>[Name] {
+    return settings.entry(name).given as SettingsValues<Table>[Name];
+  }
+
   private find(name: string): Entry | undefined {
     const key = name.toLowerCase();
     return this.entries.get(key) ?? this.unlisted.get(key);
@@ -290,6 +348,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
   private place(entry: Entry, value: unknown, source: SettingSource): void {
     const before = this.store[entry.name];
     this.store[entry.name] = value;
+    entry.given = value;
     entry.source = source;
     announce(entry, value, before);
   }

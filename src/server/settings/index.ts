@@ -16,7 +16,7 @@ import {
   outputLimits,
   percentiles,
   Settings,
-  UNSIGNED_LONG_MAX,
+  withSecretFiles,
   yesNo,
 } from '../../base';
 import { clientSettings, listenerSettings } from '../../net';
@@ -28,6 +28,7 @@ import { keyspaceEvents } from './checks';
 import { IGNORED_SETTINGS } from './ignored';
 import { PACKING_SETTINGS } from './keyspace';
 import { MEMBERSHIP_SETTINGS } from './membership';
+import { MEMORY_SETTINGS } from './memory-limit';
 import { PERSISTENCE_SETTINGS } from './persistence';
 import { REPLICATION_SETTINGS } from './replication';
 
@@ -48,10 +49,7 @@ const WORKING_SETTINGS = {
     { does: 'Closes a client whose unsent replies exceed the hard limit, or the soft limit for so many seconds.' },
   ),
   databases: integer(16, { min: 1, immutable: true, does: 'How many databases SELECT can choose from.' }),
-  maxmemory: memory(0, {
-    max: UNSIGNED_LONG_MAX,
-    does: 'Bytes of data after which `maxmemory-policy` decides; 0 for no limit.',
-  }),
+  ...MEMORY_SETTINGS,
   'maxmemory-clients': memory(0, {
     percent: true,
     does: 'Bytes, or percent of maxmemory, for the buffers of all clients together; 0 for no limit.',
@@ -133,7 +131,7 @@ const WORKING_SETTINGS = {
 };
 
 /** Every setting of the data node, by name. */
-export const SERVER_SETTINGS = { ...WORKING_SETTINGS, ...IGNORED_SETTINGS };
+export const SERVER_SETTINGS = { ...withSecretFiles(WORKING_SETTINGS), ...IGNORED_SETTINGS };
 
 export type ServerSettings = Settings<typeof SERVER_SETTINGS>;
 

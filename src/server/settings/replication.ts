@@ -5,7 +5,7 @@
  * Names, defaults and bounds are Redis'. `write-quorum` and `write-quorum-timeout` are our own: the reply to a write
  * waits until so many replicas have acknowledged it.
  */
-import { integer, LONG_MAX, memory, MIB, oneOf, text, words, yesNo } from '../../base';
+import { integer, LONG_MAX, memory, MIB, oneOf, secret, text, words, yesNo } from '../../base';
 import { hostAndPort, isNoOne } from './checks';
 
 const PORT_MAX = 65535;
@@ -26,7 +26,7 @@ export const REPLICATION_SETTINGS = {
       isNoOne(given) ? [] : MASTER.parse(given, ...rest),
   },
   'tls-replication': yesNo(false, { does: 'Connects to the master by TLS.' }),
-  masterauth: text('', { newerNames: ['primaryauth'], sensitive: true, does: 'Password that the master asks for.' }),
+  masterauth: secret({ newerNames: ['primaryauth'], does: 'Password that the master asks for.' }),
   masteruser: text('', {
     newerNames: ['primaryuser'],
     sensitive: true,

@@ -9,7 +9,7 @@ import { openSync, readFileSync, readSync } from 'node:fs';
 import { machine, release, totalmem, type } from 'node:os';
 import { getHeapStatistics, type HeapInfo } from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
-import { realClock } from './world';
+import { realClock } from '../world';
 
 /** Architectures with 32-bit pointers; all others that Node supports have 64 bits. */
 const NARROW_ARCHITECTURES: readonly string[] = ['arm', 'ia32', 'mips', 'mipsel'];
