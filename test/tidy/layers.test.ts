@@ -65,6 +65,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/testing/faked-globals.ts': 'reads what test runners have faked',
   'src/documents/time-text.ts': 'formats a given time',
   'src/net/tls-reload.ts': 'parses the dates of a certificate',
+  'src/base/system/cgroup.ts': 'reads the limits of this process',
   'src/base/system/process-gauge.ts': 'measures this process for INFO',
   'src/server/watchdog/thread.ts': 'runs in a thread that has no World',
   'src/agent/processes.ts': 'signals other processes',
