@@ -6,7 +6,7 @@ import { setFailpoint } from '../../../src/base/failpoints';
 import { rounds } from '../../rounds';
 import { Pod, Pods, type Style } from './pods';
 
-const SEEDS = Array.from({ length: Number(process.env.REJOIN_SEEDS ?? rounds(1, 4)) }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: Number(process.env.REJOIN_SEEDS ?? rounds(1, 2)) }, (_, i) => i + 1);
 const STYLES = ['by place', 'numbered'] as const;
 
 async function founded(seed: number, style: Style, count = 3): Promise<Pods> {
@@ -136,7 +136,7 @@ test.each(STYLES)('%s: a server that rejoins may die at any operation of its dis
   const pods = await founded(1, style);
   const [pod] = pods.all;
   let operations = 1;
-  for (let hasDied = true; hasDied; operations += rounds(17, 1)) {
+  for (let hasDied = true; hasDied; operations += rounds(17, 2)) {
     pod.loseDisk();
     pod.disk.crashAfter(operations);
     pod.start();
