@@ -10,7 +10,7 @@
  * - how a master is replaced: failover-driver.ts; the replica is selected in failover/choose.ts
  * - how a config server with an empty directory gets its number: admission/admission.ts
  * - how lost config servers are replaced: recovery/request.ts
- * - how a cluster forms by itself: forming/driver.ts and forming/admission.ts
+ * - how a cluster forms by itself: forming/driver.ts and forming/join-plan.ts
  * - how slots move: moves/attempt.ts and moves/changes.ts
  * - how a database changes its mode: databases/driver.ts
  * - how data nodes learn their roles: lease-manager.ts for our own, reconciler.ts for stock servers

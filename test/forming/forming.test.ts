@@ -45,13 +45,14 @@ describe('a new cluster', () => {
     ));
 
   it('keeps the keys of a single server, which becomes a master although it comes last', () =>
-    play({ groups: 2, replicas: 1 }, async (pods) => {
+    play({ groups: 2, replicas: 1, 'database-modes': ['0=whole'] }, async (pods) => {
       const full = pods.pod(2, 1);
       await pods.run(pods.pod(1, 0), pods.pod(1, 1), pods.pod(2, 0));
       await pods.fill(full);
       await pods.runFor(1500);
       await pods.run(full);
       await pods.awaitMembers(...pods.servers);
+      expect(pods.view.soleOwner?.id).toBe(2);
       expect(await pods.values()).toEqual(['alone']);
     }));
 

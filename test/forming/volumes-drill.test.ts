@@ -3,10 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { readWhole } from '../../src/base';
 import { serverMetrics } from '../../src/server/metrics';
 import { valueAt } from '../sim/real-nodes/process';
+import { send } from '../sim/real-nodes/script';
 import { idOf, KEYS, play, type Pods } from './pods';
 
 const PAIR = { groups: 1, replicas: 1 };
 const TWO_PAIRS = { groups: 2, replicas: 1 };
+const LIBRARY = "#!lua name=numbers\nredis.register_function('one', function() return 1 end)";
 
 function loseConfigServers({ configs }: Pods): void {
   for (const each of configs) each.kill('disk');
@@ -141,6 +143,9 @@ describe('lost volumes', () => {
     play(TWO_PAIRS, async (pods) => {
       pods.files = 'always';
       const [late, emptied, ...others] = await pods.install();
+      await pods.ask('SET', 'moves-at-once', 3);
+      await pods.ask('USER', 'SET', 'app', 'on', '>secret', '+@all', '~*');
+      send(pods.outside, pods.proxies[0].port, [['FUNCTION', 'LOAD', LIBRARY]]);
       await pods.move('0-60', 2);
       await pods.runFor(1000);
       const { clusterId, view } = pods.state;
@@ -156,6 +161,8 @@ describe('lost volumes', () => {
       await pods.runUntil(() => pods.view.version > view.version && pods.state.shape !== undefined, 15_000);
       await pods.awaitMembers(...pods.servers);
       expect([pods.state.clusterId, pods.view.ranges()]).toEqual([clusterId, view.ranges()]);
+      expect(pods.state.settings['moves-at-once']).toBe(3);
+      expect(await pods.viaProxy('FCALL one 1 key', 'AUTH app secret')).toEqual([1, 'OK']);
       expect(await pods.values()).toEqual(['first']);
     }),
   );

@@ -8,7 +8,7 @@
 import type { Engine, MemberParts } from '../../slots';
 import type { DatabaseCommand } from '../databases/records';
 import type { DualWriteRequest } from '../dual-write/commands';
-import type { Applicant } from '../forming/admission';
+import type { Applicant } from '../forming/join-plan';
 import type { MoveRequest } from '../moves/commands';
 import type { RecoveryRequest } from '../recovery/request';
 import type { ConfigCommand, ConfigMember, FailoverKind } from '../state/records';

@@ -3,7 +3,7 @@
  *
  * A node with the setting `group` repeats GROUP JOIN until it is a member, and is answered at once, with the result of the
  * last round. In each round the leader asks these nodes for INFO at the addresses that they have named, decides
- * (admission.ts), and proposes one command. The requests are kept in memory only, because the next leader gets them too.
+ * (join-plan.ts), and proposes one command. The requests are kept in memory only, because the next leader gets them too.
  */
 import { JOIN_INTERVAL_MS, type JoinAnswer } from '../../views';
 import type { OperationsHost } from '../api/operations';
@@ -13,7 +13,7 @@ import type { ControlHost, ControlPart } from '../control-host';
 import { readInfo } from '../failover/info-reader';
 import { MemberIndex } from '../leases/member-index';
 import type { LevelKeeper } from '../peers/level-keeper';
-import { isOfOtherCluster, planAdmission, waitFor, type Applicant, type Candidate } from './admission';
+import { isOfOtherCluster, planJoins, waitFor, type Applicant, type Candidate } from './join-plan';
 import { isFormed, joinBlocker } from './changes';
 import type { FormingCommand, InitialCluster, Shape } from './records';
 import { recoverByItself } from './self-recovery';
@@ -172,7 +172,7 @@ export class FormingDriver implements ControlPart {
       const report = host.parts.monitor.info?.(id)?.report;
       return report === undefined || report.isLoading ? null : report.hasKeys;
     };
-    const { answers, command } = planAdmission({ state, initial, hasKeys }, candidates);
+    const { answers, command } = planJoins({ state, initial, hasKeys }, candidates);
     // A refused proposal would enter the log in each round.
     const trial = command === null ? null : host.state.apply(command, { atMs: 0, by: '' });
     const otherwise = trial?.accepted === false ? waitFor(trial.message) : UNDECIDED;

@@ -1,5 +1,5 @@
 /**
- * Admission: decides which of the nodes that ask may join, and when a new cluster gets its slots. These are pure functions.
+ * JoinPlan: decides which of the nodes that ask may join, and when a new cluster gets its slots. These are pure functions.
  *
  * A node joins only without keys, so it brings no stale ones and has none to lose. A former member is first told to start
  * afresh, because with its old place in the replication stream it could be promoted before it has synchronized.
@@ -30,13 +30,13 @@ export interface Candidate extends Applicant {
   readonly info: NodeInfo | string;
 }
 
-export interface Admission {
+export interface JoinPlan {
   readonly command: FormingCommand | null;
   /** The answers to those that do not join now, by run id. */
   readonly answers: ReadonlyMap<string, JoinAnswer>;
 }
 
-export interface AdmissionContext {
+export interface JoinContext {
   /** It has the initial shape if none is recorded. */
   readonly state: StateParts;
   readonly initial: InitialCluster;
@@ -54,7 +54,7 @@ export function isOfOtherCluster({ clusterId }: StateParts, { info }: Candidate)
   return typeof info !== 'string' && !['', clusterId].includes(info.cluster);
 }
 
-export function planAdmission(context: AdmissionContext, candidates: readonly Candidate[]): Admission {
+export function planJoins(context: JoinContext, candidates: readonly Candidate[]): JoinPlan {
   const { state } = context;
   const answers = new Map<string, JoinAnswer>();
   const joiners: Joiner[] = [];
@@ -115,7 +115,7 @@ function answerAboutData(state: StateParts, candidate: Candidate, role: 'master'
 
 /** Returns the reason if the cluster cannot form yet. */
 function planFormation(
-  { hasKeys, initial, state }: AdmissionContext,
+  { hasKeys, initial, state }: JoinContext,
   joiners: readonly Joiner[],
   candidates: readonly Candidate[],
 ): FormingCommand | string | null {
