@@ -2,18 +2,24 @@
  * The rules as a rule file of Prometheus.
  */
 import { stringify } from 'yaml';
-import { RULES, summaryOf } from './rules';
+import { RULES, summaryOf, type Rule } from './rules';
 
 export function ruleFile(): string {
-  const groups = [...new Set(RULES.map(({ group }) => group))].map((group) => ({
+  return ruleFileOf(RULES);
+}
+
+export function ruleFileOf(rules: readonly Rule[]): string {
+  const groups = [...new Set(rules.map(({ group }) => group))].map((group) => ({
     name: `slotcache-${group}`,
-    rules: RULES.filter((rule) => rule.group === group).map((rule) => ({
-      alert: rule.name,
-      expr: rule.expr,
-      for: rule.for,
-      labels: { severity: rule.severity },
-      annotations: { summary: summaryOf(rule, (label) => `{{ $labels.${label} }}`) },
-    })),
+    rules: rules
+      .filter((rule) => rule.group === group)
+      .map((rule) => ({
+        alert: rule.name,
+        expr: rule.expr,
+        for: rule.for,
+        labels: { severity: rule.severity },
+        annotations: { summary: summaryOf(rule, (label) => `{{ $labels.${label} }}`) },
+      })),
   }));
   return stringify({ groups }, { lineWidth: 0 });
 }

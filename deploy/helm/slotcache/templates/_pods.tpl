@@ -1,0 +1,140 @@
+{{/* The parts of pods. Each template takes a workload (see _names.tpl). */}}
+
+{{/* The values of `pods` with those of the component over them, as JSON. */}}
+{{- define "slotcache.podValues" -}}
+{{ mergeOverwrite (deepCopy .root.Values.pods) (deepCopy (get .root.Values .component)) | toJson }}
+{{- end }}
+
+{{/* The Secrets that a pod needs, by the name of their folder. */}}
+{{- define "slotcache.secretVolumes" -}}
+{{- $values := .root.Values -}}
+{{- if not $values.standalone }}
+internal:
+  secretName: {{ include "slotcache.internalSecret" .root | quote }}
+  items: [{ key: internal-secret, path: secret }]
+{{- end }}
+{{- if and $values.auth.enabled (eq .component (include "slotcache.front" .root)) }}
+password:
+  secretName: {{ include "slotcache.passwordSecret" .root | quote }}
+  items: [{ key: {{ include "slotcache.passwordKey" .root | quote }}, path: secret }]
+{{- end }}
+{{- if $values.tls.enabled }}
+tls:
+  secretName: {{ quote $values.tls.existingSecret }}
+{{- end }}
+{{- end }}
+
+{{/* A pod without its containers. It ends within `spec`. A workload without `volume` gets an empty folder. */}}
+{{- define "slotcache.pod" -}}
+{{- $values := .root.Values -}}
+{{- $own := include "slotcache.podValues" . | fromJson -}}
+{{- $annotations := $own.annotations | default dict -}}
+{{- if and $values.auth.password (eq .component (include "slotcache.front" .root)) -}}
+{{- /* A new password restarts the pods. The hash is short, so that it cannot confirm a guess. */ -}}
+{{- $_ := set $annotations "slotcache/password" (sha256sum $values.auth.password | trunc 4) -}}
+{{- end -}}
+metadata:
+  labels: {{- merge (include "slotcache.selector" . | fromYaml) ($own.labels | default dict) | toYaml | nindent 4 }}
+  {{- with $annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  automountServiceAccountToken: false
+  enableServiceLinks: false
+  {{- range $key := list "nodeSelector" "tolerations" "affinity" "priorityClassName" "serviceAccountName" "securityContext" "terminationGracePeriodSeconds" }}
+  {{- with get $own $key }}
+  {{ $key }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
+  {{- with $values.imagePullSecrets }}
+  imagePullSecrets: {{ toJson . }}
+  {{- end }}
+  volumes:
+    {{- if not .volume }}
+    - { name: data, emptyDir: {} }
+    {{- end }}
+    {{- range $name, $secret := include "slotcache.secretVolumes" . | fromYaml }}
+    - name: {{ $name }}
+      secret: {{ toJson $secret }}
+    {{- end }}
+{{- end }}
+
+{{/* What the containers of daemons and Jobs have in common. */}}
+{{- define "slotcache.container" -}}
+{{- $own := include "slotcache.podValues" . | fromJson -}}
+{{- $image := .root.Values.image -}}
+image: "{{ $image.repository }}:{{ $image.tag | default .root.Chart.AppVersion }}{{ with $image.digest }}@{{ . }}{{ end }}"
+imagePullPolicy: {{ $image.pullPolicy }}
+securityContext: {{ toJson $own.containerSecurityContext }}
+resources: {{ toJson $own.resources }}
+terminationMessagePolicy: FallbackToLogsOnError
+volumeMounts:
+  - { name: data, mountPath: /data }
+  {{- range $name, $_ := include "slotcache.secretVolumes" . | fromYaml }}
+  - { name: {{ $name }}, mountPath: /secrets/{{ $name }}, readOnly: true }
+  {{- end }}
+env:
+  - { name: NODE_OPTIONS, value: {{ $own.nodeOptions | default "" | replace "$" "$$" | toJson }} }
+  - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+  - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+  {{- /* Kubernetes copies this label from the node from 1.35 on. Before that, the zone is empty. */}}
+  - { name: ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
+  {{- with and (eq .component "server") (include "slotcache.memoryResource" .root) }}
+  - { name: MEMORY_BYTES, valueFrom: { resourceFieldRef: { resource: {{ . }}, divisor: "1" } } }
+  {{- end }}
+  {{- if eq .component "config" }}
+  {{- range list "groups" "replicas" "databases" "clusterSettings" }}
+  - name: INITIAL_{{ snakecase . | upper }}
+    valueFrom: { configMapKeyRef: { name: {{ include "slotcache.recordName" $.root }}, key: {{ . }} } }
+  {{- end }}
+  {{- end }}
+  {{- if has .component (list "config" "job") }}
+  - { name: CACHECTL_SERVERS, value: {{ include "slotcache.configServers" (list .root 6390) | quote }} }
+  - { name: CACHECTL_PASSWORD_FILE, value: /secrets/internal/secret }
+  {{- end }}
+{{- end }}
+
+{{/* The command line of cachectl in a pod. It takes the root context. */}}
+{{- define "slotcache.cachectl" -}}
+cachectl{{ if .Values.tls.enabled }} --tls --cacert /secrets/tls/ca.crt --cert /secrets/tls/tls.crt --key /secrets/tls/tls.key{{ end }}
+{{- end }}
+
+{{- define "slotcache.daemonPod" -}}
+{{- $own := include "slotcache.podValues" . | fromJson -}}
+{{ include "slotcache.pod" . }}
+  topologySpreadConstraints:
+    {{- range $over, $key := dict "hosts" "kubernetes.io/hostname" "zones" "topology.kubernetes.io/zone" }}
+    {{- $wish := get $.root.Values.spread $over }}
+    {{- if ne $wish "none" }}
+    - topologyKey: {{ $key }}
+      maxSkew: 1
+      whenUnsatisfiable: {{ eq $wish "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+      nodeTaintsPolicy: Honor
+      labelSelector:
+        matchLabels: {{- include "slotcache.selector" $ | nindent 10 }}
+      {{- if eq $.component "proxy" }}
+      {{- /* The proxies that an update replaces must not count. */}}
+      matchLabelKeys: [pod-template-hash]
+      {{- end }}
+    {{- end }}
+    {{- end }}
+  containers:
+    - name: {{ .component }}
+      command: [cache-{{ .component }}]
+      args:
+        {{- include "slotcache.args.common" . | nindent 8 }}
+        {{- include (printf "slotcache.args.%s" .component) . | nindent 8 }}
+      {{- include "slotcache.container" . | nindent 6 }}
+      ports:
+        - { name: redis, containerPort: {{ include "slotcache.port" . }} }
+        - { name: metrics, containerPort: 9121 }
+        {{- if eq .component "config" }}
+        - { name: peers, containerPort: 16390 }
+        {{- end }}
+      {{- range $probe, $path := dict "readinessProbe" "/ready" "livenessProbe" "/live" }}
+      {{ $probe }}: {{ merge (dict "httpGet" (dict "path" $path "port" "metrics")) (get $own $probe | default dict) | toJson }}
+      {{- end }}
+      {{- with $own.preStopSeconds }}
+      lifecycle: { preStop: { sleep: { seconds: {{ int . }} } } }
+      {{- end }}
+{{- end }}

@@ -1,0 +1,32 @@
+{{- if .Values.networkPolicy.enabled }}
+{{- $release := include "slotcache.selector" (dict "root" .) }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {{- include "slotcache.metadata" (dict "root" .) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels: {{- $release | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {{- $release | nindent 14 }}
+    {{- /* A rule with an empty `from` would admit everybody. */}}
+    {{- with .Values.networkPolicy.metricsFrom }}
+    - from: {{ toJson . }}
+      ports: [{ port: 9121 }]
+    {{- end }}
+{{- with .Values.networkPolicy.clientsFrom }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {{- include "slotcache.metadata" (dict "root" $ "name" (print (include "slotcache.fullname" $) "-clients")) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "slotcache.selector" (dict "root" $ "component" (include "slotcache.front" $)) | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from: {{ toJson . }}
+      ports: [{ port: 6379 }]
+{{- end }}
+{{- end }}

@@ -1,0 +1,21 @@
+apiVersion: v1
+kind: Service
+metadata: {{- include "slotcache.metadata" (dict "root" .) | nindent 2 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  selector: {{- include "slotcache.selector" (dict "root" . "component" (include "slotcache.front" .)) | nindent 4 }}
+  ports:
+    - { name: tcp-redis, port: {{ int .Values.service.port }}, targetPort: redis }
+---
+apiVersion: v1
+kind: Service
+metadata: {{- include "slotcache.metadata" (dict "root" . "name" (print (include "slotcache.fullname" .) "-headless")) | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "slotcache.selector" (dict "root" .) | nindent 4 }}
+  ports:
+    - { name: http-metrics, port: 9121 }
