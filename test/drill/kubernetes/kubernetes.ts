@@ -92,9 +92,14 @@ export class Kubernetes {
    * SIGKILL alone would close the connections.
    */
   async crash(pod: Pod): Promise<void> {
-    await unplugPod(this.namespace, pod.name);
+    await this.unplug(pod);
     this.kill(pod);
     await callApi('DELETE', `${this.podsPath}/${pod.name}?gracePeriodSeconds=0`);
+  }
+
+  /** Cuts a pod off from the network for good, which needs no API server. */
+  unplug({ name }: Pod): Promise<void> {
+    return unplugPod(this.namespace, name);
   }
 
   /** Sends SIGKILL, which needs no API server. The kubelet then starts the container again in the same pod. */

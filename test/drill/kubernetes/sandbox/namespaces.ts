@@ -58,15 +58,15 @@ export class Namespaces {
   private constructor(
     readonly pid: number,
     /** Resolves when all processes have ended. */
-    readonly close: () => Promise<unknown>,
+    readonly close: () => Promise<void>,
   ) {}
 
   static async create(): Promise<Namespaces> {
     const child = spawn('unshare', [...UNSHARE, 'sh', '-c', FIRST_PROCESS], { ...UNPRIVILEGED, detached: true });
     const ended = once(child, 'exit');
-    const namespaces = new Namespaces(child.pid!, () => {
+    const namespaces = new Namespaces(child.pid!, async () => {
       child.stdin.destroy();
-      return ended;
+      await ended;
     });
     try {
       await Promise.race([once(child.stdout, 'data'), ended]);

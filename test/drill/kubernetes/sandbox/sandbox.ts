@@ -76,7 +76,9 @@ export class Sandbox {
   async loadImage(): Promise<void> {
     await this.namespaces.run(['rm', '-rf', BUILD_CONTEXT]);
     const registry = inFolder((folder) => {
-      const npm = (...args: string[]) => runIn(this.checkout, 'npm', ...args, '--cache', folder.at('cache'));
+      // The build has temporary files too, which it would leave behind after Ctrl-C.
+      const npm = (...args: string[]) =>
+        runIn(this.checkout, 'env', `TMPDIR=${folder.path}`, 'npm', ...args, '--cache', folder.at('cache'));
       const context = folder.at('context');
       mkdirSync(context);
       cpSync(join(this.checkout, 'deploy/Dockerfile'), join(context, 'Dockerfile'));
