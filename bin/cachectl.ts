@@ -8,6 +8,8 @@ import { processTerminal } from '../src/ctl/terminal';
 
 // The title replaces the arguments in the list of processes, where a password would stand during a whole import.
 if (process.argv.slice(2).some((word) => /^--(password|token)|:\/\/.*[@?]/s.test(word))) process.title = 'cachectl';
+// The first process of a container ignores the signals for which it has no handler.
+if (process.pid === 1) process.on('SIGTERM', () => process.exit(143)).on('SIGINT', () => process.exit(130));
 const exitCode = await runProgram(process.argv.slice(2), processTerminal());
 // Abandoned connection attempts would keep the process alive until the operating system gives them up too.
 process.stdout.write('', () => process.exit(exitCode));

@@ -74,6 +74,7 @@ export const CONTROL_WORDS = {
   view: command('VIEW GET'),
   'slots move': command('SLOTS MOVE', 'via', 'clear'),
   rebalance: command('REBALANCE PLAN', 'by', 'groups'),
+  shape: command('SHAPE GET'),
   'groups drain': command('GROUP DRAIN', 'via', 'clear'),
   'groups weight': command('GROUP WEIGHT'),
   'moves list': command('MOVE LIST'),

@@ -25,6 +25,7 @@ export { type ControlAnswer } from './api/request-forwarder';
 export { type CandidateVerdict, type ConfigMember, type FailoverKind } from './state/records';
 export { configSettings } from './settings';
 export { ConfigState } from './state/state';
+export { shortageOf } from './moves/shape-plan';
 export { configMetrics } from './metrics';
 export type {
   ConfigListRow,

@@ -4,9 +4,9 @@
 
 /**
  * Exit codes. `refused`: a server replied with an error, or the outcome is unknown. `unreachable`: no config
- * server could decide.
+ * server could decide. `unfinished`: the time limit of `shape` has passed.
  */
-export const EXIT = { done: 0, refused: 1, usage: 2, unreachable: 3 } as const;
+export const EXIT = { done: 0, refused: 1, usage: 2, unreachable: 3, unfinished: 4 } as const;
 
 export class Failure extends Error {
   constructor(

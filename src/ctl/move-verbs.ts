@@ -102,7 +102,11 @@ async function awaitMoves(context: VerbContext): Promise<void> {
     await sleep(realTimers, POLL_MS);
   }
   context.show(list, progressLine(list));
-  if (list.failed + list.cancelled === 0) return;
+  if (list.failed + list.cancelled > 0) throw new Failure(EXIT.refused, await whyNotMoved(context, list));
+}
+
+/** The reasons of the moves in a list that have failed or were cancelled, each on a line. */
+export async function whyNotMoved(context: Pick<VerbContext, 'ask'>, list: MoveListReply): Promise<string> {
   const reports = (await context.ask(
     ['MOVE', 'REPORTS', String(list.done + list.failed + list.cancelled)],
     'always',
@@ -110,5 +114,5 @@ async function awaitMoves(context: VerbContext): Promise<void> {
   const reasons = new Set(
     reports.filter(({ outcome }) => outcome !== 'done').map(({ outcome, reason }) => `${outcome}: ${reason}`),
   );
-  throw new Failure(EXIT.refused, [...reasons].join('\n'));
+  return [...reasons].join('\n');
 }

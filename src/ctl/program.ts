@@ -4,11 +4,11 @@
  *
  * Replies go to standard output. Everything else (errors, progress, help that was not requested) goes to
  * standard error, so that a pipe receives only replies. Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no
- * config server or admin could answer.
+ * config server or admin could answer, 4 not finished in time.
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { CONTROL_WORDS } from '../api';
-import { CacheError, decodeText, Settings, shownWord, VERSION, withoutCredentials } from '../base';
+import { CacheError, decodeText, readSecretFile, Settings, shownWord, VERSION, withoutCredentials } from '../base';
 import { clientTls, listenerSettings, type Address, type TlsContext } from '../net';
 import { joinAddresses, joinOptionAddresses } from './addresses';
 import { Caller, type CallerOptions, type Retry } from './caller';
@@ -76,6 +76,37 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
   const program = new Command('cachectl')
     .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
     .version(`cachectl v=${VERSION}`, '-v, --version')
+    .hook('preAction', completeLogin)
+    .exitOverride()
+    .configureOutput({
+      writeOut: terminal.out,
+      writeErr: terminal.err,
+      outputError: (text, write) => write(withoutPasswords(text, args)),
+    })
+    .showHelpAfterError('(cachectl --help says more)');
+  addCommonOptions(program);
+  for (const verb of VERBS)
+    addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
+  for (const verb of PLATFORM_VERBS)
+    addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
+  program
+    .command('raw')
+    .argument('<words...>', 'words of the API; HELP lists them')
+    .description('send words unchanged')
+    .action(async (words: string[], _, command: Command) => {
+      const common = command.optsWithGlobals<CommonOptions>();
+      show(terminal, await askerOf(common, callerOptions(common, TIMEOUT_SECONDS))(words, 'never'), common);
+    });
+  program
+    .command('completion')
+    .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(SHELLS))
+    .description('print the completion script of a shell')
+    .action((shell: Shell) => terminal.out(completionScript(shell, program)));
+  return program;
+}
+
+function addCommonOptions(program: Command): void {
+  program
     .addOption(
       new Option('--servers <addresses>', 'config servers, host:port separated by commas')
         .env('CACHECTL_SERVERS')
@@ -88,6 +119,7 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
         .argParser(trimFileMarks)
         .default(''),
     )
+    .addOption(fileOption('password-file', 'a file that has this password'))
     .addOption(
       new Option('--admin <url>', 'address of cache-admin')
         .env('CACHECTL_ADMIN')
@@ -108,35 +140,28 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
       `how long to wait (${TIMEOUT_SECONDS}, or ${LONG_TIMEOUT_SECONDS} for a long change)`,
       parseSeconds,
     )
-    .option('--tls', 'connect under TLS')
-    .option('--cacert <file>', 'certificate authorities to trust, PEM')
-    .option('--cert <file>', 'client certificate, PEM')
-    .option('--key <file>', 'its private key, PEM')
-    .exitOverride()
-    .configureOutput({
-      writeOut: terminal.out,
-      writeErr: terminal.err,
-      outputError: (text, write) => write(withoutPasswords(text, args)),
-    })
-    .showHelpAfterError('(cachectl --help says more)');
-  for (const verb of VERBS)
-    addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
-  for (const verb of PLATFORM_VERBS)
-    addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
-  program
-    .command('raw')
-    .argument('<words...>', 'words of the API; HELP lists them')
-    .description('send words unchanged')
-    .action(async (words: string[], _, command: Command) => {
-      const common = command.optsWithGlobals<CommonOptions>();
-      show(terminal, await askerOf(common, callerOptions(common, TIMEOUT_SECONDS))(words, 'never'), common);
-    });
-  program
-    .command('completion')
-    .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(SHELLS))
-    .description('print the completion script of a shell')
-    .action((shell: Shell) => terminal.out(completionScript(shell, program)));
-  return program;
+    .option('--tls', 'connect under TLS (env: CACHECTL_TLS=yes)')
+    .addOption(fileOption('cacert', 'certificate authorities to trust, PEM'))
+    .addOption(fileOption('cert', 'client certificate, PEM'))
+    .addOption(fileOption('key', 'its private key, PEM'));
+}
+
+function fileOption(name: string, description: string): Option {
+  const variable = `CACHECTL_${name.toUpperCase().replace('-', '_')}`;
+  return new Option(`--${name} <file>`, description).env(variable).argParser(trimFileMarks);
+}
+
+/** Reads the file of the password, and CACHECTL_TLS, of which commander would take any value for yes. */
+function completeLogin(program: Command): void {
+  const tls = trimFileMarks(process.env['CACHECTL_TLS'] ?? '');
+  if (/^(yes|true|1)$/i.test(tls)) program.setOptionValue('tls', true);
+  else if (!/^(no|false|0|)$/i.test(tls)) throw new Failure(EXIT.usage, 'CACHECTL_TLS must be yes or no');
+  const { password, passwordFile } = program.opts<{ password: string; passwordFile?: string }>();
+  if (!passwordFile) return;
+  const source = program.getOptionValueSource('password');
+  if (password !== '' && source === program.getOptionValueSource('passwordFile'))
+    throw new Failure(EXIT.usage, 'a password and a password file are both given: use only one of them');
+  if (source !== 'cli') program.setOptionValue('password', readSecretFile(passwordFile, '--password-file'));
 }
 
 /** An error of usage repeats the wrong words. Near a URL, any of them may be a part of a password that lacks its quotes. */

@@ -85,11 +85,11 @@ export interface ConfigLogin {
 const SAY_EVERY_MS = 1000;
 
 /** Returns a function that prints a line of progress if it is new, and the last one is not too recent. */
-export function progressOf(context: Pick<VerbContext, 'say'>): (line: string) => void {
-  let [saidMs, said] = [performance.now(), ''];
+export function progressOf(context: Pick<VerbContext, 'say'>, nowMs = () => performance.now()): (line: string) => void {
+  let [saidMs, said] = [nowMs(), ''];
   return (line) => {
-    if (line === said || performance.now() - saidMs < SAY_EVERY_MS) return;
-    [saidMs, said] = [performance.now(), line];
+    if (line === said || nowMs() - saidMs < SAY_EVERY_MS) return;
+    [saidMs, said] = [nowMs(), line];
     context.say(line);
   };
 }

@@ -6,6 +6,7 @@ import { DATABASE_VERBS } from './database-verbs';
 import { IMPORT_VERB, START_VERB, VERIFY_VERB } from './import/verbs';
 import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
+import { SHAPE_VERB } from './shape/verb';
 import { change, long, read, type Verb } from './verb';
 
 const FORCE = ['--force', 'even if data may be lost'] as const;
@@ -37,6 +38,7 @@ export const VERBS: readonly Verb[] = [
   change('slots spread', '<groups...>', 'give all slots to these groups in equal ranges; moves no data', {
     options: [FORCE],
   }),
+  SHAPE_VERB,
   ...MOVE_VERBS,
   ...DATABASE_VERBS,
   read('slots rules', '', 'prefixes whose keys stay in one slot', {

@@ -6,4 +6,4 @@ export { serverMetrics } from './metrics';
 export type { Interceptor } from './dispatch';
 export { LocalClient } from './local-client';
 export { IGNORED_SETTINGS } from './settings/ignored';
-export { warnOfMemoryLimit } from './settings/memory-limit';
+export { bindAutoMemory, warnOfMemoryLimit } from './settings/memory-limit';

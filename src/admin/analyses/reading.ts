@@ -9,7 +9,7 @@ import { nextTurn, type World } from '../../base';
 import type { ClusterView } from '../../slots';
 import { snapshotOf } from '../backups/fetch-rdb';
 import { Control } from '../clusters/control';
-import type { MemberRow } from '../clusters/readiness';
+import type { MemberRow } from '../../views';
 import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import { notFound, Problem } from '../problem';
 

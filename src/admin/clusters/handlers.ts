@@ -10,7 +10,8 @@ import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { Control } from './control';
-import { configRowOf, type ConfigRow, type MemberRow } from './readiness';
+import type { MemberRow } from '../../views';
+import { configRowOf, type ConfigRow } from './readiness';
 import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records';
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */

@@ -2,22 +2,12 @@
  * Whether nodes do their work: each by its own /ready, and as the config servers and load balancers see it.
  */
 import { fetchText } from '../../net';
+import { memberProblem, type MemberRow } from '../../views';
 import type { Control } from './control';
 import { metricsPortOf, peerPortOf } from './ports';
 import { endpointOf, type ClusterRecord, type NodeRecord } from './records';
 
 const ANSWER_MS_MAX = 2000;
-
-/** A row of NODE LIST. */
-export interface MemberRow {
-  readonly id: string;
-  readonly group: number;
-  readonly role: string;
-  readonly health: string;
-  readonly link: string;
-  /** It is missing from older versions. */
-  readonly problem?: string;
-}
 
 /** A row of CONFIG LIST. */
 export interface ConfigRow {
@@ -60,9 +50,7 @@ export async function whyNotReady(
       return refusing === undefined ? null : `gets no clients from ${refusing.id}`;
     }
     const member = members.find(({ id }) => id === endpointOf(node));
-    if (member?.problem) return `is not fit (${member.health}): ${member.problem}`;
-    if (member?.health !== 'up') return `is ${member?.health ?? 'in no group'}`;
-    return member.role === 'master' || member.link === 'up' ? null : 'is not in sync with its master';
+    return member === undefined ? 'is in no group' : memberProblem(member);
   };
   const reasons = await Promise.all(nodes.map(whyNot));
   const first = reasons.findIndex((reason) => reason !== null);

@@ -1,16 +1,13 @@
 /**
  * What a plan refuses, and what it warns of. The functions are pure.
  */
-import { MIB } from '../../base';
-import { human } from '../../metrics';
+import { shortageOf } from '../../config';
 import { chargeOf } from '../clusters/node-spec';
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
 import type { Host } from '../hosts/inventory';
 import { Problem } from '../problem';
 import type { Plan } from './plan';
 
-/** Data may fill so much of `maxmemory` after a change that takes memory away. */
-const FILL_MAX = 0.85;
 const HOST_FILL_MAX = 0.9;
 const FIXED = ['business', 'configs', 'balancer'] as const;
 
@@ -23,9 +20,9 @@ export function requireChangeable(before: ClusterSpec, spec: ClusterSpec): void 
 
 /** @param groupBytes what the fullest group will hold */
 export function requireRoom(spec: ClusterSpec, groupBytes: number): void {
-  if (groupBytes <= FILL_MAX * spec.maxmemory) return;
-  const message = `a group would hold ${human(groupBytes)}, more than ${100 * FILL_MAX} % of ${human(spec.maxmemory)}`;
-  throw new Problem('refused', message, { hints: [`use maxmemory ${Math.ceil(groupBytes / FILL_MAX / MIB)}mb`] });
+  const shortage = shortageOf(groupBytes, spec.maxmemory);
+  if (shortage !== null)
+    throw new Problem('refused', `a group ${shortage.text}`, { hints: [`use maxmemory ${shortage.needed}`] });
 }
 
 /** Returns why a host cannot run a kind of node of this spec, or null. */

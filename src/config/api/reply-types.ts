@@ -154,6 +154,8 @@ export type ShapeReply = Readonly<{
   replicas: number | null;
   /** Whether slots have owners. */
   formed: 'yes' | 'no';
+  /** It is present from a SHAPE SET that adds groups until SHAPE BALANCED. */
+  'needs-rebalance'?: 'yes';
   /** The nodes that ask to join and are not let in. */
   waiting: readonly (Numbers<'group'> & Texts<'id' | 'reason'>)[];
   /** The former members that may not join their groups again. */

@@ -26,6 +26,9 @@ export function formingChangedBy(
   switch (command.does) {
     case 'set-shape':
       return setShape(state, command);
+    case 'note-balance':
+      if (state.shape?.groups !== command.groups) refuse(`the shape does not have ${command.groups} groups`);
+      return { shape: { groups: command.groups, replicas: state.shape.replicas } };
     case 'join-members':
       return new Steps(state, changedBy).join(command.joiners).state;
     case 'form-cluster':
@@ -94,7 +97,13 @@ function setShape(state: StateParts, { isInitial, shape }: Command<'set-shape'>)
     const isNewGroup = state.shape === undefined ? size === 0 : group > state.shape.groups;
     return group <= groups && (isNewGroup || (replicas ?? -1) > (state.shape?.replicas ?? size - 1));
   };
-  return { shape, formerMembers: readmitted(state, (each) => !isInitial && hasGrown(each)) };
+  const owners = new Set(state.view.ranges().map(([, , group]) => group)).size;
+  const addsGroups = !isInitial && owners > 0 && groups > (state.shape?.groups ?? owners);
+  const needsRebalance = addsGroups || state.shape?.needsRebalance;
+  return {
+    shape: { ...shape, ...(needsRebalance && { needsRebalance }) },
+    formerMembers: readmitted(state, (each) => !isInitial && hasGrown(each)),
+  };
 }
 
 function readmitted(state: StateParts, isMeant: (former: FormerMember) => boolean): StateParts['formerMembers'] {

@@ -31,6 +31,11 @@ export const FORMING_COMMANDS: Readonly<Record<string, Declaration>> = {
     isRead: true,
     run: ({ state, status }) => value(describeShape(state, status)),
   },
+  'SHAPE BALANCED': {
+    usage: 'groups',
+    does: 'Records that the groups which SHAPE SET has added have got their slots.',
+    run: ({ args }) => withInteger(args[0], 1, (groups) => propose({ does: 'note-balance', groups })),
+  },
   'GROUP JOIN': {
     usage: 'id host port run-id [ZONE zone]',
     does: 'Reports that a cache-server wants to be in a group. The reply is [what it must do, why].',
@@ -66,6 +71,7 @@ function describeShape(state: StateParts, { forming }: ClusterStatus): ShapeRepl
     groups: shape?.groups ?? null,
     replicas: shape?.replicas ?? null,
     formed: isFormed(state.view) ? 'yes' : 'no',
+    ...(shape?.needsRebalance && { 'needs-rebalance': 'yes' }),
     waiting: forming?.waiting() ?? [],
     removed: (state.formerMembers ?? []).filter(({ mayReturn }) => !mayReturn).map(({ id, group }) => ({ id, group })),
   };

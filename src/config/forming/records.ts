@@ -11,6 +11,8 @@ export interface Shape {
   readonly groups: number;
   /** The replicas of each group; null for any number. */
   readonly replicas: number | null;
+  /** Whether groups were added that may not have their share of the slots yet. */
+  readonly needsRebalance?: true;
 }
 
 /** A cache-server that was removed from its group. */
@@ -42,6 +44,7 @@ export interface InitialCluster {
 
 export type FormingCommand =
   | { readonly does: 'set-shape'; readonly shape: Shape; readonly isInitial?: true }
+  | { readonly does: 'note-balance'; readonly groups: number }
   /** Adds members, and their groups if those do not exist. */
   | { readonly does: 'join-members'; readonly joiners: readonly Joiner[] }
   /** Does the same, and spreads the slots over `owners`. It is one command, so that no write comes before the modes. */
@@ -57,6 +60,7 @@ export type FormingCommand =
 /** A record, so that the compiler finds a missing command. */
 export const FORMING_COMMAND_NAMES: Readonly<Record<FormingCommand['does'], true>> = {
   'set-shape': true,
+  'note-balance': true,
   'join-members': true,
   'form-cluster': true,
   readmit: true,
@@ -72,6 +76,8 @@ export function formingCommandText(command: FormingCommand): string {
   switch (command.does) {
     case 'set-shape':
       return `SHAPE SET ${shapeText(command.shape)}`;
+    case 'note-balance':
+      return `SHAPE BALANCED ${command.groups}`;
     case 'join-members':
       return command.joiners
         .map(({ group, member }) => `GROUP JOIN ${group} ${member.host}:${member.port} ROLE ${member.role}`)
@@ -95,7 +101,11 @@ export function isSameShape(one: Shape, other: Shape): boolean {
 
 export function readShape(fields: JsonFields): Shape {
   const replicas = fields.any('replicas') === null ? null : fields.number('replicas');
-  return { groups: fields.number('groups'), replicas };
+  return {
+    groups: fields.number('groups'),
+    replicas,
+    ...(fields.any('needsRebalance') === true && { needsRebalance: true }),
+  };
 }
 
 export function readFormerMember(fields: JsonFields): FormerMember {

@@ -9,6 +9,7 @@ import type { ConfigCommand } from '../state/records';
 import { MEASURES, parsePlan, type Measure } from './planning';
 import { describeMoveReport } from './progress';
 import { movesOf, type PlannedMove } from './records';
+import type { ShapeGoal } from './shape-plan';
 
 /** How the moves of a request reach their targets. */
 export interface MoveRoute {
@@ -21,6 +22,7 @@ export type MoveRequest =
   /** @param keep which key stays if the owner has one too; null only asks */
   | { readonly verb: 'strays'; readonly keep: string | null }
   | { readonly verb: 'plan'; readonly by: Measure; readonly groups: readonly number[] | null }
+  | ({ readonly verb: 'plan-shape' } & ShapeGoal)
   | ({ readonly verb: 'move'; readonly slots: string; readonly target: number } & MoveRoute)
   | ({ readonly verb: 'drain'; readonly group: number } & MoveRoute)
   | ({ readonly verb: 'start'; readonly basis: string; readonly moves: readonly PlannedMove[] } & MoveRoute);
@@ -75,6 +77,20 @@ export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
         return error('ERR groups are written like 1,2,3');
       return request({ verb: 'plan', by, groups: groups?.split(',').map(Number) ?? null });
     },
+  },
+  'SHAPE PLAN': {
+    usage: 'groups [MAXMEMORY bytes]',
+    does:
+      'Like REBALANCE PLAN, but empties the groups above this number if they have slots, and refuses if their data do ' +
+      'not fit. MAXMEMORY: a limit that the others are about to get.',
+    isRead: true,
+    patienceMs: PATIENCE_MS,
+    run: ({ args, options }) =>
+      withInteger(args[0], 1, (groups) =>
+        withInteger(options.get('MAXMEMORY') ?? '0', 0, (maxBytes) =>
+          request({ verb: 'plan-shape', groups, maxBytes }),
+        ),
+      ),
   },
   'REBALANCE START': {
     usage: `basis plan ${ROUTE}`,

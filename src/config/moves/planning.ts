@@ -114,12 +114,17 @@ export function planShares(
   return inBatches(state, moves, measures);
 }
 
-/** Only slots of that group move, each to the group that has the fewest for its weight. @throws CacheError BAD_VIEW */
-export function planDrain(state: ConfigState, drained: number, measures: SlotMeasures): PlannedMove[] {
-  const { id: source } = requireGroup(state.view, drained);
+/** Only slots of these groups move, each to the group that has the fewest for its weight. @throws CacheError BAD_VIEW */
+export function planDrain(state: ConfigState, drained: readonly number[], measures: SlotMeasures): PlannedMove[] {
+  const { view } = state;
+  const moveOf = (slot: Move['slot'], target: Move['target']): Move => ({
+    slot,
+    source: view.ownerOf(slot)!.id,
+    target,
+  });
   const counts = slotCounts(homesOf(state.view), measures.bytes, measures.load);
-  const slots = state.view.slotsOf(source).sort((a, b) => counts[b] - counts[a]);
-  const others = sharesOf(state, null, source)
+  const slots = drained.flatMap((id) => view.slotsOf(requireGroup(view, id).id)).sort((a, b) => counts[b] - counts[a]);
+  const others = sharesOf(state, null, drained)
     .filter(({ weight }) => weight > 0)
     .map((share) => ({ ...share, count: sum(share.slots, (slot) => counts[slot]), gains: 0 }));
   const moves: Move[] = [];
@@ -127,13 +132,12 @@ export function planDrain(state: ConfigState, drained: number, measures: SlotMea
     const fillOf = ({ count, weight }: (typeof others)[number]): number => (count + counts[slot] / 2) / weight;
     const taker = others.reduce((a, b) => (fillOf(b) < fillOf(a) ? b : a));
     taker.count += counts[slot];
-    if (counts[slot] > 1) moves.push({ slot, source, target: taker.id });
+    if (counts[slot] > 1) moves.push(moveOf(slot, taker.id));
     else taker.gains++;
   }
   // The slots that count alike are handed out in ranges.
   const rest = slots.slice(moves.length);
-  for (const { gains, id } of others)
-    moves.push(...rest.splice(0, gains).map((slot) => ({ slot, source, target: id })));
+  for (const { gains, id } of others) moves.push(...rest.splice(0, gains).map((slot) => moveOf(slot, id)));
   return inBatches(state, moves, measures);
 }
 
@@ -196,13 +200,13 @@ export function parsePlan(text: string): PlannedMove[] | null {
   }));
 }
 
-function sharesOf(state: ConfigState, ids: readonly number[] | null, without = -1): GroupShare[] {
+function sharesOf(state: ConfigState, ids: readonly number[] | null, without: readonly number[] = []): GroupShare[] {
   const { view } = state;
   const moves = movesOf(state);
   if (moves.queue.length > 0) refuse('slots are moving; wait for the end, or cancel the moves');
   for (const id of ids ?? []) if (view.group(id)?.master == null) refuse(`there is no group ${id} with servers`);
   const shares = view.groups
-    .filter(({ id, master }) => master !== null && id !== without && (ids?.includes(id) ?? true))
+    .filter(({ id, master }) => master !== null && !without.includes(id) && (ids?.includes(id) ?? true))
     .map(({ id }) => ({ id, weight: weightOf(moves, id), slots: view.slotsOf(id) }));
   return shares.some(({ weight }) => weight > 0)
     ? shares

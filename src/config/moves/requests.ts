@@ -14,6 +14,7 @@ import type { MoveRequest } from './commands';
 import type { MoveContext } from './context';
 import { readStraysReport, type StraysReport } from './json';
 import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';
+import { planShape } from './shape-plan';
 
 /** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
 export const KNOWS_MOVES = 'CONFIG KNOWS moves';
@@ -38,6 +39,7 @@ export function carryOutMoveRequest(context: MoveContext, request: MoveRequest, 
   }
   const plan = (measures: SlotMeasures): void => {
     const { state } = context.host;
+    if (request.verb === 'plan-shape') return ports.answered(planShape(context, request, measures));
     if (request.verb === 'plan') {
       const moves = planShares(state, request.by, request.groups, measures);
       return ports.answered({ kind: 'value', value: describePlan(state, moves, measures) });
@@ -49,7 +51,7 @@ export function carryOutMoveRequest(context: MoveContext, request: MoveRequest, 
       propose({
         ...common,
         basis: basisOf(state),
-        moves: planDrain(state, request.group, measures),
+        moves: planDrain(state, [request.group], measures),
         drained: request.group,
       });
   };

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { fetchRdb } from '../../backups/fetch-rdb';
 import { loadRdb } from '../../backups/load-rdb';
 import { BACKUPS, deleteBackup, directoryOf } from '../../backups/records';
-import type { MemberRow } from '../../clusters/readiness';
+import type { MemberRow } from '../../../views';
 import { endpointOf, nodesOf } from '../../clusters/records';
 import { wholesOf } from '../../plans/databases';
 import { notFound, Problem } from '../../problem';
