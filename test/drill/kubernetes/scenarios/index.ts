@@ -1,5 +1,5 @@
 import type { Scenario } from '../kubernetes';
-import { lostApiServer, lostPods, lostVolumes } from './losses';
+import { lostApiServer, lostMemory, lostPods, lostVolumes } from './losses';
 import { evict, failover, restart } from './restarts';
 import { staleNames } from './stale-names';
 import { zones } from './zones';
@@ -9,6 +9,7 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
   evict: { run: evict, does: 'each pod is evicted as soon as the budgets allow it, without volumes' },
   failover: { run: failover, does: 'a master is deleted by force, twice within a minute' },
   'lost-pods': { run: lostPods, does: 'all pods are deleted at once, and then all are killed' },
+  'lost-memory': { run: lostMemory, does: 'without volumes: a master is killed, then a zone is lost, then all pods' },
   'lost-volumes': {
     run: lostVolumes,
     does: 'config servers and data nodes lose their volumes, singly and all at once',

@@ -11,21 +11,31 @@ const LOSS_MS_MAX = 1000;
 export const lostPods: Scenario = async (kubernetes) => {
   const release = new Release(kubernetes);
   await release.install();
-  const deleteAll = async (): Promise<void> => {
-    await kubernetes.kubectl(['delete', 'pods', '--all', '--wait=false']);
+  return underWrites(release, async (writer) => {
+    await writer.step('all pods deleted', () => deleteAll(release), { errors: true });
+    const crash = new Crash();
+    await writer.step('all containers killed', async () => kill(release, await release.pods(), crash), crash);
+  });
+};
+
+/** A node without a volume returns empty, and must not empty the other member of its group. */
+export const lostMemory: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  await release.install({ persistence: { enabled: false } });
+  const crash = new Crash();
+  const loseZone = async (): Promise<void> => {
+    const pods = [await release.masterOf(1), await release.masterOf(2), await configLeaderOf(release)];
+    await crash.during(() => Promise.all(pods.map((pod) => kubernetes.crash(pod))));
     await release.settled();
   };
   return underWrites(release, async (writer) => {
-    await writer.step('all pods deleted', deleteAll, { errors: true });
-    const crash = new Crash();
-    const killAll = async (): Promise<void> => {
-      const pods = await release.pods();
-      await crash.during(() => pods.forEach((pod) => kubernetes.kill(pod)));
-      const haveRestarted = async () => (await release.pods()).every(({ restarts }) => restarts > 0);
-      await until('all containers have restarted', haveRestarted, PATIENCE_MS);
-      await release.settled();
-    };
-    await writer.step('all containers killed', killAll, crash);
+    await writer.step(
+      "a master's container killed",
+      async () => kill(release, [await release.masterOf(1)], crash),
+      crash,
+    );
+    await writer.step('both masters and the config leader lost', loseZone, crash);
+    await writer.step('all pods deleted', () => deleteAll(release), { errors: true, loss: () => true });
   });
 };
 
@@ -90,4 +100,23 @@ async function loseVolumes(release: Release, pods: readonly Pod[], crash = new C
   await kubernetes.kubectl(['delete', 'pvc', '--wait=false', ...pods.map(({ name }) => `data-${name}`)]);
   await crash.during(() => Promise.all(pods.map((pod) => kubernetes.crash(pod))));
   await release.settled();
+}
+
+async function deleteAll(release: Release): Promise<void> {
+  await release.kubernetes.kubectl(['delete', 'pods', '--all', '--wait=false']);
+  await release.settled();
+}
+
+async function kill(release: Release, pods: readonly Pod[], crash: Crash): Promise<void> {
+  await crash.during(() => pods.forEach((pod) => release.kubernetes.kill(pod)));
+  const restarted = async (): Promise<Pod[]> => (await release.pods()).filter(({ restarts }) => restarts > 0);
+  await until('the containers have restarted', async () => (await restarted()).length >= pods.length, PATIENCE_MS);
+  await release.settled();
+}
+
+/** The founders have the numbers 1 to 3, in the order of their pods. */
+async function configLeaderOf(release: Release): Promise<Pod> {
+  const pods = await release.pods('config');
+  const status = (await release.ask(pods[0].name, 'STATUS')) as unknown[];
+  return pods[Number(status[status.indexOf('leader') + 1]) - 1];
 }
