@@ -10,6 +10,7 @@ import {
   yesNo,
   type Setting,
 } from '../base';
+import { TLS_RELOAD_SETTINGS } from '../net';
 
 const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();
 
@@ -37,6 +38,7 @@ const table = withSecretFiles({
   bind: text('127.0.0.1', { immutable: true, does: 'Address to listen on.' }),
   'tls-cert-file': text('', { immutable: true, does: 'File of the certificate, PEM. With it the port speaks HTTPS.' }),
   'tls-key-file': text('', { immutable: true, does: 'File of the private key for `tls-cert-file`, PEM.' }),
+  ...TLS_RELOAD_SETTINGS,
   'first-port': integer(16_000, {
     min: 1024,
     max: 52_000,

@@ -3,8 +3,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Agent } from 'node:http';
-import { MIB } from '../base';
-import { httpRequest, keepAliveAgent } from '../net';
+import { MIB, systemFile } from '../base';
+import { httpRequest, keepAliveAgent, readCertificates } from '../net';
 import { POLL_MS } from './protocol';
 
 const LIMITS = { timeout: POLL_MS + 8000, bytesMax: 16 * MIB };
@@ -22,17 +22,20 @@ export class AdminRefusal extends Error {
 export class AdminClient {
   /** Ends the requests that have no connection yet when the client is closed. */
   private readonly closing = new AbortController();
+  /** The last usable content of the file of authorities. */
+  private known: { readonly text: string; readonly pem: string } | null = null;
 
   private constructor(
     readonly url: string,
     private readonly agent: Agent,
+    private readonly authoritiesFile: string | null,
   ) {
     setMaxListeners(0, this.closing.signal);
   }
 
-  /** @param authorities the trusted certificates in PEM, or null for those of Node */
-  static async open(url: string, authorities: string | null): Promise<AdminClient> {
-    return new AdminClient(url.replace(/\/+$/, ''), await keepAliveAgent(new URL(url), authorities ?? undefined));
+  /** @param authoritiesFile the trusted certificates in PEM, or null for those of Node */
+  static async open(url: string, authoritiesFile: string | null): Promise<AdminClient> {
+    return new AdminClient(url.replace(/\/+$/, ''), await keepAliveAgent(new URL(url)), authoritiesFile);
   }
 
   /** Resolves with the body of the answer. */
@@ -41,6 +44,7 @@ export class AdminClient {
     const options = { method: 'POST', agent: this.agent, headers, body: JSON.stringify(body), ...LIMITS };
     const { status, body: text } = await httpRequest(new URL(this.url + path), {
       ...options,
+      ca: this.authorities(),
       signal: this.closing.signal,
     });
     if (status < 200 || status > 299) throw new AdminRefusal(status, text);
@@ -50,6 +54,20 @@ export class AdminClient {
   close(): void {
     this.closing.abort();
     this.agent.destroy();
+  }
+
+  /** Each request reads the file, so that a new authority needs no restart. A half-written file changes nothing. */
+  private authorities(): string | undefined {
+    if (this.authoritiesFile === null) return undefined;
+    try {
+      // Checking the certificates takes far longer than reading them.
+      const text = systemFile(this.authoritiesFile);
+      if (text !== this.known?.text)
+        this.known = { text, pem: readCertificates('tls-ca-cert-file', this.authoritiesFile) };
+    } catch (error) {
+      if (this.known === null) throw error;
+    }
+    return this.known.pem;
   }
 }
 

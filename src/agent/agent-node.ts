@@ -6,7 +6,7 @@
 import { EventEmitter } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
-import { CacheError, decodeText, VERSION, type World } from '../base';
+import { CacheError, VERSION, type World } from '../base';
 import { openHttpPort, type Page } from '../prometheus';
 import { AdminClient } from './admin-client';
 import { AdminLink } from './admin-link';
@@ -17,7 +17,6 @@ import { Nodes } from './nodes';
 import { findProgram } from './processes';
 import type { AgentCommand, HostReport, NodeStatus } from './protocol';
 import type { AgentSettings } from './settings';
-import { readEnd } from './state-files';
 import type { SupervisedNode } from './supervised-node';
 
 const HTTP_LIMITS = { connectionsMax: 256, idleMsMax: 30_000 };
@@ -53,10 +52,7 @@ export class AgentNode extends EventEmitter {
     try {
       this.checkSettings();
       this.cleanups.push(world.files.lock(installation.directory));
-      const client = await AdminClient.open(
-        admin,
-        authorities === '' ? null : decodeText(readEnd(world.files, authorities)),
-      );
+      const client = await AdminClient.open(admin, authorities || null);
       this.link = new AdminLink(world, resolve(installation.directory, 'agent.json'), client, token, {
         report: () => this.report(),
         execute: (id, command) => this.execute(id, command),

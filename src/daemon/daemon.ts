@@ -25,7 +25,7 @@ import type { MetricsSource } from '../metrics';
 import { addressText, useTransport, type Address, type Transport } from '../net';
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground, writePidFile } from './background';
 import { helpText } from './help';
-import { makeLog, openLog } from './log';
+import { logLine, logNodeReports, makeLog, openLog } from './log';
 import { tuneV8 } from './node-flags';
 import type { WorkerLink } from './workers/worker';
 
@@ -98,7 +98,7 @@ export async function runDaemon(daemon: Daemon): Promise<void> {
   try {
     launch = load(daemon, commandLine);
   } catch (error) {
-    process.stderr.write(`${error instanceof CacheError ? error.message : String(error)}\n`);
+    process.stderr.write(loadFailure(daemon, commandLine, error));
     return exitWithFailure(daemon);
   }
   const mayDetach = !worker && !isBackgroundProcess && !isSupervised(settings.getText('supervised') ?? 'no');
@@ -131,6 +131,17 @@ function load({ settings, directives = {}, worker }: Daemon, commandLine: Comman
   return { directory, stdin, configFile, warnings, logFile: logfile === '' ? null : openLog(logfile) };
 }
 
+function loadFailure({ settings }: Daemon, { assignments }: CommandLine, error: unknown): string {
+  // The loading may have ended before these flags.
+  for (const [name, words] of assignments) if (/^log-.*format$/i.test(name)) settings.set(name, words, 'line');
+  const message = error instanceof CacheError ? error.message : String(error);
+  return hasStructuredLog(settings) ? logLine(settings.values, 'warning', message) : `${message}\n`;
+}
+
+function hasStructuredLog(settings: Daemon['settings']): boolean {
+  return settings.getText('log-format') !== 'legacy' && settings.values.loglevel !== 'nothing';
+}
+
 class DaemonProcess {
   private node: Node | null = null;
   private isListening = false;
@@ -152,6 +163,7 @@ class DaemonProcess {
   async run(): Promise<void> {
     const { daemon, launch, log } = this;
     const { name, settings } = daemon;
+    if (hasStructuredLog(settings)) logNodeReports(log);
     const faultFile = daemon.faults?.['fault-file'];
     let world = realWorld({ log });
     if (faultFile) world = (await import('./faults/fault-layer')).withFaults(world, resolve(faultFile));

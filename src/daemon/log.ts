@@ -3,6 +3,7 @@
  */
 import { appendFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { inspect } from 'node:util';
 import { CacheError, systemReason, type Log, type LogLevel } from '../base';
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
@@ -70,14 +71,7 @@ interface LogContext {
 export function makeLog(file: string | null, { values, roleMark, usesOutput }: LogContext): Log {
   return (level, message) => {
     if (values.loglevel === 'nothing' || LEVELS.indexOf(level) < LEVELS.indexOf(values.loglevel)) return;
-    const entry: Entry = {
-      pid: process.pid,
-      role: roleMark() === 'M' ? 'primary' : 'replica',
-      timestamp: TIME_FORMATS[values['log-timestamp-format'] ?? 'legacy'](new Date()),
-      level,
-      message: values['hide-user-data-from-log'] === true ? message.replace(USER_DATA, '*redacted*') : message,
-    };
-    const line = `${LINE_FORMATS[values['log-format'] ?? 'legacy'](entry)}\n`;
+    const line = logLine(values, level, message, roleMark());
     if (usesOutput()) process.stdout.write(line);
     if (file === null) return;
     try {
@@ -86,6 +80,29 @@ export function makeLog(file: string | null, { values, roleMark, usesOutput }: L
       // A full disk must not end the daemon. The line is lost.
     }
   };
+}
+
+/** One line of the log, with its line end. */
+export function logLine(values: LogContext['values'], level: LogLevel, message: string, roleMark = 'M'): string {
+  const entry: Entry = {
+    pid: process.pid,
+    role: roleMark === 'M' ? 'primary' : 'replica',
+    timestamp: TIME_FORMATS[values['log-timestamp-format'] ?? 'legacy'](new Date()),
+    level,
+    message: values['hide-user-data-from-log'] === true ? message.replace(USER_DATA, '*redacted*') : message,
+  };
+  return `${LINE_FORMATS[values['log-format'] ?? 'legacy'](entry)}\n`;
+}
+
+/** Node prints its warnings and a crash as plain lines, which a collector of structured logs cannot parse. */
+export function logNodeReports(log: Log): void {
+  // With --no-warnings, Node has no listener.
+  if (process.listenerCount('warning') > 0)
+    process.removeAllListeners('warning').on('warning', (warning) => log('warning', String(warning)));
+  process.on('uncaughtException', (error) => {
+    log('warning', `The process has crashed: ${inspect(error)}`);
+    process.exit(1);
+  });
 }
 
 const two = (value: number): string => String(value).padStart(2, '0');

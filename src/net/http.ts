@@ -54,8 +54,8 @@ export async function fetchText(
 }
 
 /** Returns an agent that keeps connections to `url` open between requests, until it is destroyed. */
-export async function keepAliveAgent(url: URL, ca?: string): Promise<Agent> {
-  const options = { keepAlive: true, maxFreeSockets: 2, ca };
+export async function keepAliveAgent(url: URL): Promise<Agent> {
+  const options = { keepAlive: true, maxFreeSockets: 2 };
   return new (await moduleFor(url)).Agent(options);
 }
 

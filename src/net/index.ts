@@ -18,11 +18,18 @@ export { connect, listen, networkOf, systemNetwork, type Network } from './trans
 export { makeBatchThreads } from './native/addon';
 export { currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, TlsGate } from './tls';
-export { clientTls, clientTlsOptions, externalTls, serverTls, type TlsContext } from './tls-context';
+export { clientTls, externalTls, serverTls, type TlsContext } from './tls-context';
 export { readCertificates } from './tls-files';
 export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';
 export { fetchText, httpRequest, keepAliveAgent, type HttpAnswer } from './http';
 export { closedError, DecodedRequests, Requests, type ReplyHandler } from './requests';
-export { reloadingClientTls, reloadServerTls } from './tls-reload';
+export {
+  latestClientTls,
+  latestClientTlsOptions,
+  reloadCertificate,
+  reloadingClientTls,
+  reloadServerTls,
+  TLS_RELOAD_SETTINGS,
+} from './tls-reload';

@@ -19,6 +19,7 @@ import {
   type Settings,
 } from '../base';
 import { defaultProtocolLimits, type ProtocolLimits } from '../resp';
+import { TLS_RELOAD_SETTINGS } from './tls-reload';
 import { tlsSettings } from './tls-settings';
 
 export { REDIS_VERSION };
@@ -47,9 +48,7 @@ export function listenerSettings(port: number) {
       does: 'Password that clients must give by AUTH or HELLO; empty for none.',
     }),
     ...tlsSettings(),
-    'tls-auto-reload-interval': integer(0, {
-      does: 'Seconds between checks whether the files of certificates and keys have changed; 0 for never.',
-    }),
+    ...TLS_RELOAD_SETTINGS,
   };
 }
 

@@ -6,12 +6,20 @@
  * files through links.
  */
 import { X509Certificate } from 'node:crypto';
-import { CacheError, type World } from '../base';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { CacheError, integer, type World } from '../base';
 import type { TlsGate } from './tls';
-import { clientTls, serverTls, type ServerTls, type TlsContext } from './tls-context';
-import type { TlsSettings } from './tls-settings';
+import { clientTls, clientTlsOptions, serverTls, type ServerTls, type TlsContext } from './tls-context';
+import { tlsSettings, type TlsSettings } from './tls-settings';
 
-type ReloadSettings = TlsSettings & { readonly 'tls-auto-reload-interval'?: number };
+export const TLS_RELOAD_SETTINGS = {
+  'tls-auto-reload-interval': integer(0, {
+    does: 'Seconds between checks whether the files of certificates and keys have changed; 0 for never.',
+  }),
+};
+
+type Interval = { readonly 'tls-auto-reload-interval'?: number };
+type ReloadSettings = TlsSettings & Interval;
 
 /** The interval may change at any time, so it is compared with the clock this often. */
 const CHECK_EVERY_MS = 250;
@@ -23,11 +31,25 @@ export function reloadServerTls(
   gate: Pick<TlsGate, 'renew'>,
   current: ServerTls,
 ): () => void {
+  return reloadCertificate(world, settings, {
+    current,
+    read: () => serverTls(settings),
+    renew: (context) => gate.renew(context),
+  });
+}
+
+/** The same for any listener. `read` throws if the files are unusable. */
+export function reloadCertificate<Context extends { readonly options: { readonly cert: string } }>(
+  world: World,
+  settings: Interval,
+  listener: { readonly current: Context; read(): Context; renew(context: Context): void },
+): () => void {
+  let { current } = listener;
   const reload = oncePerInterval(world, settings, () => {
-    const context = serverTls(settings);
+    const context = listener.read();
     if (JSON.stringify(context) === JSON.stringify(current)) return;
     checkValidity(context.options.cert, world.clock.wallMs());
-    gate.renew(context);
+    listener.renew(context);
     current = context;
     world.log('notice', 'TLS materials reloaded successfully');
   });
@@ -46,8 +68,33 @@ export function reloadingClientTls(world: World, settings: ReloadSettings): TlsC
   };
 }
 
+/** For the settings of each node: the last usable options, and the values from which they were made. */
+const LAST_USABLE = new WeakMap<TlsSettings, { readonly basis: string; readonly options: SecureContextOptions }>();
+
+/**
+ * Reads the files for an outgoing connection. While they are being replaced, it returns what they had before.
+ * @throws CacheError BAD_SETTING if they have never been usable
+ */
+export function latestClientTlsOptions(settings: TlsSettings): SecureContextOptions {
+  const basis = JSON.stringify(settings, Object.keys(tlsSettings()));
+  try {
+    const options = clientTlsOptions(settings);
+    LAST_USABLE.set(settings, { basis, options });
+    return options;
+  } catch (error) {
+    const last = LAST_USABLE.get(settings);
+    if (last?.basis !== basis) throw error;
+    return last.options;
+  }
+}
+
+/** The context of {@link latestClientTlsOptions}. */
+export function latestClientTls(settings: TlsSettings): TlsContext {
+  return { secureContext: createSecureContext(latestClientTlsOptions(settings)) };
+}
+
 /** Returns a function that calls `reload` if the interval has passed. A failure that repeats is logged once. */
-function oncePerInterval({ clock, log }: World, settings: ReloadSettings, reload: () => void): () => void {
+function oncePerInterval({ clock, log }: World, settings: Interval, reload: () => void): () => void {
   let lastMs = clock.monotonicMs();
   let lastFailure: string | null = null;
   return () => {

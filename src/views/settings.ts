@@ -2,7 +2,7 @@
  * The settings by which a node connects to the config servers, and to the servers of a view.
  */
 import { commaList, secret, shownWord, text, yesNo, type Settings, type SettingsValues } from '../base';
-import { addressOf, clientTls, systemNetwork, type Network, type TlsSettings } from '../net';
+import { addressOf, latestClientTls, systemNetwork, type Network, type TlsSettings } from '../net';
 import type { Connect } from './config-connection';
 
 /** Returns the settings: addresses of the config servers, password, TLS. */
@@ -54,7 +54,7 @@ export function connectAsSet(
   { connect }: Network = systemNetwork,
 ): Connect {
   return (address, handler, opened) =>
-    connect(address, handler, opened, values['tls-config'] ? clientTls(values) : null);
+    connect(address, handler, opened, values['tls-config'] ? latestClientTls(values) : null);
 }
 
 /** Returns the settings by which a proxy or a mirror logs in at servers. */

@@ -8,11 +8,11 @@ import { tmpdir, totalmem } from 'node:os';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { NodeStatus } from '../../src/agent';
 import { HostGauge, probeNode, residentBytesOf } from '../../src/agent/metrics';
-import { realTimers, realWorld } from '../../src/base';
+import { Cgroup, realTimers, realWorld } from '../../src/base';
 
 describe.skipIf(process.platform !== 'linux')('HostGauge', () => {
   test('a real host has the memory of the machine', () => {
-    const { memoryBytes, usedBytes } = new HostGauge(realWorld(), null, tmpdir()).usage([]);
+    const { memoryBytes, usedBytes } = new HostGauge(realWorld(), null, tmpdir(), new Cgroup(() => '')).usage([]);
     expect(memoryBytes).toBe(totalmem());
     expect(usedBytes).toBeGreaterThan(0);
   });

@@ -30,7 +30,7 @@ process.on('exit', () => {
 });
 
 /** Makes a working directory for one daemon, which may save its data there. */
-function makeFolder(): string {
+export function makeFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'slotcache-daemon-'));
   folders.push(folder);
   return folder;

@@ -1,10 +1,13 @@
 /**
  * The HTTP port of cache-admin: turns requests into values, and answers and errors into responses.
  */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
+import { createSecureContext } from 'node:tls';
 import { CacheError, decodeText, readSettingsBytes, systemReason } from '../../base';
+import { reloadCertificate } from '../../net';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { RawAnswer } from './answers';
@@ -25,7 +28,7 @@ export interface Service {
 
 /** @throws CacheError BAD_SETTING, LISTEN_FAILED (rejects) */
 export async function serveHttp({ settings, world }: Platform, service: Service): Promise<Server> {
-  const server = settings['tls-cert-file'] === '' ? createServer() : tlsServer(settings);
+  const server = settings['tls-cert-file'] === '' ? createServer() : tlsServer({ settings, world });
   server.maxConnections = CONNECTIONS_MAX;
   server.keepAliveTimeout = KEEP_ALIVE_MS;
   server.headersTimeout = server.requestTimeout = 2 * KEEP_ALIVE_MS;
@@ -50,11 +53,24 @@ export async function serveHttp({ settings, world }: Platform, service: Service)
   return server.on('error', (error) => world.log('warning', `The HTTP port has failed: ${error.message}`));
 }
 
-function tlsServer(settings: Platform['settings']): Server {
+function tlsServer({ settings, world }: Pick<Platform, 'settings' | 'world'>): Server {
+  const read = () => ({ options: readPair(settings) });
+  const current = read();
+  const server = createTlsServer(current.options);
+  const renew = ({ options }: typeof current): void => server.setSecureContext(options);
+  return server.once('listening', () =>
+    server.once('close', reloadCertificate(world, settings, { current, read, renew })),
+  );
+}
+
+function readPair(settings: Platform['settings']): { cert: string; key: string } {
   const files = [settings['tls-cert-file'], settings['tls-key-file']];
   try {
     const [cert, key] = files.map((path) => decodeText(readSettingsBytes(path)));
-    return createTlsServer({ cert, key });
+    createSecureContext({ cert, key });
+    // OpenSSL accepts an empty file, and a key of another algorithm than the certificate's.
+    if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) throw new Error('they are not a pair');
+    return { cert, key };
   } catch (cause) {
     const message = `cannot use tls-cert-file '${files[0]}' with tls-key-file '${files[1]}': ${systemReason(cause)}`;
     throw new CacheError('BAD_SETTING', message, { cause });

@@ -1,10 +1,12 @@
 /**
  * HostGauge: how much of its host is in use, for placement and for Prometheus.
  *
+ * In a container or a systemd unit, the nodes share the limits of the agent's cgroup, so these are the capacity.
+ *
  * A simulated host has a declared capacity, and only the processes of its nodes count as load. It has no load average,
  * network or disks: those of the machine would raise the same alert on all its simulated hosts.
  */
-import { sum, type World } from '../../base';
+import { Cgroup, sum, type World } from '../../base';
 import type { Sample } from '../../prometheus';
 import type { HostReport } from '../protocol';
 import { coreSamples, fileSystemSamples, machineSamples } from './host-samples';
@@ -21,7 +23,7 @@ const AVERAGE_SECONDS = 300;
 
 export class HostGauge {
   private readonly firstEphemeralPort = readFirstEphemeralPort();
-  private readonly cores: number;
+  private cores: number;
   private pids: readonly number[] = [];
   private measuredMs: number;
   /** The value of each counter at the last measurement. */
@@ -36,8 +38,9 @@ export class HostGauge {
     private readonly world: Pick<World, 'clock'>,
     private readonly capacity: { readonly memoryBytes: number; readonly cores: number } | null,
     private readonly directory: string,
+    private readonly cgroup = new Cgroup(),
   ) {
-    this.cores = capacity?.cores ?? Math.max(1, readCores().length);
+    this.cores = capacity?.cores ?? this.cpu().cores;
     this.measuredMs = world.clock.monotonicMs();
   }
 
@@ -63,9 +66,22 @@ export class HostGauge {
   }
 
   private memory(): ReturnType<typeof readMemory> {
-    if (this.capacity === null) return readMemory();
+    if (this.capacity === null) return this.realMemory();
     const totalBytes = this.capacity.memoryBytes;
     return { totalBytes, availableBytes: Math.max(0, totalBytes - sum(this.pids.map(residentBytesOf))) };
+  }
+
+  private realMemory(): ReturnType<typeof readMemory> {
+    const machine = readMemory();
+    const group = this.cgroup.memory(machine.totalBytes);
+    if (group === null) return machine;
+    const unusedBytes = Math.max(0, group.limitBytes - group.usedBytes);
+    return { totalBytes: group.limitBytes, availableBytes: Math.min(machine.availableBytes, unusedBytes) };
+  }
+
+  private cpu(): { cores: number; usedSeconds: number } {
+    const all = readCores();
+    return this.cgroup.cpu(all.length) ?? { cores: Math.max(1, all.length), usedSeconds: sum(all.map(busySecondsOf)) };
   }
 
   private measure(): void {
@@ -79,9 +95,12 @@ export class HostGauge {
       this.counters.set(name, value);
       return Math.max(0, value - (before.get(name) ?? value)) / seconds;
     };
+    const real = this.capacity === null ? this.cpu() : null;
+    // A quota may change while the agent runs. The counter may then be that of another group, so it starts anew.
+    if (real !== null) this.cores = real.cores;
     const busyCores =
-      this.capacity === null
-        ? rate('cpu', sum(readCores().map(busySecondsOf)))
+      real !== null
+        ? rate(`cpu ${real.cores}`, real.usedSeconds)
         : sum(this.pids.map((pid) => rate(`pid ${pid}`, cpuSecondsOf(pid))));
     const links = (this.capacity === null ? readInterfaces() : [])
       .filter(({ speedBytes }) => speedBytes > 0)

@@ -2,7 +2,7 @@
  * Side: the masters of this cluster, or those of the external server. It sends commands for keys to their owners.
  */
 import { CacheError, groupBy, sum } from '../../base';
-import { clientTls } from '../../net';
+import { latestClientTls } from '../../net';
 import { ClusterView, FEEDS, SLOT_COUNT, type FeedName } from '../../slots';
 import { credentialsOf, expectationOf } from '../../views';
 import { databaseOf, keyOf, type KeyName } from '../key-name';
@@ -116,7 +116,7 @@ export class OwnSide extends Side {
     return {
       credentials,
       get tls() {
-        return credentials.usesTls ? clientTls(values) : null;
+        return credentials.usesTls ? latestClientTls(values) : null;
       },
     };
   }

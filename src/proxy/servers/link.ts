@@ -9,7 +9,7 @@
  */
 import { asBuffer, type World } from '../../base';
 import {
-  clientTls,
+  latestClientTls,
   networkOf,
   Requests,
   type Address,
@@ -182,7 +182,7 @@ export function dialAsSet({ settings: { values }, world }: ProxyNode): Dial {
     if (!credentialsOf(values, false).usesTls) return null;
     const nowMs = world.clock.monotonicMs();
     if (known === null || nowMs > known.untilMs)
-      known = { context: clientTls(values), untilMs: nowMs + CONTEXT_MS_MAX };
+      known = { context: latestClientTls(values), untilMs: nowMs + CONTEXT_MS_MAX };
     return known.context;
   });
 }

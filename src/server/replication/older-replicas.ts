@@ -21,7 +21,7 @@
 import { isIP } from 'node:net';
 import { backOffMs, type World } from '../../base';
 import type { CommandArguments } from '../../commands';
-import { clientTls } from '../../net';
+import { latestClientTls } from '../../net';
 import {
   commonModules,
   EARLIER_SLOTCACHE,
@@ -114,7 +114,14 @@ export class OlderReplicas {
     if (announced === NEWEST_RELEASE || announced === EARLIER_SLOTCACHE || port === 0 || isIP(host) === 0)
       return done();
     const { settings, tasks, world } = this.node;
-    const tls = settings.values['tls-replication'] ? clientTls(settings.values) : null;
+    let tls;
+    try {
+      tls = settings.values['tls-replication'] ? latestClientTls(settings.values) : null;
+    } catch (error) {
+      // The files may be in the middle of a renewal. The replica connects again.
+      world.log('warning', `Cannot ask a replica for its version: ${(error as Error).message}`);
+      return this.replication.feeds.drop(feed);
+    }
     feed.isBeingProbed = true;
     this.probed.add(feed);
     probeRelease({ host, port }, world.timers, tls, (release) =>

@@ -16,7 +16,7 @@
  * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
 import { CacheError } from '../../base';
-import { addressText, clientTls, networkOf, type Flushable } from '../../net';
+import { addressText, latestClientTls, networkOf, type Flushable } from '../../net';
 import {
   ANNOUNCED_VERSION,
   STREAM_LEVEL,
@@ -86,7 +86,7 @@ export class ReplicaRole implements Flushable {
         address,
         handler,
         opened,
-        settings.values['tls-replication'] ? clientTls(settings.values) : null,
+        settings.values['tls-replication'] ? latestClientTls(settings.values) : null,
       );
     this.applier = new StreamApplier(
       node,

@@ -10,7 +10,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { INT32_MAX, KIB, MIB } from '../../base';
-import { addressOf, clientTlsOptions, tlsSettings, type TlsSettings } from '../../net';
+import { addressOf, latestClientTlsOptions, tlsSettings, type TlsSettings } from '../../net';
 import { encodeCommand } from '../../resp';
 import type { DataNode } from '../data-node';
 import { watch, type Recipients, type WatchData } from './thread';
@@ -93,7 +93,7 @@ class Watchdog {
       recipients = {
         servers: values['config-servers'].map(addressOf),
         login: new Uint8Array(password === '' ? [] : encodeCommand(['AUTH', 'default', password])),
-        tls: values['tls-config'] ? clientTlsOptions(values) : null,
+        tls: values['tls-config'] ? latestClientTlsOptions(values) : null,
       };
     } catch (error) {
       this.warn(error);

@@ -1,0 +1,76 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { adminSettings } from '../../src/admin/settings';
+import { agentSettings } from '../../src/agent/settings';
+import { loadSettings, parseCommandLine, rewriteSettingsFile, settingsFromDisk, type Setting } from '../../src/base';
+import { configSettings } from '../../src/config/settings';
+import { mirrorSettings } from '../../src/mirror/settings';
+import { proxySettings } from '../../src/proxy/settings';
+import { serverSettings } from '../../src/server/settings';
+import { makeFolder, removeFolder } from '../net/authority';
+
+const folder = makeFolder();
+const path = join(folder, 'secret');
+const PASSWORD = '#pä ss"\\n';
+afterAll(() => removeFolder(folder));
+
+function load(content: string | Buffer, ...more: string[]) {
+  writeFileSync(path, content);
+  const settings = serverSettings();
+  loadSettings(
+    settings,
+    parseCommandLine(['--requirepass-file', 'secret', '--dir', folder, ...more]),
+    settingsFromDisk,
+  );
+  return settings;
+}
+
+test('each secret of each daemon has a file, which no client can choose', () => {
+  writeFileSync(path, 'https://example.test/token\n');
+  for (const make of [serverSettings, proxySettings, configSettings, mirrorSettings, adminSettings, agentSettings]) {
+    const settings = make();
+    for (const [name, { traits }] of Object.entries<Setting<unknown>>(settings.table)) {
+      if (!traits.sensitive || name.endsWith('user')) continue;
+      expect(settings.change([`${name}-file`, path], true)).toContain('immutable');
+      expect(settings.set(`${name}-file`, [path], 'line')).toBeNull();
+      expect(settings.getText(name)).toBe('https://example.test/token');
+    }
+  }
+});
+
+test('a file may be saved by any editor', () => {
+  for (const text of [PASSWORD, `${PASSWORD}\n`, `${PASSWORD}\r`, `\uFEFF${PASSWORD}\r\n\r\n`])
+    for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
+      expect(load(bytes).values.requirepass).toBe(PASSWORD);
+});
+
+test.each([
+  ['is empty', ''],
+  ['is empty', '\uFEFF \r\n'],
+  ['has several lines', 'one\ntwo\n'],
+  ['has blanks', 'one \r\n'],
+  ['is not plain text', Buffer.from(PASSWORD, 'latin1')],
+  ['is not plain text', 'one\0two'],
+  ['has more than', 'x'.repeat(20_000)],
+])('refuses a file that %s', (reason, content) => {
+  expect(() => load(content)).toThrow(`requirepass-file '${path}' ${reason}`);
+});
+
+test('refuses a missing file, two sources, and what the setting itself refuses', () => {
+  expect(() => load('one', '--primaryauth-file', 'none')).toThrow(/masterauth-file .* No such file/);
+  expect(() => load('one', '--requirepass', 'two')).toThrow('use only one');
+  expect(() => adminSettings().assign({ 'alert-webhook-file': path })).toThrow('must be an http');
+});
+
+test('CONFIG REWRITE writes no secret, and does not forget a changed one', () => {
+  const settings = load('first-word');
+  const file = join(folder, 'server.conf');
+  const rewritten = (): string => rewriteSettingsFile(settings, file) ?? readFileSync(file, 'utf8');
+  const text = rewritten();
+  expect(text.match(/^requirepass.*/gm)).toEqual(['requirepass-file "secret"']);
+  expect(settings.change(['requirepass', 'second-word'], false)).toBeNull();
+  expect(rewritten()).toMatch(/^ERR .* write it to requirepass-file/);
+  writeFileSync(path, 'second-word');
+  expect(rewritten()).toBe(text);
+});
