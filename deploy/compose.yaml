@@ -6,6 +6,7 @@
 #   chmod 644 secrets/*
 #   docker compose up --wait
 #   redis-cli -a "$(cat secrets/password)" set greeting hello
+#   docker compose exec proxy cachectl status
 #
 # The folder keeps other users out. Its files must be readable for all, because the containers run as user 1000.
 name: slotcache
@@ -23,6 +24,8 @@ x-daemon: &daemon
   environment:
     # Eight daemons share the cores of the machine.
     NODE_OPTIONS: --v8-pool-size=1
+    CACHECTL_SERVERS: config-1:6390,config-2:6390,config-3:6390
+    CACHECTL_PASSWORD_FILE: /run/secrets/internal
   healthcheck:
     test:
       - CMD

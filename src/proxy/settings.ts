@@ -187,7 +187,14 @@ export type ProxySettings = Settings<typeof PROXY_SETTINGS>;
 
 /** Returns the settings of a proxy with their defaults. */
 export function proxySettings(): ProxySettings {
-  return guardConfigServers(new Settings(PROXY_SETTINGS));
+  const settings = guardConfigServers(new Settings(PROXY_SETTINGS));
+  // An application could otherwise make the proxy send the passwords of the cluster to a server of its own.
+  settings.judgeTogether(['config-servers'], (proposed) =>
+    proposed['config-password-file'] === '' && proposed['server-password-file'] === ''
+      ? () => undefined
+      : 'a proxy that has the passwords of the cluster from files gets other config servers only by a restart',
+  );
+  return settings;
 }
 
 /** Returns the view that the `group` lines describe; null if there are none. @throws CacheError BAD_VIEW */

@@ -74,3 +74,11 @@ test('CONFIG REWRITE writes no secret, and does not forget a changed one', () =>
   writeFileSync(path, 'second-word');
   expect(rewritten()).toBe(text);
 });
+
+test('a client of a proxy can neither read a secret from a file nor have it sent elsewhere', () => {
+  writeFileSync(path, 'internal');
+  const settings = proxySettings();
+  settings.assign({ 'config-servers': '127.0.0.1:1', 'config-password-file': path });
+  expect(settings.match(['config-password', 'config-pass*'])).toEqual([['config-password-file', path]]);
+  expect(settings.change(['config-servers', '127.0.0.1:2'], true)).toContain('only by a restart');
+});

@@ -63,10 +63,10 @@ function expectReply(command: string[], expected: string): Promise<void> {
   return vi.waitFor(async () => {
     const client = await connectTo({ host: hostOf('proxy'), port: Number(local('6379')) });
     try {
-      await client.call('AUTH', 'the-password');
-      expect(String(await client.call(...command))).toBe(expected);
+      await client.command('AUTH', 'the-password');
+      expect(String(await client.command(...command))).toBe(expected);
     } finally {
-      client.close();
+      await client.close();
     }
   }, PATIENCE);
 }

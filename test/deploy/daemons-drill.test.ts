@@ -70,11 +70,11 @@ test.skipIf(!hasOpenssl)(
     const { daemons, ports, admin, plainServer, plainProxy } = await startDaemons(folder);
     const [server, proxy] = [await connectTo(plainServer), await connectTo(plainProxy)];
     const agent = await AdminClient.open(`https://localhost:${admin}`, join(folder, 'ca'));
-    onTestFinished(() => [server, proxy, agent].forEach((client) => client.close()));
+    onTestFinished(() => [server, proxy, agent].forEach((client) => void client.close()));
     const expectService = async (files: typeof first): Promise<void> => {
       for (const port of ports) await vi.waitFor(() => handshake(port, files), PATIENCE);
-      await server.call('CLIENT', 'KILL', 'TYPE', 'normal');
-      await vi.waitFor(async () => expect(String(await proxy.call('SET', 'key', 'value'))).toBe('OK'), PATIENCE);
+      await server.command('CLIENT', 'KILL', 'TYPE', 'normal');
+      await vi.waitFor(async () => expect(String(await proxy.command('SET', 'key', 'value'))).toBe('OK'), PATIENCE);
       await vi.waitFor(() => expect(agent.post('/none', null, {})).rejects.toBeInstanceOf(AdminRefusal), PATIENCE);
     };
     await expectService(first);

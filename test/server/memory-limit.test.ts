@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os';
 import { expect, test } from 'vitest';
-import { MIB, realWorld } from '../../src/base';
+import { loadSettings, MIB, parseCommandLine, realWorld, settingsFromDisk } from '../../src/base';
 import { rewriteSettingsText } from '../../src/base/settings/rewrite';
 import { DataNode, serverSettings, warnOfMemoryLimit } from '../../src/server';
 
@@ -8,7 +8,9 @@ function nodeWithin(limit: string, more: Record<string, string> = {}) {
   const warnings: string[] = [];
   const world = realWorld({ log: (level, text) => void (level === 'warning' && warnings.push(text)) });
   const settings = serverSettings();
-  settings.assign({ maxmemory: 'auto', 'memory-limit': limit, ...more });
+  const commandLine = parseCommandLine(['--maxmemory', 'auto', '--memory-limit', limit]);
+  loadSettings(settings, commandLine, settingsFromDisk, { warn: (text) => warnings.push(text) });
+  settings.assign(more);
   const { values } = new DataNode(world, settings).settings;
   warnOfMemoryLimit(settings, world.log);
   return { settings, values, warnings };

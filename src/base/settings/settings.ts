@@ -250,13 +250,13 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
 
   /**
    * CONFIG GET: the matching names with their values, each once. Patterns ignore case. A setting
-   * requested by its exact name is returned under the name as the client wrote it.
+   * requested by its exact name is returned under the name as the client wrote it. Secrets from files are left out.
    */
   match(patterns: readonly string[]): [name: string, text: string][] {
     const found = new Map<string, [string, string]>();
     const take = (name: string, entry: Entry): void => {
       const key = name.toLowerCase();
-      if (!found.has(key) && entry.setting.traits.hidden !== true)
+      if (!found.has(key) && entry.setting.traits.hidden !== true && !this.readFiles.has(entry.name))
         found.set(key, [name, entry.setting.format(this.store[entry.name])]);
     };
     for (const pattern of patterns) {
