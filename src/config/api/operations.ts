@@ -170,9 +170,9 @@ export class Operations {
   private addMember(operation: Of<'add-member'>, by: string, requestId: string, answered: Answered): void {
     const { group, member, engine, isForced, isChecked } = operation;
     const present = this.host.state.view.group(group);
-    const add = (found: typeof engine, runId: string): void => {
+    const add = (found: typeof engine, runId: string, priorStream?: string): void => {
       const command = { does: 'add-member', group, member, engine: found ?? 'redis', runId } as const;
-      this.propose(command, by, requestId, answered);
+      this.propose({ ...command, ...(priorStream !== undefined && { priorStream }) }, by, requestId, answered);
     };
     // If the state would refuse the command anyway, the server is not asked.
     const trial = this.host.state.apply(
@@ -183,7 +183,7 @@ export class Operations {
     if (!isChecked) return add(engine ?? present?.engine ?? null, '');
     const master = member.role === 'master' ? null : (present?.master ?? null);
     checkNewMember(this.host, { ...member, group, master, isForced }, (finding) => {
-      if (finding.isFit) add(engine ?? finding.engine, finding.runId);
+      if (finding.isFit) add(engine ?? finding.engine, finding.runId, finding.priorStream);
       else answered({ kind: 'error', text: refusalText(finding) });
     });
   }

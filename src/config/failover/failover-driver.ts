@@ -37,6 +37,7 @@ import type { LeaseManager } from '../leases/lease-manager';
 import { floorOf } from '../moves/records';
 import type { FailoverKind, RunningFailover } from '../state/records';
 import type { Acceptance, Refusal } from '../state/state';
+import { statusInGroup } from './added-replica';
 import { CandidateNotes } from './failover-candidates';
 import { FailoverRequests } from './failover-requests';
 import { isConfirmed, isGroupFenced } from './group-fence';
@@ -418,7 +419,7 @@ export class FailoverDriver implements FailoverDriverPart {
       proxiesBehind,
       isObjectivelyDown: (memberId) => monitor.isObjectivelyDown(memberId),
       lastSeen: monitor.lastSeenAsMaster(formerMaster, formerRunId, others),
-      member: (memberId) => monitor.status(memberId),
+      member: (memberId) => statusInGroup(state, monitor, change.group, memberId),
     };
   }
 

@@ -8,14 +8,16 @@
  * A cache-server takes no role outside the cluster and group of its data. Here an operator moves it on purpose, so it is
  * told to forget them, after all checks.
  */
+import { OFFSET_OF_NOTHING } from '../../failover';
 import { parseInfo } from '../../metrics';
 import type { Engine } from '../../slots';
 import { askServer, type ServerAsker } from '../ask-server';
 import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
+import { STREAM_CHARS_MAX } from '../state/records';
 import type { StateParts } from '../state/state-parts';
 
 export type Finding =
-  | { readonly isFit: true; readonly engine: Engine; readonly runId: string }
+  | { readonly isFit: true; readonly engine: Engine; readonly runId: string; readonly priorStream?: string }
   /** An operator can override UNSAFE, but not REFUSED. */
   | { readonly isFit: false; readonly code: 'REFUSED' | 'UNSAFE'; readonly message: string };
 
@@ -94,5 +96,9 @@ function judge(info: Info, candidate: NewMember, state: StateParts): Finding {
   if (master !== null && hasData && !isFollowing && !isForced) {
     return unfit('UNSAFE', 'has data, which would be replaced by those of the master; FORCE does it anyway');
   }
-  return { isFit: true, engine: info.get('slotcache_managed') === '1' ? 'slotcache' : 'redis', runId };
+  const engine = info.get('slotcache_managed') === '1' ? 'slotcache' : 'redis';
+  const priorStream = (info.get('master_replid') ?? '').slice(0, STREAM_CHARS_MAX);
+  const hasPast = hasData || Number(info.get('master_repl_offset')) > OFFSET_OF_NOTHING;
+  const isInSync = isFollowing && info.get('master_link_status') === 'up';
+  return { isFit: true, engine, runId, ...(master !== null && hasPast && !isInSync && { priorStream }) };
 }

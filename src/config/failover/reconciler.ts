@@ -24,7 +24,7 @@
  */
 import { isIP } from 'node:net';
 import { isFailpointOn } from '../../base';
-import { CLOCK_RATE_MARGIN, type MemberReport } from '../../failover';
+import { CLOCK_RATE_MARGIN, isRecorded, type MemberReport } from '../../failover';
 import type { Group, Member } from '../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from './monitor';
@@ -112,11 +112,16 @@ export class Reconciler implements ControlPart {
     }
   }
 
-  /** Proposes to record a new run id if the process is accepted. Returns whether it did. */
+  /** Proposes to record a new run id if the process is accepted, or the first sync of an added replica. Returns whether it did. */
   private identify(group: Group, { id, node: knownNode }: Member, report: MemberReport): boolean {
     const known = this.host.state.members.get(id)?.runId;
     const node = (this.host.state.level > 0 && this.monitor.info(id)?.node) || undefined;
-    const isSame = known === report.runId && knownNode === node;
+    const { members, lineages } = this.host.state;
+    const isSynchronized =
+      members.get(id)?.priorStream !== undefined &&
+      report.isLinkUp &&
+      isRecorded(lineages.get(group.id) ?? [], report.stream);
+    const isSame = known === report.runId && knownNode === node && !isSynchronized;
     if (known === undefined || isSame || report.runId === '' || report.isLoading) return false;
     if (id === group.master?.id) {
       if (group.state !== 'serving' || isReplaced(this.host.state, this.monitor, group)) return false;
@@ -131,6 +136,7 @@ export class Reconciler implements ControlPart {
         memberId: id,
         runId: report.runId,
         ...(node !== undefined && { node }),
+        ...(isSynchronized && { isSynchronized }),
       },
       'reconciler',
       () => {},

@@ -10,6 +10,7 @@ import { isFailpointOn } from '../../base';
 import { isBelowFloor, mayReturn, positionOf } from '../../failover';
 import type { Group } from '../../slots';
 import { floorOf } from '../moves/records';
+import { statusInGroup } from './added-replica';
 import type { Monitor } from './monitor';
 import type { ConfigState } from '../state/state';
 
@@ -55,7 +56,7 @@ function hasAllData(state: ConfigState, monitor: Monitor, { id: group, master, m
   if (lastSeen !== null && (lastSeen.stream !== stream || lastSeen.offset > offset)) return false;
   const lineage = state.lineages.get(group) ?? [];
   if (isBelowFloor(report, { floor: floorOf(state, group), lineage }, lastSeen)) return false;
-  const reports = others.flatMap((id) => monitor.info(id)?.report ?? []);
+  const reports = others.flatMap((id) => statusInGroup(state, monitor, group, id).report ?? []);
   const areAll = reports.length === others.length;
   return areAll && mayReturn(report, reports, areAll, lineage);
 }

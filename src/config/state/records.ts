@@ -53,6 +53,8 @@ export interface MemberRecord {
    * could hold the lease of its group without this member, so the member cannot fence it.
    */
   readonly unconfirmedSince?: number;
+  /** The replication stream of the data with which this replica was added, until it is seen to have those of its group. */
+  readonly priorStream?: string;
 }
 
 /**
@@ -164,6 +166,8 @@ export type ConfigCommand =
       readonly member: MemberParts;
       readonly engine: Engine;
       readonly runId: string;
+      /** See {@link MemberRecord.priorStream}. It is ignored below level 1. */
+      readonly priorStream?: string;
     }
   | { readonly does: 'remove-member'; readonly group: number; readonly memberId: string }
   /** Accepts a new process at a member's address. */
@@ -174,6 +178,8 @@ export type ConfigCommand =
       readonly runId: string;
       /** The id of the node, if it has one. It is ignored below level 1. */
       readonly node?: string;
+      /** The member has the data of its group now, so its `priorStream` is dropped. */
+      readonly isSynchronized?: boolean;
     }
   /** The master of the group acts by the view with this version, so it knows the members of that view. Level 1. */
   | { readonly does: 'confirm-members'; readonly group: number; readonly version: number }

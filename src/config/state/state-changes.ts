@@ -176,7 +176,7 @@ function deleteGroup(state: StateParts, group: number): Changes {
   };
 }
 
-function addMember(state: StateParts, { group, member, engine, runId }: Command<'add-member'>): Changes {
+function addMember(state: StateParts, { group, member, engine, runId, priorStream }: Command<'add-member'>): Changes {
   const { members, engine: present } = requireGroup(state.view, group);
   requireServing(state, group);
   const isFirst = members.length === 0;
@@ -189,7 +189,12 @@ function addMember(state: StateParts, { group, member, engine, runId }: Command<
   const twin = runId === '' ? undefined : [...state.members.values()].find((other) => other.runId === runId);
   if (twin !== undefined) refuse(`${id} is the server that is a member as ${twin.id}`);
   const isUnconfirmed = !isFirst && engine === 'slotcache' && (state.level ?? 0) > 0;
-  const record = { id, runId, ...(isUnconfirmed && { unconfirmedSince: state.view.version + 1 }) };
+  const record = {
+    id,
+    runId,
+    ...(isUnconfirmed && { unconfirmedSince: state.view.version + 1 }),
+    ...(priorStream !== undefined && (state.level ?? 0) > 0 && { priorStream }),
+  };
   return { view, members: new Map([...state.members, [id, record]]) };
 }
 
@@ -197,9 +202,9 @@ function addMember(state: StateParts, { group, member, engine, runId }: Command<
 function confirmedMembers(state: StateParts, group: number, version: number): StateParts['members'] {
   const members = new Map(state.members);
   for (const { id } of requireGroup(state.view, group).members) {
-    const record = members.get(id);
-    if (record?.unconfirmedSince !== undefined && record.unconfirmedSince <= version)
-      members.set(id, { id, runId: record.runId });
+    if (!members.has(id)) continue;
+    const { unconfirmedSince, ...confirmed } = members.get(id)!;
+    if (unconfirmedSince !== undefined && unconfirmedSince <= version) members.set(id, confirmed);
   }
   return members;
 }
@@ -220,15 +225,22 @@ function membersWith(state: StateParts, group: number, record: MemberRecord): St
   return members;
 }
 
-function identifyMember(state: StateParts, { group, memberId, runId, node }: Command<'identify-member'>): Changes {
+function identifyMember(state: StateParts, command: Command<'identify-member'>): Changes {
+  const { group, memberId, runId, node, isSynchronized } = command;
   const { master, members } = requireGroup(state.view, group);
   if (!members.some(({ id }) => id === memberId)) refuse(`${memberId} is not a member of group ${group}`);
   if (master?.id === memberId) requireServing(state, group);
   // The master may get grants from the former node until it has the next view.
   const isOtherNode = members.some((each) => each.id === memberId && each !== master && (each.node ?? node) !== node);
-  const record = { id: memberId, runId, ...(isOtherNode && { unconfirmedSince: state.view.version + 1 }) };
+  const record = {
+    ...state.members.get(memberId),
+    id: memberId,
+    runId,
+    ...(isOtherNode && { unconfirmedSince: state.view.version + 1 }),
+  };
+  if (isSynchronized) delete record.priorStream;
   return {
-    members: membersWith(state, group, { ...state.members.get(memberId), ...record }),
+    members: membersWith(state, group, record),
     ...((state.level ?? 0) > 0 && { view: state.view.withNode(group, memberId, node) }),
   };
 }

@@ -137,6 +137,7 @@ function readMember(fields: JsonFields): MemberRecord {
     id: fields.text('id'),
     runId: fields.text('runId'),
     ...(fields.has('unconfirmedSince') && { unconfirmedSince: fields.number('unconfirmedSince') }),
+    ...(fields.has('priorStream') && { priorStream: fields.text('priorStream') }),
   };
 }
 
