@@ -183,10 +183,15 @@ export class ConfigNode extends DeprecatedConfigNode {
     const id = typeof number === 'number' ? number : me.id;
     const isJoining = number === 'configured' ? me.isJoining : founders === undefined;
     mesh.reset(number === 'waiting' ? NOBODY : id, incarnation);
-    const plane = this.makePlane({ ...me, id, incarnation, isJoining, founders }, storage);
-    const admission = new Admission(plane, mesh, me, number);
-    admission.onChange = (change) => this.changeNumber(me, change);
-    return { plane, admission };
+    try {
+      const plane = this.makePlane({ ...me, id, incarnation, isJoining, founders }, storage);
+      const admission = new Admission(plane, mesh, me, number);
+      admission.onChange = (change) => this.changeNumber(me, change);
+      return { plane, admission };
+    } catch (error) {
+      storage.close();
+      throw error;
+    }
   }
 
   private makePlane(identity: OwnIdentity & ControlIdentity, storage: OwnLog['storage']): ControlPlane {
