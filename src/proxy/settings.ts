@@ -107,7 +107,7 @@ const FEATURE_SETTINGS = {
   'tracking-table-max-keys': integer(1_000_000, { max: LONG_MAX, does: 'Most keys that CLIENT TRACKING remembers.' }),
 };
 
-export const PROXY_SETTINGS = withSecretFiles({
+const table = {
   ...listenerSettings(6380),
   ...clientSettings(),
   ...ACCESS_SETTINGS,
@@ -181,7 +181,10 @@ export const PROXY_SETTINGS = withSecretFiles({
   }),
   ...daemonSettings(),
   dir: text('.', { immutable: true, does: 'Directory that files are relative to.' }),
-});
+};
+
+// The spread gives the public table a plain object type instead of an intersection.
+export const PROXY_SETTINGS = { ...withSecretFiles(table) };
 
 export type ProxySettings = Settings<typeof PROXY_SETTINGS>;
 

@@ -32,6 +32,10 @@ test.each([
   expect(warnings).toEqual([]);
 });
 
+test('a negative size does not mean auto', () => {
+  expect(() => serverSettings().assign({ maxmemory: -1 })).toThrow('must be a memory value');
+});
+
 test('auto never means unlimited', () => {
   expect(nodeWithin('0').values.maxmemory).toSatisfy((bytes: number) => bytes > 0 && bytes < totalmem());
   expect(() => nodeWithin('128Mi')).toThrow('raise the memory limit to 192mb');

@@ -21,8 +21,8 @@ import {
 } from '../../base';
 import type { ServerSettings } from '.';
 
-/** The value of `maxmemory` between the parsing of `auto` and its replacement. */
-const AUTO = -1;
+/** The value of `maxmemory` between the parsing of `auto` and its replacement. A program may pass -1, which is an error. */
+const AUTO = Number.MIN_SAFE_INTEGER;
 const DATA_FACTOR = 1.3;
 const PROCESS_BYTES = 128 * MIB;
 const RESERVE_BYTES_MAX = 500e6;
