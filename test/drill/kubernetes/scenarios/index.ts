@@ -1,10 +1,23 @@
 import type { Scenario } from '../kubernetes';
 import { lostApiServer, lostMemory, lostPods, lostVolumes } from './losses';
+import { apply, install, reinstall, repair } from './installs';
 import { evict, failover, restart } from './restarts';
+import { lifecycle, scale, tooFull } from './scaling';
+import { databases, standalone, tls } from './variants';
 import { staleNames } from './stale-names';
 import { zones } from './zones';
 
 export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readonly does: string }>> = {
+  install: { run: install, does: 'the time to the first write; the notes, passwords and alert rules' },
+  apply: { run: apply, does: 'helm template and kubectl apply, and scaling in that way' },
+  reinstall: { run: reinstall, does: 'changes that are refused; uninstall, and install over the volumes' },
+  repair: { run: repair, does: 'an installation and upgrades that fail, and the way back' },
+  lifecycle: { run: lifecycle, does: '2 groups to 3 and back, and a new image' },
+  scale: { run: scale, does: 'Jobs that are killed halfway, rollbacks, and fewer and more replicas' },
+  'too-full': { run: tooFull, does: 'a scale-in that does not fit' },
+  tls: { run: tls, does: 'scaling, a renewed certificate and a restart under TLS' },
+  standalone: { run: standalone, does: 'a single node, its restart and a new password' },
+  databases: { run: databases, does: 'modes of databases at the installation, at an upgrade and in a scale-in' },
   restart: { run: restart, does: 'a rollout restart of everything, and a new image' },
   evict: { run: evict, does: 'each pod is evicted as soon as the budgets allow it, without volumes' },
   failover: { run: failover, does: 'a master is deleted by force, twice within a minute' },

@@ -1,0 +1,194 @@
+/** What the chart renders. What needs a cluster, such as a refused upgrade, is in the drill `kubernetes`. */
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { parsePromql } from '../../src/admin/alerts/promql';
+import { findProgram } from '../../src/agent/processes';
+import { VERSION } from '../../src/base';
+import { METRICS } from '../../src/prometheus/catalogue';
+import { rounds } from '../rounds';
+import { CHART, helm, Rendering, type Manifest } from './chart-rendering';
+
+const lacksHelm = findProgram('helm') === null;
+const folder = mkdtempSync(join(tmpdir(), 'slotcache-chart-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const enabled = { enabled: true };
+const OPTIONS = {
+  tls: { enabled: true, existingSecret: 'tls' },
+  auth: { existingSecret: 'mine', existingSecretKey: 'word', existingInternalSecret: 'ours' },
+  networkPolicy: enabled,
+  podMonitor: enabled,
+  prometheusRule: enabled,
+  logFormat: 'json',
+};
+
+/** Values, and settings of the first data node that follow from them. */
+const VARIANTS: Record<string, [object, object]> = {
+  default: [{}, { group: 1, appendonly: true, 'memory-limit': 2 ** 30, 'announce-host': 'cache-slotcache-group-1-0' }],
+  'all options': [OPTIONS, { port: 0, 'tls-replication': true, masterauth: 'ours/internal-secret' }],
+  standalone: [{ standalone: true }, { group: 0, 'config-servers': [], appendonly: true }],
+  'standalone with all options': [
+    { ...OPTIONS, standalone: true },
+    { 'tls-port': 6379, requirepass: 'mine/word' },
+  ],
+  'no volumes, replicas or password': [
+    { replicas: 0, persistence: { enabled: false }, auth: { enabled: false } },
+    { appendonly: false, save: [], requirepass: expect.stringMatching(/^\w{48}$/) },
+  ],
+};
+
+const MISTAKES: [object, RegExp][] = [
+  [{ settings: { 'maxmemory-polcy': 'allkeys-lru' } }, /maxmemory-polcy/],
+  [{ tls: enabled }, /needs tls.existingSecret/],
+  [{ group: 3 }, /group/],
+  [{ groups: 0 }, /groups/],
+  [{ replicas: null }, /replicas/],
+  [{ maxmemory: 'much' }, /maxmemory/],
+  [{ image: { tag: 1.1 } }, /tag/],
+  [{ settings: { dir: '/tmp' } }, /dir/],
+  [{ settings: { 'maxmemory-policy': 'lru' } }, /allkeys-lru/],
+  [{ clusterSettings: { 'down-after-ms': 3 } }, /down-after-ms/],
+  [{ databases: { 16: 'whole' } }, /no database 16/],
+  [{ auth: { password: 'two\nlines' } }, /password/],
+  [{ auth: { password: 'one', existingSecret: 'other' } }, /either/],
+  [{ auth: { password: 'one', enabled: false } }, /need auth.enabled/],
+  [{ tls: { existingSecret: 'tls' } }, /need tls.enabled/],
+  [{ prometheusRule: enabled }, /needs podMonitor/],
+  [{ server: { resources: null } }, /needs a limit/],
+];
+
+const namesOf = (manifests: readonly Manifest[]): string[] => manifests.map(({ metadata }) => metadata.name);
+
+test('the chart has the version of the package', () => {
+  expect(parse(readFileSync(join(CHART, 'Chart.yaml'), 'utf8'))).toMatchObject({
+    version: VERSION,
+    appVersion: VERSION,
+  });
+});
+
+describe.skipIf(lacksHelm)('values', () => {
+  const variants = Object.entries(VARIANTS);
+  test.each(variants.slice(0, rounds(1, Infinity)))('helm lint passes: %s', (_, [values]) => {
+    expect(helm(['lint', '--strict', CHART], values)).toContain(' 0 chart(s) failed');
+  });
+
+  test.each(variants)('the daemons accept their settings: %s', (_, [values, expected]) => {
+    const rendering = new Rendering(values);
+    const settings = namesOf(rendering.daemons).map((name) => rendering.settingsOf(name, folder));
+    expect(settings.find((each) => 'appendonly' in each)).toMatchObject(expected);
+  });
+
+  test.each(MISTAKES.slice(0, rounds(2, Infinity)))('%j is refused', (values, reason) => {
+    expect(() => new Rendering(values)).toThrow(reason);
+  });
+
+  test('text stays text, numbers keep their digits, and only proxies have the password', () => {
+    const text = `a "b' #c: $(POD_NAME) $$ {{ .Values }} \\n +%2F/@ü <no value>`;
+    const rendering = new Rendering({
+      maxmemory: 4_000_000_000,
+      auth: { password: text },
+      settings: {
+        'availability-zone': `${text}\nport 1`,
+        maxclients: 1e6,
+        appendfsync: false,
+        databases: 32,
+        hz: null,
+      },
+      proxy: { settings: { user: ['one on nopass', 'two off'] }, annotations: { note: text } },
+      databases: { 1: 'whole', 20: 'split' },
+      clusterSettings: { 'lag-limit-bytes': 1e7 },
+    });
+    const [server, proxy, config] = ['group-2', 'proxy', 'config'].map((name) => rendering.settingsOf(name, folder));
+    const internal = rendering.secret('cache-slotcache-internal', 'internal-secret');
+    expect(server).toMatchObject({ 'availability-zone': `${text}\nport 1`, port: 6379, requirepass: internal });
+    expect(server).toMatchObject({ maxmemory: 4e9, maxclients: 1e6, appendfsync: 'no', hz: 10 });
+    expect(proxy).toMatchObject({ requirepass: text, 'server-password': internal, databases: 32, user: { length: 2 } });
+    expect(config).toMatchObject({
+      'database-modes': ['1=whole', '20=split'],
+      'cluster-settings': ['lag-limit-bytes=10000000'],
+    });
+    expect(rendering.all('Deployment')[0]).toHaveProperty('spec.template.metadata.annotations.note', text);
+    expect(decodeURIComponent(new URL(rendering.secret('cache-slotcache', 'url')).password)).toBe(text);
+  });
+});
+
+describe.skipIf(lacksHelm)('objects', () => {
+  test('a new shape changes no pod, and Jobs apply it', () => {
+    const auth = { password: 'the same' };
+    const before = new Rendering({ auth });
+    const after = new Rendering({ auth, groups: 3, replicas: 0, databases: { 1: 'whole' } }, [
+      'cache',
+      CHART,
+      '--is-upgrade',
+    ]);
+    const podsOf = ({ daemons }: Rendering): object[] => daemons.map(({ spec }) => spec.template);
+    expect(podsOf(after)).toEqual(expect.arrayContaining(podsOf(before)));
+    const jobs = after
+      .all('Job')
+      .map(({ metadata, spec: { template } }) => [
+        metadata.annotations!['helm.sh/hook'],
+        ...[...(template.spec.initContainers ?? []), ...template.spec.containers].map(({ args }) => args.join(' ')),
+      ]);
+    expect(jobs).toEqual([
+      ['pre-upgrade,pre-rollback', 'databases set 1 whole', 'shape --groups 3 --replicas 0 --prepare'],
+      ['post-upgrade,post-rollback', 'shape --groups 3 --replicas 0'],
+    ]);
+    expect(before.all('PodDisruptionBudget')).toHaveLength(4);
+    expect(namesOf(after.all('PodDisruptionBudget'))).toEqual(['cache-slotcache-config', 'cache-slotcache-proxy']);
+    // The internal secret does not follow from the password.
+    expect(after.all('Secret')[1].data).not.toEqual(before.all('Secret')[1].data);
+  });
+
+  test('another chart can depend on it twice, under the longest name of a release', () => {
+    const parent = join(folder, 'parent');
+    cpSync(CHART, join(parent, 'charts/slotcache'), { recursive: true });
+    const dependencies = ['pageCache', 'queue'].map((alias) => ({ name: 'slotcache', version: VERSION, alias }));
+    writeFileSync(
+      join(parent, 'Chart.yaml'),
+      stringify({ apiVersion: 'v2', name: 'parent', version: '1.0.0', dependencies }),
+    );
+    const values = { global: { any: 1 }, pageCache: OPTIONS, queue: { enabled: true, standalone: true } };
+    const { daemons, manifests } = new Rendering(values, ['1.'.padEnd(53, 'x'), parent]);
+    expect(daemons).toHaveLength(5);
+    expect(namesOf(daemons).filter((name) => name.length > 52)).toEqual([]);
+    expect(namesOf(manifests).filter((name) => !/^[a-z][-a-z0-9]{1,62}$/.test(name))).toEqual([]);
+    expect(new Set(manifests.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).size).toBe(manifests.length);
+  });
+
+  test('empty lists of a network policy admit only the release itself', () => {
+    const policies = new Rendering({ networkPolicy: { ...enabled, clientsFrom: [], metricsFrom: [] } }).all(
+      'NetworkPolicy',
+    );
+    expect(policies.map(({ spec }) => spec.ingress)).toEqual([
+      [{ from: [{ podSelector: policies[0].spec.podSelector }] }],
+    ]);
+  });
+});
+
+test.skipIf(lacksHelm)('alerts see only their release, and the PodMonitor gives them their labels', () => {
+  const rendering = new Rendering({
+    podMonitor: enabled,
+    prometheusRule: { ...enabled, without: ['SlotcacheHotKey'] },
+  });
+  const [{ relabelings }] = rendering.all('PodMonitor')[0].spec.podMetricsEndpoints as {
+    relabelings: { targetLabel: string }[];
+  }[];
+  const groups = rendering.all('PrometheusRule')[0].spec.groups as { rules: { alert: string; expr: string }[] }[];
+  const rules = groups.flatMap((group) => group.rules);
+  expect(relabelings).toContainEqual({ targetLabel: 'cluster', replacement: 'shop/cache-slotcache' });
+  expect(rules.map(({ alert }) => alert).filter((name) => /Host|Balancer|HotKey|ServerDown/.test(name))).toEqual([
+    'SlotcacheServerDown',
+  ]);
+  for (const rule of rules) {
+    const { selectors } = parsePromql(rule.expr);
+    expect(rule.expr.match(/\{cluster="shop\/cache-slotcache"/g)).toHaveLength(selectors.length);
+    const ofMetrics = selectors.flatMap(({ name }) => METRICS.get(name)?.labels.split(' ') ?? []);
+    const uses = JSON.stringify(rule).match(/(?<=\b(by|on) \()[^)]+|(?<=\$labels\.)\w+/g)!;
+    expect(['pod', ...relabelings.map(({ targetLabel }) => targetLabel), ...ofMetrics]).toEqual(
+      expect.arrayContaining(uses.flatMap((list) => list.split(', '))),
+    );
+  }
+});

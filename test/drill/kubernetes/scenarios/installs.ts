@@ -1,0 +1,95 @@
+/** Scenarios of the ways to install the chart. */
+import assert from 'node:assert/strict';
+import { until } from '../../availability/cluster';
+import type { Scenario } from '../kubernetes';
+import { outputOf } from '../sandbox/programs';
+import { checkAlerts } from './alerts';
+import { PATIENCE_MS, Release } from './release';
+import { expectShape } from './scaling';
+import { secondsSince, underWrites } from './writer';
+
+const FIRST_WRITE_SECONDS_MAX = 60;
+
+export const install: Scenario = async (kubernetes, { checksTimes }) => {
+  const release = new Release(kubernetes);
+  const startMs = performance.now();
+  const notes = await release.install({ networkPolicy: { enabled: true } });
+  const { hostname: host, port } = new URL(/redis:\/\/\S+/.exec(notes)![0]);
+  await release.call(['SET', 'greeting', 'hello'], { host, port: Number(port) });
+  const seconds = secondsSince(startMs);
+
+  const commands = Array.from(notes.matchAll(/^ +(kubectl .*)$/gm), ([, line]) => outputOf(['sh', '-c', line]));
+  const [password, status] = await Promise.all(commands);
+  assert.equal(password, await release.secret('password'));
+  assert.match(status, /leader/);
+  await assert.rejects(release.call(['GET', 'greeting'], { password: '' }), /NOAUTH/);
+  await assert.rejects(release.call(['PING'], { host: release.hostOf(`${release.fullname}-group-1-0`) }), /WRONGPASS/);
+  const settings = String(await release.call(['CONFIG', 'GET', '*']));
+  assert.ok(!settings.includes(await release.secret('internal-secret')), 'CONFIG GET shows the internal secret');
+  await checkAlerts(release);
+  return {
+    figures: `from helm install to the first write: ${seconds} s`,
+    failures: checksTimes && seconds > FIRST_WRITE_SECONDS_MAX ? [`the first write took ${seconds} s`] : [],
+  };
+};
+
+export const apply: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  const applyWith = async (values: object): Promise<void> => {
+    await kubernetes.kubectl(['apply', '-f', '-'], await release.helm('template', { replicas: 0, ...values }));
+    await kubernetes.kubectl(['wait', 'job', '--all', '--for=condition=Complete', `--timeout=${PATIENCE_MS}ms`]);
+  };
+  await applyWith({ groups: 1 });
+  await release.settled();
+  await assert.rejects(applyWith({ groups: 1 }), /immutable/);
+  const auth = { existingSecret: release.fullname, existingInternalSecret: `${release.fullname}-internal` };
+  return underWrites(release, async (writer) => {
+    await writer.step('apply with 2 groups', () => applyWith({ auth, groups: 2 }));
+    await expectShape(release, 2, 0);
+    await writer.step('apply with 1 group', () => applyWith({ auth, groups: 1 }));
+    await expectShape(release, 1, 0);
+  });
+};
+
+export const reinstall: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  await release.install();
+  const changes = [
+    { standalone: true },
+    { fullnameOverride: 'other' },
+    { persistence: { enabled: false } },
+    { persistence: { size: '9Gi' } },
+    { settings: { appendonly: false } },
+    { tls: { enabled: true, existingSecret: 'tls' } },
+  ];
+  for (const change of changes) await assert.rejects(release.upgrade(change), /cannot change from .*Keep the value/);
+  const again = async (): Promise<void> => {
+    await release.uninstall();
+    await assert.rejects(release.install({ groups: 1 }), /groups cannot change from "2" to "1"/);
+    await assert.rejects(release.install({ standalone: true }), /standalone cannot change/);
+    await release.install();
+  };
+  return underWrites(release, (writer) => writer.step('uninstall and install', again, { errors: true }));
+};
+
+export const repair: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  const values = { groups: 1, proxies: 1 };
+  await release.helm('install', { ...values, image: { tag: 'missing', pullPolicy: 'Never' } });
+  await until('the pods exist', async () => (await release.pods()).length === 6);
+  await release.uninstall();
+  await release.install(values);
+  return underWrites(release, async (writer) => {
+    const mistakes = {
+      'a setting that no data node accepts': { settings: { timeout: 'never' } },
+      'a group that never starts': { groups: 2, server: { nodeSelector: { missing: 'label' } } },
+    };
+    for (const [name, mistake] of Object.entries(mistakes)) {
+      await writer.step(`${name}, and a rollback`, async () => {
+        await assert.rejects(release.helm('upgrade', mistake, '--reuse-values', '--wait', '--timeout=20s'));
+        await release.rollback();
+      });
+      await expectShape(release, 1, 1);
+    }
+  });
+};

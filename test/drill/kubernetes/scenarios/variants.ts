@@ -1,0 +1,82 @@
+/** Scenarios of the chart's options: TLS, a single node, and modes of databases. */
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
+import type { PeerCertificate } from 'node:tls';
+import { Authority, makeFolder, pemOf } from '../../../net/authority';
+import { until } from '../../availability/cluster';
+import type { Scenario } from '../kubernetes';
+import { PATIENCE_MS, Release } from './release';
+import { reshape } from './scaling';
+import { underWrites } from './writer';
+
+export const tls: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  const authority = new Authority(makeFolder(), 'authority');
+  const ca = readFileSync(authority.cert, 'utf8');
+  const storeCertificate = async (): Promise<string> => {
+    const { cert, key } = pemOf(authority.issue(release.hostOf()));
+    const stringData = { 'ca.crt': ca, 'tls.crt': String(cert), 'tls.key': String(key) };
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'tls' }, stringData };
+    await kubernetes.kubectl(['apply', '-f', '-'], JSON.stringify(secret));
+    return new X509Certificate(cert).fingerprint;
+  };
+  const renew = async (): Promise<void> => {
+    const renewed = await storeCertificate();
+    let seen = '';
+    const checkServerIdentity = (_: string, { fingerprint }: PeerCertificate): undefined => void (seen = fingerprint);
+    const isRenewed = async (): Promise<boolean> => {
+      await setTimeout(1000);
+      await release.call(['PING'], { tls: { ...release.tls, checkServerIdentity } });
+      return seen === renewed;
+    };
+    await until('the proxy presents the new certificate', isRenewed, PATIENCE_MS);
+  };
+  await storeCertificate();
+  await release.install({ groups: 1, proxies: 1, tls: { enabled: true, existingSecret: 'tls', authClients: true } });
+  release.tls = { ca, ...pemOf(authority.issue('application')) };
+  return underWrites(release, async (writer) => {
+    await assert.rejects(release.call(['PING'], { tls: undefined, maxRetriesPerRequest: 0 }));
+    await assert.rejects(release.call(['PING'], { tls: { ca }, maxRetriesPerRequest: 0 }));
+    await writer.step('1 group to 2', () => reshape(release, 2, 1));
+    await writer.step('renewed certificate', renew);
+    await writer.step('rollout restart', () => release.restart());
+  });
+};
+
+export const standalone: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  const text = '$(POD_NAME)$$';
+  const auth = { password: `a "b' #$(POD_NAME) {{c}} %2F/@:ü` };
+  await release.install({ standalone: true, auth, settings: { 'availability-zone': text } });
+  assert.equal((await kubernetes.pods()).length, 1);
+  assert.deepEqual(await release.call(['CONFIG', 'GET', 'availability-zone'], auth), ['availability-zone', text]);
+  const report = await underWrites(release, async (writer) => {
+    await writer.step('rollout restart', () => release.restart(), { errors: true });
+    await assert.rejects(release.upgrade({ standalone: false }), /standalone cannot change/);
+  });
+  await release.upgrade({ auth: { password: 'another' } });
+  assert.equal(await release.call(['PING'], { password: 'another' }), 'PONG');
+  return report;
+};
+
+export const databases: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  await release.install({ replicas: 0, auth: { enabled: false }, databases: { 1: 'whole', 2: 'whole' } });
+  const takeJob = (db: number) => release.call(['LMOVE', 'waiting', 'running', 'LEFT', 'RIGHT'], { db });
+  return underWrites(release, async (writer) => {
+    await assert.rejects(takeJob(3), /CROSSSLOT/);
+    const values = { databases: { 3: 'whole' }, clusterSettings: { 'lag-limit-bytes': 10_000_000 } };
+    await writer.step('a further mode and a setting', () => release.upgrade(values));
+    assert.match(
+      String(await release.ask(`${release.fullname}-config-0`, 'SETTINGS', 'GET')),
+      /lag-limit-bytes,10000000/,
+    );
+    for (const db of [1, 2, 3]) await release.call(['RPUSH', 'waiting', 'job'], { db });
+    const refused = () => assert.rejects(release.upgrade({ databases: { 0: 'whole' } }), /pre-upgrade/);
+    await writer.step('a mode that the keys do not allow', refused);
+    await writer.step('2 groups to 1', () => reshape(release, 1, 0));
+    for (const db of [1, 2, 3]) assert.equal(await takeJob(db), 'job');
+  });
+};
