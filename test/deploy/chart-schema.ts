@@ -33,6 +33,8 @@ const SCALARS = ['string', 'number', 'boolean'];
 
 const DEFINITIONS = {
   setting: { type: [...SCALARS, 'array', 'null'], items: { type: SCALARS } },
+  // To Kubernetes, 512m is half a byte.
+  resources: { ...OBJECT, properties: { memory: { ...text('[0-9.]+(k|Ki|[MG]i?)?'), type: ['string', 'integer'] } } },
   probe: someOf({
     initialDelaySeconds: integer(0),
     periodSeconds: integer(1),
@@ -57,7 +59,7 @@ const POD = {
   readinessProbe: defined('probe'),
   livenessProbe: defined('probe'),
 };
-const COMPONENT = { ...POD, resources: someOf({ requests: OBJECT, limits: OBJECT }) };
+const COMPONENT = { ...POD, resources: someOf({ requests: defined('resources'), limits: defined('resources') }) };
 
 const VALUES = {
   standalone: BOOLEAN,

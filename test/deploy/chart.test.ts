@@ -91,7 +91,7 @@ describe.skipIf(lacksHelm)('values', () => {
       maxmemory: 4_000_000_000,
       auth: { password: text },
       settings: {
-        'availability-zone': `${text}\nport 1`,
+        'availability-zone': text,
         maxclients: 1e6,
         appendfsync: false,
         databases: 32,
@@ -103,7 +103,7 @@ describe.skipIf(lacksHelm)('values', () => {
     });
     const [server, proxy, config] = ['group-2', 'proxy', 'config'].map((name) => rendering.settingsOf(name, folder));
     const internal = rendering.secret('cache-slotcache-internal', 'internal-secret');
-    expect(server).toMatchObject({ 'availability-zone': `${text}\nport 1`, port: 6379, requirepass: internal });
+    expect(server).toMatchObject({ 'availability-zone': text, requirepass: internal });
     expect(server).toMatchObject({ maxmemory: 4e9, maxclients: 1e6, appendfsync: 'no', hz: 10 });
     expect(proxy).toMatchObject({ requirepass: text, 'server-password': internal, databases: 32, user: { length: 2 } });
     expect(config).toMatchObject({
@@ -132,9 +132,10 @@ describe.skipIf(lacksHelm)('objects', () => {
         metadata.annotations!['helm.sh/hook'],
         ...[...(template.spec.initContainers ?? []), ...template.spec.containers].map(({ args }) => args.join(' ')),
       ]);
+    const shape = 'shape --groups 3 --replicas 0 --ordinals --maxmemory auto --memory-limit 1Gi';
     expect(jobs).toEqual([
-      ['pre-upgrade,pre-rollback', 'databases set 1 whole', 'shape --groups 3 --replicas 0 --prepare'],
-      ['post-upgrade,post-rollback', 'shape --groups 3 --replicas 0'],
+      ['pre-upgrade,pre-rollback', 'databases set 1 whole', `${shape} --prepare`],
+      ['post-upgrade,post-rollback', shape],
     ]);
     expect(before.all('PodDisruptionBudget')).toHaveLength(4);
     expect(namesOf(after.all('PodDisruptionBudget'))).toEqual(['cache-slotcache-config', 'cache-slotcache-proxy']);

@@ -88,15 +88,23 @@ env:
     valueFrom: { configMapKeyRef: { name: {{ include "slotcache.recordName" $.root }}, key: {{ . }} } }
   {{- end }}
   {{- end }}
-  {{- if has .component (list "config" "job") }}
+  {{- if ne .component "server" }}
   - { name: CACHECTL_SERVERS, value: {{ include "slotcache.configServers" (list .root 6390) | quote }} }
   - { name: CACHECTL_PASSWORD_FILE, value: /secrets/internal/secret }
+  {{- if .root.Values.tls.enabled }}
+  - { name: CACHECTL_TLS, value: "yes" }
+  - { name: CACHECTL_CACERT, value: /secrets/tls/ca.crt }
+  - { name: CACHECTL_CERT, value: /secrets/tls/tls.crt }
+  - { name: CACHECTL_KEY, value: /secrets/tls/tls.key }
   {{- end }}
-{{- end }}
-
-{{/* The command line of cachectl in a pod. It takes the root context. */}}
-{{- define "slotcache.cachectl" -}}
-cachectl{{ if .Values.tls.enabled }} --tls --cacert /secrets/tls/ca.crt --cert /secrets/tls/tls.crt --key /secrets/tls/tls.key{{ end }}
+  {{- end }}
+  {{- if eq .component "proxy" }}
+  {{- /* `cachectl restore` runs here, because no other pod has both secrets. */}}
+  - { name: TMPDIR, value: /data }
+  {{- if .root.Values.auth.enabled }}
+  - { name: CACHECTL_PROXY_PASSWORD_FILE, value: /secrets/password/secret }
+  {{- end }}
+  {{- end }}
 {{- end }}
 
 {{- define "slotcache.daemonPod" -}}

@@ -89,7 +89,7 @@ spec:
       {{ $field }}:
         {{- range $index, $step := $steps }}
         - name: {{ splitList " " $step | first }}{{ if eq $field "initContainers" }}-{{ $index }}{{ end }}
-          command: {{ include "slotcache.cachectl" $.root | splitList " " | toJson }}
+          command: [cachectl]
           args: {{ splitList " " $step | toJson }}
           {{- include "slotcache.container" $ | nindent 10 }}
         {{- end }}

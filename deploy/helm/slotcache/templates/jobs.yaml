@@ -4,7 +4,11 @@ the new groups. An installation needs neither, because the cluster forms by itse
 */}}
 {{- if not .Values.standalone }}
 {{- $name := include "slotcache.fullname" . }}
-{{- $shape := printf "shape --groups %d --replicas %d" (int .Values.groups) (int .Values.replicas) }}
+{{- $shape := printf "shape --groups %d --replicas %d --ordinals --maxmemory %s" (int .Values.groups) (int .Values.replicas) (include "slotcache.text" .Values.maxmemory) }}
+{{- with include "slotcache.memoryResource" . }}
+{{- $memory := (get $.Values.server.resources (trimSuffix ".memory" .)).memory }}
+{{- $shape = printf "%s --memory-limit %s" $shape (include "slotcache.text" $memory) }}
+{{- end }}
 {{- $changes := list }}
 {{- range $verb, $given := dict "databases" .Values.databases "settings" .Values.clusterSettings }}
 {{- range include "slotcache.pairs" $given | splitList "," | compact }}

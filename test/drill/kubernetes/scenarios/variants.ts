@@ -69,10 +69,7 @@ export const databases: Scenario = async (kubernetes) => {
     await assert.rejects(takeJob(3), /CROSSSLOT/);
     const values = { databases: { 3: 'whole' }, clusterSettings: { 'lag-limit-bytes': 10_000_000 } };
     await writer.step('a further mode and a setting', () => release.upgrade(values));
-    assert.match(
-      String(await release.ask(`${release.fullname}-config-0`, 'SETTINGS', 'GET')),
-      /lag-limit-bytes,10000000/,
-    );
+    assert.match(String(await release.ask(`${release.fullname}-config-0`, 'SETTINGS')), /lag-limit-bytes,10000000/);
     for (const db of [1, 2, 3]) await release.call(['RPUSH', 'waiting', 'job'], { db });
     const refused = () => assert.rejects(release.upgrade({ databases: { 0: 'whole' } }), /pre-upgrade/);
     await writer.step('a mode that the keys do not allow', refused);
