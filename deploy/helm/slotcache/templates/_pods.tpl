@@ -88,23 +88,30 @@ env:
     valueFrom: { configMapKeyRef: { name: {{ include "slotcache.recordName" $.root }}, key: {{ . }} } }
   {{- end }}
   {{- end }}
-  {{- if ne .component "server" }}
-  - { name: CACHECTL_SERVERS, value: {{ include "slotcache.configServers" (list .root 6390) | quote }} }
-  - { name: CACHECTL_PASSWORD_FILE, value: /secrets/internal/secret }
-  {{- if .root.Values.tls.enabled }}
-  - { name: CACHECTL_TLS, value: "yes" }
-  - { name: CACHECTL_CACERT, value: /secrets/tls/ca.crt }
-  - { name: CACHECTL_CERT, value: /secrets/tls/tls.crt }
-  - { name: CACHECTL_KEY, value: /secrets/tls/tls.key }
+  {{- if not .group }}
+  {{- include "slotcache.cachectlEnv" . | trim | nindent 2 }}
   {{- end }}
-  {{- end }}
-  {{- if eq .component "proxy" }}
-  {{- /* `cachectl restore` runs here, because no other pod has both secrets. */}}
-  - { name: TMPDIR, value: /data }
-  {{- if .root.Values.auth.enabled }}
-  - { name: CACHECTL_PROXY_PASSWORD_FILE, value: /secrets/password/secret }
-  {{- end }}
-  {{- end }}
+{{- end }}
+
+{{/* With these, cachectl needs no options. Dumps are restored where applications connect, because the password is there. */}}
+{{- define "slotcache.cachectlEnv" -}}
+{{- $values := .root.Values -}}
+{{- if not $values.standalone }}
+- { name: CACHECTL_SERVERS, value: {{ include "slotcache.configServers" (list .root 6390) | quote }} }
+- { name: CACHECTL_PASSWORD_FILE, value: /secrets/internal/secret }
+{{- end }}
+{{- if eq .component (include "slotcache.front" .root) }}
+- { name: TMPDIR, value: /data }
+{{- if $values.auth.enabled }}
+- { name: CACHECTL_{{ if not $values.standalone }}PROXY_{{ end }}PASSWORD_FILE, value: /secrets/password/secret }
+{{- end }}
+{{- end }}
+{{- if $values.tls.enabled }}
+- { name: CACHECTL_TLS, value: "yes" }
+- { name: CACHECTL_CACERT, value: /secrets/tls/ca.crt }
+- { name: CACHECTL_CERT, value: /secrets/tls/tls.crt }
+- { name: CACHECTL_KEY, value: /secrets/tls/tls.key }
+{{- end }}
 {{- end }}
 
 {{- define "slotcache.daemonPod" -}}

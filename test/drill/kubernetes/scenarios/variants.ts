@@ -1,15 +1,18 @@
-/** Scenarios of the chart's options: TLS, a single node, and modes of databases. */
+/** Scenarios of the chart's options: TLS, a single node, modes of databases, and backups. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import type { PeerCertificate } from 'node:tls';
 import { Authority, makeFolder, pemOf } from '../../../net/authority';
-import { until } from '../../availability/cluster';
+import { until, upTo } from '../../availability/cluster';
 import type { Scenario } from '../kubernetes';
+import { outputOf } from '../sandbox/programs';
 import { PATIENCE_MS, Release } from './release';
 import { reshape } from './scaling';
 import { underWrites } from './writer';
+
+const IN_PROXY = 'deploy/cache-slotcache-proxy -- cachectl';
 
 export const tls: Scenario = async (kubernetes) => {
   const release = new Release(kubernetes);
@@ -40,6 +43,7 @@ export const tls: Scenario = async (kubernetes) => {
     await assert.rejects(release.call(['PING'], { tls: undefined, maxRetriesPerRequest: 0 }));
     await assert.rejects(release.call(['PING'], { tls: { ca }, maxRetriesPerRequest: 0 }));
     await writer.step('1 group to 2', () => reshape(release, 2, 1));
+    await writer.step('dump and restore', () => copy(release, `${IN_PROXY} dump`, `${IN_PROXY} restore --replace`));
     await writer.step('renewed certificate', renew);
     await writer.step('rollout restart', () => release.restart());
   });
@@ -73,7 +77,30 @@ export const databases: Scenario = async (kubernetes) => {
     for (const db of [1, 2, 3]) await release.call(['RPUSH', 'waiting', 'job'], { db });
     const refused = () => assert.rejects(release.upgrade({ databases: { 0: 'whole' } }), /pre-upgrade/);
     await writer.step('a mode that the keys do not allow', refused);
+    await writer.step('dump and restore', () => copy(release, `${IN_PROXY} dump`, `${IN_PROXY} restore --replace`));
     await writer.step('2 groups to 1', () => reshape(release, 1, 0));
     for (const db of [1, 2, 3]) assert.equal(await takeJob(db), 'job');
   });
 };
+
+export const backup: Scenario = async (kubernetes) => {
+  const cluster = new Release(kubernetes);
+  const single = new Release(kubernetes, 'single');
+  await cluster.install({ replicas: 0 });
+  await single.install({ standalone: true });
+  const inSingle = (verb: string) => `${single.fullname}-server-0 -- cachectl ${verb} --standalone localhost:6379`;
+  const keys = upTo(1000).map((number) => `key:${number}`);
+  await cluster.call(['MSET', ...keys.flatMap((key) => [key, key])]);
+  await copy(cluster, `${IN_PROXY} dump`, inSingle('restore'));
+  await cluster.call(['DEL', ...keys]);
+  await copy(cluster, inSingle('dump'), `${IN_PROXY} restore`);
+  assert.deepEqual(await cluster.call(['MGET', ...keys]), keys);
+  return { figures: `${keys.length} keys went from a cluster to a single node and back`, failures: [] };
+};
+
+/** Runs the two commands of the guide. */
+function copy({ kubernetes }: Release, dump: string, restore: string): Promise<string> {
+  const exec = `kubectl -n ${kubernetes.namespace} exec`;
+  const line = `${exec} ${dump} >cache.dump && ${exec} -i ${restore} <cache.dump`;
+  return outputOf(['sh', '-c', line], { cwd: makeFolder() });
+}
