@@ -1,6 +1,6 @@
 /**
  * The commands and programs of README.md and docs/ run as they are printed, with the installed package. PRODUCTION.md has
- * a test of its own, and so has `npm start`.
+ * a test of its own, and so has `npm start`. The drill `kubernetes` plays the operations of KUBERNETES.md.
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ afterAll(() => rmSync(project, { recursive: true }));
 
 test('no block of commands is left out', () => {
   const withCommands = PAGES.filter((page) => blocksOf(textOf(page), 'sh').length > 0);
-  expect(withCommands.sort()).toEqual([...Object.keys(LAST_LINES), 'docs/PRODUCTION.md'].sort());
+  expect(withCommands.sort()).toEqual([...Object.keys(LAST_LINES), 'docs/KUBERNETES.md', 'docs/PRODUCTION.md'].sort());
   const unmarked = PAGES.flatMap((page) => blocksOf(textOf(page), ''));
   expect(unmarked.filter((block) => /^(npx|cache|redis-)/m.test(block))).toEqual([]);
 });
