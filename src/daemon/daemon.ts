@@ -15,6 +15,7 @@ import {
   CacheError,
   loadSettings,
   parseCommandLine,
+  realTimers,
   realWorld,
   settingsFromDisk,
   systemReason,
@@ -22,7 +23,7 @@ import {
 } from '../base';
 import type { CommandLine, daemonSettings, Directives, Log, Setting, Settings, SettingsValues, World } from '../base';
 import type { MetricsSource } from '../metrics';
-import { addressText, useTransport, type Address, type Transport } from '../net';
+import { addressText, useNameCache, useTransport, type Address, type Transport } from '../net';
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground, writePidFile } from './background';
 import { helpText } from './help';
 import { logLine, logNodeReports, makeLog, openLog } from './log';
@@ -93,6 +94,7 @@ export async function runDaemon(daemon: Daemon): Promise<void> {
   process.on('SIGHUP', () => undefined);
   if (commandLine.wantsHelp) return void process.stdout.write(helpText(daemon));
   tuneV8();
+  useNameCache(realTimers);
   daemon.setUp?.();
   let launch: Launch;
   try {

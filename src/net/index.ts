@@ -12,6 +12,7 @@ export {
 export { Listeners } from './listeners';
 export { clientSettings, listenerSettings, protocolLimitsOf, REDIS_VERSION } from './listener-settings';
 export { memoryPair, type MemoryEnd } from './memory';
+export { rememberNames, useNameCache } from './name-cache';
 export { type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles } from './open-files';
 export { connect, listen, networkOf, systemNetwork, type Network } from './transport';

@@ -13,6 +13,7 @@ import { getSystemErrorName } from 'node:util';
 import { asBuffer, copyBytes, widen } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
 import { DirectWriter } from './direct-writer';
+import { lookupOf } from './name-cache';
 import {
   awaitOpening,
   listenerOf,
@@ -110,6 +111,7 @@ export function connectOverNode(
 ): void {
   const socket = net.connect({
     ...toNodeAddress(address),
+    lookup: lookupOf(address),
     noDelay: true,
     onread: {
       buffer: readBuffer,

@@ -14,6 +14,7 @@ import { asBuffer } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
 import { NativeTlsAcceptor } from './native/tls-acceptor';
 import { StreamWriter } from './stream-writer';
+import { lookupOf } from './name-cache';
 import {
   awaitOpening,
   hostAndPort,
@@ -168,6 +169,7 @@ export function connectUnderTls(
   // `onread` is in Node's documentation of tls.connect, but not in its types.
   const options: tls.ConnectionOptions & Pick<net.TcpSocketConnectOpts, 'onread'> = {
     ...toNodeAddress(address),
+    lookup: lookupOf(address),
     secureContext: context.secureContext,
     rejectUnauthorized: true,
     checkServerIdentity: () => undefined,

@@ -24,7 +24,7 @@
  * compared with those of the follower, so it gets none of their views and answers, and reports no version to them.
  */
 import { backOffMs, isFailpointOn, jitterMs, type World } from '../base';
-import { addressText, type Address, type ReplyHandler } from '../net';
+import { addressText, rememberNames, type Address, type ReplyHandler } from '../net';
 import type { PushReply, Reply } from '../resp';
 import { ClusterView } from '../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
@@ -155,6 +155,7 @@ export class ViewLink {
   }
 
   start(): void {
+    rememberNames(this.servers);
     this.cancelTick = this.world.timers.every(TICK_MS, () => this.tick());
     this.dial();
   }
@@ -392,6 +393,8 @@ export class ViewLink {
     if (values[0] !== 'view') return;
     try {
       const view = ClusterView.parse(values[2]);
+      const identified = view.groups.flatMap(({ members }) => members.filter(({ node }) => node !== undefined));
+      rememberNames([...this.servers, ...identified]);
       const own = this.follower.knownCluster?.() ?? '';
       this.hasNamedView = view.cluster !== '';
       if (this.hasNamedView) {

@@ -6,6 +6,7 @@
  */
 import * as net from 'node:net';
 import type { Address, Connection, ConnectionHandler, Listener } from '../connection';
+import { lookupOf } from '../name-cache';
 import { awaitOpening, listenerOf, pathOf, startListening, toNodeAddress, tune, type ListenOptions } from '../sockets';
 import { systemError } from './addon';
 import { NativeConnection } from './connection';
@@ -53,7 +54,7 @@ export class NativeNetwork {
   }
 
   connect(address: Address, handler: ConnectionHandler, opened: (connection: Connection) => void): void {
-    const socket = net.connect({ ...toNodeAddress(address), noDelay: true });
+    const socket = net.connect({ ...toNodeAddress(address), lookup: lookupOf(address), noDelay: true });
     awaitOpening(socket, 'connect', handler, () => {
       const fd = this.takeOver(socket);
       if (fd < 0) return handler.closed(systemError('connect', fd));

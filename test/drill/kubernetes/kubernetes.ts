@@ -4,7 +4,7 @@
  */
 import type { Report } from '../report';
 import { ApiError, callApi, list, type Resource } from './sandbox/api';
-import { startApiServer, stopComponent } from './sandbox/components';
+import { pidOf, startApiServer, stopComponent } from './sandbox/components';
 import { killContainers, unplugPod } from './sandbox/containers';
 import { type DnsFaults, setDnsFaults } from './sandbox/dns';
 import { CHART, IMAGE } from './sandbox/layout';
@@ -114,6 +114,12 @@ export class Kubernetes {
     } finally {
       await startApiServer();
     }
+  }
+
+  /** Meanwhile DNS is silent, also for the scenario, and no volume is provided. */
+  async withoutDns<Value>(during: () => Promise<Value>): Promise<Value> {
+    process.kill(pidOf('add-ons'), 'SIGSTOP');
+    return during().finally(() => process.kill(pidOf('add-ons'), 'SIGCONT'));
   }
 
   /** Makes DNS answer a full name with this address, or with null correctly again. */

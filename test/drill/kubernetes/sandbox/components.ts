@@ -40,9 +40,13 @@ export async function startApiServer(): Promise<void> {
 }
 
 export async function stopComponent(name: Component): Promise<void> {
-  const pid = Number(readFileSync(`${STATE}/${name}.pid`, 'utf8'));
+  const pid = pidOf(name);
   signal(pid, 'SIGKILL');
   await until(`${name} has ended`, () => !signal(pid, 0));
+}
+
+export function pidOf(name: Component | 'add-ons'): number {
+  return Number(readFileSync(`${STATE}/${name}.pid`, 'utf8'));
 }
 
 function untilApiSays(path: string, word: string): Promise<void> {

@@ -1,6 +1,6 @@
 import type { Scenario } from '../kubernetes';
 import { apply, install, reinstall, repair } from './installs';
-import { lostApiServer, lostMemory, lostPods, lostVolumes } from './losses';
+import { lostApiServer, lostDns, lostMemory, lostPods, lostVolumes } from './losses';
 import { evict, failover, restart } from './restarts';
 import { lifecycle, scale, tooFull } from './scaling';
 import { staleNames } from './stale-names';
@@ -29,6 +29,7 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
     does: 'config servers and data nodes lose their volumes, singly and all at once',
   },
   'lost-api-server': { run: lostApiServer, does: 'a master is lost while the API server is stopped' },
+  'lost-dns': { run: lostDns, does: 'a master and the config leader are lost while DNS is silent' },
   'stale-names': { run: staleNames, does: 'the name of a member leads to another group, and to another cluster' },
   zones: { run: zones, does: 'the pods are spread over three zones' },
 };

@@ -1,5 +1,6 @@
-/** Scenarios in which the cluster loses all its pods, volumes or the API server, and must recover without an operator. */
+/** Scenarios in which the cluster loses all its pods, volumes, DNS or the API server, and must recover without an operator. */
 import assert from 'node:assert/strict';
+import { realTimers, within } from '../../../../src/base';
 import { until } from '../../availability/cluster';
 import type { Pod, Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
@@ -7,6 +8,7 @@ import { type Allowed, underWrites } from './writer';
 
 /** A crash may take the last writes with it, because replicas and files get them a little later. */
 const LOSS_MS_MAX = 1000;
+const WITHOUT_DNS_MS_MAX = 30_000;
 
 export const lostPods: Scenario = async (kubernetes) => {
   const release = new Release(kubernetes);
@@ -71,6 +73,23 @@ export const lostApiServer: Scenario = async (kubernetes) => {
   return underWrites(release, async (writer) => {
     await kubernetes.withoutApiServer(() => writer.step('master cut off, without an API server', failOver, crash));
     await writer.step('its pod replaced', () => kubernetes.crash(master).then(() => release.settled()));
+  });
+};
+
+/** The machine that is lost with a master may also have had the DNS server. */
+export const lostDns: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  await release.install();
+  const pods = [await release.masterOf(1), await configLeaderOf(release)];
+  const crash = new Crash();
+  return underWrites(release, async (writer) => {
+    const failOver = async (): Promise<void> => {
+      await crash.during(() => Promise.all(pods.map((pod) => kubernetes.unplug(pod))));
+      await within(realTimers, WITHOUT_DNS_MS_MAX, { message: 'writes do not resume without DNS' }, writer.progress());
+    };
+    await writer.step('master and config leader cut off, without DNS', () => kubernetes.withoutDns(failOver), crash);
+    const replace = () => Promise.all(pods.map((pod) => kubernetes.crash(pod))).then(() => release.settled());
+    await writer.step('their pods replaced', replace);
   });
 };
 
