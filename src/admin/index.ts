@@ -3,6 +3,10 @@
  */
 export { AdminNode } from './admin-node';
 export { adminSettings } from './settings';
+export { snapshotOf } from './backups/fetch-rdb';
+export { loadRdb } from './backups/load-rdb';
+export { useCommandsOf } from './backups/records';
+export { requireRestorable } from './plans/databases';
 export type { ClusterDescription, ClusterSummary } from './clusters/handlers';
 export type { ClusterSpec } from './clusters/records';
 export type { HostDescription } from './hosts/handlers';

@@ -86,6 +86,9 @@ export const CONTROL_WORDS = {
   'strays list': command('STRAYS LIST'),
   'strays move': command('STRAYS MOVE', 'keep'),
   import: command('DUALWRITE START FROM', 'force', ...EXTERNAL_OPTIONS),
+  // These two talk to data nodes and proxies, and their argument is a file.
+  dump: (args) => [...args],
+  restore: (args) => [...args],
   raw: (words) => [...words],
 } satisfies Record<string, Words>;
 

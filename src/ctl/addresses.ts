@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import { addressText } from '../net';
 
-const OPTIONS = ['--servers', '--from', '--to', '--via'];
+const OPTIONS = ['--servers', '--from', '--to', '--via', '--proxy', '--standalone'];
 
 /** Returns the arguments of a command, each address as one word. Ends with an error if their number is wrong. */
 export function joinAddresses(command: Command): string[] {

@@ -7,10 +7,25 @@
  * only once. A command without a request id is not sent again if a server may have received it.
  */
 import { randomUUID } from 'node:crypto';
-import { CacheError, realTimers, sleep, within } from '../base';
-import { addressText, Client, type Address, type ClientEvents, type TlsContext } from '../net';
+import { CacheError, realTimers, Settings, sleep, within } from '../base';
+import {
+  addressText,
+  Client,
+  clientTls,
+  listenerSettings,
+  type Address,
+  type ClientEvents,
+  type TlsContext,
+} from '../net';
 import type { Reply } from '../resp';
 import { EXIT, Failure } from './failure';
+
+export interface TlsFlags {
+  readonly tls?: boolean;
+  readonly cacert?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
 
 export interface CallerOptions {
   readonly servers: readonly Address[];
@@ -145,4 +160,12 @@ function unanswered(reasons: ReadonlyMap<string, string>, mayBeDone: boolean): F
   const lines = Array.from(reasons, ([server, reason]) => `  ${server}: ${reason}`);
   const outcome = mayBeDone ? 'the outcome is unknown' : 'no config server could reply in time';
   return new Failure(mayBeDone ? EXIT.refused : EXIT.unreachable, [`${outcome}:`, ...lines].join('\n'));
+}
+
+/** @throws CacheError BAD_SETTING: a file is missing or invalid */
+export function tlsOf({ tls, cacert = '', cert = '', key = '' }: TlsFlags): TlsContext | null {
+  if (tls !== true) return null;
+  const settings = new Settings(listenerSettings(0));
+  settings.assign({ 'tls-ca-cert-file': cacert, 'tls-client-cert-file': cert, 'tls-client-key-file': key });
+  return clientTls(settings.values);
 }

@@ -94,6 +94,15 @@ async function moveStrays(context: VerbContext, words: readonly string[]): Promi
   if (reasons.length > 0) throw new Failure(EXIT.refused, reasons.join('\n'));
 }
 
+/** Rejects if this group or one with a higher number has strays. */
+export async function refuseStrays(context: Pick<VerbContext, 'ask'>, firstGroup: number): Promise<void> {
+  const rows = (await context.ask(['STRAYS', 'LIST'], 'always')) as { group: number; keys: number }[];
+  const row = rows.find(({ group, keys }) => group >= firstGroup && keys > 0);
+  if (row === undefined) return;
+  const remedy = "run 'cachectl strays move' first";
+  throw new Failure(EXIT.refused, `group ${row.group} has ${row.keys} keys in slots of other groups; ${remedy}`);
+}
+
 async function awaitMoves(context: VerbContext): Promise<void> {
   const sayProgress = progressOf(context);
   let list = await listMoves(context);

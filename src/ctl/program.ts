@@ -8,10 +8,10 @@
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { CONTROL_WORDS } from '../api';
-import { CacheError, decodeText, readSecretFile, Settings, shownWord, VERSION, withoutCredentials } from '../base';
-import { clientTls, listenerSettings, type Address, type TlsContext } from '../net';
+import { CacheError, decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../base';
+import type { Address } from '../net';
 import { joinAddresses, joinOptionAddresses } from './addresses';
-import { Caller, type CallerOptions, type Retry } from './caller';
+import { Caller, tlsOf, type CallerOptions, type Retry } from './caller';
 import { completionScript, SHELLS, type Shell } from './completion';
 import { EXIT, Failure } from './failure';
 import { followEvents, showProgress } from './follow';
@@ -225,7 +225,13 @@ async function perform(
   const words = CONTROL_WORDS[verb.name](args, options);
   if (verb.steps !== undefined)
     return verb.steps(
-      { ...outputOf(terminal, common), ask, timeoutMs: calling.timeoutMs, login: common.cluster ? null : common },
+      {
+        ...outputOf(terminal, common),
+        ask,
+        pipes: terminal.pipes,
+        timeoutMs: calling.timeoutMs,
+        login: common.cluster ? null : common,
+      },
       words,
       options,
     );
@@ -315,14 +321,6 @@ function callerOptions(common: CommonOptions, timeoutSeconds: number): CallerOpt
 function adminOptions(common: CommonOptions, timeoutSeconds: number): AdminOptions {
   const { admin: url, cacert, timeout = timeoutSeconds, token } = common;
   return { url, token, ca: cacert && decodeText(readUserFile(cacert)), timeoutMs: timeout * 1000 };
-}
-
-/** @throws CacheError BAD_SETTING: a file is missing or invalid */
-function tlsOf({ tls, cacert = '', cert = '', key = '' }: CommonOptions): TlsContext | null {
-  if (tls !== true) return null;
-  const settings = new Settings(listenerSettings(0));
-  settings.assign({ 'tls-ca-cert-file': cacert, 'tls-client-cert-file': cert, 'tls-client-key-file': key });
-  return clientTls(settings.values);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { decodeText } from '../base';
 import { EXIT, Failure } from './failure';
 
@@ -13,6 +14,11 @@ export interface Terminal {
   readonly question?: (text: string) => Promise<string>;
   /** Reads a line without showing it. */
   readonly password?: (prompt: string) => Promise<string>;
+  /** Standard input and output for bytes. Each is missing if it is a terminal, which would change them. */
+  readonly pipes?: {
+    readonly read?: () => AsyncIterable<Uint8Array>;
+    readonly write?: (pieces: AsyncIterable<Uint8Array>) => Promise<void>;
+  };
 }
 
 export function processTerminal(): Terminal {
@@ -21,6 +27,10 @@ export function processTerminal(): Terminal {
     err: (text) => void process.stderr.write(text),
     password: process.stdin.isTTY ? password : () => passwordFrom(process.stdin),
     ...(process.stdin.isTTY && { question }),
+    pipes: {
+      ...(!process.stdin.isTTY && { read: () => process.stdin }),
+      ...(!process.stdout.isTTY && { write: (pieces) => pipeline(pieces, process.stdout, { end: false }) }),
+    },
   };
 }
 

@@ -3,8 +3,9 @@
  */
 import type { ControlVerb } from '../api';
 import type { Address } from '../net';
-import type { Retry } from './caller';
+import type { Retry, TlsFlags } from './caller';
 import type { Plain } from './present';
+import type { Terminal } from './terminal';
 
 /** The options of a verb by their long names. Options that were not given are absent. */
 export type VerbOptions = Readonly<Record<string, string | boolean | undefined>>;
@@ -67,19 +68,16 @@ export interface VerbContext {
   confirm(options: VerbOptions, texts: { question: string; yesDoes: string; declined: string }): Promise<void>;
   /** How long a call may take, and how long nothing may advance. */
   readonly timeoutMs: number;
+  readonly pipes?: Terminal['pipes'];
   readonly isJson: boolean;
   /** It is null if the config servers are reached through the admin. */
   readonly login: ConfigLogin | null;
 }
 
 /** The options by which cachectl reaches the config servers. */
-export interface ConfigLogin {
+export interface ConfigLogin extends TlsFlags {
   readonly servers: readonly Address[];
   readonly password: string;
-  readonly tls?: boolean;
-  readonly cacert?: string;
-  readonly cert?: string;
-  readonly key?: string;
 }
 
 const SAY_EVERY_MS = 1000;

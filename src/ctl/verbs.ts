@@ -3,6 +3,7 @@
  * made from this table. A name has the order that a shell user expects: first the object, then the operation.
  */
 import { DATABASE_VERBS } from './database-verbs';
+import { DUMP_VERBS } from './dump/verbs';
 import { IMPORT_VERB, START_VERB, VERIFY_VERB } from './import/verbs';
 import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
@@ -80,6 +81,7 @@ export const VERBS: readonly Verb[] = [
   }),
   change('configs remove', '<id>', 'remove a config server'),
   change('configs leader', '<id>', 'make that config server the leader'),
+  ...DUMP_VERBS,
   RECOVER_VERB,
   read('view', '', 'the view that proxies route by, as JSON'),
 ];

@@ -18,7 +18,7 @@ export { fitClientsToOpenFiles } from './open-files';
 export { connect, listen, networkOf, systemNetwork, type Network } from './transport';
 export { makeBatchThreads } from './native/addon';
 export { currentTransport, useTransport, type Transport } from './transport-choice';
-export { listenForTls, TlsGate } from './tls';
+export { listenForTls, peerCheckOf, TlsGate } from './tls';
 export { clientTls, externalTls, serverTls, type TlsContext } from './tls-context';
 export { readCertificates } from './tls-files';
 export { tlsSettings, type TlsSettings } from './tls-settings';

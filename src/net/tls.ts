@@ -159,6 +159,16 @@ export async function listenForTls(
   };
 }
 
+/** The options of `tls.connect` that check the certificate of the peer. */
+export function peerCheckOf(context: TlsContext, address: Address): tls.ConnectionOptions {
+  return {
+    secureContext: context.secureContext,
+    rejectUnauthorized: true,
+    checkServerIdentity: () => undefined,
+    ...('host' in address && context.naming?.(address.host)),
+  };
+}
+
 /** {@link connect} under TLS. The peer's certificate is checked as described in tls-context.ts. */
 export function connectUnderTls(
   address: Address,
@@ -170,10 +180,7 @@ export function connectUnderTls(
   const options: tls.ConnectionOptions & Pick<net.TcpSocketConnectOpts, 'onread'> = {
     ...toNodeAddress(address),
     lookup: lookupOf(address),
-    secureContext: context.secureContext,
-    rejectUnauthorized: true,
-    checkServerIdentity: () => undefined,
-    ...('host' in address && context.naming?.(address.host)),
+    ...peerCheckOf(context, address),
     onread: {
       buffer: readBuffer,
       callback: (count, buffer) => {

@@ -7,6 +7,8 @@ export interface MemberRow {
   readonly link: string;
   /** It is missing from older versions. */
   readonly problem?: string;
+  /** It is missing if the node takes writes without replicas. */
+  readonly 'replicas-needed'?: number;
 }
 
 /** Why a member does not do its work, as the rest of a sentence about it; null if it does. */

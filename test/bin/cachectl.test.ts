@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CONTROL_WORDS } from '../../src/api';
+import { DUMP_VERBS } from '../../src/ctl/dump/verbs';
 import { runProgram } from '../../src/ctl/program';
 import { VERBS } from '../../src/ctl/verbs';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -136,7 +137,9 @@ describe('the command sent', () => {
     expect(server.asked).toEqual([['ONCE', expect.stringMatching(/^[0-9a-f-]{36}$/), ...words.split(' ')]]);
   });
 
-  test.each(VERBS)('by $name is one that config servers know', ({ syntax: takes = '', name: verb }) => {
+  const sending = VERBS.filter((verb) => !DUMP_VERBS.includes(verb));
+
+  test.each(sending)('by $name is one that config servers know', ({ syntax: takes = '', name: verb }) => {
     const address = 'host:7001';
     const samples: Readonly<Record<string, string>> = {
       address,

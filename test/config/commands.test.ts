@@ -268,6 +268,7 @@ describe('the commands', () => {
         "SHAPE SET groups [REPLICAS count]",
         "SHAPE GET",
         "SHAPE BALANCED groups",
+        "SHAPE DROP group",
         "GROUP JOIN id host port run-id [ZONE zone]",
         "NODE ADMIT host:port",
         "SLOTS MOVE slots group [VIA host:port] [CLEAR]",

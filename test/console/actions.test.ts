@@ -32,6 +32,8 @@ const WITHOUT_ACTION = {
   'common unset': 'Send command, with COMMON UNSET',
   'strays move': 'Send command, with STRAYS MOVE',
   recover: 'Send command, with CLUSTER RECOVER',
+  dump: 'the backups of the admin',
+  restore: 'the backups of the admin',
   shape: 'nothing: the admin scales its clusters by plans',
   'nodes admit': 'Send command',
   'nodes accept': 'Replace node, or Send command',

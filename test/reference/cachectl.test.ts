@@ -52,6 +52,7 @@ A value in parentheses after an option is its default. Replies go to standard ou
 | 1 | It was refused or has failed, or its outcome is unknown. |
 | 2 | The command or its input is wrong. |
 | 3 | No config server or admin could answer. |
+| 4 | \`shape\` has reached its time limit. |
 
 ## Options of every command
 

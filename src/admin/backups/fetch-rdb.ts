@@ -4,8 +4,9 @@
  * The file gets its name only when it is complete and on disk.
  */
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { CacheError, replaceFileLater, within, type Saved, type World } from '../../base';
-import { addressText } from '../../net';
+import { addressText, peerCheckOf, type TlsContext } from '../../net';
 import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../replication';
 import { encodeCommand } from '../../resp';
 
@@ -17,6 +18,8 @@ export interface Source {
   readonly port: number;
   /** '' for none. */
   readonly password: string;
+  readonly username?: string;
+  readonly tls?: TlsContext | null;
 }
 
 export function fetchRdb(world: World, source: Source, path: string, signal: AbortSignal): Promise<Saved> {
@@ -27,7 +30,7 @@ export function fetchRdb(world: World, source: Source, path: string, signal: Abo
 export async function* snapshotOf(world: World, source: Source, signal: AbortSignal): AsyncIterable<Uint8Array> {
   const node = new SyncConnection(world, source, signal);
   try {
-    if (source.password !== '') await node.ask('AUTH', source.password);
+    if (source.password !== '') await node.ask('AUTH', ...(source.username ? [source.username] : []), source.password);
     await node.ask('REPLCONF', 'capa', 'eof', 'capa', SAME_VERSION, 'capa', OBSERVER, 'rdb-only', '1');
     const transfer = Transfer.of(await node.ask('SYNC'));
     if (transfer === null) throw new CacheError('PROTOCOL', `${node.name} did not announce a snapshot`);
@@ -51,11 +54,12 @@ class SyncConnection {
 
   constructor(
     private readonly world: World,
-    { host, port }: Source,
+    { host, port, tls }: Source,
     signal: AbortSignal,
   ) {
     this.name = addressText({ host, port });
-    this.socket = connect({ host, port, signal });
+    const options = { host, port, signal };
+    this.socket = tls ? connectTls({ ...options, ...peerCheckOf(tls, options) }) : connect(options);
     this.chunks = this.socket[Symbol.asyncIterator]();
   }
 

@@ -49,3 +49,11 @@ export async function deleteBackup(platform: Platform, id: string): Promise<void
   platform.store.commit(BACKUPS.delete(id));
   await rm(directoryOf(platform, id), { recursive: true, force: true });
 }
+
+/** The commands that tell a restored cluster, which has these modes, how its databases were used. */
+export function useCommandsOf(databases: readonly DatabaseEntry[], modes: ClusterSpec['databases']): string[][] {
+  return databases.flatMap(({ database, mayDivide, uses = {} }) => [
+    ...Object.entries(uses).map(([use, example]) => ['DATABASES', 'NOTE', String(database), use, example]),
+    ...(mayDivide && modes?.[database] !== 'whole' ? [['DATABASES', 'DIVIDE', String(database)]] : []),
+  ]);
+}

@@ -35,7 +35,10 @@ export function requireUndivided(
 }
 
 /** The data of one group are divided by a restore into several, as they are by a move. @throws Problem refused */
-export function requireRestorable({ databases = [], hadSoleOwner }: Backup, spec: ClusterSpec): void {
+export function requireRestorable(
+  { databases = [], hadSoleOwner }: Pick<Backup, 'databases' | 'hadSoleOwner'>,
+  spec: Pick<ClusterSpec, 'databases' | 'groups'>,
+): void {
   if (hadSoleOwner !== true || spec.groups === 1) return;
   const former = ClusterView.empty.withGroup(1).withMember(1, { host: 'backup', port: 1, zone: '', role: 'master' });
   for (const entry of databases) {

@@ -32,6 +32,8 @@ export interface NodeInfo {
   /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
   readonly replicationError: string;
   readonly hasLibraries: boolean;
+  /** As a master, it takes no writes with fewer replicas than this. */
+  readonly replicasNeeded?: number;
   /** Whether its policy also evicts keys that have no expiry. */
   readonly evictsAnyKey?: boolean;
   /** `maxBytes` is 0 without a limit. */
@@ -81,6 +83,7 @@ export function readInfo(text: string): NodeInfo | null {
     duty: word('slotcache_duty'),
     replicationError: word('slotcache_replication_error'),
     hasLibraries: number('number_of_libraries', 0) > 0,
+    replicasNeeded: number('slotcache_replicas_needed', 0),
     evictsAnyKey: word('maxmemory_policy').startsWith('allkeys-'),
     memory,
   };

@@ -312,6 +312,7 @@ export class Monitor implements MonitorPart {
       priority: report?.priority ?? -1,
       duty: info?.duty ?? '',
       'replication-error': info?.replicationError ?? '',
+      ...(info?.replicasNeeded ? { 'replicas-needed': info.replicasNeeded } : {}),
     };
   }
 

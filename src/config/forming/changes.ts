@@ -29,6 +29,8 @@ export function formingChangedBy(
     case 'note-balance':
       if (state.shape?.groups !== command.groups) refuse(`the shape does not have ${command.groups} groups`);
       return { shape: { groups: command.groups, replicas: state.shape.replicas } };
+    case 'drop-group':
+      return dropGroup(state, command.group, changedBy);
     case 'join-members':
       return new Steps(state, changedBy).join(command.joiners).state;
     case 'form-cluster':
@@ -104,6 +106,17 @@ function setShape(state: StateParts, { isInitial, shape }: Command<'set-shape'>)
     shape: { ...shape, ...(needsRebalance && { needsRebalance }) },
     formerMembers: readmitted(state, (each) => !isInitial && hasGrown(each)),
   };
+}
+
+/** A group whose members are all lost never ends its failover, and never removes its leftovers. */
+function dropGroup(state: StateParts, group: number, changedBy: ChangedBy): Partial<StateParts> {
+  if (group <= (state.shape?.groups ?? Infinity)) refuse(`group ${group} is a part of the shape`);
+  const failovers = new Map([...state.failovers].filter(([id]) => id !== group));
+  const view = state.view.with({
+    groups: state.view.groups.map((each) => (each.id === group ? { ...each, state: 'serving' } : each)),
+    leftovers: state.view.leftovers.filter((each) => each.group !== group),
+  });
+  return { failovers, ...changedBy({ ...state, failovers, view }, { does: 'delete-group', group }) };
 }
 
 function readmitted(state: StateParts, isMeant: (former: FormerMember) => boolean): StateParts['formerMembers'] {

@@ -36,6 +36,11 @@ export const FORMING_COMMANDS: Readonly<Record<string, Declaration>> = {
     does: 'Records that the groups which SHAPE SET has added have got their slots.',
     run: ({ args }) => withInteger(args[0], 1, (groups) => propose({ does: 'note-balance', groups })),
   },
+  'SHAPE DROP': {
+    usage: 'group',
+    does: 'Deletes a group that is beyond the shape and owns no slots, even if its members are down.',
+    run: ({ args }) => withInteger(args[0], 1, (group) => propose({ does: 'drop-group', group })),
+  },
   'GROUP JOIN': {
     usage: 'id host port run-id [ZONE zone]',
     does: 'Reports that a cache-server wants to be in a group. The reply is [what it must do, why].',

@@ -45,6 +45,7 @@ export interface InitialCluster {
 export type FormingCommand =
   | { readonly does: 'set-shape'; readonly shape: Shape; readonly isInitial?: true }
   | { readonly does: 'note-balance'; readonly groups: number }
+  | { readonly does: 'drop-group'; readonly group: number }
   /** Adds members, and their groups if those do not exist. */
   | { readonly does: 'join-members'; readonly joiners: readonly Joiner[] }
   /** Does the same, and spreads the slots over `owners`. It is one command, so that no write comes before the modes. */
@@ -61,6 +62,7 @@ export type FormingCommand =
 export const FORMING_COMMAND_NAMES: Readonly<Record<FormingCommand['does'], true>> = {
   'set-shape': true,
   'note-balance': true,
+  'drop-group': true,
   'join-members': true,
   'form-cluster': true,
   readmit: true,
@@ -78,6 +80,8 @@ export function formingCommandText(command: FormingCommand): string {
       return `SHAPE SET ${shapeText(command.shape)}`;
     case 'note-balance':
       return `SHAPE BALANCED ${command.groups}`;
+    case 'drop-group':
+      return `SHAPE DROP ${command.group}`;
     case 'join-members':
       return command.joiners
         .map(({ group, member }) => `GROUP JOIN ${group} ${member.host}:${member.port} ROLE ${member.role}`)

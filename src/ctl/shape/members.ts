@@ -14,6 +14,12 @@ export function nextRemoval(members: readonly MemberRow[], replicas: number, use
   const sorted = [...members].sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
   const leaving = usesOrdinals ? sorted.filter(({ id }) => ordinalOf(id) > replicas) : sorted.slice(replicas + 1);
   if (leaving.length === 0) return null;
+  const staying = sorted.filter((member) => !leaving.includes(member));
+  const strict = members.find((member) => (member['replicas-needed'] ?? 0) > replicas);
+  if (strict !== undefined) {
+    const remedy = 'lower its write-quorum and min-replicas-to-write first, in a change of its own';
+    throw new Failure(EXIT.refused, `${strict.id} would take no writes with ${replicas} replicas; ${remedy}`);
+  }
   const master = members.find(({ role }) => role === 'master')!;
   const { group } = master;
   // A replica that goes may have the only copy of the data.
@@ -23,7 +29,6 @@ export function nextRemoval(members: readonly MemberRow[], replicas: number, use
     const { id } = leaving.at(-1)!;
     return { words: ['GROUP', 'REMOVE', group, id], text: `removed ${id} from group ${group}` };
   }
-  const staying = sorted.filter((member) => !leaving.includes(member));
   const successor = staying.find((member) => memberProblem(member) === null)?.id;
   if (successor === undefined)
     return { obstacle: `the master ${master.id} has no successor: ${firstProblem(staying) ?? 'no member stays'}` };

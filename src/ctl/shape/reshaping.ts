@@ -18,7 +18,7 @@ import { ClusterView, whyDivided } from '../../slots';
 import type { MemberRow } from '../../views';
 import { EXIT, Failure } from '../failure';
 import { planText, progressLine } from '../move-texts';
-import { whyNotMoved } from '../move-verbs';
+import { refuseStrays, whyNotMoved } from '../move-verbs';
 import { progressOf, type VerbContext } from '../verb';
 import { firstProblem, nextRemoval, type Removal } from './members';
 
@@ -27,7 +27,7 @@ const POLL_MS = 250;
 const RETRY_MS = 1000;
 const FAILED_PLANS_MAX = 3;
 /** These errors come from a change of master or leader, or from facts that have changed since they were read. */
-const PASSING = /^(?:REFUSED|ABANDONED|TRYAGAIN|NOTLEADER|the outcome is unknown)/;
+const PASSING = /^(?:REFUSED|ABANDONED|TRYAGAIN|the outcome is unknown)/;
 
 export interface Goal {
   readonly groups: number;
@@ -110,11 +110,9 @@ export class Reshaping {
   private async readFacts(): Promise<Facts> {
     // The moves are read first: if they have ended, the view has their result.
     const list = await this.read<MoveListReply>('MOVE', 'LIST');
-    const [shape, viewText, rows] = await Promise.all([
-      this.read<ShapeReply>('SHAPE', 'GET'),
-      this.read<string>('VIEW', 'GET'),
-      this.read<MemberRow[]>('NODE', 'LIST'),
-    ]);
+    const shape = await this.read<ShapeReply>('SHAPE', 'GET');
+    const viewText = await this.read<string>('VIEW', 'GET');
+    const rows = await this.read<MemberRow[]>('NODE', 'LIST');
     const wanted = { groups: this.goal.groups, replicas: this.goal.replicas ?? shape.replicas };
     if (!isSame(shape, wanted) && !isSame(shape, this.lastShape ?? shape))
       throw new Failure(EXIT.refused, `somebody else has changed the shape to ${shapeText(shape)}`);
@@ -172,17 +170,15 @@ export class Reshaping {
     const { list, members, view } = facts;
     const group = view.groups.find(({ id }) => id > this.goal.groups);
     if (group === undefined) return null;
-    const { id, master } = group;
+    const { id } = group;
     // A proxy with an older view may still have subscriptions and blocked clients there.
     const proxies = await this.read<ProxyListRow[]>('PROXY', 'LIST');
     const late = proxies.find((proxy) => proxy['lease-left-ms'] > 0 && proxy.version < view.version);
     if (late !== undefined) return `proxy ${late.id} has not taken the view`;
     await this.refuseStrays(facts);
-    if (view.leftoversOf(id).length === 0) return this.change(['GROUP', 'DELETE', id], `deleted group ${id}`);
-    if (members.get(id)?.some(({ health }) => health !== 'down')) return progressLine(list);
-    // Nobody is left to remove the leftovers. They are forgotten with the last member.
-    const member = group.members.find((each) => each !== master) ?? master!;
-    return this.change(['GROUP', 'REMOVE', id, member.id], `removed ${member.id} from group ${id}`);
+    const isAlive = members.get(id)?.some(({ health, role }) => role === 'master' && health === 'up');
+    if (isAlive && group.state === 'serving' && view.leftoversOf(id).length > 0) return progressLine(list);
+    return this.change(['SHAPE', 'DROP', id], `deleted group ${id}`);
   }
 
   private async removeMember(facts: Facts): Promise<Outcome> {
@@ -222,12 +218,8 @@ export class Reshaping {
 
   /** No move takes strays along, and they may be the only copy. */
   private async refuseStrays({ view }: Facts): Promise<void> {
-    if (view.groups.every(({ id }) => id <= this.goal.groups)) return;
-    const rows = await this.read<{ group: number; keys: number }[]>('STRAYS', 'LIST');
-    const row = rows.find(({ group, keys }) => group > this.goal.groups && keys > 0);
-    if (row === undefined) return;
-    const remedy = "run 'cachectl strays move' first";
-    throw new Failure(EXIT.refused, `group ${row.group} has ${row.keys} keys in slots of other groups; ${remedy}`);
+    const { groups } = this.goal;
+    if (view.groups.some(({ id }) => id > groups)) await refuseStrays(this.context, groups + 1);
   }
 
   /** Unlike other refusals, that of a plan ends the run. */

@@ -3,9 +3,10 @@
  */
 import { realTimers, SECOND_MS, shownWord, silentLog, sleep } from '../../base';
 import { GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../slots';
+import { Caller, tlsOf } from '../caller';
 import { EXIT, Failure } from '../failure';
-import { textOf } from '../present';
-import { change, valuesOf, type VerbOptions } from '../verb';
+import { plainOf, textOf } from '../present';
+import { change, valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { Reshaping, shapeText, type Goal } from './reshaping';
 
 const LIMIT_SECONDS_MAX = 1e7;
@@ -33,7 +34,10 @@ export const SHAPE_VERB = change(
         throw new Failure(EXIT.usage, "cache-admin scales its clusters itself: use 'cachectl clusters set'");
       const goal = await goalOf(options);
       const time = { nowMs: () => performance.now(), sleep: (ms: number) => sleep(realTimers, ms) };
-      const shape = await new Reshaping({ ...context, ...time }, goal).run();
+      // All rounds share a connection, which saves TLS handshakes and stays with a config server that answers.
+      const caller = new Caller({ ...context.login, tls: tlsOf(context.login), timeoutMs: context.timeoutMs });
+      const ask: VerbContext['ask'] = async (asked, retry) => plainOf(await caller.call(asked, retry));
+      const shape = await new Reshaping({ ...context, ...time, ask }, goal).run().finally(() => caller.close());
       const state = goal.onlyPrepares ? 'prepared' : 'done';
       context.show({ ...shape, state }, `${state}: ${shapeText(shape)}`);
     },

@@ -7,7 +7,7 @@ import { dutyWord } from '../../views';
 import type { DataNode } from '../data-node';
 
 /** A node without config servers has none of these fields, so that it looks like a Redis. */
-export function controlPlaneFields({ controlPlane, states, world }: DataNode): Fields {
+export function controlPlaneFields({ controlPlane, settings: { values }, states, world }: DataNode): Fields {
   if (controlPlane === null) return {};
   const { configServer, duty, epoch, group, guard, isPending, lastDemotion, viewVersion } = controlPlane;
   const { answeredMs, grants, identity } = controlPlane;
@@ -26,6 +26,7 @@ export function controlPlaneFields({ controlPlane, states, world }: DataNode): F
     slotcache_lease_source: guard.source(nowMs),
     slotcache_fenced_epoch: grants.fencedEpoch(nowMs),
     slotcache_renewed_ms_ago: answeredMs === null ? -1 : Math.round(nowMs - answeredMs),
+    slotcache_replicas_needed: Math.max(values['write-quorum'], values['min-replicas-to-write']),
     slotcache_write_error: states.misconfiguration ?? '',
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',

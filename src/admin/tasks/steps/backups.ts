@@ -4,7 +4,7 @@
 import { dirname, join } from 'node:path';
 import { fetchRdb } from '../../backups/fetch-rdb';
 import { loadRdb } from '../../backups/load-rdb';
-import { BACKUPS, deleteBackup, directoryOf } from '../../backups/records';
+import { BACKUPS, deleteBackup, directoryOf, useCommandsOf } from '../../backups/records';
 import type { MemberRow } from '../../../views';
 import { endpointOf, nodesOf } from '../../clusters/records';
 import { wholesOf } from '../../plans/databases';
@@ -35,12 +35,7 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore'> = {
         }
         for (const [name, value] of Object.entries(commonSettings))
           if (cluster.spec.settings[name] === spec.settings[name]) await client.command('CONFIG', 'SET', name, value);
-        for (const { database, mayDivide, uses = {} } of databases) {
-          for (const [use, example] of Object.entries(uses))
-            await context.change('DATABASES', 'NOTE', database, use, example);
-          if (mayDivide && cluster.spec.databases?.[database] !== 'whole')
-            await context.change('DATABASES', 'DIVIDE', database);
-        }
+        for (const words of useCommandsOf(databases, cluster.spec.databases)) await context.change(...words);
       } finally {
         void client.close();
       }
