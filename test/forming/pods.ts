@@ -45,7 +45,8 @@ export class Pods extends VirtualStage {
 
   /** Starts the nodes of the initial shape, and writes {@link KEYS}. */
   async install(): Promise<Server[]> {
-    const { groups = 1, replicas = 0 } = this.configSettings;
+    const groups = Number(this.configSettings.groups ?? 1);
+    const replicas = Number(this.configSettings.replicas ?? 0);
     for (let group = 1; group <= groups; group++) for (let i = 0; i <= replicas; i++) this.pod(group, i);
     await this.run(...this.servers);
     await this.awaitMembers(...this.servers);
