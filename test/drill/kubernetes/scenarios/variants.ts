@@ -38,7 +38,7 @@ export const tls: Scenario = async (kubernetes) => {
   };
   await storeCertificate();
   await release.install({ groups: 1, proxies: 1, tls: { enabled: true, existingSecret: 'tls', authClients: true } });
-  release.tls = { ca, ...pemOf(authority.issue('application')) };
+  release.tls = { ca, servername: release.hostOf(), ...pemOf(authority.issue('application')) };
   return underWrites(release, async (writer) => {
     await assert.rejects(release.call(['PING'], { tls: undefined, maxRetriesPerRequest: 0 }));
     await assert.rejects(release.call(['PING'], { tls: { ca }, maxRetriesPerRequest: 0 }));
