@@ -88,7 +88,8 @@ const fastModules: Plugin = {
 export default defineConfig(({ mode }) => {
   const isSlow = mode === 'slow' || mode === 'crashes';
   if (isSlow) process.env.SLOTCACHE_ROUNDS ??= 'full';
-  const timeoutMs = isSlow || process.env.SLOTCACHE_ROUNDS === 'full' ? 600_000 : 60_000;
+  // The limit only ends a test that hangs. Listing the public names alone takes over a minute on a busy machine.
+  const timeoutMs = isSlow || process.env.SLOTCACHE_ROUNDS === 'full' ? 600_000 : 180_000;
   const files = testFiles(isSlow);
   return {
     plugins: [fastModules],
