@@ -22,7 +22,7 @@ const SLOW_BY_NATURE = [
 
 /** These have processes with deadlines, so in the slow run nothing runs beside them. Simulations and the widest calls have none. */
 const WITH_DEADLINES = [
-  /^test\/(?!sim\/|widest\/).*-drill\.test\.ts$/,
+  /^test\/(?!sim\/|widest\/|forming\/(added|volumes)-).*-drill\.test\.ts$/,
   /^test\/(bin|clients|mirror|net|platform|replication|testing)\//,
   /^test\/(installed\/production|proxy\/features|server\/replication-replica)\./,
 ];
@@ -86,7 +86,7 @@ const fastModules: Plugin = {
 };
 
 export default defineConfig(({ mode }) => {
-  const isSlow = mode === 'slow' || mode === 'crashes';
+  const isSlow = ['slow', 'crashes', 'mutants'].includes(mode);
   if (isSlow) process.env.SLOTCACHE_ROUNDS ??= 'full';
   // The limit only ends a test that hangs. Listing the public names alone takes over a minute on a busy machine.
   const timeoutMs = isSlow || process.env.SLOTCACHE_ROUNDS === 'full' ? 600_000 : 180_000;

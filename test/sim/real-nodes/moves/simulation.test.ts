@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { rounds } from '../../../rounds';
-import { expectFound, SEEDS } from '../expect-found';
+import { expectFound, mutantsOfRun, SEEDS } from '../expect-found';
 import { MASTER_FAULTS, type MasterFault } from './failovers';
 import type { Aim } from './nemesis';
 import { simulateMoves, type Plan } from './simulation';
@@ -57,7 +57,7 @@ test.each(rounds([], [true, false]))('no fault of a master breaks a promise (wri
   expect((await simulateMoves(1, { moves: 0, failovers: MASTER_FAULTS, hasQuorum })).fault).toBeNull();
 });
 
-test.each(rounds([], MUTANTS))('$name breaks $breaks', ({ aim, breaks, name, seeds }) =>
+test.each(mutantsOfRun(MUTANTS))('$name breaks $breaks', ({ aim, breaks, name, seeds }) =>
   expectFound(name, breaks, (seed) => simulateMoves(seed, { aim, failovers: [] }), seeds),
 );
 

@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { rounds } from '../../../rounds';
-import { expectFound } from '../expect-found';
+import { expectFound, mutantsOfRun } from '../expect-found';
 import { aimed, MUTANTS, SEAMS } from './mutants';
 import { simulateSystem } from './system';
 
@@ -40,6 +40,6 @@ test.each(rounds([], [9]))('seed %i always does the same', async (seed) => {
   expect(await simulateSystem(seed)).toEqual(await simulateSystem(seed));
 });
 
-test.each(rounds([], Object.entries(MUTANTS)))('%s is found', (name, { breaks, plan }) =>
+test.each(mutantsOfRun(Object.entries(MUTANTS)))('%s is found', (name, { breaks, plan }) =>
   expectFound(name, breaks, (seed) => simulateSystem(seed, plan)),
 );
