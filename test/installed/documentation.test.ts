@@ -38,7 +38,9 @@ afterAll(() => rmSync(project, { recursive: true }));
 
 test('no block of commands is left out', () => {
   const withCommands = PAGES.filter((page) => blocksOf(textOf(page), 'sh').length > 0);
-  expect(withCommands.sort()).toEqual([...Object.keys(LAST_LINES), 'docs/KUBERNETES.md', 'docs/PRODUCTION.md'].sort());
+  // The block of CONTRIBUTING.md installs Kubernetes and starts its drill, as .ci/run does.
+  const others = ['CONTRIBUTING.md', 'docs/KUBERNETES.md', 'docs/PRODUCTION.md'];
+  expect(withCommands.sort()).toEqual([...Object.keys(LAST_LINES), ...others].sort());
   const unmarked = PAGES.flatMap((page) => blocksOf(textOf(page), ''));
   expect(unmarked.filter((block) => /^(npx|cache|redis-)/m.test(block))).toEqual([]);
 });
