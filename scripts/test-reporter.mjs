@@ -16,6 +16,8 @@ export class SummaryReporter {
   files = [];
   /** For each reason, the file of each test that was skipped for it. */
   skips = new Map();
+  /** The title and the first line of each failure. They are repeated at the end, where a long log is read first. */
+  failures = [];
   /** What each test has printed, by its id. It is shown only if the test fails. */
   logs = new Map();
 
@@ -68,6 +70,7 @@ export class SummaryReporter {
 
   fail(title, errors, { id, project } = {}) {
     this.counts.failed++;
+    this.failures.push(`  ${title}\n    ${String(errors[0]?.message).split('\n')[0].slice(0, 300)}`);
     console.log(`\nFAILED: ${title}\n${this.logs.get(id) ?? ''}`);
     for (const error of errors) this.vitest.logger.printError(error, { project });
   }
@@ -92,6 +95,7 @@ export class SummaryReporter {
     }
     const slowest = this.files.toSorted((a, b) => b.duration - a.duration).slice(0, SLOWEST_FILES);
     if (slowest.length > 0) console.log(`\nSlowest files:\n${slowest.map(timeLine).join('\n')}\n`);
+    if (this.failures.length > 0) console.log(`Failed tests:\n${this.failures.join('\n')}\n`);
   }
 
   countLine() {
