@@ -12,13 +12,15 @@ import { eventually, type Testbed } from './testbed';
 /** It uses ioredis with its defaults: after a lost connection, that sends the unanswered commands again. */
 export class Application {
   readonly errors: string[] = [];
-  /** The keys `key:0` up to this one, exclusive, were acknowledged. */
-  written = 0;
   private readonly client: Redis;
   private readonly writing: Promise<void>;
   private isStopping = false;
 
-  constructor(url: string) {
+  /** @param written the keys `key:0` up to this one, exclusive, were acknowledged */
+  constructor(
+    url: string,
+    public written = 0,
+  ) {
     this.client = new Redis(url.trim()).on('error', () => undefined);
     this.writing = this.write();
   }

@@ -1,7 +1,8 @@
 /**
  * Chromium on the console, through a reverse proxy that serves it under a sub-path.
  *
- * With SCREENSHOTS=<directory>, each inspected screen is saved there: light, dark, and on a phone.
+ * With SCREENSHOTS=<directory>, each inspected screen is saved there: light, dark, and on a phone. A small
+ * BROWSER_TIMEOUT_MS lets a test that is being written fail sooner.
  */
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -30,7 +31,7 @@ export class Visitor {
     readonly page: Page,
     readonly url: string,
   ) {
-    page.setDefaultTimeout(90_000);
+    page.setDefaultTimeout(Number(process.env['BROWSER_TIMEOUT_MS'] ?? 90_000));
     page.on('pageerror', (error) => this.faults.push(String(error.stack)));
     page.on('dialog', (dialog) => void (this.faults.push(`message box: ${dialog.message()}`), dialog.dismiss()));
     page.on('request', (each) => each.url().startsWith(url) || this.faults.push(`request: ${each.url()}`));

@@ -1,0 +1,24 @@
+/**
+ * What an operator needs in production, in a browser and on real processes, while an application writes.
+ * Each chapter leaves the cluster `shop` in order, so it also runs alone with `-t`.
+ */
+import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
+import { CHROMIUM } from './browser';
+import { Stage } from './production/stage';
+
+describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
+  const stage = new Stage();
+
+  beforeAll(() => stage.start());
+  afterEach(async ({ task }) => {
+    const { faults, page } = stage.visitor;
+    if (task.result?.state === 'fail') {
+      console.log(await page.locator('body').innerText(), stage.testbed.logOf('admin').slice(-3000));
+      // An open dialog would fail the next chapter too.
+      await page.keyboard.press('Escape');
+    }
+    expect(faults.splice(0)).toEqual([]);
+    await stage.expectNothingLost();
+  });
+  afterAll(() => stage.stop());
+});
