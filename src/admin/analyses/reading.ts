@@ -8,6 +8,7 @@ import { Analyzer, merge, type Analysis, type AnalysisOptions } from '../../anal
 import { nextTurn, type World } from '../../base';
 import type { ClusterView } from '../../slots';
 import { snapshotOf } from '../backups/fetch-rdb';
+import { accessOf, sourceOf } from '../clusters/access';
 import { Control } from '../clusters/control';
 import type { MemberRow } from '../../views';
 import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
@@ -74,13 +75,13 @@ export class Reading {
     }
   }
 
-  private async readNode({ address, port }: NodeRecord, signal: AbortSignal): Promise<Analysis> {
+  private async readNode(node: NodeRecord, signal: AbortSignal): Promise<Analysis> {
     const { world } = this;
     signal.throwIfAborted();
     const { databases, rules } = this.view;
     const origin = { nowMs: world.clock.wallMs(), rules, databases: databases.entries, model: 'slotcache' } as const;
     const analyzer = new Analyzer(origin, this.options);
-    for await (const piece of snapshotOf(world, { host: address, port, password: this.cluster().secret }, signal)) {
+    for await (const piece of snapshotOf(world, sourceOf(accessOf(this.cluster(), node)), signal)) {
       for (let at = 0; at < piece.length; at += SLICE_BYTES) {
         analyzer.feed(piece.subarray(at, at + SLICE_BYTES));
         await nextTurn(world.timers);

@@ -3,12 +3,12 @@
  */
 import { CacheError, within, type Timers } from '../../base';
 import { infoField } from '../../metrics';
-import { Client } from '../../net';
+import type { Client } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
 import { ClusterView, SLOT_COUNT, slotsText } from '../../slots';
+import { accessOf, connectWith, type ConnectOptions } from './access';
 import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from './records';
 
-const GREETING_MS_MAX = 1500;
 /** A little more than a config server waits for a long change. */
 const CHANGE_MS_MAX = 65_000;
 const READ_MS_MAX = 5000;
@@ -27,23 +27,8 @@ export class Control {
   ) {}
 
   /** Opens a connection in RESP3, logged in. The caller closes it. */
-  async connect(node: NodeRecord): Promise<Client> {
-    const { password, secret } = this.cluster;
-    const connecting = Client.connect({ host: node.address, port: node.port }, this.timers);
-    const greeted = connecting.then(async (client) => {
-      const isInternal = node.kind === 'config' || node.kind === 'server';
-      await client.command('HELLO', 3, 'AUTH', 'default', isInternal ? secret : password);
-      return client;
-    });
-    try {
-      return await within(this.timers, GREETING_MS_MAX, node.id, greeted);
-    } catch (error) {
-      void connecting.then(
-        (client) => client.close(),
-        () => undefined,
-      );
-      throw error;
-    }
+  connect(node: NodeRecord, options?: ConnectOptions): Promise<Client> {
+    return connectWith(this.timers, accessOf(this.cluster, node), options);
   }
 
   /** Sends a command to one node. Maps in the reply become objects. */

@@ -8,6 +8,7 @@
  */
 import type { NodeKind } from '../../agent';
 import type { DatabaseMode } from '../../slots';
+import type { ClusterCertificates } from '../certificates/records';
 import { Table } from '../store';
 
 /** A spec cannot change the number of databases. */
@@ -33,6 +34,10 @@ export interface ClusterSpec {
   readonly release: string;
   /** Whether drills may run. */
   readonly drills: boolean;
+  /** Whether clients and all links between the nodes use TLS. */
+  readonly tls?: boolean;
+  /** DNS names and further IP addresses under which clients reach the cluster. Its certificate has them. */
+  readonly 'tls-names'?: readonly string[];
   /** Further directives of the data nodes. */
   readonly settings: Readonly<Record<string, string>>;
   /** The modes that were last asked for, by the number of the database. The config servers have the present ones. */
@@ -64,6 +69,8 @@ export interface ClusterRecord {
   readonly password: string;
   /** The password of the config servers and data nodes. */
   readonly secret: string;
+  /** Only a cluster with TLS has them. */
+  readonly certificates?: ClusterCertificates;
   /** A node is listed from before its start until after its removal, so this also reserves its ports and memory. */
   readonly nodes: readonly NodeRecord[];
   /** The ids of the proxies to which the load balancers send clients. */
