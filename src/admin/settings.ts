@@ -11,6 +11,7 @@ import {
   type Setting,
 } from '../base';
 import { TLS_RELOAD_SETTINGS } from '../net';
+import { DESTINATION_SETTINGS } from './backups/destinations/settings';
 
 const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();
 
@@ -46,6 +47,7 @@ const table = withSecretFiles({
     does: 'Nodes get ports from this one to 13,499 above it.',
   }),
   dir: text('.', { immutable: true, does: 'Directory for the state, the audit log, the history and backups.' }),
+  ...DESTINATION_SETTINGS,
   'scrape-interval-ms': integer(10_000, {
     min: 1000,
     max: 30_000,

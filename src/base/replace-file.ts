@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import type { Files, WritableFile } from './files';
 
-type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 export type Saved = { bytes: number; sha256: string };
 
 /** The file is durable when this returns, unless `syncs` is false. */

@@ -2,6 +2,7 @@
  * HTTP requests. node:http and node:https are loaded by the first request, because most programs never make one.
  */
 import type { Agent, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
+import type { Readable } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import type { Timers } from '../base';
 
@@ -11,7 +12,7 @@ export type HttpTarget = URL | { readonly host: string; readonly port: number; r
 /** `timeout` limits the silence of the connection, in ms. Without an `agent`, the connection serves one request. */
 export interface HttpOptions extends Pick<RequestOptions, 'method' | 'path' | 'agent' | 'signal' | 'timeout'> {
   readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string | undefined;
+  readonly body?: string | Uint8Array | Readable | undefined;
   /** Certificate authorities in PEM, instead of those of Node. */
   readonly ca?: string | undefined;
   /** A longer body fails the request. With 0 the body is not read, and the request ends when its status is known. */
@@ -26,17 +27,28 @@ export interface HttpAnswer {
 
 /** Resolves with any status, and follows no redirection. Rejects with Node's errors, such as ECONNREFUSED or ABORT_ERR. */
 export async function httpRequest(target: HttpTarget, options: HttpOptions = {}): Promise<HttpAnswer> {
-  const { body, bytesMax = Infinity, ...rest } = options;
-  const place = target instanceof URL ? urlToHttpOptions(target) : target;
-  const http = await moduleFor(target);
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = http.request({ ...place, agent: false, ...rest }, resolve);
-    request.on('timeout', () => request.destroy(new Error('no answer in time')));
-    request.on('error', reject).end(body);
-  });
+  const { bytesMax = Infinity, ...rest } = options;
+  const response = await httpResponse(target, rest);
   if (bytesMax === 0) response.destroy();
   const { statusCode = 0, headers } = response;
   return { status: statusCode, headers, body: bytesMax === 0 ? '' : await bodyOf(response, bytesMax) };
+}
+
+/** Like `httpRequest`, but the caller reads the body of the answer, or destroys it. */
+export async function httpResponse(
+  target: HttpTarget,
+  options: Omit<HttpOptions, 'bytesMax'>,
+): Promise<IncomingMessage> {
+  const { body, ...rest } = options;
+  const place = target instanceof URL ? urlToHttpOptions(target) : target;
+  const http = await moduleFor(target);
+  return new Promise((resolve, reject) => {
+    const request = http.request({ ...place, agent: false, ...rest }, resolve);
+    request.on('timeout', () => request.destroy(new Error('no answer in time')));
+    request.on('error', reject);
+    if (typeof body === 'object' && 'pipe' in body) body.on('error', (error) => request.destroy(error)).pipe(request);
+    else request.end(body);
+  });
 }
 
 /** Makes a GET request. Resolves with null unless a whole answer with status 200 arrives within the limits. */

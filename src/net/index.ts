@@ -24,7 +24,7 @@ export { readCertificates } from './tls-files';
 export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';
 export { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from './listener-change';
-export { fetchText, httpRequest, keepAliveAgent, type HttpAnswer } from './http';
+export { fetchText, httpRequest, httpResponse, keepAliveAgent, type HttpAnswer } from './http';
 export { closedError, DecodedRequests, Requests, type ReplyHandler } from './requests';
 export {
   latestClientTls,
