@@ -27,6 +27,9 @@ function* samplesOf(plane: ControlPlane): Iterable<Sample> {
   yield ['slotcache_config_raft_commit_index', raft.commit];
   yield ['slotcache_config_raft_applied_index', raft.applied];
   yield ['slotcache_config_raft_peers', status.voters.length];
+  // Followers report this too, so that an election does not interrupt its alert.
+  for (const { id: group } of view.groups)
+    yield ['slotcache_config_failover_paused', plane.state.isPaused(group), { group }];
   if (!raft.isLeader) return;
   yield ['slotcache_config_route_version', view.version];
   yield ['slotcache_config_groups', view.groups.length];
