@@ -106,6 +106,8 @@ slowTest.each(['rdb', 'everysec'] as const)('a loss of power right after the han
     await stage.recover();
     const keys = Array.from({ length: 200 }, (_, i) => `k${i}`).join(' ');
     expect(await stage.viaProxy(`EXISTS ${keys}`, 'DBSIZE')).toEqual([200, 200]);
+    // The view on the disk may still have had the move, and a tail goes on for 30 s after a move.
+    await stage.runFor(31_000);
     await stage.tell(stage.masterOf(2), 'SAVE');
     await stage.runFor(50);
     const { disk, node } = stage.masterOf(2);
