@@ -17,6 +17,8 @@ export interface Field {
   /** `words` are separated by blanks. `lines` are values of a repeated option. */
   readonly kind?: 'number' | 'check' | 'words' | 'lines';
   readonly choices?: readonly string[] | 'clusters' | 'hosts';
+  /** A title and a sentence for each choice. With them, the choices are radio buttons. */
+  readonly meanings?: Readonly<Record<string, readonly [title: string, text: string]>>;
   readonly hint?: string;
   readonly isRequired?: boolean;
   /** What it means to leave the field empty. */

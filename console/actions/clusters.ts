@@ -12,6 +12,11 @@ const count = (name: string, label: string, placeholder: string, hint = '') =>
 /** The fields of a spec. Their placeholders are the defaults of a new cluster. */
 export const SPEC = {
   name: argument('cluster', 'Name', { hint: 'Small letters, digits and hyphens.' }),
+  whenFull: option('when-full', 'When it is full', {
+    choices: ['evict', 'refuse'],
+    placeholder: 'refuse',
+    hint: 'A cache evicts keys. A store refuses writes.',
+  }),
   business: option('business', 'Business', { placeholder: 'shared', hint: 'It runs only on hosts with this label.' }),
   drills: option('drills', 'Allow drills', {
     choices: ['no', 'yes'],
@@ -33,7 +38,7 @@ export const SPEC = {
   release: option('release', 'Release', { hint: 'A version that is installed on the hosts.' }),
   setting: option('setting', 'Directives of the data nodes', {
     kind: 'lines',
-    hint: 'One on each line, such as maxmemory-policy=allkeys-lru.',
+    hint: 'One on each line, such as appendfsync always.',
   }),
   database: option('database', 'Modes of databases', {
     kind: 'lines',
@@ -45,7 +50,7 @@ const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.balancer];
 
 function pairsOf(text: string): Record<string, string> {
   const pairs = linesOf(text)
-    .map((line) => line.split(/\s*=\s*(.*)/s, 2))
+    .map((line) => line.split(/(?:\s*=\s*|\s+)(.*)/s, 2))
     .map(([name, value = '']) => [name, value]);
   return Object.fromEntries(pairs) as Record<string, string>;
 }

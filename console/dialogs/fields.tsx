@@ -5,15 +5,24 @@ import { useId } from 'preact/hooks';
 import { api } from '../../src/api';
 import type { Field, Values } from '../actions/action';
 import { useResource } from '../core/resources';
-import { byName } from '../core/words';
+import { byName, sentence } from '../core/words';
 
 interface Props {
   fields: readonly Field[];
   values: Partial<Values>;
+  /** What is wrong, by the name of the field. */
+  mistakes?: Partial<Values>;
   onChange: (values: Partial<Values>) => void;
 }
 
-export function Fields({ fields, onChange, values }: Props) {
+interface InputProps {
+  field: Field;
+  value: string;
+  mistake: string | undefined;
+  onValue: (value: string) => void;
+}
+
+export function Fields({ fields, mistakes, onChange, values }: Props) {
   return (
     <div class="fields">
       {fields.map((field) => (
@@ -21,6 +30,7 @@ export function Fields({ fields, onChange, values }: Props) {
           key={field.name}
           field={field}
           value={values[field.name] ?? ''}
+          mistake={mistakes?.[field.name]}
           onValue={(value) => onChange({ ...values, [field.name]: value })}
         />
       ))}
@@ -28,10 +38,12 @@ export function Fields({ fields, onChange, values }: Props) {
   );
 }
 
-function Input({ field, onValue, value }: { field: Field; value: string; onValue: (value: string) => void }) {
+function Input(props: InputProps) {
+  const { field, mistake, onValue, value } = props;
   const { hint, isRequired = false, kind, label, name, place, placeholder = '' } = field;
   const id = useId();
   const choices = useChoices(field);
+  if (field.meanings) return <Radios {...props} />;
   if (kind === 'check')
     return (
       <label class="check">
@@ -48,6 +60,7 @@ function Input({ field, onValue, value }: { field: Field; value: string; onValue
     name,
     value,
     required: isRequired,
+    'aria-invalid': mistake !== undefined,
     'aria-describedby': hint ? `${id}-hint` : undefined,
     onInput: (event: Event) => onValue((event.currentTarget as HTMLInputElement).value),
   };
@@ -72,9 +85,37 @@ function Input({ field, onValue, value }: { field: Field; value: string; onValue
         ) : (
           <input {...text} type="text" />
         )}
+        <Mistake of={mistake} />
         {hint && <small id={`${id}-hint`}>{hint}</small>}
       </div>
     </>
+  );
+}
+
+function Radios({ field: { label, meanings = {}, name }, mistake, onValue, value }: InputProps) {
+  return (
+    <>
+      <span>{label}</span>
+      <div class="radios" role="radiogroup" aria-label={label}>
+        {Object.entries(meanings).map(([choice, [title, text]]) => (
+          <label>
+            <input type="radio" name={name} checked={value === choice} onChange={() => onValue(choice)} />
+            <span>
+              <b>{title}</b> <small>{text}</small>
+            </span>
+          </label>
+        ))}
+        <Mistake of={mistake} />
+      </div>
+    </>
+  );
+}
+
+function Mistake({ of }: { of: string | undefined }) {
+  return of === undefined ? null : (
+    <small class="mistake" role="alert">
+      {sentence(/^(must|is|has|needs) /.test(of) ? `this ${of}` : of)}
+    </small>
   );
 }
 

@@ -2,9 +2,10 @@
  * A plan: what changes, on which hosts, and in which steps.
  */
 import type { HostDescription, PreviewedPlan } from '../../src/admin';
-import { percentText } from '../../src/documents';
+import { bytesText, percentText } from '../../src/documents';
 import { useHosts } from '../core/fleet';
 import { slotCount } from '../core/slots';
+import { ageText } from '../core/time';
 import { capitalized, counted, sentence, shortNode, sizeText, sum } from '../core/words';
 import { Facts } from '../parts/layout';
 import { Meter } from '../parts/meters';
@@ -16,7 +17,7 @@ import { HOST_LIMIT, nodeName, Zones } from '../parts/zones';
 const HOSTS_SHOWN_MAX = 15;
 
 export function PlanView({ plan }: { plan: PreviewedPlan }) {
-  const { added, changes, finalStep, kind, leaving, spec, steps, warnings } = plan;
+  const { added, changes, finalStep, kind, leaving, moved, spec, steps, warnings, whenFull } = plan;
   const hosts = useHosts();
   if (steps.length === 0) return <p>Nothing to do: {spec.name} is so already.</p>;
   const transfers = steps.flatMap((step) => (step.does === 'move-slots' ? step.transfers : []));
@@ -26,6 +27,7 @@ export function PlanView({ plan }: { plan: PreviewedPlan }) {
       <Facts
         of={{
           Changes: kind === 'create' ? sizeText(spec) : changes.join(', ').replaceAll('->', '→'),
+          'When it is full': kind === 'create' && `It ${whenFull}.`,
           Nodes: [added.length > 0 && `${added.length} new`, leaving.length > 0 && `${leaving.length} removed`]
             .filter(Boolean)
             .join(', '),
@@ -35,6 +37,8 @@ export function PlanView({ plan }: { plan: PreviewedPlan }) {
               .slice(0, 6)
               .join(', ') +
             (transfers.length > 6 ? ` …, ${sum(transfers, ({ slots }) => slotCount(slots))} in all` : ''),
+          'Data to move': moved && `about ${counted(moved.keys, 'key')} and ${bytesText(moved.bytes)}`,
+          'Time to move': moved && `about ${ageText(moved.leastMs)} at rest, ${ageText(moved.mostMs)} under load`,
           'Way back':
             finalStep < 0 ? 'It can be rolled back until it ends.' : <b>None once step {finalStep + 1} has begun.</b>,
         }}

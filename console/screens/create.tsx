@@ -3,6 +3,7 @@
  */
 import { useState } from 'preact/hooks';
 import type { PreviewedPlan } from '../../src/admin';
+import { api } from '../../src/api';
 import { completed, type Field, type Values } from '../actions/action';
 import { createCluster, runPlan, SPEC } from '../actions/clusters';
 import { commandLine } from '../actions/command';
@@ -15,20 +16,32 @@ import { planButton } from '../dialogs/reviews';
 import { readingPause, useSending } from '../dialogs/sending';
 import { Block, Heading } from '../parts/layout';
 import { Loading, Refused } from '../parts/states';
-import { Status } from '../parts/status';
+import { Status, type Tone } from '../parts/status';
 
-const STEPS: readonly { title: string; question: string; fields: readonly Field[] }[] = [
-  { title: 'Purpose', question: 'What it is for', fields: [SPEC.name, SPEC.business, SPEC.drills, SPEC.database] },
-  {
-    title: 'Size',
-    question: 'How much it holds',
-    fields: [SPEC.groups, SPEC.maxmemory, SPEC.replicas, SPEC.configs, SPEC.setting],
+const WHEN_FULL: Field = {
+  ...SPEC.whenFull,
+  hint: '',
+  isRequired: true,
+  meanings: {
+    evict: ['A cache: it evicts keys', 'It keeps those that are read most. For data that can be fetched again.'],
+    refuse: ['A store: it refuses writes', 'No key is dropped. For job queues, locks and sessions.'],
   },
+};
+const ASKED = [
+  { title: 'Purpose', question: 'What it is for', fields: [SPEC.name, WHEN_FULL, SPEC.business, SPEC.database] },
+  { title: 'Size', question: 'How much it holds', fields: [SPEC.groups, SPEC.maxmemory, SPEC.replicas, SPEC.configs] },
   {
     title: 'Access',
     question: 'How clients reach it',
     fields: [SPEC.proxies, SPEC.workers, SPEC.balancers, SPEC.balancer],
   },
+];
+const OTHERS = createCluster.fields.filter(
+  ({ name }) => !ASKED.some(({ fields }) => fields.some((field) => field.name === name)),
+);
+const STEPS: readonly { title: string; question: string; fields: readonly Field[] }[] = [
+  ...ASKED,
+  { title: 'Operation', question: 'How it is run', fields: OTHERS },
   { title: 'Plan', question: 'Where it will run', fields: [] },
 ];
 const LAST = STEPS.length - 1;
@@ -36,27 +49,35 @@ const LAST = STEPS.length - 1;
 export function Create() {
   const [index, setIndex] = useState(0);
   const [entered, setEntered] = useState<Partial<Values>>({});
+  const [mistakes, setMistakes] = useState<Partial<Values>>({});
   const [plan, setPlan] = useState<PreviewedPlan | null>(null);
   const sending = useSending();
   const values = completed(createCluster, entered);
-  const proceed = async (): Promise<void> => {
-    if (plan !== null) return go(runPlan.next(await request(runPlan.request({ plan: plan.id }))));
-    setIndex(Math.min(LAST, index + 1));
-    if (index < LAST - 1) return;
+  /** The way forward ends at the first step that has a mistake. */
+  const open = async (wanted: number): Promise<void> => {
+    setPlan(null);
+    if (wanted < index) return setIndex(wanted);
+    const found = await mistakesIn(values);
+    const reached = STEPS.findIndex(({ fields }, i) => i === wanted || fields.some(({ name }) => found[name]));
+    setMistakes(found);
+    setIndex(reached);
+    if (reached < LAST) return;
     setPlan(await request(createCluster.request(values)));
     await readingPause();
   };
-  const back = (): void => {
-    setPlan(null);
-    sending.clear();
-    setIndex(index - 1);
-  };
-  const next =
-    index < LAST
-      ? `Continue to ${STEPS[index + 1].title.toLowerCase()}`
-      : plan === null
-        ? 'Plan again'
-        : planButton(plan);
+  const proceed = async (): Promise<void> =>
+    plan === null
+      ? open(Math.min(LAST, index + 1))
+      : go(runPlan.next(await request(runPlan.request({ plan: plan.id }))));
+  const toneOf = (i: number): Tone =>
+    STEPS[i].fields.some(({ name }) => mistakes[name])
+      ? 'critical'
+      : i < index
+        ? 'good'
+        : i === index
+          ? 'active'
+          : 'waiting';
+  const next = index < LAST ? `Continue to ${STEPS[index + 1].title.toLowerCase()}` : 'Plan again';
   return (
     <>
       <Heading parent="Clusters" title={`Create ${values['cluster'] || 'cluster'}`} />
@@ -64,26 +85,33 @@ export function Create() {
         <ol>
           {STEPS.map(({ fields, title }, i) => (
             <li aria-current={i === index ? 'step' : undefined}>
-              <Status tone={i < index ? 'good' : i === index ? 'active' : 'waiting'}>{title}</Status>
+              <button type="button" class="link" disabled={sending.isBusy} onClick={() => sending.run(() => open(i))}>
+                <Status tone={toneOf(i)}>{title}</Status>
+              </button>
               {i < index && <small>{summaryOf(fields, values)}</small>}
             </li>
           ))}
         </ol>
         <form class="stack" onSubmit={sending.onSubmit(proceed)}>
           <Block title={STEPS[index].question}>
-            <Fields fields={STEPS[index].fields} values={entered} onChange={setEntered} />
+            <Fields fields={STEPS[index].fields} values={entered} mistakes={mistakes} onChange={setEntered} />
             {plan !== null ? <PlanView plan={plan} /> : index === LAST && sending.isBusy && <Loading />}
           </Block>
           {sending.refusal && <Refused refusal={sending.refusal} />}
           <Command line={commandLine(createCluster, values)} />
           <div class="buttons">
             {index > 0 && (
-              <button type="button" class="button" disabled={sending.isBusy} onClick={back}>
+              <button
+                type="button"
+                class="button"
+                disabled={sending.isBusy}
+                onClick={() => sending.run(() => open(index - 1))}
+              >
                 Back to {STEPS[index - 1].title.toLowerCase()}
               </button>
             )}
             <button class="button primary" aria-disabled={sending.isBusy}>
-              {sending.isBusy ? 'Waiting …' : next}
+              {sending.isBusy ? 'Waiting …' : plan === null ? next : planButton(plan)}
             </button>
           </div>
         </form>
@@ -92,7 +120,17 @@ export function Create() {
   );
 }
 
+/** The API has the plural for the lines of a repeated option, such as `settings` for `setting`. */
+async function mistakesIn(values: Values): Promise<Partial<Values>> {
+  const found = await request(api('POST /plans/check', { ...createCluster.request(values).body }));
+  const mistakeOf = ({ isRequired, kind, name }: Field): string | undefined =>
+    isRequired && values[name] === ''
+      ? 'needs an answer'
+      : found[name === 'cluster' ? 'name' : kind === 'lines' ? `${name}s` : name];
+  return Object.fromEntries(STEPS.flatMap(({ fields }) => fields.map((field) => [field.name, mistakeOf(field)])));
+}
+
 function summaryOf(fields: readonly Field[], values: Values): string {
-  const shown = fields.filter(({ kind }) => kind !== 'lines');
+  const shown = fields.filter(({ kind, name, placeholder }) => kind !== 'lines' && (values[name] || placeholder));
   return shown.map(({ name, placeholder }) => `${name} ${values[name] || placeholder}`).join(', ');
 }

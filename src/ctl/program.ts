@@ -266,6 +266,7 @@ function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext
   const options = adminOptions(common, TIMEOUT_SECONDS);
   return {
     ...outputOf(terminal, common),
+    question: terminal.question,
     print: terminal.out,
     send: (request) => sendToAdmin(options, request),
     call: adminClient(options),

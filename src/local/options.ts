@@ -11,7 +11,7 @@ const USAGE = `Usage: slotcache [options]                                    a w
   --groups 2
   --replicas 1        of each group
   --configs 3         1, 3 or 5
-  --port 6380         of the proxy; the other ports move with it
+  --port 6380         of the proxy; the other ports move with it. With --platform only the admin's port moves
   --proxy-port 6380
   --config-port 6390
   --server-port 7001

@@ -28,6 +28,7 @@ import type { ClusterHealthDetail, HealthOverview } from '../health/records';
 import { METRICS, type Lines } from '../history/metrics';
 import type { HostDescription, Invitation } from '../hosts/handlers';
 import type { PreviewedPlan } from '../plans/handlers';
+import type { Mistakes } from '../plans/mistakes';
 import type { ReportComparison } from '../reports/comparison';
 import type { Report, ReportRecord } from '../reports/records';
 import type { TaskDescription } from '../tasks/handlers';
@@ -142,6 +143,9 @@ export const ROUTES = {
   'DELETE /hosts/{host}': admin<HostDescription>('Forgets an empty host, and refuses its agent.'),
 
   // Clusters
+  'GET /cluster-settings': viewer<Partial<Record<string, { least: number; most: number; does: string }>>>(
+    'The meaning and the limits of each setting of a control plane.',
+  ),
   'GET /clusters': viewer<ClusterSummary[]>('Lists the clusters.'),
   'GET /clusters/{cluster}': viewer<ClusterDescription>('Returns a cluster with its nodes, problems and risks.'),
   'GET /clusters/{cluster}/urls': operator<string[]>(
@@ -175,6 +179,9 @@ export const ROUTES = {
     ...SPEC_FIELDS,
     backup: v.optional(NAME),
   }),
+  'POST /plans/check': operator<Mistakes>('The mistakes in the fields of a new cluster, by field.').checks(
+    v.looseObject({}),
+  ),
   'POST /plans/apply': operator<PreviewedPlan>('Plans a new cluster, or a change if it exists.').checks(SPEC),
   'POST /plans/set': operator<PreviewedPlan>('Plans a change; `force` allows less memory than the data need.').takes({
     ...SPEC_FIELDS,

@@ -2,7 +2,7 @@
  * The handlers that show clusters, and those that pass commands on to their config servers.
  */
 import { randomUUID } from 'node:crypto';
-import { treatmentOf, type ProxyListRow } from '../../config';
+import { CLUSTER_SETTINGS, treatmentOf, type ProxyListRow } from '../../config';
 import { parseExternalUrl } from '../../external';
 import { addressText } from '../../net';
 import type { Handlers } from '../api/routes';
@@ -32,6 +32,7 @@ export function clusterHandlers(
 ) {
   const { agents, store, world } = platform;
   return {
+    'GET /cluster-settings': () => CLUSTER_SETTINGS,
     'GET /clusters': (call) =>
       store
         .all(CLUSTERS)

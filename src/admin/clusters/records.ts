@@ -38,6 +38,8 @@ export interface ClusterSpec {
   readonly tls?: boolean;
   /** DNS names and further IP addresses under which clients reach the cluster. Its certificate has them. */
   readonly 'tls-names'?: readonly string[];
+  /** It is missing if nobody was asked. `evicts` tells what the cluster does. */
+  readonly 'when-full'?: 'evict' | 'refuse';
   /** Further directives of the data nodes. */
   readonly settings: Readonly<Record<string, string>>;
   /** The modes that were last asked for, by the number of the database. The config servers have the present ones. */
@@ -80,6 +82,11 @@ export interface ClusterRecord {
 }
 
 export const CLUSTERS = new Table<ClusterRecord>('clusters');
+
+/** Whether the cluster is a cache that makes room for new keys, so that full memory is its normal state. */
+export function evicts({ settings }: Pick<ClusterSpec, 'settings'>): boolean {
+  return (settings['maxmemory-policy'] ?? 'noeviction').toLowerCase() !== 'noeviction';
+}
 
 export function nodesOf({ nodes }: Pick<ClusterRecord, 'nodes'>, kind: NodeKind): NodeRecord[] {
   return nodes.filter((node) => node.kind === kind);

@@ -8,6 +8,7 @@ import { DATABASE_MODES, GROUP_MEMBERS_MAX } from '../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
 import { Problem } from '../problem';
 import { DATABASE_COUNT, type ClusterSpec } from './records';
+import { withPolicy } from './when-full';
 
 export const DEFAULT_BUSINESS = 'shared';
 
@@ -95,6 +96,9 @@ export const SPEC_FIELDS = {
   groups: v.exactOptional(wholeNumber(1, 128)),
   replicas: v.exactOptional(wholeNumber(0, Math.min(5, GROUP_MEMBERS_MAX - 2))),
   maxmemory: v.exactOptional(MEMORY),
+  'when-full': v.exactOptional(
+    v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(['evict', 'refuse'], 'must be evict or refuse')),
+  ),
   proxies: v.exactOptional(wholeNumber(1, 64)),
   workers: v.exactOptional(wholeNumber(0, 64)),
   configs: v.exactOptional(v.pipe(wholeNumber(1, 5), v.values([1, 3, 5], 'must be 1, 3 or 5'))),
@@ -116,13 +120,15 @@ export type SpecInput = Pick<ClusterSpec, 'name'> & Partial<ClusterSpec>;
 /**
  * Completes what a user has given. A directive that was removed stays with its default value, so that running nodes
  * get that value.
+ * @param keepsDirectives the given directives are added to the present ones, and do not replace them
  * @throws Problem invalid
  */
-export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput): ClusterSpec {
+export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput, keepsDirectives = false): ClusterSpec {
   const known = serverSettings();
   const defaults = Object.keys(base.settings).map((name) => [name, SERVER_DEFAULTS[name] ?? known.getText(name)]);
   const settings = {
     ...(Object.fromEntries(defaults) as ClusterSpec['settings']),
+    ...(keepsDirectives && base.settings),
     ...(given.settings ?? base.settings),
   };
   for (const [name, value] of Object.entries(settings)) {
@@ -140,7 +146,7 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput): Clust
     if (Number(settings[name] ?? 0) > spec.replicas)
       throw new Problem('invalid', `settings.${name}: is more than the ${spec.replicas} replicas of a group`);
   }
-  return spec;
+  return withPolicy(spec, given);
 }
 
 /** A line for each field that differs, such as `groups: 2 -> 3`. Modes are compared with the view instead. */

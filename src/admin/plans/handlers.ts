@@ -4,12 +4,16 @@
 import type { Requester } from '../api/route';
 import type { Handlers } from '../api/routes';
 import { backupOf } from '../backups/handlers';
+import { Control } from '../clusters/control';
 import { CLUSTERS } from '../clusters/records';
 import { DEFAULT_SPEC, specOf, type SpecInput } from '../clusters/spec';
+import { whenFullText } from '../clusters/when-full';
 import { inventoryOf } from '../hosts/inventory';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { reversibilityOf } from '../tasks/steps';
+import { mistakesOf } from './mistakes';
+import { estimateMoves, type MoveEstimate } from './move-estimate';
 import type { Plan } from './plan';
 import type { Planner } from './planner';
 
@@ -25,6 +29,7 @@ export function planHandlers(platform: Platform, planner: Planner) {
   };
   return {
     'POST /plans/create': ({ input: { backup, ...given }, ...call }) => create(call, given, backup),
+    'POST /plans/check': { run: (call) => mistakesOf(store, call, call.input), audited: () => null },
     'POST /plans/apply'(call) {
       if (store.get(CLUSTERS, call.input.name) === undefined) return create(call, call.input);
       const cluster = call.cluster(call.input.name);
@@ -33,9 +38,8 @@ export function planHandlers(platform: Platform, planner: Planner) {
     'POST /plans/set'(call) {
       const { force, ...given } = call.input;
       const cluster = call.cluster(given.name);
-      const settings = { ...cluster.spec.settings, ...given.settings };
       return shown(
-        planner.change(cluster, specOf(cluster.spec, { ...given, settings }), {
+        planner.change(cluster, specOf(cluster.spec, given, true), {
           databases: given.databases,
           isForced: force,
         }),
@@ -68,15 +72,25 @@ export interface PreviewedPlan extends Plan {
   readonly chargedBytesAfter: Readonly<Record<string, number>>;
   /** The index of the first step that cannot be undone; −1 if there is none. */
   readonly finalStep: number;
+  /** Completes "When it is full, it …". */
+  readonly whenFull: string;
+  /** It is null if no slot moves, or if a master did not answer. */
+  readonly moved: MoveEstimate | null;
 }
 
-function preview(platform: Platform, plan: Plan): PreviewedPlan {
+async function preview(platform: Platform, plan: Plan): Promise<PreviewedPlan> {
   const { added, leaving, spec, steps } = plan;
-  const staying = (platform.store.get(CLUSTERS, spec.name)?.nodes ?? []).filter(({ id }) => !leaving.includes(id));
+  const cluster = platform.store.get(CLUSTERS, spec.name);
+  const staying = (cluster?.nodes ?? []).filter(({ id }) => !leaving.includes(id));
   const hosts = inventoryOf(platform, { spec, nodes: [...staying, ...added.map(({ node }) => node)] });
   const charges = hosts.flatMap(({ business, chargedBytes, name }) =>
     business === spec.business ? [[name, chargedBytes] as const] : [],
   );
   const finalStep = steps.findIndex((step) => reversibilityOf(step) === 'final');
-  return { ...plan, chargedBytesAfter: Object.fromEntries(charges), finalStep };
+  const transfers = steps.flatMap((step) => (step.does === 'move-slots' ? step.transfers : []));
+  const moved =
+    cluster === undefined || transfers.length === 0
+      ? null
+      : await estimateMoves(new Control(platform.world.timers, cluster), cluster.nodes, transfers).catch(() => null);
+  return { ...plan, chargedBytesAfter: Object.fromEntries(charges), finalStep, whenFull: whenFullText(spec), moved };
 }

@@ -174,8 +174,11 @@ export class Planner {
       this.fresh().flatMap((plan) => (plan.spec.name === spec.name ? [] : plan.added.map(({ node }) => node)));
     const added = (await probePorts(this.platform, chooseHosts(this.platform, request), reserved))();
     const after = [...request.nodes.filter((node) => !leaving.includes(node)), ...added.map(({ node }) => node)];
-    const risks =
-      added.length + leaving.length > 0 && after.length > 0 ? auditPlacement(this.platform, spec, after).risks : [];
+    const risksOf = (nodes: readonly NodeRecord[]) =>
+      nodes.length > 0 ? auditPlacement(this.platform, spec, nodes).risks : [];
+    // A risk that the cluster has already is not a consequence of the plan.
+    const known = risksOf(request.nodes);
+    const risks = risksOf(after).filter((risk) => !known.includes(risk));
     const modes = steps.flatMap((step) =>
       step.does === 'set-mode' ? `database ${step.database}: ${step.from} -> ${step.to}` : [],
     );

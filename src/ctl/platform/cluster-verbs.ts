@@ -10,12 +10,13 @@ import { textOf } from '../present';
 import { valuesOf, type VerbOptions } from '../verb';
 import { readSpecFile } from './spec-file';
 import { planAndRun, PLANNING } from './tasks';
-import { listing, type PlatformVerb } from './verb';
+import { listing, type AdminContext, type PlatformVerb } from './verb';
 
 const CHANGEABLE = [
   ['--groups <count>', 'groups of data nodes (2 at first)'],
   ['--replicas <count>', 'replicas of each group (1)'],
   ['--maxmemory <size>', 'memory of each data node (256mb)'],
+  ['--when-full <evict|refuse>', 'a cache that evicts keys, or a store that refuses writes (refuse)'],
   ['--proxies <count>', 'number of proxies (2)'],
   ['--workers <count>', 'processes of each proxy, which limits its CPU (0: one, without a supervisor)'],
   ['--balancers <count>', 'load balancers (1)'],
@@ -92,7 +93,10 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     syntax: '<cluster>',
     description: 'place and start a cluster',
     options: [...CHANGEABLE, ...FIXED, ...PLANNING],
-    run: (context, [name], options) => planAndRun(context, api('POST /plans/create', specOf(name, options)), options),
+    async run(context, [name], options) {
+      const spec = await withWhenFull(context, specOf(name, options), options);
+      await planAndRun(context, api('POST /plans/create', spec), options);
+    },
   },
   {
     name: 'clusters set',
@@ -166,15 +170,29 @@ function specOf(
 ): InputOf<'POST /plans/apply'> {
   return {
     name,
-    ...fields,
+    ...Object.fromEntries(Object.entries(fields).map(([field, value]) => [hyphenated(field), value])),
     ...(setting !== undefined && { settings: pairsOf(setting, '--setting takes name=value') }),
     ...(database !== undefined && { databases: pairsOf(database, '--database takes number=mode') }),
   };
 }
 
+/** A field has the name of its option, which commander has turned into camel case. */
+function hyphenated(name: string): string {
+  return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}
+
+/** Only a person is asked. A script that gives no answer gets a store, which never drops a key. */
+async function withWhenFull(context: AdminContext, spec: InputOf<'POST /plans/apply'>, { dryRun, yes }: VerbOptions) {
+  const isAnswered =
+    'when-full' in spec || Object.keys(spec.settings ?? {}).some((name) => /^maxmemory-policy$/i.test(name));
+  if (isAnswered || yes === true || dryRun === true || context.question === undefined) return spec;
+  context.say(`When ${spec.name} is full, it can evict keys (a cache) or refuse writes (job queues, locks, sessions).`);
+  return { ...spec, 'when-full': await context.question('Which? [evict/refuse] ') };
+}
+
 function pairsOf(texts: VerbOptions[string], usage: string): Record<string, string> {
   const pairs = [texts].flat().map((text) => {
-    const pair = /^([^=]+)=(.*)$/s.exec(String(text));
+    const pair = /^([^=\s]+)(?:\s*=|\s+)(.*)$/s.exec(String(text));
     if (pair === null) throw new Failure(EXIT.usage, `${usage}, not '${text}'`);
     return pair.slice(1);
   });

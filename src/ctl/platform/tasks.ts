@@ -1,9 +1,10 @@
 /**
  * Showing a plan, running it after consent, and following its task. Interrupting cachectl does not stop a task.
  */
-import type { Plan, TaskDescription } from '../../admin';
+import type { Plan, PreviewedPlan, TaskDescription } from '../../admin';
 import type { ApiRequest } from '../../api';
 import { formatMemory, realTimers, sleep } from '../../base';
+import { human } from '../../metrics';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import { progressOf, type VerbOptions } from '../verb';
@@ -59,7 +60,17 @@ export async function follow(
   throw new Failure(EXIT.refused, [`task ${task.id}: ${task.state}`, ...task.errors, ...hint].join('\n  '));
 }
 
-function planText({ added, changes, id, kind, spec, steps, warnings }: Plan): string {
+function planText({
+  added,
+  changes,
+  id,
+  kind,
+  moved,
+  spec,
+  steps,
+  warnings,
+  whenFull,
+}: Plan & Partial<PreviewedPlan>): string {
   const nodes = added.map(({ alternates, isMaster, node, score }) => ({
     'new node': node.id,
     role: node.kind === 'server' ? `group ${node.group} ${isMaster ? 'master' : 'replica'}` : '',
@@ -70,8 +81,14 @@ function planText({ added, changes, id, kind, spec, steps, warnings }: Plan): st
     alternates: alternates.map((each) => `${each.host} (${Math.round(each.score)})`),
   }));
   const size = `${spec.groups} × ${formatMemory(spec.maxmemory)}, each with ${spec.replicas + 1} server${spec.replicas ? 's' : ''}`;
+  const summary = kind === 'create' ? [size] : [...changes];
+  if (kind === 'create' && whenFull) summary.push(`when it is full, it ${whenFull}`);
+  if (moved)
+    summary.push(
+      `moves about ${moved.keys} keys and ${human(moved.bytes)}, in ${moved.leastMs / 1000} to ${moved.mostMs / 1000} s`,
+    );
   const sections = [
-    [`Plan ${id}: ${kind} ${spec.name}`, ...(kind === 'create' ? [size] : changes).map((line) => `  ${line}`)],
+    [`Plan ${id}: ${kind} ${spec.name}`, ...summary.map((line) => `  ${line}`)],
     nodes.length === 0 ? [] : [textOf(nodes)],
     steps.map(({ text }, i) => `${String(i + 1).padStart(3)}. ${text}`),
     warnings.map((warning) => `Warning: ${warning}`),

@@ -13,6 +13,8 @@ export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confir
   /** Resolves with the answer of the admin. Rejects with a Failure. */
   send<Answer>(request: ApiRequest<Answer>): Promise<Answer>;
   readonly call: AdminClient;
+  /** Asks for a line; undefined if the input is not a terminal. */
+  readonly question: ((text: string) => Promise<string>) | undefined;
   /** Reads a password: from the terminal without showing it, or else the first line of standard input. */
   password(prompt: string): Promise<string>;
 }
