@@ -2,14 +2,14 @@
  * Small pictures of numbers. The number itself always stands beside them, so screen readers skip them.
  */
 import type { ComponentChildren } from 'preact';
-import type { Figures } from '../../src/admin';
+import type { ClusterSpec, Figures } from '../../src/admin';
 import { percentText } from '../../src/documents';
 
 interface BarProps {
   share: number;
   /** A longer bar behind the first, such as reserved memory behind used memory. */
   behind?: number | undefined;
-  limit?: number;
+  limit?: number | undefined;
   kind?: 'progress' | 'added';
 }
 
@@ -59,8 +59,10 @@ export function groupColor(group: number): string {
   return `var(--group-${((group + GROUP_COLORS - 1) % GROUP_COLORS) + 1})`;
 }
 
-/** The share of `maxmemory` at which an alert fires. */
-export const MEMORY_ALERT = 0.85;
+/** The share of `maxmemory` at which an alert fires. There is none for a cache that evicts, which is meant to be full. */
+export function memoryAlertOf({ settings }: ClusterSpec): number | undefined {
+  return /^(allkeys|volatile)-/i.test(settings['maxmemory-policy'] ?? '') ? undefined : 0.9;
+}
 
 /** NaN if it is not known. */
 export function memoryShare(figures: Figures | undefined): number {

@@ -5,6 +5,7 @@ import type { ComponentChildren } from 'preact';
 import type { Refusal } from '../core/api';
 import type { Resource } from '../core/resources';
 import { sentence } from '../core/words';
+import { Advice } from './advice';
 import { Age } from './layout';
 import { Status, type Tone } from './status';
 
@@ -57,7 +58,9 @@ export function Refused({
       {hints.length > 0 && code !== 'unauthenticated' && (
         <ul>
           {hints.map((hint) => (
-            <li>{hint.startsWith('cachectl') ? <code>{hint}</code> : sentence(hint)}</li>
+            <li>
+              <Advice of={hint.startsWith('cachectl') ? `\`${hint}\`` : sentence(hint)} />
+            </li>
           ))}
         </ul>
       )}

@@ -8,7 +8,7 @@ import { path } from '../core/paths';
 import { HOUR_MS, useFleetSeries, valuesOf } from '../core/series';
 import { byName } from '../core/words';
 import { ClusterLink, Heading } from '../parts/layout';
-import { MEMORY_ALERT, Meter, memoryShare, Sparkline } from '../parts/meters';
+import { memoryAlertOf, Meter, memoryShare, Sparkline } from '../parts/meters';
 import { Empty, Loaded } from '../parts/states';
 import { ScoreStatus, Status } from '../parts/status';
 import { Table, type Column } from '../parts/table';
@@ -95,7 +95,7 @@ function FullTable({ rows }: { rows: readonly Row[] }) {
     },
     LATENCY,
     { title: 'Hits', unit: 'share', value: ({ health }) => health?.now.hitShare, isOptional: true },
-    { ...MEMORY, show: ({ health }) => <Meter share={memoryShare(health?.now)} limit={MEMORY_ALERT} /> },
+    { ...MEMORY, show: ({ health, spec }) => <Meter share={memoryShare(health?.now)} limit={memoryAlertOf(spec)} /> },
     { title: 'Address', unit: 'code', value: ({ entrances }) => entrances[0], isOptional: true },
     { title: 'Nodes', value: ({ nodeCount }) => nodeCount, show: (row) => <NodeCount {...row} />, isOptional: true },
   ];

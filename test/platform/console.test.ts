@@ -64,21 +64,23 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
 
   test('a cluster that does not fit is refused with the reason; one that fits is created', async () => {
     await visitor.page.getByRole('link', { name: 'Create cluster' }).click();
-    await visitor.fill({ Name: 'orders', 'Allow drills': 'yes' });
+    await visitor.fill({ Name: 'orders' });
+    await visitor.page.getByLabel('A store').check();
     await visitor.press('Continue to size');
     await visitor.fill({ Memory: '16gb' });
     await visitor.inspect('create');
     await visitor.press('Continue to access');
+    await visitor.press('Continue to operation');
+    await visitor.fill({ 'Allow drills': 'yes' });
     await visitor.press('Continue to plan');
     await visitor.sees('It does not fit');
     await visitor.inspect('create-refused');
-    await visitor.press('Back to access');
-    await visitor.press('Back to size');
+    await visitor.press('Size');
     await visitor.fill({ Memory: '128mb' });
-    await visitor.press('Continue to access');
+    await visitor.press('Operation');
     // A double click must not run the plan that its first click has made.
     await visitor.page.getByRole('button', { name: 'Continue to plan' }).dblclick({ delay: 100 });
-    await visitor.sees('cachectl clusters create orders --drills yes --maxmemory 128mb');
+    await visitor.sees('cachectl clusters create orders --when-full refuse --drills yes --maxmemory 128mb');
     await visitor.inspect('create-plan');
     expect(await testbed.call('GET /tasks')).toEqual([]);
     await visitor.press(/^Create 10 nodes on/);

@@ -4,6 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
 import { CHROMIUM } from './browser';
+import { creatingChapter } from './production/creating';
 import { Stage } from './production/stage';
 
 describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
@@ -21,4 +22,6 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
     await stage.expectNothingLost();
   });
   afterAll(() => stage.stop());
+
+  describe('creating', () => creatingChapter(stage));
 });

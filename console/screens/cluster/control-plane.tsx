@@ -3,19 +3,18 @@
  */
 import type { ComponentChildren } from 'preact';
 import type { StatusReply } from '../../../src/admin';
-import { controlRead, type ControlReplies } from '../../../src/api';
+import { api, controlRead, type ControlReplies } from '../../../src/api';
 import { removeProxy, sendWords, setSetting, transferLeadership } from '../../actions/control';
-import { useResource } from '../../core/resources';
+import { SELDOM_MS, useResource } from '../../core/resources';
 import { counted } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
+import { Advice } from '../../parts/advice';
 import { Block, KeyFigures } from '../../parts/layout';
 import { Loaded, Refused } from '../../parts/states';
 import { State, Status } from '../../parts/status';
 import { Table } from '../../parts/table';
 import { Databases } from './databases';
-import { DualWrite } from './dual-write';
 import { NodeLink, type TabProps } from './tab';
-import { Users } from './users';
 
 function Reply<Command extends keyof ControlReplies>({
   children,
@@ -107,8 +106,6 @@ export function ControlPlane({ cluster: { nodes }, name: cluster }: TabProps) {
           </Block>
           <Proxies cluster={cluster} />
           <Databases cluster={cluster} />
-          <Users cluster={cluster} />
-          <DualWrite cluster={cluster} />
         </div>
         <div class="blocks">
           <Settings cluster={cluster} />
@@ -158,6 +155,7 @@ function Proxies({ cluster }: { cluster: string }) {
 }
 
 function Settings({ cluster }: { cluster: string }) {
+  const { data: meanings } = useResource(api('GET /cluster-settings'), SELDOM_MS);
   return (
     <Block title="Settings">
       <Reply cluster={cluster} words="SETTINGS">
@@ -167,7 +165,18 @@ function Settings({ cluster }: { cluster: string }) {
             isPlain
             rows={Object.entries(settings)}
             columns={[
-              { title: 'Setting', unit: 'code', value: ([name]) => name },
+              {
+                title: 'Setting',
+                value: ([name]) => name,
+                show: ([name]) => (
+                  <>
+                    <code>{name}</code>
+                    <small>
+                      <Advice of={meanings?.[name]?.does ?? ''} />
+                    </small>
+                  </>
+                ),
+              },
               { title: 'Value', value: ([, value]) => value },
               {
                 title: 'Actions',

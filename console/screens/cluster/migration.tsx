@@ -22,6 +22,9 @@ interface Props {
   isOfTask: boolean;
 }
 
+const HOLD_ADVICE =
+  'A hand-over holds commands for its slots back, and is put off if that takes too long. Look for a busy or unreachable node under Topology, or raise move-hold-ms below.';
+
 export const useMigration = (cluster: string) =>
   useResource(api('GET /clusters/{cluster}/migration', { cluster }), OFTEN_MS);
 
@@ -62,6 +65,7 @@ function Progress({ cluster, isOfTask, migration }: Props & { migration: Migrati
         <Facts
           of={{
             [isRunning ? 'Why slowed' : 'Why it waits']: reason && <b>{sentence(reason)}</b>,
+            'What to do': /was released|lags by/.test(reason) && HOLD_ADVICE,
             Moved: `${slotsDone} of ${slotsTotal} slots, ${countText(keysMoved)} keys, about ${bytesText(bytesMoved)} of ${bytesText(bytesTotal)}`,
             Rate: isRunning && `${countText(keysPerSecond)} keys and ${bytesText(bytesPerSecond)} per second`,
             Limits: Object.entries(limits).map(([name, value]) => (
@@ -71,7 +75,7 @@ function Progress({ cluster, isOfTask, migration }: Props & { migration: Migrati
                 initial={{ value: String(value) }}
                 kind="link"
               >
-                {`${name.replace('move-', '')} ${value}`}
+                {`${name} ${value}`}
               </ActionButton>
             )),
           }}

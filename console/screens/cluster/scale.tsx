@@ -10,7 +10,7 @@ import { useTasks } from '../../core/fleet';
 import { ActionButton, opening } from '../../dialogs/action-button';
 import { Fields } from '../../dialogs/fields';
 import { Block, Facts, KeyFigures } from '../../parts/layout';
-import { MEMORY_ALERT, Meter } from '../../parts/meters';
+import { memoryAlertOf, Meter } from '../../parts/meters';
 import { TaskTable } from '../tasks';
 import { MigrationView } from './migration';
 import type { TabProps } from './tab';
@@ -37,7 +37,7 @@ export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
   const wanted = { ...present, ...given(entered as Values) };
   const changes = Object.fromEntries(Object.entries(wanted).filter(([field, value]) => value !== present[field]));
   const capacityOf = (groups: number, bytes: number) => (
-    <Meter share={(health?.now.usedBytes ?? NaN) / (groups * bytes)} limit={MEMORY_ALERT} />
+    <Meter share={(health?.now.usedBytes ?? NaN) / (groups * bytes)} limit={memoryAlertOf(spec)} />
   );
   const [groups, bytes] = [Number(wanted['groups']), bytesOf(wanted['maxmemory'])];
   const showPlan = (event: Event): void => {
@@ -129,6 +129,6 @@ function HitEstimates({ bytes, figures }: { bytes: number; figures: Figures }) {
 
 /** Only for the estimate; the admin checks the text. */
 function bytesOf(text: string): number {
-  const [, digits, unit = ''] = /^\s*(\d+)\s*([a-z]+)\s*$/.exec(text.toLowerCase()) ?? [];
+  const [, digits, unit = ''] = /^\s*([\d.]+)\s*([a-z]+)\s*$/.exec(text.toLowerCase()) ?? [];
   return Number(digits) * UNIT_BYTES[unit];
 }

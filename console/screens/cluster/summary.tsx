@@ -2,8 +2,8 @@
  * The summary of a cluster: its score and where the points went, its groups, its load, and how to connect.
  */
 import type { Score } from '../../../src/admin';
-import { api } from '../../../src/api';
-import { bytesText, percentText } from '../../../src/documents';
+import { api, controlRead } from '../../../src/api';
+import { bytesText, countText, percentText } from '../../../src/documents';
 import { showUrl } from '../../actions/clusters';
 import { useAlerts } from '../../core/fleet';
 import { path } from '../../core/paths';
@@ -11,9 +11,10 @@ import { SELDOM_MS, useResource } from '../../core/resources';
 import { HOUR_MS, valuesOf } from '../../core/series';
 import { distinct, sentence } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
+import { Advice } from '../../parts/advice';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
-import { Block, Copyable, Prose } from '../../parts/layout';
-import { MEMORY_ALERT, memoryShare, Meter, Sparkline } from '../../parts/meters';
+import { Block, Copyable, KeyFigures } from '../../parts/layout';
+import { memoryAlertOf, memoryShare, Meter, Sparkline } from '../../parts/meters';
 import { Loaded, Notice } from '../../parts/states';
 import { BAND_NAMES, Status, toneOf } from '../../parts/status';
 import { Table } from '../../parts/table';
@@ -38,9 +39,11 @@ export function Summary(props: TabProps) {
       {(cluster.task === null || health?.band === 'critical') &&
         cluster.problems.map((problem) => (
           <Notice tone="warning" title="Problem">
-            {sentence(problem)}
+            <Advice of={sentence(problem)} />
           </Notice>
         ))}
+      <Exceptions {...props} />
+      <Totals {...props} />
       <div class="columns">
         <Block
           title="Score"
@@ -79,7 +82,7 @@ export function Summary(props: TabProps) {
                     {title}
                     {!isPassed && (
                       <small>
-                        <Prose of={sentence(detail)} />
+                        <Advice of={sentence(detail)} />
                       </small>
                     )}
                   </span>
@@ -90,6 +93,47 @@ export function Summary(props: TabProps) {
         </Block>
       </div>
     </>
+  );
+}
+
+/** What an operator has switched on or off, and may have forgotten. */
+function Exceptions({ name }: TabProps) {
+  const status = useResource(controlRead(name, 'STATUS')).data?.reply;
+  const mode = useResource(controlRead(name, 'DUALWRITE SHOW')).data?.reply.mode ?? 'off';
+  return (
+    <>
+      {status?.['automatic-failover'] === 'off' && (
+        <Notice
+          tone="warning"
+          title="Failover paused"
+          action={<a href={path`#/clusters/${name}/failovers`}>Open failovers</a>}
+        >
+          A master that fails is not replaced.
+        </Notice>
+      )}
+      {mode !== 'off' && (
+        <Notice tone="active" title="Dual write" action={<a href={path`#/clusters/${name}/import`}>Open import</a>}>
+          This cluster and another Redis are kept equal.
+        </Notice>
+      )}
+    </>
+  );
+}
+
+function Totals({ cluster: { spec }, health }: TabProps) {
+  const { hitShare, keys, requests, usedBytes } = health?.now ?? {};
+  const shown = (value: number | undefined, text: (value: number) => string) =>
+    value === undefined ? '–' : text(value);
+  const whenFull = memoryAlertOf(spec) === undefined ? 'evicts keys' : 'refuses writes';
+  return (
+    <KeyFigures
+      of={[
+        [shown(keys, countText), 'keys'],
+        [shown(hitShare, percentText), 'hit ratio'],
+        [shown(requests, countText), 'requests per second'],
+        [shown(usedBytes, bytesText), `of ${bytesText(spec.groups * spec.maxmemory)}; ${whenFull} when full`],
+      ]}
+    />
   );
 }
 
@@ -121,7 +165,7 @@ export function ScoreView({ of }: { of: Score | undefined }) {
                 {' '}
                 <b>{title}:</b> {detail}.
                 <small>
-                  <Prose of={advice} />
+                  <Advice of={advice} />
                 </small>
               </>
             ),
@@ -153,8 +197,10 @@ function Groups({ cluster: { nodes, spec }, health, name }: TabProps) {
       )}
     </a>
   );
+  const limit = memoryAlertOf(spec);
+  const line = limit === undefined ? '' : `; the line is the alert at ${percentText(limit)}`;
   return (
-    <Block title="Groups" note={`${bytesText(spec.maxmemory)} each; the line is the alert at 85 %`}>
+    <Block title="Groups" note={`${bytesText(spec.maxmemory)} each${line}`}>
       <Table
         name="groups"
         isPlain
@@ -178,7 +224,7 @@ function Groups({ cluster: { nodes, spec }, health, name }: TabProps) {
             title: 'Memory',
             unit: 'share',
             value: ({ now }) => memoryShare(now),
-            show: ({ now }) => <Meter share={memoryShare(now)} limit={MEMORY_ALERT} />,
+            show: ({ now }) => <Meter share={memoryShare(now)} limit={limit} />,
           },
         ]}
       />
