@@ -153,6 +153,7 @@ export class AgentNode extends EventEmitter {
       version: VERSION,
       releases: this.installation.releases(),
       hasHaproxy: haproxy !== null,
+      runsMirrors: true,
       isSimulated: this.settings.values['capacity-memory'] > 0,
       ...this.gauge.usage(nodes.map(({ pid }) => pid).filter((pid) => pid !== 0)),
       nodes,

@@ -89,7 +89,8 @@ export class NodeProcess {
   async observe(): Promise<void> {
     const { address, record } = this;
     const { kind, port, metricsPort } = this.owner.spec();
-    if (!record.isUp && !(await acceptsConnections(address, kind === 'balancer' ? metricsPort : port))) return;
+    const probedPort = kind === 'balancer' || kind === 'mirror' ? metricsPort : port;
+    if (!record.isUp && !(await acceptsConnections(address, probedPort))) return;
     if (kind === 'server' && !this.hasEnded) {
       const opened = this.watch.open({ host: address, port }, record.password, record.pid).then((runId) => {
         if (runId === null || runId === record.runId) return;

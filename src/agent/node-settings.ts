@@ -10,8 +10,8 @@ export const RESERVED_DIRECTIVES = 'bind port dir metrics-bind metrics-port daem
 export function configurationText(spec: NodeSpec, address: string, directory: string): string {
   const directives = {
     ...spec.settings,
-    bind: [address],
-    port: [String(spec.port)],
+    // A mirror listens only at its metrics port.
+    ...(spec.kind !== 'mirror' && { bind: [address], port: [String(spec.port)] }),
     dir: [directory],
     'metrics-bind': [address],
     'metrics-port': [String(spec.metricsPort)],

@@ -15,7 +15,7 @@ export const POLL_MS = 2000;
 /** Names of hosts, zones, businesses, clusters and nodes. They become parts of paths and of configuration files. */
 export const NAME_PATTERN = /^[a-z0-9][a-z0-9-]{0,62}$/;
 
-export const NODE_KINDS = ['config', 'server', 'proxy', 'balancer'] as const;
+export const NODE_KINDS = ['config', 'server', 'proxy', 'balancer', 'mirror'] as const;
 export type NodeKind = (typeof NODE_KINDS)[number];
 
 /** A proxy behind a load balancer. */
@@ -117,6 +117,8 @@ export interface HostReport {
   /** Other installed versions of slotcache. */
   readonly releases: readonly string[];
   readonly hasHaproxy: boolean;
+  /** It is missing in the report of an agent that is too old for the kind `mirror`. */
+  readonly runsMirrors?: boolean;
   /** Whether the capacity is declared, and only the agent's nodes count as load. */
   readonly isSimulated: boolean;
   readonly memoryBytes: number;

@@ -232,6 +232,8 @@ export class SupervisedNode {
     if (current.hasEnded || spec.kind === 'config') return;
     if (spec.kind === 'balancer') return this.host.installation.syncBackends(spec);
     const changes = changedSettings(this.spec, spec);
+    // A mirror takes no commands, and no client notices its restart.
+    if (spec.kind === 'mirror') return changes.length > 0 ? this.storeEnd({}) : undefined;
     // An interrupted command may have set the new password already.
     const password = new Map(changes).get('requirepass') ?? current.record.password;
     const address = { host: this.host.installation.address, port: spec.port };

@@ -14,7 +14,9 @@ export function mirrorMetrics(node: MirrorNode): MetricsSource {
       const { mirror } = node;
       yield [`${PREFIX}mode`, 1, { mode: mirror?.dualWrite.mode ?? 'off' }];
       if (mirror === null) return;
-      const { copied, dropped, failed, lagMs, queued, spooledBytes } = mirror.report();
+      const { copied, dropped, failed, lagMs, problem, queued, spooledBytes, state } = mirror.report();
+      yield [`${PREFIX}following`, state === 'following'];
+      yield [`${PREFIX}stalled`, problem !== ''];
       yield [`${PREFIX}total`, copied, { result: 'ok' }];
       yield [`${PREFIX}total`, failed, { result: 'err' }];
       yield [`${PREFIX}queue_length`, queued];

@@ -159,6 +159,8 @@ export const CATALOGUE = {
   },
   slotcache_proxy_dualwrite_: {
     mode: gauge('info', 'The mode of the dual write.', 'mode'),
+    following: gauge('boolean', 'Whether all keys were compared, so that only changes are left to copy.'),
+    stalled: gauge('boolean', 'Whether the mirror reports a problem.'),
     total: counter('count', 'Copies to the other side, with the result ok or err.', 'result'),
     queue_length: gauge('count', 'Changed keys that wait to be copied.'),
     spool_bytes: gauge('bytes', 'Disk space for the names of keys that wait.'),

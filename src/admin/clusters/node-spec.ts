@@ -11,11 +11,14 @@ import { SERVER_DEFAULTS } from './spec';
 const PROCESS_BYTES = 128 * MIB;
 /** `maxmemory` limits the data; buffers and gaps come on top. */
 const DATA_FACTOR = 1.3;
+/** The default of `mirror-queue-bytes`, and as much again for large values. */
+const MIRROR_QUEUES_BYTES = 128 * MIB;
 const DRAIN_MS = 5000;
 
 /** The memory that a node counts for on its host. */
 export function chargeOf({ maxmemory, workers }: ClusterSpec, kind: NodeKind): number {
   if (kind === 'server') return PROCESS_BYTES + Math.ceil(DATA_FACTOR * maxmemory);
+  if (kind === 'mirror') return PROCESS_BYTES + MIRROR_QUEUES_BYTES;
   return kind === 'proxy' ? PROCESS_BYTES * (1 + workers) : PROCESS_BYTES;
 }
 
@@ -30,7 +33,8 @@ export function nodeSpecOf(cluster: ClusterRecord, node: NodeRecord): NodeSpec {
       .map((proxy) => ({ name: proxy.id, host: proxy.address, port: proxy.port, checkPort: metricsPortOf(proxy) }));
     return { ...common, settings: {}, balancer: { engine: spec.balancer, backends } };
   }
-  const settings = { ...DIRECTIVES[kind](cluster, node), ...(spec.drills && { 'fault-file': 'faults.json' }) };
+  const hasFaults = spec.drills && kind !== 'mirror';
+  const settings = { ...DIRECTIVES[kind](cluster, node), ...(hasFaults && { 'fault-file': 'faults.json' }) };
   const words = Object.entries(settings).map(([name, value]) => [name, String(value).split(' ')] as const);
   return { ...common, settings: Object.fromEntries(words) };
 }
@@ -72,6 +76,7 @@ const DIRECTIVES = {
     workers: cluster.spec.workers,
     'drain-timeout': DRAIN_MS,
   }),
+  mirror: (cluster: ClusterRecord): Directives => ({ ...followerOf(cluster), 'server-password': cluster.secret }),
 };
 
 function followerOf(cluster: ClusterRecord): Directives {

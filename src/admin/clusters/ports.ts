@@ -10,6 +10,8 @@ const RANGES: Readonly<Record<NodeKind, readonly [offset: number, count: number]
   config: [1000, 500],
   server: [2000, 1000],
   proxy: [3000, 500],
+  // A mirror uses only its metrics port, and firewalls are open for those of the proxies.
+  mirror: [3000, 500],
 };
 const PEER_DISTANCE = 500;
 const METRICS_DISTANCE = 10_000;

@@ -40,6 +40,7 @@ export async function whyNotReady(
   const whyNot = async (node: NodeRecord): Promise<string | null> => {
     if (node.kind === 'balancer') return (await pageOf(control, node, '/metrics')) === null ? 'does not answer' : null;
     if ((await pageOf(control, node, '/ready')) === null) return 'is not ready';
+    if (node.kind === 'mirror') return null;
     if (node.kind === 'config') {
       const role = configRowOf(configs, node)?.role;
       return role === 'leader' || role === 'voter' ? null : 'does not vote';

@@ -42,6 +42,8 @@ export interface ClusterSpec {
   readonly 'when-full'?: 'evict' | 'refuse';
   /** Further directives of the data nodes. */
   readonly settings: Readonly<Record<string, string>>;
+  /** Further directives of the proxies. */
+  readonly 'proxy-settings'?: Readonly<Record<string, string>>;
   /** The modes that were last asked for, by the number of the database. The config servers have the present ones. */
   readonly databases?: Readonly<Record<string, DatabaseMode>>;
 }
@@ -78,7 +80,9 @@ export interface ClusterRecord {
   /** The ids of the proxies to which the load balancers send clients. */
   readonly bound: readonly string[];
   /** The highest number that each kind has had. */
-  readonly lastNumbers: Readonly<Record<NodeKind, number>>;
+  readonly lastNumbers: Readonly<Partial<Record<NodeKind, number>>>;
+  /** The login at the other server, sealed with `secret`, while a task begins an import. Then the view has it. */
+  readonly importAccess?: string | undefined;
 }
 
 export const CLUSTERS = new Table<ClusterRecord>('clusters');

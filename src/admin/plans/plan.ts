@@ -56,7 +56,7 @@ export interface AddedNode {
 export interface Plan {
   /** A hash of all else. It becomes the id of the task. */
   readonly id: string;
-  readonly kind: 'create' | 'change' | 'move' | 'restart' | 'backup' | 'delete';
+  readonly kind: 'create' | 'change' | 'move' | 'restart' | 'backup' | 'delete' | 'import' | 'end-import';
   readonly plannedAtMs: number;
   /** The generation of the cluster that the plan fits, or 0 for a new cluster. */
   readonly generation: number;

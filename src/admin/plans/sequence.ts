@@ -49,14 +49,14 @@ export function stepsOfChange(change: Change): Step[] {
   const { before, masters, modes, nodes, shape, spec, transfers } = change;
   const { goneGroups, leaving, wanted } = shape;
   const staying = nodes.filter((node) => !leaving.includes(node));
-  const followers = (all: readonly Named[]): Named[] => ofKind(all, 'server', 'proxy');
+  const followers = (all: readonly Named[]): Named[] => ofKind(all, 'server', 'proxy', 'mirror');
   const hasNewConfigs = ofKind(wanted, 'config').length > 0;
   const announcing = (to: readonly Named[]): Step[] =>
     hasNewConfigs ? [{ does: 'configure', nodes: idsOf(to), text: 'give the nodes the list of config servers' }] : [];
   const isShrinking = spec.maxmemory < before.maxmemory;
   const restarted: NodeKind[] =
     before.release !== spec.release || before.drills !== spec.drills
-      ? ['config', 'server', 'proxy']
+      ? ['config', 'server', 'proxy', 'mirror']
       : before.workers !== spec.workers
         ? ['proxy']
         : [];
@@ -88,14 +88,16 @@ export function stepsOfRestart(nodes: readonly Named[], masters: readonly string
     ...ofKind(nodes, 'config'),
     ...servers.filter(({ id }) => !masters.includes(id)),
     ...servers.filter(({ id }) => masters.includes(id)),
-    ...ofKind(nodes, 'proxy', 'balancer'),
+    ...ofKind(nodes, 'proxy', 'balancer', 'mirror'),
   ];
   return [...inOrder.map(({ id }): Step => ({ does: 'restart', node: id, text: `restart ${id}` })), CHECK];
 }
 
 /** Proxies go first and data nodes last. Without config servers, no failover begins while the data nodes go. */
 export function stepsOfDeletion(nodes: readonly Named[]): Step[] {
-  return [ofKind(nodes, 'balancer', 'proxy'), ofKind(nodes, 'config'), ofKind(nodes, 'server')].flatMap(removing);
+  return [ofKind(nodes, 'balancer', 'proxy', 'mirror'), ofKind(nodes, 'config'), ofKind(nodes, 'server')].flatMap(
+    removing,
+  );
 }
 
 /** A replica never has less memory than its master, because it may become the master. */
@@ -110,7 +112,7 @@ function configuring({ before, masters, spec }: Change, staying: readonly NodeRe
   });
 }
 
-function starting(nodes: readonly Named[]): Step[] {
+export function starting(nodes: readonly Named[]): Step[] {
   return nodes.length === 0 ? [] : [{ does: 'start', nodes: idsOf(nodes), text: `start ${listed(nodes)}` }];
 }
 
@@ -120,7 +122,7 @@ function awaiting(nodes: readonly Named[]): Step[] {
     : [{ does: 'await', nodes: idsOf(nodes), text: 'wait until they are ready and in sync' }];
 }
 
-function removing(nodes: readonly Named[]): Step[] {
+export function removing(nodes: readonly Named[]): Step[] {
   return nodes.length === 0 ? [] : [{ does: 'remove', nodes: idsOf(nodes), text: `remove ${listed(nodes)}` }];
 }
 
@@ -150,6 +152,7 @@ function retiring(node: NodeRecord, { wanted }: Shape): Step[] {
   const preparations: Record<NodeKind, Step[]> = {
     config: [{ does: 'leave', nodes: [id], successor, text }],
     server: [{ does: 'leave', nodes: [id], successor, text }],
+    mirror: [],
     proxy: [
       { does: 'drain', node: id, text: `drain ${id}` },
       { does: 'unbind', nodes: [id], text: `send no clients to ${id}` },

@@ -35,7 +35,8 @@ export function shapeOf(
   const wanted: NewNode[] = [];
   const leaving: NodeRecord[] = [];
   const add = (kind: NodeKind, group: number, isMaster: boolean, replaces = ''): void => {
-    const number = ++numbers[kind];
+    const number = (numbers[kind] ?? 0) + 1;
+    numbers[kind] = number;
     wanted.push({ id: `${spec.name}-${kind}-${number}`, kind, number, group, isMaster, replaces });
   };
   const fit = (kind: NodeKind, group: number, count: number): void => {
@@ -64,6 +65,8 @@ export function shapeOf(
     fit('server', group, goneGroups.includes(group) ? 0 : spec.replicas + 1);
   fit('proxy', 0, spec.proxies);
   fit('balancer', 0, spec.balancers);
+  // Only an import adds or removes a mirror, but it moves like any other node.
+  fit('mirror', 0, Math.min(1, nodesOf(cluster, 'mirror').length));
   return { wanted, leaving, newGroups, goneGroups };
 }
 

@@ -154,7 +154,7 @@ export class TaskEngine {
 
 function withPlan(cluster: ClusterRecord, { added, spec }: Plan): ClusterRecord {
   const lastNumbers = { ...cluster.lastNumbers };
-  for (const { node } of added) lastNumbers[node.kind] = Math.max(lastNumbers[node.kind], node.number);
+  for (const { node } of added) lastNumbers[node.kind] = Math.max(lastNumbers[node.kind] ?? 0, node.number);
   const nodes = [...cluster.nodes, ...added.map(({ node }) => node)];
   return { ...cluster, spec, nodes, lastNumbers, generation: cluster.generation + 1 };
 }
