@@ -38,7 +38,7 @@ export async function recordModel(): Promise<Model> {
     await platform.start();
     let output = '';
     const print = (text: string): void => void (output += text);
-    const line = `--admin ${platform.url} --token ${platform.token} clusters create ${MODEL_NAME} --maxmemory ${MAXMEMORY_BYTES} --yes`;
+    const line = `--admin ${platform.url} --token ${platform.token} clusters create ${MODEL_NAME} --maxmemory ${MAXMEMORY_BYTES} --balancers 1 --yes`;
     if ((await runProgram(line.split(' '), { out: print, err: print })) !== 0)
       throw new BenchError(`the model cluster cannot be created:\n${output}`);
     const [url] = await platform.call('GET /clusters/{cluster}/urls', { cluster: MODEL_NAME });

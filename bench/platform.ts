@@ -40,7 +40,7 @@ export async function benchPlatform(options: Options): Promise<Report> {
       for (let round = 0; round < (engine === 'builtin' ? creations : 1); round++) {
         if (creationSeconds.length > 0) await cachectl(platform, 'clusters delete c --no-backup --yes');
         const startMs = performance.now();
-        await cachectl(platform, `clusters create c --balancer ${engine} --yes`);
+        await cachectl(platform, `clusters create c --balancer ${engine} --balancers 1 --yes`);
         creationSeconds.push((performance.now() - startMs) / 1000);
       }
       if (engine === 'builtin') {

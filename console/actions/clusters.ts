@@ -33,7 +33,13 @@ export const SPEC = {
   }),
   proxies: count('proxies', 'Proxies', '2'),
   workers: count('workers', 'Workers of each proxy', '0', 'Limits its CPU. 0 is one process without a supervisor.'),
-  balancers: count('balancers', 'Load balancers', '1', 'With 0, clients connect to the proxies.'),
+  balancers: count('balancers', 'Load balancers', '2', 'With 0, clients connect to the proxies.'),
+  dnsName: option('dns-name', 'DNS name', { placeholder: 'none', hint: 'For its URL, as host or host:port.' }),
+  autoReplace: option('auto-replace', 'Replace lost nodes', {
+    choices: ['no', 'yes'],
+    placeholder: 'no',
+    hint: 'The admin replaces those of a lost host by itself.',
+  }),
   balancer: option('balancer', 'Kind of load balancer', { choices: ['builtin', 'haproxy'], placeholder: 'builtin' }),
   release: option('release', 'Release', { hint: 'A version that is installed on the hosts.' }),
   setting: option('setting', 'Directives of the data nodes', {

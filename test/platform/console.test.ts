@@ -83,7 +83,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.sees('cachectl clusters create orders --when-full refuse --drills yes --maxmemory 128mb');
     await visitor.inspect('create-plan');
     expect(await testbed.call('GET /tasks')).toEqual([]);
-    await visitor.press(/^Create 10 nodes on/);
+    await visitor.press(/^Create 11 nodes on/);
     await visitor.sees('Succeeded');
     await visitor.inspect('task');
     // Twenty processes and a browser share this machine. Only the tests may cause a failover.
@@ -100,7 +100,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
       .getByText(/^redis:/)
       .innerText();
     await visitor.press('Close');
-    stopLoad = await startLoad(url);
+    stopLoad = await startLoad(url.split('\n')[0]);
 
     await visitor.go('clusters/orders/keys');
     await visitor.sees(MARKUP);

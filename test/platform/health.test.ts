@@ -36,7 +36,6 @@ test('a new idle cluster is healthy, and was never critical', async () => {
   const { exam, now, riskySinceMs } = await until('healthy', ({ band }) => band === 'healthy');
   expect([riskySinceMs, now.limitBytes]).toEqual([0, 128 * 2 ** 20]);
   expect(exam.filter(({ isPassed }) => !isPassed).map(({ detail }) => detail)).toEqual([
-    expect.stringContaining('no load balancer'),
     expect.stringContaining('backups create'),
   ]);
   const [{ values }] = (await series({ metrics: 'score', rangeMs: 240000 })).lines;

@@ -76,7 +76,7 @@ test('a port that another program takes: the task is rolled back, and the next p
 test('plans that are made at once get different ports', async () => {
   const plans = await Promise.all(['p', 'q', 'r', 's', 't'].map((name) => planOf(`clusters create ${name}`)));
   const endpoints = plans.flatMap(({ added }) => added.map(({ node }) => `${node.address}:${node.port}`));
-  expect(new Set(endpoints).size).toBe(50);
+  expect(new Set(endpoints).size).toBe(55);
 });
 
 test.each(['configure', 'start', 'join', 'await', 'bind'])(

@@ -30,6 +30,12 @@ export interface ClusterSpec {
   readonly configs: number;
   readonly balancer: 'builtin' | 'haproxy';
   readonly balancers: number;
+  /** The name under which clients reach it, as `host` or `host:port`; '' for none. */
+  readonly 'dns-name'?: string;
+  /** Which URLs `clusters url` prints; by default all. */
+  readonly urls?: 'first' | 'all';
+  /** Whether the admin replaces its nodes on a lost host by itself. */
+  readonly 'auto-replace'?: boolean;
   /** '' for the installation of each agent. */
   readonly release: string;
   /** Whether drills may run. */
@@ -61,6 +67,8 @@ export interface NodeRecord {
   readonly zone: string;
   readonly address: string;
   readonly port: number;
+  /** A load balancer has this once it is replaced or no longer wanted. It runs until its clients have left. */
+  readonly retiredAtMs?: number;
 }
 
 export interface ClusterRecord {
@@ -101,8 +109,30 @@ export function endpointOf({ address, port }: Pick<NodeRecord, 'address' | 'port
   return `${address}:${port}`;
 }
 
-/** The nodes to which applications connect: the load balancers, or the proxies if there is none. */
-export function entrancesOf(cluster: ClusterRecord): NodeRecord[] {
-  const balancers = nodesOf(cluster, 'balancer');
+export function isRetiring({ retiredAtMs }: NodeRecord): boolean {
+  return retiredAtMs !== undefined;
+}
+
+/** All nodes but the load balancers that only wait for their clients to leave. */
+export function activeNodesOf({ nodes }: Pick<ClusterRecord, 'nodes'>): NodeRecord[] {
+  return nodes.filter((node) => !isRetiring(node));
+}
+
+/** The nodes to which applications should connect: the load balancers, or the proxies if there is none. */
+export function entrancesOf(cluster: Pick<ClusterRecord, 'nodes'>): NodeRecord[] {
+  const balancers = nodesOf(cluster, 'balancer').filter((node) => !isRetiring(node));
   return balancers.length > 0 ? balancers : nodesOf(cluster, 'proxy');
+}
+
+/** The DNS name without its port, or null. */
+export function dnsHostOf(spec: ClusterSpec): string | null {
+  return spec['dns-name']?.split(':')[0] || null;
+}
+
+/** What the URLs of a cluster name: its DNS name, or else each entrance. */
+export function clientEndpointsOf(cluster: ClusterRecord): Pick<NodeRecord, 'address' | 'port'>[] {
+  const entrances = entrancesOf(cluster);
+  const [address, port] = (cluster.spec['dns-name'] ?? '').split(':');
+  if (address === '' || entrances.length === 0) return entrances;
+  return [{ address, port: Number(port ?? entrances[0].port) }];
 }

@@ -21,7 +21,7 @@ export const DEFAULT_SPEC: Omit<ClusterSpec, 'name'> = {
   workers: 0,
   configs: 3,
   balancer: 'builtin',
-  balancers: 1,
+  balancers: 2,
   release: '',
   drills: false,
   settings: {},
@@ -52,6 +52,17 @@ const YES_OR_NO = v.pipe(
   v.transform((given) => lowerCase(String(given))),
   v.picklist(['yes', 'true', 'no', 'false'], 'must be yes or no'),
   v.transform((word) => word === 'yes' || word === 'true'),
+);
+const DNS_MESSAGE = 'must be a DNS name, such as orders.example.com or orders.example.com:6379';
+/** The last label begins with a letter, which rules out an IP address. */
+const DNS_NAME = v.pipe(
+  v.string(DNS_MESSAGE),
+  v.trim(),
+  v.toLowerCase(),
+  v.maxLength(253, DNS_MESSAGE),
+  v.transform((name) => (name === 'none' ? '' : name.replace(/\.(?=:|$)/, ''))),
+  v.regex(/^(([a-z\d][a-z\d-]{0,62}(?<!-)\.)*[a-z][a-z\d-]{0,62}(?<!-)(:[1-9]\d*)?)?$/, DNS_MESSAGE),
+  v.check((name) => Number(name.split(':')[1] ?? 0) <= 65_535, 'must have a port from 1 to 65535'),
 );
 const SETTING_VALUE = v.pipe(
   v.union([v.string(), v.number(), v.boolean()], 'must be text or a number'),
@@ -106,6 +117,9 @@ export const SPEC_FIELDS = {
     v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(['builtin', 'haproxy'], 'must be builtin or haproxy')),
   ),
   balancers: v.exactOptional(wholeNumber(0, 8)),
+  'dns-name': v.exactOptional(DNS_NAME),
+  urls: v.exactOptional(v.picklist(['first', 'all'], 'must be first or all')),
+  'auto-replace': v.exactOptional(YES_OR_NO),
   release: v.exactOptional(
     v.pipe(v.string('must be text'), v.regex(/^[\w.+-]{0,64}$/, 'is not the name of a release')),
   ),

@@ -115,7 +115,7 @@ function addHosts({ hosts, business, wanted }: PlacementRequest, fits: Trial): s
 }
 
 function emptyHost(name: string, zone: string, business: string, memoryBytes: number): PlacementHost {
-  const freePorts = { config: Infinity, server: Infinity, proxy: Infinity, balancer: Infinity };
+  const freePorts = { config: Infinity, server: Infinity, proxy: Infinity, balancer: Infinity, mirror: Infinity };
   const idle = { usedBytes: 0, chargedBytes: 0, cpuBusy: 0, networkBusy: 0 };
   return { name, zone, business, isReady: true, memoryBytes, freePorts, ...idle };
 }

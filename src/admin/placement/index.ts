@@ -9,4 +9,4 @@
 export { place, type Placement, type PlacementRefusal } from './place';
 export type { PlacedNode, PlacementHost, PlacementRequest, WantedNode } from './layout';
 export { risksOf } from './risks';
-export { violationsOf, type Violation } from './rules';
+export { isFront, violationsOf, type Violation } from './rules';

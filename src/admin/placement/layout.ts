@@ -57,7 +57,7 @@ export function familyOf({ kind, group }: WantedNode): Family {
 export class Tally {
   all = 0;
   masters = 0;
-  readonly kinds: Record<NodeKind, number> = { config: 0, server: 0, proxy: 0, balancer: 0 };
+  readonly kinds: Record<NodeKind, number> = { config: 0, server: 0, proxy: 0, balancer: 0, mirror: 0 };
   private readonly groups = new Map<number, number>();
 
   count(node: WantedNode, change: 1 | -1): void {

@@ -34,7 +34,7 @@ const RULES: readonly Rule[] = [
     allows: ({ kind }, { nodes: { kinds: staying }, leaving: { kinds: leaving } }) =>
       kind === 'server'
         ? staying.proxy + staying.balancer + leaving.proxy + leaving.balancer === 0
-        : kind === 'config' || staying.server + leaving.server === 0,
+        : !isFront(kind) || staying.server + leaving.server === 0,
     describe: (_, { host }) => `host ${host.name} has a data node beside a proxy or load balancer`,
   },
   {
@@ -54,7 +54,7 @@ const RULES: readonly Rule[] = [
   },
   {
     code: 'proxy-spread',
-    allows: (node, site, layout) => node.kind === 'config' || node.kind === 'server' || isSpread(node, site, layout),
+    allows: (node, site, layout) => !isFront(node.kind) || isSpread(node, site, layout),
     describe: describeSpread,
   },
   {
@@ -105,6 +105,11 @@ export function violationsOf(
   return [...found].map(([detail, rule]) => ({ rule, detail }));
 }
 
+/** Whether clients connect to this kind of node. */
+export function isFront(kind: WantedNode['kind']): boolean {
+  return kind === 'proxy' || kind === 'balancer';
+}
+
 /** Whole numbers, so that exactly 90 % passes. */
 function fits(host: PlacementHost, bytes: number): boolean {
   return bytes * 100 <= host.memoryBytes * MEMORY_PERCENT_MAX;
@@ -131,18 +136,19 @@ function describeSpread(node: WantedNode, site: Site, layout: Layout): string {
 }
 
 function familyName({ kind, group }: WantedNode): string {
-  const names = { config: 'config servers', proxy: 'proxies', balancer: 'load balancers' };
+  const names = { config: 'config servers', proxy: 'proxies', balancer: 'load balancers', mirror: 'mirrors' };
   return kind === 'server' ? `members of group ${group}` : names[kind];
 }
 
 const SERVER_WEIGHTS = { memory: 39, cpu: 17, network: 5, zone: 22, host: 17 };
 const OTHER_WEIGHTS = { memory: 11, cpu: 39, network: 22, zone: 22, host: 6 };
+/** No difference in load keeps a load balancer from the host of a proxy. */
+const BALANCER_WEIGHTS = { memory: 4, cpu: 14, network: 8, zone: 8, host: 66 };
 
 /** The reasons for a score, each from 0 (bad) to 1. */
 export function partsOf(node: WantedNode, { host, nodes, zone, addedBytes }: Site): typeof SERVER_WEIGHTS {
   const bytes = Math.max(host.chargedBytes, host.usedBytes) + addedBytes + node.chargeBytes;
   const full = (bytes * 100) / Math.max(1, host.memoryBytes * MEMORY_PERCENT_MAX);
-  const isFront = node.kind === 'proxy' || node.kind === 'balancer';
   return {
     // The other kinds leave the hosts with much free memory to the data nodes.
     memory: node.kind === 'server' ? 1 - full : full,
@@ -150,13 +156,17 @@ export function partsOf(node: WantedNode, { host, nodes, zone, addedBytes }: Sit
     network: 1 - host.networkBusy,
     zone: 1 / (1 + (node.isMaster ? zone.masters : zone.kinds[node.kind])),
     // A host with a proxy or a load balancer is lost to the data nodes, so those two share hosts.
-    host: isFront ? (nodes.kinds.proxy + nodes.kinds.balancer > 0 ? 1 : 0.5 / (1 + nodes.all)) : 1 / (1 + nodes.all),
+    host: isFront(node.kind)
+      ? nodes.kinds.proxy + nodes.kinds.balancer > 0
+        ? 1
+        : 0.5 / (1 + nodes.all)
+      : 1 / (1 + nodes.all),
   };
 }
 
 /** Returns how well the host suits the node, from 0 to 100. */
 export function scoreOf(node: WantedNode, site: Site): number {
   const { memory, cpu, network, zone, host } = partsOf(node, site);
-  const weight = node.kind === 'server' ? SERVER_WEIGHTS : OTHER_WEIGHTS;
+  const weight = node.kind === 'server' ? SERVER_WEIGHTS : node.kind === 'balancer' ? BALANCER_WEIGHTS : OTHER_WEIGHTS;
   return memory * weight.memory + cpu * weight.cpu + network * weight.network + zone * weight.zone + host * weight.host;
 }

@@ -10,8 +10,8 @@ import { violatedRule, scoreOf } from './rules';
 
 const NOISE_MIN = 20;
 const NOISE_MAX = 60;
-const SERVERS_LAST = ['proxy', 'balancer', 'server', 'config'];
-const SERVERS_FIRST = ['server', 'proxy', 'balancer', 'config'];
+const SERVERS_LAST = ['proxy', 'balancer', 'server', 'config', 'mirror'];
+const SERVERS_FIRST = ['server', 'proxy', 'balancer', 'config', 'mirror'];
 
 /** A bonus that is added to the score of a host. */
 type Bias = (node: WantedNode, site: Site) => number;

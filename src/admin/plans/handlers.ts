@@ -5,7 +5,7 @@ import type { Requester } from '../api/route';
 import type { Handlers } from '../api/routes';
 import { backupOf } from '../backups/handlers';
 import { Control } from '../clusters/control';
-import { CLUSTERS } from '../clusters/records';
+import { CLUSTERS, type ClusterSpec } from '../clusters/records';
 import { DEFAULT_SPEC, specOf, type SpecInput } from '../clusters/spec';
 import { whenFullText } from '../clusters/when-full';
 import { inventoryOf } from '../hosts/inventory';
@@ -25,7 +25,9 @@ export function planHandlers(platform: Platform, planner: Planner) {
     const spec = specOf(backup?.spec ?? DEFAULT_SPEC, given);
     if (!call.sees(spec.business))
       throw new Problem('forbidden', `${call.by} has no rights in business ${spec.business}`);
-    return shown(planner.create(spec, backup));
+    // The name of a restored cluster's original may still be in use.
+    if (backup !== null) return shown(planner.create({ ...spec, 'dns-name': given['dns-name'] ?? '' }, backup));
+    return shown(given.balancers === undefined ? withDefaultBalancers(planner, spec) : planner.create(spec, null));
   };
   return {
     'POST /plans/create': ({ input: { backup, ...given }, ...call }) => create(call, given, backup),
@@ -64,6 +66,15 @@ export function planHandlers(platform: Platform, planner: Planner) {
     'POST /plans/backup': (call) => shown(planner.backUp(call.cluster(call.input.name))),
     'POST /plans/delete': (call) => shown(planner.delete(call.cluster(call.input.name), call.input.backup)),
   } satisfies Partial<Handlers>;
+}
+
+/** Whoever names no number of load balancers gets one URL to paste, and a single load balancer if two do not fit. */
+function withDefaultBalancers(planner: Planner, given: ClusterSpec): Promise<Plan> {
+  const spec: ClusterSpec = { urls: 'first', ...given };
+  return planner.create(spec, null).catch((error: unknown) => {
+    if (!(error instanceof Problem) || error.code !== 'unplaceable') throw error;
+    return planner.create({ ...spec, balancers: 1 }, null);
+  });
 }
 
 /** A plan with its consequences, for the person who decides on it. */

@@ -39,7 +39,11 @@ export function chooseHosts(platform: Platform, request: HostRequest): Located[]
   const hosts = known.map((host) => ({
     ...host,
     isReady: host.isReady && whyUnfit(host, spec, 'server') === null,
-    freePorts: { ...host.freePorts, ...(whyUnfit(host, spec, 'balancer') !== null && { balancer: 0 }) },
+    freePorts: {
+      ...host.freePorts,
+      ...(whyUnfit(host, spec, 'balancer') !== null && { balancer: 0 }),
+      ...(host.report?.runsMirrors !== true && { mirror: 0 }),
+    },
   }));
   const result = place({
     hosts,
@@ -109,7 +113,10 @@ export function auditPlacement(
   spec: ClusterSpec,
   nodes: readonly NodeRecord[],
 ): { violations: { rule: string; detail: string }[]; risks: string[] } {
-  const hosts = inventoryOf(platform, { spec, nodes }).filter(({ report }) => report !== null);
+  // A cordon concerns only new nodes.
+  const hosts = inventoryOf(platform, { spec, nodes })
+    .filter(({ report }) => report !== null)
+    .map((host) => (host.isReady ? host : { ...host, isReady: host.state === 'ready' || host.state === 'cordoned' }));
   const placed = placedOf(spec, nodes, []);
   // Until all agents have reported, the capacity of their hosts is unknown.
   if (!nodes.every(({ host }) => hosts.some(({ name }) => name === host))) return { violations: [], risks: [] };

@@ -48,7 +48,8 @@ export async function roomOf(
 }
 
 function fits(hosts: readonly PlacementHost[], room: Room): boolean {
-  const spec = { ...DEFAULT_SPEC, name: 'new', ...room };
+  // The planner also takes one load balancer if two do not fit.
+  const spec = { ...DEFAULT_SPEC, name: 'new', balancers: 1, ...room };
   const shape = shapeOf(NO_NODES, spec, { masters: [], moving: [], down: [] });
   const wanted = shape.wanted.map((node) => ({ ...node, chargeBytes: chargeOf(spec, node.kind) }));
   const search = new Search({ hosts, business: room.business, placed: [], leaving: [], wanted, avoid: [] });

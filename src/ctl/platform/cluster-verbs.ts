@@ -19,7 +19,10 @@ const CHANGEABLE = [
   ['--when-full <evict|refuse>', 'a cache that evicts keys, or a store that refuses writes (refuse)'],
   ['--proxies <count>', 'number of proxies (2)'],
   ['--workers <count>', 'processes of each proxy, which limits its CPU (0: one, without a supervisor)'],
-  ['--balancers <count>', 'load balancers (1)'],
+  ['--balancers <count>', 'load balancers (2, or 1 if two do not fit)'],
+  ['--dns-name <host[:port]>', 'the name in its URL (none)'],
+  ['--urls <first|all>', "which URLs 'clusters url' prints (all if it is created with --balancers)"],
+  ['--auto-replace <yes|no>', 'replace its nodes on a lost host without a person (no)'],
   ['--release <name>', "an installed version of slotcache ('': that of each agent)"],
   ['--drills <yes|no>', 'whether drills may run (no)'],
   ['--setting <name=value...>', 'directives of the data nodes'],
@@ -73,10 +76,12 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
   {
     name: 'clusters url',
     syntax: '<cluster>',
-    description: 'the URL for clients, with the password; one for each load balancer',
+    description: 'the URL for clients, with the password; --json lists that of each load balancer',
     async run(context, [name]) {
       const urls = await context.call('GET /clusters/{cluster}/urls', { cluster: name });
-      context.show(urls, urls.join('\n'));
+      const clusters = urls.length > 1 ? await context.call('GET /clusters') : [];
+      const showsFirst = clusters.some(({ spec }) => spec.name === name && spec.urls === 'first');
+      context.show(urls, showsFirst ? urls[0] : urls.join('\n'));
     },
   },
   {
