@@ -6,6 +6,7 @@ import { api } from '../../src/api';
 import { action, argument, given, option, wordsOf } from './action';
 
 const ACCOUNT = argument('account', 'Account');
+const NEW_PASSWORD = argument('password', 'New password', { place: 'secret', hint: 'At least 10 characters.' });
 
 export const setAccount = action({
   verb: 'accounts set',
@@ -21,18 +22,38 @@ export const setAccount = action({
       placeholder: 'all',
       hint: 'Separated by blanks.',
     }),
+    option('keys', 'Keys', {
+      choices: ['none', 'read', 'write'],
+      placeholder: 'unchanged; none at first',
+      hint: 'read finds keys and shows values; write also expires and deletes them. An admin may do both.',
+    }),
   ],
-  request: ({ account, businesses, role }) =>
-    api('PUT /accounts/{name}', { name: account, role: role as Role, businesses: wordsOf(businesses) }),
+  request: ({ account, businesses, keys, role }) =>
+    api('PUT /accounts/{name}', {
+      name: account,
+      role: role as Role,
+      businesses: wordsOf(businesses),
+      ...given({ keys }),
+    }),
 });
 
 export const setPassword = action({
   verb: 'accounts password',
   title: 'Set password',
-  text: 'All logins of the account end.',
-  role: 'viewer',
-  fields: [ACCOUNT, argument('password', 'New password', { place: 'secret', hint: 'At least 10 characters.' })],
+  text: 'For another account. All its logins and tokens end.',
+  role: 'admin',
+  fields: [ACCOUNT, NEW_PASSWORD],
   request: ({ account, password }) => api('PUT /accounts/{name}/password', { name: account, password }),
+});
+
+export const changePassword = action({
+  verb: 'accounts password',
+  title: 'Change my password',
+  text: 'All your logins end. Your other tokens stay.',
+  role: 'viewer',
+  fields: [ACCOUNT, argument('oldPassword', 'Old password', { place: 'secret' }), NEW_PASSWORD],
+  request: ({ account, oldPassword, password }) =>
+    api('PUT /accounts/{name}/password', { name: account, password, oldPassword }),
 });
 
 export const deleteAccount = action({

@@ -3,7 +3,7 @@
  */
 import type { AccountDescription } from '../../src/admin';
 import { api } from '../../src/api';
-import { createToken, deleteAccount, revokeToken, setAccount, setPassword } from '../actions/access';
+import { changePassword, createToken, deleteAccount, revokeToken, setAccount, setPassword } from '../actions/access';
 import { useIdentity, useRole } from '../core/fleet';
 import { useResource } from '../core/resources';
 import { ActionButton } from '../dialogs/action-button';
@@ -12,14 +12,13 @@ import { Loaded } from '../parts/states';
 import { Table } from '../parts/table';
 
 export function Access() {
+  const { hasPassword = true, name = '' } = useIdentity().data ?? {};
   return (
     <>
       <Heading title="Access">
-        <ActionButton action={setPassword} fixed={{ account: useIdentity().data?.name ?? '' }}>
-          Change my password
-        </ActionButton>
+        <ActionButton action={changePassword} fixed={{ account: name, ...(!hasPassword && { oldPassword: '' }) }} />
       </Heading>
-      {useRole('auditor') && <Accounts />}
+      {useRole('auditor') && <Accounts own={name} />}
       <Block title="Tokens" tools={<ActionButton action={createToken} />}>
         <Loaded of={useResource(api('GET /tokens'))}>
           {(rows) => (
@@ -50,7 +49,7 @@ export function Access() {
   );
 }
 
-function Accounts() {
+function Accounts({ own }: { own: string }) {
   const actionsOf = ({ businesses, name: account, role }: AccountDescription) => (
     <>
       <ActionButton
@@ -61,7 +60,7 @@ function Accounts() {
       >
         Change
       </ActionButton>
-      <ActionButton action={setPassword} fixed={{ account }} kind="link" />
+      {account !== own && <ActionButton action={setPassword} fixed={{ account }} kind="link" />}
       <ActionButton action={deleteAccount} fixed={{ account }} kind="link">
         Delete
       </ActionButton>
@@ -79,6 +78,7 @@ function Accounts() {
               { title: 'Account', value: ({ name }) => name },
               { title: 'Role', value: ({ role }) => role },
               { title: 'Businesses', value: ({ businesses }) => businesses.join(', ') || 'all' },
+              { title: 'Keys', value: ({ keys }) => keys },
               { title: 'Password', value: ({ hasPassword }) => (hasPassword ? 'set' : 'none'), isOptional: true },
               { title: 'Actions', show: actionsOf },
             ]}

@@ -26,3 +26,4 @@ export type { AnalysisRecord } from './analyses/records';
 export type { Analysis, Bucket, LargeKey, PrefixNode } from '../analysis';
 export type { Band, ClusterHealth, ClusterHealthDetail, HealthOverview, Score } from './health/records';
 export type { Figures, Lines, Metric } from './history/metrics';
+export type { KeyRight } from './access/accounts';

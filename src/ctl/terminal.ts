@@ -25,7 +25,7 @@ export function processTerminal(): Terminal {
   return {
     out: (text) => void process.stdout.write(text),
     err: (text) => void process.stderr.write(text),
-    password: process.stdin.isTTY ? password : () => passwordFrom(process.stdin),
+    password: process.stdin.isTTY ? password : passwordReader(pipedInput),
     ...(process.stdin.isTTY && { question }),
     pipes: {
       ...(!process.stdin.isTTY && { read: () => process.stdin }),
@@ -53,16 +53,35 @@ async function password(prompt: string): Promise<string> {
   return value;
 }
 
-/** Reads the first line of a file or a pipe, in UTF-8 or UTF-16. It does not wait for the end of a pipe. */
-export async function passwordFrom(input: AsyncIterable<Uint8Array>): Promise<string> {
-  let bytes = Buffer.alloc(0);
-  for await (const chunk of input) {
-    bytes = Buffer.concat([bytes, chunk]);
-    if (decodeText(bytes).includes('\n')) break;
-    if (bytes.length > PASSWORD_BYTES_MAX) throw new Failure(EXIT.usage, 'the password is too long');
+/** The input stays open for a further password, but does not keep the process alive. A file has no `unref`. */
+async function* pipedInput(): AsyncIterable<Uint8Array> {
+  process.stdin.ref?.();
+  try {
+    if (process.stdin.readable) yield* process.stdin.iterator({ destroyOnReturn: false });
+  } finally {
+    process.stdin.unref?.();
   }
-  const [line] = decodeText(bytes).split(/[\r\n]/, 1);
-  if (line.includes('\0') || line.includes('\uFFFD'))
-    throw new Failure(EXIT.usage, 'the password is neither UTF-8 nor UTF-16: save its file as UTF-8');
-  return line;
+}
+
+export function passwordFrom(input: AsyncIterable<Uint8Array>): Promise<string> {
+  return passwordReader(() => input)();
+}
+
+/** Each call reads the next line of a file or a pipe, in UTF-8 or UTF-16. It does not wait for the end of a pipe. */
+export function passwordReader(rest: () => AsyncIterable<Uint8Array>): () => Promise<string> {
+  let bytes = Buffer.alloc(0);
+  let count = 0;
+  const lines = (): string[] => decodeText(bytes).split('\n');
+  return async () => {
+    count++;
+    for await (const chunk of lines().length > count ? [] : rest()) {
+      bytes = Buffer.concat([bytes, chunk]);
+      if (lines().length > count) break;
+      if (bytes.length > PASSWORD_BYTES_MAX) throw new Failure(EXIT.usage, 'the password is too long');
+    }
+    const [line] = (lines()[count - 1] ?? '').split('\r', 1);
+    if (line.includes('\0') || line.includes('\uFFFD'))
+      throw new Failure(EXIT.usage, 'the password is neither UTF-8 nor UTF-16: save its file as UTF-8');
+    return line;
+  };
 }

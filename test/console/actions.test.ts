@@ -44,7 +44,12 @@ const WITHOUT_ACTION = {
 const AWKWARD = `it's $(echo "x") ;&*`;
 const PASSWORD = ' a long password ';
 const received: unknown[] = [];
+let ownAccount = '';
 const admin = createServer((request, response) => {
+  if (request.url === '/api/v1/me')
+    return void response
+      .setHeader('content-type', 'application/json')
+      .end(JSON.stringify({ name: ownAccount, hasPassword: true }));
   void text(request).then((body) => {
     received.push(normalized(`${request.method} ${request.url!.replace('/api/v1', '')}`, JSON.parse(body || '{}')));
     response.writeHead(422, { 'content-type': 'application/problem+json' });
@@ -79,6 +84,7 @@ async function compare(action: Action, filled: readonly Field[]): Promise<void> 
     .slice(0, -1);
   let printed = '';
   received.length = 0;
+  ownAccount = 'oldPassword' in values ? values['account'] : '';
   await runProgram(['--admin', `http://127.0.0.1:${(admin.address() as AddressInfo).port}`, '--token', 't', ...words], {
     out: () => undefined,
     err: (each) => (printed += each),

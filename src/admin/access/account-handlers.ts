@@ -6,12 +6,23 @@ import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import type { Change, Store } from '../store';
-import { ACCOUNTS, hasRole, TOKENS, type Account, type Accounts, type Token } from './accounts';
+import {
+  ACCOUNTS,
+  hasRole,
+  keyRightOf,
+  TOKENS,
+  type Account,
+  type Accounts,
+  type KeyRight,
+  type Token,
+} from './accounts';
+import { Attempts } from './attempts';
 import { hashPassword, matchesPassword } from './secrets';
 
 const LOGIN_MS = 12 * HOUR_MS;
 
 export interface AccountDescription extends Omit<Account, 'passwordHash'> {
+  readonly keys: KeyRight;
   readonly hasPassword: boolean;
 }
 
@@ -41,7 +52,8 @@ export function loginHandlers({ store }: Platform, accounts: Accounts) {
   } satisfies Partial<Handlers>;
 }
 
-export function accountHandlers({ store }: Platform) {
+export function accountHandlers({ store, world }: Platform) {
+  const attempts = new Attempts(world.clock);
   const accountOf = (name: string): Account => store.get(ACCOUNTS, name) ?? notFound('account', name);
   return {
     'GET /accounts': () => store.all(ACCOUNTS).map(describeAccount),
@@ -57,9 +69,13 @@ export function accountHandlers({ store }: Platform) {
     async 'PUT /accounts/{name}/password'(call) {
       const { name } = call.params;
       requireOwner(store, call, name);
-      const passwordHash = await hashPassword(call.input.password);
-      const account = { ...accountOf(name), passwordHash };
-      const logouts = revoke(store, (token) => token.account === name && token.label === 'login');
+      const before = accountOf(name);
+      const isOwn = name === call.by;
+      if (isOwn) await requirePassword(attempts, before, call.input.oldPassword);
+      const account = { ...before, passwordHash: await hashPassword(call.input.password) };
+      // Otherwise the holder of the old password could undo a reset that came during the hashing.
+      if (accountOf(name) !== before) throw new Problem('conflict', `${name} was changed meanwhile`);
+      const logouts = revoke(store, (token) => token.account === name && (!isOwn || token.label === 'login'));
       store.commit(ACCOUNTS.put(name, account), ...logouts);
       return describeAccount(account);
     },
@@ -91,8 +107,18 @@ export function tokenHandlers({ store }: Platform, accounts: Accounts) {
   } satisfies Partial<Handlers>;
 }
 
-function describeAccount({ businesses, name, passwordHash, role }: Account): AccountDescription {
-  return { name, role, businesses, hasPassword: passwordHash !== '' };
+function describeAccount(account: Account): AccountDescription {
+  const { businesses, name, passwordHash, role } = account;
+  return { name, role, businesses, keys: keyRightOf(account), hasPassword: passwordHash !== '' };
+}
+
+/** A stolen token must not be enough to take over the account, or to guess its password. */
+async function requirePassword(attempts: Attempts, { name, passwordHash }: Account, given: string): Promise<void> {
+  if (passwordHash === '') return;
+  const succeeded = attempts.begin(name);
+  if (await matchesPassword(given, passwordHash)) return succeeded();
+  const reason = given === '' ? 'changing your own password needs the old one' : 'the old password is wrong';
+  throw new Problem('forbidden', reason, { hints: ['another admin can reset it'] });
 }
 
 function isAdmin(store: Store, { by }: Requester): boolean {

@@ -16,11 +16,16 @@ import { Problem } from '../problem';
 import { Table } from '../store';
 import { hashOf, newSecret } from './secrets';
 
+/** What an account may do with the keys and values of the clusters that it sees. */
+export const KEY_RIGHTS = ['none', 'read', 'write'] as const;
+export type KeyRight = (typeof KEY_RIGHTS)[number];
+
 export interface Account {
   readonly name: string;
   readonly role: Role;
   /** The businesses that it sees. An empty list means all, and admins and auditors always have that. */
   readonly businesses: readonly string[];
+  readonly keys?: KeyRight | undefined;
   /** '' if it has only tokens. */
   readonly passwordHash: string;
 }
@@ -49,6 +54,11 @@ const INCLUDED: Readonly<Record<Role, readonly Role[]>> = {
 
 export function hasRole({ role }: Account, needed: Role): boolean {
   return INCLUDED[role].includes(needed);
+}
+
+/** An admin could give itself any right. */
+export function keyRightOf({ keys = 'none', role }: Account): KeyRight {
+  return role === 'admin' ? 'write' : keys;
 }
 
 export class Accounts {

@@ -1,6 +1,6 @@
 /**
- * Attempts: limits how often one address may try a password or a token of joining. An attempt counts from its start, so
- * that many at once are limited too.
+ * Attempts: limits how often one address or account may try a password or a token of joining. An attempt counts from its
+ * start, so that many at once are limited too.
  */
 import type { Clock } from '../../base';
 import { Problem } from '../problem';

@@ -23,7 +23,7 @@ export interface Request {
   readonly input: unknown;
 }
 
-const SECRET_FIELDS = ['password', 'token', 'key'];
+const SECRET_FIELDS = ['password', 'oldPassword', 'token', 'key'];
 
 export class Router {
   private readonly attempts: Attempts;

@@ -11,7 +11,7 @@ import { DEPTH_MAX, TOP_MAX, type Comparison } from '../../analysis';
 import { DAY_MS, HOUR_MS } from '../../base';
 import { GROUP_ID_MAX, GROUPS_MAX } from '../../slots';
 import type { AccountDescription, Identity } from '../access/account-handlers';
-import type { NewToken, Token } from '../access/accounts';
+import { KEY_RIGHTS, type NewToken, type Token } from '../access/accounts';
 import type { AuditEntry } from '../access/audit';
 import type { AuditCheck } from '../access/audit-handlers';
 import type { AlertView } from '../alerts/alert-book';
@@ -36,7 +36,7 @@ import type { Failover, HotKeys, InfoField, Migration, SlotMap, SlotOfKey, SlowC
 import { NAME, wholeNumber } from './inputs';
 import { admin, anyone, auditor, operator, ROLES, viewer, type Handler, type Requester } from './route';
 
-const ANY_PASSWORD = v.pipe(v.string(), v.maxLength(1024));
+const ANY_PASSWORD = v.pipe(v.string('must be text'), v.maxLength(1024));
 const PASSWORD = v.pipe(ANY_PASSWORD, v.minLength(10, 'must have at least 10 characters'));
 /** The default message would repeat a wrong value, which may have a password. */
 const WORDS = v.pipe(
@@ -103,10 +103,11 @@ export const ROUTES = {
   'PUT /accounts/{name}': admin<AccountDescription>('Creates or changes an account; no `businesses` means all.').takes({
     role: v.picklist(ROLES),
     businesses: v.optional(v.array(NAME), []),
+    keys: v.optional(v.picklist(KEY_RIGHTS, 'must be none, read or write')),
   }),
   'PUT /accounts/{name}/password': viewer<AccountDescription>(
-    'Sets your password (an admin: that of any account), and ends the logins of the account.',
-  ).takes({ password: PASSWORD }),
+    'Changes your password, given the old one, and ends your logins. An admin resets that of another account, which ends all its tokens.',
+  ).takes({ password: PASSWORD, oldPassword: v.optional(ANY_PASSWORD, '') }),
   'DELETE /accounts/{name}': admin<AccountDescription>('Deletes an account with its tokens.'),
   'GET /tokens': viewer<Omit<Token, 'hash'>[]>('Lists your tokens; for an admin, those of all accounts.'),
   'POST /tokens': viewer<NewToken>('Returns a new token; only an admin may name another `account`.').takes({

@@ -2,7 +2,7 @@
  * The verbs for logging in, accounts, tokens and the audit log. No password is ever an argument, where other users of the
  * machine could see it.
  */
-import type { Role } from '../../admin';
+import type { KeyRight, Role } from '../../admin';
 import { api, type ApiRequest } from '../../api';
 import { decodeText } from '../../base';
 import { EXIT, Failure } from '../failure';
@@ -38,18 +38,22 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     name: 'accounts set',
     syntax: '<account> <role> [businesses...]',
     description: 'create or change an account: viewer, auditor, operator or admin; by default for all businesses',
-    run: (context, [name, role, ...businesses]) =>
-      change(context, api('PUT /accounts/{name}', { name, role: role as Role, businesses })),
+    options: [['--keys <right>', 'what it may do with keys and values: none (at first), read or write']],
+    run: (context, [name, role, ...businesses], { keys }) =>
+      change(context, api('PUT /accounts/{name}', { name, role: role as Role, businesses, keys: keys as KeyRight })),
   },
   {
     name: 'accounts password',
     syntax: '<account>',
-    description: 'ask for a new password, and end the logins of the account',
-    run: async (context, [name]) =>
-      change(
-        context,
-        api('PUT /accounts/{name}/password', { name, password: await context.password('New password: ') }),
-      ),
+    description: 'ask for your old and a new password; or reset that of another account, and end its tokens',
+    async run(context, [name]) {
+      const me = await context.call('GET /me');
+      const oldPassword = me.name === name && me.hasPassword ? await context.password('Old password: ') : undefined;
+      const password = await context.password('New password: ');
+      if (oldPassword !== undefined && password === '')
+        throw new Failure(EXIT.usage, 'your own password needs two lines: the old password, and then the new one');
+      await change(context, api('PUT /accounts/{name}/password', { name, password, oldPassword }));
+    },
   },
   {
     name: 'accounts delete',

@@ -15,7 +15,7 @@ export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confir
   readonly call: AdminClient;
   /** Asks for a line; undefined if the input is not a terminal. */
   readonly question: ((text: string) => Promise<string>) | undefined;
-  /** Reads a password: from the terminal without showing it, or else the first line of standard input. */
+  /** Reads a password: from the terminal without showing it, or else the next line of standard input. */
   password(prompt: string): Promise<string>;
 }
 
