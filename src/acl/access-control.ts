@@ -42,7 +42,7 @@ export class AccessControl implements CallAccess {
   constructor(private readonly node: AclHost) {}
 
   get hasDefaultPassword(): boolean {
-    return !this.node.users.defaultUser.acceptsAnyPassword;
+    return !this.node.users.defaultUser.acceptsAnyPassword || this.node.users.adminUser !== null;
   }
 
   hasUser(name: string): boolean {
@@ -50,7 +50,10 @@ export class AccessControl implements CallAccess {
   }
 
   authenticate(session: AclSession, { user: name, password }: Credentials, command: string): boolean {
-    const user = this.node.users.get(name) ?? NO_USER;
+    const { users } = this.node;
+    // Tools that know only `requirepass` give no name.
+    const isAdmin = name === users.defaultUser.name && users.adminUser?.accepts(password) === true;
+    const user = (isAdmin ? users.adminUser : users.get(name)) ?? NO_USER;
     // `requirepass` is text, in which bytes that are not UTF-8 have been replaced.
     const isAccepted =
       user.accepts(password) ||

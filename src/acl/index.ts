@@ -1,7 +1,7 @@
 /**
  * acl: users and their permissions, in the rules of Redis 7.2. Names, rules and passwords have one character per byte.
  */
-export { Users } from './users';
+export { ADMIN_USER, Users } from './users';
 export { User } from './user';
 export { AccessControl } from './access-control';
 export { aclHandlers } from './handlers';

@@ -3,6 +3,9 @@
  *
  * `requirepass` sets the password of the user `default`, unless a `user` line or the ACL file defines that user. As in
  * Redis, users are neither replicated nor stored with the data.
+ *
+ * With `admin-user`, it sets the password of ADMIN_USER instead. No user of the cluster replaces that one, and `default`
+ * is off until the cluster defines it. So the operator of a proxy keeps all rights, whatever happens to other users.
  */
 import { resolve } from 'node:path';
 import {
@@ -26,6 +29,7 @@ import type { Denial } from './selector';
 import { ACCESS_SETTINGS } from './settings';
 import { User } from './user';
 
+export const ADMIN_USER = 'slotcache-admin';
 const DEFAULT = 'default';
 /** Whatever the heap is, the text of all users must fit into one string of V8, for ACL SAVE and CONFIG REWRITE. */
 const HEAP_BYTES_MAX = 768 * 1024 * 1024;
@@ -36,6 +40,7 @@ const OPEN = 40;
 
 export class Users {
   readonly defaultUser: User;
+  /** @internal */ adminUser: User | null = null;
   private byName = new NameMap<string, User>();
   /** What the rules of all users take of the heap, by `heapBytesOf`. */
   private heapBytes = 0;
@@ -52,10 +57,29 @@ export class Users {
       this.change(name, ['reset']);
       this.change(name, rules);
     }
-    const setPassword = (): void => void this.change(DEFAULT, this.passwordRules);
+    const setPassword = (): void => this.applyPasswords();
     settings.onChange('requirepass', setPassword);
+    settings.onChange('requirepass-alternate', setPassword);
     // Also for an unchanged value, because ACL SETUSER may have set other passwords.
     settings.judgeTogether(['requirepass'], () => setPassword);
+    if (node.hasAdminUser) this.applyPasswords();
+  }
+
+  /** Gives `requirepass` to the user that it is for. @internal */
+  applyPasswords(): void {
+    if (!this.node.hasAdminUser) return void this.change(DEFAULT, this.passwordRules);
+    this.change(ADMIN_USER, [
+      'reset',
+      'on',
+      '~*',
+      '&*',
+      '+@all',
+      ...this.passwordRules.filter((rule) => rule !== 'nopass'),
+    ]);
+    this.adminUser = this.byName.get(ADMIN_USER)!;
+    this.adoptedNames = this.adoptedNames.filter((name) => name !== ADMIN_USER);
+    this.hidden = this.hidden.map((user) => (user.name === DEFAULT ? new User(DEFAULT) : user));
+    if (!this.adoptedNames.includes(DEFAULT)) this.change(DEFAULT, ['reset']);
   }
 
   /** Whether a new client must authenticate. */
@@ -104,7 +128,7 @@ export class Users {
    * @param isFirst clients that came before did not need the cluster's password, and must authenticate now
    */
   adopt(lines: readonly string[], isFirst: boolean): void {
-    const adopted = lines.map((line) => User.parse(line));
+    const adopted = lines.map((line) => User.parse(line)).filter(({ name }) => name !== this.adminUser?.name);
     const own = [
       ...this.all.filter(({ name }) => !this.adoptedNames.includes(name)).map((user) => User.parse(String(user))),
       ...this.hidden,
@@ -185,8 +209,9 @@ export class Users {
   }
 
   private get passwordRules(): string[] {
-    const password = this.node.settings.values['requirepass'];
-    return ['resetpass', password === '' ? 'nopass' : `>${encodeUtf8(password)}`];
+    const { requirepass, 'requirepass-alternate': alternate } = this.node.settings.values;
+    if (requirepass === '') return ['nopass'];
+    return ['resetpass', ...[requirepass, alternate].filter(Boolean).map((password) => `>${encodeUtf8(password)}`)];
   }
 
   private userOfRequirepass(): User {
@@ -235,7 +260,10 @@ export interface AclSession extends CallSession {
 /** What users and their checks need of a node and of its clients. */
 export interface AclHost {
   readonly world: World;
-  readonly settings: Settings<typeof ACCESS_SETTINGS & Record<'requirepass' | 'dir', Setting<string>>>;
+  readonly settings: Settings<
+    typeof ACCESS_SETTINGS & Record<'requirepass' | 'requirepass-alternate' | 'dir', Setting<string>>
+  >;
+  readonly hasAdminUser?: boolean;
   readonly sessions: ReadonlyMap<number, AclSession>;
   readonly statistics: { readonly denials: Record<Denial['reason'], number> };
   readonly users: Users;

@@ -59,6 +59,8 @@ export interface CallAccess {
 
 /** A node, as the shared handlers see it. */
 export interface CallNode {
+  /** The error that replaces WRONGPASS while the node does not know its users. @internal */
+  readonly loginError?: string | null;
   readonly world: { readonly clock: Clock };
   /** Whether the node is a replica of another; absent on nodes that cannot be one. */
   readonly isReplica?: boolean;

@@ -104,6 +104,6 @@ function authenticate({ session, reply, node, spec }: CommandCall, credentials: 
     return true;
   }
   node.statistics.deniedAuthentications++;
-  reply.error(WRONG_PASS);
+  reply.error(node.loginError ?? WRONG_PASS);
   return false;
 }

@@ -94,6 +94,11 @@ export class ConfigNode extends DeprecatedConfigNode {
     this.turn = new Turn(world.timers);
     this.refusals = new RefusalLog(world, 'clients');
     this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
+    const { values } = settings;
+    for (const name of ['cluster-secret', 'cluster-secret-alternate'] as const)
+      settings.onChange(name, () =>
+        this.mesh?.useSecrets(values['cluster-secret'], values['cluster-secret-alternate']),
+      );
   }
 
   /**
@@ -169,6 +174,7 @@ export class ConfigNode extends DeprecatedConfigNode {
         incarnation: '',
         clusterName: values['cluster-name'],
         secret: values['cluster-secret'],
+        alternateSecret: values['cluster-secret-alternate'],
         heartbeatMs: values['heartbeat-ms'],
       },
       peerSockets(world, values['tls-peers'] ? values : null),
@@ -200,7 +206,9 @@ export class ConfigNode extends DeprecatedConfigNode {
     const initial = initialCluster(values);
     const dial = serverDialer(world, {
       username: values['server-username'],
-      password: values['server-password'],
+      get password() {
+        return values['server-password'];
+      },
       tls: values['tls-servers'] ? reloadingClientTls(world, values) : null,
     });
     const configured = { electionTimeoutMs: values['election-timeout-ms'], heartbeatMs: values['heartbeat-ms'] };

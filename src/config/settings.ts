@@ -52,8 +52,10 @@ const table = withSecretFiles({
   }),
   zone: text('', { immutable: true, does: 'Zone (data center or rack) of this config server.' }),
   'cluster-secret': secret({
-    immutable: true,
     does: 'Secret shared by all config servers. Empty: peers must run on this machine or have a TLS certificate.',
+  }),
+  'cluster-secret-alternate': secret({
+    does: 'A second secret that is accepted while `cluster-secret` is being changed.',
   }),
   'cluster-name': text('slotcache', { immutable: true, does: 'Keeps config servers of different clusters apart.' }),
   'election-timeout-ms': integer(150, {
@@ -84,4 +86,25 @@ export type ConfigSettings = Settings<typeof table>;
 
 export function configSettings(): ConfigSettings {
   return new Settings(table);
+}
+
+const SECRETS = [
+  'requirepass',
+  'requirepass-alternate',
+  'cluster-secret',
+  'cluster-secret-alternate',
+  'server-password',
+];
+
+/** CONFIG SET of one config server. It replaces secrets, but turns no protection on or off. Returns the error or null. */
+export function changeSecrets(settings: ConfigSettings, pairs: readonly string[]): string | null {
+  if (settings.values.requirepass === '') return 'ERR CONFIG SET needs a config server with requirepass';
+  if (pairs.length === 0) return 'ERR syntax error';
+  for (let i = 0; i < pairs.length; i += 2) {
+    const name = pairs[i].toLowerCase();
+    if (!SECRETS.includes(name)) return `ERR a running config server can change only ${SECRETS.join(', ')}`;
+    if (!name.endsWith('-alternate') && (pairs[i + 1] === '') !== (settings.getText(name) === ''))
+      return `ERR adding or removing ${name} needs a restart`;
+  }
+  return settings.change(pairs, false);
 }

@@ -47,6 +47,9 @@ export function listenerSettings(port: number) {
     requirepass: secret({
       does: 'Password that clients must give by AUTH or HELLO; empty for none.',
     }),
+    'requirepass-alternate': secret({
+      does: 'A second password that is accepted while `requirepass` is being changed.',
+    }),
     ...tlsSettings(),
     ...TLS_RELOAD_SETTINGS,
   };

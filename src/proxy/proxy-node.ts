@@ -9,7 +9,7 @@
  * commands/ has the handlers for all that is not simply forwarded.
  */
 import { AccessControl, Users } from '../acl';
-import { Output, ProcessGauge, type World } from '../base';
+import { Output, ProcessGauge, Settings, type World } from '../base';
 import { commands, type CommandSpec } from '../commands';
 import { RATE_SAMPLE_EVERY_MS } from '../metrics';
 import {
@@ -173,6 +173,9 @@ export class ProxyNode extends DeprecatedProxyNode {
     settings.onChange('client-output-limit', (bytes) => (this.outputBytesMax = bytes));
     this.common = commonStoreOf(this, dialConfig);
     this.users = new Users(this);
+    if (this.isFollower) Settings.hideSecrets(settings);
+    settings.guard('admin-user', (isOn) => (isOn || !this.hasAdminUser ? null : 'turning it off needs a restart'));
+    settings.onChange('admin-user', () => this.users.applyPasswords());
     this.hotKeys = new HotKeys(this);
     this.tracing = { monitors: new Monitors(this), slowLog: new SlowLog(this), tracking: new Tracking(this) };
     settings.guard('workers', (count) =>
@@ -388,6 +391,14 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   /** @internal */ requiresPassword(): boolean {
     return this.users.requiresPassword;
+  }
+
+  /** @internal */ get hasAdminUser(): boolean {
+    return this.settings.values['admin-user'];
+  }
+
+  /** @internal */ get loginError(): string | null {
+    return this.hasAdminUser && !this.hasView ? this.noOwner : null;
   }
 
   /** Runs a command that has a handler in the proxy. @internal */

@@ -111,6 +111,9 @@ const table = {
   ...listenerSettings(6380),
   ...clientSettings(),
   ...ACCESS_SETTINGS,
+  'admin-user': yesNo(false, {
+    does: 'Gives `requirepass` to the user slotcache-admin, who alone may change settings of the proxy. `default` then comes from the config servers.',
+  }),
   ...FEATURE_SETTINGS,
   // With 511, a storm of connections loses SYN packets, which are repeated only after a second.
   'tcp-backlog': integer(4096, { immutable: true, does: 'How many connections may wait to be accepted.' }),

@@ -25,6 +25,7 @@ import type { Connection, ConnectionHandler, Flushable } from '../../net';
 import { COMMAND, CommandParser, NEED_MORE, ReplyWriter } from '../../resp';
 import { eventMessage, perform, treatmentOf, viewMessage } from './commands';
 import type { ConfigNode } from '../config-node';
+import { changeSecrets } from '../settings';
 import type { ControlAnswer } from './request-forwarder';
 import type { Follower, ReplyValue } from './cluster-status';
 import type { ConfigEvent } from '../state/state-parts';
@@ -203,7 +204,11 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
 
   private carryOut(words: string[]): void {
     if (this.answerHandshake(words)) return;
-    const { plane } = this.node;
+    const { plane, settings } = this.node;
+    if (words[0].toUpperCase() === 'CONFIG' && words[1]?.toUpperCase() === 'SET') {
+      const error = changeSecrets(settings, words.slice(2));
+      return error === null ? this.reply.ok() : this.reply.error(error);
+    }
     const { place, isRead } = treatmentOf(words);
     if (place === 'leader') {
       const request: PendingRequest = { isRead, answer: null };
@@ -297,7 +302,8 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
 
   /** Writes the error reply and returns false if the credentials are wrong. */
   private authenticate(credentials: Credentials): boolean {
-    const isRight = areValidCredentials(credentials, this.node.settings.values.requirepass);
+    const { requirepass, 'requirepass-alternate': alternate } = this.node.settings.values;
+    const isRight = [requirepass, alternate || requirepass].some((each) => areValidCredentials(credentials, each));
     if (isRight) {
       this.isAuthenticated = this.parser.authenticated = true;
     } else {

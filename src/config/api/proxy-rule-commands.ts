@@ -11,6 +11,8 @@ import { userLineOf } from '../state/state-changes';
 
 /** Each view carries all users. */
 const USER_CHARS_MAX = 16 * 1024;
+const UNKNOWN_PASSWORD =
+  "ERR the config servers do not know the proxies' requirepass; begin the first change of default with resetpass >password, or nopass";
 
 export const PROXY_RULE_COMMANDS: Readonly<Record<string, Declaration>> = {
   'SLOTS RULES': {
@@ -57,10 +59,13 @@ export const PROXY_RULE_COMMANDS: Readonly<Record<string, Declaration>> = {
 function setUser(view: ClusterView, [name, ...rules]: readonly string[]): ConfigReply {
   if (!User.isValidName(name)) return error('ERR a user needs a name without spaces');
   const before = userLineOf(view, name);
-  const user = before === '' ? new User(name) : User.parse(before);
+  const user = before === '' ? firstStateOf(name, rules) : User.parse(before);
+  if (user === null) return error(UNKNOWN_PASSWORD);
   const refused = user.change(rules);
   if (refused !== null)
-    return error(`ERR rule '${printable(refused.rule)}': ${refused.reason ?? 'Unmatched parenthesis'}`);
+    return error(
+      `ERR rule '${printable(refused.rule.replace(/([<>]).*/s, '$1***'))}': ${refused.reason ?? 'Unmatched parenthesis'}`,
+    );
   const after = String(user);
   if (after.length > USER_CHARS_MAX) return error('ERR the rules of this user are too long');
   const growth = forwardedBytesOf([after]) - forwardedBytesOf([before]);
@@ -71,6 +76,18 @@ function setUser(view: ClusterView, [name, ...rules]: readonly string[]): Config
   )
     return error(`ERR the rules of all users together may have ${CONTENT_BYTES_MAX} bytes as JSON`);
   return propose({ does: 'set-user', name, before, after });
+}
+
+/**
+ * The user to which the first rules of a name apply. As in Redis, `default` is on and may do everything, unless the
+ * rules define it in full. Returns null if they would silently drop the password that its clients use.
+ */
+function firstStateOf(name: string, rules: readonly string[]): User | null {
+  const has = (pattern: RegExp): boolean => rules.some((rule) => pattern.test(rule));
+  if (name !== 'default' || (has(/^(?:on|off)$/i) && has(/^(?:[+(]|allcommands$)/i))) return new User(name);
+  return has(/^(?:reset|resetpass|nopass|off)$/i) || (has(/^on$/i) && has(/^[>#]/))
+    ? User.parse('user default on ~* &* +@all')
+    : null;
 }
 
 /** The leader sends a view to another config server as JSON, within the JSON of an answer, within that of a payload. */

@@ -42,6 +42,8 @@ export interface PeerIdentity {
    * Shared by all config servers of the cluster. '' proves nothing; then something else must keep unknown clients out.
    */
   readonly secret: string;
+  /** A dialer may prove this secret instead, and is then answered with it. '' is none. */
+  readonly alternateSecret?: string;
 }
 
 /** The proven identity of a peer. */
@@ -139,12 +141,14 @@ export class AcceptorHandshake implements Handshake {
   }
 
   private takeProof(hello: Buffer, kind: FrameKind, payload: Buffer): Verdict {
-    const { self, challenge } = this;
+    const { challenge } = this;
     const proof = kind === 'proof' ? parseProof(payload) : null;
     if (proof === null) return outOfTurn(kind);
     const peer = { node: hello.readUInt32BE(4), incarnation: proof.incarnation };
-    const right = proofOf(self, 'dialer', [hello, challenge], [peer.incarnation]);
-    if (!timingSafeEqual(right, proof.mac)) return unproven();
+    const self = [this.self, { ...this.self, secret: this.self.alternateSecret || this.self.secret }].find((each) =>
+      timingSafeEqual(proofOf(each, 'dialer', [hello, challenge], [peer.incarnation]), proof.mac),
+    );
+    if (self === undefined) return unproven();
     const wanted = hello.readUInt32BE(8);
     const isCall = wanted === NOBODY && peer.node === NOBODY;
     const objection = isCall ? null : this.checkLink(peer, wanted);

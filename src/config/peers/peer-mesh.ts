@@ -141,6 +141,11 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
     this.options = { ...this.options, id, incarnation };
   }
 
+  /** Later handshakes use these secrets. Links that are open stay. */
+  useSecrets(secret: string, alternateSecret: string): void {
+    this.options = { ...this.options, secret, alternateSecret };
+  }
+
   /** Asks whichever config server is at `host:port`. `done` is called once. */
   call(peerAddress: string, words: readonly string[], done: (outcome: CallOutcome) => void): void {
     const address = parseAddress(peerAddress);

@@ -3,6 +3,7 @@
  * `notify-keyspace-events`. Those that `server-settings` names are read from one master, and set at all members. They
  * are kept for members that are away or come later (../common/store.ts).
  */
+import { ADMIN_USER } from '../../acl';
 import { ascii, encodeUtf8, globMatch, isGlob } from '../../base';
 import { replyBulk } from '../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../net';
@@ -23,6 +24,8 @@ const STRAGGLER_MS_MAX = 500;
 const QUESTIONS_MAX = 16;
 /** These errors say nothing about the setting. */
 const AWAY = /^(?:CLUSTERDOWN|UNKNOWNOUTCOME|LOADING|BUSY|MASTERDOWN) /;
+/** Whoever may set `config-servers`, for example, can make the proxy send its secrets anywhere. */
+const ONLY_FOR_ADMIN = `NOPERM only the user ${ADMIN_USER} may change this setting; on the platform, use 'cachectl clusters set'`;
 
 export function orGetFromServer(own: LocalCommand): LocalCommand {
   return (call) => {
@@ -62,7 +65,8 @@ export function orSetAtServers(own: LocalCommand): LocalCommand {
     const { args, node, session } = call;
     const pairs = call.textsFrom(2);
     const names = pairs.filter((_, i) => i % 2 === 0);
-    if (!names.every((name) => isOfServers(node, name, []))) return own(call);
+    if (!names.every((name) => isOfServers(node, name, [])))
+      return node.hasAdminUser && session.user !== node.users.adminUser ? call.reply.error(ONLY_FOR_ADMIN) : own(call);
     if (!session.passesBarrier()) return;
     const values = names
       .map((name, i): CommonValue => ({
@@ -111,8 +115,9 @@ function isAway(reply: Buffer): boolean {
 }
 
 /** A name with wildcards could match more at the server, so it is never passed on as it is. */
-function isOfServers({ settings }: ProxyNode, name: string, more: readonly string[]): boolean {
+function isOfServers({ hasAdminUser, settings }: ProxyNode, name: string, more: readonly string[]): boolean {
   if (!/^[\w-]{1,100}$/.test(name) || settings.canonicalName(name) !== null) return false;
+  if (hasAdminUser && !mayBeCommon({ kind: 'setting', name: name.toLowerCase() })) return false;
   return [...settings.values['server-settings'], ...more].some((pattern) =>
     globMatch(ascii(pattern), 0, pattern.length, ascii(name), 0, name.length, true),
   );
