@@ -9,7 +9,7 @@
  *
  * The external server of a dual write is the exception: its authority may sign for anyone, so its name is checked.
  */
-import { constants } from 'node:crypto';
+import { constants, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import tls, {
   checkServerIdentity,
@@ -63,6 +63,7 @@ export interface TlsGateEvents {
   fellBack?(reason: string): void;
 }
 
+const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 const SHOWN_NAMES_CHARS_MAX = 100;
 const SERVER_IDENTITY = { cert: 'tls-cert-file', key: 'tls-key-file', pass: 'tls-key-file-pass' } as const;
 const CLIENT_IDENTITY = {
@@ -128,11 +129,17 @@ export function externalTls(
   isOnlyName: boolean,
 ): TlsContext {
   const ca = authorities ?? authoritiesOf(settings)?.concat(tls.rootCertificates);
-  const options = { ...clientIdentityOf(settings), ...commonOptions(settings) };
+  const identity = clientIdentityOf(settings);
+  const options = { ...(isForClients(identity) && identity), ...commonOptions(settings) };
   return {
     secureContext: createSecureContext({ ...checked(options), ...(ca !== undefined && { ca }) }),
     naming: (host) => namingOf(isOnlyName ? [name] : [...new Set([host, name])]),
   };
+}
+
+/** A server for which client certificates are optional accepts a client without one, but not one that is only for servers. */
+function isForClients({ cert }: Partial<Identity>): boolean {
+  return cert !== undefined && (new X509Certificate(cert).keyUsage?.includes(CLIENT_AUTH_OID) ?? true);
 }
 
 function namingOf(names: readonly string[]): ReturnType<NonNullable<TlsContext['naming']>> {

@@ -6,6 +6,7 @@
  * files through links.
  */
 import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { CacheError, integer, type World } from '../base';
 import type { TlsGate } from './tls';
@@ -23,6 +24,7 @@ type ReloadSettings = TlsSettings & Interval;
 
 /** The interval may change at any time, so it is compared with the clock this often. */
 const CHECK_EVERY_MS = 250;
+const SETTING_NAMES = Object.keys(tlsSettings()) as (keyof TlsSettings)[];
 
 /** Renews the context of a gate, which is `current` at first, until the returned function is called. */
 export function reloadServerTls(
@@ -33,7 +35,7 @@ export function reloadServerTls(
 ): () => void {
   return reloadCertificate(world, settings, {
     current,
-    read: () => serverTls(settings),
+    read: cachedByFiles(settings, serverTls),
     renew: (context) => gate.renew(context),
   });
 }
@@ -59,7 +61,8 @@ export function reloadCertificate<Context extends { readonly options: { readonly
 /** A context for outgoing connections that may be kept. It reads its files again when it is used after the interval. */
 export function reloadingClientTls(world: World, settings: ReloadSettings): TlsContext {
   let current = clientTls(settings);
-  const reload = oncePerInterval(world, settings, () => (current = clientTls(settings)));
+  const read = cachedByFiles(settings, clientTls);
+  const reload = oncePerInterval(world, settings, () => (current = read()));
   return {
     get secureContext() {
       reload();
@@ -76,7 +79,7 @@ const LAST_USABLE = new WeakMap<TlsSettings, { readonly basis: string; readonly 
  * @throws CacheError BAD_SETTING if they have never been usable
  */
 export function latestClientTlsOptions(settings: TlsSettings): SecureContextOptions {
-  const basis = JSON.stringify(settings, Object.keys(tlsSettings()));
+  const basis = JSON.stringify(settings, SETTING_NAMES);
   try {
     const options = clientTlsOptions(settings);
     LAST_USABLE.set(settings, { basis, options });
@@ -91,6 +94,30 @@ export function latestClientTlsOptions(settings: TlsSettings): SecureContextOpti
 /** The context of {@link latestClientTlsOptions}. */
 export function latestClientTls(settings: TlsSettings): TlsContext {
   return { secureContext: createSecureContext(latestClientTlsOptions(settings)) };
+}
+
+/** Making a context stops the event loop for milliseconds. So it is made again only if a setting or a file differs. */
+function cachedByFiles<Context>(settings: TlsSettings, make: (settings: TlsSettings) => Context): () => Context {
+  let last: { readonly contents: string | null; readonly context: Context } | null = null;
+  return () => {
+    const contents = contentsOf(settings);
+    if (contents === null || last?.contents !== contents) last = { contents, context: make(settings) };
+    return last.context;
+  };
+}
+
+/** The settings with the texts of their files. It is null if they name a directory, or a file cannot be read. */
+function contentsOf(settings: TlsSettings): string | null {
+  if (settings['tls-ca-cert-dir'] !== '') return null;
+  const paths = SETTING_NAMES.filter((name) => name.endsWith('-file')).map((name) => String(settings[name]));
+  try {
+    return [
+      JSON.stringify(settings, SETTING_NAMES),
+      ...paths.map((path) => path && readFileSync(path, 'latin1')),
+    ].join();
+  } catch {
+    return null;
+  }
 }
 
 /** Returns a function that calls `reload` if the interval has passed. A failure that repeats is logged once. */
