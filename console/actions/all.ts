@@ -3,11 +3,12 @@
  */
 import * as access from './access';
 import type { Action } from './action';
+import * as certificates from './certificates';
 import * as clusters from './clusters';
 import * as control from './control';
 import * as hosts from './hosts';
 import * as insight from './insight';
 
-export const ACTIONS = [clusters, control, hosts, insight, access]
+export const ACTIONS = [clusters, certificates, control, hosts, insight, access]
   .flatMap((exports): object[] => Object.values(exports))
   .filter((each): each is Action => 'verb' in each);

@@ -41,6 +41,14 @@ export const SPEC = {
     hint: 'The admin replaces those of a lost host by itself.',
   }),
   balancer: option('balancer', 'Kind of load balancer', { choices: ['builtin', 'haproxy'], placeholder: 'builtin' }),
+  tls: option('tls', 'TLS', {
+    choices: ['no', 'yes'],
+    placeholder: 'no',
+    hint: 'Encrypts clients and all links. It cannot be changed later.',
+  }),
+  'tls-names': option('tls-names', 'Further names in the certificate', {
+    hint: 'DNS names or IP addresses with commas between them, or none.',
+  }),
   release: option('release', 'Release', { hint: 'A version that is installed on the hosts.' }),
   setting: option('setting', 'Directives of the data nodes', {
     kind: 'lines',
@@ -52,7 +60,7 @@ export const SPEC = {
   }),
 } as const;
 
-const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.balancer];
+const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.balancer, SPEC.tls];
 
 function pairsOf(text: string): Record<string, string> {
   const pairs = linesOf(text)

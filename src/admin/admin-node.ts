@@ -21,9 +21,11 @@ import { auditHandlers } from './access/audit-handlers';
 import { Monitor } from './alerts/monitor';
 import { Analyses } from './analyses/analyses';
 import { analysisHandlers } from './analyses/handlers';
-import { serveHttp } from './api/http-server';
+import { certificateSamplesOf, serveHttp } from './api/http-server';
 import { Router } from './api/router';
 import { backupHandlers } from './backups/handlers';
+import { certificateHandlers } from './certificates/handlers';
+import { Renewal } from './certificates/renewal';
 import { clusterHandlers } from './clusters/handlers';
 import { Events } from './console/events';
 import { ConsoleFiles } from './console/files';
@@ -115,7 +117,14 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const drillOf = (cluster: string): string | null => drills.runningOn(cluster);
     const history = new History(platform);
     const health = new Health(platform, history);
-    const samples = () => [...adminSamples(platform), ...drills.samples(), ...health.samples()];
+    const renewal = new Renewal(platform);
+    const samples = () => [
+      ...adminSamples(platform),
+      ...drills.samples(),
+      ...health.samples(),
+      ...renewal.samples(),
+      ...certificateSamplesOf(this.server),
+    ];
     const monitor = new Monitor(platform, { samples, isBusy });
     const reports = new Reports(platform, { history, health });
     const events = new Events(platform);
@@ -132,6 +141,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...auditHandlers(platform, audit),
       ...hostHandlers(platform),
       ...clusterHandlers(platform, taskOf, drillOf),
+      ...certificateHandlers(platform, renewal),
       ...trafficHandlers(platform, taskOf),
       ...planHandlers(platform, planner),
       ...taskHandlers(platform, planner, engine, drillOf),
@@ -146,6 +156,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     });
     this.server = await serve(platform, router, new AgentService(platform, audit));
     deployer.start(isBusy);
+    renewal.start();
     engine.start();
     drills.start();
     this.opened.push(history.start());

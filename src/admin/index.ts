@@ -7,6 +7,7 @@ export { snapshotOf } from './backups/fetch-rdb';
 export { loadRdb } from './backups/load-rdb';
 export { useCommandsOf } from './backups/records';
 export { requireRestorable } from './plans/databases';
+export type { CertificatesDescription } from './certificates/handlers';
 export type { ClusterDescription, ClusterSummary } from './clusters/handlers';
 export type { ClusterSpec } from './clusters/records';
 export type { HostDescription } from './hosts/handlers';

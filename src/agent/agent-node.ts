@@ -20,7 +20,7 @@ import type { AgentSettings } from './settings';
 import type { SupervisedNode } from './supervised-node';
 
 const HTTP_LIMITS = { connectionsMax: 256, idleMsMax: 30_000 };
-const COMMANDS = 'ensure restart stop remove busy-ports log scrape begin-fault end-fault'.split(' ');
+const COMMANDS = 'ensure restart certify stop remove busy-ports log scrape begin-fault end-fault'.split(' ');
 
 export class AgentNode extends EventEmitter {
   addresses: readonly { readonly host: string; readonly port: number }[] = [];
@@ -127,6 +127,8 @@ export class AgentNode extends EventEmitter {
         return nodes.ensure(command.spec);
       case 'restart':
         return nodes.restart(id, command.spec);
+      case 'certify':
+        return nodes.certify(command.node, command.tls);
       case 'stop':
         return nodes.stop(command.node);
       case 'remove':
@@ -152,6 +154,7 @@ export class AgentNode extends EventEmitter {
       port: this.addresses[0].port,
       version: VERSION,
       releases: this.installation.releases(),
+      tlsReleases: this.installation.tlsReleases(),
       hasHaproxy: haproxy !== null,
       runsMirrors: true,
       isSimulated: this.settings.values['capacity-memory'] > 0,

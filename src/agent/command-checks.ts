@@ -3,7 +3,15 @@
  */
 import { CacheError, DAY_MS } from '../base';
 import { RESERVED_DIRECTIVES } from './node-settings';
-import { NAME_PATTERN, NODE_KINDS, type AgentCommand, type Backend, type Fault, type NodeSpec } from './protocol';
+import {
+  NAME_PATTERN,
+  NODE_KINDS,
+  type AgentCommand,
+  type Backend,
+  type Fault,
+  type NodeSpec,
+  type NodeTls,
+} from './protocol';
 
 const FAULT_KINDS = ['kill', 'crash', 'freeze', 'partition', 'disk-full'];
 const FAULT_MS_MAX = DAY_MS;
@@ -21,6 +29,9 @@ export function checkCommand(command: AgentCommand): void {
     case 'ensure':
     case 'restart':
       return checkSpec(command.spec);
+    case 'certify':
+      need(isName(command.node), 'node');
+      return need(isTls(command.tls), 'tls');
     case 'stop':
     case 'remove':
       return need(isName(command.node), 'node');
@@ -49,6 +60,7 @@ function checkSpec(spec: NodeSpec): void {
   need(NODE_KINDS.includes(spec.kind), 'kind');
   need(isPort(spec.port) && isPort(spec.metricsPort), 'port');
   need(isText(spec.release), 'release');
+  need(spec.tls === undefined || isTls(spec.tls), 'tls');
   need(isObject(spec.settings), 'settings');
   for (const [name, words] of Object.entries(spec.settings)) {
     const isAllowed = isName(name) && !RESERVED_DIRECTIVES.includes(name);
@@ -57,6 +69,10 @@ function checkSpec(spec: NodeSpec): void {
   if (spec.kind !== 'balancer') return;
   need(spec.balancer?.engine === 'builtin' || spec.balancer?.engine === 'haproxy', 'engine');
   need(isListOf(spec.balancer?.backends, isBackend), 'backends');
+}
+
+function isTls(tls: NodeTls): boolean {
+  return isObject(tls) && [tls.certificate, tls.key, tls.authorities].every(isText);
 }
 
 function isBackend(backend: Backend): boolean {

@@ -15,6 +15,7 @@ export {
   NODE_KINDS,
   NODE_STATES,
   POLL_MS,
+  TLS_RELOAD_SECONDS,
   type AgentCommand,
   type AgentCommands,
   type Backend,
@@ -25,6 +26,7 @@ export {
   type NodeKind,
   type NodeSpec,
   type NodeStatus,
+  type NodeTls,
   type PollAnswer,
   type PollRequest,
 } from './protocol';

@@ -6,7 +6,9 @@ import { CacheError, replaceFile, type World } from '../base';
 import { balancerCommand, syncBackends } from './balancers/balancers';
 import type { BalancerNode } from './balancers/engine';
 import { configurationText } from './node-settings';
+import { writeTlsFiles } from './node-tls';
 import type { NodeSpec } from './protocol';
+import { readEnd } from './state-files';
 
 export interface Programs {
   /** The executable of Node. */
@@ -40,6 +42,19 @@ export class Installation {
     });
   }
 
+  /** A release says in its package.json whether its nodes load renewed certificates. */
+  tlsReleases(): string[] {
+    const reloads = (name: string): boolean => {
+      try {
+        const text = readEnd(this.world.files, join(this.programsOf(name), '../../package.json')).toString();
+        return (JSON.parse(text) as { slotcache?: { managedTls?: boolean } }).slotcache?.managedTls === true;
+      } catch {
+        return false;
+      }
+    };
+    return ['', ...this.releases().filter(reloads)];
+  }
+
   /** @throws CacheError BAD_SETTING if a program of the node is missing */
   check({ release, balancer }: NodeSpec): void {
     if (release !== '' && !this.releases().includes(release)) {
@@ -55,6 +70,7 @@ export class Installation {
     if (spec.kind === 'balancer') return balancerCommand(this.balancerOf(spec));
     const directory = this.directoryOf(spec.id);
     const path = join(directory, 'node.conf');
+    writeTlsFiles(this.world.files, spec, directory);
     replaceFile(this.world.files, path, configurationText(spec, this.address, directory));
     const { nodePath, nodeFlags = [] } = this.own;
     return [nodePath, ...nodeFlags, join(this.programsOf(spec.release), `cache-${spec.kind}.js`), path];

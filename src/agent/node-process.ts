@@ -5,8 +5,8 @@
 import { join } from 'node:path';
 import { assert, pause, type Files, type Timers, type World } from '../base';
 import { infoField } from '../metrics';
-import { Client, type Address } from '../net';
-import { acceptsConnections, attestEnd, logins } from './node-requests';
+import type { Client } from '../net';
+import { acceptsConnections, attestEnd, connectTo, logins, type NodeAddress } from './node-requests';
 import { settingOf } from './node-settings';
 import { findProcess, hasEnded, sendSignal } from './processes';
 import type { Fault, NodeSpec } from './protocol';
@@ -88,11 +88,11 @@ export class NodeProcess {
   /** Finds out whether the process is up by now, and keeps a data node watched. */
   async observe(): Promise<void> {
     const { address, record } = this;
-    const { kind, port, metricsPort } = this.owner.spec();
+    const { kind, port, metricsPort, tls } = this.owner.spec();
     const probedPort = kind === 'balancer' || kind === 'mirror' ? metricsPort : port;
     if (!record.isUp && !(await acceptsConnections(address, probedPort))) return;
     if (kind === 'server' && !this.hasEnded) {
-      const opened = this.watch.open({ host: address, port }, record.password, record.pid).then((runId) => {
+      const opened = this.watch.open({ host: address, port, tls }, record.password, record.pid).then((runId) => {
         if (runId === null || runId === record.runId) return;
         record.runId = runId;
         if (record.isUp) this.owner.changed();
@@ -172,14 +172,14 @@ class RunWatch {
   ) {}
 
   /** Resolves with the run id; with null if a connection is open already, or if that process does not answer. */
-  async open(address: Address, password: string, pid: number): Promise<string | null> {
+  async open(address: NodeAddress, password: string, pid: number): Promise<string | null> {
     if (this.client !== null) return null;
     const closed = (): void => {
       if (this.client === connecting) this.client = null;
       this.checkProcess();
       for (let delayMs = 1; delayMs <= LAST_CHECK_MS; delayMs *= 2) this.timers.after(delayMs, this.checkProcess);
     };
-    const connecting = (this.client = Client.connect(address, this.timers, { closed }));
+    const connecting = (this.client = connectTo(this.timers, address, { closed }));
     try {
       const replies = await (await connecting).pipeline([...logins([password]), ['INFO', 'server']]);
       const info = String(replies.at(-1) as Buffer | Error);

@@ -3,9 +3,13 @@
  */
 import { connect, createServer } from 'node:net';
 import { CacheError, type Timers } from '../base';
-import { addressOf, Client, type Address } from '../net';
+import { addressOf, Client, type ClientEvents, type TcpAddress } from '../net';
 import { settingOf } from './node-settings';
+import { tlsContextOf } from './node-tls';
 import type { NodeSpec } from './protocol';
+
+/** A daemon of a cluster. `tls` is that of any of its nodes. */
+export type NodeAddress = TcpAddress & { readonly tls: NodeSpec['tls'] };
 
 const CONNECT_MS_MAX = 1000;
 const REPLY_MS_MAX = 10_000;
@@ -32,14 +36,15 @@ export function canListen(host: string, port: number): Promise<boolean> {
 /** Tells the config servers of a data node that this run of it is over. If they miss it, its lease lapses as usual. */
 export function attestEnd(timers: Timers, spec: NodeSpec, runId: string): void {
   for (const address of settingOf(spec, 'config-servers').split(' ').filter(Boolean)) {
-    ask(timers, addressOf(address), [settingOf(spec, 'config-password')], ['NODE', 'ENDED', runId]).catch(() => {});
+    const server = { ...addressOf(address), tls: spec.tls };
+    ask(timers, server, [settingOf(spec, 'config-password')], ['NODE', 'ENDED', runId]).catch(() => {});
   }
 }
 
 /** Changes all settings or none, but skips those that can only be set at a start. */
 export async function changeSettings(
   timers: Timers,
-  address: Address,
+  address: NodeAddress,
   passwords: readonly string[],
   changes: readonly (readonly [name: string, value: string])[],
 ): Promise<void> {
@@ -59,8 +64,21 @@ export function logins(passwords: readonly string[]): string[][] {
   return [...new Set(passwords)].filter((password) => password !== '').map((password) => ['AUTH', password]);
 }
 
-async function ask(timers: Timers, address: Address, passwords: readonly string[], command: string[]): Promise<void> {
-  const client = await Client.connect(address, timers);
+export function connectTo(
+  timers: Timers,
+  { host, port, tls }: NodeAddress,
+  events: ClientEvents = {},
+): Promise<Client> {
+  return Client.connect({ host, port }, timers, events, {}, tlsContextOf(tls));
+}
+
+async function ask(
+  timers: Timers,
+  address: NodeAddress,
+  passwords: readonly string[],
+  command: string[],
+): Promise<void> {
+  const client = await connectTo(timers, address);
   const cancel = timers.after(REPLY_MS_MAX, () => void client.close());
   try {
     const reply = (await client.pipeline([...logins(passwords), command])).at(-1);

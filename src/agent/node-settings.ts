@@ -2,6 +2,7 @@
  * The settings of a node: its configuration file, and what differs between two specs.
  */
 import { quote } from '../base';
+import { tlsDirectivesOf } from './node-tls';
 import type { NodeSpec } from './protocol';
 
 /** The agent sets these, or relies on their defaults. */
@@ -15,6 +16,7 @@ export function configurationText(spec: NodeSpec, address: string, directory: st
     dir: [directory],
     'metrics-bind': [address],
     'metrics-port': [String(spec.metricsPort)],
+    ...tlsDirectivesOf(spec, directory),
   };
   const lines = Object.entries(directives).map(
     ([name, words]) => `${name} ${words.map((word) => quote(Buffer.from(word))).join(' ') || '""'}\n`,
@@ -36,7 +38,7 @@ export function changedSettings(before: NodeSpec, after: NodeSpec): [name: strin
 
 /** Whether the agent reaches the process of either spec in the same way. */
 export function haveSameEndpoints(one: NodeSpec, other: NodeSpec): boolean {
-  const endpointsOf = ({ kind, port, metricsPort, balancer }: NodeSpec): string =>
-    [kind, port, metricsPort, balancer?.engine].join();
+  const endpointsOf = ({ kind, port, metricsPort, balancer, tls }: NodeSpec): string =>
+    [kind, port, metricsPort, balancer?.engine, tls === undefined].join();
   return endpointsOf(one) === endpointsOf(other);
 }

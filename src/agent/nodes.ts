@@ -7,7 +7,7 @@ import type { World } from '../base';
 import { Faults } from './faults';
 import type { Installation } from './installation';
 import { canListen } from './node-requests';
-import { NAME_PATTERN, POLL_MS, type NodeSpec } from './protocol';
+import { NAME_PATTERN, POLL_MS, type NodeSpec, type NodeTls } from './protocol';
 import { SupervisedNode, type NodeHost } from './supervised-node';
 import { Queues } from './queues';
 
@@ -63,6 +63,10 @@ export class Nodes implements NodeHost {
 
   restart(commandId: string, spec: NodeSpec): Promise<void> {
     return this.queues.run(spec.id, () => this.nodeFor(spec).restart(commandId, spec));
+  }
+
+  certify(id: string, tls: NodeTls): Promise<void> {
+    return this.queues.run(id, async () => this.byId.get(id)?.certify(tls));
   }
 
   stop(id: string): Promise<void> {

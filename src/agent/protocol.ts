@@ -12,6 +12,8 @@
 
 export const AGENT_PATHS = { join: '/agent/join', poll: '/agent/poll', outcome: '/agent/outcome' } as const;
 export const POLL_MS = 2000;
+/** A node looks for a new certificate this often. */
+export const TLS_RELOAD_SECONDS = 1;
 /** Names of hosts, zones, businesses, clusters and nodes. They become parts of paths and of configuration files. */
 export const NAME_PATTERN = /^[a-z0-9][a-z0-9-]{0,62}$/;
 
@@ -33,6 +35,13 @@ export interface BalancerSpec {
   readonly backends: readonly Backend[];
 }
 
+/** All three are PEM. The certificate is followed by its chain. */
+export interface NodeTls {
+  readonly certificate: string;
+  readonly key: string;
+  readonly authorities: string;
+}
+
 /** Everything that an agent needs to run one daemon. */
 export interface NodeSpec {
   readonly id: string;
@@ -51,6 +60,8 @@ export interface NodeSpec {
   readonly settings: Readonly<Record<string, readonly string[]>>;
   /** Only the kind `balancer` has this, instead of settings. */
   readonly balancer?: BalancerSpec;
+  /** With this, `port` and all outgoing connections use TLS. The agent adds the directives. */
+  readonly tls?: NodeTls;
 }
 
 /** What a drill does to a node. */
@@ -73,6 +84,8 @@ export interface AgentCommands {
   ensure: [{ readonly spec: NodeSpec }, null];
   /** Stores the spec, stops the node as `stop` does, and starts it. This happens once for each command id. */
   restart: [{ readonly spec: NodeSpec }, null];
+  /** Replaces `tls` in the spec of a node, and neither starts nor stops it. An unknown node is no error. */
+  certify: [{ readonly node: string; readonly tls: NodeTls }, null];
   /** Ends the node cleanly; a proxy drains first. It stays stopped until `ensure`. An unknown node is no error. */
   stop: [{ readonly node: string }, null];
   /** Ends the node at once and deletes its directory. An unknown node is no error. */
@@ -116,6 +129,8 @@ export interface HostReport {
   readonly version: string;
   /** Other installed versions of slotcache. */
   readonly releases: readonly string[];
+  /** The releases that can run with `NodeSpec.tls`, with '' for the agent's own. An older agent reports none. */
+  readonly tlsReleases?: readonly string[];
   readonly hasHaproxy: boolean;
   /** It is missing in the report of an agent that is too old for the kind `mirror`. */
   readonly runsMirrors?: boolean;

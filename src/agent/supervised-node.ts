@@ -13,8 +13,9 @@ import { causeInLog, lastLines, trimLog } from './node-log';
 import { NodeProcess, type ProcessRecord } from './node-process';
 import { acceptsConnections, attestEnd, changeSettings } from './node-requests';
 import { changedSettings, haveSameEndpoints, settingOf } from './node-settings';
+import { writeTlsFiles } from './node-tls';
 import { findProcess, hasEnded, startDetached } from './processes';
-import type { NodeSpec, NodeStatus } from './protocol';
+import type { NodeSpec, NodeStatus, NodeTls } from './protocol';
 import type { Queues } from './queues';
 import { readState, writeState } from './state-files';
 
@@ -106,6 +107,12 @@ export class SupervisedNode {
       this.storeEnd({ spec, shouldRun: true, endsAtMs: [], restartIds: ids });
     }
     await this.converge();
+  }
+
+  certify(tls: NodeTls): void {
+    if (this.spec.tls === undefined) throw new Error(`${this.spec.id} runs without TLS`);
+    if (this.spec.tls.certificate !== tls.certificate) this.store({ spec: { ...this.spec, tls } });
+    writeTlsFiles(this.world.files, this.spec, this.directory);
   }
 
   async stop(): Promise<void> {
@@ -236,7 +243,7 @@ export class SupervisedNode {
     if (spec.kind === 'mirror') return changes.length > 0 ? this.storeEnd({}) : undefined;
     // An interrupted command may have set the new password already.
     const password = new Map(changes).get('requirepass') ?? current.record.password;
-    const address = { host: this.host.installation.address, port: spec.port };
+    const address = { host: this.host.installation.address, port: spec.port, tls: this.spec.tls };
     await changeSettings(this.world.timers, address, [current.record.password, password], changes);
     current.record.password = password;
   }

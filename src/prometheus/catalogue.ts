@@ -253,6 +253,11 @@ export const CATALOGUE = {
     journal_bytes: gauge('bytes', 'The size of the stored state.'),
     tasks: gauge('count', 'Stored tasks.', 'kind state'),
     task_running_seconds: gauge('seconds', 'The age of a task that has not ended.', 'task cluster'),
+    certificate_expiry_timestamp_seconds: gauge(
+      'Unix time',
+      'When the first certificate in use expires: of the nodes, an authority, or the admin.',
+      'certificate cluster',
+    ),
     placement_violations: gauge('count', 'Violations of a placement rule.', 'cluster rule'),
     balancer_retiring_seconds: gauge('seconds', 'How long a replaced load balancer has stayed.', 'cluster node'),
     address_hook_pending_seconds: gauge('seconds', 'How long a change has waited for `address-hook`.', 'cluster'),

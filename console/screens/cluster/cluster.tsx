@@ -22,6 +22,7 @@ import { Scale } from './scale';
 import { Slots } from './slots';
 import { Summary } from './summary';
 import type { TabProps } from './tab';
+import { Tls } from './tls';
 import { Topology } from './topology';
 
 const TABS: readonly (readonly [part: string, title: string, FunctionComponent<TabProps>])[] = [
@@ -32,6 +33,7 @@ const TABS: readonly (readonly [part: string, title: string, FunctionComponent<T
   ['keys', 'Keys', Keys],
   ['scale', 'Scale', Scale],
   ['failovers', 'Failovers', Failovers],
+  ['tls', 'TLS', Tls],
   ['control', 'Control plane', ControlPlane],
 ];
 /** Roles change without an event of the admin. */

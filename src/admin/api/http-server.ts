@@ -8,6 +8,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { CacheError, decodeText, readSettingsBytes, systemReason } from '../../base';
 import { reloadCertificate } from '../../net';
+import type { Sample } from '../../prometheus';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { RawAnswer } from './answers';
@@ -19,6 +20,9 @@ const BODY_DEPTH_MAX = 32;
 const CONNECTIONS_MAX = 8192;
 /** This is longer than the pause between two polls of an agent, so that its connection stays. */
 const KEEP_ALIVE_MS = 30_000;
+
+/** The certificate that each HTTPS server presents. Its file may have a newer one, which was not loaded. */
+const certificates = new WeakMap<Server, string>();
 
 export interface Service {
   answer(request: Request): Promise<unknown>;
@@ -53,11 +57,22 @@ export async function serveHttp({ settings, world }: Platform, service: Service)
   return server.on('error', (error) => world.log('warning', `The HTTP port has failed: ${error.message}`));
 }
 
+export function certificateSamplesOf(server: Server | null): Sample[] {
+  const pem = server === null ? undefined : certificates.get(server);
+  if (pem === undefined) return [];
+  const seconds = Date.parse(new X509Certificate(pem).validTo) / 1000;
+  return [['slotcache_admin_certificate_expiry_timestamp_seconds', seconds, { certificate: 'admin' }]];
+}
+
 function tlsServer({ settings, world }: Pick<Platform, 'settings' | 'world'>): Server {
   const read = () => ({ options: readPair(settings) });
   const current = read();
   const server = createTlsServer(current.options);
-  const renew = ({ options }: typeof current): void => server.setSecureContext(options);
+  certificates.set(server, current.options.cert);
+  const renew = ({ options }: typeof current): void => {
+    server.setSecureContext(options);
+    certificates.set(server, options.cert);
+  };
   return server.once('listening', () =>
     server.once('close', reloadCertificate(world, settings, { current, read, renew })),
   );

@@ -19,6 +19,7 @@ import type { Silence } from '../alerts/records';
 import type { discoveryOf } from '../alerts/targets';
 import type { AnalysisDescription, AnalysisRecord, SlotSizes } from '../analyses/records';
 import type { Backup } from '../backups/records';
+import type { CertificatesDescription } from '../certificates/handlers';
 import type { ClusterDescription, ClusterSummary } from '../clusters/handlers';
 import { DATABASE_COUNT } from '../clusters/records';
 import { SPEC, SPEC_FIELDS } from '../clusters/spec';
@@ -163,6 +164,16 @@ export const ROUTES = {
   'POST /clusters/{cluster}/control': operator<{ reply: unknown }>(
     'Sends a command to the config servers, unless it adds or removes groups or nodes.',
   ).takes({ words: WORDS }),
+
+  // Certificates
+  'GET /clusters/{cluster}/certificates': viewer<CertificatesDescription>(
+    'Describes the certificate and the authorities of a cluster, and which nodes have them.',
+  ),
+  'GET /clusters/{cluster}/certificates/authority': viewer<string>('Returns what clients must trust, as PEM.'),
+  'POST /clusters/{cluster}/certificates/renew': operator<CertificatesDescription>(
+    'Issues a new certificate, and with `authority` a new authority. The nodes load it afterwards.',
+  ).takes({ authority: v.optional(v.boolean('must be true or false'), false) }),
+  'POST /clusters/{cluster}/certificates/retire': operator<CertificatesDescription>('Gives up the former authorities.'),
 
   // Traffic
   'GET /clusters/{cluster}/hot-keys': operator<HotKeys>('Estimates which keys get the most requests.'),

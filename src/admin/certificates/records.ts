@@ -1,16 +1,26 @@
 /**
- * What the record of a cluster with TLS has. All certificates and keys are PEM.
+ * What the record of a cluster with TLS has.
+ *
+ * x509.ts writes certificates, issuing.ts decides which ones a cluster needs, and renewal.ts brings them to the nodes.
  */
 
-export interface KeyedCertificate {
-  readonly certificate: string;
+export interface Certificate {
+  readonly pem: string;
+  /** The SHA-256 of the certificate, as openssl prints it. */
+  readonly fingerprint: string;
+  readonly expiresAtMs: number;
+}
+
+export interface KeyedCertificate extends Certificate {
+  /** The common name. */
+  readonly subject: string;
+  /** The private key as PEM. */
   readonly key: string;
 }
 
 /** An authority that was replaced, and that clients may still trust. Its key is gone. */
-export interface FormerAuthority {
-  readonly certificate: string;
-  /** The certificate that it has signed for its successor. */
+export interface FormerAuthority extends Certificate {
+  /** The certificate that it has signed for its successor, as PEM. */
   readonly crossCertificate: string;
 }
 
@@ -18,11 +28,14 @@ export interface ClusterCertificates {
   readonly authority: KeyedCertificate;
   /** The newest comes first. */
   readonly former: readonly FormerAuthority[];
-  /** What all nodes present. */
+  /** What all nodes present. It is new after each change of the authorities, so its fingerprint stands for those too. */
   readonly nodes: KeyedCertificate;
+  /** The DNS names and IP addresses in the certificate of the nodes. */
+  readonly names: readonly string[];
+  readonly issuedAtMs: number;
 }
 
 /** The authorities that the nodes and the admin trust. A node that was away may have a certificate of a former one. */
 export function trustedOf({ authority, former }: ClusterCertificates): string {
-  return [authority, ...former].map(({ certificate }) => certificate).join('');
+  return [authority, ...former].map(({ pem }) => pem).join('');
 }

@@ -50,7 +50,7 @@ export function applicationAccessOf(cluster: ClusterRecord, node: NodeRecord): A
 /** The URL for applications, with the password. */
 export function urlOf(cluster: ClusterRecord, entrance: Pick<NodeRecord, 'address' | 'port'>): string {
   const { password, username } = applicationLoginOf(cluster);
-  return `${cluster.spec.tls ? 'rediss' : 'redis'}://${username}:${password}@${endpointOf(entrance)}`;
+  return `${cluster.spec.tls ? 'rediss' : 'redis'}://${username}:${encodeURIComponent(password)}@${endpointOf(entrance)}`;
 }
 
 /** Opens a connection and logs in. The caller closes it. */

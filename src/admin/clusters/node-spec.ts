@@ -3,6 +3,7 @@
  */
 import type { NodeKind, NodeSpec } from '../../agent';
 import { MIB } from '../../base';
+import { nodeTlsOf } from '../certificates/issuing';
 import { metricsPortOf, peerPortOf } from './ports';
 import { endpointOf, nodesOf, type ClusterRecord, type ClusterSpec, type NodeRecord } from './records';
 import { SERVER_DEFAULTS } from './spec';
@@ -36,7 +37,8 @@ export function nodeSpecOf(cluster: ClusterRecord, node: NodeRecord): NodeSpec {
   const hasFaults = spec.drills && kind !== 'mirror';
   const settings = { ...DIRECTIVES[kind](cluster, node), ...(hasFaults && { 'fault-file': 'faults.json' }) };
   const words = Object.entries(settings).map(([name, value]) => [name, String(value).split(' ')] as const);
-  return { ...common, settings: Object.fromEntries(words) };
+  const tls = cluster.certificates && nodeTlsOf(cluster.certificates);
+  return { ...common, settings: Object.fromEntries(words), ...(tls && { tls }) };
 }
 
 type Directives = Readonly<Record<string, string | number>>;

@@ -6,6 +6,7 @@ import { formatMemory, GIB, inRedisUnits, MIB, parseMemory } from '../../base';
 import { serverSettings } from '../../server';
 import { DATABASE_MODES, GROUP_MEMBERS_MAX } from '../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
+import { TLS_NAMES, withTlsFields } from '../certificates/spec';
 import { Problem } from '../problem';
 import { DATABASE_COUNT, type ClusterSpec } from './records';
 import { withPolicy } from './when-full';
@@ -124,6 +125,8 @@ export const SPEC_FIELDS = {
     v.pipe(v.string('must be text'), v.regex(/^[\w.+-]{0,64}$/, 'is not the name of a release')),
   ),
   drills: v.exactOptional(YES_OR_NO),
+  tls: v.exactOptional(YES_OR_NO),
+  'tls-names': v.exactOptional(TLS_NAMES),
   settings: v.exactOptional(SETTINGS),
   databases: v.exactOptional(MODES),
 };
@@ -160,7 +163,7 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput, keepsD
     if (Number(settings[name] ?? 0) > spec.replicas)
       throw new Problem('invalid', `settings.${name}: is more than the ${spec.replicas} replicas of a group`);
   }
-  return withPolicy(spec, given);
+  return withPolicy(withTlsFields(spec, given), given);
 }
 
 /** A line for each field that differs, such as `groups: 2 -> 3`. Modes are compared with the view instead. */
@@ -169,6 +172,7 @@ export function differencesOf(before: ClusterSpec, after: ClusterSpec): string[]
     ({ databases: _databases, settings, ...spec }): Record<string, string | number | boolean> => ({
       ...spec,
       maxmemory: formatMemory(spec.maxmemory),
+      'tls-names': String(spec['tls-names'] ?? []),
       ...settings,
     }),
   );

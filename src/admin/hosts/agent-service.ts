@@ -30,6 +30,7 @@ const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
     port: PORT,
     version: TEXT,
     releases: v.array(TEXT),
+    tlsReleases: v.exactOptional(v.array(TEXT)),
     hasHaproxy: v.boolean(),
     isSimulated: v.boolean(),
     memoryBytes: AMOUNT,

@@ -37,6 +37,7 @@ export interface StepFields {
   'set-mode': ModeChange;
   'back-up': object;
   restore: { readonly backup: string };
+  certify: object;
   check: object;
 }
 

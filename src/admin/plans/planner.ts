@@ -20,6 +20,7 @@ import {
 } from '../../slots';
 import { hashOf } from '../access/secrets';
 import type { Backup } from '../backups/records';
+import { droppedNames, requireSameTls } from '../certificates/spec';
 import { Control, type SlotMeasures } from '../clusters/control';
 import {
   CLUSTERS,
@@ -93,6 +94,7 @@ export class Planner {
     const { avoid = [], isForced = false, to = '' } = options;
     const { nodes, spec: before } = cluster;
     requireChangeable(before, spec);
+    requireSameTls(before, spec);
     const control = new Control(this.platform.world.timers, cluster);
     const view = await control.view();
     const masterNodes = mastersOf(cluster, view);
@@ -192,7 +194,11 @@ export class Planner {
       added,
       leaving: leaving.map(({ id }) => id),
       steps,
-      warnings: [...warningsOf({ before: cluster?.spec ?? null, spec, steps }, leaving), ...risks],
+      warnings: [
+        ...warningsOf({ before: cluster?.spec ?? null, spec, steps }, leaving),
+        ...droppedNames(cluster?.spec ?? spec, spec),
+        ...risks,
+      ],
     };
     const plan = { id: hashOf(JSON.stringify(contents)).slice(0, 12), ...contents };
     this.kept.set(plan.id, plan);

@@ -7,6 +7,7 @@
 import type { NodeKind } from '../../agent';
 import { formatMemory } from '../../base';
 import { parseSlots } from '../../slots';
+import { certifying } from '../certificates/spec';
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
 import type { ModeChange, SlotTransfer, Step } from './plan';
 import { groupsOf, type Shape } from './shape';
@@ -63,6 +64,7 @@ export function stepsOfChange(change: Change): Step[] {
   // A mode must be there before slots divide the database. Otherwise it may need the single group, or the new release.
   const areModesFirst = transfers.length > 0 ? spec.groups > 1 : before.release === spec.release;
   const steps = [
+    ...certifying(before, spec, wanted),
     ...(areModesFirst ? settingModes(modes) : []),
     ...(isShrinking ? [] : configuring(change, staying)),
     ...starting(wanted),

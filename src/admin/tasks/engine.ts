@@ -10,6 +10,7 @@
  */
 import { pause } from '../../base';
 import { newSecret } from '../access/secrets';
+import { withDueCertificates } from '../certificates/issuing';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Deployer } from '../hosts/deployer';
 import type { Plan } from '../plans/plan';
@@ -79,7 +80,7 @@ export class TaskEngine {
       ...outdated.flatMap((task) => [TASKS.delete(task.id), PLANS.delete(task.id)]),
       PLANS.put(id, plan),
       TASKS.put(id, { ...facts, state: 'running', isBackwards: false, retries: 0, errors: [] }),
-      CLUSTERS.put(spec.name, withPlan(cluster, plan)),
+      CLUSTERS.put(spec.name, withDueCertificates(withPlan(cluster, plan), createdAtMs)),
     );
     world.log('notice', `Task ${id} (${plan.kind} ${spec.name}) begins, for ${by}`);
     void this.drive(id);

@@ -1,6 +1,7 @@
 import { ACCESS_VERBS } from './access-verbs';
 import { ALERT_VERBS } from './alert-verbs';
 import { ANALYSIS_VERBS } from './analysis-verbs';
+import { CERTIFICATE_VERBS } from './certificate-verbs';
 import { CLUSTER_VERBS } from './cluster-verbs';
 import { DRILL_VERBS } from './drill-verbs';
 import { HEALTH_VERBS } from './health-verbs';
@@ -14,6 +15,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...CLUSTER_VERBS,
   ...TRAFFIC_VERBS,
   ...HEALTH_VERBS,
+  ...CERTIFICATE_VERBS,
   ...HOST_VERBS,
   ...TASK_VERBS,
   ...DRILL_VERBS,
@@ -26,6 +28,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
 export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   clusters: 'platform: the clusters that cache-admin manages',
   backups: 'platform: backups of clusters',
+  certificates: 'platform: the certificates of clusters with TLS',
   hosts: 'platform: machines that run cache-agent',
   tasks: 'platform: changes of clusters, step by step',
   alerts: 'platform: alerts and their rules',

@@ -7,6 +7,7 @@
 import type { Step, StepFields } from '../../plans/plan';
 import type { Reversibility } from '../machine';
 import { BACKUP_STEPS } from './backups';
+import { CERTIFICATE_STEPS } from './certificates';
 import type { StepHandler, StepHandlers } from './context';
 import { MEMBERSHIP_STEPS } from './membership';
 import { PROCESS_STEPS } from './processes';
@@ -19,6 +20,7 @@ const STEPS: StepHandlers<keyof StepFields> = {
   ...SLOT_STEPS,
   ...TRAFFIC_STEPS,
   ...BACKUP_STEPS,
+  ...CERTIFICATE_STEPS,
 };
 
 export function handlerOf({ does }: Step): StepHandler<keyof StepFields> {
