@@ -7,8 +7,9 @@ import * as certificates from './certificates';
 import * as clusters from './clusters';
 import * as control from './control';
 import * as hosts from './hosts';
+import * as imports from './imports';
 import * as insight from './insight';
 
-export const ACTIONS = [clusters, certificates, control, hosts, insight, access]
+export const ACTIONS = [clusters, certificates, control, hosts, imports, insight, access]
   .flatMap((exports): object[] => Object.values(exports))
   .filter((each): each is Action => 'verb' in each);

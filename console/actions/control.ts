@@ -197,24 +197,6 @@ export const deleteUser = control({
   confirm: 'name',
 });
 
-export const startDualWrite = control({
-  verb: 'dualwrite start',
-  title: 'Start dual write',
-  text: 'Copies all data from or to another Redis, and keeps the copy current. A cache-mirror must run.',
-  fields: [
-    option('from', 'Move in from', { hint: 'host:port, or redis://user:password@host:port; rediss:// for TLS.' }),
-    option('to', 'Or move out to', { hint: 'The same. It may be a Sentinel, or a node of a Redis Cluster.' }),
-    option('master-name', 'Master at the Sentinel', { placeholder: 'the only one' }),
-    option('feed', 'Feed of changes', {
-      choices: ['replication', 'tracking', 'notifications', 'none'],
-      placeholder: 'the first that works',
-    }),
-    option('skip-unknown-keys', 'Leave out keys of types that the target lacks', { kind: 'check' }),
-    forcing('Even if the target has keys, which will be replaced'),
-  ],
-  confirm: 'cluster',
-});
-
 export const verifyDualWrite = control({
   verb: 'dualwrite verify',
   title: 'Verify dual write',
@@ -222,21 +204,14 @@ export const verifyDualWrite = control({
   fields: [],
 });
 
-const UNVERIFIED = forcing('Even if the copy may be incomplete');
-
 export const switchDualWrite = control({
   verb: 'dualwrite set-mode',
   title: 'Switch dual write',
   text: 'Chooses the side that answers clients.',
-  fields: [argument('mode', 'Mode', { choices: ['source-first', 'target-first'] }), UNVERIFIED],
-});
-
-export const stopDualWrite = control({
-  verb: 'dualwrite stop',
-  title: 'Stop dual write',
-  text: 'The proxies then use this cluster alone.',
-  fields: [UNVERIFIED],
-  confirm: 'cluster',
+  fields: [
+    argument('mode', 'Mode', { choices: ['source-first', 'target-first'] }),
+    forcing('Even if the copy may be incomplete'),
+  ],
 });
 
 export const sendWords = control({

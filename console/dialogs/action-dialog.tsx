@@ -39,7 +39,7 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
     const answer = await request(sent);
     refreshResources();
     if (action.result !== undefined) return setResult(action.result(answer));
-    const next = (review?.next ?? action.next)?.(answer, values);
+    const next = (action.next ?? review?.next)?.(answer, values);
     if (next === undefined) announce(`${action.title}: done`);
     else go(next);
     close();

@@ -37,6 +37,7 @@ import { AgentService } from './hosts/agent-service';
 import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
 import { hostHandlers } from './hosts/handlers';
+import { importHandlers } from './imports/handlers';
 import { adminSamples } from './metrics';
 import { planHandlers } from './plans/handlers';
 import { Planner } from './plans/planner';
@@ -143,6 +144,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...clusterHandlers(platform, taskOf, drillOf),
       ...certificateHandlers(platform, renewal),
       ...trafficHandlers(platform, taskOf),
+      ...importHandlers(platform, planner, taskOf),
       ...planHandlers(platform, planner),
       ...taskHandlers(platform, planner, engine, drillOf),
       ...backupHandlers(platform),

@@ -11,6 +11,7 @@ export type { CertificatesDescription } from './certificates/handlers';
 export type { ClusterDescription, ClusterSummary } from './clusters/handlers';
 export type { ClusterSpec } from './clusters/records';
 export type { HostDescription } from './hosts/handlers';
+export type { ImportStatus } from './imports/status';
 export type { Plan } from './plans/plan';
 export type { PreviewedPlan } from './plans/handlers';
 export type { AccountDescription } from './access/account-handlers';

@@ -10,8 +10,10 @@ import { realTimers, sleep } from '../base';
 import type { Reply } from '../resp';
 import { Caller, type CallerOptions } from './caller';
 import { plainOf, textOf, type Plain } from './present';
+import type { VerbContext } from './verb';
 
 const POLL_MS = 250;
+const ADMIN_POLL_MS = 1000;
 const HISTORY_MAX = 1000;
 
 /**
@@ -44,6 +46,16 @@ export async function followEvents(
     buffered.forEach(take);
     onEvent = take;
     await lost;
+  }
+}
+
+/** Like `followEvents`, through the admin, which passes on no subscription. */
+export async function pollEvents(ask: VerbContext['ask'], count: number, show: (event: Plain) => void): Promise<never> {
+  for (let shown = -1; ; await sleep(realTimers, ADMIN_POLL_MS)) {
+    const history = (await ask(['EVENTS', String(HISTORY_MAX)], 'always')) as readonly { version: number }[];
+    const fresh = shown < 0 ? history.slice(0, count) : history.filter(({ version }) => version > shown);
+    for (const event of fresh.reverse()) show(event);
+    shown = Math.max(shown, history[0]?.version ?? 0);
   }
 }
 

@@ -14,7 +14,7 @@ import { joinAddresses, joinOptionAddresses } from './addresses';
 import { Caller, tlsOf, type CallerOptions, type Retry } from './caller';
 import { completionScript, SHELLS, type Shell } from './completion';
 import { EXIT, Failure } from './failure';
-import { followEvents, showProgress } from './follow';
+import { followEvents, pollEvents, showProgress } from './follow';
 import { adminClient, sendToAdmin, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';
 import type { AdminContext, PlatformVerb } from './platform/verb';
@@ -218,9 +218,9 @@ async function perform(
   const calling = callerOptions(common, verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS);
   const ask = askerOf(common, calling);
   if (options.follow === true) {
-    if (common.cluster) throw new Failure(EXIT.usage, '--follow does not work with --cluster');
     const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
-    await followEvents(calling, count, (event) => show(terminal, event, common));
+    const showEvent = (event: Plain): void => show(terminal, event, common);
+    await (common.cluster ? pollEvents(ask, count, showEvent) : followEvents(calling, count, showEvent));
   }
   const words = CONTROL_WORDS[verb.name](args, options);
   if (verb.steps !== undefined)
@@ -231,6 +231,7 @@ async function perform(
         pipes: terminal.pipes,
         timeoutMs: calling.timeoutMs,
         login: common.cluster ? null : common,
+        ...(common.cluster && { managed: { name: common.cluster, admin: adminContextOf(terminal, common) } }),
       },
       words,
       options,

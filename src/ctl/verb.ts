@@ -4,6 +4,7 @@
 import type { ControlVerb } from '../api';
 import type { Address } from '../net';
 import type { Retry, TlsFlags } from './caller';
+import type { AdminContext } from './platform/verb';
 import type { Plain } from './present';
 import type { Terminal } from './terminal';
 
@@ -72,6 +73,13 @@ export interface VerbContext {
   readonly isJson: boolean;
   /** It is null if the config servers are reached through the admin. */
   readonly login: ConfigLogin | null;
+  readonly managed?: ManagedCluster;
+}
+
+/** The cluster that `--cluster` names. */
+export interface ManagedCluster {
+  readonly name: string;
+  readonly admin: AdminContext;
 }
 
 /** The options by which cachectl reaches the config servers. */

@@ -4,7 +4,7 @@
  */
 import { DATABASE_VERBS } from './database-verbs';
 import { DUMP_VERBS } from './dump/verbs';
-import { IMPORT_VERB, START_VERB, VERIFY_VERB } from './import/verbs';
+import { IMPORT_VERB, START_VERB, stopDualWrite, VERIFY_VERB } from './import/verbs';
 import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
 import { SHAPE_VERB } from './shape/verb';
@@ -60,7 +60,10 @@ export const VERBS: readonly Verb[] = [
   long('dualwrite set-mode', '<mode>', 'choose the side that answers clients: source-first or target-first', {
     options: [FORCE],
   }),
-  long('dualwrite stop', '', 'end the dual write; the proxies then use this cluster', { options: [FORCE] }),
+  long('dualwrite stop', '', 'end the dual write; the proxies then use this cluster', {
+    options: [FORCE],
+    steps: stopDualWrite,
+  }),
   read('nodes list', '', 'all servers and their health'),
   change('nodes admit', '<address>', 'let a node that was removed join its group again by itself'),
   change('nodes accept', '<address>', 'give a wrong node the role of the member at its address', { options: [FORCE] }),

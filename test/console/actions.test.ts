@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { PLATFORM_VERBS } from '../../src/ctl/platform/verbs';
 import { runProgram } from '../../src/ctl/program';
 import { VERBS } from '../../src/ctl/verbs';
@@ -22,7 +22,7 @@ const WITHOUT_ACTION = {
   setup: 'the login screen',
   login: 'the login screen',
   'hosts drain': 'Cordon host, and Move nodes for each cluster',
-  import: 'the four actions of dual write',
+  'dualwrite stop': 'Finish import, and Cancel import',
   view: 'Send command, with VIEW GET',
   'analyses file': 'nothing: it reads a file of the machine on which it runs',
   'groups create': 'nothing: the admin refuses it',
@@ -58,6 +58,7 @@ const admin = createServer((request, response) => {
 });
 beforeAll(() => once(admin.listen(0, '127.0.0.1'), 'listening'));
 afterAll(() => void admin.close());
+afterAll(() => void vi.unstubAllEnvs());
 
 test('each verb of cachectl has an action or a screen, or is listed with what replaces it', () => {
   const others = [...VERBS, ...PLATFORM_VERBS]
@@ -76,6 +77,9 @@ describe.each(ACTIONS)('$verb', (action) => {
 });
 
 async function compare(action: Action, filled: readonly Field[]): Promise<void> {
+  const hasLogin = filled.some(({ name }) => name === 'login');
+  for (const side of ['SOURCE', 'TARGET', 'SENTINEL'])
+    vi.stubEnv(`CACHECTL_${side}_PASSWORD`, hasLogin ? PASSWORD : '');
   const values = completed(action, Object.fromEntries(filled.map((field) => [field.name, exampleOf(field)])));
   const line = commandLine(action, values);
   expect(line).not.toContain(PASSWORD.trim());
@@ -94,7 +98,10 @@ async function compare(action: Action, filled: readonly Field[]): Promise<void> 
   expect(received, `${line}\n${printed}`).toEqual([normalized(`${method} ${path}`, body)]);
 }
 
-function exampleOf({ choices, kind, name, place }: Field): string {
+function exampleOf({ choices, hint, kind, name, place }: Field): string {
+  // cachectl reads the authorities from a file.
+  if (name === 'authorities') return '';
+  if (hint?.startsWith('redis://')) return 'rediss://cache.example:6380';
   if (place === 'secret') return PASSWORD;
   if (Array.isArray(choices)) return choices.at(-1);
   if (kind === 'check') return 'yes';

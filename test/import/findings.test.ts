@@ -2,7 +2,7 @@
  * How the facts of two sides are judged, and how progress is told.
  */
 import { expect, test } from 'vitest';
-import { Estimate } from '../../src/ctl/import/progress';
+import { Estimate } from '../../src/importing/progress';
 import type { Topology } from '../../src/external';
 import { parseInfo } from '../../src/metrics';
 import { RULES, type Move } from '../../src/mirror/survey/findings';

@@ -21,6 +21,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['call', 'external'],
   ['handlers of values'],
   ['server', 'proxy', 'config', 'mirror', 'agent'],
+  ['importing'],
   ['admin', 'sim', 'testing'],
   ['api'],
   ['daemon', 'ctl'],

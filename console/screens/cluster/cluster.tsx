@@ -16,6 +16,7 @@ import { Loaded, Notice } from '../../parts/states';
 import { ScoreStatus } from '../../parts/status';
 import { ControlPlane } from './control-plane';
 import { Failovers } from './failovers';
+import { Import } from './import';
 import { Keys } from './keys';
 import { Performance } from './performance';
 import { Scale } from './scale';
@@ -34,6 +35,7 @@ const TABS: readonly (readonly [part: string, title: string, FunctionComponent<T
   ['scale', 'Scale', Scale],
   ['failovers', 'Failovers', Failovers],
   ['tls', 'TLS', Tls],
+  ['import', 'Import', Import],
   ['control', 'Control plane', ControlPlane],
 ];
 /** Roles change without an event of the admin. */

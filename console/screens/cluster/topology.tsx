@@ -17,7 +17,7 @@ import { HostRow, MemoryLegend } from '../hosts';
 import { NodeScreen } from './node';
 import { NodeLink, troubleOf, type Node, type TabProps } from './tab';
 
-const KINDS = ['server', 'proxy', 'balancer', 'config'];
+const KINDS = ['server', 'proxy', 'balancer', 'config', 'mirror'];
 
 export function Topology(props: TabProps) {
   const { cluster, health, item, name } = props;

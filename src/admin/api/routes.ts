@@ -28,6 +28,9 @@ import type { BlastRadius, DrillRecord, DrillSummary } from '../drills/records';
 import type { ClusterHealthDetail, HealthOverview } from '../health/records';
 import { METRICS, type Lines } from '../history/metrics';
 import type { HostDescription, Invitation } from '../hosts/handlers';
+import type { ImportPlan } from '../imports/handlers';
+import { IMPORT_INPUT } from '../imports/input';
+import type { ImportStatus } from '../imports/status';
 import type { PreviewedPlan } from '../plans/handlers';
 import type { Mistakes } from '../plans/mistakes';
 import type { ReportComparison } from '../reports/comparison';
@@ -212,6 +215,24 @@ export const ROUTES = {
   'POST /plans/delete': operator<PreviewedPlan>('Plans to delete a cluster, after a last `backup`.').takes({
     name: NAME,
     backup: v.optional(v.boolean(), true),
+  }),
+
+  // Imports
+  'GET /clusters/{cluster}/import': viewer<ImportStatus>('Returns the steps of an import, and the next action.'),
+  'POST /plans/import': operator<ImportPlan>(
+    'Tests the Redis at the URL `from` (or `to`), and plans a mirror and the copy. With `check` it only returns `findings`.',
+  ).checks(IMPORT_INPUT),
+  'POST /plans/finish-import': operator<PreviewedPlan>(
+    'Plans to let the target answer, and to remove the mirror.',
+  ).takes({
+    name: NAME,
+    verify: v.optional(v.boolean(), true),
+  }),
+  'POST /plans/cancel-import': operator<PreviewedPlan>(
+    'Plans to end an import at its source; `force` gives up the last changes.',
+  ).takes({
+    name: NAME,
+    force: v.optional(v.boolean(), false),
   }),
 
   // Tasks

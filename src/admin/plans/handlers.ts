@@ -89,7 +89,7 @@ export interface PreviewedPlan extends Plan {
   readonly moved: MoveEstimate | null;
 }
 
-async function preview(platform: Platform, plan: Plan): Promise<PreviewedPlan> {
+export async function preview(platform: Platform, plan: Plan): Promise<PreviewedPlan> {
   const { added, leaving, spec, steps } = plan;
   const cluster = platform.store.get(CLUSTERS, spec.name);
   const staying = (cluster?.nodes ?? []).filter(({ id }) => !leaving.includes(id));

@@ -1,7 +1,7 @@
 /**
  * Plan: a change of a cluster as a value. It names every host, port and slot, so a task that runs it decides nothing.
  */
-import type { DatabaseMode } from '../../slots';
+import type { DatabaseMode, DualWriteMode } from '../../slots';
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
 
 export interface SlotTransfer {
@@ -39,6 +39,12 @@ export interface StepFields {
   restore: { readonly backup: string };
   certify: object;
   check: object;
+  /** The other server, and the options as words of DUALWRITE. The login is `importAccess` of the cluster. */
+  'update-import': { readonly addresses: readonly string[]; readonly options: readonly string[] };
+  'begin-import': StepFields['update-import'] & { readonly external: 'source' | 'target' };
+  'verify-import': object;
+  'switch-import': { readonly mode: DualWriteMode };
+  'stop-import': { readonly isForced: boolean };
 }
 
 export type Step<Does extends keyof StepFields = keyof StepFields> = {

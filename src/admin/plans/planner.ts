@@ -32,6 +32,7 @@ import {
 } from '../clusters/records';
 import { differencesOf } from '../clusters/spec';
 import { inventoryOf } from '../hosts/inventory';
+import { requireNoImport } from '../imports/conflicts';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { outgrown, requireChangeable, requireRoom, warningsOf, whyUnfit } from './checks';
@@ -65,6 +66,8 @@ export interface ChangeOptions {
 }
 
 export class Planner {
+  /** Fields that the record of the cluster gets when a plan runs, and that the plan must not show. */
+  readonly secrets = new WeakMap<Plan, Pick<ClusterRecord, 'importAccess'>>();
   private readonly kept = new Map<string, Plan>();
 
   constructor(private readonly platform: Platform) {}
@@ -109,6 +112,7 @@ export class Planner {
       const hints = [`upgrade it first: cachectl clusters set ${spec.name} --release <name>`];
       throw new Problem('refused', `the release of ${spec.name} has no modes of databases`, { hints });
     }
+    if (modes.length + transfers.length > 0) requireNoImport(spec.name, view);
     requireUndivided(spec, view, transfers, modes);
     const isShrinking = spec.maxmemory < before.maxmemory;
     if (shape.goneGroups.length > 0 || (isShrinking && (!isForced || transfers.length > 0))) {
@@ -165,7 +169,7 @@ export class Planner {
     }
   }
 
-  private async complete(
+  async complete(
     kind: Plan['kind'],
     cluster: ClusterRecord | null,
     request: HostRequest,
@@ -217,7 +221,8 @@ export class Planner {
 
   /** @param exempt nodes that may be down */
   private requireRestartable(cluster: ClusterRecord, spec: ClusterSpec, exempt: readonly NodeRecord[]): void {
-    const down = this.downOf(cluster).find((id) => !exempt.some((node) => node.id === id));
+    const dispensable = [...exempt, ...nodesOf(cluster, 'mirror')];
+    const down = this.downOf(cluster).find((id) => !dispensable.some((node) => node.id === id));
     if (down !== undefined) {
       const hints = [`restart or move ${down} first`];
       throw new Problem('refused', `${down} is down, so no other node may restart`, { hints });
@@ -233,7 +238,7 @@ function mastersOf(cluster: ClusterRecord, view: ClusterView): NodeRecord[] {
   return nodesOf(cluster, 'server').filter((node) => ids.includes(endpointOf(node)));
 }
 
-function unchanged({ nodes, spec }: ClusterRecord): HostRequest {
+export function unchanged({ nodes, spec }: ClusterRecord): HostRequest {
   return { spec, nodes, leaving: [], masters: [], wanted: [], avoid: [] };
 }
 

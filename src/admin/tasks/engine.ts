@@ -53,7 +53,7 @@ export class TaskEngine {
     return this.runs.get(id)?.progress ?? '';
   }
 
-  accept(plan: Plan, by: string): void {
+  accept(plan: Plan, by: string, secrets: Partial<ClusterRecord> = {}): void {
     const { store, world } = this.platform;
     const { id, spec } = plan;
     const createdAtMs = world.clock.wallMs();
@@ -80,7 +80,7 @@ export class TaskEngine {
       ...outdated.flatMap((task) => [TASKS.delete(task.id), PLANS.delete(task.id)]),
       PLANS.put(id, plan),
       TASKS.put(id, { ...facts, state: 'running', isBackwards: false, retries: 0, errors: [] }),
-      CLUSTERS.put(spec.name, withDueCertificates(withPlan(cluster, plan), createdAtMs)),
+      CLUSTERS.put(spec.name, withDueCertificates(withPlan({ ...cluster, ...secrets }, plan), createdAtMs)),
     );
     world.log('notice', `Task ${id} (${plan.kind} ${spec.name}) begins, for ${by}`);
     void this.drive(id);
@@ -170,5 +170,9 @@ function clusterChangeOf(cluster: ClusterRecord, plan: Plan, before: Task, after
     after.state === 'rolled-back' && plan.added.some(({ node }) => node.id === id);
   const nodes = cluster.nodes.filter(({ id }) => !isGone(id));
   // A plan that was made while the task ran must not fit afterwards.
-  return [nodes.length === 0 ? CLUSTERS.delete(name) : CLUSTERS.put(name, { ...cluster, nodes, generation })];
+  return [
+    nodes.length === 0
+      ? CLUSTERS.delete(name)
+      : CLUSTERS.put(name, { ...cluster, nodes, generation, importAccess: undefined }),
+  ];
 }

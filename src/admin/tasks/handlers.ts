@@ -45,7 +45,7 @@ export function taskHandlers(
         if (task !== null) throw new Problem('conflict', `task ${task} has not ended on ${name}`);
         if (drill !== null) throw new Problem('conflict', `drill ${drill} has not ended on ${name}`);
         planner.requireValid(plan);
-        engine.accept(plan, call.by);
+        engine.accept(plan, call.by, planner.secrets.get(plan));
         return describe(id);
       },
     },

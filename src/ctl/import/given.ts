@@ -1,33 +1,15 @@
 /**
- * The external server as the user has given it: in a URL, in files, and in the environment.
+ * Reads what files and the environment add to the URL of an external server.
  */
 import { Readable } from 'node:stream';
 import { decodeText, realWorld } from '../../base';
-import { Endpoint, NO_ACCESS, parseExternalUrl, type ExternalAccess } from '../../external';
-import { addressText } from '../../net';
-import { FEEDS, type DualWrite, type ExternalTarget, type FeedName } from '../../slots';
+import { Endpoint, parseExternalUrl } from '../../external';
+import { passwordVariableOf, type Additions, type GivenServer } from '../../importing';
+import type { DualWrite } from '../../slots';
 import { EXIT, Failure } from '../failure';
 import { readUserFile } from '../platform/spec-file';
 import { passwordFrom } from '../terminal';
 import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
-
-/** What the options and the environment add to the URL. */
-export type Additions = Partial<Pick<ExternalAccess, 'password' | 'sentinelPassword' | 'authorities' | 'serverName'>>;
-
-export interface GivenServer {
-  readonly external: DualWrite['external'];
-  /** host:port, which may be shown. */
-  readonly address: string;
-  readonly target: ExternalTarget;
-  /** Without it, the settings of proxies and mirror apply. */
-  readonly access: ExternalAccess | null;
-  readonly feed: FeedName | undefined;
-}
-
-/** Each direction has its own variable, so that the password of a former source is not sent to a new target. */
-export function passwordVariableOf(external: DualWrite['external']): string {
-  return `CACHECTL_${external.toUpperCase()}_PASSWORD`;
-}
 
 export async function readAdditions(
   url: string,
@@ -45,30 +27,6 @@ export async function readAdditions(
     ...(sentinelPassword && { sentinelPassword }),
     ...(sourceCa && { authorities: readCertificates(sourceCa) }),
     ...(sourceName && { serverName: sourceName }),
-  };
-}
-
-export function wordsOfAdditions(additions: Additions): string[] {
-  return Object.keys(additions).length === 0 ? [] : ['ACCESS', JSON.stringify(additions)];
-}
-
-export function givenServer(
-  url: string,
-  external: DualWrite['external'],
-  additions: Additions,
-  options: VerbOptions,
-): GivenServer {
-  const { access, address, masterName: ofUrl, seeds } = parseExternalUrl(url);
-  const { feed: feedText, masterName = ofUrl } = valuesOf(options);
-  const feed = FEEDS.find((each) => each === feedText?.toLowerCase());
-  if (feedText !== undefined && feed === undefined)
-    throw new Failure(EXIT.usage, `the feed is one of ${FEEDS.join(', ')}`);
-  return {
-    external,
-    address: addressText(address),
-    target: { ...address, seeds, ...(masterName && { masterName }) },
-    access: Object.keys(additions).length === 0 ? access : { ...(access ?? NO_ACCESS), ...additions },
-    feed,
   };
 }
 

@@ -13,12 +13,11 @@ import { dirname, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { quote, systemReason } from '../../base';
 import type { DualWriteFactsReply } from '../../config';
+import { NO_MIRROR } from '../../importing';
 import { addressText } from '../../net';
 import { EXIT, Failure } from '../failure';
 import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { readPassword } from './given';
-
-export const NO_MIRROR = 'no cache-mirror is running';
 
 export async function startOwnMirror(
   context: VerbContext,

@@ -1,29 +1,38 @@
 /**
  * `cachectl import` moves a whole Redis into the cluster by the steps of a dual write: check, start, copy, verify, and on
  * request the switch. The old server keeps its data. Each step is read from the cluster, so the command can be interrupted
- * and repeated. `cachectl dualwrite start` is the start alone, in either direction.
+ * and repeated. `cachectl dualwrite start` is the start alone, in either direction. For a managed cluster, see managed.ts.
  */
 import { dualWriteUpdate } from '../../api';
-import { CacheError, realTimers, sleep } from '../../base';
+import { CacheError, realTimers, realWorld, sleep } from '../../base';
 import type { DualWriteFactsReply } from '../../config';
+import {
+  accessFinding,
+  asRunning,
+  givenServer,
+  isInSync,
+  leftToMirror,
+  LOGIN_REFUSED,
+  NO_MIRROR,
+  replacesAccess,
+  survey,
+  tryAccess,
+  whyNotSwitched,
+  wordsOfAdditions,
+  type Additions,
+  type GivenServer,
+  type Running,
+} from '../../importing';
 import { findingText, type Finding } from '../../mirror';
 import type { DualWrite } from '../../slots';
 import { EXIT, Failure } from '../failure';
 import type { Plain } from '../present';
 import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
-import {
-  accessFinding,
-  leftToMirror,
-  LOGIN_REFUSED,
-  refuseObstacles,
-  showSurvey,
-  survey,
-  surveyText,
-  tryAccess,
-} from './check';
-import { endpointOf, givenServer, readAdditions, wordsOfAdditions, type Additions, type GivenServer } from './given';
-import { NO_MIRROR, startOwnMirror } from './own-mirror';
-import { awaitCopy, showDualWrite, verify, watch, type Running } from './progress';
+import { refuseObstacles, showSurvey, surveyText } from './check';
+import { endpointOf, readAdditions } from './given';
+import { beginManaged, followManaged } from './managed';
+import { startOwnMirror } from './own-mirror';
+import { awaitCopy, showDualWrite, verify, watch } from './progress';
 
 /** A mirror that dies again and again is not replaced for ever. */
 const MIRROR_STARTS_MAX = 3;
@@ -35,7 +44,11 @@ const TOO_OLD = 'the config servers are too old for a URL or these options; upgr
 
 export async function importAll(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
   const url = words[3];
-  const steps = new Steps(context, url, 'source', await readAdditions(url, 'source', options), options);
+  const additions = await readAdditions(url, 'source', options);
+  const found = await beginManaged(context, { from: url, ...additions }, options);
+  if (found !== null)
+    return options.check === true ? showSurvey(context, found) : followManaged(context, found, options);
+  const steps = new Steps(context, url, 'source', additions, options);
   const { address } = steps.given;
   if (options.check === true) return steps.check();
   const before = await showDualWrite(context);
@@ -44,8 +57,7 @@ export async function importAll(context: VerbContext, words: readonly string[], 
   const keepMirror = (shown: Running): Promise<void> => steps.keepMirror(shown);
   await awaitCopy(context, keepMirror);
   await verify(context, keepMirror, { findings });
-  // Equal keys are not enough if a function, for example, cannot be copied.
-  const shown = await watch(context, ({ problem, state }) => problem === '' && state === 'following', keepMirror);
+  const shown = await watch(context, isInSync, keepMirror);
   if (options.switch !== true) return context.say(nextSteps(shown));
   await switchSides(context);
   await context.ask(['DUALWRITE', 'STOP'], 'with-id');
@@ -65,7 +77,12 @@ export async function startDualWrite(
   const { from, to } = valuesOf(options);
   const url = from ?? to ?? '';
   const external = from === undefined ? 'target' : 'source';
-  const steps = new Steps(context, url, external, await readAdditions(url, external, options), options);
+  const additions = await readAdditions(url, external, options);
+  const showVersion = (version: Plain): void => context.show(version, `done: version ${Number(version)}`);
+  const found = await beginManaged(context, { from, to, ...additions }, options);
+  if (found !== null)
+    return options.check === true ? showSurvey(context, found) : showVersion(await versionOf(context));
+  const steps = new Steps(context, url, external, additions, options);
   if (options.check === true) return steps.check();
   const version = await steps.start(words).catch(async (error: Error) => {
     const shown = error.message.includes('is running already') ? await showDualWrite(context) : null;
@@ -77,9 +94,13 @@ export async function startDualWrite(
       ({ problem }) => problem !== NO_MIRROR,
       (each) => steps.keepMirror(each),
     );
-    return ((await context.ask(['STATUS'], 'always')) as { version: number }).version;
+    return versionOf(context);
   });
-  context.show(version, `done: version ${Number(version)}`);
+  showVersion(version);
+}
+
+async function versionOf(context: VerbContext): Promise<number> {
+  return ((await context.ask(['STATUS'], 'always')) as { version: number }).version;
 }
 
 /** A burst of writes or a failover can prevent one attempt. */
@@ -90,8 +111,8 @@ async function switchSides(context: VerbContext): Promise<void> {
       return;
     } catch (error) {
       // The refusal offers FORCE, but --force of an import means something else.
-      const reason = /^(?:ABANDONED|UNSAFE [^:]*:) (.*)/s.exec((error as Error).message)?.[1];
-      if (reason === undefined) throw error;
+      const reason = whyNotSwitched(error as Error);
+      if (reason === null) throw error;
       if (attempt === SWITCH_ATTEMPTS_MAX)
         throw new Failure(
           EXIT.refused,
@@ -128,7 +149,7 @@ class Steps {
 
   /** @throws CacheError for a wrong URL */
   get given(): GivenServer {
-    return givenServer(this.url, this.external, this.additions, this.options);
+    return givenServer(this.url, this.external, this.additions, valuesOf(this.options));
   }
 
   get hasNewWords(): boolean {
@@ -140,20 +161,20 @@ class Steps {
   }
 
   async check(): Promise<void> {
-    const { context, given, options } = this;
+    const { context } = this;
     const facts = await this.facts();
     if (facts === null) throw new Failure(EXIT.refused, TOO_OLD);
     const shown = await showDualWrite(context);
     if (shown.mode !== 'off') throw runningAlready(shown);
-    showSurvey(context, await survey(context, given, facts, options));
+    showSurvey(context, await this.survey(facts));
   }
 
   /** Refuses what cannot work, and sees to a mirror. With older config servers, both are left to the start. */
   async examine(): Promise<Finding[]> {
-    const { context, given, options } = this;
+    const { context, given } = this;
     const facts = await this.facts();
     if (facts === null) return [];
-    const found = await survey(context, given, facts, options);
+    const found = await this.survey(facts);
     const findings = facts.mirror === 'yes' ? found.map((finding) => leftToMirror(finding, given)) : found;
     refuseObstacles(context, findings);
     context.say(surveyText(findings));
@@ -178,13 +199,12 @@ class Steps {
 
   /** Goes on with the running dual write, and passes on what is new. */
   async resume(shown: Running): Promise<void> {
-    const { additions, context, external, given, options, url } = this;
-    const { masterName = shown['master-name'] } = given.target;
-    if (shown[external] !== given.address || masterName !== shown['master-name']) throw runningAlready(shown);
+    const { additions, context, given, options, url } = this;
+    if (asRunning(given, shown) === null) throw runningAlready(shown);
     const running = await watch(context, ({ phase }) => phase === 'running');
     if (!this.hasNewWords) return;
     await this.send(
-      (await this.hasWorkingAccess(running))
+      (await this.hasWorkingAccess(asRunning(given, running) ?? given))
         ? [...dualWriteUpdate([url], options), ...wordsOfAdditions(additions)]
         : dualWriteUpdate([given.address], options),
     );
@@ -197,23 +217,22 @@ class Steps {
     if (facts?.mirror === 'no') await this.startMirror(facts);
   }
 
+  private survey(facts: DualWriteFactsReply): Promise<Finding[]> {
+    const { context, given, options } = this;
+    const read = (...words: string[]): Promise<Plain> => context.ask(words, 'always');
+    return survey({ world: realWorld(), endpoint: endpointOf(context, given), facts, read }, given, options);
+  }
+
   /** The proxies serve clients with the stored access, so a new one must have been tried before it replaces that. */
-  private async hasWorkingAccess({ kind, 'master-name': masterName, seeds = [] }: Running): Promise<boolean> {
-    const { access, target } = this.given;
-    if (access === null || !(access.password || access.sentinelPassword || access.authorities)) return false;
-    // With an address alone, a password from the environment would be sent without its user, or without TLS.
-    if (!this.url.includes('://') && (await this.facts())?.['needs-url'] !== 'no') return false;
-    const endpoint = endpointOf(this.context, {
-      ...this.given,
-      target: { ...target, seeds, ...(kind && { kind }), ...(masterName && { masterName }) },
-    });
+  private async hasWorkingAccess(given: GivenServer): Promise<boolean> {
+    if (!replacesAccess(given, this.url, (await this.facts())?.['needs-url'] !== 'no')) return false;
     try {
-      await tryAccess(endpoint);
+      await tryAccess(realTimers, endpointOf(this.context, given));
       return true;
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
       const text = `${findingText(accessFinding(this.given, error))}\nThe dual write keeps its former password.`;
-      if (access.password !== '' && LOGIN_REFUSED.test(error.message)) throw new Failure(EXIT.refused, text);
+      if (given.access?.password && LOGIN_REFUSED.test(error.message)) throw new Failure(EXIT.refused, text);
       this.context.say(`${text} 'cachectl raw DUALWRITE UPDATE <url>' replaces it without a test.`);
       return false;
     }

@@ -1,5 +1,5 @@
 /**
- * The verbs that begin and verify a dual write. Their steps are loaded when they run, because the survey needs the table
+ * The verbs that begin, verify and stop a dual write. Their steps are loaded when they run, because the survey needs the table
  * of commands and the feeds of the mirror.
  */
 import { change, long, type Verb } from '../verb';
@@ -54,3 +54,9 @@ export const VERIFY_VERB = change(
     steps: async (context) => (await import('./progress')).verify(context),
   },
 );
+
+export const stopDualWrite: NonNullable<Verb['steps']> = async (context, words) => {
+  const version = await context.ask(words, 'with-id');
+  if (context.managed !== undefined) await (await import('./managed')).removeMirror(context.managed);
+  context.show(version, `done: version ${Number(version)}`);
+};

@@ -6,6 +6,7 @@ import { CLUSTER_VERBS } from './cluster-verbs';
 import { DRILL_VERBS } from './drill-verbs';
 import { HEALTH_VERBS } from './health-verbs';
 import { HOST_VERBS } from './host-verbs';
+import { IMPORT_VERBS } from './import-verbs';
 import { REPORT_VERBS } from './report-verbs';
 import { TASK_VERBS } from './task-verbs';
 import { TRAFFIC_VERBS } from './traffic-verbs';
@@ -13,6 +14,7 @@ import type { PlatformVerb } from './verb';
 
 export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...CLUSTER_VERBS,
+  ...IMPORT_VERBS,
   ...TRAFFIC_VERBS,
   ...HEALTH_VERBS,
   ...CERTIFICATE_VERBS,
@@ -29,6 +31,7 @@ export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   clusters: 'platform: the clusters that cache-admin manages',
   backups: 'platform: backups of clusters',
   certificates: 'platform: the certificates of clusters with TLS',
+  imports: "platform: moves that 'cachectl --cluster <name> import' has begun",
   hosts: 'platform: machines that run cache-agent',
   tasks: 'platform: changes of clusters, step by step',
   alerts: 'platform: alerts and their rules',

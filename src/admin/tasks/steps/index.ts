@@ -4,6 +4,7 @@
  * A kind of step has its fields in plans/plan.ts, and its handler in the file of its subject here; a kind without a
  * handler does not compile. Handlers reach agents and config servers through context.ts, which also has their rules.
  */
+import { IMPORT_STEPS } from '../../imports/steps';
 import type { Step, StepFields } from '../../plans/plan';
 import type { Reversibility } from '../machine';
 import { BACKUP_STEPS } from './backups';
@@ -20,6 +21,7 @@ const STEPS: StepHandlers<keyof StepFields> = {
   ...SLOT_STEPS,
   ...TRAFFIC_STEPS,
   ...BACKUP_STEPS,
+  ...IMPORT_STEPS,
   ...CERTIFICATE_STEPS,
 };
 
