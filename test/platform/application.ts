@@ -5,9 +5,23 @@
 import { mkdirSync, readdirSync, readlinkSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { Redis } from 'ioredis';
+import { Redis, type RedisOptions } from 'ioredis';
 import { expect } from 'vitest';
 import { eventually, type Testbed } from './testbed';
+
+const trusted: string[] = [];
+
+/** Lets the clients that are made from now on trust the present authority of a cluster with TLS, and returns it. */
+export async function trust(testbed: Testbed, cluster: string): Promise<string> {
+  const authority = await testbed.cachectl(`certificates authority ${cluster}`);
+  trusted.push(authority);
+  return authority;
+}
+
+/** Under TLS it checks the chain and the address, as an application does. */
+export function clientOf(url: string, options: Omit<RedisOptions, 'replyMapping'> = {}): Redis {
+  return new Redis(url.trim(), { ...(url.startsWith('rediss:') && { tls: { ca: [...trusted] } }), ...options });
+}
 
 /** It uses ioredis with its defaults: after a lost connection, that sends the unanswered commands again. */
 export class Application {
@@ -21,7 +35,7 @@ export class Application {
     url: string,
     public written = 0,
   ) {
-    this.client = new Redis(url.trim()).on('error', () => undefined);
+    this.client = clientOf(url).on('error', () => undefined);
     this.writing = this.write();
   }
 
@@ -43,7 +57,7 @@ export class Application {
 }
 
 export async function expectKeys(url: string, count: number): Promise<void> {
-  const client = new Redis(url.trim());
+  const client = clientOf(url);
   const numbers = Array.from({ length: count }, (_, i) => String(i));
   const values = await client.mget(numbers.map((i) => `key:${i}`)).finally(() => client.disconnect());
   expect(numbers.filter((number, i) => values[i] !== number)).toEqual([]);
