@@ -37,7 +37,7 @@ export interface Action<Answer = unknown> {
   readonly fields: readonly Field[];
   readonly request: (values: Values) => ApiRequest<Answer>;
   /** The request changes nothing, and returns this for a second look. */
-  readonly review?: 'plan' | 'drill' | 'rebalance';
+  readonly review?: 'plan' | 'drill' | 'rebalance' | 'adoption';
   /** The field whose value must be typed again, because the action cannot be undone or disturbs clients. */
   readonly confirm?: string;
   /** What to show of the answer. Without it the dialog closes. */

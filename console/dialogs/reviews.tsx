@@ -2,7 +2,7 @@
  * Reviews: what an action would do, and the request that does exactly that.
  */
 import type { ComponentChildren } from 'preact';
-import type { BlastRadius, DrillRecord, PreviewedPlan, RebalancePlanReply } from '../../src/admin';
+import type { AdoptionDescription, BlastRadius, DrillRecord, PreviewedPlan, RebalancePlanReply } from '../../src/admin';
 import { api, drillStart, rebalanceStart, type ApiRequest } from '../../src/api';
 import { bytesText, countText, durationText } from '../../src/documents';
 import type { Action, Values } from '../actions/action';
@@ -11,6 +11,7 @@ import { DRILL_KINDS } from '../actions/insight';
 import { path } from '../core/paths';
 import { slotCount } from '../core/slots';
 import { counted, distinct, sentence, sum } from '../core/words';
+import { Advice } from '../parts/advice';
 import { Facts } from '../parts/layout';
 import { Notice } from '../parts/states';
 import { Table } from '../parts/table';
@@ -40,6 +41,12 @@ export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> 
     request: drillStart(dryRun, radius.nodes),
     next: ({ id }: DrillRecord) => path`#/drills/${id}`,
     button: `Hit ${counted(radius.nodes.length, 'node')}`,
+  }),
+  adoption: (found: AdoptionDescription, _, { cluster }) => ({
+    view: <AdoptionView of={found} />,
+    request: api('POST /orphans/{cluster}/adopt', { cluster, force: found.objections.length > 0 }),
+    next: () => path`#/clusters/${cluster}`,
+    button: found.objections.length > 0 ? 'Adopt despite the objections' : `Adopt ${cluster}`,
   }),
   rebalance: ({ reply: plan }: { reply: RebalancePlanReply }, _, { cluster }) => ({
     view: plan.moves.length === 0 ? <p>Each group has its share already.</p> : <RebalanceView of={plan} />,
@@ -74,6 +81,34 @@ function RadiusView({ of: { hosts, kind, nodes, targetMs, warnings } }: { of: Bl
       {warnings.map((warning) => (
         <Notice tone="warning" title="Warning">
           {sentence(warning)}
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+function AdoptionView({ of: { nodes, objections, source, spec, warnings } }: { of: AdoptionDescription }) {
+  return (
+    <>
+      <Facts
+        of={{
+          Size: `${spec.groups} × ${bytesText(spec.maxmemory)}`,
+          Business: spec.business,
+          Nodes: `${nodes.length}, none of which restarts`,
+          Hosts: distinct(nodes.map(({ host }) => host))
+            .sort()
+            .join(', '),
+          Record: source === 'copy' ? 'as its hosts have kept it' : 'rebuilt from its nodes',
+        }}
+      />
+      {objections.map((text) => (
+        <Notice tone="critical" title="Objection">
+          {sentence(text)}
+        </Notice>
+      ))}
+      {warnings.map((text) => (
+        <Notice tone="warning" title="Warning">
+          <Advice of={sentence(text)} />
         </Notice>
       ))}
     </>

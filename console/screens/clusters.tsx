@@ -12,6 +12,7 @@ import { memoryAlertOf, Meter, memoryShare, Sparkline } from '../parts/meters';
 import { Empty, Loaded } from '../parts/states';
 import { ScoreStatus, Status } from '../parts/status';
 import { Table, type Column } from '../parts/table';
+import { Orphans } from './recovery';
 
 type Row = ClusterSummary & { readonly health: ClusterHealth | undefined };
 
@@ -48,6 +49,7 @@ export function Clusters() {
       <Heading title="Clusters">
         <CreateLink />
       </Heading>
+      <Orphans />
       <Loaded of={useClusters()}>{(clusters) => <ClusterTable clusters={clusters} />}</Loaded>
     </>
   );

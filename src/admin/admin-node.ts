@@ -43,6 +43,10 @@ import { planHandlers } from './plans/handlers';
 import { Planner } from './plans/planner';
 import type { Platform } from './platform';
 import { notFound } from './problem';
+import { Adoption } from './recovery/adoption';
+import { Copies } from './recovery/copies';
+import { beginEpoch } from './recovery/records';
+import { StateBackups } from './recovery/state-backups';
 import { Reports } from './reports/reports';
 import type { AdminSettings } from './settings';
 import { Store } from './store';
@@ -94,7 +98,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     for (const close of this.opened.splice(0).reverse()) await close();
   }
 
-  private async open(): Promise<void> {
+  private openState(): { platform: Platform; audit: Audit; copies: Copies } {
     const { world } = this;
     const settings = this.settings.values;
     const fail = (error: Error): void => {
@@ -107,11 +111,19 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const audit = new Audit(world, settings.dir, fail);
     this.opened.push(() => audit.close());
     const platform: Platform = { world, settings, store, agents: new Agents(world), stopping: this.stopping.signal };
+    beginEpoch(platform);
+    return { platform, audit, copies: new Copies(platform) };
+  }
 
+  private async open(): Promise<void> {
+    const { audit, copies, platform } = this.openState();
     const accounts = new Accounts(platform);
-    const deployer = new Deployer(platform);
+    const deployer = new Deployer(platform, copies);
     const planner = new Planner(platform);
     const engine = new TaskEngine(platform, deployer);
+    copies.on('abandoned', (task) => engine.wake(task));
+    const adoption = new Adoption(platform, engine, audit);
+    const stateBackups = new StateBackups(platform, audit);
     const taskOf = (cluster: string): string | null => engine.taskOf(cluster);
     const isBusy = (cluster: string): boolean => taskOf(cluster) !== null;
     const drills = new Drills(platform, { taskOf });
@@ -122,6 +134,8 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const samples = () => [
       ...adminSamples(platform),
       ...drills.samples(),
+      ...adoption.samples(),
+      ...stateBackups.samples(),
       ...health.samples(),
       ...renewal.samples(),
       ...certificateSamplesOf(this.server),
@@ -150,16 +164,20 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...backupHandlers(platform),
       ...analysisHandlers(platform, analyses),
       ...drills.handlers(),
+      ...adoption.handlers(),
+      ...stateBackups.handlers(),
       ...monitor.handlers(),
       ...historyHandlers(platform, history),
       ...health.handlers(),
       ...reports.handlers(),
       ...events.handlers(),
     });
-    this.server = await serve(platform, router, new AgentService(platform, audit));
+    this.server = await serve(platform, router, new AgentService(platform, audit, copies));
     deployer.start(isBusy);
     renewal.start();
     engine.start();
+    adoption.start();
+    stateBackups.start();
     drills.start();
     this.opened.push(history.start());
     monitor.start();

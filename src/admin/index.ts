@@ -21,6 +21,7 @@ export type { Topic } from './console/events';
 export type { TaskDescription } from './tasks/handlers';
 export type { AlertView } from './alerts/alert-book';
 export type { BlastRadius, DrillRecord, DrillReport, DrillSummary } from './drills/records';
+export type { AdoptionDescription } from './recovery/adoption';
 export type { ReportRecord } from './reports/records';
 export type { Failover, HotKeys, InfoField, Migration, MigrationMove, SlotMap, SlowCommand } from './traffic/answers';
 export type { DualWriteReply, ProxyListRow, RebalancePlanReply, StatusReply } from '../config';

@@ -1,11 +1,16 @@
 /**
  * AdminLink: the agent's end of the protocol. It joins, polls, hands commands on, and delivers their outcomes.
+ *
+ * If the admin does not know its key, and it has a token that it has not used, it joins again. It then gets another key,
+ * so that the former admin cannot command it if that comes back.
  */
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { assert, CacheError, pause, type World } from '../base';
 import { AdminRefusal, type AdminClient } from './admin-client';
+import type { ClusterCopies } from './cluster-copies';
 import {
   AGENT_PATHS,
+  NAME_PATTERN,
   type AgentCommand,
   type CommandOutcome,
   type HostIdentity,
@@ -17,6 +22,7 @@ import {
 import { readState, writeState } from './state-files';
 
 export interface LinkHost {
+  readonly copies: ClusterCopies;
   report(): HostReport;
   execute(id: string, command: AgentCommand): Promise<unknown>;
 }
@@ -27,6 +33,8 @@ interface LinkRecord {
   readonly identity: HostIdentity | null;
   readonly epoch: number;
   readonly auditHead: string;
+  /** The hash of the token with which it has joined. */
+  readonly tokenHash?: string;
 }
 
 const RETRY_MS = 250;
@@ -41,6 +49,7 @@ export class AdminLink {
   private record: LinkRecord;
   private readonly working = new Set<string>();
   private outage: string | null = null;
+  private isTokenRefused = false;
   private isStopped = false;
   private abandonPoll = (): void => {};
 
@@ -69,10 +78,11 @@ export class AdminLink {
   async run(): Promise<void> {
     while (!this.isStopped) {
       try {
-        await (this.identity === null ? this.join() : this.poll());
+        await (this.identity === null ? this.join({ token: this.token, key: this.record.key }) : this.poll());
       } catch (error) {
         if (this.identity === null && isFinal(error)) throw error;
         this.logOutage(error as Error);
+        if (error instanceof AdminRefusal && error.status === 401) await this.rejoin();
         await pause(this.world.timers, RETRY_MS);
       }
     }
@@ -89,17 +99,29 @@ export class AdminLink {
     this.client.close();
   }
 
-  private async join(): Promise<void> {
-    const request: JoinRequest = { token: this.token, key: this.record.key };
+  private async rejoin(): Promise<void> {
+    const { token } = this;
+    const { auditHead, epoch, identity, key, tokenHash } = this.record;
+    if (token === '' || this.isTokenRefused || hashOf(token) === tokenHash) return;
+    const former = { host: this.host.report().nodes.length > 0 ? identity : null, epoch, auditHead };
+    // The new key is derived, so that an interrupted join is repeated with the same one.
+    await this.join({ token, key: hashOf(key + token), former }).catch((error: Error) => {
+      this.isTokenRefused = isFinal(error);
+      if (this.isTokenRefused) this.world.log('warning', `The admin refuses the join-token: ${error.message}`);
+    });
+  }
+
+  private async join(request: JoinRequest): Promise<void> {
     const identity = identityOf(JSON.parse(await this.client.post(AGENT_PATHS.join, null, request)) as HostIdentity);
-    this.update({ identity });
+    this.update({ identity, key: request.key, tokenHash: hashOf(request.token) });
     this.world.log('notice', `Joined as host ${identity.name} in zone ${identity.zone}`);
   }
 
   private async poll(): Promise<void> {
     const { clock, log, timers } = this.world;
-    const { key, auditHead } = this.record;
-    const request: PollRequest = { report: this.host.report(), working: [...this.working], auditHead };
+    const { key, auditHead, epoch } = this.record;
+    const copies = this.host.copies.statuses();
+    const request: PollRequest = { report: this.host.report(), working: [...this.working], auditHead, epoch, copies };
     const text = await new Promise<string | null>((resolve, reject) => {
       this.abandonPoll = () => resolve(null);
       this.client.post(AGENT_PATHS.poll, key, request).then(resolve, reject);
@@ -111,6 +133,8 @@ export class AdminLink {
     this.answeredMs = clock.monotonicMs();
     const isStale = answer.epoch < this.record.epoch;
     if (!isStale) this.update({ epoch: answer.epoch, identity: identityOf(answer.host), auditHead: answer.auditHead });
+    const newCopies = isStale ? [] : (answer.copies ?? []);
+    for (const copy of newCopies) this.host.copies.keep(copy);
     const { size } = this.working;
     for (const { id, command } of answer.commands) {
       if (this.working.has(id)) continue;
@@ -118,7 +142,7 @@ export class AdminLink {
       const refusal = `stale epoch ${answer.epoch}: this agent has seen an admin of epoch ${this.record.epoch}`;
       void this.deliver(id, isStale ? Promise.reject(new Error(refusal)) : this.host.execute(id, command));
     }
-    if (this.working.size === size) await pause(timers, IDLE_MS);
+    if (this.working.size === size && newCopies.length === 0) await pause(timers, IDLE_MS);
   }
 
   private async deliver(id: string, work: Promise<unknown>): Promise<void> {
@@ -162,6 +186,10 @@ export class AdminLink {
   }
 }
 
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('base64url');
+}
+
 function isFinal(error: unknown): boolean {
   return (
     error instanceof AdminRefusal && error.status >= 400 && error.status < 500 && !TRANSIENT.includes(error.status)
@@ -175,8 +203,9 @@ function identityOf({ name, zone, business }: HostIdentity): HostIdentity {
 
 function answerOf(text: string): PollAnswer {
   const answer = JSON.parse(text) as PollAnswer;
-  const { epoch, auditHead, commands } = answer;
+  const { epoch, auditHead, commands, copies = [] } = answer;
+  const hasNames = copies.every(({ cluster }) => NAME_PATTERN.test(cluster));
   const hasIds = Array.isArray(commands) && commands.every(({ id }) => typeof id === 'string');
-  if (Number.isSafeInteger(epoch) && typeof auditHead === 'string' && hasIds) return answer;
+  if (Number.isSafeInteger(epoch) && typeof auditHead === 'string' && hasIds && hasNames) return answer;
   throw new CacheError('BAD_MESSAGE', 'the answer is not that of a poll');
 }

@@ -10,17 +10,18 @@ import { CacheError, VERSION, type World } from '../base';
 import { openHttpPort, type Page } from '../prometheus';
 import { AdminClient } from './admin-client';
 import { AdminLink } from './admin-link';
+import { ClusterCopies } from './cluster-copies';
 import { checkCommand } from './command-checks';
 import { Installation, type Programs } from './installation';
 import { agentMetrics, HostGauge, probeNode, residentBytesOf } from './metrics';
 import { Nodes } from './nodes';
 import { findProgram } from './processes';
-import type { AgentCommand, HostReport, NodeStatus } from './protocol';
+import { clusterOfNode, type AgentCommand, type HostReport, type NodeStatus } from './protocol';
 import type { AgentSettings } from './settings';
 import type { SupervisedNode } from './supervised-node';
 
 const HTTP_LIMITS = { connectionsMax: 256, idleMsMax: 30_000 };
-const COMMANDS = 'ensure restart certify stop remove busy-ports log scrape begin-fault end-fault'.split(' ');
+const COMMANDS = 'ensure restart certify stop remove busy-ports describe log scrape begin-fault end-fault'.split(' ');
 
 export class AgentNode extends EventEmitter {
   addresses: readonly { readonly host: string; readonly port: number }[] = [];
@@ -30,6 +31,7 @@ export class AgentNode extends EventEmitter {
     (['ok', 'error'] as const).map((result) => ({ does, result, count: 0 })),
   );
   private nodes!: Nodes;
+  private copies!: ClusterCopies;
   private link!: AdminLink;
   /** `stop` runs these in reverse order. */
   private readonly cleanups: (() => void)[] = [];
@@ -53,7 +55,9 @@ export class AgentNode extends EventEmitter {
       this.checkSettings();
       this.cleanups.push(world.files.lock(installation.directory));
       const client = await AdminClient.open(admin, authorities || null);
+      this.copies = new ClusterCopies(world, resolve(installation.directory, 'clusters'));
       this.link = new AdminLink(world, resolve(installation.directory, 'agent.json'), client, token, {
+        copies: this.copies,
         report: () => this.report(),
         execute: (id, command) => this.execute(id, command),
       });
@@ -135,6 +139,13 @@ export class AgentNode extends EventEmitter {
         return nodes.remove(command.node);
       case 'busy-ports':
         return nodes.busyPorts(command.ports);
+      case 'describe': {
+        const specs = [...nodes.byId.values()].map(({ spec }) => spec);
+        return {
+          copy: this.copies.get(command.cluster),
+          specs: specs.filter((spec) => clusterOfNode(spec.id) === command.cluster),
+        };
+      }
       case 'log':
         return nodes.lastLines(command.node, command.lines);
       case 'scrape':

@@ -11,6 +11,7 @@
 export { AgentNode } from './agent-node';
 export {
   AGENT_PATHS,
+  clusterOfNode,
   NAME_PATTERN,
   NODE_KINDS,
   NODE_STATES,
@@ -19,7 +20,9 @@ export {
   type AgentCommand,
   type AgentCommands,
   type Backend,
+  type ClusterCopy,
   type CommandOutcome,
+  type CopyStatus,
   type Fault,
   type HostIdentity,
   type HostReport,
@@ -29,6 +32,7 @@ export {
   type NodeTls,
   type PollAnswer,
   type PollRequest,
+  type Revision,
 } from './protocol';
 export { agentSettings } from './settings';
 export { killNodes } from './node-process';

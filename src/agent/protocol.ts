@@ -1,7 +1,7 @@
 /**
  * The protocol between cache-agent and cache-admin: JSON over HTTP, on connections that the agent opens.
  *
- * An agent joins once, and then polls without end. A poll carries the state of the host. The admin answers as soon as it
+ * An agent joins, and then polls without end. A poll carries the state of the host. The admin answers as soon as it
  * has a command, or after POLL_MS. The agent posts the outcome of each command separately, until the admin accepts it.
  *
  * The admin repeats a command in each answer until a poll lists its id under `working` or its outcome arrives, and again
@@ -19,6 +19,28 @@ export const NAME_PATTERN = /^[a-z0-9][a-z0-9-]{0,62}$/;
 
 export const NODE_KINDS = ['config', 'server', 'proxy', 'balancer', 'mirror'] as const;
 export type NodeKind = (typeof NODE_KINDS)[number];
+
+/** The id of a node is `<cluster>-<kind>-<number>`. Returns null for any other. */
+export function clusterOfNode(id: string): string | null {
+  return /^([a-z\d][a-z\d-]*)-[a-z]+-\d+$/.exec(id)?.[1] ?? null;
+}
+
+/** One state of the admin's record of a cluster. Revisions are ordered by the admin's epoch, and then by number. */
+export interface Revision {
+  readonly epoch: number;
+  readonly number: number;
+}
+
+/** What a host keeps of a cluster, so that another admin can take it over. Only some hosts get the contents. */
+export interface ClusterCopy {
+  readonly cluster: string;
+  readonly revision: Revision;
+  readonly contents: string | null;
+}
+
+export interface CopyStatus extends Omit<ClusterCopy, 'contents'> {
+  readonly hasContents: boolean;
+}
 
 /** A proxy behind a load balancer. */
 export interface Backend {
@@ -92,6 +114,8 @@ export interface AgentCommands {
   remove: [{ readonly node: string }, null];
   /** Returns those of the ports on which the host's address cannot listen. */
   'busy-ports': [{ readonly ports: readonly number[] }, number[]];
+  /** Returns what the host has of a cluster. */
+  describe: [{ readonly cluster: string }, { readonly copy: ClusterCopy | null; readonly specs: readonly NodeSpec[] }];
   /** Returns the last lines of the node's log. */
   log: [{ readonly node: string; readonly lines: number }, string];
   /** Returns the text of /metrics under the name '', and that of /probe under the id of each node. */
@@ -151,6 +175,8 @@ export interface HostReport {
 export interface JoinRequest {
   readonly token: string;
   readonly key: string;
+  /** What an agent that joins again has from its former admin. `host` is null if it has no nodes. */
+  readonly former?: { readonly host: HostIdentity | null; readonly epoch: number; readonly auditHead: string };
 }
 
 export interface HostIdentity {
@@ -165,6 +191,9 @@ export interface PollRequest {
   readonly working: readonly string[];
   /** The last `auditHead` that the agent has stored; '' at first. */
   readonly auditHead: string;
+  /** The highest epoch that it has seen. Older agents lack this field and the next. */
+  readonly epoch?: number;
+  readonly copies?: readonly CopyStatus[];
 }
 
 export interface PollAnswer {
@@ -174,6 +203,8 @@ export interface PollAnswer {
   readonly commands: readonly { readonly id: string; readonly command: AgentCommand }[];
   /** The end of the audit log. Agents keep it, so that a log that was cut or rewritten is noticed. */
   readonly auditHead: string;
+  /** The agent stores these before it runs the commands. */
+  readonly copies?: readonly ClusterCopy[];
 }
 
 export type CommandOutcome =

@@ -251,6 +251,8 @@ export const CATALOGUE = {
   },
   slotcache_admin_: {
     journal_bytes: gauge('bytes', 'The size of the stored state.'),
+    state_backup_failing: gauge('boolean', 'Whether the last backup of the state has failed.'),
+    orphan_nodes: gauge('count', 'Nodes on the hosts that no record has.', 'cluster business'),
     tasks: gauge('count', 'Stored tasks.', 'kind state'),
     task_running_seconds: gauge('seconds', 'The age of a task that has not ended.', 'task cluster'),
     certificate_expiry_timestamp_seconds: gauge(

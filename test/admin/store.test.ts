@@ -62,6 +62,6 @@ test('a newer format is refused', () => {
     'state.log',
     () => {},
     () => {},
-  ).append({ format: 2 });
-  expect(() => open(disk)).toThrow('has format 2');
+  ).append({ format: 3 });
+  expect(() => open(disk)).toThrow('has format 3');
 });

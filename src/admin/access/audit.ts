@@ -47,6 +47,24 @@ export class Audit {
     this.take(entry);
   }
 
+  /** Puts a restored log before the present entries. Those get new numbers, and their former heads stay valid. */
+  prepend(restored: readonly AuditEntry[]): void {
+    if (restored.length === 0) return;
+    const present = this.entries();
+    if (present.some((entry) => headOf(entry) === headOf(restored.at(-1)!))) return;
+    const all = [...restored];
+    for (const entry of present) {
+      const last = all.at(-1)!;
+      all.push({ ...entry, number: last.number + 1, previous: headOf(last) });
+    }
+    if (present.length > 0) {
+      const last = all.pop()!;
+      all.push({ ...last, accepted: [...(last.accepted ?? []), ...present.map(headOf)] });
+    }
+    this.log.rewrite(all);
+    for (const entry of all) this.take(entry);
+  }
+
   contains(head: string): boolean {
     return this.known.has(head);
   }

@@ -33,6 +33,9 @@ import { IMPORT_INPUT } from '../imports/input';
 import type { ImportStatus } from '../imports/status';
 import type { PreviewedPlan } from '../plans/handlers';
 import type { Mistakes } from '../plans/mistakes';
+import type { AdoptionDescription } from '../recovery/adoption';
+import type { Orphan } from '../recovery/orphans';
+import type { StateBackup } from '../recovery/state-backups';
 import type { ReportComparison } from '../reports/comparison';
 import type { Report, ReportRecord } from '../reports/records';
 import type { TaskDescription } from '../tasks/handlers';
@@ -249,6 +252,20 @@ export const ROUTES = {
   // Backups
   'GET /backups': viewer<Backup[]>('Lists the backups.'),
   'DELETE /backups/{id}': operator<Backup>('Deletes a backup with its files.'),
+
+  // Recovery of the admin
+  'GET /orphans': viewer<Orphan[]>('Lists the clusters with nodes that this admin does not manage.'),
+  'GET /orphans/{cluster}': admin<AdoptionDescription>('Says what adopting a cluster would take over.'),
+  'POST /orphans/{cluster}/adopt': admin<AdoptionDescription>(
+    'Adopts a cluster; with `force`, despite objections.',
+  ).takes({
+    force: v.optional(v.boolean(), false),
+  }),
+  'GET /state-backups': admin<StateBackup[]>("Lists the backups of the admin's state, newest first."),
+  'POST /state-backups': admin<StateBackup>('Backs the state up now.'),
+  'POST /state-backups/{id}/restore': admin<{ clusters: string[] }>(
+    'Restores the state of a lost admin into a new one.',
+  ),
 
   // Health and history
   'GET /health': viewer<HealthOverview>('Returns the scores of all clusters and hosts, lowest first.'),

@@ -37,7 +37,7 @@ export const SERVER_DEFAULTS: Readonly<Record<string, string>> = {
 };
 
 /** Directives that a spec may have. None names a file, an address or a password, because those belong to the platform. */
-const OPEN_SETTING =
+export const OPEN_SETTING =
   /^(maxmemory-.+|lfu-.+|lazyfree-.+|slowlog-.+|min-replicas-.+|write-quorum.*|auto-aof-.+|active-?defrag.*|(hash|list|set|zset|stream)-.*max.+|appendonly|appendfsync|save|maxclients|timeout|tcp-keepalive|loglevel|log-(timestamp-)?format|hide-user-data-from-log|bf-.+|stream-idmp-.+|notify-keyspace-events|busy-reply-threshold|client-output-buffer-limit|proto-max-bulk-len|repl-(backlog-size|backlog-ttl|timeout|diskless-sync-delay))$/;
 
 const lowerCase = (given: unknown): unknown => (typeof given === 'string' ? given.trim().toLowerCase() : given);

@@ -3,23 +3,41 @@
  */
 import { isIP } from 'node:net';
 import * as v from 'valibot';
-import { AGENT_PATHS, NODE_STATES, type HostIdentity, type PollAnswer, type PollRequest } from '../../agent';
+import {
+  AGENT_PATHS,
+  clusterOfNode,
+  NODE_STATES,
+  type HostIdentity,
+  type PollAnswer,
+  type PollRequest,
+} from '../../agent';
 import { Attempts } from '../access/attempts';
 import type { Audit } from '../access/audit';
 import { hashOf } from '../access/secrets';
-import { checked } from '../api/inputs';
+import { checked, NAME } from '../api/inputs';
 import type { Request } from '../api/router';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
-import { Table } from '../store';
+import type { Copies } from '../recovery/copies';
+import { beginEpoch, EPOCH } from '../recovery/records';
 import { HOSTS, type HostRecord } from './records';
-
-const EPOCH = new Table<number>('epoch');
 
 const TEXT = v.pipe(v.string(), v.maxLength(200));
 const AMOUNT = v.pipe(v.number(), v.finite(), v.minValue(0));
 const PORT = v.pipe(AMOUNT, v.integer(), v.maxValue(65_535));
-const JOIN = v.object({ token: TEXT, key: v.pipe(TEXT, v.minLength(32)) });
+const COUNTER = v.pipe(AMOUNT, v.safeInteger());
+const FORMER = v.object({
+  host: v.nullable(v.object({ name: NAME, zone: NAME, business: NAME })),
+  // The limit leaves room for later epochs.
+  epoch: v.pipe(COUNTER, v.maxValue(2 ** 48)),
+  auditHead: TEXT,
+});
+const JOIN = v.object({ token: TEXT, key: v.pipe(TEXT, v.minLength(32)), former: v.optional(FORMER) });
+const COPY = v.object({
+  cluster: NAME,
+  revision: v.object({ epoch: COUNTER, number: COUNTER }),
+  hasContents: v.boolean(),
+});
 const OUTCOME = v.union([v.object({ id: TEXT, error: v.string() }), v.object({ id: TEXT, result: v.unknown() })]);
 const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
   report: v.object({
@@ -32,6 +50,7 @@ const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
     releases: v.array(TEXT),
     tlsReleases: v.exactOptional(v.array(TEXT)),
     hasHaproxy: v.boolean(),
+    runsMirrors: v.exactOptional(v.boolean()),
     isSimulated: v.boolean(),
     memoryBytes: AMOUNT,
     usedBytes: AMOUNT,
@@ -45,21 +64,19 @@ const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
   }),
   working: v.array(TEXT),
   auditHead: TEXT,
+  epoch: v.exactOptional(COUNTER),
+  copies: v.exactOptional(v.array(COPY)),
 });
 
 export class AgentService {
   private readonly attempts: Attempts;
-  private readonly epoch: number;
 
   constructor(
     private readonly platform: Platform,
     private readonly audit: Audit,
+    private readonly copies: Copies,
   ) {
-    const { store, world } = platform;
-    this.attempts = new Attempts(world.clock);
-    // With the time in it, an admin that starts from an old copy of its directory has the highest epoch too.
-    this.epoch = Math.max((store.get(EPOCH, '') ?? 0) + 1, Math.floor(world.clock.wallMs()));
-    store.commit(EPOCH.put('', this.epoch));
+    this.attempts = new Attempts(platform.world.clock);
   }
 
   hostOf(key: string): HostRecord | undefined {
@@ -71,7 +88,8 @@ export class AgentService {
     const { input, path, token } = request;
     if (path === AGENT_PATHS.join) return this.join(request);
     const host = this.hostOf(token);
-    if (host === undefined) throw new Problem('unauthenticated', 'no host has this key; was it removed?');
+    if (host === undefined)
+      throw new Problem('unauthenticated', 'no host has this key; `hosts add` makes a new join-token');
     if (path === AGENT_PATHS.poll) return this.poll(host, checked(POLL, input));
     if (path !== AGENT_PATHS.outcome) notFound('operation', path.slice(0, 300));
     this.platform.agents.settle(host.name, checked(OUTCOME, input));
@@ -81,7 +99,7 @@ export class AgentService {
   private join({ from, input }: Request): HostIdentity {
     const { store, world } = this.platform;
     const succeeded = this.attempts.begin(from);
-    const { key, token } = checked(JOIN, input);
+    const { former, key, token } = checked(JOIN, input);
     let host = this.hostOf(key);
     if (host === undefined) {
       const tokenHash = hashOf(token);
@@ -91,10 +109,24 @@ export class AgentService {
       const outcome = host === undefined ? 'failed: unknown token' : 'requested';
       this.audit.record({ by: '', from, request: 'join', input: { host: host?.name ?? '' }, outcome });
       if (host === undefined) throw new Problem('unauthenticated', 'the join token is unknown, used or expired');
+      if (former !== undefined) this.takeOver(host, former, from);
       store.commit(HOSTS.put(host.name, { ...host, tokenHash: '', keyHash: hashOf(key) }));
     }
     succeeded();
     return identityOf(host);
+  }
+
+  /** Only a token, which an administrator has made, lets this admin overrule the epoch and the audit log of another. */
+  private takeOver(host: HostRecord, former: v.InferOutput<typeof FORMER>, from: string): void {
+    const { business, name, zone } = former.host ?? host;
+    if (name !== host.name || zone !== host.zone || business !== host.business) {
+      const command = `hosts add ${name} ${zone} --business ${business}`;
+      throw new Problem('conflict', `this host has nodes, so it needs a token from \`${command}\``);
+    }
+    if (former.epoch >= this.platform.store.get(EPOCH, '')!) beginEpoch(this.platform, former.epoch);
+    if (this.audit.contains(former.auditHead)) return;
+    const input = { reason: `host ${name} comes from an admin with another log` };
+    this.audit.record({ by: '', from, request: 'break', input, outcome: 'accepted', accepted: [former.auditHead] });
   }
 
   private async poll(host: HostRecord, request: PollRequest): Promise<PollAnswer> {
@@ -106,9 +138,29 @@ export class AgentService {
     const isKnown = this.audit.contains(request.auditHead);
     if (!isKnown && agents.auditHeadOf(host.name) !== request.auditHead)
       world.log('warning', `The audit log was changed: it lacks an entry that host ${host.name} has seen`);
-    const commands = await agents.poll(host.name, request);
+    this.copies.check(host.name, request.copies ?? []);
+    const waiting = agents.poll(host.name, request);
+    if (this.copies.dueAt(host.name).some(({ contents }) => contents !== null)) agents.wake(host.name);
+    const commands = this.withoutOutdated(host.name, request, await waiting);
     const auditHead = isKnown ? this.audit.head : request.auditHead;
-    return { epoch: this.epoch, host: identityOf(host), commands, auditHead };
+    const copies = this.copies.dueAt(host.name);
+    return { epoch: store.get(EPOCH, '')!, host: identityOf(host), commands, auditHead, copies };
+  }
+
+  /** A command may have waited here since before the host showed that the record of its cluster is outdated. */
+  private withoutOutdated(
+    host: string,
+    request: PollRequest,
+    commands: PollAnswer['commands'],
+  ): PollAnswer['commands'] {
+    const unknown = this.copies.check(host, request.copies ?? []);
+    const outdated = commands.filter(({ command }) => {
+      const node = 'spec' in command ? command.spec.id : 'node' in command ? command.node : '';
+      return unknown.includes(clusterOfNode(node) ?? '');
+    });
+    for (const { id } of outdated)
+      this.platform.agents.settle(host, { id, error: 'it has a newer record of the cluster' });
+    return commands.filter((each) => !outdated.includes(each));
   }
 }
 

@@ -66,6 +66,10 @@ export class Agents {
     return this.channels.get(host)?.poll?.report ?? null;
   }
 
+  pollOf(host: string): PollRequest | null {
+    return this.channels.get(host)?.poll ?? null;
+  }
+
   auditHeadOf(host: string): string {
     return this.channels.get(host)?.poll?.auditHead ?? '';
   }
@@ -141,6 +145,11 @@ export class Agents {
     });
     // A poll that a newer one has replaced may belong to a process that has ended.
     return channel.poll === request ? unsent() : [];
+  }
+
+  /** Answers the poll that waits, if there is one. */
+  wake(host: string): void {
+    this.channels.get(host)?.wake?.();
   }
 
   /** Resolves when these hosts have polled since the admin started, or have had the time for it. */

@@ -5,13 +5,14 @@
  * done there is stored as deferred, and done when its agent is back. An agent's node that is merely missing from the
  * records is never removed: the records may be an old copy.
  */
-import { MINUTE_MS } from '../../base';
+import { MINUTE_MS, pause } from '../../base';
 import { nodeSpecOf } from '../clusters/node-spec';
 import { CLUSTERS, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
+import type { Copies } from '../recovery/copies';
 import { Table } from '../store';
 
-interface Deferred {
+export interface Deferred {
   readonly cluster: string;
   readonly node: NodeRecord;
   readonly does: 'ensure' | 'remove';
@@ -21,13 +22,17 @@ interface Deferred {
 export const DEFERRED = new Table<Deferred>('deferred');
 
 const CATCH_UP_EVERY_MS = 1000;
+const REPORT_POLL_MS = 10;
 /** A data node may load or save gigabytes. */
 export const NODE_COMMAND_MS_MAX = 15 * MINUTE_MS;
 
 export class Deployer {
   private readonly catchingUp = new Set<string>();
 
-  constructor(private readonly platform: Platform) {}
+  constructor(
+    private readonly platform: Platform,
+    readonly copies: Pick<Copies, 'untilSettled'>,
+  ) {}
 
   /** @param isBusy whether a task runs on a cluster */
   start(isBusy: (cluster: string) => boolean): void {
@@ -41,6 +46,7 @@ export class Deployer {
 
   /** Starts the node, or brings its settings up to date. Rejects if its host is lost. */
   async ensure(cluster: ClusterRecord, node: NodeRecord, signal: AbortSignal): Promise<void> {
+    await this.copies.untilSettled(cluster.spec.name, signal);
     const command = { does: 'ensure', spec: nodeSpecOf(cluster, node) } as const;
     await this.platform.agents.send(node.host, command, { limitMs: NODE_COMMAND_MS_MAX, signal });
   }
@@ -52,8 +58,13 @@ export class Deployer {
   }
 
   async remove(cluster: string, node: NodeRecord, signal: AbortSignal): Promise<void> {
-    if (this.isLost(node)) this.defer({ cluster, node, does: 'remove' });
-    else await this.platform.agents.send(node.host, { does: 'remove', node: node.id }, { signal });
+    const { agents, world } = this.platform;
+    await this.copies.untilSettled(cluster, signal);
+    if (this.isLost(node)) return this.defer({ cluster, node, does: 'remove' });
+    await agents.send(node.host, { does: 'remove', node: node.id }, { signal });
+    // The outcome can overtake the report, in which the node would look like an orphan.
+    while (agents.statusOf(node) !== undefined && agents.livenessOf(node.host) === 'ready')
+      await pause(world.timers, REPORT_POLL_MS, signal);
   }
 
   private defer(deferred: Deferred): void {

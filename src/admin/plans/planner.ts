@@ -35,6 +35,7 @@ import { inventoryOf } from '../hosts/inventory';
 import { requireNoImport } from '../imports/conflicts';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
+import { requireNoOrphan } from '../recovery/orphans';
 import { outgrown, requireChangeable, requireRoom, warningsOf, whyUnfit } from './checks';
 import {
   fullestBytes,
@@ -79,6 +80,7 @@ export class Planner {
   create(spec: ClusterSpec, backup: Backup | null): Promise<Plan> {
     if (this.platform.store.get(CLUSTERS, spec.name) !== undefined)
       throw new Problem('conflict', `there is a cluster '${spec.name}' already`);
+    requireNoOrphan(this.platform, { spec, added: [] });
     const wholes = backup === null ? [] : restoredWholes(backup, spec);
     if (backup !== null) {
       requireRestorable(backup, spec);
@@ -150,6 +152,7 @@ export class Planner {
     };
     const cluster = this.platform.store.get(CLUSTERS, spec.name);
     if ((cluster?.generation ?? 0) !== generation) refuse(`${spec.name} was changed meanwhile`);
+    requireNoOrphan(this.platform, { spec, added });
     const nodes = cluster?.nodes ?? [];
     const leaving = nodes.filter(({ id }) => leavingIds.includes(id));
     const hosts = inventoryOf(this.platform);

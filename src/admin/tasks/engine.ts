@@ -91,6 +91,11 @@ export class TaskEngine {
     const obstacle = whyNot(this.platform.store.get(TASKS, id)!, is);
     if (obstacle !== null) throw new Problem('conflict', `task ${id} cannot be ${is}: ${obstacle}`);
     this.record(id, is === 'retried' ? { is } : { is, reason: `${is} by ${by}` });
+    this.wake(id);
+  }
+
+  /** Lets a task follow its record, after that was changed from outside its steps. */
+  wake(id: string): void {
     if (this.runs.has(id)) this.runs.get(id)!.control.abort();
     else void this.drive(id);
   }
@@ -127,6 +132,7 @@ export class TaskEngine {
     const context = new StepContext(this.platform, this.deployer, plan, id, signal, (text) => (run.progress = text));
     for (let tries = 0; !signal.aborted; tries++) {
       try {
+        await context.untilSaved();
         await (task.isBackwards ? handler.undo?.(step, context) : handler.run(step, context));
         return signal.aborted ? null : { is: 'ended', step: index };
       } catch (error) {

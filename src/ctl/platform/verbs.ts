@@ -7,6 +7,7 @@ import { DRILL_VERBS } from './drill-verbs';
 import { HEALTH_VERBS } from './health-verbs';
 import { HOST_VERBS } from './host-verbs';
 import { IMPORT_VERBS } from './import-verbs';
+import { RECOVERY_VERBS } from './recovery-verbs';
 import { REPORT_VERBS } from './report-verbs';
 import { TASK_VERBS } from './task-verbs';
 import { TRAFFIC_VERBS } from './traffic-verbs';
@@ -18,6 +19,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...TRAFFIC_VERBS,
   ...HEALTH_VERBS,
   ...CERTIFICATE_VERBS,
+  ...RECOVERY_VERBS,
   ...HOST_VERBS,
   ...TASK_VERBS,
   ...DRILL_VERBS,
@@ -32,6 +34,7 @@ export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   backups: 'platform: backups of clusters',
   certificates: 'platform: the certificates of clusters with TLS',
   imports: "platform: moves that 'cachectl --cluster <name> import' has begun",
+  state: "platform: backups of the admin's own state",
   hosts: 'platform: machines that run cache-agent',
   tasks: 'platform: changes of clusters, step by step',
   alerts: 'platform: alerts and their rules',

@@ -56,12 +56,19 @@ export class StepContext {
   }
 
   save(change: Partial<ClusterRecord>): void {
+    if (this.cluster === undefined) throw new Problem('conflict', 'the record of the cluster was outdated');
     this.platform.store.commit(CLUSTERS.put(this.plan.spec.name, { ...this.cluster, ...change }));
+  }
+
+  /** Waits until the hosts have the record and the task, so that another admin could go on from here. */
+  async untilSaved(): Promise<void> {
+    await this.deployer.copies.untilSettled(this.plan.spec.name, this.signal);
+    this.signal.throwIfAborted();
   }
 
   /** A change of the control plane. Its id is new each time, because a refusal would be repeated for the same one. */
   async change(...words: CommandArgument[]): Promise<void> {
-    this.signal.throwIfAborted();
+    await this.untilSaved();
     await this.control.change(randomUUID(), ...words);
   }
 
