@@ -54,13 +54,18 @@ export const SPEC = {
     kind: 'lines',
     hint: 'One on each line, such as appendfsync always.',
   }),
+  proxySetting: option('proxy-setting', 'Directives of the proxies', {
+    kind: 'lines',
+    hint: 'Such as read-from nearest, local-cache strict or cluster-protocol yes.',
+  }),
+  databaseCount: count('database-count', 'Number of databases', '16'),
   database: option('database', 'Modes of databases', {
     kind: 'lines',
     hint: 'One on each line, such as 0=split for a cache, or 1=whole for job queues.',
   }),
 } as const;
 
-const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.balancer, SPEC.tls];
+const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.databaseCount, SPEC.balancer, SPEC.tls];
 
 function pairsOf(text: string): Record<string, string> {
   const pairs = linesOf(text)
@@ -69,12 +74,20 @@ function pairsOf(text: string): Record<string, string> {
   return Object.fromEntries(pairs) as Record<string, string>;
 }
 
-function specOf({ cluster, database, force, setting, ...rest }: Values): InputOf<'POST /plans/set'> {
+function specOf({
+  cluster,
+  database,
+  force,
+  'proxy-setting': proxySetting,
+  setting,
+  ...rest
+}: Values): InputOf<'POST /plans/set'> {
   return {
     name: cluster,
     ...given(rest),
     ...(force && { force: true }),
     ...(setting && { settings: pairsOf(setting) }),
+    ...(proxySetting && { 'proxy-settings': pairsOf(proxySetting) }),
     ...(database && { databases: pairsOf(database) }),
   };
 }

@@ -64,6 +64,10 @@ const FEATURE_SETTINGS = {
     check: checkAddresses,
     does: 'Other proxies for clients of Cluster and Sentinel, besides those that the config servers know.',
   }),
+  'announce-balancers': commaList([], {
+    check: checkAddresses,
+    does: 'Load balancers, which clients of Cluster and Sentinel are told in place of the proxies.',
+  }),
   'sentinel-master-name': text('mymaster', { does: 'The names that SENTINEL MASTERS shows, separated by blanks.' }),
   'sentinel-port': integer(0, {
     max: 65_535,

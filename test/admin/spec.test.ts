@@ -68,6 +68,13 @@ test.each([
   ['name: a\nsettings:\n  logfile: x', 'settings.logfile: is unknown, or set by the platform'],
   ['name: a\nsettings:\n  timeout: "1\\ndir /"', "settings.timeout: argument couldn't be parsed into an integer"],
   ['name: a\nsettings:\n  write-quorum: 2', 'is more than the 1 replicas'],
+  ['name: a\nsettings:\n  read-from: nearest', 'settings.read-from: belongs in proxy-settings (--proxy-setting)'],
+  ['name: a\nproxy-settings:\n  read-from: far', 'proxy-settings.read-from: argument(s) must be one of'],
+  [
+    'name: a\nproxy-settings:\n  server-settings: "*"',
+    'proxy-settings.server-settings: is unknown, or set by the platform',
+  ],
+  ['name: a\ndatabase-count: 32\ndatabases:\n  32: whole', 'databases.32: is not a database from 0 to 31'],
   ['name: a\ndatabases:\n  16: whole', 'databases.16: is not a database from 0 to 15'],
   ['name: a\ndatabases:\n  1: hole', 'databases.1: must be spread, split or whole'],
   ['name: a\ndatabases: [whole]', 'databases: must be a map'],

@@ -71,6 +71,16 @@ test('a proxy that drains tells its own subscribers, because go-redis listens at
   await goRedis.ask('PROXY DRAIN', `mymaster ${HOST} ${master.port} ${HOST} ${port}`);
 });
 
+test('behind load balancers, clients are told those, and a proxy that drains redirects nobody', async () => {
+  const [{ node, say }] = await startSiblings(2, [], { 'cluster-protocol': 'yes' });
+  node.settings.assign({ 'announce-balancers': `other.example:7001 ${HOST}:7002` });
+  expect(String(await say('CLUSTER SLOTS'))).toMatch(/^0,16383,127.0.0.1,7002,\w+,,other.example,7001,\w+,$/);
+  expect(String(await say('SENTINEL get-master-addr-by-name orders'))).toBe(`${HOST},7002`);
+  expect(String(await say('SENTINEL SENTINELS orders'))).toContain('ip,other.example,port,7001');
+  await say('PROXY DRAIN');
+  expect(String(await say('INCR n'))).toBe('1');
+});
+
 test('a proxy that comes later takes over the choice, although its id is the least', async () => {
   const proxies = await startSiblings(2);
   const master = await masterOf(proxies);

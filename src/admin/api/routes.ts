@@ -9,7 +9,7 @@
 import * as v from 'valibot';
 import { DEPTH_MAX, TOP_MAX, type Comparison } from '../../analysis';
 import { DAY_MS, HOUR_MS } from '../../base';
-import { GROUP_ID_MAX, GROUPS_MAX } from '../../slots';
+import { DATABASES_WITH_MODE_MAX, GROUP_ID_MAX, GROUPS_MAX } from '../../slots';
 import type { AccountDescription, Identity } from '../access/account-handlers';
 import { KEY_RIGHTS, type NewToken, type Token } from '../access/accounts';
 import type { AuditEntry } from '../access/audit';
@@ -21,7 +21,6 @@ import type { AnalysisDescription, AnalysisRecord, SlotSizes } from '../analyses
 import type { Backup } from '../backups/records';
 import type { CertificatesDescription } from '../certificates/handlers';
 import type { ClusterDescription, ClusterSummary } from '../clusters/handlers';
-import { DATABASE_COUNT } from '../clusters/records';
 import { SPEC, SPEC_FIELDS } from '../clusters/spec';
 import { KIND_NAMES } from '../drills/kinds';
 import type { BlastRadius, DrillRecord, DrillSummary } from '../drills/records';
@@ -187,7 +186,7 @@ export const ROUTES = {
   'GET /clusters/{cluster}/slots': viewer<SlotMap>('Returns the owner, the requests and the key count of each slot.'),
   'GET /clusters/{cluster}/slot-of': viewer<SlotOfKey>('Returns the slot and the group of a key.').takes({
     key: v.pipe(v.string(), v.maxLength(KEY_CHARACTERS_MAX, `must have at most ${KEY_CHARACTERS_MAX} characters`)),
-    database: v.optional(wholeNumber(0, DATABASE_COUNT - 1), 0),
+    database: v.optional(wholeNumber(0, DATABASES_WITH_MODE_MAX - 1), 0),
   }),
   'GET /clusters/{cluster}/migration': viewer<Migration | null>('Returns the progress of slot moves, or null.'),
   'GET /clusters/{cluster}/failovers': viewer<Failover[]>('Lists the last changes of master with their phases.'),

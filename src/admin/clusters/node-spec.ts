@@ -2,11 +2,18 @@
  * Turns the record of a cluster into what an agent needs to run one of its nodes.
  */
 import type { NodeKind, NodeSpec } from '../../agent';
-import { MIB } from '../../base';
+import { MIB, parseMemory } from '../../base';
 import { nodeTlsOf } from '../certificates/issuing';
+import { PROXY_DEFAULTS, SERVER_DEFAULTS, tellsAddresses } from './directives';
 import { metricsPortOf, peerPortOf } from './ports';
-import { endpointOf, nodesOf, type ClusterRecord, type ClusterSpec, type NodeRecord } from './records';
-import { SERVER_DEFAULTS } from './spec';
+import {
+  clientEndpointsOf,
+  endpointOf,
+  nodesOf,
+  type ClusterRecord,
+  type ClusterSpec,
+  type NodeRecord,
+} from './records';
 
 /** An empty daemon has 80 to 100 MB. */
 const PROCESS_BYTES = 128 * MIB;
@@ -14,13 +21,14 @@ const PROCESS_BYTES = 128 * MIB;
 const DATA_FACTOR = 1.3;
 /** The default of `mirror-queue-bytes`, and as much again for large values. */
 const MIRROR_QUEUES_BYTES = 128 * MIB;
-const DRAIN_MS = 5000;
 
 /** The memory that a node counts for on its host. */
-export function chargeOf({ maxmemory, workers }: ClusterSpec, kind: NodeKind): number {
+export function chargeOf({ maxmemory, 'proxy-settings': ofProxies, workers }: ClusterSpec, kind: NodeKind): number {
   if (kind === 'server') return PROCESS_BYTES + Math.ceil(DATA_FACTOR * maxmemory);
   if (kind === 'mirror') return PROCESS_BYTES + MIRROR_QUEUES_BYTES;
-  return kind === 'proxy' ? PROCESS_BYTES * (1 + workers) : PROCESS_BYTES;
+  if (kind !== 'proxy') return PROCESS_BYTES;
+  const cacheBytes = Number(parseMemory(ofProxies?.['local-cache-bytes'] ?? '0') ?? 0);
+  return PROCESS_BYTES * (1 + workers) + cacheBytes * Math.max(1, workers);
 }
 
 export function nodeSpecOf(cluster: ClusterRecord, node: NodeRecord): NodeSpec {
@@ -36,9 +44,14 @@ export function nodeSpecOf(cluster: ClusterRecord, node: NodeRecord): NodeSpec {
   }
   const hasFaults = spec.drills && kind !== 'mirror';
   const settings = { ...DIRECTIVES[kind](cluster, node), ...(hasFaults && { 'fault-file': 'faults.json' }) };
-  const words = Object.entries(settings).map(([name, value]) => [name, String(value).split(' ')] as const);
+  const words = Object.entries(settings).map(([name, value]) => [name, wordsOf(name, String(value))] as const);
   const tls = cluster.certificates && nodeTlsOf(cluster.certificates);
   return { ...common, settings: Object.fromEntries(words), ...(tls && { tls }) };
+}
+
+/** The names of the masters are one text with blanks. */
+function wordsOf(name: string, value: string): string[] {
+  return name === 'sentinel-master-name' ? [value] : value.split(' ');
 }
 
 type Directives = Readonly<Record<string, string | number>>;
@@ -63,6 +76,7 @@ const DIRECTIVES = {
   server: (cluster: ClusterRecord, node: NodeRecord): Directives => ({
     ...SERVER_DEFAULTS,
     ...cluster.spec.settings,
+    ...databasesOf(cluster),
     maxmemory: cluster.spec.maxmemory,
     ...followerOf(cluster),
     requirepass: cluster.secret,
@@ -76,10 +90,25 @@ const DIRECTIVES = {
     announce: endpointOf(node),
     zone: node.zone,
     workers: cluster.spec.workers,
-    'drain-timeout': DRAIN_MS,
+    ...PROXY_DEFAULTS,
+    ...cluster.spec['proxy-settings'],
+    ...databasesOf(cluster),
+    ...balancersOf(cluster),
   }),
   mirror: (cluster: ClusterRecord): Directives => ({ ...followerOf(cluster), 'server-password': cluster.secret }),
 };
+
+function databasesOf({ spec: { 'database-count': databases } }: ClusterRecord): Directives {
+  return databases === undefined ? {} : { databases };
+}
+
+/** Older releases lack this directive, so only a cluster that needs it gets it. */
+function balancersOf(cluster: ClusterRecord): Directives {
+  const { spec } = cluster;
+  if (!tellsAddresses(spec)) return {};
+  const endpoints = spec.balancers > 0 || spec['dns-name'] ? clientEndpointsOf(cluster) : [];
+  return { 'announce-balancers': endpoints.map(endpointOf).join(' ') };
+}
 
 function followerOf(cluster: ClusterRecord): Directives {
   return { 'config-servers': nodesOf(cluster, 'config').map(endpointOf).join(' '), 'config-password': cluster.secret };

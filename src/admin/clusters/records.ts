@@ -11,7 +11,7 @@ import type { DatabaseMode } from '../../slots';
 import type { ClusterCertificates } from '../certificates/records';
 import { Table } from '../store';
 
-/** A spec cannot change the number of databases. */
+/** Every cluster has at least so many databases. */
 export const DATABASE_COUNT = 16;
 
 /** The contents of a cluster's YAML file. */
@@ -50,6 +50,7 @@ export interface ClusterSpec {
   readonly settings: Readonly<Record<string, string>>;
   /** Further directives of the proxies. */
   readonly 'proxy-settings'?: Readonly<Record<string, string>>;
+  readonly 'database-count'?: number;
   /** The modes that were last asked for, by the number of the database. The config servers have the present ones. */
   readonly databases?: Readonly<Record<string, DatabaseMode>>;
 }
@@ -98,6 +99,10 @@ export const CLUSTERS = new Table<ClusterRecord>('clusters');
 /** Whether the cluster is a cache that makes room for new keys, so that full memory is its normal state. */
 export function evicts({ settings }: Pick<ClusterSpec, 'settings'>): boolean {
   return (settings['maxmemory-policy'] ?? 'noeviction').toLowerCase() !== 'noeviction';
+}
+
+export function databaseCountOf(spec: ClusterSpec): number {
+  return spec['database-count'] ?? DATABASE_COUNT;
 }
 
 export function nodesOf({ nodes }: Pick<ClusterRecord, 'nodes'>, kind: NodeKind): NodeRecord[] {

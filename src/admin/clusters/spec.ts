@@ -3,13 +3,15 @@
  */
 import * as v from 'valibot';
 import { formatMemory, GIB, inRedisUnits, MIB, parseMemory } from '../../base';
-import { serverSettings } from '../../server';
-import { DATABASE_MODES, GROUP_MEMBERS_MAX } from '../../slots';
+import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX } from '../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
 import { TLS_NAMES, withTlsFields } from '../certificates/spec';
 import { Problem } from '../problem';
-import { DATABASE_COUNT, type ClusterSpec } from './records';
+import { defaultsOf, requireOpen, type DirectiveField } from './directives';
+import { DATABASE_COUNT, databaseCountOf, type ClusterSpec } from './records';
 import { withPolicy } from './when-full';
+
+export { OPEN_SETTING, SERVER_DEFAULTS } from './directives';
 
 export const DEFAULT_BUSINESS = 'shared';
 
@@ -27,18 +29,6 @@ export const DEFAULT_SPEC: Omit<ClusterSpec, 'name'> = {
   drills: false,
   settings: {},
 };
-
-/** Where managed data nodes differ from the defaults of cache-server. */
-export const SERVER_DEFAULTS: Readonly<Record<string, string>> = {
-  appendonly: 'yes',
-  save: '',
-  'repl-diskless-sync-delay': '0',
-  'repl-backlog-size': '16mb',
-};
-
-/** Directives that a spec may have. None names a file, an address or a password, because those belong to the platform. */
-export const OPEN_SETTING =
-  /^(maxmemory-.+|lfu-.+|lazyfree-.+|slowlog-.+|min-replicas-.+|write-quorum.*|auto-aof-.+|active-?defrag.*|(hash|list|set|zset|stream)-.*max.+|appendonly|appendfsync|save|maxclients|timeout|tcp-keepalive|loglevel|log-(timestamp-)?format|hide-user-data-from-log|bf-.+|stream-idmp-.+|notify-keyspace-events|busy-reply-threshold|client-output-buffer-limit|proto-max-bulk-len|repl-(backlog-size|backlog-ttl|timeout|diskless-sync-delay))$/;
 
 const lowerCase = (given: unknown): unknown => (typeof given === 'string' ? given.trim().toLowerCase() : given);
 const MEMORY_MESSAGE = 'must be a size from 16mb to 32gb, such as 512mb, 1.5gb or 512Mi';
@@ -88,17 +78,13 @@ const SETTINGS = v.pipe(
     return Object.fromEntries(settings);
   }),
 );
-const DATABASE = v.picklist(
-  Array.from({ length: DATABASE_COUNT }, (_, number) => String(number)),
-  `is not a database from 0 to ${DATABASE_COUNT - 1}`,
-);
 const MODE = v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(DATABASE_MODES, 'must be spread, split or whole'));
 const MODES_MESSAGE = 'must be a map of numbers to modes, such as 1: whole';
 /** A record alone would take a list, and its positions for the numbers. */
 const MODES = v.pipe(
   v.unknown(),
   v.check((given) => !Array.isArray(given), MODES_MESSAGE),
-  v.record(DATABASE, MODE, MODES_MESSAGE),
+  v.record(v.string(), MODE, MODES_MESSAGE),
 );
 
 /** Every field but the name may be left out. */
@@ -128,6 +114,8 @@ export const SPEC_FIELDS = {
   tls: v.exactOptional(YES_OR_NO),
   'tls-names': v.exactOptional(TLS_NAMES),
   settings: v.exactOptional(SETTINGS),
+  'proxy-settings': v.exactOptional(SETTINGS),
+  'database-count': v.exactOptional(wholeNumber(DATABASE_COUNT, DATABASES_WITH_MODE_MAX)),
   databases: v.exactOptional(MODES),
 };
 export const SPEC = fields(SPEC_FIELDS);
@@ -135,30 +123,39 @@ export const SPEC = fields(SPEC_FIELDS);
 export type SpecInput = Pick<ClusterSpec, 'name'> & Partial<ClusterSpec>;
 
 /**
- * Completes what a user has given. A directive that was removed stays with its default value, so that running nodes
- * get that value.
+ * Completes what a user has given.
  * @param keepsDirectives the given directives are added to the present ones, and do not replace them
  * @throws Problem invalid
  */
 export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput, keepsDirectives = false): ClusterSpec {
-  const known = serverSettings();
-  const defaults = Object.keys(base.settings).map((name) => [name, SERVER_DEFAULTS[name] ?? known.getText(name)]);
-  const settings = {
-    ...(Object.fromEntries(defaults) as ClusterSpec['settings']),
-    ...(keepsDirectives && base.settings),
-    ...(given.settings ?? base.settings),
+  const completed = (field: DirectiveField): ClusterSpec['settings'] => {
+    const directives = {
+      ...defaultsOf(field, base),
+      ...(keepsDirectives && base[field]),
+      ...(given[field] ?? base[field]),
+    };
+    const misplaced = Object.keys(directives).find((name) => Object.hasOwn(SPEC_FIELDS, name));
+    if (misplaced !== undefined) {
+      const remedy = misplaced === 'databases' ? 'write database-count' : 'write it';
+      throw new Problem(
+        'invalid',
+        `${field}.${misplaced}: is a field of its own; ${remedy} at the top level, beside name`,
+      );
+    }
+    requireOpen(field, directives);
+    return directives;
   };
-  for (const [name, value] of Object.entries(settings)) {
-    if (Object.hasOwn(SPEC_FIELDS, name))
-      throw new Problem('invalid', `settings.${name}: is a field of its own; write it at the top level, beside name`);
-    const isOpen = OPEN_SETTING.test(name) && known.canonicalName(name) !== null;
-    const reason = isOpen
-      ? known.change([name, value], false)?.split(' - ').at(-1)
-      : 'is unknown, or set by the platform';
-    if (reason !== undefined) throw new Problem('invalid', `settings.${name.slice(0, 100)}: ${reason}`);
-  }
+  const settings = completed('settings');
   const spec = { ...base, ...given, settings };
+  if (spec['proxy-settings'] !== undefined) spec['proxy-settings'] = completed('proxy-settings');
   if (given.databases !== undefined) spec.databases = { ...base.databases, ...given.databases };
+  for (const number of Object.keys(spec.databases ?? {})) {
+    if (!/^(0|[1-9]\d*)$/.test(number) || Number(number) >= databaseCountOf(spec))
+      throw new Problem(
+        'invalid',
+        `databases.${number.slice(0, 100)}: is not a database from 0 to ${databaseCountOf(spec) - 1}`,
+      );
+  }
   for (const name of ['write-quorum', 'min-replicas-to-write']) {
     if (Number(settings[name] ?? 0) > spec.replicas)
       throw new Problem('invalid', `settings.${name}: is more than the ${spec.replicas} replicas of a group`);
@@ -169,11 +166,17 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput, keepsD
 /** A line for each field that differs, such as `groups: 2 -> 3`. Modes are compared with the view instead. */
 export function differencesOf(before: ClusterSpec, after: ClusterSpec): string[] {
   const [old, next] = [before, after].map(
-    ({ databases: _databases, settings, ...spec }): Record<string, string | number | boolean> => ({
+    ({
+      databases: _databases,
+      'proxy-settings': ofProxies = {},
+      settings,
+      ...spec
+    }): Record<string, string | number | boolean> => ({
       ...spec,
       maxmemory: formatMemory(spec.maxmemory),
       'tls-names': String(spec['tls-names'] ?? []),
       ...settings,
+      ...Object.fromEntries(Object.entries(ofProxies).map(([name, value]) => [`proxy ${name}`, value])),
     }),
   );
   const shown = (value: string | number | boolean = ''): string => (value === '' ? '(default)' : String(value));

@@ -8,6 +8,7 @@ import type { NodeKind } from '../../agent';
 import { formatMemory } from '../../base';
 import { parseSlots } from '../../slots';
 import { certifying } from '../certificates/spec';
+import { changedDirectives, needsRestart, tellsAddresses } from '../clusters/directives';
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
 import type { ModeChange, SlotTransfer, Step } from './plan';
 import { groupsOf, type Shape } from './shape';
@@ -55,12 +56,7 @@ export function stepsOfChange(change: Change): Step[] {
   const announcing = (to: readonly Named[]): Step[] =>
     hasNewConfigs ? [{ does: 'configure', nodes: idsOf(to), text: 'give the nodes the list of config servers' }] : [];
   const isShrinking = spec.maxmemory < before.maxmemory;
-  const restarted: NodeKind[] =
-    before.release !== spec.release || before.drills !== spec.drills
-      ? ['config', 'server', 'proxy', 'mirror']
-      : before.workers !== spec.workers
-        ? ['proxy']
-        : [];
+  const restarted = restartedKinds(change);
   // A mode must be there before slots divide the database. Otherwise it may need the single group, or the new release.
   const areModesFirst = transfers.length > 0 ? spec.groups > 1 : before.release === spec.release;
   const steps = [
@@ -72,8 +68,10 @@ export function stepsOfChange(change: Change): Step[] {
     ...awaiting(wanted),
     ...binding(wanted),
     ...announcing(followers([...nodes, ...wanted])),
+    ...configuringProxies(change, staying),
     ...leaving.filter(({ group }) => !goneGroups.includes(group)).flatMap((node) => retiring(node, shape)),
     ...announcing(followers([...staying, ...wanted])),
+    ...(ofKind(leaving, 'balancer').length > 0 ? announcingBalancers(spec, [...staying, ...wanted]) : []),
     ...moving(transfers),
     ...goneGroups.flatMap((group) => dissolving(group, leaving)),
     ...(isShrinking ? configuring(change, staying) : []),
@@ -105,13 +103,35 @@ export function stepsOfDeletion(nodes: readonly Named[]): Step[] {
 /** A replica never has less memory than its master, because it may become the master. */
 function configuring({ before, masters, spec }: Change, staying: readonly NodeRecord[]): Step[] {
   const isResized = before.maxmemory !== spec.maxmemory;
-  if (!isResized && Object.entries(spec.settings).every(([name, value]) => before.settings[name] === value)) return [];
+  if (!isResized && changedDirectives('settings', before, spec).length === 0) return [];
   const what = isResized ? `maxmemory ${formatMemory(spec.maxmemory)} and the settings` : 'the settings';
   const roles = spec.maxmemory < before.maxmemory ? ['masters', 'replicas'] : ['replicas', 'masters'];
   return roles.flatMap((role): Step[] => {
     const nodes = idsOf(ofKind(staying, 'server')).filter((id) => masters.includes(id) === (role === 'masters'));
     return nodes.length === 0 ? [] : [{ does: 'configure', nodes, text: `give the ${role} ${what}` }];
   });
+}
+
+function restartedKinds({ before, spec }: Change): NodeKind[] {
+  if (before.release !== spec.release || before.drills !== spec.drills) return ['config', 'server', 'proxy', 'mirror'];
+  const kinds: NodeKind[] = needsRestart('settings', before, spec) ? ['server'] : [];
+  return before.workers !== spec.workers || needsRestart('proxy-settings', before, spec) ? [...kinds, 'proxy'] : kinds;
+}
+
+/** Proxies that restart get their settings then, because only the new release may know them. */
+function configuringProxies(change: Change, staying: readonly Named[]): Step[] {
+  const { before, shape, spec } = change;
+  if (restartedKinds(change).includes('proxy')) return [];
+  if (changedDirectives('proxy-settings', before, spec).length > 0)
+    return [{ does: 'configure', nodes: idsOf(ofKind(staying, 'proxy')), text: 'give the proxies the settings' }];
+  // This also comes before a load balancer leaves, so that a rollback announces that one again.
+  const balancers = ofKind<Named>([...shape.wanted, ...shape.leaving], 'balancer');
+  return balancers.length > 0 || before['dns-name'] !== spec['dns-name'] ? announcingBalancers(spec, staying) : [];
+}
+
+function announcingBalancers(spec: ClusterSpec, nodes: readonly Named[]): Step[] {
+  const text = 'give the proxies the addresses for clients of Cluster and Sentinel';
+  return tellsAddresses(spec) ? [{ does: 'configure', nodes: idsOf(ofKind(nodes, 'proxy')), text }] : [];
 }
 
 export function starting(nodes: readonly Named[]): Step[] {

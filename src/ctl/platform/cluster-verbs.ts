@@ -27,11 +27,13 @@ const CHANGEABLE = [
   ['--release <name>', "an installed version of slotcache ('': that of each agent)"],
   ['--drills <yes|no>', 'whether drills may run (no)'],
   ['--setting <name=value...>', 'directives of the data nodes'],
+  ['--proxy-setting <name=value...>', 'directives of the proxies, such as read-from=nearest'],
   ['--database <number=mode...>', 'modes of databases: spread, split or whole (spread)'],
 ] as const;
 const FIXED = [
   ['--business <label>', 'use only hosts with this label (shared)'],
   ['--tls <yes|no>', 'encrypt clients and all links between its nodes (no)'],
+  ['--database-count <count>', 'number of databases (16)'],
   ['--configs <count>', 'config servers: 1, 3 or 5 (3)'],
   ['--balancer <engine>', 'builtin or haproxy (builtin)'],
 ] as const;
@@ -68,10 +70,13 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
         pid: node.pid || null,
         restarts: node.restarts,
       }));
+      const ofProxies = Object.entries(cluster.spec['proxy-settings'] ?? {}).map(
+        ([key, value]) => [`proxy ${key}`, value] as const,
+      );
       const warnings = [...cluster.problems, ...cluster.risks].map((each) => `\nWarning: ${each}`).join('');
       context.show(
         cluster,
-        `${textOf({ ...rowOf(cluster), ...cluster.spec.settings, nodes })}${warnings && `\n${warnings}`}`,
+        `${textOf({ ...rowOf(cluster), ...cluster.spec.settings, ...Object.fromEntries(ofProxies), nodes })}${warnings && `\n${warnings}`}`,
       );
     },
   },
@@ -173,12 +178,13 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
 
 function specOf(
   name: string,
-  { database, dryRun: _d, setting, wait: _w, yes: _y, ...fields }: VerbOptions,
+  { database, dryRun: _d, proxySetting, setting, wait: _w, yes: _y, ...fields }: VerbOptions,
 ): InputOf<'POST /plans/apply'> {
   return {
     name,
     ...Object.fromEntries(Object.entries(fields).map(([field, value]) => [hyphenated(field), value])),
     ...(setting !== undefined && { settings: pairsOf(setting, '--setting takes name=value') }),
+    ...(proxySetting !== undefined && { 'proxy-settings': pairsOf(proxySetting, '--proxy-setting takes name=value') }),
     ...(database !== undefined && { databases: pairsOf(database, '--database takes number=mode') }),
   };
 }

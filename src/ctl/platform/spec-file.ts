@@ -42,7 +42,10 @@ export async function readSpecFile(path: string): Promise<InputOf<'POST /plans/a
   const endless = fields.find(([, value]) => containsItself(value));
   if (endless !== undefined)
     throw new Failure(EXIT.usage, `${path}: '${endless[0]}' has an alias that contains itself`);
-  const given = fields.map(([name, value]) => [name, ['settings', 'databases'].includes(name) && !value ? {} : value]);
+  const given = fields.map(([name, value]) => [
+    name,
+    ['settings', 'proxy-settings', 'databases'].includes(name) && !value ? {} : value,
+  ]);
   return Object.fromEntries(given) as InputOf<'POST /plans/apply'>;
 }
 

@@ -109,6 +109,8 @@ function asSentinel(valueOf: (call: LocalCall, name: string) => ReplyValue): Loc
 }
 
 function otherSentinels({ node: { siblings }, session }: LocalCall): ProxyAddress[] {
+  const balancers = siblings.balancersFor(session);
+  if (balancers.length > 0) return session.mode === 'sentinel' ? [] : balancers.slice(1);
   const [plain, tls] =
     session.mode === 'sentinel' ? (['sentinel', 'sentinelTls'] as const) : (['plain', 'tls'] as const);
   return siblings.others.flatMap(

@@ -104,7 +104,11 @@ export class Sentinel {
   masterFor(session: Session, link = this.master): ProxyAddress {
     const { siblings } = this.node;
     const kind = session.connection.isTls === true ? 'tls' : 'plain';
-    return (link && siblings.addressFor(session, link, kind)) ?? siblings.ownAddressFor(session, siblings.ownHost);
+    return (
+      siblings.balancersFor(session).at(0) ??
+      (link && siblings.addressFor(session, link, kind)) ??
+      siblings.ownAddressFor(session, siblings.ownHost)
+    );
   }
 
   private choose(choice: Choice, master: SiblingLink | null): void {
@@ -117,7 +121,7 @@ export class Sentinel {
 
   private publish(former: SiblingLink | null): void {
     const { node } = this;
-    if (this.askedNames.size === 0) return;
+    if (this.askedNames.size === 0 || node.settings.values['announce-balancers'].length > 0) return;
     node.world.log('notice', `Clients of Sentinel are sent to ${this.master?.address ?? 'this proxy'}`);
     node.beginTurn();
     const names = new Set([...this.askedNames, ...this.listedNames]);

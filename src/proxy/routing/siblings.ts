@@ -187,8 +187,23 @@ export class Siblings {
     return { id: idOf(host, ports), host, port, ports, isSelf: true, isGone: drain.isLeaving };
   }
 
+  /**
+   * The load balancers that stand in for the proxies. The first is the one from whose host this client has come, because
+   * that one surely works. If none has that host, connections get them in turn.
+   */
+  balancersFor({ connection, id }: Session): ProxyAddress[] {
+    const all = this.node.settings.values['announce-balancers'].map(addressOf);
+    const used = all.findIndex(({ host }) => host === addressOf(connection.remoteAddress).host);
+    return rotated(all, used >= 0 ? used : id % all.length).map(({ host, port }, i) => {
+      const ports = connection.isTls === true ? { tls: port } : { plain: port };
+      return { id: idOf(host, ports), host, port, ports, isSelf: i === 0, isGone: false };
+    });
+  }
+
   /** For cluster clients. The first one is the proxy that they should use: this one, unless it drains. */
   nodesFor(session: Session): ProxyAddress[] {
+    const balancers = this.balancersFor(session);
+    if (balancers.length > 0) return balancers;
     this.updateLinks();
     const own = this.ownAddressFor(session);
     const kind = session.connection.isTls === true ? 'tls' : 'plain';

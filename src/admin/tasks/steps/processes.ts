@@ -2,6 +2,7 @@
  * The steps that start, change, restart and remove processes.
  */
 import { CacheError } from '../../../base';
+import { defaultsOf, type DirectiveField } from '../../clusters/directives';
 import { nodeSpecOf } from '../../clusters/node-spec';
 import { endpointOf, type NodeRecord } from '../../clusters/records';
 import { NODE_COMMAND_MS_MAX } from '../../hosts/deployer';
@@ -9,6 +10,8 @@ import type { Step } from '../../plans/plan';
 import { Problem } from '../../problem';
 import type { StepContext, StepHandlers } from './context';
 import { stepDown } from './membership';
+
+const UNKNOWN_DIRECTIVE = /Unknown option .* - ('.*')/;
 
 export const PROCESS_STEPS: StepHandlers<'start' | 'configure' | 'await' | 'restart' | 'remove'> = {
   start: {
@@ -24,14 +27,9 @@ export const PROCESS_STEPS: StepHandlers<'start' | 'configure' | 'await' | 'rest
       // A value that a client has set for all data nodes would win over the new directive.
       for (const name of Object.keys(await context.control.commonSettings()))
         if (spec.settings[name] !== before?.settings[name]) await context.change('COMMON', 'UNSET', 'setting', name);
-      await configure(nodes, context, []);
+      await context.forAll(context.nodes(nodes), (node) => configure(node, context));
     },
-    undo: ({ nodes }, context) =>
-      configure(
-        nodes,
-        context,
-        context.plan.added.map(({ node }) => node.id),
-      ),
+    undo: unconfigure,
   },
   await: { run: ({ nodes }, context) => context.untilReady(context.nodes(nodes)) },
   restart: {
@@ -52,11 +50,28 @@ export const PROCESS_STEPS: StepHandlers<'start' | 'configure' | 'await' | 'rest
   },
 };
 
-/** @param without ids of nodes that the others must no longer know */
-function configure(ids: readonly string[], context: StepContext, without: readonly string[]): Promise<void> {
-  const cluster = { ...context.cluster, nodes: context.cluster.nodes.filter(({ id }) => !without.includes(id)) };
-  const nodes = context.nodes(ids.filter((id) => !without.includes(id)));
-  return context.forAll(nodes, (node) => context.deployer.update(cluster, node, context.signal));
+function configure(node: NodeRecord, { cluster, deployer, signal }: StepContext): Promise<void> {
+  return deployer.update(cluster, node, signal).catch((error: Error) => {
+    const name = UNKNOWN_DIRECTIVE.exec(error.message)?.[1];
+    if (name === undefined) throw error;
+    throw new Problem('refused', `${node.id} is too old for ${name}; upgrade it with \`clusters set --release\``);
+  });
+}
+
+/** The nodes must forget the nodes that the plan has added, and get the defaults of the directives that it has added. */
+function unconfigure({ nodes }: Step<'configure'>, context: StepContext): Promise<void> {
+  const { cluster, deployer, plan, signal } = context;
+  const isOld = ({ id }: NodeRecord): boolean => !plan.added.some(({ node }) => node.id === id);
+  const former = { ...cluster, nodes: cluster.nodes.filter(isOld) };
+  const reset = (field: DirectiveField) => ({ ...defaultsOf(field, plan.spec), ...cluster.spec[field] });
+  const spec = { ...cluster.spec, settings: reset('settings'), 'proxy-settings': reset('proxy-settings') };
+  return context.forAll(context.nodes(nodes).filter(isOld), (node) =>
+    deployer.update({ ...former, spec }, node, signal).catch((error: Error) => {
+      // A node that lacks one directive has taken none of them.
+      if (!UNKNOWN_DIRECTIVE.test(error.message)) throw error;
+      return deployer.update(former, node, signal);
+    }),
+  );
 }
 
 /** The agent restarts once for the id of the step, however often this runs. */
