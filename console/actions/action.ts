@@ -2,7 +2,7 @@
  * Action: the declaration of one change that the console can make. Its dialog, its entry in the palette and its command for
  * cachectl are made from it. A test runs each command, and compares the requests.
  */
-import type { Role } from '../../src/admin';
+import type { Right } from '../../src/admin';
 import { api, CONTROL_WORDS, type ApiRequest, type ControlVerb } from '../../src/api';
 
 /** By the names of the fields. '' is a field that is left out; a checked box is `yes`. */
@@ -33,7 +33,7 @@ export interface Action<Answer = unknown> {
   /** The consequence. */
   readonly text: string;
   /** By default `operator`. */
-  readonly role?: Role;
+  readonly role?: Right;
   readonly fields: readonly Field[];
   readonly request: (values: Values) => ApiRequest<Answer>;
   /** The request changes nothing, and returns this for a second look. */

@@ -9,8 +9,9 @@ import * as control from './control';
 import * as hosts from './hosts';
 import * as imports from './imports';
 import * as insight from './insight';
+import * as keys from './keys';
 import * as recovery from './recovery';
 
-export const ACTIONS = [clusters, certificates, control, hosts, imports, insight, recovery, access]
+export const ACTIONS = [clusters, certificates, control, hosts, imports, insight, keys, recovery, access]
   .flatMap((exports): object[] => Object.values(exports))
   .filter((each): each is Action => 'verb' in each);

@@ -1,7 +1,7 @@
 /**
  * The resources that several screens use.
  */
-import type { Role, TaskDescription } from '../../src/admin';
+import type { Right, TaskDescription } from '../../src/admin';
 import { api } from '../../src/api';
 import { SELDOM_MS, useResource } from './resources';
 
@@ -12,8 +12,14 @@ export const useHealth = () => useResource(api('GET /health'), SELDOM_MS);
 export const useAlerts = () => useResource(api('GET /alerts'), SELDOM_MS);
 export const useTasks = () => useResource(api('GET /tasks', { count: 200, steps: 'open' }), SELDOM_MS);
 
-export function useRole(role: Role): boolean {
-  return useIdentity().data?.roles.includes(role) ?? false;
+export function useRole(right: Right): boolean {
+  const { keys = 'none', roles = [] } = useIdentity().data ?? {};
+  if (right === 'read-keys') return keys !== 'none';
+  return right === 'write-keys' ? keys === 'write' : roles.includes(right);
+}
+
+export function rightText(right: Right): string {
+  return right.endsWith('-keys') ? `the right to ${right.replace('-', ' ')}` : `the role ${right}`;
 }
 
 export function isOpenTask({ endedAtMs }: TaskDescription): boolean {

@@ -3,7 +3,7 @@
  */
 import { signal } from '@preact/signals';
 import type { Action, Values } from '../actions/action';
-import { useRole } from '../core/fleet';
+import { rightText, useRole } from '../core/fleet';
 
 export interface Opening {
   readonly action: Action;
@@ -29,7 +29,7 @@ export function ActionButton({ children, kind, ...wanted }: Props) {
     <button
       type="button"
       class={kind === 'link' ? `link ${isAllowed ? '' : 'locked'}` : `button ${isAllowed ? (kind ?? '') : 'locked'}`}
-      title={isAllowed ? undefined : `Needs the role ${role}`}
+      title={isAllowed ? undefined : `Needs ${rightText(role)}`}
       onClick={() => (opening.value = wanted)}
     >
       {children ?? title}

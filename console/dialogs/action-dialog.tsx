@@ -6,7 +6,7 @@ import type { ApiRequest } from '../../src/api';
 import { completed, type Values } from '../actions/action';
 import { commandLine } from '../actions/command';
 import { request } from '../core/api';
-import { useRole } from '../core/fleet';
+import { rightText, useRole } from '../core/fleet';
 import { refreshResources } from '../core/resources';
 import { go } from '../core/router';
 import { Copyable } from '../parts/layout';
@@ -61,7 +61,7 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
         {review === null && <p>{action.text}</p>}
         {!isAllowed && (
           <Notice tone="warning" title="Not allowed">
-            This needs the role {role}. An admin can give it to you.
+            This needs {rightText(role)}. An admin can give it to you.
           </Notice>
         )}
         {result !== null ? (

@@ -12,6 +12,7 @@ import { choiceParam, param } from '../core/router';
 import { sentence } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
 import { Comparing, DocumentAt, Exports } from '../parts/document';
+import { KeyLink } from '../parts/key-link';
 import { Block, Choices, Heading, KeyFigures, Time } from '../parts/layout';
 import { Meter } from '../parts/meters';
 import { Empty, Loaded, Notice } from '../parts/states';
@@ -98,7 +99,7 @@ function Result({ cluster, result }: { cluster: string; result: Analysis }) {
         ]}
       />
       <PrefixTree root={prefixes} />
-      <LargeKeys result={result} />
+      <LargeKeys cluster={cluster} result={result} />
       <div class="columns">
         <Block title="Types">
           <Table
@@ -166,7 +167,7 @@ function PrefixTree({ root }: { root: PrefixNode }) {
   );
 }
 
-function LargeKeys({ result }: { result: Analysis }) {
+function LargeKeys({ cluster, result }: { cluster: string; result: Analysis }) {
   const isByBytes = choiceParam('top', ['bytes', 'elements']) === 'bytes';
   return (
     <Block
@@ -179,7 +180,12 @@ function LargeKeys({ result }: { result: Analysis }) {
         shownAtFirst={10}
         empty="There are only strings."
         columns={[
-          { title: 'Key', unit: 'code', value: ({ key }) => key },
+          {
+            title: 'Key',
+            unit: 'code',
+            value: ({ key }) => key,
+            show: ({ database, key }) => <KeyLink cluster={cluster} name={key} database={database} />,
+          },
           { title: 'Type', value: ({ type }) => type, isOptional: true },
           { title: 'Slot', value: ({ slot }) => slot, isOptional: true },
           { title: 'Expires in', unit: 'ms', value: ({ ttlMs }) => ttlMs, isOptional: true },

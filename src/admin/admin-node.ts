@@ -38,6 +38,7 @@ import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
 import { hostHandlers } from './hosts/handlers';
 import { importHandlers } from './imports/handlers';
+import { keyHandlers } from './keys/handlers';
 import { adminSamples } from './metrics';
 import { planHandlers } from './plans/handlers';
 import { Planner } from './plans/planner';
@@ -158,6 +159,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...clusterHandlers(platform, taskOf, drillOf),
       ...certificateHandlers(platform, renewal),
       ...trafficHandlers(platform, taskOf),
+      ...keyHandlers(platform),
       ...importHandlers(platform, planner, taskOf),
       ...planHandlers(platform, planner),
       ...taskHandlers(platform, planner, engine, drillOf),

@@ -35,4 +35,5 @@ export {
   type Revision,
 } from './protocol';
 export { agentSettings } from './settings';
+export { endText } from './process-end';
 export { killNodes } from './node-process';

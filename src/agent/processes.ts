@@ -18,6 +18,7 @@ import {
 } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
 import { MIB } from '../base';
+import type { ExitStatus } from './process-end';
 
 export interface ProcessId {
   readonly pid: number;
@@ -32,12 +33,12 @@ export async function startDetached(
   [program, ...words]: readonly string[],
   directory: string,
   logPath: string,
-  exited: () => void,
+  exited: (status: ExitStatus) => void,
 ): Promise<ProcessId> {
   const log = openSync(logPath, 'a', 0o600);
   try {
     const child = spawn(program, words, { cwd: directory, detached: true, stdio: ['ignore', log, log] });
-    child.once('exit', exited).unref();
+    child.once('exit', (exitCode, signal) => exited({ signal, exitCode })).unref();
     const { pid } = child;
     if (pid === undefined) return await new Promise((_, reject) => child.once('error', reject));
     return { pid, start: HAS_PROC ? statusOf(pid).start : (listByPs('-p', String(pid)).at(0)?.start ?? '') };

@@ -9,6 +9,7 @@
  *
  * Except for joining, requests have the header `Authorization: Bearer <key>`.
  */
+import type { ProcessEnd } from './process-end';
 
 export const AGENT_PATHS = { join: '/agent/join', poll: '/agent/poll', outcome: '/agent/outcome' } as const;
 export const POLL_MS = 2000;
@@ -143,6 +144,8 @@ export interface NodeStatus {
   readonly pid: number;
   /** How often the node was started after an end that no command caused. */
   readonly restarts: number;
+  /** How its last processes have ended, oldest first. An older agent does not tell. */
+  readonly ends?: readonly ProcessEnd[];
   readonly residentBytes: number;
 }
 

@@ -14,6 +14,7 @@ import { NodeProcess, type ProcessRecord } from './node-process';
 import { acceptsConnections, attestEnd, changeSettings } from './node-requests';
 import { changedSettings, haveSameEndpoints, settingOf } from './node-settings';
 import { writeTlsFiles } from './node-tls';
+import { endText, UNKNOWN_STATUS, type ExitStatus, type ProcessEnd } from './process-end';
 import { findProcess, hasEnded, startDetached } from './processes';
 import type { NodeSpec, NodeStatus, NodeTls } from './protocol';
 import type { Queues } from './queues';
@@ -37,17 +38,22 @@ interface NodeRecord {
   readonly restartIds: readonly string[];
   readonly endsAtMs: readonly number[];
   readonly restarts: number;
+  /** The last ends of any cause, for operators. `endsAtMs` has only the crashes that delay the next start. */
+  readonly ends?: readonly ProcessEnd[];
   /** Whether the next start counts as a restart. */
   readonly hasCrashed: boolean;
 }
 
 const RESTART_IDS_MAX = 32;
+const REPORTED_ENDS_MAX = 10;
 
 export class SupervisedNode {
   current: NodeProcess | null = null;
   readonly directory: string;
   private readonly world: World;
   private readonly logPath: string;
+  /** The status of the current process. It may come a moment after /proc has shown the end. */
+  private exitStatus = Promise.resolve(UNKNOWN_STATUS);
   private isReleased = false;
   private cancelStart = (): void => {};
 
@@ -82,10 +88,10 @@ export class SupervisedNode {
   }
 
   get status(): Omit<NodeStatus, 'residentBytes'> {
-    const { spec, run, shouldRun, endsAtMs, restarts } = this.record;
+    const { spec, run, shouldRun, endsAtMs, restarts, ends = [] } = this.record;
     const idle = !shouldRun ? 'stopped' : isCrashLoop(endsAtMs) ? 'crashloop' : 'restarting';
     const state = run === null ? idle : run.isUp ? 'running' : 'starting';
-    return { id: spec.id, state, pid: run?.pid ?? 0, restarts };
+    return { id: spec.id, state, pid: run?.pid ?? 0, restarts, ends };
   }
 
   async ensure(spec: NodeSpec): Promise<void> {
@@ -185,7 +191,10 @@ export class SupervisedNode {
       const password = settingOf(spec, 'requirepass');
       const run = { command, pid: 0, start: '', password, isUp: false, runId: '', mustEnd: false, signalledAtMs: 0 };
       this.store({ run, restarts: restarts + Number(hasCrashed), hasCrashed: false });
-      Object.assign(run, await startDetached(command, this.directory, this.logPath, () => this.current?.check()));
+      let exited!: (status: ExitStatus) => void;
+      this.exitStatus = new Promise((resolve) => (exited = resolve));
+      void this.exitStatus.then(() => this.current?.check());
+      Object.assign(run, await startDetached(command, this.directory, this.logPath, exited));
       this.world.log('notice', `Node ${spec.id} is started with pid ${run.pid}`);
       return this.supervise(run);
     } catch (error) {
@@ -203,6 +212,14 @@ export class SupervisedNode {
     }
     if (run.runId !== '' && hasEnded(run)) attestEnd(this.world.timers, this.spec, run.runId);
     this.record = { ...this.record, run: null, hasCrashed: run.pid !== 0 && !run.mustEnd };
+    const cause = run.mustEnd ? 'command' : 'crash';
+    if (run.pid !== 0) this.noteEnd({ atMs: this.world.clock.wallMs(), cause, ...UNKNOWN_STATUS });
+  }
+
+  private noteEnd(end: ProcessEnd): void {
+    this.world.log(end.cause === 'crash' ? 'warning' : 'notice', `Node ${this.spec.id} has ended ${endText(end)}`);
+    this.record = { ...this.record, ends: [...(this.record.ends ?? []), end].slice(-REPORTED_ENDS_MAX) };
+    this.host.changed();
   }
 
   private supervise(run: ProcessRecord): NodeProcess {
@@ -221,7 +238,8 @@ export class SupervisedNode {
     const isIntended = this.record.run?.mustEnd === true || fault === 'kill';
     const isCrash = !isIntended && fault === null;
     const endsAtMs = isCrash ? withEnd(this.record.endsAtMs, clock.wallMs()) : this.record.endsAtMs;
-    if (this.current !== null) log(isCrash ? 'warning' : 'notice', `Node ${this.spec.id} has ended`);
+    const end = { atMs: clock.wallMs(), cause: isCrash ? 'crash' : fault === null ? 'command' : 'drill' } as const;
+    if (this.current !== null) void this.exitStatus.then((status) => this.noteEnd({ ...end, ...status }));
     if (isCrash && isCrashLoop(endsAtMs)) log('warning', `Node ${this.spec.id} ends too often, and stays down`);
     this.current = null;
     this.record = { ...this.record, run: null, endsAtMs, hasCrashed: !isIntended };

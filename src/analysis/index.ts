@@ -4,7 +4,7 @@
 export { analysisOptions, Analyzer, DEPTH_MAX, TOP_MAX } from './analyzer';
 export { compare } from './compare';
 export { analysisDocument, comparisonDocument } from './documents';
-export { keyText } from './key-text';
+export { escapedText, keyText } from './key-text';
 export { merge } from './merge';
 export type {
   Analysis,

@@ -14,8 +14,12 @@ const INVISIBLE = /[\p{C}\p{Z}\ufffd]/u;
  * @param isCut the end was left out already
  */
 export function keyText(bytes: Uint8Array, isCut = false): string {
-  const kept = asBuffer(bytes).toString('latin1', 0, BYTES_MAX);
-  return isCut || bytes.length > BYTES_MAX ? `${escaped(kept.replace(CUT_CHARACTER, ''))}…` : escaped(kept);
+  return escapedText(asBuffer(bytes).toString('latin1', 0, BYTES_MAX), isCut || bytes.length > BYTES_MAX);
+}
+
+/** Like `keyText`, but for any length. @param bytes one character per byte */
+export function escapedText(bytes: string, isCut: boolean): string {
+  return isCut ? `${escaped(bytes.replace(CUT_CHARACTER, ''))}…` : escaped(bytes);
 }
 
 function escaped(bytes: string): string {

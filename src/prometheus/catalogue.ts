@@ -122,6 +122,8 @@ export const CATALOGUE = {
     connections_total: counter('count', 'Accepted connections.'),
     connections_rejected_total: counter('count', 'Connections that a limit or protected mode kept out.', 'reason'),
     limit_rejected_total: counter('count', 'Clients that were closed because a buffer was too large.', 'rule'),
+    net_input_bytes_total: counter('bytes', 'Data received from clients.'),
+    net_output_bytes_total: counter('bytes', 'Data sent to clients.'),
     inflight_requests: gauge('count', 'Commands whose replies the clients still wait for.'),
     held_sessions: gauge('count', 'Clients whose commands are held back until a server is ready.'),
     slot_blocked_requests: gauge('count', 'The same as slotcache_proxy_held_sessions.'),

@@ -5,6 +5,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
 import { CHROMIUM } from './browser';
 import { creatingChapter } from './production/creating';
+import { keysChapter } from './production/keys';
 import { Stage } from './production/stage';
 
 describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
@@ -24,4 +25,5 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
   afterAll(() => stage.stop());
 
   describe('creating', () => creatingChapter(stage));
+  describe('keys', () => keysChapter(stage));
 });

@@ -69,6 +69,9 @@ const CONVERTED: Partial<Record<string, string>> = {
 function valuesOf(schema: Schema): string {
   if (schema.wrapped) return valuesOf(schema.wrapped);
   if (schema === (NAME as unknown)) return 'name';
+  if (schema.type === 'union' && !schema.pipe)
+    return (schema.options as unknown as Schema[]).map(valuesOf).join(', or ');
+  if ('literal' in schema) return code(schema.literal as string);
   if (schema.item) return `list, each: ${valuesOf(schema.item)}`;
   const stepsOf = (each: Schema): Schema[] => each.pipe?.flatMap(stepsOf) ?? [each];
   const step = (type: string) => stepsOf(schema).find((each) => each.type === type);
@@ -96,7 +99,7 @@ function routeText(name: RouteName): string {
   const rows = Object.entries(entries).flatMap((field) => (hasSpec && field[0] in SPEC ? [] : fieldRow(...field)));
   return [
     `### ${code(name)}`,
-    `${description} ${role === 'anyone' ? 'It needs no token.' : `Role: ${role}.`}`,
+    `${description} ${role === 'anyone' ? 'It needs no token.' : role.endsWith('-keys') ? `It needs [the right](../KEYS.md#the-right) to ${role.replace('-', ' ')}.` : `Role: ${role}.`}`,
     ...(hasSpec ? [`It takes [the fields of a cluster](#fields-of-a-cluster)${rows.length > 0 ? ', and:' : '.'}`] : []),
     ...(rows.length > 0 ? [table(['field', 'values', 'default'], rows)] : []),
   ].join('\n\n');

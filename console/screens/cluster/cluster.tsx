@@ -23,6 +23,7 @@ import { Scale } from './scale';
 import { Slots } from './slots';
 import { Summary } from './summary';
 import type { TabProps } from './tab';
+import { Timeline } from './timeline';
 import { Tls } from './tls';
 import { Topology } from './topology';
 
@@ -33,6 +34,7 @@ const TABS: readonly (readonly [part: string, title: string, FunctionComponent<T
   ['performance', 'Performance', Performance],
   ['keys', 'Keys', Keys],
   ['scale', 'Scale', Scale],
+  ['timeline', 'Timeline', Timeline],
   ['failovers', 'Failovers', Failovers],
   ['tls', 'TLS', Tls],
   ['import', 'Import', Import],

@@ -1,5 +1,5 @@
 /**
- * The hot keys of a cluster, its slow commands, and its analyses.
+ * The keys of a cluster: the search, its hot keys, its slow commands, and its analyses.
  */
 import type { SlowCommand } from '../../../src/admin';
 import { api } from '../../../src/api';
@@ -8,72 +8,23 @@ import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';
 import { shortNode } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
+import { KeyLink } from '../../parts/key-link';
 import { Block } from '../../parts/layout';
 import { Loaded, Missing } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { AnalysisTable } from '../analyses';
+import { inspectionId, KeyScreen, KeySearch } from './key-inspector';
 import type { TabProps } from './tab';
 
 const HOT_KEYS_MS = 2000;
 
-export function Keys({ name }: TabProps) {
+export function Keys({ item, name }: TabProps) {
+  if (item !== '') return <KeyScreen key={`${item} ${inspectionId()}`} cluster={name} name={item} />;
   return (
     <>
-      <Block title="Hot keys" note="estimated from samples; better after 30 s on this tab">
-        <Loaded of={useResource(api('GET /clusters/{cluster}/hot-keys', { cluster: name }), HOT_KEYS_MS)}>
-          {({ keys, missing }) => (
-            <>
-              <Missing nodes={missing} />
-              <Table
-                name="hot keys"
-                rows={keys}
-                keyOf={({ database, key }) => `${database} ${key}`}
-                shownAtFirst={10}
-                empty="No key stands out so far."
-                columns={[
-                  { title: 'Key', unit: 'code', value: ({ key }) => key },
-                  {
-                    title: 'Slot',
-                    value: ({ slot }) => slot,
-                    show: ({ slot }) =>
-                      slot !== null && <a href={path`#/clusters/${name}/slots?show=requests&slots=${slot}`}>{slot}</a>,
-                    isOptional: true,
-                  },
-                  { title: 'Group', value: ({ group }) => group, isOptional: true },
-                  { title: 'Cached in proxy', value: ({ isCached }) => (isCached ? 'yes' : 'no'), isOptional: true },
-                  { title: 'Writes/s', unit: 'count', value: ({ writes }) => writes, isOptional: true },
-                  { title: 'Traffic/s', unit: 'bytes', value: ({ bytes }) => bytes, isOptional: true },
-                  { title: 'Requests/s', unit: 'count', value: ({ requests }) => requests },
-                  { title: 'Of all requests', unit: 'share', value: ({ share }) => share, hasBar: true },
-                ]}
-              />
-            </>
-          )}
-        </Loaded>
-      </Block>
-      <Block title="Slow commands" note="from the slow logs of proxies and data nodes, slowest first">
-        <Loaded of={useResource(api('GET /clusters/{cluster}/slow-commands', { cluster: name }))}>
-          {({ commands, missing }) => (
-            <>
-              <Missing nodes={missing} />
-              <Table
-                name="slow commands"
-                rows={[...commands].sort((a, b) => b.durationMs - a.durationMs)}
-                shownAtFirst={10}
-                empty="No command was slow."
-                columns={[
-                  { title: 'Time', unit: 'time', value: ({ atMs }) => atMs, isOptional: true },
-                  { title: 'Command', unit: 'code', value: ({ command }) => command },
-                  { title: 'Key', unit: 'code', value: ({ key }) => key },
-                  { title: 'Node', value: ({ node }) => shortNode(node), isOptional: true },
-                  { title: 'Longest phase', value: longestPhase, isOptional: true },
-                  { title: 'Took', unit: 'ms', value: ({ durationMs }) => durationMs, hasBar: true },
-                ]}
-              />
-            </>
-          )}
-        </Loaded>
-      </Block>
+      <KeySearch cluster={name} />
+      <HotKeys name={name} />
+      <SlowCommands name={name} />
       <Block
         title="Analyses"
         note="prefixes, large keys, times to live"
@@ -82,6 +33,83 @@ export function Keys({ name }: TabProps) {
         <AnalysisTable cluster={name} />
       </Block>
     </>
+  );
+}
+
+function HotKeys({ name }: { name: string }) {
+  return (
+    <Block title="Hot keys" note="estimated from samples; better after 30 s on this tab">
+      <Loaded of={useResource(api('GET /clusters/{cluster}/hot-keys', { cluster: name }), HOT_KEYS_MS)}>
+        {({ keys, missing }) => (
+          <>
+            <Missing nodes={missing} />
+            <Table
+              name="hot keys"
+              rows={keys}
+              keyOf={({ database, key }) => `${database} ${key}`}
+              shownAtFirst={10}
+              empty="No key stands out so far."
+              columns={[
+                {
+                  title: 'Key',
+                  unit: 'code',
+                  value: ({ key }) => key,
+                  show: ({ database, key }) => <KeyLink cluster={name} name={key} database={database} />,
+                },
+                {
+                  title: 'Slot',
+                  value: ({ slot }) => slot,
+                  show: ({ slot }) =>
+                    slot !== null && <a href={path`#/clusters/${name}/slots?show=requests&slots=${slot}`}>{slot}</a>,
+                  isOptional: true,
+                },
+                { title: 'Group', value: ({ group }) => group, isOptional: true },
+                { title: 'Cached in proxy', value: ({ isCached }) => (isCached ? 'yes' : 'no'), isOptional: true },
+                { title: 'Writes/s', unit: 'count', value: ({ writes }) => writes, isOptional: true },
+                { title: 'Traffic/s', unit: 'bytes', value: ({ bytes }) => bytes, isOptional: true },
+                { title: 'Requests/s', unit: 'count', value: ({ requests }) => requests },
+                { title: 'Of all requests', unit: 'share', value: ({ share }) => share, hasBar: true },
+              ]}
+            />
+          </>
+        )}
+      </Loaded>
+    </Block>
+  );
+}
+
+function SlowCommands({ name }: { name: string }) {
+  return (
+    <Block title="Slow commands" note="from the slow logs of proxies and data nodes, grouped by command and key">
+      <Loaded of={useResource(api('GET /clusters/{cluster}/slow-commands', { cluster: name }))}>
+        {({ groups, missing }) => (
+          <>
+            <Missing nodes={missing} />
+            <Table
+              name="slow commands"
+              rows={groups.map(({ slowest, ...group }) => ({ ...slowest, ...group }))}
+              keyOf={({ command, key }) => `${command} ${key}`}
+              shownAtFirst={10}
+              empty="No command was slow."
+              columns={[
+                { title: 'Last', unit: 'time', value: ({ lastAtMs }) => lastAtMs, isOptional: true },
+                { title: 'Command', unit: 'code', value: ({ command }) => command },
+                {
+                  title: 'Key',
+                  unit: 'code',
+                  value: ({ key }) => key,
+                  show: ({ key }) => key && <KeyLink cluster={name} name={key} />,
+                },
+                { title: 'Nodes', value: ({ nodes }) => nodes.map(shortNode).join(', '), isOptional: true },
+                { title: 'Longest phase', value: longestPhase, isOptional: true },
+                { title: 'Calls', unit: 'count', value: ({ count }) => count, isOptional: true },
+                { title: 'Slowest', unit: 'ms', value: ({ durationMs }) => durationMs, hasBar: true },
+              ]}
+            />
+          </>
+        )}
+      </Loaded>
+    </Block>
   );
 }
 

@@ -1,5 +1,5 @@
 /**
- * One node: its state, and its charts, INFO or log.
+ * One node: its state, and its charts, log, timeline or INFO.
  */
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { api } from '../../../src/api';
@@ -10,7 +10,7 @@ import { useResource } from '../../core/resources';
 import { choiceParam } from '../../core/router';
 import { ActionButton } from '../../dialogs/action-button';
 import { Charts, RangeChoices } from '../../parts/charts';
-import { Block, Choices, Facts, HostLink } from '../../parts/layout';
+import { Block, Choices, Facts, HostLink, Time } from '../../parts/layout';
 import { Empty, Loaded } from '../../parts/states';
 import { State } from '../../parts/status';
 import { Table } from '../../parts/table';
@@ -18,6 +18,7 @@ import { nodeName } from '../../parts/zones';
 import { chartsOf } from './performance';
 import { ScoreView } from './summary';
 import { troubleOf, useMarks, type TabProps } from './tab';
+import { Timeline } from './timeline';
 
 export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
   const marks = useMarks(name);
@@ -28,9 +29,14 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
         {name} has no node {id}. It may have been moved or removed.
       </Empty>
     );
-  const { address, group, host, kind, pid, port, restarts, role, zone } = node;
+  const { address, group, host, kind, lastEnd, pid, port, restarts, role, zone } = node;
   const isMeasured = kind === 'server' || kind === 'proxy';
-  const views = { ...(isMeasured && { charts: 'Charts' }), log: 'Log', ...(isMeasured && { info: 'INFO' }) };
+  const views = {
+    ...(isMeasured && { charts: 'Charts' }),
+    log: 'Log',
+    timeline: 'Timeline',
+    ...(isMeasured && { info: 'INFO' }),
+  };
   const view = choiceParam('show', Object.keys(views));
   const ofGroup = { cluster: name, group: String(group) };
   const tools = (
@@ -64,6 +70,11 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
               Address: <code>{`${address}:${port}`}</code>,
               Process: pid || null,
               Restarts: restarts,
+              'Last ended': lastEnd && (
+                <>
+                  <Time atMs={lastEnd.atMs} /> {lastEnd.text}
+                </>
+              ),
             }}
           />
           {isMeasured && (
@@ -81,6 +92,7 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
         <Charts owner={{ cluster: name }} by={kind} only={id} charts={chartsOf(kind)} marks={marks} />
       )}
       {view === 'log' && <Log cluster={name} node={id} />}
+      {view === 'timeline' && <Timeline name={name} node={id} />}
       {view === 'info' && <Info cluster={name} node={id} />}
     </>
   );

@@ -1,11 +1,13 @@
 /**
- * The charts of a cluster, of its groups, its proxies or its data nodes.
+ * The charts of a cluster, of its groups, its proxies or its data nodes; its commands and errors; and its clients.
  */
 import { choiceParam } from '../../core/router';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
 import { Choices } from '../../parts/layout';
 import { useMarks, type TabProps } from './tab';
+import { Clients, Commands } from './traffic';
 
+const VIEWS = { charts: 'Charts', commands: 'Commands and errors', clients: 'Clients' };
 const LEVELS = { cluster: 'Cluster', group: 'Groups', proxy: 'Proxies', server: 'Data nodes' } as const;
 type Level = keyof typeof LEVELS;
 
@@ -31,6 +33,8 @@ const CHARTS: readonly (readonly [ChartSpec, ...Level[]])[] = [
     'proxy',
   ],
   [{ title: 'Connections', note: 'of clients', unit: 'count', metrics: { connections: 'open' } }],
+  [{ title: 'Network in', note: 'per second', unit: 'bytes', metrics: { receivedBytes: 'received' } }],
+  [{ title: 'Network out', note: 'per second', unit: 'bytes', metrics: { sentBytes: 'sent' } }],
   [{ title: 'CPU', note: 'of one core', unit: 'share', metrics: { cpuShare: 'busiest' } }],
   [{ title: 'Garbage collection', note: 'share of the time', unit: 'share', metrics: { gcShare: 'worst' } }],
   [{ title: 'Errors', note: 'per second', unit: 'count', metrics: { errors: 'all' } }],
@@ -60,21 +64,23 @@ export function chartsOf(level: Level): ChartSpec[] {
 }
 
 export function Performance({ name }: TabProps) {
+  const marks = useMarks(name);
+  const view = choiceParam('show', Object.keys(VIEWS));
   const level = choiceParam('by', Object.keys(LEVELS) as Level[]);
   // With a line for each subject, there is room for one percentile.
   const charts = chartsOf(level).map((chart) => (level !== 'cluster' && chart.isLogarithmic ? TP999 : chart));
   return (
     <div class="stack">
       <div class="buttons start">
-        <RangeChoices />
-        <Choices label="A line for" name="by" of={LEVELS} />
+        <Choices label="Show" name="show" of={VIEWS} />
+        {view === 'charts' && <RangeChoices />}
+        {view === 'charts' && <Choices label="A line for" name="by" of={LEVELS} />}
       </div>
-      <Charts
-        owner={{ cluster: name }}
-        by={level === 'cluster' ? undefined : level}
-        charts={charts}
-        marks={useMarks(name)}
-      />
+      {view === 'charts' && (
+        <Charts owner={{ cluster: name }} by={level === 'cluster' ? undefined : level} charts={charts} marks={marks} />
+      )}
+      {view === 'commands' && <Commands cluster={name} />}
+      {view === 'clients' && <Clients cluster={name} />}
     </div>
   );
 }

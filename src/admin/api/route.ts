@@ -6,6 +6,8 @@ import { fields } from './inputs';
 /** `auditor` is a viewer that may also read the audit log. Each of viewer, operator and admin includes the one before. */
 export const ROLES = ['viewer', 'auditor', 'operator', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
+/** What a route can demand. The rights to keys are given apart from the role. */
+export type Right = Role | 'read-keys' | 'write-keys';
 
 /** Who has sent a request, and what that account may see. */
 export interface Requester {
@@ -26,7 +28,7 @@ export class Route<Answer, Schema extends GenericSchema = GenericSchema<object>>
 
   constructor(
     /** A route for `anyone` needs no token, and has a limit on failed attempts. */
-    readonly role: Role | 'anyone',
+    readonly role: Right | 'anyone',
     readonly description: string,
     /** The schema of the JSON body; for GET that of the query, whose values are strings. */
     readonly input: Schema | null = null,
@@ -47,6 +49,8 @@ export const viewer = <Answer>(description: string) => new Route<Answer>('viewer
 export const auditor = <Answer>(description: string) => new Route<Answer>('auditor', description);
 export const operator = <Answer>(description: string) => new Route<Answer>('operator', description);
 export const admin = <Answer>(description: string) => new Route<Answer>('admin', description);
+export const keyReader = <Answer>(description: string) => new Route<Answer>('read-keys', description);
+export const keyWriter = <Answer>(description: string) => new Route<Answer>('write-keys', description);
 
 /** A string is sent as plain text, and any other answer as JSON. @throws Problem */
 type Run<Call, Answer> = (call: Call) => Answer | RawAnswer | Promise<Answer>;

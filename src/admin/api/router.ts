@@ -2,7 +2,7 @@
  * Router: finds the handler of a request, and runs it after the checks of token, role and input. It knows no sockets.
  */
 import { withoutCredentials } from '../../base';
-import { hasRole, type Account, type Accounts } from '../access/accounts';
+import { hasRole, keyRightOf, type Account, type Accounts } from '../access/accounts';
 import { Attempts } from '../access/attempts';
 import type { Audit } from '../access/audit';
 import { CLUSTERS } from '../clusters/records';
@@ -10,7 +10,7 @@ import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { checked } from './inputs';
-import type { Handler, Requester } from './route';
+import type { Handler, Requester, Right } from './route';
 import { ROUTES, type Handlers, type RouteName } from './routes';
 
 export interface Request {
@@ -54,8 +54,7 @@ export class Router {
       this.audit.record({ by, from, request: `${method} ${path.slice(0, 300)}`, input: shown, outcome });
     };
     try {
-      if (role !== 'anyone' && !hasRole(account!, role))
-        throw new Problem('forbidden', `this needs the role ${role}; ${by} is ${account!.role}`);
+      if (role !== 'anyone') requireRight(account!, role);
       if (schema !== null) input = checked<unknown>(schema, given);
       // Just after a start, every host would seem to be down.
       await agents.untilHeard(store.all(HOSTS).flatMap(({ address, name }) => (address === '' ? [] : [name])));
@@ -94,6 +93,18 @@ export class Router {
     }
     return notFound('operation', `${method} ${path.slice(0, 300)}`);
   }
+}
+
+/** @throws Problem forbidden */
+function requireRight(account: Account, right: Right): void {
+  const { businesses, name, role } = account;
+  if (right === 'read-keys' || right === 'write-keys') {
+    const needed = right === 'read-keys' ? 'read' : 'write';
+    if ([needed, 'write'].includes(keyRightOf(account))) return;
+    const hints = [`cachectl accounts set ${[name, role, ...businesses].join(' ')} --keys ${needed}`];
+    throw new Problem('forbidden', `this needs the right to ${needed} keys, which an admin can give`, { hints });
+  }
+  if (!hasRole(account, right)) throw new Problem('forbidden', `this needs the role ${right}; ${name} is ${role}`);
 }
 
 function decode(part: string): string {

@@ -30,6 +30,8 @@ import type { HostDescription, Invitation } from '../hosts/handlers';
 import type { ImportPlan } from '../imports/handlers';
 import { IMPORT_INPUT } from '../imports/input';
 import type { ImportStatus } from '../imports/status';
+import type { FoundKeys, KeyDescription } from '../keys/answers';
+import { DATABASE, KEY_FIELDS, KEY_TEXT } from '../keys/names';
 import type { PreviewedPlan } from '../plans/handlers';
 import type { Mistakes } from '../plans/mistakes';
 import type { AdoptionDescription } from '../recovery/adoption';
@@ -38,9 +40,31 @@ import type { StateBackup } from '../recovery/state-backups';
 import type { ReportComparison } from '../reports/comparison';
 import type { Report, ReportRecord } from '../reports/records';
 import type { TaskDescription } from '../tasks/handlers';
-import type { Failover, HotKeys, InfoField, Migration, SlotMap, SlotOfKey, SlowCommands } from '../traffic/answers';
+import type { Timeline } from '../traffic/timeline';
+import type {
+  ClientConnections,
+  CommandCounts,
+  Failover,
+  HotKeys,
+  InfoField,
+  Migration,
+  SlotMap,
+  SlotOfKey,
+  SlowCommands,
+} from '../traffic/answers';
 import { NAME, wholeNumber } from './inputs';
-import { admin, anyone, auditor, operator, ROLES, viewer, type Handler, type Requester } from './route';
+import {
+  admin,
+  anyone,
+  auditor,
+  keyReader,
+  keyWriter,
+  operator,
+  ROLES,
+  viewer,
+  type Handler,
+  type Requester,
+} from './route';
 
 const ANY_PASSWORD = v.pipe(v.string('must be text'), v.maxLength(1024));
 const PASSWORD = v.pipe(ANY_PASSWORD, v.minLength(10, 'must have at least 10 characters'));
@@ -55,6 +79,7 @@ const NODE = v.pipe(v.string(), v.maxLength(100));
 const COUNT = v.optional(wholeNumber(1, 1_000_000), 20);
 const GROUPS_MESSAGE = 'must be a list of one or more groups';
 const KEY_CHARACTERS_MAX = 4096;
+const SECONDS_MESSAGE = 'must be a number of seconds, or never';
 
 const FORMATS = ['json', 'document', 'html', 'csv'] as const;
 const EXPORT = { format: v.optional(v.picklist(FORMATS, 'must be json, document, html or csv'), 'json') };
@@ -183,6 +208,8 @@ export const ROUTES = {
   // Traffic
   'GET /clusters/{cluster}/hot-keys': operator<HotKeys>('Estimates which keys get the most requests.'),
   'GET /clusters/{cluster}/slow-commands': operator<SlowCommands>('Merges the slow logs of the nodes.'),
+  'GET /clusters/{cluster}/commands': viewer<CommandCounts>('Counts the commands by name, and the errors by kind.'),
+  'GET /clusters/{cluster}/clients': operator<ClientConnections>('Lists the clients of the proxies.'),
   'GET /clusters/{cluster}/slots': viewer<SlotMap>('Returns the owner, the requests and the key count of each slot.'),
   'GET /clusters/{cluster}/slot-of': viewer<SlotOfKey>('Returns the slot and the group of a key.').takes({
     key: v.pipe(v.string(), v.maxLength(KEY_CHARACTERS_MAX, `must have at most ${KEY_CHARACTERS_MAX} characters`)),
@@ -190,6 +217,29 @@ export const ROUTES = {
   }),
   'GET /clusters/{cluster}/migration': viewer<Migration | null>('Returns the progress of slot moves, or null.'),
   'GET /clusters/{cluster}/failovers': viewer<Failover[]>('Lists the last changes of master with their phases.'),
+  'GET /clusters/{cluster}/timeline': viewer<Timeline>('Lists the last alerts, failovers, tasks and restarts.').takes({
+    count: COUNT,
+    node: v.optional(NODE),
+  }),
+
+  // Keys
+  'POST /clusters/{cluster}/keys/find': keyReader<FoundKeys>(
+    'Finds some keys by name or pattern, in one `database` or all; its `cursor` continues.',
+  ).takes({
+    pattern: KEY_TEXT,
+    database: v.optional(DATABASE),
+    cursor: v.optional(v.pipe(v.string(), v.regex(/^(\d|1[0-5])-\d{1,20}$/, 'must be from an earlier answer'))),
+  }),
+  'POST /clusters/{cluster}/keys/show': keyReader<KeyDescription>('Returns a key with the start of its value.').takes(
+    KEY_FIELDS,
+  ),
+  'POST /clusters/{cluster}/keys/expire': keyWriter<{ ttlMs: number | null }>('Sets when a key expires.').takes({
+    ...KEY_FIELDS,
+    seconds: v.union([v.literal('never'), wholeNumber(1, 1_000_000_000)], SECONDS_MESSAGE),
+  }),
+  'POST /clusters/{cluster}/keys/delete': keyWriter<{ key: string; database: number }>('Deletes a key.').takes(
+    KEY_FIELDS,
+  ),
 
   // Plans
   'POST /plans/create': operator<PreviewedPlan>('Plans a new cluster, empty or with the data of a `backup`.').takes({

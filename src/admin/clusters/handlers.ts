@@ -2,6 +2,7 @@
  * The handlers that show clusters, and those that pass commands on to their config servers.
  */
 import { randomUUID } from 'node:crypto';
+import { endText } from '../../agent';
 import { CLUSTER_SETTINGS, treatmentOf, type ProxyListRow } from '../../config';
 import { parseExternalUrl } from '../../external';
 import { addressText } from '../../net';
@@ -133,6 +134,7 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
   const nodes = cluster.nodes.map((node) => {
     const member = members.find(({ id }) => id === endpointOf(node));
     const status = platform.agents.statusOf(node);
+    const end = status?.ends?.at(-1);
     const config = configRowOf(configs, node);
     return {
       ...node,
@@ -142,6 +144,7 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
       slots: member?.role === 'master' ? (groups.find(({ id }) => id === node.group)?.slots ?? 0) : 0,
       pid: status?.pid ?? 0,
       restarts: status?.restarts ?? 0,
+      lastEnd: end === undefined ? null : { ...end, text: endText(end) },
       residentBytes: status?.residentBytes ?? 0,
     };
   });

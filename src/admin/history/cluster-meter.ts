@@ -78,6 +78,8 @@ function clusterFiguresOf(
     requests: total(proxies, 'requests'),
     errors: total(proxies, 'errors'),
     connections: total(proxies, 'connections'),
+    receivedBytes: total(proxies, 'receivedBytes'),
+    sentBytes: total(proxies, 'sentBytes'),
     ...percentilesOf(proxies.flatMap(({ histograms = [] }) => histograms)),
     evictions: total(groups, 'evictions'),
     slowCommands: total(groups, 'slowCommands'),

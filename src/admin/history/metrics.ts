@@ -34,6 +34,9 @@ export const METRICS = [
   'hitShareAt1x',
   'hitShareAt2x',
   'hitShareAt4x',
+  /** Network traffic per second. That of a cluster is between its proxies and their clients. */
+  'receivedBytes',
+  'sentBytes',
 ] as const;
 
 export type Metric = (typeof METRICS)[number];

@@ -79,6 +79,8 @@ function ofServer(server: Process): Details {
     keys: scraped.sum('redis_db_keys') ?? 0,
     hitShare: ratioOf(hits, lookups),
     connections: scraped.sum('redis_connected_clients'),
+    receivedBytes: rateOf(server, 'redis_net_input_bytes_total'),
+    sentBytes: rateOf(server, 'redis_net_output_bytes_total'),
   };
   // A data node exports the percentiles of its last minute, and 0 if it had no command.
   for (const [metric, quantile] of draft.requests === 0 ? [] : QUANTILES) {
@@ -109,6 +111,8 @@ function ofProxy(workers: readonly Process[]): Details {
     requests: successes === undefined ? undefined : successes + (errors ?? 0),
     errors,
     connections: sumOf(workers.map(({ scraped }) => scraped.sum('slotcache_proxy_connections_active'))),
+    receivedBytes: sumOf(workers.map((each) => rateOf(each, 'slotcache_proxy_net_input_bytes_total'))),
+    sentBytes: sumOf(workers.map((each) => rateOf(each, 'slotcache_proxy_net_output_bytes_total'))),
     ...percentilesOf(histograms),
   };
   return { draft, histograms, groupRequests: by('slotcache_proxy_backend_duration_seconds_count', 'group') };

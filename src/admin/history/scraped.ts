@@ -18,6 +18,7 @@ const NAMES = [
   'nodejs_eventloop_lag_p99_seconds',
 
   'redis_instance_info',
+  'redis_loading_dump_file',
   'redis_commands_processed_total',
   'redis_total_error_replies',
   'redis_evicted_keys_total',
@@ -29,6 +30,8 @@ const NAMES = [
   'redis_memory_max_bytes',
   'redis_db_keys',
   'redis_connected_clients',
+  'redis_net_input_bytes_total',
+  'redis_net_output_bytes_total',
   'redis_config_maxclients',
   'redis_master_link_up',
   'redis_master_repl_offset',
@@ -44,6 +47,8 @@ const NAMES = [
   'slotcache_proxy_backend_duration_seconds_count',
   'slotcache_proxy_connections_active',
   'slotcache_proxy_connections_max',
+  'slotcache_proxy_net_input_bytes_total',
+  'slotcache_proxy_net_output_bytes_total',
   'haproxy_backend_active_servers',
   'haproxy_server_status',
 
@@ -51,6 +56,7 @@ const NAMES = [
   'slotcache_config_raft_term',
   'slotcache_config_failure_tolerance',
   'slotcache_config_slots',
+  'slotcache_config_failover_paused',
   'slotcache_config_group_masters',
   'slotcache_config_group_replicas_in_sync',
   'slotcache_config_node_state',

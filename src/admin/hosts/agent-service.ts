@@ -39,6 +39,12 @@ const COPY = v.object({
   hasContents: v.boolean(),
 });
 const OUTCOME = v.union([v.object({ id: TEXT, error: v.string() }), v.object({ id: TEXT, result: v.unknown() })]);
+const END = v.object({
+  atMs: v.pipe(AMOUNT, v.maxValue(Date.UTC(9999))),
+  signal: v.nullable(v.pipe(TEXT, v.regex(/^\w*$/))),
+  exitCode: v.nullable(v.number()),
+  cause: v.picklist(['crash', 'command', 'drill']),
+});
 const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
   report: v.object({
     address: v.pipe(
@@ -59,7 +65,14 @@ const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
     networkBusy: AMOUNT,
     firstEphemeralPort: PORT,
     nodes: v.array(
-      v.object({ id: TEXT, state: v.picklist(NODE_STATES), pid: AMOUNT, restarts: AMOUNT, residentBytes: AMOUNT }),
+      v.object({
+        id: TEXT,
+        state: v.picklist(NODE_STATES),
+        pid: AMOUNT,
+        restarts: AMOUNT,
+        ends: v.exactOptional(v.pipe(v.array(END), v.maxLength(100))),
+        residentBytes: AMOUNT,
+      }),
     ),
   }),
   working: v.array(TEXT),

@@ -42,9 +42,20 @@ export interface SlowCommand {
   readonly phases?: readonly { readonly name: string; readonly durationMs: number }[];
 }
 
+/** The entries of the slow logs that have the same command and key. */
+export interface SlowCommandGroup {
+  readonly slowest: SlowCommand;
+  /** A call counts once, although its proxy, its master and the replicas may all have logged it. */
+  readonly count: number;
+  readonly lastAtMs: number;
+  readonly nodes: readonly string[];
+}
+
 export interface SlowCommands {
   /** The newest command comes first. */
   readonly commands: readonly SlowCommand[];
+  /** The group with the slowest command comes first. */
+  readonly groups: readonly SlowCommandGroup[];
   readonly missing: readonly string[];
 }
 
@@ -144,4 +155,49 @@ export interface InfoField {
   readonly section: string;
   readonly name: string;
   readonly value: string;
+}
+
+interface Counted {
+  /** Each proxy counts from its start. */
+  readonly count: number;
+  /** The rate since the previous answer; null if there was none in the last 30 s. */
+  readonly perSecond: number | null;
+}
+
+/** Both lists begin with the highest rate. */
+export interface CommandCounts {
+  readonly commands: readonly (Counted & {
+    readonly command: string;
+    readonly failed: number;
+    /** The mean time in the data nodes; null if they have not run it. */
+    readonly meanMs: number | null;
+  })[];
+  /** The kind is the first word of the error, such as `WRONGTYPE`. */
+  readonly errors: readonly (Counted & { readonly kind: string })[];
+  readonly missing: readonly string[];
+}
+
+export interface ClientConnection {
+  readonly proxy: string;
+  /** `host:port` as the proxy sees it, which may be that of a load balancer. */
+  readonly address: string;
+  readonly name: string;
+  readonly user: string;
+  readonly library: string;
+  readonly database: number;
+  readonly ageMs: number;
+  readonly idleMs: number;
+  /** The name of its last command. */
+  readonly command: string;
+  /** The number of replies that it waits for. */
+  readonly owed: number;
+  /** The bytes of replies that it has not read. */
+  readonly unsentBytes: number;
+}
+
+export interface ClientConnections {
+  /** At most 1,000: first those that read too slowly, and then those that were active last. */
+  readonly clients: readonly ClientConnection[];
+  readonly count: number;
+  readonly missing: readonly string[];
 }

@@ -2,7 +2,7 @@
  * Asks the nodes of a cluster within a short time, so that one that hangs does not hold up the answers of the others.
  */
 import { pause, within, type Timers } from '../../base';
-import { Client } from '../../net';
+import type { Client } from '../../net';
 import type { CommandArgument } from '../../resp';
 import { ClusterView } from '../../slots';
 import { Control, plainOf } from '../clusters/control';
@@ -10,6 +10,8 @@ import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from '../clu
 import { Problem } from '../problem';
 
 const NODE_MS_MAX = 1000;
+/** For INFO, a proxy itself waits up to a second for its data nodes. */
+export const LONG_REPLY_MS_MAX = 2500;
 /** This is long enough for an election. */
 const CONFIGS_MS_MAX = 3500;
 /** If a config server has not answered after this time, the next one is asked too. */
@@ -22,11 +24,13 @@ export interface Gathered<Answer> {
 
 export class Nodes {
   private readonly ids: ReadonlyMap<string, string>;
+  private readonly control: Control;
 
   constructor(
     private readonly timers: Timers,
     readonly cluster: ClusterRecord,
   ) {
+    this.control = new Control(timers, cluster);
     this.ids = new Map(cluster.nodes.map((node) => [endpointOf(node), node.id]));
   }
 
@@ -37,13 +41,10 @@ export class Nodes {
 
   /** Asks a data node or proxy. Maps become objects, and strings have one character per byte, because keys are bytes. */
   async ask(node: NodeRecord, words: readonly CommandArgument[], limitMs = NODE_MS_MAX): Promise<unknown> {
-    const password = node.kind === 'proxy' ? this.cluster.password : this.cluster.secret;
-    const connecting = Client.connect({ host: node.address, port: node.port }, this.timers, {}, { binary: true });
-    const asking = connecting.then((client) =>
-      Promise.all([client.command('HELLO', 3, 'AUTH', 'default', password), client.command(...words)]),
-    );
+    const connecting = this.control.connect(node, { binary: true, limitMs });
+    const asking = connecting.then((client) => client.command(...words));
     try {
-      return plainOf((await within(this.timers, limitMs, node.id, asking))[1]);
+      return plainOf(await within(this.timers, limitMs, node.id, asking));
     } finally {
       void connecting.then(
         (client) => client.close(),
@@ -52,14 +53,31 @@ export class Nodes {
     }
   }
 
+  /** Connects to the first proxy that answers. Strings come as bytes. @throws Problem unavailable (rejects) */
+  async connectToProxy(): Promise<Client> {
+    const { bound, spec } = this.cluster;
+    // A proxy that is not bound is about to join or to leave.
+    const rankOf = ({ id }: NodeRecord): number => (bound.includes(id) ? 0 : 1);
+    const reasons: string[] = [];
+    for (const proxy of nodesOf(this.cluster, 'proxy').sort((a, b) => rankOf(a) - rankOf(b))) {
+      try {
+        return await this.control.connect(proxy, { binary: true, limitMs: LONG_REPLY_MS_MAX });
+      } catch (error) {
+        reasons.push((error as Error).message);
+      }
+    }
+    throw new Problem('unavailable', `no proxy of ${spec.name} answers: ${reasons.join('; ') || 'it has none yet'}`);
+  }
+
   /** A node is missing if it does not answer, replies with an error, or if `read` throws for its reply. */
   async gather<Answer>(
     nodes: readonly NodeRecord[],
     words: readonly CommandArgument[],
     read: (reply: unknown) => Answer,
+    limitMs = NODE_MS_MAX,
   ): Promise<Gathered<Answer>> {
     const results = await Promise.allSettled(
-      nodes.map(async (node) => ({ node, answer: read(await this.ask(node, words)) })),
+      nodes.map(async (node) => ({ node, answer: read(await this.ask(node, words, limitMs)) })),
     );
     return {
       answers: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
@@ -69,11 +87,10 @@ export class Nodes {
 
   /** Resolves with the first reply of a config server. @throws Problem unavailable (rejects) */
   async read<Answer>(...words: CommandArgument[]): Promise<Answer> {
-    const control = new Control(this.timers, this.cluster);
     const ended = new AbortController();
     const attempts = nodesOf(this.cluster, 'config').map(async (node, i) => {
       if (i > 0) await pause(this.timers, i * NEXT_CONFIG_MS, ended.signal);
-      return control.ask<Answer>(node, words, CONFIGS_MS_MAX);
+      return this.control.ask<Answer>(node, words, CONFIGS_MS_MAX);
     });
     try {
       return await Promise.any(attempts);

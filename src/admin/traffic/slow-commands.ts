@@ -3,10 +3,10 @@
  * first key leave this file, because the others may be values or passwords.
  */
 import * as v from 'valibot';
-import { ascii } from '../../base';
+import { ascii, groupBy } from '../../base';
 import { commands, findKeys, KeyPositions, resolve } from '../../commands';
 import { nodesOf } from '../clusters/records';
-import type { SlowCommand, SlowCommands } from './answers';
+import type { SlowCommand, SlowCommandGroup, SlowCommands } from './answers';
 import type { Nodes } from './nodes';
 import { shownText } from './shown-text';
 
@@ -37,13 +37,29 @@ export async function readSlowCommands(nodes: Nodes): Promise<SlowCommands> {
   ]);
   const newest = logs
     .flatMap(({ answers }) => answers)
-    .flatMap(({ answer, node }) => answer.map((entry) => ({ node: node.id, ...entry })))
-    .sort((a, b) => b.atMs - a.atMs || b.durationMs - a.durationMs)
-    .slice(0, COMMANDS_MAX);
+    .flatMap(({ answer, node }) =>
+      answer.map(({ words, ...entry }) => ({ node: node.id, ...entry, ...nameAndKeyOf(words) })),
+    )
+    .sort((a, b) => b.atMs - a.atMs || b.durationMs - a.durationMs);
   return {
-    commands: newest.map(({ words, ...entry }) => ({ ...entry, ...nameAndKeyOf(words) })),
+    commands: newest.slice(0, COMMANDS_MAX),
+    groups: groupSlowCommands(newest).slice(0, COMMANDS_MAX),
     missing: logs.flatMap(({ missing }) => missing),
   };
+}
+
+export function groupSlowCommands(all: readonly SlowCommand[]): SlowCommandGroup[] {
+  const slowestFirst = [...all].sort((a, b) => b.durationMs - a.durationMs);
+  return Array.from(groupBy(slowestFirst, ({ command, key }) => `${command}\n${key}`).values(), (entries) => {
+    // A call passes one proxy, but may run on several data nodes. So only the logs of proxies add up.
+    const logs = groupBy(entries, ({ node, phases }) => (phases === undefined ? node : 'proxies'));
+    return {
+      slowest: entries[0],
+      count: Math.max(...Array.from(logs.values(), ({ length }) => length)),
+      lastAtMs: Math.max(...entries.map(({ atMs }) => atMs)),
+      nodes: [...new Set(entries.map(({ node }) => node))].sort(),
+    };
+  });
 }
 
 function entriesOfProxy(reply: unknown): Entry[] {

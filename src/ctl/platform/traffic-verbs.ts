@@ -4,8 +4,10 @@
 import type { HotKeys, InfoField, SlotMap } from '../../admin';
 import { api } from '../../api';
 import { realTimers, sleep, sum } from '../../base';
+import { durationText, printable } from '../../documents';
 import { human } from '../../metrics';
 import { textOf, type Plain } from '../present';
+import { valuesOf } from '../verb';
 import { listing, type PlatformVerb } from './verb';
 
 const ROWS_SHOWN = 20;
@@ -42,8 +44,19 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
     name: 'clusters slow-commands',
     syntax: '<cluster>',
     description: 'the slow logs of its proxies and data nodes, newest first',
-    async run(context, [name]) {
+    options: [['--grouped', 'one row for each command and key, slowest first']],
+    async run(context, [name], { grouped }) {
       const answer = await context.call('GET /clusters/{cluster}/slow-commands', { cluster: name });
+      if (grouped === true) {
+        const groups = answer.groups.map(({ count, nodes, slowest: { command, durationMs, key } }) => ({
+          'slowest ms': durationMs.toFixed(1),
+          calls: count,
+          nodes,
+          command,
+          key,
+        }));
+        return context.show(answer, tableOf(groups, answer.missing));
+      }
       const rows = answer.commands.map(({ atMs, client, command, durationMs, key, node }) => ({
         at: new Date(atMs).toISOString().replace('.000', ''),
         ms: durationMs.toFixed(1),
@@ -53,6 +66,65 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
         key,
       }));
       context.show(answer, tableOf(rows, answer.missing));
+    },
+  },
+  {
+    name: 'clusters commands',
+    syntax: '<cluster>',
+    description: 'its commands by name, and its errors by kind',
+    async run(context, [name]) {
+      const ask = () => context.call('GET /clusters/{cluster}/commands', { cluster: name });
+      const first = await ask();
+      const hasRates = first.commands.every(({ perSecond }) => perSecond !== null);
+      const answer = hasRates ? first : await sleep(realTimers, SECOND_SAMPLE_MS).then(ask);
+      const commands = answer.commands.map(({ command, count, failed, meanMs, perSecond }) => ({
+        command,
+        'calls/s': perSecond?.toFixed(1) ?? null,
+        total: count,
+        failed,
+        'mean ms': meanMs?.toFixed(3) ?? null,
+      }));
+      const errors = answer.errors.map(({ count, kind, perSecond }) => ({
+        error: kind,
+        'replies/s': perSecond?.toFixed(1) ?? null,
+        total: count,
+      }));
+      const errorText = errors.length === 0 ? 'No errors.' : tableOf(errors, []);
+      context.show(answer, `${tableOf(commands, answer.missing)}\n\n${errorText}`);
+    },
+  },
+  {
+    name: 'clusters clients',
+    syntax: '<cluster>',
+    description: 'the clients of its proxies',
+    async run(context, [name]) {
+      const answer = await context.call('GET /clusters/{cluster}/clients', { cluster: name });
+      const rows = answer.clients.map(({ ageMs, idleMs, unsentBytes, ...client }) => ({
+        ...client,
+        age: durationText(ageMs),
+        idle: durationText(idleMs),
+        unread: human(unsentBytes),
+      }));
+      context.show(answer, `Connected: ${answer.count}\n\n${tableOf(rows, answer.missing, Infinity)}`);
+    },
+  },
+  {
+    name: 'clusters timeline',
+    syntax: '<cluster> [node]',
+    description: 'its alerts, failovers and tasks, and how its processes ended, newest first',
+    options: [['--count <number>', 'how many events (default: 20)']],
+    async run(context, [cluster, node], options) {
+      const { count } = valuesOf(options);
+      const answer = await context.call('GET /clusters/{cluster}/timeline', { cluster, node, count });
+      const rows = answer.events.map(({ atMs, durationMs, id, kind, state, text }) => ({
+        at: new Date(atMs).toISOString(),
+        kind,
+        id,
+        state,
+        lasted: durationMs === null ? null : durationText(durationMs),
+        what: printable(text),
+      }));
+      context.show(answer, tableOf(rows, answer.missing, Infinity));
     },
   },
   {
@@ -91,12 +163,12 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
   },
 ];
 
-function tableOf(rows: readonly Plain[], missing: readonly string[]): string {
+function tableOf(rows: readonly Plain[], missing: readonly string[], shown = ROWS_SHOWN): string {
   const notes = [
-    ...(rows.length > ROWS_SHOWN ? [`${ROWS_SHOWN} of ${rows.length} are shown; --json has all.`] : []),
+    ...(rows.length > shown ? [`${shown} of ${rows.length} are shown; --json has all.`] : []),
     ...(missing.length > 0 ? [`Warning: no answer from ${missing.join(', ')}`] : []),
   ];
-  return [textOf(rows.slice(0, ROWS_SHOWN)), ...notes].join('\n\n');
+  return [textOf(rows.slice(0, shown)), ...notes].join('\n\n');
 }
 
 function percentText(share: number): string {

@@ -8,6 +8,7 @@ import { HEALTH_VERBS } from './health-verbs';
 import { HOST_VERBS } from './host-verbs';
 import { IMPORT_VERBS } from './import-verbs';
 import { RECOVERY_VERBS } from './recovery-verbs';
+import { KEY_VERBS } from './key-verbs';
 import { REPORT_VERBS } from './report-verbs';
 import { TASK_VERBS } from './task-verbs';
 import { TRAFFIC_VERBS } from './traffic-verbs';
@@ -20,6 +21,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...HEALTH_VERBS,
   ...CERTIFICATE_VERBS,
   ...RECOVERY_VERBS,
+  ...KEY_VERBS,
   ...HOST_VERBS,
   ...TASK_VERBS,
   ...DRILL_VERBS,
@@ -35,6 +37,7 @@ export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   certificates: 'platform: the certificates of clusters with TLS',
   imports: "platform: moves that 'cachectl --cluster <name> import' has begun",
   state: "platform: backups of the admin's own state",
+  keys: 'platform: single keys of a cluster',
   hosts: 'platform: machines that run cache-agent',
   tasks: 'platform: changes of clusters, step by step',
   alerts: 'platform: alerts and their rules',

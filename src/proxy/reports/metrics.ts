@@ -44,6 +44,8 @@ function* clientSamples(node: ProxyNode): Iterable<ProxySample> {
   yield ['connections_total', statistics.connectionsReceived];
   for (const [reason, count] of Object.entries(statistics.rejections))
     yield ['connections_rejected_total', count, { reason }];
+  yield ['net_input_bytes_total', statistics.inputBytes];
+  yield ['net_output_bytes_total', statistics.outputBytes];
   yield ['inflight_requests', sum([...sessions.values()], ({ owed }) => owed)];
   yield ['held_sessions', parkedSessions.sessionCount];
   yield ['slot_blocked_requests', parkedSessions.sessionCount];

@@ -2,11 +2,13 @@
  * How the replies of several nodes become one answer, and what of them is shown.
  */
 import { describe, expect, test } from 'vitest';
+import { mergeClients } from '../../../src/admin/traffic/clients';
+import { commandSampleOf, CommandWatch } from '../../../src/admin/traffic/commands';
 import { mergeHotKeys, type HotRows } from '../../../src/admin/traffic/hot-keys';
 import { shownInfo, shownText } from '../../../src/admin/traffic/shown-text';
 import { SharedAnswers } from '../../../src/admin/traffic/handlers';
 import { ratesOf } from '../../../src/admin/traffic/slots';
-import { nameAndKeyOf } from '../../../src/admin/traffic/slow-commands';
+import { groupSlowCommands, nameAndKeyOf } from '../../../src/admin/traffic/slow-commands';
 import { encodeUtf8, realClock } from '../../../src/base';
 import { slotOf } from '../../../src/slots';
 import { viewOf } from '../../proxy/cluster';
@@ -116,4 +118,53 @@ test('an answer is shared while it is made and for a moment after, and so is a f
   await expect(ask('c')).rejects.toThrow('down');
   nowMs = 7000;
   expect(await ask('c')).toBe(4);
+});
+
+test('a slow call counts once, although proxy, master and replica have logged it', () => {
+  const entries = ['proxy-1', 'master', 'replica', 'proxy-2', 'master', 'replica'].map((node, i) => ({
+    node,
+    atMs: i,
+    durationMs: 50 - i,
+    command: 'ZADD',
+    key: 'board',
+    client: '',
+    ...(node.startsWith('proxy') && { phases: [] }),
+  }));
+  const other = { ...entries[1], key: 'other', durationMs: 99 };
+  expect(groupSlowCommands([...entries, other])).toEqual([
+    { slowest: other, count: 1, lastAtMs: 1, nodes: ['master'] },
+    { slowest: entries[0], count: 2, lastAtMs: 5, nodes: ['master', 'proxy-1', 'proxy-2', 'replica'] },
+  ]);
+});
+
+test('commands and errors are added up over the proxies, and a restart gives no false rate', () => {
+  const watch = new CommandWatch();
+  const infoOf = (calls: number): string =>
+    `cmdstat_json.debug|memory:calls=${calls},usec=${500 * calls},rejected_calls=0,failed_calls=1\r\nerrorstat_OOM:count=1\r\n`;
+  const round = (atMs: number, ...calls: number[]) =>
+    watch.merge(new Map(calls.map((count, i) => [`proxy-${i}`, commandSampleOf(infoOf(count), atMs)])));
+  expect(round(0, 10, 20).commands).toMatchObject([{ count: 30, perSecond: null }]);
+  expect(round(2000, 30, 60)).toEqual({
+    commands: [{ command: 'JSON.DEBUG MEMORY', count: 90, perSecond: 30, failed: 2, meanMs: 0.5 }],
+    errors: [{ kind: 'OOM', count: 2, perSecond: 0 }],
+  });
+  expect(round(4000, 50, 5).commands).toMatchObject([{ count: 55, perSecond: null }]);
+});
+
+test('the list of clients is bounded, and begins with those that read too slowly', () => {
+  const line = (name: string, unread: number, command = 'get'): string =>
+    `id=1 addr=a:1 laddr=b:2 name=${name} age=5 idle=0 db=3 omem=${unread} cmd=${command} user=app lib-name=ioredis lib-ver= owed=2\n`;
+  const { clients, count } = mergeClients([
+    ['proxy-1', line('', 0).repeat(1500)],
+    ['proxy-2', line('db=9', 70) + line('', 0, 'client|list')],
+  ]);
+  expect([count, clients.length]).toEqual([1501, 1000]);
+  expect(clients[0]).toMatchObject({
+    proxy: 'proxy-2',
+    address: 'a:1',
+    name: 'db=9',
+    database: 3,
+    library: 'ioredis',
+    owed: 2,
+  });
 });

@@ -1,0 +1,84 @@
+/**
+ * What the clients of a cluster send, which errors they get, and who they are.
+ */
+import { api } from '../../../src/api';
+import { SELDOM_MS, useResource } from '../../core/resources';
+import { counted, shortNode } from '../../core/words';
+import { Block } from '../../parts/layout';
+import { Loaded, Missing } from '../../parts/states';
+import { Table, type Column } from '../../parts/table';
+
+const COMMANDS_MS = 3000;
+const COUNTS: readonly Column<{ count: number; perSecond: number | null }>[] = [
+  { title: 'Total', unit: 'count', value: ({ count }) => count },
+  { title: 'Per second', unit: 'count', value: ({ perSecond }) => perSecond, hasBar: true },
+];
+
+export function Commands({ cluster }: { cluster: string }) {
+  return (
+    <Loaded of={useResource(api('GET /clusters/{cluster}/commands', { cluster }), COMMANDS_MS)}>
+      {({ commands, errors, missing }) => (
+        <>
+          <Missing nodes={missing} />
+          <Block
+            title="Commands by name"
+            note="totals count from the start of each proxy, and include the checks of the platform"
+          >
+            <Table<(typeof commands)[number]>
+              name="commands"
+              rows={commands}
+              keyOf={({ command }) => command}
+              shownAtFirst={10}
+              columns={[
+                { title: 'Command', unit: 'code', value: ({ command }) => command },
+                { title: 'Mean in data nodes', unit: 'ms', value: ({ meanMs }) => meanMs, isOptional: true },
+                { title: 'Failed', unit: 'count', value: ({ failed }) => failed, isOptional: true },
+                ...COUNTS,
+              ]}
+            />
+          </Block>
+          <Block title="Errors by kind" note="the first word of the reply">
+            <Table<(typeof errors)[number]>
+              name="errors"
+              rows={errors}
+              empty="No client has got an error."
+              columns={[{ title: 'Error', unit: 'code', value: ({ kind }) => kind }, ...COUNTS]}
+            />
+          </Block>
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+export function Clients({ cluster }: { cluster: string }) {
+  return (
+    <Loaded of={useResource(api('GET /clusters/{cluster}/clients', { cluster }), SELDOM_MS)}>
+      {({ clients, count, missing }) => (
+        <Block
+          title={(clients.length < count ? `${clients.length} of ` : '') + counted(count, 'client')}
+          note="behind a load balancer, the address is that of the load balancer"
+        >
+          <Missing nodes={missing} />
+          <Table
+            name="clients"
+            rows={clients}
+            empty="No client is connected."
+            columns={[
+              { title: 'Address', unit: 'code', value: ({ address }) => address },
+              { title: 'Name', unit: 'code', value: ({ name }) => name },
+              { title: 'User', value: ({ user }) => user, isOptional: true },
+              { title: 'Library', value: ({ library }) => library, isOptional: true },
+              { title: 'Proxy', value: ({ proxy }) => shortNode(proxy), isOptional: true },
+              { title: 'Database', value: ({ database }) => database, isOptional: true },
+              { title: 'Last command', unit: 'code', value: ({ command }) => command },
+              { title: 'Age', unit: 'ms', value: ({ ageMs }) => ageMs, isOptional: true },
+              { title: 'Idle', unit: 'ms', value: ({ idleMs }) => idleMs, isOptional: true },
+              { title: 'Unread', unit: 'bytes', value: ({ unsentBytes }) => unsentBytes, isOptional: true },
+            ]}
+          />
+        </Block>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,86 @@
+/**
+ * Finds keys by name or pattern. One request does a bounded part of the search, in steps so small that other clients do not
+ * notice them. Its cursor is `<database>-<cursor of SCAN>`, so the admin keeps nothing between two requests.
+ */
+import { CacheError, type Clock } from '../../base';
+import type { Client } from '../../net';
+import { DATABASE_COUNT } from '../clusters/records';
+import type { FoundKeys, KeyFacts } from './answers';
+import { globOf, nameOf, nameText } from './names';
+
+/** A request ends with the step that reaches one of these three. */
+const KEYS_WANTED = 100;
+const STEPS_MAX = 1000;
+const SEARCH_MS_MAX = 2000;
+/** The keys that a step looks at after one that has found nothing. */
+const LARGE_STEP = 1000;
+
+export interface Search {
+  readonly pattern: string;
+  /** By default all databases are searched. */
+  readonly database?: number | undefined;
+  readonly cursor?: string | undefined;
+}
+
+export async function findKeys(client: Client, clock: Clock, search: Search): Promise<FoundKeys> {
+  const glob = globOf(search.pattern);
+  // A name such as `list[1]` does not match itself as a pattern.
+  const named = search.cursor === undefined ? await lookUp(client, search) : [];
+  if (glob === null) return { keys: named, cursor: null };
+  const { cursor, keys } = await scan(client, clock, glob, search);
+  const distinct = new Map([...named, ...keys].map((each) => [`${each.database} ${each.key}`, each]));
+  return { keys: [...distinct.values()], cursor };
+}
+
+async function lookUp(client: Client, search: Search): Promise<KeyFacts[]> {
+  const keys: KeyFacts[] = [];
+  for await (const database of selectEach(client, search, 0))
+    keys.push(...(await readFacts(client, database, [nameOf(search.pattern)])));
+  return keys;
+}
+
+async function scan(client: Client, clock: Clock, glob: Buffer, search: Search): Promise<FoundKeys> {
+  const [firstDatabase, firstCursor] = (search.cursor ?? '0-0').split('-');
+  const untilMs = clock.monotonicMs() + SEARCH_MS_MAX;
+  const keys: KeyFacts[] = [];
+  let steps = 0;
+  for await (const database of selectEach(client, search, Number(firstDatabase))) {
+    if ((await client.command('DBSIZE')) === 0) continue;
+    let cursor = database === Number(firstDatabase) ? firstCursor : '0';
+    let count = KEYS_WANTED;
+    do {
+      const isLate = steps > 0 && clock.monotonicMs() >= untilMs;
+      if (keys.length >= KEYS_WANTED || steps >= STEPS_MAX || isLate) return { keys, cursor: `${database}-${cursor}` };
+      const [next, names] = (await client.command('SCAN', cursor, 'MATCH', glob, 'COUNT', count)) as [Buffer, Buffer[]];
+      keys.push(...(await readFacts(client, database, names)));
+      cursor = String(next);
+      count = names.length === 0 ? LARGE_STEP : KEYS_WANTED;
+      steps++;
+    } while (cursor !== '0');
+  }
+  return { keys, cursor: null };
+}
+
+/** Selects the databases of the search one after another, and yields their numbers. */
+async function* selectEach(client: Client, { database: only }: Search, first: number): AsyncIterable<number> {
+  for (let database = only ?? first; database <= (only ?? DATABASE_COUNT - 1); database++) {
+    const [reply] = await client.pipeline([['SELECT', database]]);
+    if (!(reply instanceof CacheError)) yield database;
+    // The source of an import may have fewer databases.
+    else if (only !== undefined || database === 0) throw reply;
+  }
+}
+
+/** Leaves out the keys that do not exist. The database must be selected. None of these commands marks a key as used. */
+export async function readFacts(client: Client, database: number, names: readonly Buffer[]): Promise<KeyFacts[]> {
+  const reading = names.map(async (name) => {
+    const [type, ttlMs, bytes] = await Promise.all([
+      client.command('TYPE', name).then(String),
+      client.command('PTTL', name).then(Number),
+      client.command('MEMORY', 'USAGE', name).then(Number, () => null),
+    ]);
+    if (type === 'none' || ttlMs === -2) return [];
+    return [{ key: nameText(name), database, type, ttlMs: ttlMs < 0 ? null : ttlMs, bytes }];
+  });
+  return (await Promise.all(reading)).flat();
+}
