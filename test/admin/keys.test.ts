@@ -84,7 +84,7 @@ describe('a search', () => {
     let nowMs = 0;
     const hurried = await pagesOf({ pattern: '?399' }, () => (nowMs += 60_000));
     expect(namesIn(hurried)).toEqual(['0 k399', '7 k399']);
-    expect(hurried.length).toBeGreaterThan(5);
+    expect(hurried.filter(({ cursor }) => cursor?.startsWith('0-')).length).toBeGreaterThan(1);
   });
 });
 

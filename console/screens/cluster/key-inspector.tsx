@@ -22,7 +22,6 @@ const TYPES: Readonly<Record<string, string>> = {
   'ReJSON-RL': 'JSON',
   'MBbloom--': 'Bloom filter',
 };
-const DATABASES = Array.from({ length: 16 }, (_, i) => String(i));
 
 const typeText = (type: string): string => TYPES[type] ?? type;
 const expiryText = (ttlMs: number | null): string => (ttlMs === null ? 'never' : `in ${durationText(ttlMs)}`);
@@ -30,7 +29,7 @@ const expiryText = (ttlMs: number | null): string => (ttlMs === null ? 'never' :
 /** Changes when the address asks for other keys, or for the same ones again. */
 export const inspectionId = (): string => ['find', 'database', 'read'].map(param).join(' ');
 
-export function KeySearch({ cluster }: { cluster: string }) {
+export function KeySearch({ cluster, databaseCount = 16 }: { cluster: string; databaseCount: number | undefined }) {
   const [pattern, setPattern] = useState(param('find'));
   const [database, setDatabase] = useState(param('database'));
   useEffect(() => {
@@ -59,7 +58,7 @@ export function KeySearch({ cluster }: { cluster: string }) {
           />
           <select aria-label="Database" value={database} onInput={(event) => setDatabase(event.currentTarget.value)}>
             <option value="">All databases</option>
-            {DATABASES.map((each) => (
+            {Array.from({ length: databaseCount }, (_, each) => (
               <option value={each}>Database {each}</option>
             ))}
           </select>

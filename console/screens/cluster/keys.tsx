@@ -18,11 +18,11 @@ import type { TabProps } from './tab';
 
 const HOT_KEYS_MS = 2000;
 
-export function Keys({ item, name }: TabProps) {
+export function Keys({ cluster, item, name }: TabProps) {
   if (item !== '') return <KeyScreen key={`${item} ${inspectionId()}`} cluster={name} name={item} />;
   return (
     <>
-      <KeySearch cluster={name} />
+      <KeySearch cluster={name} databaseCount={cluster.spec['database-count']} />
       <HotKeys name={name} />
       <SlowCommands name={name} />
       <Block

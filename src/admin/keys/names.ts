@@ -5,8 +5,8 @@
 import * as v from 'valibot';
 import { escapedText, keyText } from '../../analysis';
 import { encodeUtf8 } from '../../base';
+import { DATABASES_WITH_MODE_MAX } from '../../slots';
 import { wholeNumber } from '../api/inputs';
-import { DATABASE_COUNT } from '../clusters/records';
 
 const NAME_BYTES_MAX = 4096;
 /** A byte takes up to four characters. */
@@ -22,7 +22,7 @@ export const KEY_TEXT = v.pipe(
   v.maxLength(CHARACTERS_MAX, `must have at most ${CHARACTERS_MAX} characters`),
   v.check((text) => !text.replace(ESCAPE, '').includes('\\'), 'must have a backslash as \\\\, and a byte as \\xff'),
 );
-export const DATABASE = wholeNumber(0, DATABASE_COUNT - 1);
+export const DATABASE = wholeNumber(0, DATABASES_WITH_MODE_MAX - 1);
 export const KEY_FIELDS = { key: KEY_TEXT, database: v.optional(DATABASE, 0) };
 
 export function nameText(name: Buffer): string {

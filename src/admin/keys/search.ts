@@ -4,7 +4,7 @@
  */
 import { CacheError, type Clock } from '../../base';
 import type { Client } from '../../net';
-import { DATABASE_COUNT } from '../clusters/records';
+import { DATABASES_WITH_MODE_MAX } from '../../slots';
 import type { FoundKeys, KeyFacts } from './answers';
 import { globOf, nameOf, nameText } from './names';
 
@@ -45,17 +45,17 @@ async function scan(client: Client, clock: Clock, glob: Buffer, search: Search):
   const keys: KeyFacts[] = [];
   let steps = 0;
   for await (const database of selectEach(client, search, Number(firstDatabase))) {
-    if ((await client.command('DBSIZE')) === 0) continue;
     let cursor = database === Number(firstDatabase) ? firstCursor : '0';
     let count = KEYS_WANTED;
     do {
       const isLate = steps > 0 && clock.monotonicMs() >= untilMs;
       if (keys.length >= KEYS_WANTED || steps >= STEPS_MAX || isLate) return { keys, cursor: `${database}-${cursor}` };
+      steps++;
+      if (cursor === '0' && (await client.command('DBSIZE')) === 0) break;
       const [next, names] = (await client.command('SCAN', cursor, 'MATCH', glob, 'COUNT', count)) as [Buffer, Buffer[]];
       keys.push(...(await readFacts(client, database, names)));
       cursor = String(next);
       count = names.length === 0 ? LARGE_STEP : KEYS_WANTED;
-      steps++;
     } while (cursor !== '0');
   }
   return { keys, cursor: null };
@@ -63,11 +63,14 @@ async function scan(client: Client, clock: Clock, glob: Buffer, search: Search):
 
 /** Selects the databases of the search one after another, and yields their numbers. */
 async function* selectEach(client: Client, { database: only }: Search, first: number): AsyncIterable<number> {
-  for (let database = only ?? first; database <= (only ?? DATABASE_COUNT - 1); database++) {
+  for (let database = only ?? first; database <= (only ?? DATABASES_WITH_MODE_MAX - 1); database++) {
     const [reply] = await client.pipeline([['SELECT', database]]);
-    if (!(reply instanceof CacheError)) yield database;
-    // The source of an import may have fewer databases.
-    else if (only !== undefined || database === 0) throw reply;
+    if (reply instanceof CacheError) {
+      if (only !== undefined || database === 0) throw reply;
+      // The cluster, or the source of its import, has no more databases.
+      return;
+    }
+    yield database;
   }
 }
 

@@ -1,9 +1,10 @@
 /**
  * A key is no dead end, and the console tells what clients do and what has happened to a cluster.
  */
-import { Redis } from 'ioredis';
+import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { slotOf } from '../../../src/slots';
+import { clientOf } from '../application';
 import { eventually } from '../testbed';
 import type { Stage } from './stage';
 
@@ -16,7 +17,7 @@ const SLOW_SCRIPT = 'local start = os.clock() while os.clock() - start < 0.03 do
 export function keysChapter(stage: Stage): void {
   let client: Redis;
   beforeAll(async () => {
-    client = new Redis(await stage.url(), { db: 3, connectionName: 'checkout' });
+    client = clientOf(await stage.url(), { db: 3, connectionName: 'checkout' });
   });
   afterAll(() => client.disconnect());
 
