@@ -4,10 +4,11 @@
 import { expect, test } from 'vitest';
 import { completed } from '../../console/actions/action';
 import { commandLine } from '../../console/actions/command';
-import { startDualWrite } from '../../console/actions/control';
+import { beginImport } from '../../console/actions/imports';
 import { checked } from '../../src/admin/api/inputs';
 import { ROUTES } from '../../src/admin/api/routes';
 import { clusterHandlers } from '../../src/admin/clusters/handlers';
+import { auditedImport, IMPORT_INPUT } from '../../src/admin/imports/input';
 import type { Platform } from '../../src/admin/platform';
 import { perform } from '../../src/config/api/commands';
 import { ConfigState } from '../../src/config/state/state';
@@ -44,6 +45,15 @@ test('by cachectl', async () => {
     expect(await ctl(line), line).toMatch(/^2 (?!.*S3CRET)/s);
 });
 
+test('by the audit entry of an import', () => {
+  for (const from of [URL, ...MISTYPED])
+    expect(
+      JSON.stringify(auditedImport(checked(IMPORT_INPUT, { name: 'shop', from, password: 'S3CRET' }))),
+    ).not.toContain('S3CRET');
+  for (const field of ['name', 'force', 'authorities'])
+    expect(() => checked(IMPORT_INPUT, { name: 'shop', [field]: URL })).toThrow(/^(?!.*S3CRET)/);
+});
+
 test('by a config server', () => {
   for (const words of REQUESTS)
     expect(perform(ConfigState.empty, words)).toEqual({ kind: 'error', text: expect.not.stringContaining('S3CRET') });
@@ -63,8 +73,6 @@ test('in the audit log, which keeps the address', () => {
 });
 
 test('in the command that the console shows', () => {
-  expect(commandLine(startDualWrite, completed(startDualWrite, { from: URL }))).toContain('//app:PASSWORD@127');
-  expect(commandLine(startDualWrite, completed(startDualWrite, { to: URL.replace('app:', '') }))).toContain(
-    '//PASSWORD@127',
-  );
+  expect(commandLine(beginImport, completed(beginImport, { from: URL }))).toContain('//app:PASSWORD@127');
+  expect(commandLine(beginImport, completed(beginImport, { to: URL.replace('app:', '') }))).toContain('//PASSWORD@127');
 });

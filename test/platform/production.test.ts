@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
 import { CHROMIUM } from './browser';
 import { creatingChapter } from './production/creating';
 import { keysChapter } from './production/keys';
+import { importChapter } from './production/import';
 import { Stage } from './production/stage';
 
 describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
@@ -26,4 +27,5 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
 
   describe('creating', () => creatingChapter(stage));
   describe('keys', () => keysChapter(stage));
+  describe('import', () => importChapter(stage));
 });
