@@ -28,6 +28,8 @@ export interface Field {
 export interface Action<Answer = unknown> {
   /** The verb of cachectl that does the same. */
   readonly verb: string;
+  /** Options that its command always has. */
+  readonly flags?: readonly string[];
   /** Verb and object: the title of the dialog, and the text of its button. */
   readonly title: string;
   /** The consequence. */

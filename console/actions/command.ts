@@ -4,10 +4,10 @@
 import { linesOf, wordsOf, type Action, type Field, type Values } from './action';
 
 /** For a POSIX shell, in which every value stays one word. */
-export function commandLine({ fields, verb }: Action, values: Values): string {
+export function commandLine({ fields, flags = [], verb }: Action, values: Values): string {
   const wordsAt = (place: Field['place']): string[] =>
     fields.filter((field) => field.place === place).flatMap((field) => wordsOfField(field, values[field.name]));
-  const [args, options] = [wordsAt('argument'), wordsAt('option')];
+  const [args, options] = [wordsAt('argument'), [...flags, ...wordsAt('option')]];
   // Otherwise cachectl would take such an argument for an option.
   const rest = args.some((word) => word.startsWith('-')) ? [...options, '--', ...args] : [...args, ...options];
   return ['cachectl', ...wordsAt('cluster'), ...verb.split(' '), ...rest].map(quoted).join(' ');

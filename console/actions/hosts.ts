@@ -1,8 +1,8 @@
 /**
- * The actions for hosts.
+ * The actions for hosts, and for the addresses that move between them.
  */
 import { api } from '../../src/api';
-import { action, argument, option } from './action';
+import { action, argument, CLUSTER, option } from './action';
 
 const HOST = argument('host', 'Host', { choices: 'hosts' });
 
@@ -41,10 +41,38 @@ export const cordonHost = action({
 export const uncordonHost = action({
   verb: 'hosts uncordon',
   title: 'Uncordon host',
-  text: 'It may get new nodes again.',
+  text: 'It may get new nodes again, and a drain starts no more tasks.',
   role: 'admin',
   fields: [HOST],
   request: ({ host }) => api('PATCH /hosts/{host}', { host, isCordoned: false }),
+});
+
+export const drainHost = action({
+  verb: 'hosts drain',
+  flags: ['--background'],
+  title: 'Drain host',
+  text: 'Cordons it and moves its nodes away, and others too if that makes room. A load balancer stays until its clients have left.',
+  role: 'admin',
+  fields: [HOST],
+  confirm: 'host',
+  request: ({ host }) => api('POST /hosts/{host}/drain', { host }),
+});
+
+export const releaseBalancer = action({
+  verb: 'clusters release',
+  title: 'Release load balancer',
+  text: 'Removes a retiring load balancer now. Clients that know only its address lose the cluster.',
+  fields: [CLUSTER, argument('node', 'Node')],
+  confirm: 'cluster',
+  request: ({ cluster, node }) => api('POST /clusters/{cluster}/nodes/{node}/release', { cluster, node }),
+});
+
+export const announceAddresses = action({
+  verb: 'clusters announce',
+  title: 'Call hook again',
+  text: 'Gives the addresses of the cluster to the hook now.',
+  fields: [CLUSTER],
+  request: ({ cluster }) => api('POST /clusters/{cluster}/address/announce', { cluster }),
 });
 
 export const removeHost = action({

@@ -48,6 +48,7 @@ function pagesOf(cluster: string, node: string): (readonly [verb: string, text: 
   return [
     ['clusters log', 'the log of the node', tab(node === '' ? 'topology' : path`topology/${node}`)],
     ['clusters show', 'Topology', tab('topology')],
+    ['clusters address', 'Address', tab('address')],
     ['failover reports', 'Failovers', tab('failovers')],
     ['alerts list', 'Alerts', '#/alerts'],
     ['tasks list', 'Tasks', '#/tasks'],

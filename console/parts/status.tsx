@@ -13,7 +13,7 @@ const STATES: Readonly<Record<Tone, string>> = {
     'watch,risk,warning,suspect,rolling-back,rolled-back,undoing,inconclusive,interrupted,stalled,not in sync,restarting,stopped',
   critical: 'critical,failed,lost,down,crashloop,missing',
   active: 'running,info,starting',
-  draining: 'cordoned,draining,paused',
+  draining: 'cordoned,draining,retiring,paused',
   waiting: 'pending,queued,joining,waiting',
   unknown: '',
 };

@@ -5,20 +5,41 @@ import type { HostDescription } from '../../src/admin';
 import { api } from '../../src/api';
 import { bytesText, percentText } from '../../src/documents';
 import { moveNodes } from '../actions/clusters';
-import { addHost, cordonHost, labelHost, removeHost, uncordonHost } from '../actions/hosts';
+import { addHost, cordonHost, drainHost, labelHost, removeHost, uncordonHost } from '../actions/hosts';
 import { useHosts } from '../core/fleet';
 import { path } from '../core/paths';
 import { useResource } from '../core/resources';
 import { byName, distinct } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
-import { Command } from '../dialogs/action-dialog';
-import { Charts, RangeChoices } from '../parts/charts';
+import { Charts, RangeChoices, type ChartSpec } from '../parts/charts';
 import { Block, ClusterLink, Facts, Heading, HostLink } from '../parts/layout';
 import { Meter } from '../parts/meters';
 import { Loaded, Notice } from '../parts/states';
 import { State } from '../parts/status';
 import { Table } from '../parts/table';
 import { HOST_LIMIT } from '../parts/zones';
+import { NodeState } from './cluster/address';
+
+const CHARTS: readonly ChartSpec[] = [
+  { title: 'CPU', note: 'of all cores', unit: 'share', metrics: { cpuShare: 'busy' }, top: 1 },
+  {
+    title: 'Memory',
+    note: 'used and installed',
+    unit: 'bytes',
+    metrics: { usedBytes: 'used', limitBytes: 'installed' },
+  },
+  { title: 'Disk', note: 'that has the nodes', unit: 'share', metrics: { diskShare: 'used' }, top: 1 },
+];
+const MACHINE_CHARTS: readonly ChartSpec[] = [
+  { title: 'Load average', note: 'of 5 minutes', unit: 'count', metrics: { loadPerCore: 'per core' } },
+  {
+    title: 'Network',
+    note: 'busiest interface, per second',
+    unit: 'bytes',
+    metrics: { receivedBytes: 'received', sentBytes: 'sent' },
+  },
+  { title: 'Packet loss', note: 'of TCP segments', unit: 'share', metrics: { resentShare: 'sent again' } },
+];
 
 const shareOf = (bytes: number, { memoryBytes }: HostDescription): number => bytes / (memoryBytes || NaN);
 
@@ -64,7 +85,11 @@ export function Hosts() {
             empty="There is no host yet. Add one, and start cache-agent on it."
             columns={[
               { title: 'Host', value: ({ name }) => name, show: ({ name }) => <HostLink name={name} /> },
-              { title: 'State', value: ({ state }) => state, show: ({ state }) => <State of={state} /> },
+              {
+                title: 'State',
+                value: ({ state }) => state,
+                show: ({ isDraining, state }) => <State of={isDraining && state === 'cordoned' ? 'draining' : state} />,
+              },
               { title: 'Zone', value: ({ zone }) => zone },
               { title: 'Business', value: ({ business }) => business, isOptional: true },
               { title: 'Address', unit: 'code', value: ({ address }) => address, isOptional: true },
@@ -98,7 +123,8 @@ export function Host({ id }: { id: string }) {
   return (
     <>
       <Heading parent="Hosts" title={id} note={host.data && <State of={host.data.state} />}>
-        <ActionButton action={host.data?.state === 'cordoned' ? uncordonHost : cordonHost} fixed={fixed} />
+        <ActionButton action={drainHost} fixed={fixed} />
+        <ActionButton action={host.data?.isCordoned ? uncordonHost : cordonHost} fixed={fixed} />
         <ActionButton action={labelHost} fixed={fixed}>
           Change business
         </ActionButton>
@@ -111,12 +137,17 @@ export function Host({ id }: { id: string }) {
 
 function HostDetails({ host }: { host: HostDescription }) {
   const { name, nodes, state } = host;
-  const clusters = distinct(nodes.map(({ cluster }) => cluster));
+  const clusters = distinct(nodes.flatMap(({ cluster, isRetiring }) => (isRetiring ? [] : cluster)));
   return (
     <>
       {(state === 'lost' || state === 'suspect') && (
         <Notice tone={state === 'lost' ? 'critical' : 'warning'} title="No report">
-          Its agent does not poll. Its nodes may still run, and are not replaced until you move them.
+          Its agent does not poll. Its nodes may still run. A drain replaces them.
+        </Notice>
+      )}
+      {host.isDraining && (
+        <Notice tone="draining" title="Draining" action={<a href="#/tasks">Open tasks</a>}>
+          Its nodes are moved away, by a task for each cluster. Uncordon it to start no more of them.
         </Notice>
       )}
       {state === 'joining' && (
@@ -146,7 +177,12 @@ function HostDetails({ host }: { host: HostDescription }) {
               {
                 title: 'State',
                 value: ({ state }) => state,
-                show: ({ state }) => (state === 'running' ? state : <State of={state} />),
+                show: (node) => (
+                  <>
+                    <NodeState note={node.note} state={node.isRetiring ? 'retiring' : node.state} />
+                    {node.isRetiring && <a href={path`#/clusters/${node.cluster}/address`}>Open address</a>}
+                  </>
+                ),
               },
             ]}
           />
@@ -154,35 +190,25 @@ function HostDetails({ host }: { host: HostDescription }) {
         <div class="blocks">
           <HostFacts host={host} />
           {clusters.length > 0 && (
-            <Block title="To empty it" note="cordon it, and move the nodes of each cluster">
-              <div class="stack">
-                <div class="buttons start">
-                  {clusters.map((cluster) => (
-                    <ActionButton
-                      action={moveNodes}
-                      fixed={{ cluster, what: name }}
-                    >{`Move ${cluster} away`}</ActionButton>
-                  ))}
-                </div>
-                <Command line={`cachectl hosts drain ${name}`} />
+            <Block title="One cluster at a time" note="with a look at the plan">
+              <div class="buttons start">
+                {clusters.map((cluster) => (
+                  <ActionButton
+                    action={moveNodes}
+                    fixed={{ cluster, what: name }}
+                  >{`Move ${cluster} away`}</ActionButton>
+                ))}
               </div>
             </Block>
           )}
         </div>
       </div>
-      <Block title="Load" tools={<RangeChoices />}>
-        <Charts
-          owner={{ host: name }}
-          charts={[
-            { title: 'CPU', note: 'of all cores', unit: 'share', metrics: { cpuShare: 'busy' }, top: 1 },
-            {
-              title: 'Memory',
-              note: 'used and installed',
-              unit: 'bytes',
-              metrics: { usedBytes: 'used', limitBytes: 'installed' },
-            },
-          ]}
-        />
+      <Block
+        title="Load"
+        note={host.isSimulated && 'a simulated host has no run queue and no network of its own'}
+        tools={<RangeChoices />}
+      >
+        <Charts owner={{ host: name }} charts={host.isSimulated ? CHARTS : [...CHARTS, ...MACHINE_CHARTS]} />
       </Block>
     </>
   );

@@ -36,7 +36,7 @@ import { historyHandlers } from './history/handlers';
 import { AgentService } from './hosts/agent-service';
 import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
-import { hostHandlers } from './hosts/handlers';
+import { upkeepOf } from './hosts/upkeep';
 import { importHandlers } from './imports/handlers';
 import { keyHandlers } from './keys/handlers';
 import { adminSamples } from './metrics';
@@ -129,16 +129,13 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const isBusy = (cluster: string): boolean => taskOf(cluster) !== null;
     const drills = new Drills(platform, { taskOf });
     const drillOf = (cluster: string): string | null => drills.runningOn(cluster);
+    const upkeep = upkeepOf(platform, { audit, planner, engine, drillOf });
     const history = new History(platform);
     const health = new Health(platform, history);
     const renewal = new Renewal(platform);
     const samples = () => [
       ...adminSamples(platform),
-      ...drills.samples(),
-      ...adoption.samples(),
-      ...stateBackups.samples(),
-      ...health.samples(),
-      ...renewal.samples(),
+      ...[drills, upkeep, adoption, stateBackups, health, renewal].flatMap((part) => [...part.samples()]),
       ...certificateSamplesOf(this.server),
     ];
     const monitor = new Monitor(platform, { samples, isBusy });
@@ -155,7 +152,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...accountHandlers(platform),
       ...tokenHandlers(platform, accounts),
       ...auditHandlers(platform, audit),
-      ...hostHandlers(platform),
+      ...upkeep.handlers(),
       ...clusterHandlers(platform, taskOf, drillOf),
       ...certificateHandlers(platform, renewal),
       ...trafficHandlers(platform, taskOf),
@@ -181,6 +178,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     adoption.start();
     stateBackups.start();
     drills.start();
+    upkeep.start();
     this.opened.push(history.start());
     monitor.start();
     reports.start();

@@ -8,6 +8,7 @@ export { loadRdb } from './backups/load-rdb';
 export { useCommandsOf } from './backups/records';
 export { requireRestorable } from './plans/databases';
 export type { CertificatesDescription } from './certificates/handlers';
+export type { AddressDescription } from './addresses/handlers';
 export type { ClusterDescription, ClusterSummary } from './clusters/handlers';
 export type { ClusterSpec } from './clusters/records';
 export type { HostDescription } from './hosts/handlers';

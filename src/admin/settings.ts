@@ -1,3 +1,4 @@
+import { isAbsolute } from 'node:path';
 import {
   daemonSettings,
   integer,
@@ -15,8 +16,9 @@ import { DESTINATION_SETTINGS } from './backups/destinations/settings';
 
 const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();
 
+const isUrl = (url: string): boolean => /^https?:\/\/[^@/]+(\/|$)/.test(url) && URL.canParse(url);
+
 function receiver(does: string): ReturnType<typeof secret> {
-  const isUrl = (url: string): boolean => /^https?:\/\/[^@/]+(\/|$)/.test(url) && URL.canParse(url);
   const check = (url: string): string | null =>
     url === '' || isUrl(url) ? null : 'argument must be an http or https URL without user and password';
   return secret({ immutable: true, check, takes: 'URL', does });
@@ -56,6 +58,26 @@ const table = withSecretFiles({
   }),
   alertmanager: receiver('URL of an Alertmanager that gets the alerts.'),
   'alert-webhook': receiver('URL to which alerts are posted, in the webhook format of Alertmanager.'),
+  'address-hook': secret({
+    immutable: true,
+    check: (hook) =>
+      hook === '' || isAbsolute(hook) || isUrl(hook)
+        ? null
+        : 'argument must be an absolute path, or an http or https URL without user and password',
+    takes: 'URL or path',
+    does: 'URL or program that gets the addresses of a cluster as JSON, whenever they change.',
+  }),
+  'balancer-idle-seconds': integer(300, {
+    min: 1,
+    max: 31_536_000,
+    immutable: true,
+    does: 'Seconds without a client after which a replaced load balancer is removed.',
+  }),
+  'replace-after-seconds': integer(300, {
+    max: 604_800,
+    immutable: true,
+    does: 'Seconds for which a host is lost before clusters with `auto-replace` get new nodes.',
+  }),
   'report-schedule': yesNo(true, { immutable: true, does: 'Makes daily and weekly resource reports.' }),
   'report-webhook': receiver('URL to which resource reports are posted, as JSON.'),
   'report-price': price('Price of one GiB of reserved memory for one hour; 0 for none.'),

@@ -10,6 +10,7 @@ import { CacheError, VERSION, type World } from '../base';
 import { openHttpPort, type Page } from '../prometheus';
 import { AdminClient } from './admin-client';
 import { AdminLink } from './admin-link';
+import { whyUnusable } from './balancers/haproxy';
 import { ClusterCopies } from './cluster-copies';
 import { checkCommand } from './command-checks';
 import { Installation, type Programs } from './installation';
@@ -26,6 +27,8 @@ const COMMANDS = 'ensure restart certify stop remove busy-ports describe log scr
 export class AgentNode extends EventEmitter {
   addresses: readonly { readonly host: string; readonly port: number }[] = [];
   private readonly installation: Installation;
+  /** Why the HAProxy of this host cannot be used. The host then counts as one without it. */
+  private readonly haproxyFault: string | null;
   private readonly gauge: HostGauge;
   private readonly operations = COMMANDS.flatMap((does) =>
     (['ok', 'error'] as const).map((result) => ({ does, result, count: 0 })),
@@ -43,7 +46,15 @@ export class AgentNode extends EventEmitter {
   ) {
     super();
     const { bind, dir, haproxy, 'capacity-memory': memoryBytes, 'capacity-cores': cores } = settings.values;
-    this.installation = new Installation(world, bind, resolve(dir), programs, findProgram(haproxy || 'haproxy'));
+    const found = findProgram(haproxy || 'haproxy');
+    this.haproxyFault = found === null ? null : whyUnusable(found);
+    this.installation = new Installation(
+      world,
+      bind,
+      resolve(dir),
+      programs,
+      this.haproxyFault === null ? found : null,
+    );
     this.gauge = new HostGauge(world, memoryBytes > 0 && cores > 0 ? { memoryBytes, cores } : null, resolve(dir));
   }
 
@@ -103,7 +114,8 @@ export class AgentNode extends EventEmitter {
     if (values['capacity-memory'] > 0 !== values['capacity-cores'] > 0) {
       throw new CacheError('BAD_SETTING', 'a simulated host needs both capacity-memory and capacity-cores');
     }
-    if (values.haproxy !== '' && this.installation.haproxy === null) {
+    if (this.haproxyFault !== null) this.world.log('warning', `HAProxy is not used: ${this.haproxyFault}`);
+    else if (values.haproxy !== '' && this.installation.haproxy === null) {
       throw new CacheError('BAD_SETTING', `haproxy: '${values.haproxy}' is not a program`);
     }
     if (values['tls-ca-cert-file'] !== '') this.world.files.open(values['tls-ca-cert-file']).close();

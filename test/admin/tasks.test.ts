@@ -83,6 +83,7 @@ test('the steps lead from any cluster to any spec, and no group or kind ever has
         if (step.does === 'start')
           running = [...running, ...shape.wanted.filter(({ id }) => step.nodes.includes(id)).map(recordOf)];
         if (step.does === 'remove') running = running.filter(({ id }) => !step.nodes.includes(id));
+        if (step.does === 'retire') running = running.filter(({ id }) => id !== step.node);
         hasMoved ||= step.does === 'move-slots';
         expect(countOf('config')).toBeGreaterThanOrEqual(3);
         expect(countOf('proxy')).toBeGreaterThanOrEqual(Math.min(before.proxies, spec.proxies));

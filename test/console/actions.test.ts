@@ -16,12 +16,11 @@ import { commandLine } from '../../console/actions/command';
 
 /** Verbs that only show something, each on a screen. */
 const SHOWN =
-  /^(\w+ (list|show|reports|wait|compare|history|scores|rules|dashboard|get)|status|events|keys find|clusters (commands|clients|timeline|orphans|log|health|series|hot-keys|slow-commands|slots|info))$/;
+  /^(\w+ (list|show|reports|wait|compare|history|scores|rules|dashboard|get)|status|events|keys find|hosts series|clusters (address|commands|clients|timeline|orphans|log|health|series|hot-keys|slow-commands|slots|info))$/;
 const WITHOUT_ACTION = {
   apply: 'the wizard, and Change cluster',
   setup: 'the login screen',
   login: 'the login screen',
-  'hosts drain': 'Cordon host, and Move nodes for each cluster',
   'dualwrite stop': 'Finish import, and Cancel import',
   view: 'Send command, with VIEW GET',
   'analyses file': 'nothing: it reads a file of the machine on which it runs',

@@ -14,6 +14,7 @@ import { ActionButton } from '../../dialogs/action-button';
 import { Heading } from '../../parts/layout';
 import { Loaded, Notice } from '../../parts/states';
 import { ScoreStatus } from '../../parts/status';
+import { Address } from './address';
 import { ControlPlane } from './control-plane';
 import { Failovers } from './failovers';
 import { Import } from './import';
@@ -34,6 +35,7 @@ const TABS: readonly (readonly [part: string, title: string, FunctionComponent<T
   ['performance', 'Performance', Performance],
   ['keys', 'Keys', Keys],
   ['scale', 'Scale', Scale],
+  ['address', 'Address', Address],
   ['timeline', 'Timeline', Timeline],
   ['failovers', 'Failovers', Failovers],
   ['tls', 'TLS', Tls],

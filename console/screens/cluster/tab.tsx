@@ -34,7 +34,8 @@ export function useMarks(name: string): Mark[] {
 }
 
 /** What is wrong with a node; '' for nothing. */
-export function troubleOf({ health, state }: Node): string {
+export function troubleOf({ health, retiredAtMs, state }: Node): string {
+  if (retiredAtMs !== undefined) return 'retiring';
   return state !== 'running' ? state : health === 'up' ? '' : health;
 }
 

@@ -14,6 +14,7 @@ import type { AccountDescription, Identity } from '../access/account-handlers';
 import { KEY_RIGHTS, type NewToken, type Token } from '../access/accounts';
 import type { AuditEntry } from '../access/audit';
 import type { AuditCheck } from '../access/audit-handlers';
+import type { AddressDescription } from '../addresses/handlers';
 import type { AlertView } from '../alerts/alert-book';
 import type { Silence } from '../alerts/records';
 import type { discoveryOf } from '../alerts/targets';
@@ -172,6 +173,7 @@ export const ROUTES = {
     business: v.optional(NAME),
     isCordoned: v.optional(v.boolean()),
   }),
+  'POST /hosts/{host}/drain': admin<HostDescription>('Cordons a host, and moves its nodes away in the background.'),
   'DELETE /hosts/{host}': admin<HostDescription>('Forgets an empty host, and refuses its agent.'),
 
   // Clusters
@@ -204,6 +206,13 @@ export const ROUTES = {
     'Issues a new certificate, and with `authority` a new authority. The nodes load it afterwards.',
   ).takes({ authority: v.optional(v.boolean('must be true or false'), false) }),
   'POST /clusters/{cluster}/certificates/retire': operator<CertificatesDescription>('Gives up the former authorities.'),
+
+  // Addresses
+  'GET /clusters/{cluster}/address': viewer<AddressDescription>('Returns the entrances, and the state of the hook.'),
+  'POST /clusters/{cluster}/address/announce': operator<AddressDescription>('Calls `address-hook` again.'),
+  'POST /clusters/{cluster}/nodes/{node}/release': operator<AddressDescription>(
+    'Removes a retiring load balancer, even if it has clients.',
+  ),
 
   // Traffic
   'GET /clusters/{cluster}/hot-keys': operator<HotKeys>('Estimates which keys get the most requests.'),

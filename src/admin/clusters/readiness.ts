@@ -5,7 +5,7 @@ import { fetchText } from '../../net';
 import { memberProblem, type MemberRow } from '../../views';
 import type { Control } from './control';
 import { metricsPortOf, peerPortOf } from './ports';
-import { endpointOf, type ClusterRecord, type NodeRecord } from './records';
+import { endpointOf, isRetiring, type ClusterRecord, type NodeRecord } from './records';
 
 const ANSWER_MS_MAX = 2000;
 
@@ -38,6 +38,7 @@ export async function whyNotReady(
   ]);
   const metrics = await Promise.all(balancers.map((balancer) => pageOf(control, balancer, '/metrics')));
   const whyNot = async (node: NodeRecord): Promise<string | null> => {
+    if (isRetiring(node)) return null;
     if (node.kind === 'balancer') return (await pageOf(control, node, '/metrics')) === null ? 'does not answer' : null;
     if ((await pageOf(control, node, '/ready')) === null) return 'is not ready';
     if (node.kind === 'mirror') return null;
@@ -47,7 +48,10 @@ export async function whyNotReady(
     }
     if (node.kind === 'proxy') {
       const isUp = new RegExp(`^haproxy_server_status\\{.*server="${node.id}".*state="UP".*\\} 1$`, 'm');
-      const refusing = balancers.find((_, i) => cluster.bound.includes(node.id) && !isUp.test(metrics[i] ?? ''));
+      // A retiring load balancer that does not answer must not block a task.
+      const refuses = (each: NodeRecord, i: number): boolean =>
+        metrics[i] === null ? !isRetiring(each) : !isUp.test(metrics[i]);
+      const refusing = cluster.bound.includes(node.id) ? balancers.find(refuses) : undefined;
       return refusing === undefined ? null : `gets no clients from ${refusing.id}`;
     }
     const member = members.find(({ id }) => id === endpointOf(node));
@@ -59,6 +63,6 @@ export async function whyNotReady(
 }
 
 /** Resolves with null unless the status is 200. */
-function pageOf({ timers }: Control, node: NodeRecord, path: string): Promise<string | null> {
+export function pageOf({ timers }: Pick<Control, 'timers'>, node: NodeRecord, path: string): Promise<string | null> {
   return fetchText(timers, { host: node.address, port: metricsPortOf(node), path }, ANSWER_MS_MAX);
 }

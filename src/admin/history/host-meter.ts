@@ -5,7 +5,7 @@ import { less, maxOf, ratioOf, sumOf, type Measured } from './arithmetic';
 import type { Figures } from './metrics';
 import { figuresOf } from './node-meter';
 import { Rates } from './rates';
-import type { Presence, Scraped } from './scraped';
+import type { Presence, SampleName, Scraped } from './scraped';
 
 /** With fewer segments per second, a single one that is sent again would count too much. */
 const SEGMENTS_MIN = 100;
@@ -36,18 +36,23 @@ export class HostMeter {
     const diskBytes = scraped.sum('node_filesystem_size_bytes');
     const segments = rates.of('segments', scraped.sum('node_netstat_Tcp_OutSegs'));
     const resent = rates.of('resent', scraped.sum('node_netstat_Tcp_RetransSegs'));
-    return {
-      presence,
-      figures: figuresOf({
-        cpuShare: ratioOf(less(allSeconds, idleSeconds), allSeconds),
-        usedBytes: less(limitBytes, scraped.sum('node_memory_MemAvailable_bytes')),
-        limitBytes,
-      }),
+    const scored = {
       diskShare: ratioOf(less(diskBytes, scraped.sum('node_filesystem_avail_bytes')), diskBytes),
-      networkShare: networkShareOf(scraped, rates),
       resentShare: ratioOf(resent, maxOf([segments, SEGMENTS_MIN])),
       loadPerCore: ratioOf(scraped.sum('node_load5'), scraped.all('node_cpu_seconds_total', { mode: 'idle' }).length),
     };
+    // A bond or a VLAN repeats the bytes of other interfaces, so a sum would count them twice.
+    const busiest = (name: SampleName): Measured =>
+      maxOf(scraped.all(name).map(({ labels, value }) => rates.of(`busiest ${name} ${labels['device']}`, value)));
+    const figures = figuresOf({
+      ...scored,
+      cpuShare: ratioOf(less(allSeconds, idleSeconds), allSeconds),
+      usedBytes: less(limitBytes, scraped.sum('node_memory_MemAvailable_bytes')),
+      limitBytes,
+      receivedBytes: busiest('node_network_receive_bytes_total'),
+      sentBytes: busiest('node_network_transmit_bytes_total'),
+    });
+    return { presence, figures, networkShare: networkShareOf(scraped, rates), ...scored };
   }
 }
 

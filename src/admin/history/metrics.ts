@@ -37,6 +37,10 @@ export const METRICS = [
   /** Network traffic per second. That of a cluster is between its proxies and their clients. */
   'receivedBytes',
   'sentBytes',
+  /** Only a host has these: the used share of its disk, its load average, and the TCP segments that it sent again. */
+  'diskShare',
+  'loadPerCore',
+  'resentShare',
 ] as const;
 
 export type Metric = (typeof METRICS)[number];

@@ -1,7 +1,9 @@
 import { DAY_MS } from '../../base';
 import { hashOf, newSecret } from '../access/secrets';
+import { release } from '../addresses/retirement';
 import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
+import { isRetiring, type NodeRecord } from '../clusters/records';
 import { DEFAULT_BUSINESS } from '../clusters/spec';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
@@ -12,14 +14,17 @@ import { HOSTS } from './records';
 
 const JOIN_WITHIN_MS = DAY_MS;
 
-export function hostHandlers(platform: Platform) {
+/** Says why a node that is to leave its host is still there. */
+type NoteOn = (cluster: string, node: NodeRecord) => string | null;
+
+export function hostHandlers(platform: Platform, noteOn: NoteOn) {
   const { agents, store, world } = platform;
   const hostsOf = (call: Requester): Host[] => inventoryOf(platform).filter(({ business }) => call.sees(business));
   const hostOf = (call: Call<'GET /hosts/{host}'>): Host =>
     hostsOf(call).find(({ name }) => name === call.params.host) ?? notFound('host', call.params.host);
   return {
-    'GET /hosts': (call) => hostsOf(call).map((host) => describeHost(agents, host)),
-    'GET /hosts/{host}': (call) => describeHost(agents, hostOf(call)),
+    'GET /hosts': (call) => hostsOf(call).map((host) => describeHost(agents, noteOn, host)),
+    'GET /hosts/{host}': (call) => describeHost(agents, noteOn, hostOf(call)),
     'POST /hosts'(call) {
       const { name, zone } = call.input;
       const known = hostsOf(call).find((host) => host.name === name);
@@ -35,16 +40,25 @@ export function hostHandlers(platform: Platform) {
       const host = hostOf(call);
       const { business = host.business, isCordoned = host.record.isCordoned } = call.input;
       if (business !== host.business) requireEmpty(host);
-      store.commit(HOSTS.put(host.name, { ...host.record, business, isCordoned }));
-      return describeHost(agents, hostOf(call));
+      const { drainedBy: _, ...undrained } = host.record;
+      store.commit(HOSTS.put(host.name, { ...(isCordoned ? host.record : undrained), business, isCordoned }));
+      return describeHost(agents, noteOn, hostOf(call));
+    },
+    'POST /hosts/{host}/drain'(call) {
+      const { name, record } = hostOf(call);
+      store.commit(HOSTS.put(name, { ...record, isCordoned: true, drainedBy: call.by }));
+      return describeHost(agents, noteOn, hostOf(call));
     },
     'DELETE /hosts/{host}'(call) {
+      const { nodes, state } = hostOf(call);
+      // Whoever removes a lost host no longer waits for the clients of its load balancers.
+      if (state === 'lost' && nodes.every(isRetiring)) for (const { cluster, id } of nodes) release(store, cluster, id);
       const host = hostOf(call);
       requireEmpty(host);
       const deferred = store.all(DEFERRED).filter(({ node }) => node.host === host.name);
       store.commit(HOSTS.delete(host.name), ...deferred.map(({ node }) => DEFERRED.delete(keyOf(node))));
       agents.forget(host.name);
-      return describeHost(agents, host);
+      return describeHost(agents, noteOn, host);
     },
   } satisfies Partial<Handlers>;
 }
@@ -52,13 +66,16 @@ export function hostHandlers(platform: Platform) {
 function requireEmpty({ name, nodes }: Host): void {
   if (nodes.length === 0) return;
   const message = `${name} has nodes: ${nodes.map(({ id }) => id).join(', ')}`;
-  throw new Problem('refused', message, { hints: [`cachectl hosts drain ${name}`] });
+  const hints = nodes.every(isRetiring)
+    ? nodes.map(({ cluster, id }) => `cachectl clusters release ${cluster} ${id}`)
+    : [`cachectl hosts drain ${name}`];
+  throw new Problem('refused', message, { hints });
 }
 
 export type Invitation = { name: string; token: string; expiresAtMs: number };
 export type HostDescription = ReturnType<typeof describeHost>;
 
-function describeHost(agents: Agents, host: Host) {
+function describeHost(agents: Agents, noteOn: NoteOn, host: Host) {
   const { business, chargedBytes, cpuBusy, memoryBytes, name, nodes, record, report, state, usedBytes, zone } = host;
   const running = report?.nodes ?? [];
   return {
@@ -67,6 +84,8 @@ function describeHost(agents: Agents, host: Host) {
     business,
     address: record.address,
     state,
+    isCordoned: record.isCordoned,
+    isDraining: record.drainedBy !== undefined,
     memoryBytes,
     usedBytes,
     chargedBytes,
@@ -76,11 +95,13 @@ function describeHost(agents: Agents, host: Host) {
     releases: report?.releases ?? [],
     hasHaproxy: report?.hasHaproxy ?? false,
     isSimulated: report?.isSimulated ?? false,
-    nodes: nodes.map(({ cluster, id, port }) => ({
-      id,
-      cluster,
-      port,
-      state: agents.stateOf({ host: name, id }),
+    nodes: nodes.map((node) => ({
+      id: node.id,
+      cluster: node.cluster,
+      port: node.port,
+      state: agents.stateOf(node),
+      isRetiring: isRetiring(node),
+      note: noteOn(node.cluster, node),
     })),
     /** Nodes that the agent has, and no cluster. */
     strangers: running.map(({ id }) => id).filter((id) => !nodes.some((node) => node.id === id)),

@@ -4,7 +4,7 @@
 import { NODE_KINDS, type HostReport, type NodeKind } from '../../agent';
 import { chargeOf } from '../clusters/node-spec';
 import { countFreePorts } from '../clusters/ports';
-import { CLUSTERS, type ClusterRecord, type NodeRecord } from '../clusters/records';
+import { activeNodesOf, CLUSTERS, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { PlacementHost } from '../placement';
 import type { Platform } from '../platform';
 import type { Store } from '../store';
@@ -58,6 +58,13 @@ export function inventoryOf({ agents, settings, store }: Platform, changed?: Pla
       usedPorts,
     };
   });
+}
+
+/** Whether so many hosts are silent that the fault may be the admin's own. A silent host without work does not count. */
+export function isCutOff(platform: Platform): boolean {
+  const hosts = inventoryOf(platform);
+  const silent = hosts.filter(({ name }) => platform.agents.livenessOf(name) !== 'ready');
+  return silent.filter((host) => activeNodesOf(host).length > 0).length >= hosts.length - silent.length;
 }
 
 function occupancyWith(store: Store, changed: Placed | undefined): Occupancy {

@@ -8,6 +8,8 @@ export interface HostRecord extends HostIdentity {
   readonly port: number;
   /** It gets no new nodes. */
   readonly isCordoned: boolean;
+  /** The account that has asked for a drain in the background, until the nodes have moved. */
+  readonly drainedBy?: string;
   /** Hashes of the token by which its agent joins, and of the agent's key ('' before that). */
   readonly tokenHash: string;
   readonly keyHash: string;

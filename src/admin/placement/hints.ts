@@ -8,8 +8,8 @@ import { MIB } from '../../base';
 import { zonesOf, type PlacementHost, type PlacementRequest } from './layout';
 import { Search } from './search';
 
-const RESTARTS_PER_TRIAL = 2;
-const STEPS_PER_TRIAL = 20_000;
+export const RESTARTS_PER_TRIAL = 2;
+export const STEPS_PER_TRIAL = 20_000;
 const STEPS_PER_FIX = 2_000_000;
 const HOSTS_PER_HINT_MAX = 12;
 const NEW_ZONES = ['a new zone', 'a second new zone', 'a third new zone'];

@@ -32,6 +32,8 @@ export interface WantedNode {
 
 export interface PlacedNode extends WantedNode {
   readonly host: string;
+  /** The memory that its process has now. */
+  readonly usedBytes?: number;
 }
 
 export interface PlacementRequest {

@@ -1,7 +1,7 @@
 /**
  * The planner: a host for each wanted node, with reasons and alternates, or a refusal with reasons and hints.
  */
-import { hintsFor } from './hints';
+import { hintsFor, RESTARTS_PER_TRIAL, STEPS_PER_TRIAL } from './hints';
 import type { PlacementRequest, WantedNode } from './layout';
 import { partsOf, scoreOf } from './rules';
 import { Search, type DeadEnd } from './search';
@@ -35,9 +35,19 @@ export function place(request: PlacementRequest): { placements: Placement[] } | 
   if (!search.run(RESTARTS_MAX, STEPS_MAX)) {
     return { refusal: { ...search.deadEnd, evaluated: request.hosts.length, hints: hintsFor(request) } };
   }
+  return { placements: finish(search, request) };
+}
+
+/** A short search without hints. `place` also finds a plan if this does. */
+export function tryPlace(request: PlacementRequest): Placement[] | null {
+  const search = new Search(request);
+  return search.run(RESTARTS_PER_TRIAL, STEPS_PER_TRIAL) ? finish(search, request) : null;
+}
+
+function finish(search: Search, request: PlacementRequest): Placement[] {
   // An early choice did not know the later ones, and a restart chose with noise.
   for (let round = 0; round < IMPROVEMENT_ROUNDS; round++) for (const node of request.wanted) improve(search, node);
-  return { placements: request.wanted.map((node) => explain(search, node)) };
+  return request.wanted.map((node) => explain(search, node));
 }
 
 function improve(search: Search, node: WantedNode): void {

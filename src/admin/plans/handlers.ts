@@ -5,7 +5,7 @@ import type { Requester } from '../api/route';
 import type { Handlers } from '../api/routes';
 import { backupOf } from '../backups/handlers';
 import { Control } from '../clusters/control';
-import { CLUSTERS, type ClusterSpec } from '../clusters/records';
+import { CLUSTERS, isRetiring, type ClusterSpec } from '../clusters/records';
 import { DEFAULT_SPEC, specOf, type SpecInput } from '../clusters/spec';
 import { whenFullText } from '../clusters/when-full';
 import { inventoryOf } from '../hosts/inventory';
@@ -52,6 +52,12 @@ export function planHandlers(platform: Platform, planner: Planner) {
       const cluster = call.cluster(name);
       const nodes = cluster.nodes.filter(({ host, id }) => id === what || host === what);
       if (nodes.length === 0) notFound(`node or host of ${name} called`, what);
+      if (nodes.every(isRetiring)) {
+        const hints = [`cachectl clusters release ${name} ${nodes[0].id}`];
+        throw new Problem('refused', `${nodes[0].id} is retiring already, and waits for its clients to leave`, {
+          hints,
+        });
+      }
       return shown(
         planner.change(cluster, cluster.spec, { moving: nodes.map(({ id }) => id), avoid: [nodes[0].host], to }),
       );

@@ -26,6 +26,7 @@ export interface StepFields {
   await: { readonly nodes: readonly string[] };
   restart: { readonly node: string };
   drain: { readonly node: string };
+  retire: { readonly node: string };
   remove: { readonly nodes: readonly string[] };
   bind: { readonly nodes: readonly string[] };
   unbind: { readonly nodes: readonly string[] };
@@ -73,6 +74,8 @@ export interface Plan {
   readonly added: readonly AddedNode[];
   /** Ids of the nodes that go away. */
   readonly leaving: readonly string[];
+  /** Ids of the leaving and added nodes that move first, to make room for the others. */
+  readonly makingRoom?: readonly string[];
   /** The list is empty if there is nothing to do. */
   readonly steps: readonly Step[];
   readonly warnings: readonly string[];

@@ -19,10 +19,12 @@ import {
   slotsText,
 } from '../../slots';
 import { hashOf } from '../access/secrets';
+import { changedPort, requireFreeName, requireOnePort } from '../addresses/dns-name';
 import type { Backup } from '../backups/records';
 import { droppedNames, requireSameTls } from '../certificates/spec';
 import { Control, type SlotMeasures } from '../clusters/control';
 import {
+  activeNodesOf,
   CLUSTERS,
   endpointOf,
   nodesOf,
@@ -45,10 +47,18 @@ import {
   requireUndivided,
   restoredWholes,
 } from './databases';
+import { shapeWithRoom } from './making-room';
 import type { Plan, SlotTransfer, Step } from './plan';
 import { BACK_UP, stepsOfChange, stepsOfCreation, stepsOfDeletion, stepsOfRestart } from './sequence';
 import { shapeOf, type Shape } from './shape';
-import { auditPlacement, chooseHosts, probePorts, type HostRequest } from './host-assignment';
+import {
+  auditPlacement,
+  chooseHosts,
+  entrancePortOf,
+  fitsHosts,
+  probePorts,
+  type HostRequest,
+} from './host-assignment';
 
 const KEEP_MS = 15 * MINUTE_MS;
 const KEPT_MAX = 200;
@@ -106,7 +116,17 @@ export class Planner {
     const masters = masterNodes.map(({ id }) => id);
     const hosts = inventoryOf(this.platform);
     const moving = options.moving ?? outgrown(hosts, nodes, before, spec);
-    const shape = shapeOf(cluster, spec, { masters, moving, down: this.downOf(cluster) });
+    const requestOf = ({ leaving, makingRoom, wanted: unpinned }: Shape): HostRequest => {
+      const wanted = unpinned.map((node) =>
+        to !== '' && moving.includes(node.replaces) ? { ...node, pin: to } : node,
+      );
+      return { spec, nodes, masters, avoid, wanted, leaving, makingRoom };
+    };
+    const states = { masters, moving, down: this.downOf(cluster) };
+    const shape =
+      options.moving === undefined
+        ? shapeOf(cluster, spec, states)
+        : shapeWithRoom(cluster, states, (each) => fitsHosts(this.platform, requestOf(each)));
     const measures = shape.newGroups.length + shape.goneGroups.length > 0 ? await control.measureSlots(view) : null;
     const transfers = await transfersOf(control, view, shape, measures);
     const modes = modeChangesOf(view, options.databases);
@@ -124,8 +144,7 @@ export class Planner {
     }
     const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers, modes });
     if (steps.some(({ does }) => does === 'restart')) this.requireRestartable(cluster, spec, shape.leaving);
-    const wanted = shape.wanted.map((node) => (to !== '' && node.replaces !== '' ? { ...node, pin: to } : node));
-    const request = { spec, nodes, masters, avoid, wanted, leaving: shape.leaving };
+    const request = requestOf(shape);
     return this.complete(options.moving === undefined ? 'change' : 'move', cluster, request, steps);
   }
 
@@ -146,7 +165,7 @@ export class Planner {
   }
 
   /** @throws Problem plan-changed */
-  requireValid({ added, before, generation, leaving: leavingIds, spec }: Plan): void {
+  requireValid({ added, before, generation, leaving: leavingIds, makingRoom, spec }: Plan): void {
     const refuse = (reason: string): never => {
       throw new Problem('plan-changed', `the plan no longer fits: ${reason}`, { hints: ['plan again'] });
     };
@@ -165,7 +184,8 @@ export class Planner {
     }
     const wanted = added.map(({ isMaster, node }) => ({ ...node, isMaster, pin: node.host }));
     try {
-      chooseHosts(this.platform, { spec, nodes, leaving, masters: [], wanted, avoid: [] });
+      requireFreeName(this.platform.store, spec);
+      chooseHosts(this.platform, { spec, nodes, leaving, masters: [], wanted, avoid: [], makingRoom });
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
       refuse(error.message);
@@ -178,11 +198,13 @@ export class Planner {
     request: HostRequest,
     steps: Step[],
   ): Promise<Plan> {
-    const { leaving, spec } = request;
+    const { leaving, makingRoom, spec } = request;
+    requireFreeName(this.platform.store, spec);
     const reserved = (): NodeRecord[] =>
       this.fresh().flatMap((plan) => (plan.spec.name === spec.name ? [] : plan.added.map(({ node }) => node)));
-    const added = (await probePorts(this.platform, chooseHosts(this.platform, request), reserved))();
+    const added = (await probePorts(this.platform, request, reserved))();
     const after = [...request.nodes.filter((node) => !leaving.includes(node)), ...added.map(({ node }) => node)];
+    requireOnePort(spec, after, entrancePortOf(request));
     const risksOf = (nodes: readonly NodeRecord[]) =>
       nodes.length > 0 ? auditPlacement(this.platform, spec, nodes).risks : [];
     // A risk that the cluster has already is not a consequence of the plan.
@@ -200,10 +222,15 @@ export class Planner {
       changes: cluster === null ? [] : [...differencesOf(cluster.spec, spec), ...modes],
       added,
       leaving: leaving.map(({ id }) => id),
+      ...(makingRoom && { makingRoom }),
       steps,
       warnings: [
         ...warningsOf({ before: cluster?.spec ?? null, spec, steps }, leaving),
         ...droppedNames(cluster?.spec ?? spec, spec),
+        ...leaving.flatMap(({ host, id }) =>
+          makingRoom?.includes(id) ? `${id} moves too, to make room on ${host}` : [],
+        ),
+        ...changedPort(request.nodes, spec, after),
         ...risks,
       ],
     };
@@ -218,8 +245,10 @@ export class Planner {
     return [...this.kept.values()];
   }
 
-  private downOf({ nodes }: ClusterRecord): string[] {
-    return nodes.filter((node) => this.platform.agents.stateOf(node) !== 'running').map(({ id }) => id);
+  private downOf(cluster: ClusterRecord): string[] {
+    return activeNodesOf(cluster)
+      .filter((node) => this.platform.agents.stateOf(node) !== 'running')
+      .map(({ id }) => id);
   }
 
   /** @param exempt nodes that may be down */
@@ -230,7 +259,9 @@ export class Planner {
       const hints = [`restart or move ${down} first`];
       throw new Problem('refused', `${down} is down, so no other node may restart`, { hints });
     }
-    const hosts = inventoryOf(this.platform).filter(({ name }) => cluster.nodes.some(({ host }) => host === name));
+    const hosts = inventoryOf(this.platform).filter(({ name }) =>
+      activeNodesOf(cluster).some(({ host }) => host === name),
+    );
     const lacks = hosts.flatMap((host) => whyUnfit(host, spec, 'server') ?? []);
     if (lacks.length > 0) throw new Problem('refused', lacks.join('; '));
   }

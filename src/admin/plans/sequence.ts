@@ -10,6 +10,7 @@ import { parseSlots } from '../../slots';
 import { certifying } from '../certificates/spec';
 import { changedDirectives, needsRestart, tellsAddresses } from '../clusters/directives';
 import type { ClusterSpec, NodeRecord } from '../clusters/records';
+import { differencesOf } from '../clusters/spec';
 import type { ModeChange, SlotTransfer, Step } from './plan';
 import { groupsOf, type Shape } from './shape';
 
@@ -49,7 +50,8 @@ export function stepsOfCreation(
 
 export function stepsOfChange(change: Change): Step[] {
   const { before, masters, modes, nodes, shape, spec, transfers } = change;
-  const { goneGroups, leaving, wanted } = shape;
+  const { goneGroups, leaving, makingRoom = [], wanted } = shape;
+  const isEarly = ({ id }: Named): boolean => makingRoom.includes(id);
   const staying = nodes.filter((node) => !leaving.includes(node));
   const followers = (all: readonly Named[]): Named[] => ofKind(all, 'server', 'proxy', 'mirror');
   const hasNewConfigs = ofKind(wanted, 'config').length > 0;
@@ -63,13 +65,14 @@ export function stepsOfChange(change: Change): Step[] {
     ...certifying(before, spec, wanted),
     ...(areModesFirst ? settingModes(modes) : []),
     ...(isShrinking ? [] : configuring(change, staying)),
-    ...starting(wanted),
-    ...joining(wanted),
-    ...awaiting(wanted),
-    ...binding(wanted),
+    ...adding(wanted.filter(isEarly)),
+    ...leaving.filter(isEarly).flatMap((node) => retiring(node, shape)),
+    ...adding(wanted.filter((node) => !isEarly(node))),
     ...announcing(followers([...nodes, ...wanted])),
     ...configuringProxies(change, staying),
-    ...leaving.filter(({ group }) => !goneGroups.includes(group)).flatMap((node) => retiring(node, shape)),
+    ...leaving
+      .filter((node) => !isEarly(node) && !goneGroups.includes(node.group))
+      .flatMap((node) => retiring(node, shape)),
     ...announcing(followers([...staying, ...wanted])),
     ...(ofKind(leaving, 'balancer').length > 0 ? announcingBalancers(spec, [...staying, ...wanted]) : []),
     ...moving(transfers),
@@ -78,7 +81,8 @@ export function stepsOfChange(change: Change): Step[] {
     ...stepsOfRestart(ofKind(staying, ...restarted), masters).slice(0, -1),
     ...(areModesFirst ? [] : settingModes(modes)),
   ];
-  return steps.length === 0 ? [] : [...steps, CHECK];
+  // Some fields concern only the admin, and need a task only to be stored.
+  return steps.length + differencesOf(before, spec).length === 0 ? [] : [...steps, CHECK];
 }
 
 /** Config servers first, because a newer node may use commands that an older config server lacks. */
@@ -134,6 +138,10 @@ function announcingBalancers(spec: ClusterSpec, nodes: readonly Named[]): Step[]
   return tellsAddresses(spec) ? [{ does: 'configure', nodes: idsOf(ofKind(nodes, 'proxy')), text }] : [];
 }
 
+function adding(nodes: readonly Named[]): Step[] {
+  return [...starting(nodes), ...joining(nodes), ...awaiting(nodes), ...binding(nodes)];
+}
+
 export function starting(nodes: readonly Named[]): Step[] {
   return nodes.length === 0 ? [] : [{ does: 'start', nodes: idsOf(nodes), text: `start ${listed(nodes)}` }];
 }
@@ -169,9 +177,11 @@ function binding(nodes: readonly Named[]): Step[] {
 
 function retiring(node: NodeRecord, { wanted }: Shape): Step[] {
   const { group, id, kind } = node;
+  if (kind === 'balancer')
+    return [{ does: 'retire', node: id, text: `retire ${id}; it stays until its clients have left` }];
   const successor = wanted.find(({ replaces }) => replaces === id)?.id ?? '';
   const text = `take ${id} out of ${kind === 'server' ? `group ${group}` : 'the control plane'}`;
-  const preparations: Record<NodeKind, Step[]> = {
+  const preparations: Record<typeof kind, Step[]> = {
     config: [{ does: 'leave', nodes: [id], successor, text }],
     server: [{ does: 'leave', nodes: [id], successor, text }],
     mirror: [],
@@ -179,7 +189,6 @@ function retiring(node: NodeRecord, { wanted }: Shape): Step[] {
       { does: 'drain', node: id, text: `drain ${id}` },
       { does: 'unbind', nodes: [id], text: `send no clients to ${id}` },
     ],
-    balancer: [],
   };
   return [...preparations[kind], ...removing([node])];
 }

@@ -2,7 +2,7 @@
  * Shape: which nodes must come and go so that a cluster matches a spec. The functions are pure.
  */
 import type { NodeKind } from '../../agent';
-import { nodesOf, type ClusterRecord, type ClusterSpec, type NodeRecord } from '../clusters/records';
+import { isRetiring, nodesOf, type ClusterRecord, type ClusterSpec, type NodeRecord } from '../clusters/records';
 
 export interface NewNode extends Pick<NodeRecord, 'id' | 'kind' | 'number' | 'group'> {
   readonly isMaster: boolean;
@@ -15,6 +15,8 @@ export interface Shape {
   readonly leaving: readonly NodeRecord[];
   readonly newGroups: readonly number[];
   readonly goneGroups: readonly number[];
+  /** Ids of the leaving and wanted nodes that move first, to make room for the others. */
+  readonly makingRoom?: readonly string[];
 }
 
 export interface NodeStates {
@@ -40,7 +42,7 @@ export function shapeOf(
     wanted.push({ id: `${spec.name}-${kind}-${number}`, kind, number, group, isMaster, replaces });
   };
   const fit = (kind: NodeKind, group: number, count: number): void => {
-    const staying = nodesOf(cluster, kind).filter((node) => node.group === group);
+    const staying = nodesOf(cluster, kind).filter((node) => node.group === group && !isRetiring(node));
     // A node that is down or moving goes first and a master last; otherwise the newest of the fullest zone.
     const removalPriority = ({ id, zone }: NodeRecord): number =>
       (masters.includes(id) ? -1000 : 0) +

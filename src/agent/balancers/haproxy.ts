@@ -2,11 +2,13 @@
  * The engine `haproxy`, for version 2.6 and later. Backends change through its runtime API, because a reload would leave
  * the open connections in an old process.
  */
+import { spawnSync } from 'node:child_process';
 import { CacheError } from '../../base';
 import { addressText } from '../../net';
 import type { Backend } from '../protocol';
 import { ask, SOCKET_NAME, type BalancerNode, type Engine } from './engine';
 
+const VERSION_MS_MAX = 10_000;
 /** A bit of `srv_check_state`. */
 const CHECK_ENABLED = 4;
 /** The answers to commands that have worked. */
@@ -71,6 +73,15 @@ ${backends.map((backend) => `  server ${backend.name} ${serverOptions(backend)}\
     return commands;
   },
 };
+
+/** Returns why this program cannot run the configuration, or null. If it does not tell, it is tried. */
+export function whyUnusable(program: string): string | null {
+  const { status, stdout } = spawnSync(program, ['-vv'], { encoding: 'utf8', timeout: VERSION_MS_MAX });
+  const [, major, minor] = (status === 0 && /^HA-?Proxy version (\d+)\.(\d+)/m.exec(stdout)) || [];
+  if (major === undefined) return null;
+  if (100 * Number(major) + Number(minor) < 206) return `it is version ${major}.${minor}, and 2.6 or later is needed`;
+  return stdout.includes('prometheus-exporter') ? null : 'it was built without the Prometheus exporter (USE_PROMEX=1)';
+}
 
 /** These options are repeated for each server, because `add server` ignores `default-server`. */
 function serverOptions(backend: Backend): string {

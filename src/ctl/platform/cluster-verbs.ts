@@ -65,7 +65,7 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
         host: node.host,
         zone: node.zone,
         address: `${node.address}:${node.port}`,
-        state: node.state,
+        state: node.retiredAtMs === undefined ? node.state : `${node.state}, retiring`,
         health: node.health,
         pid: node.pid || null,
         restarts: node.restarts,

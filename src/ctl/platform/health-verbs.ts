@@ -1,11 +1,17 @@
 /**
- * The verbs for the health and the history of clusters.
+ * The verbs for the health and the history of clusters and hosts.
  */
 import type { ClusterHealthDetail, InputOf, Lines, Metric, Score } from '../../admin';
 import { cellText, type Unit } from '../../documents';
 import { textOf, type Plain } from '../present';
 import { durationMsOf } from './alert-verbs';
 import type { PlatformVerb } from './verb';
+
+const PERIOD = [
+  ['--last <duration>', 'such as 30m, 2h or 7d (default: 1h)'],
+  ['--points <count>', 'at most so many rows (default: 20)'],
+] as const;
+const HOST_METRICS = 'cpuShare,loadPerCore,usedBytes,diskShare,receivedBytes,sentBytes,resentShare';
 
 export const HEALTH_VERBS: readonly PlatformVerb[] = [
   {
@@ -31,17 +37,28 @@ export const HEALTH_VERBS: readonly PlatformVerb[] = [
     name: 'clusters series',
     syntax: '<cluster> <metrics...>',
     description: 'figures over time, such as requests, tp999Ms, usedBytes, keys or score',
-    options: [
-      ['--last <duration>', 'such as 30m, 2h or 7d (default: 1h)'],
-      ['--points <count>', 'at most so many rows (default: 20)'],
-      ['--by <subject>', 'cluster, group, proxy or server (default: cluster)'],
-    ],
+    options: [...PERIOD, ['--by <subject>', 'cluster, group, proxy or server (default: cluster)']],
     async run(context, [cluster, ...metrics], { by = 'cluster', last = '1h', points = '20' }) {
       const rangeMs = durationMsOf('--last', String(last));
       const subject = by as InputOf<'GET /clusters/{cluster}/series'>['by'];
       const query = { metrics: metrics.join(), rangeMs, points: String(points), by: subject };
       const answer = await context.call('GET /clusters/{cluster}/series', { cluster, ...query });
       context.show(answer, linesText(answer, by !== 'cluster'));
+    },
+  },
+  {
+    name: 'hosts series',
+    syntax: '<host> [metrics...]',
+    description: 'its CPU, load, memory, disk, network traffic and packet loss over time',
+    options: PERIOD,
+    async run(context, [host, ...metrics], { last = '1h', points = '20' }) {
+      const period = { rangeMs: durationMsOf('--last', String(last)), points: String(points) };
+      const answer = await context.call('GET /hosts/{host}/series', {
+        host,
+        metrics: metrics.join() || HOST_METRICS,
+        ...period,
+      });
+      context.show(answer, linesText(answer, false));
     },
   },
 ];

@@ -2,7 +2,7 @@ import type { HostDescription, InputOf } from '../../admin';
 import { api } from '../../api';
 import { human } from '../../metrics';
 import { textOf } from '../present';
-import { valuesOf } from '../verb';
+import { valuesOf, type VerbOptions } from '../verb';
 import { planAndRun, PLANNING } from './tasks';
 import { listing, type AdminContext, type PlatformVerb } from './verb';
 
@@ -18,8 +18,15 @@ export const HOST_VERBS: readonly PlatformVerb[] = [
     description: 'a host with its nodes and ports',
     async run(context, [name]) {
       const host = await context.call('GET /hosts/{host}', { host: name });
-      const { nodes, releases, strangers } = host;
-      context.show(host, textOf({ ...rowOf(host), releases, 'nodes of no cluster': strangers, nodes }));
+      const { isDraining, releases, strangers } = host;
+      const nodes = host.nodes.map(({ isRetiring, ...node }) => ({
+        ...node,
+        state: isRetiring ? 'retiring' : node.state,
+      }));
+      context.show(
+        host,
+        textOf({ ...rowOf(host), draining: isDraining, releases, 'nodes of no cluster': strangers, nodes }),
+      );
     },
   },
   {
@@ -54,15 +61,8 @@ export const HOST_VERBS: readonly PlatformVerb[] = [
     name: 'hosts drain',
     syntax: '<host>',
     description: 'cordon a host and move its nodes away, one cluster after the other; also if it is lost',
-    options: PLANNING,
-    async run(context, [what], options) {
-      const host = await (options.dryRun === true
-        ? context.call('GET /hosts/{host}', { host: what })
-        : context.call('PATCH /hosts/{host}', { host: what, isCordoned: true }));
-      if (host.nodes.length === 0) context.show(null, `${what} has no nodes`);
-      for (const name of new Set(host.nodes.map(({ cluster }) => cluster)))
-        await planAndRun(context, api('POST /plans/move', { name, what }), options);
-    },
+    options: [['--background', 'let the admin do it, without showing the plans; uncordon stops it'], ...PLANNING],
+    run: (context, [name], options) => drain(context, name, options),
   },
   {
     name: 'hosts remove',
@@ -71,6 +71,21 @@ export const HOST_VERBS: readonly PlatformVerb[] = [
     run: async (context, [name]) => context.show(await context.call('DELETE /hosts/{host}', { host: name }), 'done'),
   },
 ];
+
+async function drain(context: AdminContext, what: string, options: VerbOptions): Promise<void> {
+  const isDryRun = options.dryRun === true;
+  if (options.background === true && !isDryRun) {
+    const answer = await context.call('POST /hosts/{host}/drain', { host: what });
+    return context.show(answer, `${what} is being drained; for the progress: cachectl hosts show ${what}`);
+  }
+  const read = () => context.call('GET /hosts/{host}', { host: what });
+  const { nodes } = await (isDryRun ? read() : context.call('PATCH /hosts/{host}', { host: what, isCordoned: true }));
+  const clusters = new Set(nodes.flatMap(({ cluster, isRetiring }) => (isRetiring ? [] : cluster)));
+  if (clusters.size === 0) context.show(null, `${what} has no nodes${nodes.length > 0 ? ' to move' : ''}`);
+  for (const name of clusters) await planAndRun(context, api('POST /plans/move', { name, what }), options);
+  for (const { cluster, id } of (await read()).nodes.filter(({ isRetiring }) => isRetiring))
+    context.say(`${id} stays until its clients have left, or: cachectl clusters release ${cluster} ${id}`);
+}
 
 async function patch(context: AdminContext, name: string, change: InputOf<'PATCH /hosts/{host}'>): Promise<void> {
   context.show(await context.call('PATCH /hosts/{host}', { host: name, ...change }), 'done');

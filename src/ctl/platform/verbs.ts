@@ -1,4 +1,5 @@
 import { ACCESS_VERBS } from './access-verbs';
+import { ADDRESS_VERBS } from './address-verbs';
 import { ALERT_VERBS } from './alert-verbs';
 import { ANALYSIS_VERBS } from './analysis-verbs';
 import { CERTIFICATE_VERBS } from './certificate-verbs';
@@ -16,6 +17,7 @@ import type { PlatformVerb } from './verb';
 
 export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...CLUSTER_VERBS,
+  ...ADDRESS_VERBS,
   ...IMPORT_VERBS,
   ...TRAFFIC_VERBS,
   ...HEALTH_VERBS,

@@ -78,6 +78,8 @@ function unconfigure({ nodes }: Step<'configure'>, context: StepContext): Promis
 async function restart(step: Step<'restart'>, context: StepContext): Promise<void> {
   const { cluster, id, platform, signal } = context;
   const [node] = context.nodes([step.node]);
+  // A retiring load balancer may have gone since the plan was made.
+  if (node === undefined) return;
   // A node that is down has no role to hand over, and may be the reason why others are not ready.
   if (['running', 'unknown'].includes(platform.agents.stateOf(node))) {
     await context.untilReady(cluster.nodes.filter((other) => other.kind === node.kind && other !== node));
