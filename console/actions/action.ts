@@ -20,6 +20,8 @@ export interface Field {
   /** A title and a sentence for each choice. With them, the choices are radio buttons. */
   readonly meanings?: Readonly<Record<string, readonly [title: string, text: string]>>;
   readonly hint?: string;
+  /** Whether cachectl asks for this secret only after a flag with its name. */
+  readonly hasFlag?: boolean;
   readonly isRequired?: boolean;
   /** What it means to leave the field empty. */
   readonly placeholder?: string;
@@ -84,6 +86,12 @@ export function control(declaration: Omit<Action<{ reply: unknown }>, 'request'>
 
 export function wordsOf(text: string): string[] {
   return text.match(/\S+/g) ?? [];
+}
+
+const UNIT_MS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+export function durationMsOf(text: string): number {
+  return parseInt(text) * UNIT_MS[text.at(-1)!];
 }
 
 export function linesOf(text: string): string[] {

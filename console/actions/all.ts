@@ -6,12 +6,13 @@ import type { Action } from './action';
 import * as certificates from './certificates';
 import * as clusters from './clusters';
 import * as control from './control';
+import * as credentials from './credentials';
 import * as hosts from './hosts';
 import * as imports from './imports';
 import * as insight from './insight';
 import * as keys from './keys';
 import * as recovery from './recovery';
 
-export const ACTIONS = [clusters, certificates, control, hosts, imports, insight, keys, recovery, access]
+export const ACTIONS = [clusters, certificates, control, credentials, hosts, imports, insight, keys, recovery, access]
   .flatMap((exports): object[] => Object.values(exports))
   .filter((each): each is Action => 'verb' in each);

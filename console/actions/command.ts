@@ -8,6 +8,7 @@ export function commandLine({ fields, flags = [], verb }: Action, values: Values
   const wordsAt = (place: Field['place']): string[] =>
     fields.filter((field) => field.place === place).flatMap((field) => wordsOfField(field, values[field.name]));
   const [args, options] = [wordsAt('argument'), [...flags, ...wordsAt('option')]];
+  for (const { hasFlag, name } of fields) if (hasFlag && values[name]) options.push(`--${name}`);
   // Otherwise cachectl would take such an argument for an option.
   const rest = args.some((word) => word.startsWith('-')) ? [...options, '--', ...args] : [...args, ...options];
   return ['cachectl', ...wordsAt('cluster'), ...verb.split(' '), ...rest].map(quoted).join(' ');

@@ -179,24 +179,6 @@ export const removeProxy = control({
   fields: [argument('address', 'Address')],
 });
 
-export const setUser = control({
-  verb: 'users set',
-  title: 'Set user',
-  text: 'Creates or changes a user of the proxies.',
-  fields: [
-    argument('name', 'User'),
-    argument('rules', 'Rules', { kind: 'words', hint: 'As in ACL SETUSER, such as: on >password ~app:* +@all' }),
-  ],
-});
-
-export const deleteUser = control({
-  verb: 'users delete',
-  title: 'Delete user',
-  text: 'Its clients are closed.',
-  fields: [argument('name', 'User')],
-  confirm: 'name',
-});
-
 export const verifyDualWrite = control({
   verb: 'dualwrite verify',
   title: 'Verify dual write',

@@ -3,9 +3,7 @@
  */
 import { api, type DrillKind } from '../../src/api';
 import { path } from '../core/paths';
-import { action, argument, CLUSTER, given, option, wordsOf } from './action';
-
-const UNIT_MS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
+import { action, argument, CLUSTER, durationMsOf, given, option, wordsOf } from './action';
 
 export const DRILL_KINDS: Readonly<Record<string, string>> = {
   'server-kill': 'A master is killed',
@@ -40,7 +38,7 @@ export const addSilence = action({
     const duration = chosen || '1h';
     return api('POST /silences', {
       matchers: wordsOf(matchers),
-      durationMs: parseInt(duration) * UNIT_MS[duration.at(-1)!],
+      durationMs: durationMsOf(duration),
       reason,
     });
   },

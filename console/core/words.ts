@@ -38,9 +38,14 @@ export function sizeText({ groups, maxmemory, replicas }: ClusterSpec): string {
 
 export function taskTitle({ changes, cluster, kind }: Pick<TaskDescription, 'changes' | 'cluster' | 'kind'>): string {
   const verb =
-    { backup: 'Back up', move: 'Move nodes of', import: 'Begin import of', 'end-import': 'End import of' }[
-      kind as string
-    ] ?? capitalized(kind);
+    {
+      backup: 'Back up',
+      move: 'Move nodes of',
+      'rotate-password': 'Rotate password of',
+      'rotate-secret': 'Rotate secret of',
+      import: 'Begin import of',
+      'end-import': 'End import of',
+    }[kind as string] ?? capitalized(kind);
   const what = kind === 'change' && changes.length > 0 ? `: ${changes.join(', ').replaceAll('->', '→')}` : '';
   return `${verb} ${cluster}${what}`;
 }

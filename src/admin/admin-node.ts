@@ -29,6 +29,8 @@ import { Renewal } from './certificates/renewal';
 import { clusterHandlers } from './clusters/handlers';
 import { Events } from './console/events';
 import { ConsoleFiles } from './console/files';
+import { credentialHandlers } from './credentials/handlers';
+import { startPasswordExpiry } from './credentials/users';
 import { Drills } from './drills/drills';
 import { Health } from './health/health';
 import { History } from './history/history';
@@ -159,6 +161,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...keyHandlers(platform),
       ...importHandlers(platform, planner, taskOf),
       ...planHandlers(platform, planner),
+      ...credentialHandlers(platform, planner),
       ...taskHandlers(platform, planner, engine, drillOf),
       ...backupHandlers(platform),
       ...analysisHandlers(platform, analyses),
@@ -175,6 +178,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     deployer.start(isBusy);
     renewal.start();
     engine.start();
+    startPasswordExpiry(platform);
     adoption.start();
     stateBackups.start();
     drills.start();

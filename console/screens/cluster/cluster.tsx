@@ -27,6 +27,7 @@ import type { TabProps } from './tab';
 import { Timeline } from './timeline';
 import { Tls } from './tls';
 import { Topology } from './topology';
+import { Users } from './users';
 
 const TABS: readonly (readonly [part: string, title: string, FunctionComponent<TabProps>])[] = [
   ['', 'Summary', Summary],
@@ -38,6 +39,7 @@ const TABS: readonly (readonly [part: string, title: string, FunctionComponent<T
   ['address', 'Address', Address],
   ['timeline', 'Timeline', Timeline],
   ['failovers', 'Failovers', Failovers],
+  ['users', 'Users', Users],
   ['tls', 'TLS', Tls],
   ['import', 'Import', Import],
   ['control', 'Control plane', ControlPlane],

@@ -1,35 +1,103 @@
 /**
- * The users of a cluster's proxies.
+ * Who can log in at a cluster: the URL for applications, the internal secret, and the users of the proxies.
  */
+import type { UserDescription } from '../../../src/admin';
 import { api } from '../../../src/api';
-import { deleteUser, setUser } from '../../actions/control';
+import { showUrl } from '../../actions/clusters';
+import { addRules, deleteUser, retirePassword, rotatePassword, rotateSecret, setUser } from '../../actions/credentials';
 import { useResource } from '../../core/resources';
+import { fullTime } from '../../core/time';
 import { ActionButton } from '../../dialogs/action-button';
 import { Block } from '../../parts/layout';
-import { Loaded } from '../../parts/states';
+import { Loaded, Notice } from '../../parts/states';
 import { Table } from '../../parts/table';
+import type { TabProps } from './tab';
 
-export function Users({ cluster }: { cluster: string }) {
+export function Users({ cluster: { task }, name: cluster }: TabProps) {
+  const fixed = { cluster };
+  const { data } = useResource(api('GET /clusters/{cluster}/credentials', fixed));
+  const passwordTools = (
+    <>
+      <ActionButton action={showUrl} fixed={fixed} />
+      <ActionButton action={rotatePassword} fixed={fixed} />
+    </>
+  );
   return (
-    <Block title="Users of the proxies" tools={<ActionButton action={setUser} fixed={{ cluster }} />}>
+    <>
+      {data?.hasAdminUser === false && task === null && (
+        <Notice tone="warning" title="The URL has all rights">
+          Whoever has it can administer the proxies. Rotating the password takes that away.
+        </Notice>
+      )}
+      {data?.isUrlOff && (
+        <Notice tone="warning" title="The URL does not log in">
+          The user default is off, or has another password.
+        </Notice>
+      )}
+      {data?.hasTwoSecrets && task === null && (
+        <Notice tone="warning" title="Two secrets work">
+          A rotation was abandoned. Rotate the secret again.
+        </Notice>
+      )}
+      {data?.formerPasswords.map(({ endsAtMs }) => (
+        <Notice
+          tone="active"
+          title="An old password still works"
+          action={<ActionButton action={retirePassword} fixed={fixed} />}
+        >
+          Give all applications the new URL before {fullTime(endsAtMs)}.
+        </Notice>
+      ))}
+      <Block title="Password for applications" tools={passwordTools}>
+        <p class="muted">The URL logs in as the user default. After a rotation, both passwords work for a while.</p>
+      </Block>
+      <UserList cluster={cluster} />
+      <Block title="Internal secret" tools={<ActionButton action={rotateSecret} fixed={fixed} />}>
+        <p class="muted">
+          The nodes and the admin log in with it. It is never shown, and clients do not notice its rotation.
+        </p>
+      </Block>
+    </>
+  );
+}
+
+function UserList({ cluster }: { cluster: string }) {
+  const actionsOf = ({ name }: UserDescription) =>
+    Object.entries({ Change: setUser, 'Add rules': addRules, ...(name !== 'default' && { Delete: deleteUser }) }).map(
+      ([text, action]) => (
+        <ActionButton action={action} fixed={{ cluster, name }} kind="link">
+          {text}
+        </ActionButton>
+      ),
+    );
+  const add = (
+    <ActionButton action={setUser} fixed={{ cluster }} initial={{ access: 'write', keys: '*', channels: '*' }}>
+      Add user
+    </ActionButton>
+  );
+  return (
+    <Block title="Users" tools={add}>
       <Loaded of={useResource(api('GET /clusters/{cluster}/users', { cluster }))}>
         {(rows) => (
           <Table
             name="users"
             isPlain
             rows={rows}
-            empty="There is only the default user, with the password of the cluster."
+            empty="There is only the user default."
             columns={[
               { title: 'User', value: ({ name }) => name },
-              { title: 'Rules', unit: 'code', value: ({ rules }) => rules },
               {
-                title: 'Actions',
-                show: ({ name }) => (
-                  <ActionButton action={deleteUser} fixed={{ cluster, name }} kind="link">
-                    Delete
-                  </ActionButton>
-                ),
+                title: 'Access',
+                value: ({ access, rules }) => (access === 'custom' ? rules.replace(/^.*? (?=[+-]@all)/, '') : access),
               },
+              { title: 'Keys', unit: 'code', value: ({ keys }) => keys },
+              { title: 'Channels', unit: 'code', value: ({ channels }) => channels, isOptional: true },
+              {
+                title: 'Passwords',
+                value: ({ passwordCount }) => String(passwordCount ?? 'not needed'),
+                isOptional: true,
+              },
+              { title: 'Actions', show: actionsOf },
             ]}
           />
         )}

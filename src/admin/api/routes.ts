@@ -23,6 +23,8 @@ import type { Backup } from '../backups/records';
 import type { CertificatesDescription } from '../certificates/handlers';
 import type { ClusterDescription, ClusterSummary } from '../clusters/handlers';
 import { SPEC, SPEC_FIELDS } from '../clusters/spec';
+import type { CredentialsDescription } from '../credentials/handlers';
+import { ACCESS_LEVELS, type UserDescription } from '../credentials/rights';
 import { KIND_NAMES } from '../drills/kinds';
 import type { BlastRadius, DrillRecord, DrillSummary } from '../drills/records';
 import type { ClusterHealthDetail, HealthOverview } from '../health/records';
@@ -74,6 +76,11 @@ const WORDS = v.pipe(
   v.array(v.pipe(v.string('must be text'), v.maxLength(65_536)), 'must be a list of words'),
   v.minLength(1),
   v.maxLength(2000),
+);
+const PATTERNS = v.pipe(
+  v.string('must be text'),
+  v.maxLength(4096),
+  v.transform((text): string[] => text.match(/\S+/g) ?? []),
 );
 const NODE = v.pipe(v.string(), v.maxLength(100));
 /** How many of the last items a list shows. */
@@ -189,7 +196,6 @@ export const ROUTES = {
     lines: v.optional(wholeNumber(1, 1000), 50),
   }),
   'GET /clusters/{cluster}/nodes/{node}/info': operator<InfoField[]>('Returns INFO of a data node or a proxy.'),
-  'GET /clusters/{cluster}/users': operator<{ name: string; rules: string }[]>('Lists the users of the proxies.'),
   'GET /clusters/{cluster}/control': viewer<{ reply: unknown }>(
     'Sends a command that only reads to the config servers, such as `["GROUP","LIST"]`.',
   ).takes({ words: v.pipe(v.string(), v.parseJson(), WORDS) }),
@@ -213,6 +219,34 @@ export const ROUTES = {
   'POST /clusters/{cluster}/nodes/{node}/release': operator<AddressDescription>(
     'Removes a retiring load balancer, even if it has clients.',
   ),
+
+  // Users and passwords of a cluster
+  'GET /clusters/{cluster}/users': operator<UserDescription[]>('Lists the users of the proxies.'),
+  'POST /clusters/{cluster}/users': operator<{ name: string }>(
+    'Creates or changes a user; `keys` and `channels` are patterns, separated by blanks.',
+  ).takes({
+    name: v.pipe(
+      v.string('must be text'),
+      v.regex(/^[^\s\p{C}]{1,200}$/u, 'must be one word of at most 200 characters'),
+    ),
+    access: v.optional(v.picklist(ACCESS_LEVELS, 'must be full, write, read or off')),
+    keys: v.optional(PATTERNS),
+    channels: v.optional(PATTERNS),
+    password: v.optional(PASSWORD),
+  }),
+  'GET /clusters/{cluster}/credentials': viewer<CredentialsDescription>(
+    'Says whether the URL is restricted, and when former passwords end.',
+  ),
+  'DELETE /clusters/{cluster}/former-passwords': operator<{ count: number }>(
+    'Ends the former passwords of the URL now.',
+  ),
+  'POST /plans/rotate-password': operator<PreviewedPlan>(
+    'Plans a new password for the URL; the old one works for `graceMs`.',
+  ).takes({
+    name: NAME,
+    graceMs: v.optional(wholeNumber(0, 365 * DAY_MS), DAY_MS),
+  }),
+  'POST /plans/rotate-secret': operator<PreviewedPlan>('Plans a new internal secret.').takes({ name: NAME }),
 
   // Traffic
   'GET /clusters/{cluster}/hot-keys': operator<HotKeys>('Estimates which keys get the most requests.'),

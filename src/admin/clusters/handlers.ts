@@ -7,9 +7,11 @@ import { CLUSTER_SETTINGS, treatmentOf, type ProxyListRow } from '../../config';
 import { parseExternalUrl } from '../../external';
 import { addressText } from '../../net';
 import type { Handlers } from '../api/routes';
+import { requireDeletable, setUser } from '../credentials/users';
 import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
+import { urlOf } from './access';
 import { Control } from './control';
 import type { MemberRow } from '../../views';
 import { configRowOf, type ConfigRow } from './readiness';
@@ -17,7 +19,7 @@ import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
 const WITHHELD =
-  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE)|DATABASES NOTE|COMMON SET|LEASE|PROXY REGISTER|NODE (ENDED|BUSY)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
+  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE|SET)|DATABASES NOTE|COMMON SET|LEASE|PROXY REGISTER|NODE (ENDED|BUSY)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
 /** What an operator may need to let a task or a drill end. */
 const DURING_TASKS =
   /^(MOVE|SET|FAILOVER|GROUP FAILOVER|NODE ACCEPT|CLUSTER RECOVER|DUALWRITE (SET-MODE|VERIFY|UPDATE)|DATABASES (SET|DIVIDE|FORGET)|USER)\b/;
@@ -45,19 +47,12 @@ export function clusterHandlers(
       audited: () => null,
       run(call) {
         const cluster = call.cluster(call.params.cluster);
-        return entrancesOf(cluster).map((node) => `redis://default:${cluster.password}@${endpointOf(node)}`);
+        return entrancesOf(cluster).map((node) => urlOf(cluster, node));
       },
     },
     'GET /clusters/{cluster}/nodes/{node}/log'({ input: { lines }, params, ...call }) {
       const node = call.cluster(params.cluster).nodes.find(({ id }) => id === params.node);
       return agents.send((node ?? notFound('node', params.node)).host, { does: 'log', node: params.node, lines });
-    },
-    async 'GET /clusters/{cluster}/users'(call) {
-      const lines = await new Control(world.timers, call.cluster(call.params.cluster)).read<string[]>('USER', 'LIST');
-      // A word with # is the hash of a password.
-      return lines
-        .map((line) => line.split(' '))
-        .map(([, name, ...rules]) => ({ name, rules: rules.filter((rule) => !rule.startsWith('#')).join(' ') }));
     },
     async 'GET /clusters/{cluster}/control'({ input: { words }, params, ...call }) {
       // Both show the hashes of passwords.
@@ -72,6 +67,9 @@ export function clusterHandlers(
         const control = new Control(world.timers, cluster);
         const name = passable(words);
         if (treatmentOf(words).isRead) return { reply: await control.read(...words) };
+        if (name === 'USER SET' && words.length > 2)
+          return { reply: await setUser(platform, cluster, words[2], words.slice(3)) };
+        if (name === 'USER DELETE') requireDeletable(cluster, words[2]);
         const [task, drill] = [taskOf(params.cluster), drillOf(params.cluster)];
         if ((task ?? drill) !== null && !DURING_TASKS.test(name))
           throw new Problem('conflict', `${task === null ? `drill ${drill}` : `task ${task}`} has not ended`);

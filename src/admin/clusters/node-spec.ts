@@ -5,6 +5,7 @@ import type { NodeKind, NodeSpec } from '../../agent';
 import { MIB, parseMemory } from '../../base';
 import { nodeTlsOf } from '../certificates/issuing';
 import { PROXY_DEFAULTS, SERVER_DEFAULTS, tellsAddresses } from './directives';
+import { loginDirectivesOf } from '../credentials/logins';
 import { metricsPortOf, peerPortOf } from './ports';
 import {
   clientEndpointsOf,
@@ -43,7 +44,11 @@ export function nodeSpecOf(cluster: ClusterRecord, node: NodeRecord): NodeSpec {
     return { ...common, settings: {}, balancer: { engine: spec.balancer, backends } };
   }
   const hasFaults = spec.drills && kind !== 'mirror';
-  const settings = { ...DIRECTIVES[kind](cluster, node), ...(hasFaults && { 'fault-file': 'faults.json' }) };
+  const settings = {
+    ...DIRECTIVES[kind](cluster, node),
+    ...loginDirectivesOf(cluster, kind),
+    ...(hasFaults && { 'fault-file': 'faults.json' }),
+  };
   const words = Object.entries(settings).map(([name, value]) => [name, wordsOf(name, String(value))] as const);
   const tls = cluster.certificates && nodeTlsOf(cluster.certificates);
   return { ...common, settings: Object.fromEntries(words), ...(tls && { tls }) };
@@ -58,7 +63,7 @@ type Directives = Readonly<Record<string, string | number>>;
 
 const DIRECTIVES = {
   config(cluster: ClusterRecord, node: NodeRecord): Directives {
-    const { secret, spec } = cluster;
+    const { spec } = cluster;
     const founders = nodesOf(cluster, 'config').filter(({ number }) => number <= spec.configs);
     const peers = founders.map((each) => `${each.number}@${each.address}:${peerPortOf(each)}`);
     return {
@@ -68,9 +73,6 @@ const DIRECTIVES = {
       'announce-host': node.address,
       zone: node.zone,
       'cluster-name': spec.name,
-      'cluster-secret': secret,
-      requirepass: secret,
-      'server-password': secret,
     };
   },
   server: (cluster: ClusterRecord, node: NodeRecord): Directives => ({
@@ -79,14 +81,10 @@ const DIRECTIVES = {
     ...databasesOf(cluster),
     maxmemory: cluster.spec.maxmemory,
     ...followerOf(cluster),
-    requirepass: cluster.secret,
-    masterauth: cluster.secret,
     'replica-announce-ip': node.address,
   }),
   proxy: (cluster: ClusterRecord, node: NodeRecord): Directives => ({
     ...followerOf(cluster),
-    requirepass: cluster.password,
-    'server-password': cluster.secret,
     announce: endpointOf(node),
     zone: node.zone,
     workers: cluster.spec.workers,
@@ -95,7 +93,7 @@ const DIRECTIVES = {
     ...databasesOf(cluster),
     ...balancersOf(cluster),
   }),
-  mirror: (cluster: ClusterRecord): Directives => ({ ...followerOf(cluster), 'server-password': cluster.secret }),
+  mirror: followerOf,
 };
 
 function databasesOf({ spec: { 'database-count': databases } }: ClusterRecord): Directives {
@@ -111,5 +109,5 @@ function balancersOf(cluster: ClusterRecord): Directives {
 }
 
 function followerOf(cluster: ClusterRecord): Directives {
-  return { 'config-servers': nodesOf(cluster, 'config').map(endpointOf).join(' '), 'config-password': cluster.secret };
+  return { 'config-servers': nodesOf(cluster, 'config').map(endpointOf).join(' ') };
 }

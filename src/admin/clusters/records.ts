@@ -9,6 +9,7 @@
 import type { NodeKind } from '../../agent';
 import type { DatabaseMode } from '../../slots';
 import type { ClusterCertificates } from '../certificates/records';
+import type { Credentials } from '../credentials/records';
 import { Table } from '../store';
 
 /** Every cluster has at least so many databases. */
@@ -72,16 +73,12 @@ export interface NodeRecord {
   readonly retiredAtMs?: number;
 }
 
-export interface ClusterRecord {
+export interface ClusterRecord extends Credentials {
   readonly spec: ClusterSpec;
   /** Grows with each task. A plan is valid for one generation. */
   readonly generation: number;
   readonly createdAtMs: number;
   readonly createdBy: string;
-  /** The password that clients give to the proxies. */
-  readonly password: string;
-  /** The password of the config servers and data nodes. */
-  readonly secret: string;
   /** Only a cluster with TLS has them. */
   readonly certificates?: ClusterCertificates;
   /** A node is listed from before its start until after its removal, so this also reserves its ports and memory. */

@@ -39,6 +39,11 @@ export interface StepFields {
   'back-up': object;
   restore: { readonly backup: string };
   certify: object;
+  restrict: object;
+  'new-password': { readonly graceMs: number };
+  'offer-secret': object;
+  'use-secret': object;
+  'drop-secret': object;
   check: object;
   /** The other server, and the options as words of DUALWRITE. The login is `importAccess` of the cluster. */
   'update-import': { readonly addresses: readonly string[]; readonly options: readonly string[] };
@@ -64,7 +69,17 @@ export interface AddedNode {
 export interface Plan {
   /** A hash of all else. It becomes the id of the task. */
   readonly id: string;
-  readonly kind: 'create' | 'change' | 'move' | 'restart' | 'backup' | 'delete' | 'import' | 'end-import';
+  readonly kind:
+    | 'create'
+    | 'change'
+    | 'move'
+    | 'restart'
+    | 'backup'
+    | 'delete'
+    | 'rotate-password'
+    | 'rotate-secret'
+    | 'import'
+    | 'end-import';
   readonly plannedAtMs: number;
   /** The generation of the cluster that the plan fits, or 0 for a new cluster. */
   readonly generation: number;

@@ -155,6 +155,10 @@ export class Planner {
     return this.complete('restart', cluster, unchanged(cluster), stepsOfRestart(nodes, masters));
   }
 
+  rotate(cluster: ClusterRecord, { kind, steps, warnings }: Pick<Plan, 'kind' | 'steps' | 'warnings'>): Promise<Plan> {
+    return this.complete(kind, cluster, unchanged(cluster), [...steps], warnings);
+  }
+
   backUp(cluster: ClusterRecord): Promise<Plan> {
     return this.complete('backup', cluster, unchanged(cluster), [BACK_UP]);
   }
@@ -197,6 +201,7 @@ export class Planner {
     cluster: ClusterRecord | null,
     request: HostRequest,
     steps: Step[],
+    warnings: readonly string[] = [],
   ): Promise<Plan> {
     const { leaving, makingRoom, spec } = request;
     requireFreeName(this.platform.store, spec);
@@ -225,6 +230,7 @@ export class Planner {
       ...(makingRoom && { makingRoom }),
       steps,
       warnings: [
+        ...warnings,
         ...warningsOf({ before: cluster?.spec ?? null, spec, steps }, leaving),
         ...droppedNames(cluster?.spec ?? spec, spec),
         ...leaving.flatMap(({ host, id }) =>

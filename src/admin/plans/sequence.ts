@@ -27,7 +27,8 @@ export interface Change {
   readonly modes: readonly ModeChange[];
 }
 
-const CHECK: Step = { does: 'check', text: 'write and read a key of each group, as a client' };
+export const CHECK: Step = { does: 'check', text: 'write and read a key of each group, as a client' };
+export const RESTRICT: Step = { does: 'restrict', text: 'give the admin and the applications separate users' };
 export const BACK_UP: Step = { does: 'back-up', text: 'save an RDB file of each group' };
 
 export function stepsOfCreation(
@@ -41,6 +42,7 @@ export function stepsOfCreation(
     ...joining(ofKind(wanted, 'server')),
     { does: 'spread', groups, rules: backup?.rules ?? [], text: 'assign the slots to the groups' },
     ...awaiting(wanted),
+    RESTRICT,
     ...settingModes(modes),
     ...(backup === null ? [] : [{ does: 'restore', backup: backup.id, text: `load backup ${backup.id}` } as const]),
     ...binding(wanted),

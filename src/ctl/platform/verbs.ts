@@ -4,6 +4,7 @@ import { ALERT_VERBS } from './alert-verbs';
 import { ANALYSIS_VERBS } from './analysis-verbs';
 import { CERTIFICATE_VERBS } from './certificate-verbs';
 import { CLUSTER_VERBS } from './cluster-verbs';
+import { CREDENTIAL_VERBS } from './credential-verbs';
 import { DRILL_VERBS } from './drill-verbs';
 import { HEALTH_VERBS } from './health-verbs';
 import { HOST_VERBS } from './host-verbs';
@@ -19,6 +20,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...CLUSTER_VERBS,
   ...ADDRESS_VERBS,
   ...IMPORT_VERBS,
+  ...CREDENTIAL_VERBS,
   ...TRAFFIC_VERBS,
   ...HEALTH_VERBS,
   ...CERTIFICATE_VERBS,

@@ -5,6 +5,7 @@
  * handler does not compile. Handlers reach agents and config servers through context.ts, which also has their rules.
  */
 import { IMPORT_STEPS } from '../../imports/steps';
+import { CREDENTIAL_STEPS } from '../../credentials/steps';
 import type { Step, StepFields } from '../../plans/plan';
 import type { Reversibility } from '../machine';
 import { BACKUP_STEPS } from './backups';
@@ -21,6 +22,7 @@ const STEPS: StepHandlers<keyof StepFields> = {
   ...SLOT_STEPS,
   ...TRAFFIC_STEPS,
   ...BACKUP_STEPS,
+  ...CREDENTIAL_STEPS,
   ...IMPORT_STEPS,
   ...CERTIFICATE_STEPS,
 };
