@@ -74,5 +74,7 @@ test('in the audit log, which keeps the address', () => {
 
 test('in the command that the console shows', () => {
   expect(commandLine(beginImport, completed(beginImport, { from: URL }))).toContain('//app:PASSWORD@127');
-  expect(commandLine(beginImport, completed(beginImport, { to: URL.replace('app:', '') }))).toContain('//PASSWORD@127');
+  expect(commandLine(beginImport, completed(beginImport, { from: URL.replace('app:', '') }))).toContain(
+    '//PASSWORD@127',
+  );
 });

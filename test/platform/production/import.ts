@@ -21,7 +21,7 @@ export function importChapter(stage: Stage): void {
 async function importRedis(stage: Stage): Promise<void> {
   const { testbed, visitor } = stage;
   const authority = new Authority(testbed.directory, 'source-authority');
-  const { cert, key } = authority.issue('source');
+  const { cert, key } = authority.issue('source.example');
   const port = String(await freePort());
   const tls = ['--tls-port', port, '--tls-cert-file', cert, '--tls-key-file', key, '--tls-auth-clients', 'no'];
   await stage.application.stop();
@@ -33,6 +33,7 @@ async function importRedis(stage: Stage): Promise<void> {
   await visitor.fill({
     Address: `rediss://app:@127.0.0.1:${port}`,
     Password: 'wrong S3CRET',
+    'Name in its': 'source.example',
     Authority: readFileSync(authority.cert, 'utf8'),
   });
   await visitor.page.getByLabel('Even if the target has keys').check();
