@@ -18,6 +18,7 @@ const programs = {
   ...Object.fromEntries(Object.keys(manifest.bin).map((name) => [`bin/${name}`, `bin/${name}.ts`])),
   'bin/cluster/end-with-parent': 'src/local/end-with-parent.ts',
   'bin/cluster/reaper': 'src/local/reaper.ts',
+  'bin/admin/loader': 'src/daemon/backup-loader.ts',
   'bin/agent/balancer': 'src/daemon/balancer/balancer.ts',
 };
 

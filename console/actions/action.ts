@@ -15,7 +15,7 @@ export interface Field {
   /** `cluster`: the option `--cluster`, before the verb. `secret`: never part of the command. */
   readonly place: 'argument' | 'option' | 'cluster' | 'secret';
   /** `words` are separated by blanks. `lines` are values of a repeated option. */
-  readonly kind?: 'number' | 'check' | 'words' | 'lines';
+  readonly kind?: 'number' | 'check' | 'words' | 'lines' | 'file';
   readonly choices?: readonly string[] | 'clusters' | 'hosts';
   /** A title and a sentence for each choice. With them, the choices are radio buttons. */
   readonly meanings?: Readonly<Record<string, readonly [title: string, text: string]>>;
@@ -44,6 +44,8 @@ export interface Action<Answer = unknown> {
   readonly review?: 'plan' | 'drill' | 'rebalance' | 'adoption';
   /** The field whose value must be typed again, because the action cannot be undone or disturbs clients. */
   readonly confirm?: string;
+  /** The answer is a ticket, with which the file of the dialog is uploaded, or else one is downloaded. */
+  readonly isTransfer?: boolean;
   /** What to show of the answer. Without it the dialog closes. */
   result?(this: void, answer: Answer): string;
   /** The address to open afterwards. */

@@ -3,6 +3,7 @@
  */
 import * as access from './access';
 import type { Action } from './action';
+import * as backups from './backups';
 import * as certificates from './certificates';
 import * as clusters from './clusters';
 import * as control from './control';
@@ -13,6 +14,18 @@ import * as insight from './insight';
 import * as keys from './keys';
 import * as recovery from './recovery';
 
-export const ACTIONS = [clusters, certificates, control, credentials, hosts, imports, insight, keys, recovery, access]
+export const ACTIONS = [
+  clusters,
+  backups,
+  certificates,
+  control,
+  credentials,
+  hosts,
+  imports,
+  insight,
+  keys,
+  recovery,
+  access,
+]
   .flatMap((exports): object[] => Object.values(exports))
   .filter((each): each is Action => 'verb' in each);

@@ -49,6 +49,11 @@ export const SPEC = {
   'tls-names': option('tls-names', 'Further names in the certificate', {
     hint: 'DNS names or IP addresses with commas between them, or none.',
   }),
+  backupEvery: option('backup-every', 'Back up every', { placeholder: '1d', hint: 'Such as 30m or 6h, or never.' }),
+  backupKeep: option('backup-keep', 'Keep backups for', {
+    placeholder: '7d',
+    hint: 'Or forever. The last good one always stays.',
+  }),
   release: option('release', 'Release', { hint: 'A version that is installed on the hosts.' }),
   setting: option('setting', 'Directives of the data nodes', {
     kind: 'lines',
@@ -167,19 +172,10 @@ export const createBackup = action({
 export const restoreBackup = action({
   verb: 'backups restore',
   title: 'Restore backup',
-  text: 'Creates a new cluster with its data. An empty field has the value of the old cluster.',
+  text: 'Creates a new cluster with its data, users and settings. An empty field has the value of the old cluster.',
   fields: [argument('backup', 'Backup'), ...Object.values(SPEC).map((field) => ({ ...field, placeholder: '' }))],
   review: 'plan',
   request: (values) => api('POST /plans/create', specOf(values)),
-});
-
-export const deleteBackup = action({
-  verb: 'backups delete',
-  title: 'Delete backup',
-  text: 'Deletes its files. This cannot be undone.',
-  fields: [argument('backup', 'Backup')],
-  confirm: 'backup',
-  request: ({ backup }) => api('DELETE /backups/{id}', { id: backup }),
 });
 
 export const runPlan = {

@@ -55,10 +55,11 @@ export async function requestText(wanted: ApiRequest): Promise<AnswerText> {
 export async function send(wanted: ApiRequest, signal?: AbortSignal): Promise<Response> {
   const { body, method, path } = wanted;
   const sent = token.peek();
+  const type = body instanceof File ? 'application/octet-stream' : 'application/json';
   const response = await fetch(`api/v1${path}`, {
     method,
-    headers: { ...(sent && { authorization: `Bearer ${sent}` }), ...(body && { 'content-type': 'application/json' }) },
-    body: body === undefined ? null : JSON.stringify(body),
+    headers: { ...(sent && { authorization: `Bearer ${sent}` }), ...(body && { 'content-type': type }) },
+    body: body === undefined ? null : body instanceof File ? body : JSON.stringify(body),
     signal: signal ?? AbortSignal.timeout(method === 'GET' ? READ_MS_MAX : CHANGE_MS_MAX),
   }).catch(() => unreachable(wanted));
   if (response.ok) {
@@ -78,6 +79,12 @@ export async function send(wanted: ApiRequest, signal?: AbortSignal): Promise<Re
 function unreachable({ method }: ApiRequest, reason = 'cache-admin does not answer'): never {
   const hints = method === 'GET' ? [] : ['The request may have taken effect. Check before you repeat it.'];
   throw new Refusal('unreachable', reason, hints);
+}
+
+/** Uploads a file to the path of a ticket, or downloads from it. The browser streams both, without a limit of time. */
+export async function transfer({ path }: { path: string }, file: File | undefined): Promise<void> {
+  if (file !== undefined) await send({ method: 'PUT', path, body: file }, new AbortController().signal);
+  else Object.assign(document.createElement('a'), { href: `api/v1${path}`, download: '' }).click();
 }
 
 export function saveFile(name: string, contents: BlobPart): void {

@@ -12,7 +12,7 @@ const RECONNECT_MS = 2000;
 const PATHS: Readonly<Record<Topic, RegExp>> = {
   clusters: /^\/(hosts|clusters(\/[^/]+)?$)/,
   hosts: /^\/hosts/,
-  tasks: /^\/(tasks|clusters(\/[^/]+)?$)/,
+  tasks: /^\/(tasks|backups|clusters(\/[^/]+)?$)/,
   alerts: /^\/alerts/,
   silences: /^\/(alerts|silences)/,
   drills: /^\/drill/,

@@ -5,7 +5,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ApiRequest } from '../../src/api';
 import { completed, type Values } from '../actions/action';
 import { commandLine } from '../actions/command';
-import { request } from '../core/api';
+import { request, transfer } from '../core/api';
 import { rightText, useRole } from '../core/fleet';
 import { refreshResources } from '../core/resources';
 import { go } from '../core/router';
@@ -36,7 +36,9 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
     await readingPause();
   };
   const change = async (sent: ApiRequest): Promise<void> => {
+    const file = document.querySelector<HTMLInputElement>('dialog [type=file]')?.files?.[0];
     const answer = await request(sent);
+    if (action.isTransfer) await transfer(answer as { path: string }, file);
     refreshResources();
     if (action.result !== undefined) return setResult(action.result(answer));
     const next = (action.next ?? review?.next)?.(answer, values);

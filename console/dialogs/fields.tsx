@@ -80,6 +80,13 @@ function Input(props: InputProps) {
           <textarea {...text} rows={2} />
         ) : place === 'secret' ? (
           <input {...text} type="password" autocomplete="new-password" />
+        ) : kind === 'file' ? (
+          <input
+            id={id}
+            type="file"
+            required
+            onChange={(event) => onValue(event.currentTarget.files![0]?.name ?? '')}
+          />
         ) : kind === 'number' ? (
           <input {...text} type="number" min={0} />
         ) : (

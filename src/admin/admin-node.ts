@@ -24,6 +24,8 @@ import { analysisHandlers } from './analyses/handlers';
 import { certificateSamplesOf, serveHttp } from './api/http-server';
 import { Router } from './api/router';
 import { backupHandlers } from './backups/handlers';
+import { BackupKeeper } from './backups/keeper';
+import type { Transfers } from './backups/transfers';
 import { certificateHandlers } from './certificates/handlers';
 import { Renewal } from './certificates/renewal';
 import { clusterHandlers } from './clusters/handlers';
@@ -132,12 +134,13 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const drills = new Drills(platform, { taskOf });
     const drillOf = (cluster: string): string | null => drills.runningOn(cluster);
     const upkeep = upkeepOf(platform, { audit, planner, engine, drillOf });
+    const backups = new BackupKeeper(platform, { planner, engine, drillOf });
     const history = new History(platform);
     const health = new Health(platform, history);
     const renewal = new Renewal(platform);
     const samples = () => [
       ...adminSamples(platform),
-      ...[drills, upkeep, adoption, stateBackups, health, renewal].flatMap((part) => [...part.samples()]),
+      ...[drills, backups, upkeep, adoption, stateBackups, health, renewal].flatMap((part) => [...part.samples()]),
       ...certificateSamplesOf(this.server),
     ];
     const monitor = new Monitor(platform, { samples, isBusy });
@@ -163,7 +166,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...planHandlers(platform, planner),
       ...credentialHandlers(platform, planner),
       ...taskHandlers(platform, planner, engine, drillOf),
-      ...backupHandlers(platform),
+      ...backupHandlers(platform, backups),
       ...analysisHandlers(platform, analyses),
       ...drills.handlers(),
       ...adoption.handlers(),
@@ -174,24 +177,22 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...reports.handlers(),
       ...events.handlers(),
     });
-    this.server = await serve(platform, router, new AgentService(platform, audit, copies));
+    this.server = await serve(platform, router, backups.transfers, new AgentService(platform, audit, copies));
     deployer.start(isBusy);
     renewal.start();
     engine.start();
     startPasswordExpiry(platform);
-    adoption.start();
-    stateBackups.start();
-    drills.start();
-    upkeep.start();
+    for (const part of [adoption, stateBackups, drills, backups, upkeep]) part.start();
     this.opened.push(history.start());
     monitor.start();
     reports.start();
   }
 }
 
-function serve(platform: Platform, router: Router, agentService: AgentService): Promise<Server> {
+function serve(platform: Platform, router: Router, transfers: Transfers, agentService: AgentService): Promise<Server> {
   const files = new ConsoleFiles();
   return serveHttp(platform, {
+    transfer: (message) => transfers.answer(message.url!.slice(API_PATH.length), message),
     async answer(request) {
       const { path } = request;
       if (path.startsWith(`${API_PATH}/`)) return router.answer({ ...request, path: path.slice(API_PATH.length) });

@@ -4,6 +4,8 @@
 export { AdminNode } from './admin-node';
 export { adminSettings } from './settings';
 export { snapshotOf } from './backups/fetch-rdb';
+export { pack, unpack } from './backups/archive';
+export { runLoadJob, type LoadJob } from './backups/loader';
 export { loadRdb } from './backups/load-rdb';
 export { useCommandsOf } from './backups/records';
 export { requireRestorable } from './plans/databases';

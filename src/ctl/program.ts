@@ -15,7 +15,7 @@ import { Caller, tlsOf, type CallerOptions, type Retry } from './caller';
 import { completionScript, SHELLS, type Shell } from './completion';
 import { EXIT, Failure } from './failure';
 import { followEvents, pollEvents, showProgress } from './follow';
-import { adminClient, sendToAdmin, type AdminOptions } from './platform/admin-caller';
+import { adminClient, sendToAdmin, transfer, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';
 import type { AdminContext, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
@@ -271,6 +271,7 @@ function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext
     print: terminal.out,
     send: (request) => sendToAdmin(options, request),
     call: adminClient(options),
+    transfer: (path, upload) => transfer(options, path, upload),
     async password(prompt) {
       const password = trimFileMarks((await terminal.password?.(prompt)) ?? '');
       // On Windows, `echo secret > file` leaves such a blank.

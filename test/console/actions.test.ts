@@ -16,7 +16,7 @@ import { commandLine } from '../../console/actions/command';
 
 /** Verbs that only show something, each on a screen. */
 const SHOWN =
-  /^(\w+ (list|show|reports|wait|compare|history|scores|rules|dashboard|get)|status|events|keys find|hosts series|clusters (address|commands|clients|timeline|orphans|log|credentials|health|series|hot-keys|slow-commands|slots|info))$/;
+  /^(\w+ (list|show|reports|wait|compare|history|scores|rules|dashboard|get)|(backups )?status|events|keys find|hosts series|clusters (address|commands|clients|timeline|orphans|log|credentials|health|series|hot-keys|slow-commands|slots|info))$/;
 const WITHOUT_ACTION = {
   apply: 'the wizard, and Change cluster',
   setup: 'the login screen',

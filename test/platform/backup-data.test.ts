@@ -8,9 +8,9 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { fetchRdb } from '../../src/admin/backups/fetch-rdb';
+import { snapshotOf, type Source } from '../../src/admin/backups/fetch-rdb';
 import { loadRdb } from '../../src/admin/backups/load-rdb';
-import { realTimers, realWorld } from '../../src/base';
+import { realTimers, realWorld, replaceFileLater, type World } from '../../src/base';
 import { connectTo } from '../bin/daemon';
 import { startPeers, startProxy, type Settings } from '../proxy/over-tcp';
 import { follow, until, type OwnPeer } from '../server/replicas';
@@ -20,6 +20,10 @@ const never = new AbortController().signal;
 const LIBRARY = "#!lua name=greetings\nredis.register_function('hello', function() return 'hello' end)";
 const sha256Of = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 const at = (port: number, password = '') => ({ host: '127.0.0.1', port, password });
+
+function fetchRdb(from: World, source: Source, path: string, signal: AbortSignal) {
+  return replaceFileLater(from.files, path, snapshotOf(from, source, signal), signal);
+}
 
 function newPath(): string {
   const folder = mkdtempSync(join(tmpdir(), 'slotcache-backup-'));

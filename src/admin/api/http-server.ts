@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { CacheError, decodeText, readSettingsBytes, systemReason } from '../../base';
+import { CacheError, decodeText, readSettingsBytes, systemReason, type Timers } from '../../base';
 import { reloadCertificate } from '../../net';
 import type { Sample } from '../../prometheus';
 import type { Platform } from '../platform';
@@ -23,8 +23,12 @@ const KEEP_ALIVE_MS = 30_000;
 
 /** The certificate that each HTTPS server presents. Its file may have a newer one, which was not loaded. */
 const certificates = new WeakMap<Server, string>();
+const REQUEST_MS_MAX = 2 * KEEP_ALIVE_MS;
+const TRANSFER_SILENCE_MS_MAX = 300_000;
 
 export interface Service {
+  /** Answers a request whose body or answer may have any size. Returns null for all others. */
+  transfer(message: IncomingMessage): Promise<unknown> | null;
   answer(request: Request): Promise<unknown>;
   /** A higher limit for the body, for a sender that is known already; otherwise null. */
   bodyBytesMaxOf(token: string): number | null;
@@ -35,19 +39,19 @@ export async function serveHttp({ settings, world }: Platform, service: Service)
   const server = settings['tls-cert-file'] === '' ? createServer() : tlsServer({ settings, world });
   server.maxConnections = CONNECTIONS_MAX;
   server.keepAliveTimeout = KEEP_ALIVE_MS;
-  server.headersTimeout = server.requestTimeout = 2 * KEEP_ALIVE_MS;
+  server.headersTimeout = REQUEST_MS_MAX;
+  // An upload may take hours, so `answerTo` limits each request by itself.
+  server.requestTimeout = 0;
   server.on('request', (message: IncomingMessage, response: ServerResponse) => {
-    readRequest(message, service)
-      .then((request) => service.answer(request))
-      .then(
-        (answer) => send(response, 200, answer),
-        (error: Error) => {
-          const problem = problemOf(error);
-          if (problem.code === 'internal') world.log('warning', `A request has failed: ${error.stack}`);
-          const { code, details, message: detail, status } = problem;
-          send(response, status, { status, code, detail, ...details });
-        },
-      );
+    answerTo(world.timers, service, message, response).then(
+      (answer) => send(response, 200, answer),
+      (error: Error) => {
+        const problem = problemOf(error);
+        if (problem.code === 'internal') world.log('warning', `A request has failed: ${error.stack}`);
+        const { code, details, message: detail, status } = problem;
+        send(response, status, { status, code, detail, ...details });
+      },
+    );
   });
   try {
     await once(server.listen(settings.port, settings.bind), 'listening');
@@ -90,6 +94,20 @@ function readPair(settings: Platform['settings']): { cert: string; key: string }
     const message = `cannot use tls-cert-file '${files[0]}' with tls-key-file '${files[1]}': ${systemReason(cause)}`;
     throw new CacheError('BAD_SETTING', message, { cause });
   }
+}
+
+async function answerTo(timers: Timers, service: Service, message: IncomingMessage, response: ServerResponse) {
+  const transfer = service.transfer(message);
+  if (transfer !== null) {
+    // Closing the connection under a running upload could destroy a refusal before the client reads it.
+    response.setHeader('connection', 'keep-alive').setTimeout(TRANSFER_SILENCE_MS_MAX);
+    return transfer;
+  }
+  message.once(
+    'close',
+    timers.after(REQUEST_MS_MAX, () => message.complete || message.socket.destroy()),
+  );
+  return service.answer(await readRequest(message, service));
 }
 
 async function readRequest(message: IncomingMessage, service: Service): Promise<Request> {
@@ -148,7 +166,7 @@ function send(response: ServerResponse, status: number, answer: unknown): void {
     'content-type': type,
     ...(status === 401 && { 'www-authenticate': 'Bearer' }),
     // The rest of a refused body is not awaited.
-    ...(!response.req.complete && { connection: 'close' }),
+    ...(!response.req.complete && !response.hasHeader('connection') && { connection: 'close' }),
   });
   response.end(isText ? answer : JSON.stringify(answer ?? null));
 }

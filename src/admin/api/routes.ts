@@ -19,7 +19,10 @@ import type { AlertView } from '../alerts/alert-book';
 import type { Silence } from '../alerts/records';
 import type { discoveryOf } from '../alerts/targets';
 import type { AnalysisDescription, AnalysisRecord, SlotSizes } from '../analyses/records';
+import type { BackupStatus, ListedBackup } from '../backups/handlers';
 import type { Backup } from '../backups/records';
+import type { Scan } from '../backups/storage';
+import type { Ticket } from '../backups/transfers';
 import type { CertificatesDescription } from '../certificates/handlers';
 import type { ClusterDescription, ClusterSummary } from '../clusters/handlers';
 import { SPEC, SPEC_FIELDS } from '../clusters/spec';
@@ -342,7 +345,15 @@ export const ROUTES = {
   'POST /tasks/{id}/abandon': operator<TaskDescription>('Gives up a failed task, and leaves everything as it is.'),
 
   // Backups
-  'GET /backups': viewer<Backup[]>('Lists the backups.'),
+  'GET /backups': viewer<ListedBackup[]>('Lists the backups, oldest first.'),
+  'GET /backups/status': viewer<BackupStatus>('Returns the destination, and the schedule of each cluster.'),
+  'POST /backups/scan': admin<Scan>('Checks that the files of all backups are there, and finds others.'),
+  'POST /backups/{id}/export': operator<Ticket>(
+    'Returns a `path` at which one GET, within a minute, gets the archive.',
+  ),
+  'POST /backups/import': operator<Ticket>(
+    'Returns a `path` that takes one PUT of an archive, within a minute, and answers with the backup.',
+  ).takes({ business: v.optional(NAME) }),
   'DELETE /backups/{id}': operator<Backup>('Deletes a backup with its files.'),
 
   // Recovery of the admin

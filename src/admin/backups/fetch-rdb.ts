@@ -1,11 +1,9 @@
 /**
- * Reads a snapshot of a data node, and copies it into a file. It asks as a replica that wants only the RDB, like `redis-cli --rdb`.
- *
- * The file gets its name only when it is complete and on disk.
+ * Reads a snapshot of a data node. It asks as a replica that wants only the RDB, like `redis-cli --rdb`.
  */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { CacheError, replaceFileLater, within, type Saved, type World } from '../../base';
+import { CacheError, within, type World } from '../../base';
 import { addressText, peerCheckOf, type TlsContext } from '../../net';
 import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../replication';
 import { encodeCommand } from '../../resp';
@@ -20,10 +18,6 @@ export interface Source {
   readonly password: string;
   readonly username?: string;
   readonly tls?: TlsContext | null;
-}
-
-export function fetchRdb(world: World, source: Source, path: string, signal: AbortSignal): Promise<Saved> {
-  return replaceFileLater(world.files, path, snapshotOf(world, source, signal), signal);
 }
 
 /** The bytes of an RDB. The node sends them only as fast as they are taken. */

@@ -1,15 +1,13 @@
 /**
- * What cache-admin stores about a backup. Its files are in `backups/<id>/`.
+ * What cache-admin stores about a backup.
  *
- * A backup is one RDB file for each group. Steps of tasks make and restore it: fetch-rdb.ts copies a snapshot from a
- * member of each group, and load-rdb.ts sends the keys through a proxy, so the new cluster may have another number of
- * groups. The record is written after the files and deleted before them.
+ * A backup is a folder with an RDB file for each group and a manifest (storage.ts). Steps of tasks make and restore it:
+ * fetch-rdb.ts reads a snapshot from a member of each group, and loader.ts sends the keys through a proxy, so the new
+ * cluster may have another number of groups. keeper.ts makes and expires backups as schedule.ts says, and transfers.ts
+ * exports and imports them.
  */
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { DatabaseEntry } from '../../slots';
 import type { ClusterSpec } from '../clusters/records';
-import type { Platform } from '../platform';
 import { Table } from '../store';
 
 export interface WholeDatabase {
@@ -19,11 +17,21 @@ export interface WholeDatabase {
 }
 
 export interface Backup {
-  /** A backup has the id of the task that made it. */
+  /** A backup has the id of the task that made it. An imported one gets a new id. */
   readonly id: string;
   /** Its `databases` are the modes that the cluster had, however they were set. */
   readonly spec: ClusterSpec;
   readonly createdAtMs: number;
+  /** It is missing if a person asked for the backup. Only scheduled backups expire. */
+  readonly origin?: 'schedule' | 'import';
+  /** When its cluster was created, which tells clusters of the same name apart. */
+  readonly clusterCreatedAtMs?: number;
+  /** Whether it is in `backup-destination`, and not in the admin's directory. */
+  readonly isRemote?: boolean;
+  /** Whether the admin knows it only from its manifest. Another admin may have made it. */
+  readonly isFound?: boolean;
+  /** What the last check of its files has found wrong. */
+  readonly fault?: 'missing' | 'damaged' | undefined;
   /** The slot rules, without which related keys would be restored to different slots. */
   readonly rules: readonly string[];
   /** What the view said about the databases. Older backups lack this field and the next three. */
@@ -33,22 +41,14 @@ export interface Backup {
   readonly hadSoleOwner?: boolean;
   /** The settings that clients had set for all data nodes. */
   readonly commonSettings?: Readonly<Record<string, string>>;
+  /** The settings of the control plane. */
+  readonly controlSettings?: Readonly<Record<string, number>>;
   /** The memory that the data took. */
   readonly usedBytes: number;
   readonly files: readonly { readonly name: string; readonly bytes: number; readonly sha256: string }[];
 }
 
 export const BACKUPS = new Table<Backup>('backups');
-
-export function directoryOf({ settings }: Platform, id: string): string {
-  return join(settings.dir, 'backups', id);
-}
-
-/** The record goes first, so that none ever names a missing file. */
-export async function deleteBackup(platform: Platform, id: string): Promise<void> {
-  platform.store.commit(BACKUPS.delete(id));
-  await rm(directoryOf(platform, id), { recursive: true, force: true });
-}
 
 /** The commands that tell a restored cluster, which has these modes, how its databases were used. */
 export function useCommandsOf(databases: readonly DatabaseEntry[], modes: ClusterSpec['databases']): string[][] {

@@ -47,6 +47,10 @@ export interface ClusterSpec {
   readonly 'tls-names'?: readonly string[];
   /** It is missing if nobody was asked. `evicts` tells what the cluster does. */
   readonly 'when-full'?: 'evict' | 'refuse';
+  /** The time between scheduled backups, such as `6h`. There are none with `never`, or without this field. */
+  readonly 'backup-every'?: string;
+  /** How long they are kept, such as `7d`. They stay with `forever`, or without this field. */
+  readonly 'backup-keep'?: string;
   /** Further directives of the data nodes. */
   readonly settings: Readonly<Record<string, string>>;
   /** Further directives of the proxies. */

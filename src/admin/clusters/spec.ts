@@ -5,6 +5,7 @@ import * as v from 'valibot';
 import { formatMemory, GIB, inRedisUnits, MIB, parseMemory } from '../../base';
 import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX } from '../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
+import { period } from '../backups/schedule';
 import { TLS_NAMES, withTlsFields } from '../certificates/spec';
 import { Problem } from '../problem';
 import { defaultsOf, requireOpen, type DirectiveField } from './directives';
@@ -27,6 +28,8 @@ export const DEFAULT_SPEC: Omit<ClusterSpec, 'name'> = {
   balancers: 2,
   release: '',
   drills: false,
+  'backup-every': '1d',
+  'backup-keep': '7d',
   settings: {},
 };
 
@@ -111,6 +114,8 @@ export const SPEC_FIELDS = {
     v.pipe(v.string('must be text'), v.regex(/^[\w.+-]{0,64}$/, 'is not the name of a release')),
   ),
   drills: v.exactOptional(YES_OR_NO),
+  'backup-every': v.exactOptional(period('never')),
+  'backup-keep': v.exactOptional(period('forever')),
   tls: v.exactOptional(YES_OR_NO),
   'tls-names': v.exactOptional(TLS_NAMES),
   settings: v.exactOptional(SETTINGS),

@@ -3,7 +3,7 @@
  */
 import { shortageOf } from '../../config';
 import { chargeOf } from '../clusters/node-spec';
-import type { ClusterSpec, NodeRecord } from '../clusters/records';
+import { evicts, type ClusterSpec, type NodeRecord } from '../clusters/records';
 import type { Host } from '../hosts/inventory';
 import { Problem } from '../problem';
 import type { Plan } from './plan';
@@ -18,17 +18,34 @@ export function requireChangeable(before: ClusterSpec, spec: ClusterSpec): void 
   throw new Problem('refused', `'${fixed}' of a cluster cannot be changed`, { hints });
 }
 
-/** @param groupBytes what the fullest group will hold */
-export function requireRoom(spec: ClusterSpec, groupBytes: number): void {
+/**
+ * Returns a warning if the data hardly fit and the cluster may evict them. Without that permission they are refused.
+ * @param groupBytes what the fullest group will hold
+ */
+export function checkRoom(spec: ClusterSpec, groupBytes: number, mayEvict: boolean): string[] {
   const shortage = shortageOf(groupBytes, spec.maxmemory);
-  if (shortage !== null)
-    throw new Problem('refused', `a group ${shortage.text}`, { hints: [`use maxmemory ${shortage.needed}`] });
+  if (shortage === null) return [];
+  const [reason, remedy] = [`a group ${shortage.text}`, `use maxmemory ${shortage.needed}`];
+  if (mayEvict) return [`${reason}, so keys may be evicted; to keep all, ${remedy}`];
+  throw new Problem('refused', reason, { hints: [remedy, ...(evicts(spec) ? ['accept evictions with --force'] : [])] });
+}
+
+/**
+ * Whether a change may count on evictions. A `volatile-…` policy may find too few keys with an expiry, so it needs force.
+ * @param specs those that are in effect while the data shrink
+ */
+export function mayEvictFor(specs: readonly ClusterSpec[], isForced: boolean): boolean {
+  return specs.every((spec) => evicts(spec) && (isForced || /^allkeys-/i.test(spec.settings['maxmemory-policy'])));
 }
 
 /** Returns why a host cannot run a kind of node of this spec, or null. */
 export function whyUnfit({ name, report }: Host, spec: ClusterSpec, kind: NodeRecord['kind']): string | null {
   if (report === null) return null;
   if (spec.release !== '' && !report.releases.includes(spec.release)) return `${name} lacks release ${spec.release}`;
+  if (spec.tls && !report.tlsReleases?.includes(spec.release))
+    return report.tlsReleases
+      ? `release ${spec.release} is too old for TLS: choose a newer one`
+      : `the agent of ${name} is too old for TLS: upgrade it`;
   return kind === 'balancer' && spec.balancer === 'haproxy' && !report.hasHaproxy ? `${name} lacks HAProxy` : null;
 }
 

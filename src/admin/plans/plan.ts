@@ -36,7 +36,9 @@ export interface StepFields {
   spread: { readonly groups: readonly number[]; readonly rules: readonly string[] };
   'move-slots': { readonly transfers: readonly SlotTransfer[] };
   'set-mode': ModeChange;
-  'back-up': object;
+  /** Sets `move-may-evict` of the control plane, which had the other value. */
+  'allow-eviction': { readonly isAllowed: boolean };
+  'back-up': { readonly isScheduled?: boolean };
   restore: { readonly backup: string };
   certify: object;
   restrict: object;

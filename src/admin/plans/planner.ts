@@ -27,6 +27,7 @@ import {
   activeNodesOf,
   CLUSTERS,
   endpointOf,
+  evicts,
   nodesOf,
   type ClusterRecord,
   type ClusterSpec,
@@ -38,7 +39,7 @@ import { requireNoImport } from '../imports/conflicts';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { requireNoOrphan } from '../recovery/orphans';
-import { outgrown, requireChangeable, requireRoom, warningsOf, whyUnfit } from './checks';
+import { checkRoom, mayEvictFor, outgrown, requireChangeable, warningsOf, whyUnfit } from './checks';
 import {
   fullestBytes,
   fullestShare,
@@ -92,17 +93,15 @@ export class Planner {
       throw new Problem('conflict', `there is a cluster '${spec.name}' already`);
     requireNoOrphan(this.platform, { spec, added: [] });
     const wholes = backup === null ? [] : restoredWholes(backup, spec);
-    if (backup !== null) {
-      requireRestorable(backup, spec);
-      requireRoom(spec, fullestBytes(backup.usedBytes, spec.groups, wholes));
-    }
+    if (backup !== null) requireRestorable(backup, spec);
+    const warnings = checkRoom(spec, fullestBytes(backup?.usedBytes ?? 0, spec.groups, wholes), evicts(spec));
     const modes = modeChangesOf(ClusterView.empty, spec.databases).map((change) => {
       const whole = wholes.find(({ database }) => database === change.database);
       return { ...change, ...(whole && { group: whole.group }) };
     });
     const shape = shapeOf(NO_NODES, spec, { masters: [], moving: [], down: [] });
     const request = { spec, nodes: [], masters: [], avoid: [], ...shape };
-    return this.complete('create', null, request, stepsOfCreation(shape, backup, modes));
+    return this.complete('create', null, request, stepsOfCreation(shape, backup, modes), warnings);
   }
 
   async change(cluster: ClusterRecord, spec: ClusterSpec, options: ChangeOptions = {}): Promise<Plan> {
@@ -137,15 +136,22 @@ export class Planner {
     if (modes.length + transfers.length > 0) requireNoImport(spec.name, view);
     requireUndivided(spec, view, transfers, modes);
     const isShrinking = spec.maxmemory < before.maxmemory;
-    if (shape.goneGroups.length > 0 || (isShrinking && (!isForced || transfers.length > 0))) {
+    const isMoving = transfers.length > 0;
+    const mayEvict = mayEvictFor(isMoving ? [before, spec] : [spec], isForced);
+    const warnings = [];
+    if (shape.goneGroups.length > 0 || (isMoving ? isShrinking || mayEvict : isShrinking && (mayEvict || !isForced))) {
       const used = await Promise.all(masterNodes.map((node) => control.usedBytes(node)));
       const share = measures === null ? 1 / spec.groups : fullestShare(view, measures, transfers);
-      requireRoom(spec, transfers.length > 0 ? share * sum(used) : Math.max(...used));
+      warnings.push(...checkRoom(spec, isMoving ? share * sum(used) : Math.max(...used), mayEvict));
     }
-    const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers, modes });
+    const allowsEviction =
+      isMoving &&
+      warnings.length > 0 &&
+      (await control.read<Record<string, number>>('SETTINGS'))['move-may-evict'] === 0;
+    const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers, modes, allowsEviction });
     if (steps.some(({ does }) => does === 'restart')) this.requireRestartable(cluster, spec, shape.leaving);
     const request = requestOf(shape);
-    return this.complete(options.moving === undefined ? 'change' : 'move', cluster, request, steps);
+    return this.complete(options.moving === undefined ? 'change' : 'move', cluster, request, steps, warnings);
   }
 
   async restart(cluster: ClusterRecord, nodes: readonly NodeRecord[]): Promise<Plan> {
@@ -159,8 +165,8 @@ export class Planner {
     return this.complete(kind, cluster, unchanged(cluster), [...steps], warnings);
   }
 
-  backUp(cluster: ClusterRecord): Promise<Plan> {
-    return this.complete('backup', cluster, unchanged(cluster), [BACK_UP]);
+  backUp(cluster: ClusterRecord, isScheduled = false): Promise<Plan> {
+    return this.complete('backup', cluster, unchanged(cluster), [{ ...BACK_UP, isScheduled }]);
   }
 
   delete(cluster: ClusterRecord, backsUp: boolean): Promise<Plan> {

@@ -25,11 +25,13 @@ export interface Change {
   readonly shape: Shape;
   readonly transfers: readonly SlotTransfer[];
   readonly modes: readonly ModeChange[];
+  /** Whether the config servers must be told that the transfers may evict keys. */
+  readonly allowsEviction?: boolean;
 }
 
 export const CHECK: Step = { does: 'check', text: 'write and read a key of each group, as a client' };
 export const RESTRICT: Step = { does: 'restrict', text: 'give the admin and the applications separate users' };
-export const BACK_UP: Step = { does: 'back-up', text: 'save an RDB file of each group' };
+export const BACK_UP: Step<'back-up'> = { does: 'back-up', text: 'save an RDB file of each group' };
 
 export function stepsOfCreation(
   shape: Shape,
@@ -77,7 +79,7 @@ export function stepsOfChange(change: Change): Step[] {
       .flatMap((node) => retiring(node, shape)),
     ...announcing(followers([...staying, ...wanted])),
     ...(ofKind(leaving, 'balancer').length > 0 ? announcingBalancers(spec, [...staying, ...wanted]) : []),
-    ...moving(transfers),
+    ...(change.allowsEviction ? evicting(moving(transfers)) : moving(transfers)),
     ...goneGroups.flatMap((group) => dissolving(group, leaving)),
     ...(isShrinking ? configuring(change, staying) : []),
     ...stepsOfRestart(ofKind(staying, ...restarted), masters).slice(0, -1),
@@ -228,4 +230,12 @@ function idsOf(nodes: readonly Named[]): string[] {
 
 function listed(nodes: readonly Named[]): string {
   return nodes.length > 3 ? `${nodes.length} nodes` : idsOf(nodes).join(', ');
+}
+
+function evicting(moves: readonly Step[]): Step[] {
+  return [
+    { does: 'allow-eviction', isAllowed: true, text: 'let groups evict keys to take slots' },
+    ...moves,
+    { does: 'allow-eviction', isAllowed: false, text: 'stop groups from evicting keys to take slots' },
+  ];
 }

@@ -8,7 +8,7 @@ import { createReadStream } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { loadRdb, requireRestorable, snapshotOf, useCommandsOf } from '../../admin';
+import { loadRdb, pack, requireRestorable, snapshotOf, unpack, useCommandsOf } from '../../admin';
 import {
   readSecretFile,
   realWorld,
@@ -18,6 +18,7 @@ import {
   sleep,
   systemReason,
   within,
+  type Pieces,
 } from '../../base';
 import type { DualWriteFactsReply, MoveListReply, ProxyListRow } from '../../config';
 import { infoField } from '../../metrics';
@@ -29,7 +30,6 @@ import { EXIT, Failure } from '../failure';
 import { countText } from '../move-texts';
 import { refuseStrays } from '../move-verbs';
 import { progressOf, valuesOf, type ConfigLogin, type VerbContext, type VerbOptions } from '../verb';
-import { pack, unpack, type Pieces, type UnpackedFile } from './archive';
 
 /** What decides which keys are in one group. */
 interface Manifest {
@@ -43,6 +43,11 @@ interface Layout {
   readonly masters: readonly { readonly id: string; readonly runId: string | null }[];
   /** It changes with each move and each change of master. */
   readonly stamp: string;
+}
+
+interface UnpackedFile {
+  readonly path: string;
+  readonly sha256: string;
 }
 
 interface NodeLogin {
@@ -133,7 +138,7 @@ export async function restore(context: VerbContext, path: string | undefined, op
     directory = await mkdtemp(join(tmpdir(), 'slotcache-restore-')).catch((error) => {
       throw new Failure(EXIT.refused, `a restore needs a folder in ${tmpdir()}: ${systemReason(error)}; set TMPDIR`);
     });
-    const [first, ...snapshots] = await unpack(read(), world.files, directory);
+    const [first, ...snapshots] = await unpackInto(directory, read());
     const manifest = JSON.parse(await readFile(first.path, 'utf8')) as Manifest;
     if (standalone === undefined) await applyManifest(context, manifest, options.force === true);
     const keys = await load(context, snapshots, client);
@@ -148,6 +153,20 @@ export async function restore(context: VerbContext, path: string | undefined, op
     void client.close();
     if (directory !== null) await rm(directory, { recursive: true, force: true });
   }
+}
+
+async function unpackInto(directory: string, archive: AsyncIterable<Uint8Array>): Promise<UnpackedFile[]> {
+  const files: UnpackedFile[] = [];
+  try {
+    for await (const pieces of unpack(archive)) {
+      const path = join(directory, String(files.length));
+      files.push({ path, ...(await replaceFileLater(world.files, path, pieces)) });
+    }
+  } catch (error) {
+    const { code, message } = error as Error & { code?: string };
+    throw code === 'invalid' ? new Failure(EXIT.usage, `${message}; nothing was restored`) : error;
+  }
+  return files;
 }
 
 async function load(context: VerbContext, snapshots: readonly UnpackedFile[], client: Client): Promise<number> {

@@ -2,9 +2,11 @@
  * Sends requests to cache-admin. A request that was certainly not sent, or that may be repeated, is tried again until the
  * timeout, so that a restart of the admin does not end a command.
  */
+import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { clientOf, type AdminClient, type ApiRequest } from '../../api';
 import { realTimers, sleep } from '../../base';
-import { httpRequest, type HttpAnswer } from '../../net';
+import { httpRequest, httpResponse, type HttpAnswer } from '../../net';
 import { EXIT, Failure } from '../failure';
 
 export interface AdminOptions {
@@ -18,6 +20,7 @@ export interface AdminOptions {
 const PAUSE_MS = 200;
 /** The admin may wait for a config server this long. */
 const ANSWER_MS_MIN = 70_000;
+const TRANSFER_SILENCE_MS_MAX = 300_000;
 /** Making a plan changes nothing, and a plan runs once. */
 const REPEATABLE = /^(GET |POST \/plans\/|POST \/tasks$)/;
 
@@ -44,15 +47,32 @@ export async function callAdmin<Answer>(options: AdminOptions, route: string, bo
   }
 }
 
+/** A ticket works once, so nothing is tried again. */
+export async function transfer({ ca, url }: AdminOptions, path: string, upload?: Readable): Promise<Readable> {
+  const method = upload === undefined ? 'GET' : 'PUT';
+  const request = { method, path: fullPath(url, path), ca, body: upload, timeout: TRANSFER_SILENCE_MS_MAX };
+  const response = await httpResponse(url, request).catch((error: Error) => {
+    throw new Failure(EXIT.unreachable, `the transfer with cache-admin at ${url.origin} has failed: ${error.message}`);
+  });
+  const { headers, socket, statusCode: status = 0 } = response;
+  if (status === 200) return response;
+  const body = await text(response);
+  socket.destroy();
+  return answerOf(url.origin, { status, headers, body }) as never;
+}
+
+function fullPath(url: URL, path: string): string {
+  return `${url.pathname.replace(/\/$/, '')}/api/v1${path}`;
+}
+
 function send(options: AdminOptions, route: string, body?: object): Promise<HttpAnswer> {
   const { ca, timeoutMs, token, url } = options;
   const [method, path] = route.split(' ');
   const headers = { 'content-type': 'application/json', ...(token !== '' && { authorization: `Bearer ${token}` }) };
   const signal = AbortSignal.timeout(Math.max(ANSWER_MS_MIN, timeoutMs));
-  const base = url.pathname.replace(/\/$/, '');
   return httpRequest(url, {
     method,
-    path: `${base}/api/v1${path}`,
+    path: fullPath(url, path),
     headers,
     ca,
     signal,

@@ -3,8 +3,7 @@
  */
 import type { ClusterSummary, InputOf } from '../../admin';
 import { api } from '../../api';
-import { formatMemory, sum } from '../../base';
-import { human } from '../../metrics';
+import { formatMemory } from '../../base';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import { valuesOf, type VerbOptions } from '../verb';
@@ -26,6 +25,8 @@ const CHANGEABLE = [
   ['--tls-names <name,name>', 'further DNS names and IP addresses for its certificate (none)'],
   ['--release <name>', "an installed version of slotcache ('': that of each agent)"],
   ['--drills <yes|no>', 'whether drills may run (no)'],
+  ['--backup-every <time>', 'time between backups, such as 30m or 6h, or never (1d)'],
+  ['--backup-keep <time>', 'how long scheduled backups are kept, or forever (7d)'],
   ['--setting <name=value...>', 'directives of the data nodes'],
   ['--proxy-setting <name=value...>', 'directives of the proxies, such as read-from=nearest'],
   ['--database <number=mode...>', 'modes of databases: spread, split or whole (spread)'],
@@ -141,18 +142,6 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
       planAndRun(context, api('POST /plans/delete', { name, backup: options.backup !== false }), options),
   },
   {
-    name: 'backups list',
-    description: 'all backups',
-    run: (context) =>
-      listing(context, api('GET /backups'), ({ createdAtMs, files, id, spec }) => ({
-        id,
-        cluster: spec.name,
-        made: new Date(createdAtMs).toISOString(),
-        groups: files.length,
-        size: human(sum(files, ({ bytes }) => bytes)),
-      })),
-  },
-  {
     name: 'backups create',
     syntax: '<cluster>',
     description: 'save an RDB file of each group; the backup has the id of the task',
@@ -163,16 +152,10 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
   {
     name: 'backups restore',
     syntax: '<backup> <cluster>',
-    description: 'create a new cluster with the data of a backup, and by default with its spec',
+    description: 'create a new cluster with the data, users and settings of a backup, and by default with its spec',
     options: [...CHANGEABLE, ...FIXED, ...PLANNING],
     run: (context, [backup, name], options) =>
       planAndRun(context, api('POST /plans/create', { ...specOf(name, options), backup }), options),
-  },
-  {
-    name: 'backups delete',
-    syntax: '<backup>',
-    description: 'delete a backup with its files',
-    run: async (context, [id]) => context.show(await context.call('DELETE /backups/{id}', { id }), 'done'),
   },
 ];
 

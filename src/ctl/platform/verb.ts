@@ -1,6 +1,7 @@
 /**
  * PlatformVerb: the declaration of a command of cachectl that goes to cache-admin.
  */
+import type { Readable } from 'node:stream';
 import type { AdminClient, ApiRequest } from '../../api';
 import { textOf, type Plain } from '../present';
 import type { VerbContext, Verb, VerbOptions } from '../verb';
@@ -13,6 +14,8 @@ export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confir
   /** Resolves with the answer of the admin. Rejects with a Failure. */
   send<Answer>(request: ApiRequest<Answer>): Promise<Answer>;
   readonly call: AdminClient;
+  /** Downloads from the path of a ticket, or uploads to it. Resolves with the body of the answer. */
+  transfer(path: string, upload?: Readable): Promise<Readable>;
   /** Asks for a line; undefined if the input is not a terminal. */
   readonly question: ((text: string) => Promise<string>) | undefined;
   /** Reads a password: from the terminal without showing it, or else the next line of standard input. */

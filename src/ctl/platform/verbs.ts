@@ -2,6 +2,7 @@ import { ACCESS_VERBS } from './access-verbs';
 import { ADDRESS_VERBS } from './address-verbs';
 import { ALERT_VERBS } from './alert-verbs';
 import { ANALYSIS_VERBS } from './analysis-verbs';
+import { BACKUP_VERBS } from './backup-verbs';
 import { CERTIFICATE_VERBS } from './certificate-verbs';
 import { CLUSTER_VERBS } from './cluster-verbs';
 import { CREDENTIAL_VERBS } from './credential-verbs';
@@ -18,6 +19,7 @@ import type { PlatformVerb } from './verb';
 
 export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...CLUSTER_VERBS,
+  ...BACKUP_VERBS,
   ...ADDRESS_VERBS,
   ...IMPORT_VERBS,
   ...CREDENTIAL_VERBS,

@@ -9,7 +9,7 @@ import type { SlotTransfer } from '../../plans/plan';
 import { Problem } from '../../problem';
 import type { StepContext, StepHandlers } from './context';
 
-export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'move-slots'> = {
+export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'allow-eviction' | 'move-slots'> = {
   spread: {
     async run({ groups, rules }, context) {
       if ((await context.control.view()).ranges().length > 0) return;
@@ -36,6 +36,10 @@ export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'move-slots'> = {
         context.save({ spec: { ...spec, databases: { ...spec.databases, [database]: to } } });
       });
     },
+  },
+  'allow-eviction': {
+    run: ({ isAllowed }, context) => context.change('SET', 'move-may-evict', Number(isAllowed)),
+    undo: ({ isAllowed }, context) => context.change('SET', 'move-may-evict', Number(!isAllowed)),
   },
   'move-slots': {
     reversibility: 'costly',

@@ -1,5 +1,6 @@
 /**
- * The format of `cachectl dump`: several files in one stream, whose sizes need not be known in advance.
+ * The format of `cachectl dump` and of an exported backup: several files in one stream, whose sizes need not be known in
+ * advance. The first file is a manifest in JSON, and the others are RDB files.
  *
  *     archive = "SLOTCACHE-DUMP 1\n" file* end
  *     file    = (length bytes)* 0 sha256       a length has 32 bits, big-endian; the SHA-256 has 32 bytes
@@ -7,23 +8,15 @@
  *
  * The end is written last, so the output of a dump that has failed is never taken for a backup.
  */
-import { createHash } from 'node:crypto';
-import { join } from 'node:path';
-import { replaceFileLater, type Files } from '../../base';
-import { EXIT, Failure } from '../failure';
+import { createHash, type Hash } from 'node:crypto';
+import type { Pieces } from '../../base';
+import { Problem } from '../problem';
 
 const MAGIC = Buffer.from('SLOTCACHE-DUMP 1\n');
 const LENGTH_BYTES = 4;
 const SHA256_BYTES = 32;
 
-export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
-
-export interface UnpackedFile {
-  readonly path: string;
-  readonly sha256: string;
-}
-
-export async function* pack(files: AsyncIterable<Pieces>): AsyncIterable<Uint8Array> {
+export async function* pack(files: AsyncIterable<Pieces> | Iterable<Pieces>): AsyncIterable<Uint8Array> {
   yield MAGIC;
   for await (const file of files) yield* packFile(file);
   yield* packFile([]);
@@ -41,22 +34,13 @@ async function* packFile(pieces: Pieces): AsyncIterable<Uint8Array> {
   yield Buffer.concat([Buffer.alloc(LENGTH_BYTES), hash.digest()]);
 }
 
-/** Writes the files into a directory. Rejects unless the archive is complete and undamaged. */
-export async function unpack(
-  input: AsyncIterable<Uint8Array>,
-  files: Files,
-  directory: string,
-): Promise<UnpackedFile[]> {
+/** Each file must be read to its end before the next. @throws Problem invalid, unless all is complete and undamaged */
+export async function* unpack(input: AsyncIterable<Uint8Array>): AsyncIterable<Pieces> {
   const reader = new ArchiveReader(input[Symbol.asyncIterator]());
-  if (!MAGIC.equals(await reader.read(MAGIC.length))) throw badInput("is not the unchanged output of 'cachectl dump'");
-  const unpacked: UnpackedFile[] = [];
-  for (;;) {
-    const path = join(directory, String(unpacked.length));
-    const { bytes, sha256 } = await replaceFileLater(files, path, reader.file());
-    if ((await reader.read(SHA256_BYTES)).toString('hex') !== sha256) throw badInput('is damaged');
-    if (bytes === 0) return unpacked;
-    unpacked.push({ path, sha256 });
-  }
+  if (!MAGIC.equals(await reader.read(MAGIC.length)))
+    throw badInput("is not the unchanged output of 'cachectl dump' or 'cachectl backups export'");
+  for (let length = await reader.length(); length > 0; length = await reader.length()) yield reader.file(length);
+  await reader.verify(createHash('sha256'));
 }
 
 class ArchiveReader {
@@ -64,12 +48,23 @@ class ArchiveReader {
 
   constructor(private readonly chunks: AsyncIterator<Uint8Array>) {}
 
-  async *file(): AsyncIterable<Uint8Array> {
-    for (;;) {
-      const length = (await this.read(LENGTH_BYTES)).readUInt32BE();
-      if (length === 0) return;
-      yield* this.pieces(length);
+  async *file(firstLength: number): AsyncIterable<Uint8Array> {
+    const hash = createHash('sha256');
+    for (let length = firstLength; length > 0; length = await this.length()) {
+      for await (const piece of this.pieces(length)) {
+        hash.update(piece);
+        yield piece;
+      }
     }
+    await this.verify(hash);
+  }
+
+  async length(): Promise<number> {
+    return (await this.read(LENGTH_BYTES)).readUInt32BE();
+  }
+
+  async verify(hash: Hash): Promise<void> {
+    if (!hash.digest().equals(await this.read(SHA256_BYTES))) throw badInput('is damaged');
   }
 
   async read(length: number): Promise<Buffer> {
@@ -93,6 +88,6 @@ class ArchiveReader {
   }
 }
 
-function badInput(fault: string): Failure {
-  return new Failure(EXIT.usage, `the backup ${fault}; nothing was restored`);
+export function badInput(fault: string): Problem {
+  return new Problem('invalid', `the backup ${fault}`);
 }
