@@ -137,6 +137,7 @@ export class Dispatch {
     if (session.isWaiting) return;
     const { command, replyMode, reply } = session;
     const { errors } = reply;
+    const countedErrors = statistics.errors.total;
     const refusal =
       decision >= WRONG_ARITY
         ? reasonFor(decision, route, command)
@@ -151,7 +152,11 @@ export class Dispatch {
     if (refusal !== null) return;
     statistics.ran(spec.id);
     this.countSlots(spec, command, decision, session.database);
-    if (reply.errors !== errors) statistics.failedCalls[spec.id]++;
+    if (reply.errors !== errors) {
+      statistics.failedCalls[spec.id]++;
+      // The handlers that data nodes use too, such as that of AUTH, only write their errors.
+      if (statistics.errors.total === countedErrors) statistics.errors.count(reply.lastError);
+    }
     if (session.tracker !== null) tracing.tracking.afterCommand(session, spec);
     if (session.tracker !== null && !session.hasTask) tracing.tracking.afterReply(session);
     if (tracing.monitors.isAny) tracing.monitors.show(session, spec, command);

@@ -196,3 +196,12 @@ test('the section Keysizes has the sums over all groups, also if these must coun
     ]);
   }
 });
+
+test('the errors of commands that the proxy answers itself are counted by kind, once each', async () => {
+  await client.pipeline([
+    ['AUTH', 'nobody', 'wrong'],
+    ['SELECT', 99],
+    ['SCAN', 'x'],
+  ]);
+  expect(await info('errorstats')).toContain('errorstat_ERR:count=2\r\nerrorstat_WRONGPASS:count=1\r\n');
+});
