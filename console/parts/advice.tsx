@@ -47,6 +47,9 @@ function pagesOf(cluster: string, node: string): (readonly [verb: string, text: 
   const tab = (part: string): string => (cluster === '' ? '#/clusters' : path`#/clusters/${cluster}/` + part);
   return [
     ['clusters log', 'the log of the node', tab(node === '' ? 'topology' : path`topology/${node}`)],
+    ['clusters commands', 'Commands and errors', tab('performance?show=commands')],
+    ['clusters clients', 'Clients', tab('performance?show=clients')],
+    ['clusters timeline', 'Timeline', tab('timeline')],
     ['clusters show', 'Topology', tab('topology')],
     ['clusters address', 'Address', tab('address')],
     ['failover reports', 'Failovers', tab('failovers')],

@@ -44,18 +44,23 @@ test('each name has a text that survives a form, and gives its bytes back', () =
 });
 
 describe('a search', () => {
-  async function pagesOf(search: Search, monotonicMs = () => 0): Promise<FoundKeys[]> {
+  type Wanted = Omit<Search, 'databaseCount'>;
+  async function pagesOf(search: Wanted, monotonicMs = () => 0): Promise<FoundKeys[]> {
     const pages: FoundKeys[] = [];
     while (pages.at(-1)?.cursor !== null)
       pages.push(
-        await findKeys(client, { ...realClock, monotonicMs }, { ...search, cursor: pages.at(-1)?.cursor ?? undefined }),
+        await findKeys(
+          client,
+          { ...realClock, monotonicMs },
+          { ...search, databaseCount: 16, cursor: pages.at(-1)?.cursor ?? undefined },
+        ),
       );
     return pages;
   }
   const namesIn = (pages: FoundKeys[]): string[] =>
     pages.flatMap(({ keys }) => keys.map(({ database, key }) => `${database} ${key}`)).sort();
 
-  test.each<[Search, string[]]>([
+  test.each<[Wanted, string[]]>([
     [{ pattern: 'a1' }, ['0 a1', '15 a1']],
     [{ pattern: 'a*', database: 15 }, ['15 a1']],
     [{ pattern: 'a[1]', database: 0 }, ['0 a1', '0 a[1]']],
@@ -70,6 +75,7 @@ describe('a search', () => {
     await say('SELECT 15');
     await say('SET a1 1');
     expect(namesIn(await pagesOf(search))).toEqual(found);
+    expect(cluster.proxy.statistics.errors.total).toBe(0);
   });
 
   test('pauses when it has enough keys or no time left, and misses none', async () => {

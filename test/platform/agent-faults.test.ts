@@ -69,6 +69,7 @@ describeOnLinux('faults', () => {
     }
     await begin('long', { kind: 'crash' });
     await host.shows('a', { state: 'running', restarts: 6 });
+    expect(host.admin.statusOf('a')?.ends?.[0]).toMatchObject({ cause: 'drill', signal: 'SIGKILL' });
     await host.crashAndStart();
     await end('late');
     for (const drill of ['d5', 'long', 'late']) await begin(drill, { kind: 'crash' });

@@ -107,6 +107,7 @@ describeOnLinux('commands', () => {
     await twice({ does: 'stop', node: 'a' });
     await host.crashAndStart();
     await host.shows('a', { state: 'stopped', pid: 0, restarts: 0 });
+    expect(admin.statusOf('a')?.ends?.[0]).toMatchObject({ cause: 'command', exitCode: 0 });
     expect(await admin.send({ does: 'log', node: 'a', lines: 1 })).toMatch(/^.*bye bye...\n$/);
     await host.ensure(spec);
     await twice({ does: 'remove', node: 'a' });
@@ -144,6 +145,7 @@ describeOnLinux('commands', () => {
     const spec = host.spec('a', 'server', { maxmemory: ['much'] });
     await expect(host.ensure(spec)).rejects.toThrow(/must be a memory value/);
     await host.shows('a', { state: 'crashloop', pid: 0, restarts: 4 });
+    expect(admin.statusOf('a')?.ends?.[0]).toMatchObject({ cause: 'crash', signal: null, exitCode: 1 });
     await host.ensure({ ...spec, settings: {} });
     await host.shows('a', { state: 'running' });
   });

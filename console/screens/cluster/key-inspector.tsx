@@ -1,7 +1,7 @@
 /**
  * The search for keys, and the screen of one key. Each request is in the audit log, so nothing here repeats by itself.
  */
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { FoundKeys, KeyDescription } from '../../../src/admin';
 import { api } from '../../../src/api';
 import { bytesText, cellText, durationText } from '../../../src/documents';
@@ -32,7 +32,7 @@ export const inspectionId = (): string => ['find', 'database', 'read'].map(param
 export function KeySearch({ cluster, databaseCount = 16 }: { cluster: string; databaseCount: number | undefined }) {
   const [pattern, setPattern] = useState(param('find'));
   const [database, setDatabase] = useState(param('database'));
-  useEffect(() => {
+  useLayoutEffect(() => {
     setPattern(param('find'));
     setDatabase(param('database'));
     // A link far down on this screen may have begun the search.

@@ -274,7 +274,7 @@ export const ROUTES = {
   ).takes({
     pattern: KEY_TEXT,
     database: v.optional(DATABASE),
-    cursor: v.optional(v.pipe(v.string(), v.regex(/^(\d|1[0-5])-\d{1,20}$/, 'must be from an earlier answer'))),
+    cursor: v.optional(v.pipe(v.string(), v.regex(/^\d{1,4}-\d{1,20}$/, 'must be from an earlier answer'))),
   }),
   'POST /clusters/{cluster}/keys/show': keyReader<KeyDescription>('Returns a key with the start of its value.').takes(
     KEY_FIELDS,

@@ -7,6 +7,7 @@
 import { within } from '../../base';
 import type { Client } from '../../net';
 import type { Call, Handlers } from '../api/routes';
+import { databaseCountOf } from '../clusters/records';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { Nodes } from '../traffic/nodes';
@@ -48,8 +49,11 @@ export function keyHandlers({ world: { clock, timers } }: Pick<Platform, 'world'
   }
 
   return {
-    'POST /clusters/{cluster}/keys/find': (call) =>
-      atProxy(nodesFor(call), (client) => findKeys(client, clock, call.input)),
+    'POST /clusters/{cluster}/keys/find'(call) {
+      const nodes = nodesFor(call);
+      const search = { ...call.input, databaseCount: databaseCountOf(nodes.cluster.spec) };
+      return atProxy(nodes, (client) => findKeys(client, clock, search));
+    },
     'POST /clusters/{cluster}/keys/show': {
       audited,
       run: (call) =>

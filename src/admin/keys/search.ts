@@ -4,7 +4,6 @@
  */
 import { CacheError, type Clock } from '../../base';
 import type { Client } from '../../net';
-import { DATABASES_WITH_MODE_MAX } from '../../slots';
 import type { FoundKeys, KeyFacts } from './answers';
 import { globOf, nameOf, nameText } from './names';
 
@@ -14,9 +13,12 @@ const STEPS_MAX = 1000;
 const SEARCH_MS_MAX = 2000;
 /** The keys that a step looks at after one that has found nothing. */
 const LARGE_STEP = 1000;
+/** How a proxy says that the source of an import lacks a database. */
+const NO_DATABASE = /has no database|only database 0/;
 
 export interface Search {
   readonly pattern: string;
+  readonly databaseCount: number;
   /** By default all databases are searched. */
   readonly database?: number | undefined;
   readonly cursor?: string | undefined;
@@ -62,14 +64,13 @@ async function scan(client: Client, clock: Clock, glob: Buffer, search: Search):
 }
 
 /** Selects the databases of the search one after another, and yields their numbers. */
-async function* selectEach(client: Client, { database: only }: Search, first: number): AsyncIterable<number> {
-  for (let database = only ?? first; database <= (only ?? DATABASES_WITH_MODE_MAX - 1); database++) {
-    const [reply] = await client.pipeline([['SELECT', database]]);
-    if (reply instanceof CacheError) {
-      if (only !== undefined || database === 0) throw reply;
-      // The cluster, or the source of its import, has no more databases.
-      return;
-    }
+async function* selectEach(client: Client, search: Search, first: number): AsyncIterable<number> {
+  const { database: only, databaseCount } = search;
+  for (let database = only ?? first; database <= (only ?? databaseCount - 1); database++) {
+    await client.command('SELECT', database);
+    // The proxy accepts SELECT by itself, so only a command with a key shows whether the database exists.
+    const [reply] = await client.pipeline([['MEMORY', 'USAGE', nameOf(search.pattern)]]);
+    if (reply instanceof CacheError && NO_DATABASE.test(reply.message)) return;
     yield database;
   }
 }
@@ -77,12 +78,13 @@ async function* selectEach(client: Client, { database: only }: Search, first: nu
 /** Leaves out the keys that do not exist. The database must be selected. None of these commands marks a key as used. */
 export async function readFacts(client: Client, database: number, names: readonly Buffer[]): Promise<KeyFacts[]> {
   const reading = names.map(async (name) => {
-    const [type, ttlMs, bytes] = await Promise.all([
-      client.command('TYPE', name).then(String),
+    const type = String(await client.command('TYPE', name));
+    if (type === 'none') return [];
+    const [ttlMs, bytes] = await Promise.all([
       client.command('PTTL', name).then(Number),
       client.command('MEMORY', 'USAGE', name).then(Number, () => null),
     ]);
-    if (type === 'none' || ttlMs === -2) return [];
+    if (ttlMs === -2) return [];
     return [{ key: nameText(name), database, type, ttlMs: ttlMs < 0 ? null : ttlMs, bytes }];
   });
   return (await Promise.all(reading)).flat();

@@ -117,7 +117,8 @@ async function showTraffic({ testbed, visitor }: Stage, client: Redis): Promise<
 }
 
 async function showTimeline({ testbed, visitor }: Stage): Promise<void> {
-  await testbed.cachectl('--cluster shop groups switch 1');
+  // On a busy machine, a switch is abandoned if the replica is late.
+  await eventually('a switch', async () => (await testbed.attempt('--cluster shop groups switch 1')).exitCode === 0);
   const { host, id, pid } = (await testbed.cluster('shop')).nodes.find(
     ({ group, role }) => group === 2 && role === 'replica',
   )!;
