@@ -133,7 +133,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const isBusy = (cluster: string): boolean => taskOf(cluster) !== null;
     const drills = new Drills(platform, { taskOf });
     const drillOf = (cluster: string): string | null => drills.runningOn(cluster);
-    const upkeep = upkeepOf(platform, { audit, planner, engine, drillOf });
+    const upkeep = upkeepOf(platform, copies, { audit, planner, engine, drillOf });
     const backups = new BackupKeeper(platform, { planner, engine, drillOf });
     const history = new History(platform);
     const health = new Health(platform, history);

@@ -27,7 +27,7 @@ const refusalOf = async (line: string) => {
 };
 
 beforeAll(async () => {
-  testbed = await Testbed.start({ hostsPerZone: 3, hostMemory: '2gb' });
+  testbed = await Testbed.start({ hostsPerZone: 3, hostMemory: '2gb', adminArgs: ['--replace-after-seconds', '0'] });
   const file = join(testbed.directory, 'shop.yaml');
   writeFileSync(file, `name: shop\ngroups: 1\nmaxmemory: 64mb\nbalancer: ${balancer}\nsettings:\n  timeout: 600\n`);
   await testbed.cachectl(`apply ${file} --yes`);
@@ -134,17 +134,25 @@ test('the verbs of the control plane work through the admin, except those that c
   expect(await testbed.cachectl('clusters log shop shop-config-1 1000')).toContain('Ready to accept connections');
 });
 
-test('a lost host is drained, and its nodes are removed when it returns', async () => {
-  const { host } = (await testbed.cluster('shop')).nodes.find(({ role }) => role === 'replica')!;
+test('the nodes of a lost host are replaced if the cluster allows it, and removed when it returns', async () => {
+  const { host, id } = (await testbed.cluster('shop')).nodes.find(({ role }) => role === 'replica')!;
   await testbed.kill(host);
   killNodes(realFiles, join(testbed.directory, host));
   await eventually('lost', async () => (await testbed.call('GET /hosts/{host}', { host })).state === 'lost');
   expect(await refusalOf('clusters restart shop --yes')).toContain('is down, so no other node may restart');
   expect(await refusalOf(`hosts remove ${host}`)).toContain(`try: cachectl hosts drain ${host}`);
-  await testbed.cachectl(`hosts drain ${host} --yes`);
+  expect((await planOf(`hosts drain ${host}`)).leaving).toContain(id);
+  expect(await testbed.cachectl(`hosts show ${host}`)).toContain('its cluster has no auto-replace');
+  await testbed.cachectl('clusters set shop --auto-replace yes --yes');
+  await eventually('the replacement', async () => {
+    const { nodes, task } = await testbed.cluster('shop');
+    return task === null && nodes.every((node) => node.host !== host);
+  });
+  expect(await testbed.call('GET /audit', { by: 'cache-admin' })).toContainEqual(
+    expect.objectContaining({ request: 'auto-replace' }),
+  );
   testbed.launch(host);
   await eventually('its nodes are removed', () => readdirSync(join(testbed.directory, host, 'nodes')).length === 0);
-  await testbed.cachectl(`hosts uncordon ${host}`);
 });
 
 test('all config servers can be replaced without a restart of the other nodes', async () => {
@@ -153,6 +161,21 @@ test('all config servers can be replaced without a restart of the other nodes', 
     await testbed.cachectl(`clusters move shop ${id} --yes`);
   const pids = (nodes: typeof before) => nodes.filter(({ kind }) => kind !== 'config').map(({ pid }) => pid);
   expect(pids((await testbed.cluster('shop')).nodes)).toEqual(pids(before));
+});
+
+test('a drain leaves the load balancer of the application running, until it is released', async () => {
+  const entrances = async () => (await testbed.call('GET /clusters/{cluster}/address', { cluster: 'shop' })).entrances;
+  const [{ host, node }] = await entrances();
+  expect(await testbed.cachectl(`hosts drain ${host} --yes`)).toContain(`cachectl clusters release shop ${node}`);
+  await expect
+    .poll(async () => (await entrances())[2])
+    .toMatchObject({ node, connections: 1, note: 'it still has clients' });
+  expect(await refusalOf(`hosts remove ${host}`)).toContain(`try: cachectl clusters release shop ${node}`);
+  await application.stop();
+  expect(application.errors).toEqual([]);
+  url = await testbed.cachectl('clusters url shop');
+  await testbed.cachectl(`clusters release shop ${node}`);
+  await eventually('it is removed', () => readdirSync(join(testbed.directory, host, 'nodes')).length === 0);
 });
 
 function configOf(host: string, id: string): string {

@@ -4,6 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
 import { CHROMIUM } from './browser';
+import { addressChapter } from './production/address';
 import { creatingChapter } from './production/creating';
 import { keysChapter } from './production/keys';
 import { importChapter } from './production/import';
@@ -28,4 +29,5 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
   describe('creating', () => creatingChapter(stage));
   describe('keys', () => keysChapter(stage));
   describe('import', () => importChapter(stage));
+  describe('address', () => addressChapter(stage));
 });

@@ -26,9 +26,11 @@ export class Announcer {
   private readonly hookHash: string;
   readonly hasHook: boolean;
 
+  /** @param isSettled whether the hosts agree that the record of a cluster is not from an old copy of the state */
   constructor(
     private readonly platform: Platform,
     private readonly taskOf: (cluster: string) => string | null,
+    private readonly isSettled: (cluster: string) => Promise<boolean>,
   ) {
     this.hasHook = platform.settings['address-hook'] !== '';
     this.hookHash = hashOf(platform.settings['address-hook']);
@@ -39,14 +41,15 @@ export class Announcer {
     const { store } = this.platform;
     const messages = (): AddressMessage[] => store.all(ANNOUNCEMENTS).map(({ message }) => message);
     if (!this.hasHook) return store.commit(...messages().map(({ cluster }) => ANNOUNCEMENTS.delete(cluster)));
-    await Promise.all(store.all(CLUSTERS).map((cluster) => this.compare(cluster)));
+    const names = [
+      ...new Set([...store.all(CLUSTERS).map(({ spec }) => spec.name), ...messages().map(({ cluster }) => cluster)]),
+    ];
+    const areCurrent = await Promise.all(names.map((name) => this.compare(name)));
     if (this.platform.stopping.aborted) return;
-    for (const { business, cluster } of messages())
-      if (store.get(CLUSTERS, cluster) === undefined) this.update({ cluster, business, dnsName: null, addresses: [] });
     // The longest wait goes first, so that failing calls cannot keep the others out.
     const dueAtMs = ({ message }: Announcement): number => this.failures.get(message.cluster)?.retryAtMs ?? 0;
-    const due = store
-      .all(ANNOUNCEMENTS)
+    const due = names
+      .flatMap((name, i) => (areCurrent[i] && store.get(ANNOUNCEMENTS, name)) || [])
       .filter(({ isConfirmed, message }) => !isConfirmed && !this.calling.has(message.cluster))
       .filter((each) => dueAtMs(each) <= this.platform.world.clock.monotonicMs())
       .sort((a, b) => dueAtMs(a) - dueAtMs(b));
@@ -93,22 +96,41 @@ export class Announcer {
     }
   }
 
-  private async compare(cluster: ClusterRecord): Promise<void> {
+  /** Brings the message about a cluster up to date, and resolves with whether that was possible. */
+  private async compare(name: string): Promise<boolean> {
     const { stopping, store } = this.platform;
-    const settled = this.settledPartOf(cluster);
-    if (settled === null) return;
-    const { business, name } = settled.spec;
-    const all = entrancesOf(settled);
+    if (!(await this.isSettled(name))) return false;
+    const cluster = store.get(CLUSTERS, name);
+    if (cluster === undefined) return this.noteDeletion(name);
+    const lasting = this.lastingPartOf(cluster);
+    if (lasting === null) return false;
+    const { business } = lasting.spec;
+    const all = entrancesOf(lasting);
     const areDown = await Promise.all(all.map((node) => this.isDown(node)));
-    if (stopping.aborted || store.get(CLUSTERS, name) !== cluster || all.length === 0) return;
+    if (stopping.aborted || store.get(CLUSTERS, name) !== cluster || all.length === 0) return false;
     // If none answers, the admin may be the one that is cut off. An empty name would help nobody.
     const serving = areDown.includes(false) ? all.filter((_, i) => !areDown[i]) : all;
     const addresses = serving.map(({ address, id, port, zone }) => ({ node: id, address, port, zone }));
-    this.update({ cluster: name, business, dnsName: dnsHostOf(settled.spec), addresses });
+    this.update({ cluster: name, business, dnsName: dnsHostOf(lasting.spec), addresses });
+    return true;
+  }
+
+  /** A cluster also lacks its record while it waits for adoption. So only its task proves that it was deleted. */
+  private noteDeletion(cluster: string): boolean {
+    const { store } = this.platform;
+    const last = store.get(ANNOUNCEMENTS, cluster)?.message;
+    const task = store
+      .all(TASKS)
+      .filter((each) => each.cluster === cluster)
+      .at(-1);
+    const isDeleted = task?.state === 'succeeded' && store.get(PLANS, task.id)!.kind === 'delete';
+    if (last === undefined || (last.addresses.length > 0 && !isDeleted)) return false;
+    this.update({ cluster, business: last.business, dnsName: null, addresses: [] });
+    return true;
   }
 
   /** Leaves out what an open task has not made ready, or would take from the clients again in a rollback. */
-  private settledPartOf(cluster: ClusterRecord): Pick<ClusterRecord, 'spec' | 'nodes'> | null {
+  private lastingPartOf(cluster: ClusterRecord): Pick<ClusterRecord, 'spec' | 'nodes'> | null {
     const { store } = this.platform;
     const nodes = cluster.nodes.filter(({ id, kind }) => kind === 'balancer' || cluster.bound.includes(id));
     const taskId = this.taskOf(cluster.spec.name);
@@ -118,9 +140,9 @@ export class Announcer {
       .get(TASKS, taskId)!
       .steps.map(({ reversibility, state }) => reversibility === 'final' && state !== 'pending')
       .lastIndexOf(true);
-    const unsettled = steps.slice(lastFinal + 1).flatMap((step) => (step.does === 'start' ? step.nodes : []));
+    const revocable = steps.slice(lastFinal + 1).flatMap((step) => (step.does === 'start' ? step.nodes : []));
     return (
-      before && { spec: before, nodes: nodes.filter(({ id, kind }) => kind === 'proxy' || !unsettled.includes(id)) }
+      before && { spec: before, nodes: nodes.filter(({ id, kind }) => kind === 'proxy' || !revocable.includes(id)) }
     );
   }
 

@@ -4,7 +4,7 @@
 import { NODE_KINDS, type HostReport, type NodeKind } from '../../agent';
 import { chargeOf } from '../clusters/node-spec';
 import { countFreePorts } from '../clusters/ports';
-import { activeNodesOf, CLUSTERS, type ClusterRecord, type NodeRecord } from '../clusters/records';
+import { activeNodesOf, CLUSTERS, isRetiring, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { PlacementHost } from '../placement';
 import type { Platform } from '../platform';
 import type { Store } from '../store';
@@ -30,7 +30,7 @@ const lastOccupancies = new WeakMap<Store, { clusters: readonly Placed[]; occupa
 /** @param changed counts instead of the stored cluster of its name */
 export function inventoryOf({ agents, settings, store }: Platform, changed?: Placed): Host[] {
   const { loads, ports } = occupancyWith(store, changed);
-  const outdated = new Set(store.all(DEFERRED).map(({ node }) => node.host));
+  const outdated = new Set(store.all(DEFERRED).flatMap(({ node }) => (isRetiring(node) ? [] : node.host)));
   return store.all(HOSTS).map((record) => {
     const { address, business, name, zone } = record;
     const report = agents.reportOf(name);

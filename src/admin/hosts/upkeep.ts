@@ -7,13 +7,20 @@ import { addressHandlers } from '../addresses/handlers';
 import { Retirement } from '../addresses/retirement';
 import { isRetiring, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
+import type { Copies } from '../recovery/copies';
 import { Evacuator, type EvacuatorParts } from './evacuator';
 import { hostHandlers } from './handlers';
 
 const PAUSE_MS = 1000;
 
-export function upkeepOf(platform: Platform, parts: EvacuatorParts) {
-  const announcer = new Announcer(platform, (cluster) => parts.engine.taskOf(cluster));
+export function upkeepOf(platform: Platform, copies: Copies, parts: EvacuatorParts) {
+  // The signal is aborted, so that one cluster does not keep the others waiting.
+  const isSettled = (cluster: string) =>
+    copies.untilSettled(cluster, AbortSignal.abort()).then(
+      () => true,
+      () => false,
+    );
+  const announcer = new Announcer(platform, (cluster) => parts.engine.taskOf(cluster), isSettled);
   const retirement = new Retirement(platform, parts.audit, announcer);
   const evacuator = new Evacuator(platform, parts);
   const noteOn = (cluster: string, node: NodeRecord): string | null =>

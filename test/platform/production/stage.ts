@@ -5,14 +5,17 @@ import { expect } from 'vitest';
 import { Application, expectKeys } from '../application';
 import { Visitor } from '../browser';
 import { Testbed } from '../testbed';
+import { AddressHook } from './address-hook';
 
 export class Stage {
   testbed!: Testbed;
   visitor!: Visitor;
   application!: Application;
+  readonly addressHook = new AddressHook();
 
   async start(): Promise<void> {
-    this.testbed = await Testbed.start({ adminArgs: ['--scrape-interval-ms', '2000'] });
+    const addressArgs = ['--address-hook', await this.addressHook.listen(), '--balancer-idle-seconds', '1'];
+    this.testbed = await Testbed.start({ adminArgs: ['--scrape-interval-ms', '2000', ...addressArgs] });
     await Promise.all([this.openConsole(), this.createShop()]);
   }
 
