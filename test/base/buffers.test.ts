@@ -84,6 +84,6 @@ test('unused slabs go back to the operating system', async () => {
   const taken = Array.from({ length: 5 }, () => pool.take(20_000_000));
   for (const buffer of taken) pool.release(buffer);
   // A buffer without memory has the length 0.
-  await expect.poll(() => taken.filter(({ length }) => length > 0).length, { timeout: 20_000 }).toBe(0);
+  await expect.poll(() => taken.filter(({ length }) => length > 0).length).toBe(0);
   expect(pool.take(20_000_000).length).toBeGreaterThanOrEqual(20_000_000);
-}, 30_000);
+});

@@ -116,7 +116,7 @@ describe('against the long doubles of redis-server', () => {
     await stage.close();
   });
 
-  test.skipIf(stage.skipped !== null)('parses, adds and prints like redis-server', { timeout: 60_000 }, async () => {
+  test.skipIf(stage.skipped !== null)('parses, adds and prints like redis-server', async () => {
     const pairs = fc.array(fc.tuple(number, number), { minLength: 50, maxLength: 100 });
     await fc.assert(
       fc.asyncProperty(pairs, async (sample) => {

@@ -25,9 +25,7 @@ test('a data node says why it has no config server, and is not taken for one', a
   const [port, absent] = [await freePort(), `127.0.0.1:${await freePort()}`];
   await startServer(port, `--config-servers=${absent}`);
   const client = await connectTo(port);
-  await expect
-    .poll(() => client.command('SET', 'a', 1).catch(String), { timeout: 20_000 })
-    .toContain(`(config server ${absent}: `);
+  await expect.poll(() => client.command('SET', 'a', 1).catch(String)).toContain(`(config server ${absent}: `);
   let text = '';
   const add = (more: string): string => (text += more);
   await runProgram(['--servers', `127.0.0.1:${port} ${absent}`, 'status'], { out: add, err: add });

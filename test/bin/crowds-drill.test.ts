@@ -37,7 +37,7 @@ test('1,000 clients that never authenticate cannot take much memory', async () =
   for (const { socket } of clients) socket.pause().write(`*3\r\n$3\r\nSET\r\n$16000\r\n${'x'.repeat(15_000)}`);
   const [flooder] = await crowd(1, 'PING');
   flooder.socket.pause().write('a\n'.repeat(8 * MIB));
-  await expect.poll(() => count('client_output_buffer_limit_disconnections'), { timeout: 10_000 }).toBe(1);
+  await expect.poll(() => count('client_output_buffer_limit_disconnections')).toBe(1);
   expect(await count('used_memory_rss')).toBeLessThan(200 * MIB);
   for (const { socket } of [...clients, flooder]) socket.destroy();
 });

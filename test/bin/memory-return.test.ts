@@ -22,7 +22,7 @@ test.skipIf(process.platform !== 'linux')('after FLUSHALL, and after a client ha
   await Promise.all(Array.from({ length: 1000 }, (_, key) => client.command('SETRANGE', key, 99_999, 'x')));
   const slowReader = connect(port, '127.0.0.1');
   slowReader.write(`${'GET 0\r\n'.repeat(1000)}QUIT\r\n`);
-  await expect.poll(resident, { timeout: 20_000 }).toBeGreaterThan(empty + 150 * MB);
+  await expect.poll(resident).toBeGreaterThan(empty + 150 * MB);
   await once(slowReader.resume(), 'close');
   await client.command('FLUSHALL');
   await expect.poll(resident, { timeout: 30_000, interval: 250 }).toBeLessThan(empty + 50 * MB);

@@ -64,6 +64,6 @@ test('a replica without its master is not ready', async () => {
 
 test('a config server is ready when it has a leader', async () => {
   const config = await start('config');
-  await expect.poll(() => config.status('/ready'), { timeout: 10_000 }).toBe(200);
+  await expect.poll(() => config.status('/ready')).toBe(200);
   expect(await config.metrics()).toContain('slotcache_config_is_leader 1\n');
 });

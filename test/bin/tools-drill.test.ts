@@ -64,7 +64,7 @@ test.skipIf(!hasProgram(EXPORTER))('so has redis_exporter, which logs no error',
   onTestFinished(() => void exporter.kill());
   let log = '';
   exporter.stderr.on('data', (text) => (log += text));
-  await expect.poll(() => scrape(at), { timeout: 5000 }).toContain('redis_exporter_last_scrape_error{err=""} 0');
+  await expect.poll(() => scrape(at)).toContain('redis_exporter_last_scrape_error{err=""} 0');
   expect(missingIn(await scrape(at))).toEqual([]);
   expect(log).not.toContain('level=error');
 });

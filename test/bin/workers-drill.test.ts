@@ -10,7 +10,7 @@ const USERS = [
   'config on >pw +ping +info +replicaof +client +config|rewrite +slotcache',
   'proxy on >pw ~* &* +@all -@admin +slotcache|epoch +client|unblock',
 ].flatMap((line) => ['--user', line]);
-const PATIENTLY = { timeout: 15_000 };
+const PATIENTLY = { timeout: 20_000 };
 
 beforeAll(build);
 afterEach(endAll);

@@ -64,6 +64,6 @@ test.each([
   const makeServer = async () => new Server(createServer(), { adapter: makeAdapter(await connect(), await connect()) });
   const [first, second] = [await makeServer(), await makeServer()];
   second.on('double', (value, reply) => reply(2 * value));
-  await expect.poll(() => first.of('/').adapter.serverCount(), { timeout: 5000 }).toBe(2);
+  await expect.poll(() => first.of('/').adapter.serverCount()).toBe(2);
   expect(await first.serverSideEmitWithAck('double', 21)).toEqual([42]);
 });

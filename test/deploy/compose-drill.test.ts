@@ -33,7 +33,7 @@ beforeAll(async () => {
   const ports = ['6379', '6390', '16390', '9121'];
   while (free.size < ports.length) free.add(await freePort());
   [...free].forEach((port, i) => replacements.set(ports[i], String(port)));
-}, 120_000);
+});
 afterAll(endAll);
 
 function start(name: string, folder: string): Daemon {

@@ -92,7 +92,7 @@ test.skipIf(!hasOpenssl)(
   },
 );
 
-test('a bad setting, a warning of Node and a crash are JSON too', { timeout: 60_000 }, async () => {
+test('a bad setting, a warning of Node and a crash are JSON too', async () => {
   const refused = await runServer(['--maxmemory', 'much', '--log-format', 'json']);
   expect(messagesOf(refused)).toEqual([expect.stringContaining('must be a memory value')]);
 

@@ -20,8 +20,7 @@ function watch(endpoint: Endpoint) {
   );
   watcher.start();
   onTestFinished(() => watcher.stop());
-  const finds = (masters: { port: number }[]) =>
-    expect.poll(() => ports, { timeout: 10_000 }).toEqual(masters.map(({ port }) => port));
+  const finds = (masters: { port: number }[]) => expect.poll(() => ports).toEqual(masters.map(({ port }) => port));
   return { finds, watcher };
 }
 

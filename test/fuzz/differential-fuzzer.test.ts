@@ -19,7 +19,7 @@ describe.skipIf(oracleVersion === null)('a data node and redis-server', () => {
   beforeAll(() => fuzzer.open());
   afterAll(() => fuzzer.close());
 
-  test('reply alike to random commands on strings and keys', { timeout: 60_000 }, async () => {
+  test('reply alike to random commands on strings and keys', async () => {
     for (let seed = SEED; seed < SEED + ROUNDS; seed++) {
       expect(await fuzzer.round(seed, SENTENCES_PER_ROUND), `seed ${seed}`).toBeNull();
     }

@@ -86,61 +86,57 @@ async function withSparseInfo({ port }: { port: number }): Promise<AddressInfo> 
 }
 
 describe.skipIf(oracleVersion === null)('cachectl import', () => {
-  test.skipIf(!hasOpenssl)(
-    'needs no setting and no mirror, can be interrupted, and leaves no password',
-    async () => {
-      const own = makeFolder();
-      onTestFinished(() => removeFolder(own));
-      const authority = new Authority(own, 'service');
-      const { cert, key } = authority.issue('localhost');
-      const port = await freePort();
-      const tls = `--tls-port ${port} --tls-cert-file ${cert} --tls-key-file ${key} --tls-auth-clients no`;
-      const source = await startRedis({ password: 'other', settings: tls.split(' ') });
-      await source.say('ACL', 'SETUSER', 'app', 'on', '>S3CRET/1@', '~*', '&*', '+@all');
-      await source.say('DEBUG', 'POPULATE', '5000');
-      const { ctl, daemons, expectNoPassword, mirrors, proxy, servers } = await startGuardedCluster();
-      const address = `localhost:${port}`;
-      const url = (password: string) => `rediss://app:${password}@${address} --source-ca ${authority.cert}`;
+  test.skipIf(!hasOpenssl)('needs no setting and no mirror, can be interrupted, and leaves no password', async () => {
+    const own = makeFolder();
+    onTestFinished(() => removeFolder(own));
+    const authority = new Authority(own, 'service');
+    const { cert, key } = authority.issue('localhost');
+    const port = await freePort();
+    const tls = `--tls-port ${port} --tls-cert-file ${cert} --tls-key-file ${key} --tls-auth-clients no`;
+    const source = await startRedis({ password: 'other', settings: tls.split(' ') });
+    await source.say('ACL', 'SETUSER', 'app', 'on', '>S3CRET/1@', '~*', '&*', '+@all');
+    await source.say('DEBUG', 'POPULATE', '5000');
+    const { ctl, daemons, expectNoPassword, mirrors, proxy, servers } = await startGuardedCluster();
+    const address = `localhost:${port}`;
+    const url = (password: string) => `rediss://app:${password}@${address} --source-ca ${authority.cert}`;
 
-      expect(await ctl(`import rediss://app:S3CRET@${address}`)).toMatch(/^1 .*--source-ca/);
-      expect(await ctl(`import redis://app:S3CRET@${address}`)).toMatch(/^1 .*takes TLS/);
-      expect(await ctl(`import ${url('S3CRET')} --source-name other`)).toMatch(/^1 .*not for other.*--source-name/);
-      expect(await ctl(`import ${url('S3CRET')}`)).toMatch(/^1 .*WRONGPASS/);
-      expect(await ctl(`import ${url('S3CRET/1@')}`)).toMatch(/^1 .*CACHECTL_SERVER_PASSWORD/s);
-      expect(await ctl('events')).not.toContain('DUALWRITE');
+    expect(await ctl(`import rediss://app:S3CRET@${address}`)).toMatch(/^1 .*--source-ca/);
+    expect(await ctl(`import redis://app:S3CRET@${address}`)).toMatch(/^1 .*takes TLS/);
+    expect(await ctl(`import ${url('S3CRET')} --source-name other`)).toMatch(/^1 .*not for other.*--source-name/);
+    expect(await ctl(`import ${url('S3CRET')}`)).toMatch(/^1 .*WRONGPASS/);
+    expect(await ctl(`import ${url('S3CRET/1@')}`)).toMatch(/^1 .*CACHECTL_SERVER_PASSWORD/s);
+    expect(await ctl('events')).not.toContain('DUALWRITE');
 
-      vi.stubEnv('CACHECTL_SERVER_PASSWORD', 'S3CRET-data');
-      const first = new Daemon('dist/bin/cachectl.js', `--servers ${servers} import ${url('S3CRET/1@')}`.split(' '));
-      daemons.push(first);
-      await first.says(/Its log is .*mirror.log/);
-      if (process.platform === 'linux')
-        expect(readFileSync(`/proc/${first.pid}/cmdline`, 'utf8')).not.toContain('S3CRET');
-      await expect.poll(() => ctl('dualwrite show'), PATIENT).toContain(address);
-      await first.kill('SIGINT');
-      expect(await ctl(`import ${address}`)).toMatch(/^0 (?!.*Started).*0 differing keys of 5000.*the way back/s);
+    vi.stubEnv('CACHECTL_SERVER_PASSWORD', 'S3CRET-data');
+    const first = new Daemon('dist/bin/cachectl.js', `--servers ${servers} import ${url('S3CRET/1@')}`.split(' '));
+    daemons.push(first);
+    await first.says(/Its log is .*mirror.log/);
+    if (process.platform === 'linux')
+      expect(readFileSync(`/proc/${first.pid}/cmdline`, 'utf8')).not.toContain('S3CRET');
+    await expect.poll(() => ctl('dualwrite show'), PATIENT).toContain(address);
+    await first.kill('SIGINT');
+    expect(await ctl(`import ${address}`)).toMatch(/^0 (?!.*Started).*0 differing keys of 5000.*the way back/s);
 
-      await source.say('ACL', 'SETUSER', 'app', 'resetpass', '>S3CRET-2');
-      await source.say('CLIENT', 'KILL', 'USER', 'app');
-      process.kill(mirrors()[0], 'SIGTERM');
-      expect(await ctl(`import ${url('S3CRET-3')}`)).toMatch(/^1 .*WRONGPASS.*keeps its former password/s);
-      vi.stubEnv('CACHECTL_SOURCE_PASSWORD', 'S3CRET-2');
-      expect(await ctl(`import ${url('')}`)).toMatch(/^0 .*Started a cache-mirror.*0 differing keys/s);
-      await proxy.command('SET', 'later', 'yes');
-      await expectNoPassword();
-      expect(await ctl(`import ${address} --switch`)).toMatch(/^0 .*0 differing keys of 5001.*The way back/s);
-      expect(await ctl(`import ${url('')} --force --switch`)).toMatch(/^0 .*0 differing keys of 5001/s);
-      await expect.poll(mirrors, PATIENT).toEqual([]);
+    await source.say('ACL', 'SETUSER', 'app', 'resetpass', '>S3CRET-2');
+    await source.say('CLIENT', 'KILL', 'USER', 'app');
+    process.kill(mirrors()[0], 'SIGTERM');
+    expect(await ctl(`import ${url('S3CRET-3')}`)).toMatch(/^1 .*WRONGPASS.*keeps its former password/s);
+    vi.stubEnv('CACHECTL_SOURCE_PASSWORD', 'S3CRET-2');
+    expect(await ctl(`import ${url('')}`)).toMatch(/^0 .*Started a cache-mirror.*0 differing keys/s);
+    await proxy.command('SET', 'later', 'yes');
+    await expectNoPassword();
+    expect(await ctl(`import ${address} --switch`)).toMatch(/^0 .*0 differing keys of 5001.*The way back/s);
+    expect(await ctl(`import ${url('')} --force --switch`)).toMatch(/^0 .*0 differing keys of 5001/s);
+    await expect.poll(mirrors, PATIENT).toEqual([]);
 
-      writeFileSync(join(own, 'password'), '\uFEFFS3CRET-2\r\n', 'utf16le');
-      await proxy.command('SET', 'last', 'yes');
-      expect(await ctl(`dualwrite start --force --to ${url('')} --source-password-file ${own}/password`)).toMatch(
-        /^0 Started/,
-      );
-      await expect.poll(() => source.say('GET', 'last'), PATIENT).toBe('yes');
-      await expectNoPassword();
-    },
-    120_000,
-  );
+    writeFileSync(join(own, 'password'), '\uFEFFS3CRET-2\r\n', 'utf16le');
+    await proxy.command('SET', 'last', 'yes');
+    expect(await ctl(`dualwrite start --force --to ${url('')} --source-password-file ${own}/password`)).toMatch(
+      /^0 Started/,
+    );
+    await expect.poll(() => source.say('GET', 'last'), PATIENT).toBe('yes');
+    await expectNoPassword();
+  });
 
   test('and dualwrite start refuse what cannot work, and change nothing', async () => {
     const { ctl, proxies, show } = await startStage({ isPatient: true });
@@ -169,7 +165,7 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
         /^1 .*database 5, which \S+ lacks/s,
       );
     expect([await show(), await closed.say('DBSIZE')]).toEqual([{ mode: 'off' }, 0]);
-  }, 120_000);
+  });
 
   test('finds the master behind a Sentinel that has its own password', async () => {
     const sentinels = await startSentinels({ password: 'data', sentinelPassword: 'watch' });
@@ -181,5 +177,5 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
     expect(await ctl(line)).toMatch(/^0 .*is a Sentinel.*0 differing keys of 1/s);
     expect(await show()).toMatchObject({ kind: 'sentinel', 'master-name': 'shop', access: 'stored', total: 1 });
     expect(await ctl(`${line} --switch`)).toMatch(/^0 .*--master-name shop/s);
-  }, 120_000);
+  });
 });

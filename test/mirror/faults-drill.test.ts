@@ -36,7 +36,7 @@ test('a start that would lose data or cannot work is refused with its reason', a
   await shows({ mode: 'off' });
   expect([await external.say('KEYS', '*'), await proxies[0].say('KEYS', '*')]).toEqual([['theirs'], ['ours']]);
   await must(`dualwrite start --force --to ${addressOf(external)}`);
-  await expect.poll(() => external.say('KEYS', '*'), { timeout: 5000 }).toEqual(['ours']);
+  await expect.poll(() => external.say('KEYS', '*')).toEqual(['ours']);
 });
 
 test('the verifier names the keys that differ, and repairs them', async () => {
@@ -79,7 +79,7 @@ test('while the target is frozen, clients go on, and names go to the disk and ar
   await target.kill('SIGKILL');
   await startServer(port, '--save', '', '--repl-diskless-sync-delay', '0');
   const client = await connectTo(port);
-  await expect.poll(() => client.command('DBSIZE'), { timeout: 10_000 }).toBe(6000);
+  await expect.poll(() => client.command('DBSIZE')).toBe(6000);
 });
 
 test('a key that the target refuses prevents the switch, but not the copying of others', async () => {
@@ -115,7 +115,7 @@ test('a switch is abandoned if the mirror freezes; another mirror takes over, an
   );
   first.child.kill('SIGSTOP');
   expect(await stage.ctl('dualwrite set-mode target-first')).toMatch(/^1 .*ABANDONED the mirror did not finish/);
-  await expect.poll(() => stage.config.plane.state.view.dualWrite?.epoch, { timeout: 5000 }).toBe(2);
+  await expect.poll(() => stage.config.plane.state.view.dualWrite?.epoch).toBe(2);
   await stage.isVerified();
   await stage.must('dualwrite set-mode target-first');
   first.child.kill('SIGCONT');
@@ -168,7 +168,7 @@ test('a proxy of an older version prevents a switch, and gets no lease after one
   await must('raw PROXY REGISTER old 127.0.0.1:1');
   expect(await renew()).toMatch(/^0 \[800,/);
   expect(await ctl('dualwrite set-mode target-first')).toContain('too old');
-  await expect.poll(() => ctl('dualwrite set-mode target-first'), { timeout: 5000 }).toMatch(/^0 /);
+  await expect.poll(() => ctl('dualwrite set-mode target-first')).toMatch(/^0 /);
   expect(await renew()).toMatch(/^0 \[0,.*upgrade/);
 });
 
@@ -176,7 +176,7 @@ test('a switch waits for the next probe of a proxy whose last one has failed', a
   const [[external], { begin, config, must, proxies }] = [await startPeers(1), await startStage({ isPatient: true })];
   await begin('to', external);
   const report = vi.spyOn(proxies[0].node.external, 'report', 'get').mockReturnValue('connect ECONNREFUSED');
-  await expect.poll(() => config.plane.parts.dualWrite!.holdBlocker(), { timeout: 20_000 }).toContain('ECONNREFUSED');
+  await expect.poll(() => config.plane.parts.dualWrite!.holdBlocker()).toContain('ECONNREFUSED');
   setTimeout(() => report.mockRestore(), 300);
   await must('dualwrite set-mode target-first');
 });
@@ -226,7 +226,7 @@ test('a switch loses no write if a leader, a proxy or a master of the target die
   const proxy: Peer = { port: cluster.port, say: (...words) => client.command(...words), stop: () => client.close() };
   const writers = startWriters([proxy]);
   const setMode = (mode: string) =>
-    expect.poll(() => cluster.control('DUALWRITE', 'SET-MODE', mode), { timeout: 20_000 }).toBeTypeOf('number');
+    expect.poll(() => cluster.control('DUALWRITE', 'SET-MODE', mode)).toBeTypeOf('number');
   for (const victim of ['config leader', 'proxy 2', cluster.groupOf('log')] as const) {
     await writers.advance();
     const leader = cluster.node('config leader').node as ConfigNode;

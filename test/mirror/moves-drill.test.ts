@@ -51,7 +51,7 @@ for (const { feed, level, name, start } of KINDS) {
             .filter((key) => a[key] !== b[key])
             .map((key) => [key, a[key]?.slice(0, 400), b[key]?.slice(0, 400)]);
         };
-        await expect.poll(difference, { timeout: 8000 }).toEqual([]);
+        await expect.poll(difference).toEqual([]);
       };
       await write(external, SEED, level);
       await begin('from', external);
@@ -115,7 +115,7 @@ test('a whole database is copied to its one group, and back from it', async () =
   await begin('from', external);
   await must('dualwrite set-mode target-first');
   for (const key of 'abcdefg') expect(await servers[1].say('DEL', key)).toBe(1);
-  await expect.poll(() => external.say('KEYS', '*'), { timeout: 8000 }).toEqual(['h']);
+  await expect.poll(() => external.say('KEYS', '*')).toEqual(['h']);
   await isVerified();
 });
 

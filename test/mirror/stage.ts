@@ -68,7 +68,7 @@ export async function startControl(given: { proxy?: Settings; isPatient?: boolea
 export async function startStage(given: { mirror?: Settings; proxy?: Settings; isPatient?: boolean } = {}) {
   const { config, configPort, ctl, follows, must, startProxy } = await startControl(given);
   const show = async () => JSON.parse((await ctl('dualwrite show --json')).slice(2));
-  const shows = (fields: object) => expect.poll(show, { timeout: 20_000 }).toMatchObject(fields);
+  const shows = (fields: object) => expect.poll(show).toMatchObject(fields);
 
   const addMirror = () => startMirror({ ...follows, ...given.mirror });
 

@@ -51,7 +51,7 @@ describe.runIf(HAS_ADDON)('the memory addon', () => {
     for (const value of values) expect(dropPages(value)).toBeLessThan(0);
   });
 
-  test('returns released buffers, and V8 keeps its compiled code', { timeout: 45_000 }, async () => {
+  test('returns released buffers, and V8 keeps its compiled code', async () => {
     expect(await releaseWith('native')).not.toContain('ArrayBufferDetaching');
     expect(await releaseWith('node')).toContain('ArrayBufferDetaching');
   });

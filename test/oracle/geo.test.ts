@@ -135,7 +135,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('positions', () => {
 
   const sessions = openComparedSessions(stage, judge);
 
-  test('are found as in Redis', { timeout: 60_000 }, async () => {
+  test('are found as in Redis', async () => {
     const steps = fc.array(step, { minLength: 5, maxLength: 30, size: 'max' });
     await fc.assert(
       fc.asyncProperty(places, steps, async (all, searches) => {

@@ -63,7 +63,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('HyperLogLogs', () => {
 
   const sessions = openComparedSessions(stage, judge);
 
-  test('are those of Redis, byte for byte', { timeout: 60_000 }, async () => {
+  test('are those of Redis, byte for byte', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
         const [actual, expected] = await Promise.all([play(sessions.tested, steps), play(sessions.oracle, steps)]);

@@ -107,12 +107,12 @@ describe.each(directStages())('$name', (stage: Stage) => {
 
     const size = fc.constantFrom('-2', '-1', '1', '2', '5');
 
-    test('by replies and by what is left', { timeout: 60_000 }, async () => {
+    test('by replies and by what is left', async () => {
       const sequences = fc.array(listCommand, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
       await fc.assert(fc.asyncProperty(size, sequences, compare), { numRuns: RUNS, seed: SEED });
     });
 
-    test('by what touches a watched key', { timeout: 60_000 }, async () => {
+    test('by what touches a watched key', async () => {
       const watched = fc.tuple(key, listCommand);
       const sequences = fc.array(watched, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
       await fc.assert(

@@ -37,12 +37,12 @@ describe.skipIf(new OracleStage(2).skipped !== null)('Sets', () => {
     await Promise.all([stage.close(), judge.close()]);
   });
 
-  test('are those of Redis', { timeout: 60_000 }, async () => {
+  test('are those of Redis', async () => {
     const sequences = fc.array(randomSetCommand, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
     await compare(sequences);
   });
 
-  test('touch watched keys as those of Redis do', { timeout: 60_000 }, async () => {
+  test('touch watched keys as those of Redis do', async () => {
     const watched = fc.tuple(fc.constantFrom(...SET_KEYS), randomSetCommand);
     const sequences = fc.array(watched, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
     await compare(

@@ -38,7 +38,7 @@ describe.skipIf(new OracleStage(3).skipped !== null)('SORT', () => {
   test.each([
     ['packed', '-2', '128'],
     ['large', '3', '4'],
-  ])('is that of Redis over %s collections', { timeout: 60_000 }, async (_, listLimit, entriesLimit) => {
+  ])('is that of Redis over %s collections', async (_, listLimit, entriesLimit) => {
     await limitTo(listLimit, entriesLimit);
     const sequences = fc.array(randomSortCommand, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
     await fc.assert(

@@ -24,7 +24,7 @@ describe.each(testedStages)('$name', (stage: Stage) => {
   describe.skipIf(stage.skipped !== null || judge.skipped !== null)('sorted sets', () => {
     const sessions = openComparedSessions(stage, judge);
 
-    test('are those of Redis', { timeout: 60_000 }, async () => {
+    test('are those of Redis', async () => {
       const sequences = fc.array(randomSortedSetCommand, {
         minLength: 1,
         maxLength: COMMANDS_PER_RUN_MAX,

@@ -22,7 +22,7 @@ describe.each(testedStages)('$name', (stage: Stage) => {
   describe.skipIf(stage.skipped !== null || judge.skipped !== null)('streams', () => {
     const sessions = openComparedSessions(stage, judge);
 
-    test('are those of Redis', { timeout: 60_000 }, async () => {
+    test('are those of Redis', async () => {
       const sequences = fc.array(randomStreamCommand, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
       await fc.assert(
         fc.asyncProperty(streamSetup, sequences, async (setup, sequence) => {

@@ -23,7 +23,7 @@ test('a script reads a million elements with the default settings', async () => 
   await ours.say('CONFIG', 'SET', 'lua-memory-limit', '1mb');
   await expect(ours.say('EVAL', "return ('x'):rep(1e7)", '0')).rejects.toThrow("raise 'lua-memory-limit'");
   expect(ours.log.join()).toContain("raise 'lua-memory-limit'");
-}, 120_000);
+});
 
 describe.each(installedPeers())('$name', (installed) => {
   const { level, name } = installed;

@@ -48,7 +48,7 @@ describe.each(PEERS)('$name', (installed) => {
         .filter((key) => should[key] !== is[key])
         .map((key) => `${key}: ${is[key]?.slice(0, 300)} instead of ${should[key]?.slice(0, 300)}`);
     };
-    await expect.poll(differences, { timeout: 5000 }).toEqual([]);
+    await expect.poll(differences).toEqual([]);
   }
 
   async function expectInSync(master: Peer, replica: Peer): Promise<void> {
@@ -185,7 +185,7 @@ describe.each(PEERS)('$name', (installed) => {
     await untilInfo(second, 'master_link_status', 'up');
     expect(await proxy.say('INCR', 'n')).toBe(1);
     // Refused until the config server has seen that the replica is connected.
-    await expect.poll(() => config.say('GROUP', 'SWITCH', '1'), { timeout: 10_000 }).toBeDefined();
+    await expect.poll(() => config.say('GROUP', 'SWITCH', '1')).toBeDefined();
     expect(await proxy.say('INCR', 'n')).toBe(2);
     await untilInfo(first, 'master_link_status', 'up');
     await untilInfo(second, 'role', 'master');
@@ -210,7 +210,7 @@ async function startOurs(settings: Record<string, string> = {}, directory?: stri
 }
 
 async function untilInfo(stock: RedisPeer, field: string, value: string): Promise<void> {
-  await expect.poll(() => stock.reconnect().then(() => infoOf(stock, field)), { timeout: 15_000 }).toBe(value);
+  await expect.poll(() => stock.reconnect().then(() => infoOf(stock, field))).toBe(value);
 }
 
 function flagsOf(settings: Record<string, string>): string[] {

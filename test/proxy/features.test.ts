@@ -63,7 +63,7 @@ for (const program of rounds(programs.slice(0, 1), programs)) {
       await peers[0].say('CONFIG', 'SET', 'lua-time-limit', '20');
       const runner = one.text();
       runner.send('EVAL "while true do end" 0');
-      await expect.poll(() => one.say('SCRIPT KILL'), { timeout: 4000 }).toBe('OK');
+      await expect.poll(() => one.say('SCRIPT KILL')).toBe('OK');
       await runner.until('killed');
     });
 
@@ -151,7 +151,7 @@ test('MONITOR, the slow log and the hot keys show the commands of clients', asyn
     return top.map((list) => String(list).split(',')[1]);
   };
   // Hot keys are forgotten after half a second, which a busy machine may need for the replies.
-  await expect.poll(hottest, { timeout: 20_000 }).toEqual(['often', 'large', 'counter']);
+  await expect.poll(hottest).toEqual(['often', 'large', 'counter']);
 });
 
 test('a client beyond pinned-max is refused, and a subscriber that does not read is closed', async () => {
@@ -188,5 +188,5 @@ test('the port and the zone change while clients stay, and the other proxies lea
   await proxies[0].say('CONFIG', 'SET', 'port', `${port}`, 'zone', 'east');
   expect([await (await connectTo(port)).command('INCR', 'a'), await proxies[0].say('INCR', 'a')]).toEqual([1, 2]);
   await expect.poll(() => ctl('proxies list')).toMatch(new RegExp(`:${port} +east`));
-  await expect.poll(() => proxies[1].say('CLUSTER', 'NODES'), { timeout: 4000 }).toContain(`127.0.0.1:${port}@`);
+  await expect.poll(() => proxies[1].say('CLUSTER', 'NODES')).toContain(`127.0.0.1:${port}@`);
 });

@@ -6,7 +6,7 @@ import { follow, infoOf, untilEqual } from '../server/replicas';
 import { FakeCluster, LOWER, UPPER } from './fake-cluster';
 import { startPeers, startProxy, viewOver } from './over-tcp';
 
-const PATIENTLY = { timeout: 8000 };
+const PATIENTLY = { timeout: 20_000 };
 
 function fake(settings = {}) {
   const cluster = new FakeCluster(settings);

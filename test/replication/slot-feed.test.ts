@@ -162,7 +162,7 @@ test('after any commands, the receiver has equal data at equal offsets, and its 
     }),
     { numRuns: Number(process.env.RUNS ?? RUNS), seed: Number(process.env.SEED ?? 20_261_122) },
   );
-}, 60_000);
+});
 
 describe('the feed of changes', () => {
   /**

@@ -35,7 +35,7 @@ async function start(settings: Readonly<Record<string, string | number>> = {}): 
 beforeEach(() => start());
 afterEach(async () => {
   await good.stop();
-  await expect.poll(() => node.sessions.size, { timeout: 10_000 }).toBe(0);
+  await expect.poll(() => node.sessions.size).toBe(0);
   await node.stop();
 });
 
@@ -240,7 +240,7 @@ describe('large numbers', () => {
       // libuv accepts one connection per turn. Faster clients overflow the queue of the system and wait a second.
       while (node.statistics.connectionsReceived - before < count + 250) await nextTurn();
     }
-    await expect.poll(() => node.sessions.size, { timeout: 10_000 }).toBe(1);
+    await expect.poll(() => node.sessions.size).toBe(1);
   });
 
   test('100,000 GETs from a client that never reads: it is closed at the limit, other clients are served', async () => {
@@ -250,7 +250,7 @@ describe('large numbers', () => {
     bad.socket.pause();
     const get = encodeCommand(['GET', 'value']);
     for (let i = 0; i < 100; i++) bad.send(Buffer.concat(Array.from({ length: 1000 }, () => get)));
-    await expect.poll(() => node.statistics.outputLimitDisconnects, { timeout: 10_000 }).toBe(1);
+    await expect.poll(() => node.statistics.outputLimitDisconnects).toBe(1);
     await expect.poll(() => node.sessions.size).toBe(1);
     bad.socket.destroy();
   });
@@ -260,7 +260,7 @@ describe('large numbers', () => {
     const bad = await BadClient.connect();
     bad.socket.pause();
     bad.send(Buffer.concat(Array.from({ length: 100_000 }, () => encodeCommand(['GET', 'value']))));
-    await expect.poll(() => node.statistics.commands, { timeout: 10_000 }).toBeGreaterThan(100_000);
+    await expect.poll(() => node.statistics.commands).toBeGreaterThan(100_000);
     bad.socket.resume();
     const reply = `$100\r\n${'x'.repeat(100)}\r\n`;
     expect((await bad.receives(100_000 * reply.length)) === reply.repeat(100_000)).toBe(true);

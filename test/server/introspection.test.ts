@@ -78,7 +78,7 @@ test('a replica lists its master as a client, and can close the link', async () 
   await follow(replica.peer, master.peer);
   expect(await replica.say('CLIENT LIST TYPE master')).toContain('flags=M');
   expect(await replica.say('CLIENT KILL TYPE master')).toBe(1);
-  await expect.poll(() => master.count('sync_partial_ok'), { timeout: 5000 }).toBe(1);
+  await expect.poll(() => master.count('sync_partial_ok')).toBe(1);
 });
 
 test('CONFIG SET moves the node to another port, or changes nothing', async () => {

@@ -129,7 +129,7 @@ class Model {
   }
 }
 
-test('replies to writes wait for replicas, and other replies do not wait', { timeout: 30_000 }, async () => {
+test('replies to writes wait for replicas, and other replies do not wait', async () => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 2 }), fc.array(step, { maxLength: 40 }), async (needed, steps) => {
       const play = new Model(needed);

@@ -18,7 +18,7 @@ test('there are at least 25 mutants with unique names', () => {
   expect(MUTANTS.length).toBeGreaterThanOrEqual(25);
 });
 
-test.each(mutants)('$name breaks $expects ($stage, seed $seed)', { timeout: 120_000 }, (mutant) => {
+test.each(mutants)('$name breaks $expects ($stage, seed $seed)', (mutant) => {
   if (!isFound(mutant, mutant.seed)) expect(findMutant(mutant)).not.toBeNull();
 });
 

@@ -61,7 +61,7 @@ function check(sets: ReturnType<typeof allSets>, shared: boolean): void {
   expect(out.take().toString('latin1')).toBe(expected.map((member) => `$${member.length}\r\n${member}\r\n`).join(''));
 }
 
-test('keep the members that the model keeps, in the order of a walk', { timeout: 60_000 }, () => {
+test('keep the members that the model keeps, in the order of a walk', () => {
   const [firsts, seconds] = [allSets(1), allSets(2)];
   firsts.forEach((first, i) => {
     seconds.forEach((second, j) => {

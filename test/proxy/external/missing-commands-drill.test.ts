@@ -116,7 +116,7 @@ async function withWholeSeconds({ port }: { port: number }): Promise<AddressInfo
   return relay.address() as AddressInfo;
 }
 
-describe.skipIf(oracleVersion === null)('an external server', { timeout: 90_000 }, () => {
+describe.skipIf(oracleVersion === null)('an external server', () => {
   test.each(Object.entries(SERVERS))('with %s', async (_name, start) => {
     const redis = await start();
     const stage = await startStage({ isPatient: true, proxy: { 'local-cache': 'bounded', 'hot-key-rate': '1' } });

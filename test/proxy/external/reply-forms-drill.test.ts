@@ -80,7 +80,6 @@ describe.skipIf(oracleVersion === null)('replies of a server without RESP3', () 
       for (const block of parseTranscript(readFileSync(`${FOLDER}/${file}`, 'utf8'), file))
         if (typeof block !== 'string' && isPlayedOn(converted, block.conditions)) await check(block);
     },
-    60_000,
   );
 });
 

@@ -18,7 +18,7 @@ const password = 'a-long-secret';
 const PUSH = "return redis.call('RPUSH', KEYS[1], ARGV[1])";
 const slotOf = (key: string) => clusterSlotOf(Buffer.from(key));
 const names = (prefix: string, length: number) => Array.from({ length }, (_, i) => `${prefix}${i}`);
-const poll = <Value>(read: () => Value) => expect.poll(read, { timeout: 15_000 });
+const poll = <Value>(read: () => Value) => expect.poll(read);
 const hasBlocked = async (peer: Peer) => String(await peer.say('INFO')).includes('blocked_clients:1');
 
 afterAll(stopAll);
@@ -108,7 +108,7 @@ async function scanAll(client: Redis, after = Infinity, between = async () => {}
   return found.sort();
 }
 
-describe.skipIf(oracleVersion === null)('a Redis Cluster', { timeout: 60_000 }, () => {
+describe.skipIf(oracleVersion === null)('a Redis Cluster', () => {
   let cluster: RedisCluster;
   beforeAll(async () => {
     cluster = await RedisCluster.start({
@@ -116,7 +116,7 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', { timeout: 60_000 }, 
       replicas: 3,
       settings: ['--cluster-allow-replica-migration', 'no'],
     });
-  }, 60_000);
+  });
 
   async function start() {
     const proxy = await proxyFor({ kind: 'cluster', port: cluster.port });
@@ -344,7 +344,7 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', { timeout: 60_000 }, 
   });
 });
 
-describe.skipIf(oracleVersion === null)('behind Sentinel', { timeout: 60_000 }, () => {
+describe.skipIf(oracleVersion === null)('behind Sentinel', () => {
   test('the proxy leaves a replaced master that still takes writes, and a scan begins again', async () => {
     const { failOver, master, port, replica } = await startSentinels({ password });
     const { change, client, isReachable, node, say } = await proxyFor({ kind: 'sentinel', masterName: 'shop', port });

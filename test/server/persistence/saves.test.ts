@@ -93,9 +93,7 @@ describe('the RDB file', () => {
     await expect(node.say('PING')).rejects.toThrow(/^MISCONF/);
     expect(await node.say('GET k')).toBeNull();
     // The node reports the failure at once, while another thread still removes the file.
-    await expect
-      .poll(() => readdirSync(dir).filter((name) => name.startsWith('temp')), { timeout: 20_000 })
-      .toEqual([]);
+    await expect.poll(() => readdirSync(dir).filter((name) => name.startsWith('temp'))).toEqual([]);
     await node.say('CONFIG SET stop-writes-on-bgsave-error no');
     expect(await node.say('SET k v')).toBe('OK');
     await node.say('CONFIG SET stop-writes-on-bgsave-error yes');

@@ -113,7 +113,7 @@ afterAll(async () => {
 
 test.each(Object.entries(ENDLESS))('can be killed: %s', async (name, script) => {
   const reply = say(caller, 'EVAL', script, '0');
-  await expect.poll(() => probe(name, 'PING'), { timeout: 10_000 }).toMatch(/^BUSY/);
+  await expect.poll(() => probe(name, 'PING')).toMatch(/^BUSY/);
   for (let i = 0; i < 5; i++) expect(await probe(name, 'PING')).toMatch(/^BUSY/);
   expect(await probe(name, 'SCRIPT', 'KILL')).toBe('OK');
   expect(await reply).toMatch(/^ERR Script killed/);
@@ -142,7 +142,7 @@ test.each([
 test('a function that keeps more with each call is stopped by the limit of the heap', async () => {
   const library =
     "#!lua name=l\nlocal t = {} redis.register_function('f', function() t[#t + 1] = redis.call('GETRANGE', 'large', 0, 1e5) end)";
-  await expect.poll(() => say(caller, 'FUNCTION', 'LOAD', library), { timeout: 10_000 }).toBe('l');
+  await expect.poll(() => say(caller, 'FUNCTION', 'LOAD', library)).toBe('l');
   const replies = await Promise.all(Array.from({ length: 8000 }, () => say(caller, 'FCALL', 'f', '0')));
   expect(replies.at(-1)).toMatch(/^ERR not enough memory/);
   expect(await say(caller, 'FUNCTION', 'FLUSH')).toBe('OK');

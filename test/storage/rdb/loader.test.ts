@@ -77,7 +77,7 @@ describe('strings of all lengths', () => {
     0, 63, 64, 16383, 16384, 65535, 65536, 262143, 262144, 262145, 300_000, 1_048_575, 1_048_577, 3_000_000,
   ];
 
-  test('at any position in the file', { timeout: 60_000 }, () => {
+  test('at any position in the file', () => {
     const store = new Store();
     for (const [i, length] of lengths.entries()) {
       store.set(`plain ${i}`, Buffer.alloc(length, 'one two three four').toString('latin1'));
