@@ -34,7 +34,13 @@ function Verb({ cluster = '', node = '', words }: { words: string } & Subject) {
   if (action === undefined) return <code>{words}</code>;
   // An option in the advice names the field that matters.
   const field = action.fields.find(({ name }) => words.split(' ').includes(`--${name}`));
-  const open = (): void => void (opening.value = { action, initial: { cluster, node, what: node } });
+  const chosen = action.fields.flatMap(({ choices, name }) =>
+    typeof choices === 'object'
+      ? choices.filter((choice) => words.endsWith(` ${choice}`)).map((choice) => [name, choice] as const)
+      : [],
+  );
+  const open = (): void =>
+    void (opening.value = { action, initial: { cluster, node, what: node, ...Object.fromEntries(chosen) } });
   return (
     <button type="button" class="advice" title={words} onClick={open}>
       {action.title}
@@ -53,9 +59,13 @@ function pagesOf(cluster: string, node: string): (readonly [verb: string, text: 
     ['clusters show', 'Topology', tab('topology')],
     ['clusters address', 'Address', tab('address')],
     ['failover reports', 'Failovers', tab('failovers')],
+    ['clusters address', 'Address', tab('address')],
+    ['certificates show', 'TLS', tab('tls')],
+    ['imports show', 'Import', tab('import')],
     ['alerts list', 'Alerts', '#/alerts'],
     ['tasks list', 'Tasks', '#/tasks'],
     ['tasks show', 'Tasks', '#/tasks'],
+    ['backups status', 'Backups', '#/backups'],
     ['backups list', 'Backups', '#/backups'],
   ];
 }

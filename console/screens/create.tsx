@@ -33,7 +33,7 @@ const ASKED = [
   {
     title: 'Access',
     question: 'How clients reach it',
-    fields: [SPEC.proxies, SPEC.workers, SPEC.balancers, SPEC.balancer],
+    fields: [SPEC.proxies, SPEC.workers, SPEC.balancers, SPEC.balancer, SPEC.dnsName, SPEC.tls, SPEC.proxySetting],
   },
 ];
 const OTHERS = createCluster.fields.filter(

@@ -87,6 +87,9 @@ export function Scale({ cluster: { spec, task }, health, name }: TabProps) {
                 'Load balancers': `${spec.balancers}, ${spec.balancer}`,
                 Drills: spec.drills ? 'allowed' : 'not allowed',
                 ...spec.settings,
+                ...Object.fromEntries(
+                  Object.entries(spec['proxy-settings'] ?? {}).map(([setting, value]) => [`proxy ${setting}`, value]),
+                ),
               }}
             />
             <div class="buttons start">

@@ -59,7 +59,7 @@ export function Summary(props: TabProps) {
         <div class="blocks">
           <Groups {...props} />
           <Block title="Connect" tools={<ActionButton action={showUrl} fixed={{ cluster: name }} />}>
-            <Copyable text={cluster.entrances.map((address) => `redis://${address}`).join('\n')} />
+            <Copyable text={urlsOf(cluster).join('\n')} />
           </Block>
         </div>
       </div>
@@ -94,6 +94,13 @@ export function Summary(props: TabProps) {
       </div>
     </>
   );
+}
+
+/** A DNS name without a port has that of the entrances. */
+function urlsOf({ entrances, spec }: TabProps['cluster']): string[] {
+  const name = spec['dns-name'] ?? '';
+  const named = (entrance: string): string => (name.includes(':') ? name : entrance.replace(/^[^:]*/, name || '$&'));
+  return distinct(entrances.map((entrance) => `${spec.tls ? 'rediss' : 'redis'}://${named(entrance)}`));
 }
 
 /** What an operator has switched on or off, and may have forgotten. */
