@@ -6,7 +6,7 @@
  */
 import { CacheError } from '../../base';
 import type { DualWriteFactsReply, DualWriteReply } from '../../config';
-import { Endpoint, sealAccess } from '../../external';
+import { Endpoint, openAccess, sealAccess, type ExternalAccess } from '../../external';
 import {
   accessFinding,
   asRunning,
@@ -95,31 +95,30 @@ async function planImport(
   if (shown.mode === 'off') {
     const endpoint = Endpoint.with(world, given.target, access);
     findings = await survey({ world, endpoint, facts, read: (...words) => control.read(...words) }, given, input);
+    findings = findings.flatMap((each) => forManaged(each, given));
     if (!input.check) {
       findings = findings.map((each) => (NO_ROUTE.test(each.text) ? leftToMirror(each, given) : each));
       refuseObstacles(findings);
       steps.push(beginning(given, input, false));
     }
   } else {
-    if (!(await hasNewAccess(platform, given, shown, facts, input))) access = null;
+    access = await renewedAccess(platform, cluster, given, shown, input);
     if (access !== null || given.feed !== undefined || input.skipUnknownKeys) steps.push(beginning(given, input, true));
   }
   const plan = await planner.complete('import', cluster, { ...unchanged(cluster), wanted }, steps);
   if (access !== null) planner.secrets.set(plan, { importAccess: sealAccess(access, cluster.secret) });
   const warnings = findings.filter(({ level }) => level !== 'ok').map(findingText);
-  if (access === null && given.access?.password)
-    warnings.push('the login stays as it is, unless the address is a whole URL');
   return { ...(await preview(platform, plan)), warnings, findings };
 }
 
 /** The proxies serve clients with the stored login, so a new one must have worked before it replaces that. */
-async function hasNewAccess(
+async function renewedAccess(
   { world }: Platform,
+  cluster: ClusterRecord,
   given: GivenServer,
   shown: Running,
-  facts: DualWriteFactsReply,
   { check, from, name, to }: ImportInput,
-): Promise<boolean> {
+): Promise<ExternalAccess | null> {
   const running = asRunning(given, shown);
   if (running === null || check) {
     const hints = [`cachectl imports show ${name}`];
@@ -127,14 +126,28 @@ async function hasNewAccess(
       hints,
     });
   }
-  if (!replacesAccess(given, from ?? to!, facts['needs-url'] === 'yes')) return false;
-  await tryAccess(world.timers, Endpoint.with(world, running.target, running.access)).catch((error: Error) => {
+  const url = from ?? to!;
+  const { dualWrite } = await new Control(world.timers, cluster).view();
+  const stored = openAccess(dualWrite?.access ?? '', cluster.secret);
+  if (!replacesAccess(given, url, stored === null)) return null;
+  // With an address alone, only the passwords change, and the user and TLS stay.
+  const passwords = Object.entries(given.access!).filter(([, value]) => value);
+  const access = url.includes('://') ? given.access : { ...stored!, ...Object.fromEntries(passwords) };
+  await tryAccess(world.timers, Endpoint.with(world, running.target, access)).catch((error: Error) => {
     const hints = NO_ROUTE.test(error.message)
       ? [`without a test: cachectl --cluster ${name} raw DUALWRITE UPDATE <url>`]
       : [];
     throw new Problem('refused', `the former login stays: ${findingText(accessFinding(given, error))}`, { hints });
   });
-  return true;
+  return access;
+}
+
+/** All nodes of a managed cluster have the same number of databases, which a field of its spec gives. */
+function forManaged(finding: Finding, { external }: GivenServer): Finding[] {
+  const needed = /the setting 'databases (\d+)'/.exec(finding.remedy ?? '')?.[1];
+  if (needed === undefined) return [finding];
+  const other = external === 'source' ? `import into a new cluster with --database-count ${needed}, or ` : '';
+  return isObstacle(finding) ? [{ ...finding, remedy: `${other}move or delete those keys` }] : [];
 }
 
 function refuseObstacles(findings: readonly Finding[]): void {

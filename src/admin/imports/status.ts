@@ -46,7 +46,8 @@ function nextOf(shown: DualWriteReply, mirror: string | null): Next {
           'repair',
           `Nothing is copied, because ${mirror} does not report. Use \`clusters restart\` or \`clusters move\` for it.`,
         ];
-  if (problem !== '') return ['repair', `The copy has a problem. ${remedyOf(problem)}`];
+  if (problem !== '')
+    return ['repair', `The copy has a problem. ${remedyOf(problem)} To give up, use \`imports cancel\`.`];
   if (state !== 'following') return ['wait', 'Wait for the copy. The proxies serve all keys meanwhile.'];
   if (verification !== undefined && verification.state !== 'complete') return ['wait', 'Wait for the comparison.'];
   if (mode === 'target-first') {

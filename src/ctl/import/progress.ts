@@ -31,7 +31,7 @@ export async function verify(context: VerbContext, observe?: Observer, more: obj
   const omitted = Object.entries(skipped ?? {}).map(([type, count]) => `skipped: ${count} keys of the type ${type}`);
   context.show({ ...result, ...(skipped && { skipped }), ...more }, [...omitted, verificationText(result)].join('\n'));
   if (result.differing === 0) return;
-  if (problem !== '') throw stuck(shown);
+  if (problem !== '') throw stuck(context, shown);
   const first = feed === 'none' ? 'without a feed, stop all writes and ' : '';
   throw new Failure(EXIT.refused, `the differing keys are copied again; ${first}verify once more`);
 }
@@ -50,13 +50,15 @@ export async function watch(
     if (isOver(shown)) return shown;
     await observe?.(shown);
     const { stalledMs, text } = progress.read(shown, performance.now());
-    if (stalledMs > context.timeoutMs) throw stuck(shown);
+    if (stalledMs > context.timeoutMs) throw stuck(context, shown);
     sayProgress(text);
   }
 }
 
 /** The error for a problem that does not pass by itself. */
-export function stuck({ mode, problem, source }: Running): Failure {
+function stuck({ managed }: VerbContext, { mode, problem, source }: Running): Failure {
+  if (managed !== undefined)
+    return new Failure(EXIT.refused, `${problem}\n'cachectl imports show ${managed.name}' says what to do.`);
   const remedy = problem.includes(NO_MIRROR) ? MIRROR_REMEDY : remedyOf(problem);
   const isInside = (source === 'this cluster') === (mode === 'source-first');
   const end = isInside
