@@ -137,7 +137,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const backups = new BackupKeeper(platform, { planner, engine, drillOf });
     const history = new History(platform);
     const health = new Health(platform, history);
-    const renewal = new Renewal(platform);
+    const renewal = new Renewal(platform, deployer.copies);
     const samples = () => [
       ...adminSamples(platform),
       ...[drills, backups, upkeep, adoption, stateBackups, health, renewal].flatMap((part) => [...part.samples()]),

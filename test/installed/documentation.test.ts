@@ -20,6 +20,7 @@ const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'docs/MOVING-IN-AND-OUT.md': /^The way back/,
   'docs/MOVING.md': /^9 +0 +- +idle/,
   'docs/PLATFORM.md': /^OK$/,
+  'docs/TLS.md': /^OK$/,
   'docs/reference/cachectl.md': /--help/,
   'docs/reference/http-api.md': /"name":"orders"/,
 };
@@ -75,8 +76,9 @@ describe.skipIf(!hasMachines)('on a machine', () => {
     expect(output.split('\n').at(-1)).toMatch(LAST_LINES[page]);
   }
 
-  test('the commands of docs/PLATFORM.md, and then those of the HTTP API', async () => {
-    await runPage(await follow('docs/PLATFORM.md'), 'docs/reference/http-api.md');
+  test('the commands of docs/PLATFORM.md, and then those of the HTTP API and of TLS', async () => {
+    const machine = await follow('docs/PLATFORM.md');
+    for (const page of ['docs/reference/http-api.md', 'docs/TLS.md']) await runPage(machine, page);
   });
 
   test('the commands of docs/APPLICATIONS.md', async () => {

@@ -2,10 +2,13 @@
  * `slotcache --platform` as a new user runs it, and cache-admin under TLS.
  */
 import { execFile, execFileSync, spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
@@ -63,6 +66,11 @@ test.skipIf(!hasOpenssl)('agents and cachectl speak HTTPS with an admin that the
   const setup = `setup alice ${join(folder, 'setup-token')} --cacert ${cert}`;
   env.CACHECTL_TOKEN = await cachectl(env, setup, 'a long password\r\n');
   expect(await cachectl(env, `login alice --cacert ${cert}`, 'a long password')).toMatch(/^[0-9a-f]{64}$/);
+  const ca = readFileSync(cert, 'utf8');
+  const headers = { authorization: `Bearer ${env.CACHECTL_TOKEN}` };
+  const [metrics] = (await once(get(`${url}/api/v1/metrics`, { ca, headers }), 'response')) as [Readable];
+  const expiry = Date.parse(new X509Certificate(ca).validTo) / 1000;
+  expect(String(Buffer.concat(await metrics.toArray()))).toContain(`timestamp_seconds{certificate="admin"} ${expiry}`);
   const token = await cachectl(env, `hosts add h a --cacert ${cert}`);
   const agent = (): ReturnType<typeof start> =>
     start(

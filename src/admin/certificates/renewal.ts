@@ -10,6 +10,7 @@ import { backOffMs, MINUTE_MS, within, type Timers } from '../../base';
 import type { Sample } from '../../prometheus';
 import { CLUSTERS, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
+import type { Copies } from '../recovery/copies';
 import { hasTls, nodeTlsOf, withDueCertificates, type TlsCluster } from './issuing';
 import type { Certificate } from './records';
 import { certificateOf } from './x509';
@@ -43,6 +44,7 @@ export class Renewal {
 
   constructor(
     private readonly platform: Platform,
+    private readonly copies: Pick<Copies, 'untilSettled'>,
     private readonly presented = presentedBy,
   ) {}
 
@@ -115,6 +117,8 @@ export class Renewal {
       const presented = await this.presented(world.timers, node);
       watch.known = presented ?? watch.known;
     }
+    // An admin with an old copy of its state must not bring back a retired authority.
+    await this.copies.untilSettled(name, signal);
     const certificates = store.get(CLUSTERS, name)?.certificates;
     if (certificates === undefined || (listens && watch.known?.fingerprint === certificates.nodes.fingerprint)) return;
     if (agents.livenessOf(node.host) !== 'ready' || agents.stateOf(node) === 'missing') return;
