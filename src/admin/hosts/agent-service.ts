@@ -39,8 +39,10 @@ const COPY = v.object({
   hasContents: v.boolean(),
 });
 const OUTCOME = v.union([v.object({ id: TEXT, error: v.string() }), v.object({ id: TEXT, result: v.unknown() })]);
+/** A later time cannot be shown as a date. */
+const TIME_MS_MAX = 8e15;
 const END = v.object({
-  atMs: v.pipe(AMOUNT, v.maxValue(Date.UTC(9999))),
+  atMs: v.pipe(AMOUNT, v.maxValue(TIME_MS_MAX)),
   signal: v.nullable(v.pipe(TEXT, v.regex(/^\w*$/))),
   exitCode: v.nullable(v.number()),
   cause: v.picklist(['crash', 'command', 'drill']),
