@@ -1,9 +1,9 @@
 /**
  * The small files of the agent. Each is replaced as a whole, atomically and durably.
+ *
+ * A file has format 2 only if an agent of format 1 would misread it, so most hosts can go back to such an agent.
  */
 import { CacheError, replaceFile, type Files } from '../base';
-
-const FORMAT = 1;
 
 /** Returns at most `bytesMax` bytes from the end of a file, and none if it does not exist. */
 export function readEnd(files: Files, path: string, bytesMax = Infinity): Buffer {
@@ -17,8 +17,8 @@ export function readEnd(files: Files, path: string, bytesMax = Infinity): Buffer
   }
 }
 
-export function writeState(files: Files, path: string, state: object): void {
-  replaceFile(files, path, `${JSON.stringify({ format: FORMAT, state }, null, 2)}\n`);
+export function writeState(files: Files, path: string, state: object, format: 1 | 2 = 1): void {
+  replaceFile(files, path, `${JSON.stringify({ format, state }, null, 2)}\n`);
 }
 
 /** Returns null if the file does not exist. @throws CacheError FILE_FAILED */
@@ -27,7 +27,7 @@ export function readState<State>(files: Files, path: string): State | null {
   const text = readEnd(files, path).toString();
   try {
     const { format, state } = JSON.parse(text) as { format?: number; state: State };
-    if (format === FORMAT) return state;
+    if (format === 1 || format === 2) return state;
   } catch {
     // The parser's message could quote a password.
   }

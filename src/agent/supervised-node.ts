@@ -283,7 +283,7 @@ export class SupervisedNode {
   /** Changes nothing if the file cannot be written. */
   private store(changes: Partial<NodeRecord>): void {
     const record = { ...this.record, ...changes };
-    writeState(this.world.files, join(this.directory, 'node.json'), record);
+    writeState(this.world.files, join(this.directory, 'node.json'), record, formatOf(record.spec));
     this.record = record;
     this.host.changed();
   }
@@ -295,6 +295,11 @@ export class SupervisedNode {
       this.world.log('warning', (error as Error).message);
     }
   }
+}
+
+/** An agent of format 1 would start a node without its TLS, and a mirror with directives that it does not take. */
+function formatOf({ kind, tls }: NodeSpec): 1 | 2 {
+  return tls !== undefined || kind === 'mirror' ? 2 : 1;
 }
 
 const FIRST_DELAY_MS = 500;

@@ -12,6 +12,7 @@
 import { dirname, resolve } from 'node:path';
 import type { Transport } from '../../src/net';
 import { failUsage, readArguments } from '../program-arguments';
+import { drillAdmin, RECOVERIES } from './admin';
 import { drillAvailability, SCENARIOS } from './availability/availability';
 import { drillUpgrade, ORDER_NAMES } from './availability/upgrade';
 import { CONTROL_VARIANTS, drillControl } from './control/control';
@@ -52,6 +53,7 @@ Drills (default: all), each with its policies
   soak      clients come and go, a minute for each round (Linux): native, node
   transport the contract of the transports: native, node
   upgrade   a cluster of the version in --from is upgraded under traffic (Linux): ${ORDER_NAMES.join(', ')}
+  admin     cache-admin loses its directory, and is recovered (Linux): ${Object.keys(RECOVERIES).join(', ')}
   availability  faults of a cluster with default settings, under writers and blocked consumers (Linux):
 ${scenarioLines(SCENARIOS)}
   kubernetes    the image and the Helm chart in a Kubernetes of its own (root on Debian):
@@ -61,7 +63,7 @@ Options
   --rounds N       how often each fault is tried
   --seconds N      availability: how long the fault lasts
   --loops N        availability: the number of busy loops
-  --from DIR       upgrade: a built checkout of the older version
+  --from DIR       upgrade, admin adopt: a built checkout of the older version
   --shell LINE     kubernetes: no scenario, but this command with kubectl, helm and $CHART; try bash
   --sandbox N      kubernetes: use the sandbox that a running --shell keeps
   --new-image      kubernetes: build the image of that sandbox again
@@ -165,6 +167,14 @@ const DRILLS: Readonly<Record<string, Drill>> = {
       values.from === undefined
         ? skipped('it needs --from')
         : drillUpgrade(resolve(values.from, 'dist/bin'), programs, order, { rounds, seed }),
+  },
+  admin: {
+    rounds: 5,
+    variants: Object.keys(RECOVERIES),
+    run(_target, recovery, rounds) {
+      const first = values.from !== undefined && recovery === 'adopt' ? resolve(values.from, 'dist/bin') : programs;
+      return drillAdmin(first, programs, recovery, rounds);
+    },
   },
   availability: {
     // Each scenario has defaults of its own.

@@ -1,31 +1,36 @@
 /**
  * The life of a cluster, with `kill -9` at every step of every kind of task: of the admin before and after each of its
- * commits, and of all agents within each step. An application writes all the time. It must get no error and lose no key,
- * no process may start more often than planned, and nothing may be left over.
+ * commits, of all agents within each step, and of an admin that loses its state within each step and adopts the cluster.
+ * An application writes all the time. It must get no error and lose no key, no process may start more often than planned,
+ * and nothing may be left over.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Plan } from '../../src/admin';
-import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
-import { Testbed } from './testbed';
+import { copyState, untilAllPoll } from './admin-loss';
+import { Application, clientOf, expectKeys, expectNothingLeftOver, installRelease } from './application';
+import { importCase } from './import-case';
+import { eventually, Testbed } from './testbed';
 
 /** The kills of the admin take most of the time, so only `npm run test:crashes` has them. */
-const VICTIMS = process.env['MODE'] === 'crashes' ? ['admin', 'agents'] : ['agents'];
+const VICTIMS = process.env['MODE'] === 'crashes' ? ['admin', 'agents', 'state'] : ['agents'];
 
-describe.each(VICTIMS)('with kill -9 of the %s', (victim) => {
+describe.each(VICTIMS)('with crashes of the %s', (victim) => {
   let testbed: Testbed;
   let application: Application | null = null;
   let url = '';
   let crashes = 0;
   let isOver = false;
+  let forgetClusters: () => Promise<void>;
   /** How often each node should have started. */
   const starts = new Map<string, number>();
 
   beforeAll(async () => {
     testbed = await Testbed.start({ hostsPerZone: 3 });
     await installRelease(testbed, 'next');
+    forgetClusters = copyState(testbed);
     if (victim !== 'admin') return;
     await testbed.kill('admin');
     const env = {
@@ -51,25 +56,55 @@ describe.each(VICTIMS)('with kill -9 of the %s', (victim) => {
     for (const host of hosts) testbed.launch(host);
   }
 
-  /** @param cancelAt the kind of step at which the task is cancelled */
-  async function run(line: string, cancelAt = ''): Promise<Plan> {
-    const plan = JSON.parse(await testbed.cachectl(`${line} --dry-run --json`)) as Plan;
-    const crashesBefore = crashes;
+  /** The admin starts with nothing but its hosts and accounts, and adopts what runs. It may crash meanwhile too. */
+  async function loseState(): Promise<void> {
+    crashes++;
+    await forgetClusters();
+    if (victim !== 'admin') testbed.launch('admin');
+    await eventually('no orphan is left', async () => {
+      await untilAllPoll(testbed);
+      const orphans = await testbed.call('GET /orphans');
+      for (const { name } of orphans) await testbed.attempt(`clusters adopt ${name} --yes`);
+      return orphans.length === 0;
+    });
+    for (const { id, kind } of await testbed.call('GET /tasks'))
+      if (kind === 'delete') await testbed.call('POST /tasks/{id}/retry', { id });
+  }
+
+  async function planOf(line: string): Promise<Plan> {
+    return JSON.parse(await testbed.cachectl(`${line} --dry-run --json`)) as Plan;
+  }
+
+  async function follow(plan: Plan, cancelAt: string): Promise<void> {
     let task = await testbed.call('POST /tasks', { plan: plan.id });
-    for (
-      let seen = '';
-      /^(running|rolling-back)$/.test(task.state);
-      task = await testbed.call('GET /tasks/{id}', { id: plan.id })
-    ) {
+    for (let seen = ''; /^(running|rolling-back)$/.test(task.state);) {
       const step = task.steps.findIndex(({ state }) => state === 'running' || state === 'undoing');
-      if (task.state === 'running' && plan.steps[step]?.does === cancelAt && task.progress.includes('%'))
-        await testbed.attempt(`tasks cancel ${plan.id} --no-wait`);
-      else if (victim === 'agents' && seen !== `${task.state} ${step}`) await killAgents();
+      const isNew = seen !== `${task.state} ${step}`;
       seen = `${task.state} ${step}`;
+      // A request that has had no effect yet can be lost with the state.
+      const hasEffect = task.steps.some(({ state }) => state === (task.isBackwards ? 'undone' : 'done'));
+      const isCancelled = task.state === 'running' && cancelAt !== '';
+      if (isCancelled && plan.steps[step]?.does === cancelAt && task.progress.includes('%'))
+        await testbed.attempt(`tasks cancel ${plan.id} --no-wait`);
+      else if (victim === 'agents' && isNew) await killAgents();
+      else if (victim === 'state' && isNew && hasEffect && !isCancelled) await loseState();
       await setTimeout(20);
+      // So can the record of a task that has just ended. The checks that follow show what it has done.
+      if (victim === 'state' && !(await testbed.call('GET /tasks')).some(({ id }) => id === plan.id)) return;
+      task = await testbed.call('GET /tasks/{id}', { id: plan.id });
     }
-    expect([task.state, task.errors.length]).toEqual(cancelAt === '' ? ['succeeded', 0] : ['rolled-back', 1]);
-    expect(crashes - crashesBefore).toBeGreaterThanOrEqual(victim === 'admin' ? 3 * plan.steps.length - 3 : 1);
+    expect([task.state, ...task.errors]).toEqual(
+      cancelAt === '' ? ['succeeded'] : ['rolled-back', 'cancelled by admin'],
+    );
+  }
+
+  /** @param cancelAt the kind of step at which the task is cancelled */
+  async function run(line: string | Plan, cancelAt = ''): Promise<Plan> {
+    const plan = typeof line === 'string' ? await planOf(line) : line;
+    const crashesBefore = crashes;
+    await follow(plan, cancelAt);
+    if (victim !== 'state')
+      expect(crashes - crashesBefore).toBeGreaterThanOrEqual(victim === 'admin' ? 3 * plan.steps.length - 3 : 1);
     for (const { node } of plan.added) starts.set(node.id, 1);
     for (const step of plan.steps) if (step.does === 'restart') starts.set(step.node, starts.get(step.node)! + 1);
     await check();
@@ -116,8 +151,20 @@ describe.each(VICTIMS)('with kill -9 of the %s', (victim) => {
 
   test('back up', () => run('backups create shop'));
 
-  test('remove a group and memory', async () => {
-    await run('clusters set shop --groups 1 --maxmemory 64mb');
+  test('remove a group and memory, with an adoption while the slots wait', async () => {
+    // The admin may crash before it passes the command on.
+    const steer = (verb: string) =>
+      eventually(verb, async () => (await testbed.attempt(`--cluster shop moves ${verb}`)).exitCode === 0);
+    await steer('pause');
+    const plan = await planOf('clusters set shop --groups 1 --maxmemory 64mb');
+    await testbed.call('POST /tasks', { plan: plan.id });
+    await eventually('slots wait', async () =>
+      (await testbed.call('GET /tasks/{id}', { id: plan.id })).progress.includes('%'),
+    );
+    await loseState();
+    await steer('resume');
+    await follow(plan, '');
+    await check();
     expect(await slotCounts()).toEqual([1024]);
   });
 
@@ -127,6 +174,33 @@ describe.each(VICTIMS)('with kill -9 of the %s', (victim) => {
       await run(`clusters move shop ${id}`);
     await run('clusters move shop shop-proxy-1');
     expect(await control<{ kind: string }[]>('failover reports')).toMatchObject([{ kind: 'planned' }]);
+  });
+
+  test('import, and cancel a move out', () =>
+    importCase(testbed, run, {
+      pause: () => application!.stop().then(() => application!.written),
+      resume: () => void (application = new Application(url, application!.written)),
+    }));
+
+  test('rotate the secret and the password', async () => {
+    await run('clusters rotate-secret shop');
+    await run('clusters rotate-password shop');
+    const former = url;
+    url = await testbed.cachectl('clusters url shop');
+    await application!.stop();
+    await check();
+    application = new Application(url, application!.written);
+    // The admin may crash before it answers.
+    await eventually('retired', async () => (await testbed.attempt('clusters retire-password shop')).exitCode === 0);
+    await eventually('the former password is refused', async () => {
+      const client = clientOf(former).on('error', () => undefined);
+      return /WRONGPASS/.test(
+        await client
+          .ping()
+          .catch(String)
+          .finally(() => client.disconnect()),
+      );
+    });
   });
 
   test('upgrade', async () => {

@@ -4,6 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
 import { CHROMIUM } from './browser';
+import { adoptionChapter } from './production/adoption';
 import { addressChapter } from './production/address';
 import { creatingChapter } from './production/creating';
 import { keysChapter } from './production/keys';
@@ -30,4 +31,5 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
   describe('keys', () => keysChapter(stage));
   describe('import', () => importChapter(stage));
   describe('address', () => addressChapter(stage));
+  describe('adoption', () => adoptionChapter(stage));
 });

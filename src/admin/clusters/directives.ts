@@ -40,9 +40,8 @@ interface Program {
 }
 
 const anyOf = (patterns: string): RegExp => new RegExp(`^(${`${OF_BOTH} ${patterns}`.replace(/\s+/g, '|')})$`);
-export const OPEN_SETTING = anyOf(OF_SERVERS);
 const PROGRAMS: Readonly<Record<DirectiveField, Program>> = {
-  settings: { settings: serverSettings, defaults: SERVER_DEFAULTS, open: OPEN_SETTING },
+  settings: { settings: serverSettings, defaults: SERVER_DEFAULTS, open: anyOf(OF_SERVERS) },
   'proxy-settings': { settings: proxySettings, defaults: PROXY_DEFAULTS, open: anyOf(OF_PROXIES) },
 };
 
@@ -52,6 +51,14 @@ export function defaultsOf(field: DirectiveField, spec: Holder): Directives {
   const known = settings();
   return Object.fromEntries(
     Object.keys(spec[field] ?? {}).map((name) => [name, defaults[name] ?? known.getText(name)]),
+  );
+}
+
+/** Those of a node's directives that its spec must have named. */
+export function chosenDirectivesOf(field: DirectiveField, ofNode: Directives): Directives {
+  const { defaults, open } = PROGRAMS[field];
+  return Object.fromEntries(
+    Object.entries(ofNode).filter(([name, value]) => open.test(name) && value !== defaults[name]),
   );
 }
 

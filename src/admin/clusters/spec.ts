@@ -12,8 +12,6 @@ import { defaultsOf, requireOpen, type DirectiveField } from './directives';
 import { DATABASE_COUNT, databaseCountOf, type ClusterSpec } from './records';
 import { withPolicy } from './when-full';
 
-export { OPEN_SETTING, SERVER_DEFAULTS } from './directives';
-
 export const DEFAULT_BUSINESS = 'shared';
 
 export const DEFAULT_SPEC: Omit<ClusterSpec, 'name'> = {

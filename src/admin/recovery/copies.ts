@@ -12,6 +12,7 @@
 import EventEmitter from 'eventemitter3';
 import type { ClusterCopy, CopyStatus, Revision } from '../../agent';
 import { pause } from '../../base';
+import { ANNOUNCEMENTS } from '../addresses/records';
 import { CLUSTERS, nodesOf, type ClusterRecord } from '../clusters/records';
 import { DEFERRED, keyOf, type Deferred } from '../hosts/deployer';
 import { HOSTS } from '../hosts/records';
@@ -21,7 +22,7 @@ import type { Change } from '../store';
 import { PLANS, TASKS } from '../tasks/engine';
 import { advance, isOpen, type Task } from '../tasks/machine';
 import { historyOf, isKnown, strangersOn } from './orphans';
-import { AWAITED, compareRevisions, CONTENTS_FORMAT, EPOCH, REVISIONS, type Contents } from './records';
+import { AWAITED, compareRevisions, CONTENTS_FORMAT, EPOCH, REVISIONS, withoutDrain, type Contents } from './records';
 
 const EPOCHS_KEPT = 50;
 const CHECK_EVERY_MS = 10;
@@ -115,6 +116,12 @@ export class Copies extends EventEmitter<{ abandoned: [task: string] }> {
     store.commit(
       REVISIONS.delete(name),
       CLUSTERS.delete(name),
+      // Otherwise the hook would be told that the cluster has no addresses.
+      ANNOUNCEMENTS.delete(name),
+      ...store
+        .all(HOSTS)
+        .filter((each) => each.business === business && each.drainedBy !== undefined)
+        .map(withoutDrain),
       AWAITED.put(name, { name, business }),
       ...this.deferredOf(name).map(({ node }) => DEFERRED.delete(keyOf(node))),
       ...(task ? [TASKS.put(task.id, advance(task, { is: 'abandoned', reason }, world.clock.wallMs()))] : []),

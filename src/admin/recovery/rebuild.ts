@@ -6,9 +6,10 @@
  */
 import type { NodeKind, NodeSpec } from '../../agent';
 import { groupBy } from '../../base';
+import { chosenDirectivesOf } from '../clusters/directives';
 import { nodeSpecOf } from '../clusters/node-spec';
 import { activeNodesOf, endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
-import { DEFAULT_SPEC, OPEN_SETTING, SERVER_DEFAULTS } from '../clusters/spec';
+import { DEFAULT_SPEC } from '../clusters/spec';
 import type { HostRecord } from '../hosts/records';
 import { NO_NODES } from '../plans/planner';
 import type { Finding } from './records';
@@ -32,13 +33,10 @@ export function standInHostOf(address: string): string {
 /** A record with all the nodes that were found. It is enough to log in; its groups and counts are not known yet. */
 export function sketchOf(name: string, found: readonly FoundNode[], createdBy: string, nowMs: number): ClusterRecord {
   const specsOf = (kind: NodeKind): NodeSpec[] => found.flatMap(({ spec }) => (spec.kind === kind ? [spec] : []));
-  const settingOf = (kind: NodeKind, setting: string): string | undefined =>
-    specsOf(kind)
-      .find(({ settings }) => setting in settings)
-      ?.settings[setting].join(' ');
-  const settings = Object.entries(specsOf('server')[0]?.settings ?? {})
-    .map(([setting, words]) => [setting, words.join(' ')] as const)
-    .filter(([setting, value]) => OPEN_SETTING.test(setting) && value !== SERVER_DEFAULTS[setting]);
+  const [config, server, proxy] = (['config', 'server', 'proxy'] as const).map((kind) =>
+    Object.fromEntries(Object.entries(specsOf(kind)[0]?.settings ?? {}).map(([key, words]) => [key, words.join(' ')])),
+  );
+  const ofProxies = chosenDirectivesOf('proxy-settings', proxy);
   const sizes = specsOf('server').map((spec) => Number(spec.settings['maxmemory']));
   const spec = {
     name,
@@ -47,13 +45,15 @@ export function sketchOf(name: string, found: readonly FoundNode[], createdBy: s
     replicas: 0,
     maxmemory: sizes.length > 0 ? Math.max(...sizes) : DEFAULT_SPEC.maxmemory,
     proxies: 1,
-    workers: Number(settingOf('proxy', 'workers') ?? 0),
+    workers: Number(proxy['workers'] ?? 0),
     configs: 1,
     balancer: specsOf('balancer')[0]?.balancer?.engine ?? 'builtin',
     balancers: 0,
     release: (specsOf('config')[0] ?? found[0].spec).release,
     drills: found.some((each) => 'fault-file' in each.spec.settings),
-    settings: Object.fromEntries(settings),
+    settings: chosenDirectivesOf('settings', server),
+    ...(Object.keys(ofProxies).length > 0 && { 'proxy-settings': ofProxies }),
+    ...('databases' in server && { 'database-count': Number(server['databases']) }),
   };
   return {
     ...NO_NODES,
@@ -61,8 +61,10 @@ export function sketchOf(name: string, found: readonly FoundNode[], createdBy: s
     generation: nowMs,
     createdAtMs: nowMs,
     createdBy,
-    password: settingOf('proxy', 'requirepass') ?? '',
-    secret: settingOf('config', 'requirepass') ?? settingOf('server', 'requirepass') ?? '',
+    password: proxy['requirepass'] ?? '',
+    // The password of the URL is then only in the view, as a hash.
+    ...('admin-user' in proxy && { password: '', hasAdminUser: true, isUrlOff: true }),
+    secret: config['requirepass'] ?? server['requirepass'] ?? '',
     nodes: found.map(recordOf),
     bound: [],
   };

@@ -8,9 +8,10 @@
 import type { Revision } from '../../agent';
 import type { ClusterRecord } from '../clusters/records';
 import type { Deferred } from '../hosts/deployer';
+import { HOSTS, type HostRecord } from '../hosts/records';
 import type { Plan } from '../plans/plan';
 import type { Platform } from '../platform';
-import { Table } from '../store';
+import { Table, type Change } from '../store';
 import type { Task } from '../tasks/machine';
 
 /** It must grow when an older admin would misread a record or a plan. */
@@ -40,6 +41,11 @@ export const EPOCH = new Table<number>('epoch');
 export function beginEpoch({ store, world }: Pick<Platform, 'store' | 'world'>, above = 0): void {
   const last = Math.max(store.get(EPOCH, '') ?? 0, above);
   store.commit(EPOCH.put('', Math.max(last + 1, Math.floor(world.clock.wallMs()))));
+}
+
+/** The drain in an older state may have ended long ago, and the host may have new nodes. */
+export function withoutDrain({ drainedBy: _drainedBy, ...host }: HostRecord): Change {
+  return HOSTS.put(host.name, host);
 }
 
 export function compareRevisions(a: Revision, b: Revision): number {

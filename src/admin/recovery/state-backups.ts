@@ -14,12 +14,14 @@ import type { Sample } from '../../prometheus';
 import { ACCOUNTS, TOKENS, type Account, type Token } from '../access/accounts';
 import type { Audit, AuditEntry } from '../access/audit';
 import { newSecret } from '../access/secrets';
+import { ANNOUNCEMENTS } from '../addresses/records';
 import { ALERTS } from '../alerts/records';
 import { ANALYSES } from '../analyses/records';
 import type { Handlers } from '../api/routes';
 import { collect, type Destination } from '../backups/destinations/destination';
 import { destinationOf } from '../backups/destinations/settings';
 import { BACKUPS } from '../backups/records';
+import { REMOVALS } from '../backups/storage';
 import { CLUSTERS } from '../clusters/records';
 import { DRILLS } from '../drills/records';
 import { DEFERRED } from '../hosts/deployer';
@@ -30,7 +32,7 @@ import { REPORTS } from '../reports/records';
 import { STATE_FORMAT, Table, type Change, type Store } from '../store';
 import { PLANS, TASKS } from '../tasks/engine';
 import { isOpen } from '../tasks/machine';
-import { AWAITED, beginEpoch, EPOCH, REVISIONS } from './records';
+import { AWAITED, beginEpoch, EPOCH, REVISIONS, withoutDrain } from './records';
 
 export interface StateBackup {
   readonly id: string;
@@ -48,7 +50,19 @@ interface StateFile {
 
 const INSTALLATION = new Table<{ readonly name: string; readonly isDue: boolean }>('installation');
 /** These are about clusters or this run, or need files that a backup lacks. Backups are found by their manifests. */
-const LEFT_OUT = [CLUSTERS, DEFERRED, REVISIONS, EPOCH, INSTALLATION, ALERTS, ANALYSES, REPORTS, BACKUPS];
+const LEFT_OUT = [
+  CLUSTERS,
+  DEFERRED,
+  ANNOUNCEMENTS,
+  REVISIONS,
+  EPOCH,
+  INSTALLATION,
+  ALERTS,
+  ANALYSES,
+  REPORTS,
+  BACKUPS,
+  REMOVALS,
+];
 
 const FOLDER = 'admin';
 const FILE_NAME = /^((\d{1,15})-([\da-f]{8}))\.json\.gz$/;
@@ -178,10 +192,10 @@ function savedRowsOf(store: Store): Change[] {
   const isSaved = ([table, key]: Change): boolean => {
     if (table === TASKS.name || table === PLANS.name) return !isOpen(store.get(TASKS, key)!);
     if (table === DRILLS.name) return store.get(DRILLS, key)!.verdict !== 'running';
-    return !LEFT_OUT.some(({ name }) => name === table);
+    return table !== HOSTS.name && !LEFT_OUT.some(({ name }) => name === table);
   };
   const awaited = store.all(CLUSTERS).map(({ spec: { business, name } }) => AWAITED.put(name, { name, business }));
-  return [...store.rows().filter(isSaved), ...awaited];
+  return [...store.rows().filter(isSaved), ...store.all(HOSTS).map(withoutDrain), ...awaited];
 }
 
 function missingRowsOf(store: Store, rows: readonly Change[]): Change[] {

@@ -110,7 +110,8 @@ async function fromNodes(platform: Platform, sketch: ClusterRecord, found: reado
   const finding = withNodes(base, found, typeof members === 'string' ? sketch.nodes : members);
   const objections = [...finding.objections];
   if (typeof members === 'string') objections.push(`its groups are unknown, so it could only be deleted: ${members}`);
-  if (sketch.password === '') objections.push('no proxy was found, so it would get a new password');
+  if (sketch.password === '')
+    objections.push('the password of its URL was not found, so it needs `clusters rotate-password`');
   const warning =
     'no host has a copy of its record: a task that was under way is not continued, and no backups are scheduled';
   return { ...finding, warnings: [warning, ...finding.warnings], objections };

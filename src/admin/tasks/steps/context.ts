@@ -56,7 +56,8 @@ export class StepContext {
   }
 
   save(change: Partial<ClusterRecord>): void {
-    if (this.cluster === undefined) throw new Problem('conflict', 'the record of the cluster was outdated');
+    // The step may have been aborted because its record was outdated.
+    this.signal.throwIfAborted();
     this.platform.store.commit(CLUSTERS.put(this.plan.spec.name, { ...this.cluster, ...change }));
   }
 
