@@ -62,7 +62,7 @@ const PARENTS: Readonly<Record<string, string>> = {
 export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
   const program = makeProgram(terminal, args);
   try {
-    await program.parseAsync(joinOptionAddresses(args.map(trimFileMarks)), { from: 'user' });
+    await program.parseAsync(joinTlsField(joinOptionAddresses(args.map(trimFileMarks))), { from: 'user' });
     return EXIT.done;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
@@ -70,6 +70,18 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
     terminal.err(`${program.name()}: ${withChoicesListed(error.message)}\n`);
     return error instanceof Failure ? error.exitCode : EXIT.usage;
   }
+}
+
+/**
+ * After a verb that takes a spec, `--tls` is the field of that spec. Commander would take it for the common option of the
+ * same name, unless it is joined to its value.
+ */
+function joinTlsField(args: readonly string[]): readonly string[] {
+  const verb = args.findIndex((word, i) => /^(clusters (create|set)|backups restore)$/.test(`${word} ${args[i + 1]}`));
+  const at = verb < 0 ? -1 : args.indexOf('--tls', verb);
+  if (at < 0) return args;
+  const hasValue = /^(yes|no|true|false)$/i.test(args[at + 1] ?? '');
+  return [...args.slice(0, at), `--tls=${hasValue ? args[at + 1] : 'yes'}`, ...args.slice(at + (hasValue ? 2 : 1))];
 }
 
 export function makeProgram(terminal: Terminal, args: readonly string[] = []): Command {

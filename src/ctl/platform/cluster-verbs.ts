@@ -22,6 +22,7 @@ const CHANGEABLE = [
   ['--dns-name <host[:port]>', 'the name in its URL (none)'],
   ['--urls <first|all>', "which URLs 'clusters url' prints (all if it is created with --balancers)"],
   ['--auto-replace <yes|no>', 'replace its nodes on a lost host without a person (no)'],
+  ['--tls <yes|no>', 'encrypt clients and all links between its nodes; only for a new cluster (no)'],
   ['--tls-names <name,name>', 'further DNS names and IP addresses for its certificate (none)'],
   ['--release <name>', "an installed version of slotcache ('': that of each agent)"],
   ['--drills <yes|no>', 'whether drills may run (no)'],
@@ -33,7 +34,6 @@ const CHANGEABLE = [
 ] as const;
 const FIXED = [
   ['--business <label>', 'use only hosts with this label (shared)'],
-  ['--tls <yes|no>', 'encrypt clients and all links between its nodes (no)'],
   ['--database-count <count>', 'number of databases (16)'],
   ['--configs <count>', 'config servers: 1, 3 or 5 (3)'],
   ['--balancer <engine>', 'builtin or haproxy (builtin)'],
