@@ -15,7 +15,7 @@ import { urlOf } from './access';
 import { Control } from './control';
 import type { MemberRow } from '../../views';
 import { configRowOf, type ConfigRow } from './readiness';
-import { CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records';
+import { clientEndpointsOf, CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records';
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
 const WITHHELD =
@@ -47,7 +47,7 @@ export function clusterHandlers(
       audited: () => null,
       run(call) {
         const cluster = call.cluster(call.params.cluster);
-        return entrancesOf(cluster).map((node) => urlOf(cluster, node));
+        return clientEndpointsOf(cluster).map((endpoint) => urlOf(cluster, endpoint));
       },
     },
     'GET /clusters/{cluster}/nodes/{node}/log'({ input: { lines }, params, ...call }) {

@@ -80,7 +80,8 @@ export class Evacuator {
   private watchHosts(): void {
     const { store, world } = this.platform;
     const hosts = store.all(HOSTS);
-    const lost = hosts.filter(({ name }) => this.isLost(name));
+    // An adoption also records hosts whose agents have not joined this admin yet.
+    const lost = hosts.filter(({ keyHash, name }) => keyHash !== '' && this.isLost(name));
     const counted = lost.length === 0 || isCutOff(this.platform) ? [] : lost;
     this.lostSinceMs = new Map(
       counted.map(({ name }) => [name, this.lostSinceMs.get(name) ?? world.clock.monotonicMs()]),
