@@ -13,6 +13,7 @@ import * as imports from './imports';
 import * as insight from './insight';
 import * as keys from './keys';
 import * as recovery from './recovery';
+import * as receivers from './receivers';
 
 export const ACTIONS = [
   clusters,
@@ -23,6 +24,7 @@ export const ACTIONS = [
   hosts,
   imports,
   insight,
+  receivers,
   keys,
   recovery,
   access,

@@ -10,6 +10,8 @@ import { distinct, sentence, taskTitle } from './words';
 export interface Concern {
   readonly severity: 'critical' | 'warning';
   readonly title: string;
+  /** The cluster to which its advice applies. */
+  readonly cluster?: string | undefined;
   readonly details: readonly string[];
   /** 0 if it is not known. */
   readonly sinceMs: number;
@@ -31,6 +33,7 @@ export function concernsOf({ alerts, health, hosts, tasks }: Fleet): Concern[] {
       state === 'firing' &&
       mutedBy === '' &&
       labels['severity'] !== 'info' &&
+      labels['alertname'] !== 'SlotcacheTaskFailed' &&
       !silent.some(({ name }) => name === labels['host']),
   );
   firing.sort((a, b) => Number(isCritical(b)) - Number(isCritical(a)));
@@ -41,8 +44,14 @@ export function concernsOf({ alerts, health, hosts, tasks }: Fleet): Concern[] {
     ...silent.map((host) => hostConcern(host, alerts)),
     ...health.flatMap((cluster) => clusterConcern(cluster, ofCluster(cluster.name)) ?? []),
     ...others.map(alertConcern),
+    ...health.flatMap((cluster) => weaknessConcern(cluster) ?? []),
   ];
   return concerns.sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'));
+}
+
+/** The first node of the cluster that a text names. */
+export function nodeIn(text: string, cluster: string): string | undefined {
+  return new RegExp(`${cluster}-[a-z]+-\\d+`).exec(text)?.[0];
 }
 
 function taskConcern(task: TaskDescription): Concern {
@@ -75,18 +84,40 @@ function hostConcern({ name, nodes, state }: HostDescription, alerts: readonly A
 }
 
 function clusterConcern(cluster: ClusterHealth, alerts: readonly AlertView[]): Concern | null {
-  const { band, lost, name, now, riskySinceMs } = cluster;
-  const isLow = band === 'critical' || band === 'risk';
-  if (!isLow && riskySinceMs === 0 && alerts.length === 0) return null;
+  const { band, name, now, recovery, riskySinceMs } = cluster;
+  const loss = leadingLossOf(cluster);
+  if (loss === undefined && riskySinceMs === 0 && alerts.length === 0) return null;
   // The alerts of a cluster with a low score mostly repeat its largest loss.
-  const causes = isLow && lost.length > 0 ? [lost[0].detail, lost[0].advice] : alerts.map(({ summary }) => summary);
+  const causes = loss ? [loss.detail, loss.advice] : alerts.map(({ summary }) => summary);
   const [title = `${name} was at risk, and is recovering`, ...rest] = causes;
+  const status = [...recovery.slice(0, 3), ...serviceOf(now)].map(sentence).join(' ');
   return {
     severity: band === 'critical' || alerts.some(isCritical) ? 'critical' : 'warning',
+    cluster: name,
     title: title.includes(name) ? title : `${name}: ${title}`,
-    details: [...serviceOf(now), ...rest].map(sentence),
-    sinceMs: earliest([riskySinceMs, ...alerts.map(({ firedAtMs }) => firedAtMs)]),
+    details: [status, ...rest.map(sentence)].filter(Boolean),
+    // The age is that of what the title says.
+    sinceMs: loss?.sinceMs ?? alerts.at(0)?.firedAtMs ?? 0,
     link: [`Open ${name}`, path`#/clusters/${name}`],
+  };
+}
+
+function leadingLossOf({ band, lost }: ClusterHealth) {
+  return band === 'critical' || band === 'risk' ? lost.at(0) : undefined;
+}
+
+function weaknessConcern(cluster: ClusterHealth): Concern | null {
+  const { name, weaknesses } = cluster;
+  const details = weaknesses.filter((each) => each !== leadingLossOf(cluster)?.detail).map(sentence);
+  if (details.length === 0) return null;
+  const title = `${name} is not prepared for a failure`;
+  return {
+    severity: 'warning',
+    cluster: name,
+    title,
+    details,
+    sinceMs: 0,
+    link: ['See checks', path`#/clusters/${name}`],
   };
 }
 
@@ -98,9 +129,10 @@ function serviceOf({ errors, requests }: ClusterHealth['now']): string[] {
 }
 
 function alertConcern(alert: AlertView): Concern {
-  const { host } = alert.labels;
+  const { cluster, host } = alert.labels;
   return {
     severity: isCritical(alert) ? 'critical' : 'warning',
+    cluster,
     title: alert.summary,
     details: [],
     sinceMs: alert.firedAtMs,

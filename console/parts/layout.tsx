@@ -3,7 +3,6 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { printable } from '../../src/documents';
 import { path } from '../core/paths';
 import { choiceParam, setParam } from '../core/router';
 import { ageText, fullTime, nowMs, shortTime, tickMs } from '../core/time';
@@ -90,17 +89,6 @@ export function Choices({ label, name, of }: { label: string; name: string; of: 
         </button>
       ))}
     </div>
-  );
-}
-
-/** A sentence of the API, in which commands stand in backticks. */
-export function Prose({ of }: { of: string }) {
-  return (
-    <>
-      {printable(of)
-        .split('`')
-        .map((part, i) => (i % 2 === 1 ? <code>{part}</code> : part))}
-    </>
   );
 }
 

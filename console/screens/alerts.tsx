@@ -1,17 +1,20 @@
 /**
- * Alerts that fire or have ended, and silences.
+ * Alerts that fire or have ended, their receivers, and silences.
  */
+import { useState } from 'preact/hooks';
 import type { AlertView } from '../../src/admin';
 import { api } from '../../src/api';
 import { acknowledgeAlert, addSilence, endSilence } from '../actions/insight';
 import { useAlerts } from '../core/fleet';
 import { SELDOM_MS, useResource } from '../core/resources';
 import { ActionButton } from '../dialogs/action-button';
+import { Advice } from '../parts/advice';
 import { SaveButton } from '../parts/document';
 import { Age, Block, ClusterLink, Heading, HostLink } from '../parts/layout';
 import { Loaded } from '../parts/states';
 import { State } from '../parts/status';
 import { Table, type Column } from '../parts/table';
+import { Receivers } from './receivers';
 
 const SEVERITIES = ['critical', 'warning', 'info'];
 
@@ -20,7 +23,14 @@ const SEVERITY: Column<AlertView> = {
   value: ({ labels }) => labels['severity'],
   show: ({ labels }) => <State of={labels['severity']} />,
 };
-const SUMMARY: Column<AlertView> = { title: 'Alert', value: ({ summary }) => summary };
+const SUMMARY: Column<AlertView> = {
+  title: 'Alert',
+  value: ({ summary }) => summary,
+  show: ({ labels, summary }) => (
+    <Advice of={summary} cluster={labels['cluster']} node={labels['pod'] ?? labels['node']} />
+  ),
+};
+const MUTED_BY: Column<AlertView> = { title: 'Muted by', value: ({ mutedBy }) => mutedBy };
 const PLACE: Column<AlertView> = {
   title: 'Where',
   value: ({ labels: { cluster, host } }) => cluster ?? host ?? '',
@@ -30,7 +40,6 @@ const PLACE: Column<AlertView> = {
 };
 
 export function Alerts() {
-  const history = useResource(api('GET /alerts/history'), SELDOM_MS);
   const silences = useResource(api('GET /silences'), SELDOM_MS);
   return (
     <>
@@ -47,6 +56,7 @@ export function Alerts() {
       <Block title="Now">
         <Loaded of={useAlerts()}>{(alerts) => <AlertTable alerts={alerts} />}</Loaded>
       </Block>
+      <Receivers />
       <Block title="Silences" tools={<ActionButton action={addSilence} />}>
         <Loaded of={silences}>
           {(rows) => (
@@ -76,27 +86,43 @@ export function Alerts() {
           )}
         </Loaded>
       </Block>
-      <Block title="Ended">
-        <Loaded of={history}>
-          {(rows) => (
-            <Table
-              name="ended alerts"
-              rows={rows}
-              keyOf={({ id }) => id}
-              empty="No alert has ended yet."
-              shownAtFirst={20}
-              columns={[
-                { title: 'Fired', unit: 'time', value: ({ firedAtMs }) => firedAtMs },
-                { title: 'Severity', value: SEVERITY.value!, isOptional: true },
-                SUMMARY,
-                PLACE,
-                { title: 'Lasted', unit: 'ms', value: ({ firedAtMs, resolvedAtMs }) => resolvedAtMs - firedAtMs },
-              ]}
-            />
-          )}
-        </Loaded>
-      </Block>
+      <EndedAlerts />
     </>
+  );
+}
+
+/** Most muted alerts are the normal effects of tasks, so they are hidden at first. */
+function EndedAlerts() {
+  const history = useResource(api('GET /alerts/history'), SELDOM_MS);
+  const [showsMuted, setShowsMuted] = useState(false);
+  const muted = history.data?.filter(({ mutedBy }) => mutedBy !== '').length ?? 0;
+  const toggle = muted > 0 && (
+    <button type="button" class="link" onClick={() => setShowsMuted(!showsMuted)}>
+      {showsMuted ? 'Hide' : 'Show'} {muted} muted
+    </button>
+  );
+  return (
+    <Block title="Ended" tools={toggle}>
+      <Loaded of={history}>
+        {(rows) => (
+          <Table
+            name="ended alerts"
+            rows={rows.filter(({ mutedBy }) => showsMuted || mutedBy === '')}
+            keyOf={({ id }) => id}
+            empty="No announced alert has ended yet."
+            shownAtFirst={20}
+            columns={[
+              { title: 'Fired', unit: 'time', value: ({ firedAtMs }) => firedAtMs },
+              { title: 'Severity', value: SEVERITY.value!, isOptional: true },
+              SUMMARY,
+              PLACE,
+              ...(showsMuted ? [MUTED_BY] : []),
+              { title: 'Lasted', unit: 'ms', value: ({ firedAtMs, resolvedAtMs }) => resolvedAtMs - firedAtMs },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Block>
   );
 }
 

@@ -2,21 +2,30 @@
  * The scores of all clusters and hosts, each with its largest loss.
  */
 import type { Score } from '../../src/admin';
+import { nodeIn } from '../core/attention';
 import { useHealth } from '../core/fleet';
 import { HOUR_MS, useFleetSeries, valuesOf } from '../core/series';
-import { Block, ClusterLink, Heading, HostLink, Prose } from '../parts/layout';
+import { Advice } from '../parts/advice';
+import { Block, ClusterLink, Heading, HostLink } from '../parts/layout';
 import { Sparkline } from '../parts/meters';
 import { Loaded } from '../parts/states';
 import { ScoreStatus } from '../parts/status';
 import { Table, type Column } from '../parts/table';
 
 const SCORE: Column<Score> = { title: 'Score', value: ({ score }) => score, show: (row) => <ScoreStatus of={row} /> };
-const CAUSE: readonly Column<Score>[] = [
+/** Only clusters have `riskySinceMs`. */
+const CAUSE: readonly Column<Score & { name: string; riskySinceMs?: number }>[] = [
   { title: 'Largest loss', value: ({ lost }) => lost[0]?.detail ?? '' },
   {
     title: 'What to do',
     value: ({ lost }) => lost[0]?.advice ?? '',
-    show: ({ lost }) => <Prose of={lost[0]?.advice ?? ''} />,
+    show: ({ lost: [loss], name, riskySinceMs }) => (
+      <Advice
+        of={loss?.advice ?? ''}
+        cluster={riskySinceMs === undefined ? '' : name}
+        node={loss && nodeIn(loss.detail, name)}
+      />
+    ),
     isOptional: true,
   },
 ];

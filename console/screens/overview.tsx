@@ -6,19 +6,21 @@ import { useState } from 'preact/hooks';
 import type { ClusterHealth, HealthOverview, HostDescription, Metric, TaskDescription } from '../../src/admin';
 import { bytesText, cellText } from '../../src/documents';
 import { addHost } from '../actions/hosts';
-import { concernsOf, type Concern } from '../core/attention';
+import { concernsOf, nodeIn, type Concern } from '../core/attention';
 import { useAlerts, useClusters, useHealth, useHosts, useTasks } from '../core/fleet';
 import { HOUR_MS, useFleetSeries, valuesOf } from '../core/series';
 import { nowMs } from '../core/time';
 import { capitalized, counted, distinct, sum } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
-import { Age, Block, Heading, Prose } from '../parts/layout';
+import { Advice } from '../parts/advice';
+import { Age, Block, Heading } from '../parts/layout';
 import { Sparkline } from '../parts/meters';
 import { Empty, Loaded, Loading, Notice, Refused } from '../parts/states';
 import { BAND_NAMES, State, Status } from '../parts/status';
 import { Zones } from '../parts/zones';
 import { ClusterTable } from './clusters';
 import { HostRow, MemoryLegend } from './hosts';
+import { Orphans } from './recovery';
 import { TaskTable } from './tasks';
 
 const CONCERNS_AT_FIRST = 5;
@@ -37,6 +39,7 @@ export function Overview() {
   return (
     <>
       <Heading title="Overview" />
+      <Orphans />
       {refusal ? <Refused refusal={refusal} /> : fleet === undefined && <Loading />}
       {fleet?.hosts.length === 0 && (
         <Empty action={<ActionButton action={addHost} kind="primary" />}>
@@ -82,7 +85,9 @@ function Attention({ concerns }: { concerns: readonly Concern[] }) {
     return (
       <p class="calm">
         <Status tone="good">Nothing needs attention</Status>{' '}
-        <span class="muted">No risky cluster, failed task, silent host or open alert.</span>
+        <span class="muted">
+          No risky cluster, failed task, silent host, open alert, missing backup or single point of failure.
+        </span>
       </p>
     );
   const more = concerns.length > CONCERNS_AT_FIRST && (
@@ -95,14 +100,16 @@ function Attention({ concerns }: { concerns: readonly Concern[] }) {
       <ul class="attention">
         {concerns
           .slice(0, showsAll ? undefined : CONCERNS_AT_FIRST)
-          .map(({ details, link, severity, sinceMs, title }) => (
+          .map(({ cluster, details, link, severity, sinceMs, title }) => (
             <li>
               <State of={severity} />
               <div>
-                <b>{cellText(title, 'text')}</b>
+                <b>
+                  <Advice of={title} cluster={cluster} />
+                </b>
                 {details.slice(0, DETAILS_MAX).map((detail) => (
                   <p>
-                    <Prose of={detail} />
+                    <Advice of={detail} cluster={cluster} node={cluster && nodeIn(title, cluster)} />
                   </p>
                 ))}
                 {details.length > DETAILS_MAX && <p class="muted">and {details.length - DETAILS_MAX} more</p>}

@@ -143,12 +143,16 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...[drills, backups, upkeep, adoption, stateBackups, health, renewal].flatMap((part) => [...part.samples()]),
       ...certificateSamplesOf(this.server),
     ];
-    const monitor = new Monitor(platform, { samples, isBusy });
+    const monitor = new Monitor(platform, { samples });
     const reports = new Reports(platform, { history, health });
     const events = new Events(platform);
     monitor.listen({
       wants: (name) => health.wants(name),
-      onRound: (round) => health.onRound(round).then(() => events.announce('metrics')),
+      onRound: (round) =>
+        health
+          .onRound(round)
+          .then(() => events.announce('metrics'))
+          .then(() => health.probe()),
     });
     const analyses = new Analyses(platform);
     analyses.start();

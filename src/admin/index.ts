@@ -23,6 +23,7 @@ export type { AnswerOf, Format, InputOf, ParamOf, RouteName } from './api/routes
 export type { Topic } from './console/events';
 export type { TaskDescription } from './tasks/handlers';
 export type { AlertView } from './alerts/alert-book';
+export type { ReceiverView } from './alerts/receivers';
 export type { BlastRadius, DrillRecord, DrillReport, DrillSummary } from './drills/records';
 export type { AdoptionDescription } from './recovery/adoption';
 export type { ReportRecord } from './reports/records';

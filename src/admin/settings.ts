@@ -13,15 +13,22 @@ import {
 } from '../base';
 import { TLS_RELOAD_SETTINGS } from '../net';
 import { DESTINATION_SETTINGS } from './backups/destinations/settings';
+import { isWebhookUrl, urlsOf } from './webhook';
 
 const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();
 
-const isUrl = (url: string): boolean => /^https?:\/\/[^@/]+(\/|$)/.test(url) && URL.canParse(url);
-
-function receiver(does: string): ReturnType<typeof secret> {
+function receiver(does: string, split = (url: string) => [url]): ReturnType<typeof secret> {
   const check = (url: string): string | null =>
-    url === '' || isUrl(url) ? null : 'argument must be an http or https URL without user and password';
+    url === '' || split(url).every(isWebhookUrl)
+      ? null
+      : 'argument must be an http or https URL without user and password';
   return secret({ immutable: true, check, takes: 'URL', does });
+}
+
+function authorization(setting: string): ReturnType<typeof secret> {
+  const check = (value: string): string | null =>
+    /^[ -~]*$/.test(value) ? null : 'argument must be one line of ASCII';
+  return secret({ immutable: true, check, does: `Value of the header Authorization for \`${setting}\`.` });
 }
 
 function price(does: string): Setting<number> {
@@ -56,12 +63,13 @@ const table = withSecretFiles({
     immutable: true,
     does: 'Milliseconds between two scrapes, for alerts, health and history.',
   }),
-  alertmanager: receiver('URL of an Alertmanager that gets the alerts.'),
+  alertmanager: receiver('URL of an Alertmanager that gets the alerts; several with commas between them.', urlsOf),
+  'alertmanager-authorization': authorization('alertmanager'),
   'alert-webhook': receiver('URL to which alerts are posted, in the webhook format of Alertmanager.'),
   'address-hook': secret({
     immutable: true,
     check: (hook) =>
-      hook === '' || isAbsolute(hook) || isUrl(hook)
+      hook === '' || isAbsolute(hook) || isWebhookUrl(hook)
         ? null
         : 'argument must be an absolute path, or an http or https URL without user and password',
     takes: 'URL or path',
@@ -77,6 +85,13 @@ const table = withSecretFiles({
     max: 604_800,
     immutable: true,
     does: 'Seconds for which a host is lost before clusters with `auto-replace` get new nodes.',
+  }),
+  'alert-webhook-authorization': authorization('alert-webhook'),
+  'console-url': text('', {
+    immutable: true,
+    takes: 'URL',
+    check: (url) => (url === '' || isWebhookUrl(url) ? null : 'argument must be an http or https URL'),
+    does: 'URL of the console, for the links in alerts. By default it follows from `bind` and `port`.',
   }),
   'report-schedule': yesNo(true, { immutable: true, does: 'Makes daily and weekly resource reports.' }),
   'report-webhook': receiver('URL to which resource reports are posted, as JSON.'),

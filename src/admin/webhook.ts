@@ -6,13 +6,26 @@ import { httpRequest } from '../net';
 
 const POST_MS_MAX = 5000;
 
+export function isWebhookUrl(url: string): boolean {
+  return /^https?:\/\/[^@/]+(\/|$)/.test(url) && URL.canParse(url);
+}
+
+/** Splits a list at blanks, and at the commas that stand before a URL. */
+export function urlsOf(list: string): string[] {
+  return list.trim().split(/,?\s+|,(?=https?:\/\/)/);
+}
+
 /** Resolves with the reason of a failure, or with null. */
-export async function postJson(timers: Timers, url: string, body: object): Promise<string | null> {
+export async function postJson(timers: Timers, url: string, body: object, authorization = ''): Promise<string | null> {
   const ending = new AbortController();
   try {
     const request = httpRequest(new URL(url), {
       method: 'POST',
-      headers: { 'content-type': 'application/json', 'user-agent': 'node' },
+      headers: {
+        'content-type': 'application/json',
+        'user-agent': 'node',
+        ...(authorization !== '' && { authorization }),
+      },
       body: JSON.stringify(body),
       bytesMax: 0,
       signal: ending.signal,

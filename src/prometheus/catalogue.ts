@@ -269,13 +269,16 @@ export const CATALOGUE = {
     backup_destination_up: gauge('boolean', 'Whether the last scan of the destination has succeeded.'),
     backup_last_success_timestamp_seconds: gauge('Unix time', 'When the last backup was made.', 'cluster'),
     task_failed: gauge('boolean', 'Whether a task has failed, and waits for an operator.', 'task cluster'),
-    task_waiting: gauge('boolean', 'Whether a task waits on purpose, or because it has failed.', 'task cluster'),
     task_rolled_back_timestamp_seconds: gauge(
       'Unix time',
       'When the last task of a cluster was undone after an error.',
       'task cluster',
     ),
-    backup_missing_seconds: gauge('seconds', 'The age of a cluster that has no backup; else 0.', 'cluster'),
+    backup_missing_seconds: gauge(
+      'seconds',
+      'The age of a cluster that has no backup, and has not declined them; else 0.',
+      'cluster',
+    ),
     probe_success: gauge('boolean', 'Whether a client could log in and write through a node.', 'cluster node'),
     health_score: gauge('number', 'The health of a cluster, from 0 to 100 (best).', 'cluster'),
     health_risky: gauge('boolean', 'Whether a cluster is marked as risky.', 'cluster'),

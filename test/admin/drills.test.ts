@@ -5,10 +5,12 @@ import { describe, expect, test } from 'vitest';
 import { outdatedBy } from '../../src/admin/drills/drills';
 import { idsOf, planDrill, type DrillRequest } from '../../src/admin/drills/kinds';
 import { keysOf } from '../../src/admin/clusters/probe-keys';
+import { Lateness } from '../../src/admin/drills/lateness';
 import { countMissing } from '../../src/admin/drills/prober';
 import type { DrillRecord, DrillReport, FailoverSummary } from '../../src/admin/drills/records';
 import { whyNotWhole, type NodeState, type ClusterState } from '../../src/admin/drills/cluster-state';
 import { verdictOf } from '../../src/admin/drills/run';
+import { realTimers } from '../../src/base';
 import { ClusterView, slotOf } from '../../src/slots';
 
 const NOW_MS = 1_000_000;
@@ -156,6 +158,10 @@ describe('the verdict', () => {
     ['failed', lost(1)],
     ['failed', { recoveryMs: 1001 }],
     ['inconclusive', { ...lost(1), evictedKeys: 1 }],
+    ['inconclusive', { recoveryMs: 55_000, adminLateMs: 54_000 }],
+    ['failed', { recoveryMs: 55_000, adminLateMs: 53_000 }],
+    ['failed', { ...lost(1), recoveryMs: 55_000, adminLateMs: 54_000 }],
+    ['passed', { adminLateMs: 500 }],
     ['inconclusive', lost(null)],
     ['inconclusive', { hasTakenEffect: false }],
     ['inconclusive', { hasRecovered: false }],
@@ -172,4 +178,15 @@ test('a frequent drill displaces only its own old records', () => {
   const records = [recordOf(-1, 'partition'), ...Array.from({ length: 20 }, (_, id) => recordOf(id, 'proxy-kill'))];
   expect(outdatedBy(recordOf(20, 'proxy-kill'), records).map(({ id }) => id)).toEqual(['0']);
   expect(outdatedBy(recordOf(20, 'partition'), records)).toEqual([]);
+});
+
+test('slow turns of the admin do not count as time of the cluster', () => {
+  let nowMs = 0;
+  const lateness = new Lateness({ clock: { monotonicMs: () => nowMs, wallMs: () => 0 }, timers: realTimers });
+  const readings = [20, 300, 5000, 30].map((turnMs) => {
+    nowMs += turnMs;
+    return lateness.punctualMs();
+  });
+  lateness.stop();
+  expect(readings).toEqual([20, 20, 20, 50]);
 });

@@ -13,7 +13,16 @@ const alert = (summary: string, labels: object, more = {}) => ({
   firedAtMs: 5,
   ...more,
 });
-const healthy = (name: string) => ({ name, band: 'healthy', score: 100, lost: [], riskySinceMs: 0, now: {} });
+const healthy = (name: string) => ({
+  name,
+  band: 'healthy',
+  score: 100,
+  lost: [],
+  riskySinceMs: 0,
+  recovery: [],
+  weaknesses: [],
+  now: {},
+});
 const concerns = (fleet: object) =>
   concernsOf({ tasks: [], hosts: [], alerts: [], health: [healthy('orders')], ...fleet } as unknown as Fleet);
 
@@ -26,13 +35,13 @@ test('pending, muted and informing alerts need no attention', () => {
   expect(concerns({ alerts })).toEqual([]);
 });
 
-test('the alerts of a cluster are one entry, led by the worst, with the time of the first', () => {
+test('the alerts of a cluster are one entry, led by the worst, with its time', () => {
   const alerts = [
     alert('memory is high', { cluster: 'orders' }, { firedAtMs: 2 }),
     alert('no master', { cluster: 'orders', severity: 'critical' }),
   ];
   expect(concerns({ alerts })).toMatchObject([
-    { severity: 'critical', title: 'orders: no master', details: ['memory is high.'], sinceMs: 2 },
+    { severity: 'critical', title: 'orders: no master', details: ['memory is high.'], sinceMs: 5 },
   ]);
 });
 
@@ -44,15 +53,23 @@ test('a lost host stands for its alerts, and comes before warnings', () => {
 });
 
 test('a risky cluster names its largest loss and the advice', () => {
-  const lost = [{ detail: 'group 2 has no replica', advice: 'Restart it.' }];
+  const lost = [{ detail: 'group 2 has no replica', advice: 'Restart it.', sinceMs: 30 }];
   const health = [
-    { name: 'orders', band: 'risk', score: 60, lost, riskySinceMs: 9, now: { requests: 1200, errors: 0 } },
+    {
+      ...healthy('orders'),
+      recovery: ['a failover has succeeded'],
+      band: 'risk',
+      score: 60,
+      lost,
+      riskySinceMs: 9,
+      now: { requests: 1200, errors: 0 },
+    },
   ];
   expect(concerns({ health })).toMatchObject([
     {
       title: 'orders: group 2 has no replica',
-      details: ['Its proxies get 1,200 requests a second, and none fail.', 'Restart it.'],
-      sinceMs: 9,
+      details: ['A failover has succeeded. Its proxies get 1,200 requests a second, and none fail.', 'Restart it.'],
+      sinceMs: 30,
     },
   ]);
 });
@@ -60,6 +77,11 @@ test('a risky cluster names its largest loss and the advice', () => {
 test('a cluster that has recovered is not blamed for a small loss', () => {
   const health = [{ ...healthy('orders'), lost: [{ detail: 'slow', advice: 'Look.' }], riskySinceMs: 9 }];
   expect(concerns({ health })).toMatchObject([{ title: 'orders was at risk, and is recovering', details: [] }]);
+});
+
+test('a healthy cluster without a backup needs attention', () => {
+  const health = [{ ...healthy('orders'), weaknesses: ['it has no backup'] }];
+  expect(concerns({ health })).toMatchObject([{ severity: 'warning', details: ['It has no backup.'] }]);
 });
 
 test('slots are written and counted as cachectl writes them', () => {

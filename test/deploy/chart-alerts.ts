@@ -3,7 +3,7 @@ import { parsePromql } from '../../src/admin/alerts/promql';
 import { RULES, type Rule } from '../../src/admin/alerts/rules';
 
 const METRIC_OF_PODS = /^(up$|redis_|process_|slotcache_(server|proxy|config)_)/;
-const COMPONENT_OF_PLATFORM = /component="(agent|balancer)"/;
+const COMPONENT_OF_PLATFORM = /component="(agent|balancer|mirror)"|slotcache-admin|_dualwrite_/;
 
 export const CHART_RULES: readonly Rule[] = RULES.flatMap((rule) => {
   const alternatives = rule.expr.split(' or ').filter(worksOnPods).map(limitedToRelease);

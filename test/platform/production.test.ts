@@ -4,6 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
 import { CHROMIUM } from './browser';
+import { alertsChapter } from './production/alerts';
 import { adoptionChapter } from './production/adoption';
 import { addressChapter } from './production/address';
 import { creatingChapter } from './production/creating';
@@ -29,6 +30,7 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
 
   describe('creating', () => creatingChapter(stage));
   describe('keys', () => keysChapter(stage));
+  describe('alerts', () => alertsChapter(stage));
   describe('import', () => importChapter(stage));
   describe('address', () => addressChapter(stage));
   describe('adoption', () => adoptionChapter(stage));

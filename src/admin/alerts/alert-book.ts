@@ -14,9 +14,9 @@ import { keyOf } from './series';
 import { businessOf } from './targets';
 
 /** An alert as the API shows it. */
-export interface AlertView extends Omit<AlertRecord, 'isAnnounced' | 'postedAtMs' | 'isEndPosted'> {
+export interface AlertView extends Omit<AlertRecord, 'isAnnounced' | 'postedAtMs' | 'isEndPosted' | 'postings'> {
   readonly state: 'pending' | 'firing' | 'resolved';
-  /** Why it is not announced now, such as `silence 3fa9c1d2e4b5`; else ''. */
+  /** Why it is not announced now, or ended without an announcement, such as `silence 3fa9c1d2e4b5`; else ''. */
   readonly mutedBy: string;
 }
 
@@ -52,7 +52,9 @@ export class AlertBook {
   }
 
   history(): AlertView[] {
-    return this.resolved().map((record) => viewOf(record, 'resolved', ''));
+    return this.resolved().map((record) =>
+      viewOf(record, 'resolved', record.isAnnounced ? '' : (record.mutedBy ?? 'task, host or silence')),
+    );
   }
 
   /** @param busyClusters those in which a task ran during the scrape */
@@ -68,8 +70,9 @@ export class AlertBook {
     for (const [key, alert] of this.active) {
       if (!alert.isFiring) continue;
       const record = before.get(key) ?? this.recordOf(alert, newId(), nowMs);
-      const isAnnounced = record.isAnnounced || this.mutedBy(record) === '';
-      if (!before.delete(key) || isAnnounced !== record.isAnnounced) changed.push({ ...record, isAnnounced });
+      const mutedBy = record.isAnnounced ? '' : this.mutedBy(record);
+      const isAnnounced = mutedBy === '';
+      if (!before.delete(key) || isAnnounced !== record.isAnnounced) changed.push({ ...record, isAnnounced, mutedBy });
     }
     for (const record of before.values()) changed.push({ ...record, resolvedAtMs: nowMs });
     store.commit(...changed.map((record) => ALERTS.put(record.id, record)));
@@ -104,7 +107,8 @@ export class AlertBook {
       id,
       labels,
       business: businessOf(this.platform.store, labels),
-      summary: summaryOf(rule, (label) => labels[label]),
+      // The console turns words in backticks into buttons, which the name of a key must not become.
+      summary: summaryOf(rule, (label) => labels[label]?.replaceAll('`', "'")),
       value: Number.isFinite(value) ? value : null,
       firedAtMs,
       resolvedAtMs: 0,

@@ -8,22 +8,21 @@
  */
 import { nextTurn, pause } from '../../base';
 import type { Sample } from '../../prometheus';
-import { CLUSTERS } from '../clusters/records';
 import type { Platform } from '../platform';
 import { AlertBook, type AlertView } from './alert-book';
 import { Delivery } from './delivery';
 import { Evaluator } from './evaluator';
 import { alertHandlers, exportHandlers, silenceHandlers } from './handlers';
+import { receiverHandlers } from './receiver-handlers';
 import { SEVERITIES } from './rules';
 import type { Reading } from './series';
 import { scrape } from './targets';
+import { busyClustersOf, taskSamples } from './task-watch';
 
 /** What the monitor needs from the other parts of the admin. */
 export interface OwnFacts {
   /** Their metrics, without those of the monitor. */
   samples(): Iterable<Sample>;
-  /** Whether a task is running in the cluster. */
-  isBusy(cluster: string): boolean;
 }
 
 export interface Round {
@@ -76,8 +75,8 @@ export class Monitor {
         yield ['slotcache_admin_alerts', found.length, { severity, state }];
       }
     }
-    for (const [receiver, isFailing] of this.delivery.isFailing)
-      yield ['slotcache_admin_alert_delivery_failing', isFailing, { receiver }];
+    yield* this.delivery.samples();
+    yield* taskSamples(this.platform.store);
     yield ['slotcache_admin_series', series.size];
     yield ['slotcache_admin_evaluation_omissions', series.dropped, { reason: 'too many series' }];
     yield ['slotcache_admin_evaluation_omissions', failures.size, { reason: 'a rule fails' }];
@@ -87,6 +86,7 @@ export class Monitor {
     return {
       ...alertHandlers(this.platform, this.book),
       ...silenceHandlers(this.platform),
+      ...receiverHandlers(this.platform, this.delivery),
       ...exportHandlers(this.platform, () => this.ownReadings()),
     };
   }
@@ -104,10 +104,10 @@ export class Monitor {
   }
 
   private async round(startMs: number): Promise<void> {
-    const { stopping, world } = this.platform;
+    const { stopping, store, world } = this.platform;
     const { evaluator, listeners } = this;
     // A task that ends during the scrape may still have caused what the scrape shows.
-    const busyBefore = this.busyClusters();
+    const busyBefore = busyClustersOf(store);
     const wants = (name: string): boolean => evaluator.series.wants(name) || listeners.some((each) => each.wants(name));
     const scraped = await scrape(this.platform, wants);
     const readings = [...scraped, ...this.ownReadings()];
@@ -117,15 +117,10 @@ export class Monitor {
     const alerts = evaluator.step(readings, startMs, world.clock.wallMs());
     for (const [rule, reason] of evaluator.failures)
       if (!failedBefore.has(rule)) world.log('warning', `The rule ${rule} fails: ${reason}`);
-    this.book.update(alerts, new Set([...busyBefore, ...this.busyClusters()]));
+    this.book.update(alerts, new Set([...busyBefore, ...busyClustersOf(store)]));
     const round = { startMs, readings, alerts: this.book.current() };
     const report = (error: Error): void => world.log('warning', `A round cannot be recorded: ${error.message}`);
     await Promise.all([this.delivery.deliver(), ...listeners.map((each) => each.onRound(round).catch(report))]);
-  }
-
-  private busyClusters(): string[] {
-    const names = this.platform.store.all(CLUSTERS).map(({ spec }) => spec.name);
-    return names.filter((name) => this.own.isBusy(name));
   }
 
   private ownReadings(): Reading[] {

@@ -1,8 +1,8 @@
 /**
  * Parses the part of PromQL that the rules use, and refuses everything else:
  *
- *     name{a="x", b=~"y|z", c!~"w"}       rate, increase and changes of name{…}[5m] offset 15m       time()
- *     sum, min, max, avg and count by (…)      + - * / < > ==      and or      on (…)      group_left ()
+ *     name{a="x", b=~"y|z", c!~"w"}       rate, increase, changes and max_over_time of name{…}[5m] offset 15m    time()
+ *     sum, min, max, avg and count by (…)      + - * / < > ==      and or unless      on (…)      group_left ()
  */
 import { assert, HOUR_MS } from '../../base';
 
@@ -16,10 +16,10 @@ export interface Selector {
   readonly offsetMs: number;
 }
 
-const RANGE_FUNCTIONS = ['rate', 'increase', 'changes'] as const;
+const RANGE_FUNCTIONS = ['rate', 'increase', 'changes', 'max_over_time'] as const;
 const AGGREGATIONS = ['sum', 'min', 'max', 'avg', 'count'] as const;
 /** The levels go from the lowest precedence to the highest. */
-const OPERATORS = [['or'], ['and'], ['<', '>', '=='], ['+', '-'], ['*', '/']] as const;
+const OPERATORS = [['or'], ['and', 'unless'], ['<', '>', '=='], ['+', '-'], ['*', '/']] as const;
 
 export type RangeFunction = (typeof RANGE_FUNCTIONS)[number];
 export type Aggregation = (typeof AGGREGATIONS)[number];
@@ -77,7 +77,7 @@ class Parser {
     if (level === OPERATORS.length) return this.operand();
     let left = this.binary(level + 1);
     for (let operator; (operator = this.accept(...OPERATORS[level])) !== null;) {
-      const isSet = operator === 'and' || operator === 'or';
+      const isSet = operator === 'and' || operator === 'or' || operator === 'unless';
       const on = this.accept('on') === null ? null : this.names();
       const isGroupLeft = on !== null && !isSet && this.accept('group_left') !== null;
       if (isGroupLeft) this.expect('(', ')');
@@ -128,7 +128,7 @@ class Parser {
   }
 
   private names(): string[] {
-    return this.enclosed(() => this.list(() => this.take(NAME)));
+    return this.enclosed(() => (this.tokens[0] === ')' ? [] : this.list(() => this.take(NAME))));
   }
 
   private list<Item>(read: () => Item): Item[] {

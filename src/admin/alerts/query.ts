@@ -15,7 +15,9 @@ const AGGREGATE: Readonly<Record<Aggregation, (values: number[]) => number>> = {
 };
 
 /** A comparison keeps or removes an element, and leaves its value. */
-const OPERATE: Readonly<Record<Exclude<Operator, 'and' | 'or'>, (a: number, b: number) => number | boolean>> = {
+const OPERATE: Readonly<
+  Record<Exclude<Operator, 'and' | 'or' | 'unless'>, (a: number, b: number) => number | boolean>
+> = {
   '+': (a, b) => a + b,
   '-': (a, b) => a - b,
   '*': (a, b) => a * b,
@@ -53,6 +55,7 @@ export function query(expression: Expression, store: SeriesStore, wallMs: number
 
 function overRange(does: RangeFunction, series: Series, rangeMs: number, endMs: number): Element[] {
   const { labels, values } = series;
+  if (does === 'max_over_time') return [{ labels, value: AGGREGATE.max(values) }];
   if (does === 'changes')
     return [{ labels, value: values.slice(1).filter((value, i) => !Object.is(value, values[i])).length }];
   if (values.length < 2) return [];
@@ -80,10 +83,10 @@ function combine(
   right: Element[] | number,
 ): Element[] {
   const signature = ({ labels }: Element): string => keyOf(labels, on ?? undefined);
-  if (operator === 'and' || operator === 'or') {
+  if (operator === 'and' || operator === 'or' || operator === 'unless') {
     const [first, second] = [left, right] as Element[][];
-    const known = new Set((operator === 'and' ? second : first).map(signature));
-    if (operator === 'and') return first.filter((each) => known.has(signature(each)));
+    const known = new Set((operator === 'or' ? first : second).map(signature));
+    if (operator !== 'or') return first.filter((each) => known.has(signature(each)) === (operator === 'and'));
     return [...first, ...second.filter((each) => !known.has(signature(each)))];
   }
   const apply = (element: Element, a: number, b: number): Element[] => {

@@ -1,8 +1,15 @@
 import { Table } from '../store';
 import type { Labels } from './promql';
 
+/** What one receiver has got of an alert. */
+export interface Posting {
+  /** When it last accepted the alert; 0 for never. */
+  readonly postedAtMs: number;
+  readonly isEndPosted: boolean;
+}
+
 /** An alert from the moment at which it fires. If its labels fire again later, that is another record. */
-export interface AlertRecord {
+export interface AlertRecord extends Posting {
   readonly id: string;
   readonly labels: Labels;
   /** '' for the platform as a whole. */
@@ -15,9 +22,10 @@ export interface AlertRecord {
   readonly resolvedAtMs: number;
   /** It has fired without being silenced or inhibited. Only then is it delivered, and its end too. */
   readonly isAnnounced: boolean;
-  /** When the webhook last accepted it; 0 for never. */
-  readonly postedAtMs: number;
-  readonly isEndPosted: boolean;
+  /** Why it was not announced when it fired; '' once it is. */
+  readonly mutedBy?: string;
+  /** The postings by the id of the receiver. The record itself has that of the setting `alert-webhook`. */
+  readonly postings?: Readonly<Record<string, Posting>>;
   readonly acknowledged: { readonly by: string; readonly note: string; readonly atMs: number } | null;
 }
 
@@ -35,6 +43,6 @@ export interface Silence {
 export const ALERTS = new Table<AlertRecord>('alerts');
 export const SILENCES = new Table<Silence>('silences');
 
-export function isFiring({ resolvedAtMs }: AlertRecord): boolean {
+export function isFiring({ resolvedAtMs }: Pick<AlertRecord, 'resolvedAtMs'>): boolean {
   return resolvedAtMs === 0;
 }

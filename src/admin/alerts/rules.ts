@@ -46,7 +46,14 @@ const linkShare = (direction: string): string =>
   `rate(node_network_${direction}_bytes_total[5m]) / (node_network_speed_bytes > 0)`;
 const traffic = (offset = ''): string => `sum by ${CLUSTER} (rate(haproxy_backend_bytes_in_total[5m]${offset}))`;
 const TRAFFIC_BEFORE = traffic(' offset 15m');
-const KEYS = `by ${GROUP} (redis_db_keys{db="db0"})`;
+/** A node that loads its files has not been told its role yet, and has only a part of its keys. */
+const UNLESS_LOADING = 'unless on (pod) redis_loading_dump_file == 1';
+const KEYS = `by ${GROUP} (redis_db_keys{db="db0"} ${UNLESS_LOADING})`;
+const reads = (result: string): string => `sum by ${GROUP} (rate(redis_keyspace_${result}_total[5m]))`;
+const expiresWithin = (days: number, certificate: string): string =>
+  `min by (cluster) (slotcache_admin_certificate_expiry_timestamp_seconds{certificate="${certificate}"}) - time() < ${days * 86_400}`;
+/** A cluster with a schedule is judged by that. */
+const UNLESS_SCHEDULED = 'unless on (cluster) slotcache_admin_backup_overdue_seconds';
 const SESSIONS = `by ${NODE} (haproxy_server_current_sessions)`;
 
 const SATURATION = {
@@ -103,8 +110,8 @@ const SATURATION = {
   ),
   SlotcacheServerEvicting: warning(
     '5m',
-    'rate(redis_evicted_keys_total[5m]) > 100',
-    '{pod} evicts over 100 keys per second.',
+    `rate(redis_evicted_keys_total[5m]) > 100 and on (cluster, group) ${reads('hits')} < 4 * ${reads('misses')}`,
+    '{pod} evicts over 100 keys per second, and its group finds less than 80 % of the keys that are read.',
   ),
   SlotcacheServerCpuHigh: warning(
     '5m',
@@ -177,6 +184,11 @@ const FAILURES = {
     'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0',
     '{pod} cannot write its snapshot or its append-only file.',
   ),
+  SlotcacheProbeFailing: critical(
+    '30s',
+    'min by (cluster) (slotcache_admin_probe_success) == 0',
+    'A client of {cluster} cannot log in and write; `clusters health` says where and why.',
+  ),
   SlotcacheProxyErrors: critical(
     '2m',
     `sum by ${CLUSTER} (rate(slotcache_proxy_errors_total{err=~"CLUSTERDOWN|UNKNOWNOUTCOME"}[2m])) > 1`,
@@ -188,7 +200,7 @@ const REPLICATION = {
   SlotcacheGroupTwoMasters: causedByTasks(
     critical(
       '30s',
-      `count by ${GROUP} (redis_instance_info{role="master"}) > 1`,
+      `count by ${GROUP} (redis_instance_info{role="master"} ${UNLESS_LOADING}) > 1`,
       'Several nodes of group {group} of {cluster} have the role master.',
     ),
   ),
@@ -200,7 +212,7 @@ const REPLICATION = {
     ),
   ),
   SlotcacheReplicaLinkDown: causedByTasks(
-    critical('30s', 'redis_master_link_up == 0', '{pod} has no link to its master.'),
+    critical('30s', `redis_master_link_up == 0 ${UNLESS_LOADING}`, '{pod} has no link to its master.'),
   ),
   // Both offsets are from the master, so that they are of the same moment.
   SlotcacheReplicaLagging: causedByTasks(
@@ -232,6 +244,16 @@ const BALANCER = {
   ),
   SlotcacheBalancerBackendDown: causedByTasks(
     warning('30s', 'haproxy_server_status{state="DOWN"} == 1', '{pod} does not reach {server}.'),
+  ),
+  SlotcacheBalancerRetiring: warning(
+    '0s',
+    'max by (cluster, node) (slotcache_admin_balancer_retiring_seconds) > 3600',
+    '{node} was replaced over an hour ago, and still waits. Point its clients to `clusters url`, or use `clusters release`.',
+  ),
+  SlotcacheAddressHookFailing: warning(
+    '0s',
+    'max by (cluster) (slotcache_admin_address_hook_pending_seconds) > 120',
+    'The address hook has not accepted the load balancers of {cluster}; see `clusters address`.',
   ),
   SlotcacheTrafficDrop: warning(
     '3m',
@@ -274,10 +296,17 @@ const CONTROL = {
       'The config servers of {cluster} have held more than three elections in 10 minutes.',
     ),
   ),
+  // Only the leader reports the time. Without the range, an election would end the alert, and it would fire again.
   SlotcacheFailover: info(
     '0s',
-    `time() - max by ${GROUP} (slotcache_config_last_failover_timestamp_seconds) < 300`,
+    `time() - max by ${GROUP} (max_over_time(slotcache_config_last_failover_timestamp_seconds[5m])) < 300`,
     'Group {group} of {cluster} has failed over in the last 5 minutes.',
+  ),
+  // The majority decides, because a config server that is cut off has an old state.
+  SlotcacheFailoverPaused: warning(
+    '0s',
+    `count by ${CLUSTER} (avg by ${GROUP} (slotcache_config_failover_paused) > 0.5)`,
+    'Automatic failover is paused in {cluster}, so a master that fails is not replaced.',
   ),
   SlotcacheSlotsUnassigned: causedByTasks(
     critical(
@@ -300,12 +329,44 @@ const CONTROL = {
   ),
 };
 
+const IMPORTS = {
+  SlotcacheMirrorDown: causedByTasks(
+    critical('30s', isDown('mirror'), 'Mirror {pod} on {host} does not answer, so the import copies nothing.'),
+  ),
+  SlotcacheImportStalled: critical(
+    '1m',
+    `max by ${CLUSTER} (slotcache_proxy_dualwrite_stalled) == 1`,
+    'The import of {cluster} cannot copy; `imports show` says why.',
+  ),
+  SlotcacheImportLagging: warning(
+    '5m',
+    `max by ${CLUSTER} (slotcache_proxy_dualwrite_lag_seconds and slotcache_proxy_dualwrite_following == 1) > 10`,
+    'The copy in the import of {cluster} is more than 10 seconds behind.',
+  ),
+  SlotcacheMirrorIdle: warning(
+    '15m',
+    `max by ${CLUSTER} (slotcache_proxy_dualwrite_mode{mode="off"}) == 1`,
+    'The mirror of {cluster} has nothing to copy; `imports show` has the next step.',
+  ),
+};
+
 /** The admin's own metrics are aggregated, to remove the labels that the job in Prometheus gives them. */
 const PLATFORM = {
+  // Only Prometheus can raise it. The next rule is not enough: without the admin, a new Prometheus finds no agent.
+  SlotcacheAdminDown: critical(
+    '1m',
+    'max by (job) (up{job="slotcache-admin"}) == 0',
+    'cache-admin does not answer Prometheus. Without it there are no backups, repairs or alerts of its own.',
+  ),
   SlotcacheAdminUnreachable: warning(
     '1m',
     'slotcache_agent_heartbeat_age_seconds > 30',
     'The agent of host {host} gets no answer from cache-admin.',
+  ),
+  SlotcacheClusterUnmanaged: warning(
+    '5m',
+    `max by ${CLUSTER} (slotcache_admin_orphan_nodes) > 0`,
+    'Nodes of {cluster} run, but cache-admin does not know them; use `clusters adopt`.',
   ),
   SlotcachePlacementViolated: causedByTasks(
     warning(
@@ -319,10 +380,55 @@ const PLATFORM = {
     'max by (cluster, task) (slotcache_admin_task_running_seconds) > 3600',
     'Task {task} of {cluster} has been running for more than an hour.',
   ),
+  SlotcacheTaskFailed: warning(
+    '0s',
+    'max by (cluster, task) (slotcache_admin_task_failed) == 1',
+    'Task {task} of {cluster} has failed, and blocks other tasks until an operator resolves it.',
+  ),
+  SlotcacheTaskRolledBack: warning(
+    '0s',
+    'time() - max by (cluster, task) (slotcache_admin_task_rolled_back_timestamp_seconds) < 3600',
+    'Task {task} of {cluster} has failed in the last hour, and was undone.',
+  ),
+  SlotcacheBackupMissing: warning(
+    '0s',
+    `max by (cluster) (slotcache_admin_backup_missing_seconds) > 86400 ${UNLESS_SCHEDULED}`,
+    '{cluster} is more than a day old, and has neither a backup nor a schedule for one.',
+  ),
+  SlotcacheBackupOverdue: warning(
+    '5m',
+    'max by (cluster) (slotcache_admin_backup_overdue_seconds) > 3600',
+    'The scheduled backup of {cluster} is more than an hour late.',
+  ),
+  SlotcacheBackupDestinationDown: warning(
+    '5m',
+    'min by () (slotcache_admin_backup_destination_up) == 0',
+    'cache-admin cannot use the destination of its backups.',
+  ),
+  SlotcacheStateBackupFailing: warning(
+    '5m',
+    'max by () (slotcache_admin_state_backup_failing) == 1',
+    'cache-admin cannot back up its own state.',
+  ),
   SlotcacheBackupOld: warning(
     '0s',
-    'time() - max by (cluster) (slotcache_admin_backup_last_success_timestamp_seconds) > 172800',
+    `time() - max by (cluster) (slotcache_admin_backup_last_success_timestamp_seconds) > 172800 ${UNLESS_SCHEDULED}`,
     'The last backup of {cluster} is more than 48 hours old.',
+  ),
+  SlotcacheCertificateExpiring: warning(
+    '5m',
+    expiresWithin(30, 'nodes'),
+    'A node of {cluster} has a certificate with less than 30 days left; see `certificates show`.',
+  ),
+  SlotcacheAuthorityExpiring: warning(
+    '5m',
+    expiresWithin(180, 'authority'),
+    'The certificate authority of {cluster} has less than 180 days left; see `certificates show`.',
+  ),
+  SlotcacheAdminCertificateExpiring: warning(
+    '5m',
+    expiresWithin(14, 'admin'),
+    'The certificate in tls-cert-file of cache-admin has less than 14 days left.',
   ),
   SlotcacheDrillOverrun: critical(
     '0s',
@@ -331,8 +437,8 @@ const PLATFORM = {
   ),
   SlotcacheDeliveryFailing: critical(
     '30s',
-    'max by (receiver) (slotcache_admin_alert_delivery_failing) == 1',
-    'cache-admin cannot deliver alerts to its {receiver}.',
+    'max by (business, receiver) (slotcache_admin_alert_delivery_failing) == 1',
+    'cache-admin cannot deliver alerts to the receiver {receiver}.',
   ),
   SlotcacheEvaluationIncomplete: warning(
     '1m',
@@ -347,6 +453,7 @@ export const RULES: readonly Rule[] = Object.entries({
   replication: REPLICATION,
   balancer: BALANCER,
   control: CONTROL,
+  imports: IMPORTS,
   platform: PLATFORM,
 }).flatMap(([group, rules]) => Object.entries<Declaration>(rules).map(([name, rule]) => ({ ...rule, name, group })));
 

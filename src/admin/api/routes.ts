@@ -16,6 +16,7 @@ import type { AuditEntry } from '../access/audit';
 import type { AuditCheck } from '../access/audit-handlers';
 import type { AddressDescription } from '../addresses/handlers';
 import type { AlertView } from '../alerts/alert-book';
+import { RECEIVER_FIELDS, type ReceiverView } from '../alerts/receivers';
 import type { Silence } from '../alerts/records';
 import type { discoveryOf } from '../alerts/targets';
 import type { AnalysisDescription, AnalysisRecord, SlotSizes } from '../analyses/records';
@@ -394,6 +395,12 @@ export const ROUTES = {
     NEW_SILENCE,
   ),
   'DELETE /silences/{id}': operator<Silence>('Ends a silence.'),
+  'GET /receivers': viewer<ReceiverView[]>('Lists the receivers of alerts, without their secrets.'),
+  'PUT /receivers/{name}': admin<ReceiverView>('Adds or replaces a receiver; no `business` means all.').takes(
+    RECEIVER_FIELDS,
+  ),
+  'POST /receivers/{name}/test': operator<ReceiverView>('Sends a test message, and fails unless it is accepted.'),
+  'DELETE /receivers/{name}': admin<ReceiverView>('Deletes a receiver.'),
 
   // Monitoring
   'GET /metrics': viewer<string>('Returns the metrics of the admin in the text format of Prometheus.'),

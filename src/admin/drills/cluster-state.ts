@@ -6,7 +6,7 @@ import { infoField } from '../../metrics';
 import type { ClusterView } from '../../slots';
 import { Control } from '../clusters/control';
 import { configRowOf, type ConfigRow } from '../clusters/readiness';
-import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
+import { activeNodesOf, endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import type { FailoverSummary } from './records';
 
@@ -47,6 +47,7 @@ const CHECK_MS_MAX = 1500;
 /** Rejects if the config servers cannot answer. */
 export async function readClusterState(platform: Platform, cluster: ClusterRecord): Promise<ClusterState> {
   const control = new Control(platform.world.timers, cluster);
+  const nodes = activeNodesOf(cluster).flatMap(({ kind, ...node }) => (kind === 'mirror' ? [] : { ...node, kind }));
   const [view, members, configs, groups, moves, settings, reports, checked] = await Promise.all([
     control.view(),
     control.read<Member[]>('NODE', 'LIST'),
@@ -55,7 +56,7 @@ export async function readClusterState(platform: Platform, cluster: ClusterRecor
     control.read<{ left: number } | null>('MOVE', 'LIST'),
     control.read<Record<string, number>>('SETTINGS'),
     control.read<Record<string, never>[]>('FAILOVER', 'REPORTS', 100),
-    Promise.all(cluster.nodes.map((node) => check(platform, control, node))),
+    Promise.all(nodes.map((node) => check(platform, control, node))),
   ]);
   const roleOf = (node: NodeRecord): NodeState['role'] => {
     if (node.kind === 'server') return roleOfMember(members, endpointOf(node));
@@ -72,7 +73,11 @@ export async function readClusterState(platform: Platform, cluster: ClusterRecor
   };
 }
 
-async function check(platform: Platform, control: Control, node: NodeRecord): Promise<Omit<NodeState, 'role'>> {
+async function check(
+  platform: Platform,
+  control: Control,
+  node: NodeRecord & { kind: keyof typeof CHECKS },
+): Promise<Omit<NodeState, 'role'>> {
   const status = platform.agents.statusOf(node);
   let [trouble, answer] = ['', ''];
   try {

@@ -6,10 +6,12 @@
  * exactly: with INCR, a write that timed out and ran later would hide a lost one.
  */
 import { CacheError, pause, sum, within, type World } from '../../base';
-import { Client } from '../../net';
+import type { Client } from '../../net';
 import type { ClusterView } from '../../slots';
+import { accessOf, connectWith } from '../clusters/access';
 import { keysOf, type ProbeKey } from '../clusters/probe-keys';
 import { entrancesOf, nodesOf, type ClusterRecord } from '../clusters/records';
+import { Lateness } from './lateness';
 import type { ProbeReport } from './records';
 
 const WRITES_PER_SECOND = 200;
@@ -33,6 +35,9 @@ interface Writer extends ProbeKey {
 export class Prober {
   /** The name of its connections in CLIENT LIST. */
   readonly name: string;
+  readonly lateness: Lateness;
+  /** The longest gap of any client, without the time in which the admin was late. */
+  punctualGapMs = 0;
   private readonly writers: Writer[];
   private readonly errors = new Map<string, number>();
   private readonly loops: Promise<void>[];
@@ -46,6 +51,7 @@ export class Prober {
     drill: string,
   ) {
     this.name = `__drill:${drill}`;
+    this.lateness = new Lateness(world);
     // Twice as many as there are ways through the entrances and proxies, so that each way carries some.
     const wanted = 2 * nodesOf(cluster, 'proxy').length * Math.max(1, nodesOf(cluster, 'balancer').length);
     this.writers = keysOf(view, `${this.name}:`, wanted).map((each, entrance) => {
@@ -75,6 +81,7 @@ export class Prober {
   /** Forgets the gaps and errors so far. */
   beginMeasuring(): void {
     this.errors.clear();
+    this.punctualGapMs = 0;
     for (const writer of this.writers) writer.gapMs = 0;
   }
 
@@ -82,6 +89,7 @@ export class Prober {
   async stop(): Promise<ProbeReport> {
     this.isStopped = true;
     await Promise.all(this.loops);
+    this.lateness.stop();
     const lost = await Promise.all(this.writers.map((writer) => this.lostWritesOf(writer)));
     const groups = [...new Set(this.writers.map(({ group }) => group))].map((group) => {
       const writers = this.writers.filter((writer) => writer.group === group);
@@ -99,6 +107,7 @@ export class Prober {
   private async keepWriting(writer: Writer, intervalMs: number): Promise<void> {
     const { clock, timers } = this.world;
     writer.lastWriteMs = clock.monotonicMs();
+    let lastPunctualMs = this.lateness.punctualMs();
     for (let count = 0; !this.isStopped; count++) {
       const due = pause(timers, intervalMs);
       const failure = await this.use(writer, (client) =>
@@ -109,7 +118,10 @@ export class Prober {
       ).then(() => null, kindOf);
       const nowMs = clock.monotonicMs();
       writer.gapMs = Math.max(writer.gapMs, nowMs - writer.lastWriteMs);
+      const punctualMs = this.lateness.punctualMs();
+      this.punctualGapMs = Math.max(this.punctualGapMs, punctualMs - lastPunctualMs);
       if (failure === null) {
+        lastPunctualMs = punctualMs;
         writer.acknowledged.push(count);
         writer.lastWriteMs = nowMs;
         writer.steadySinceMs = Math.min(writer.steadySinceMs, nowMs);
@@ -135,11 +147,13 @@ export class Prober {
   private async use<Value>(writer: Writer, send: (client: Client) => Promise<Value>): Promise<Value> {
     const { timers } = this.world;
     const entrances = entrancesOf(this.cluster);
-    const { address: host, port } = entrances[writer.entrance % entrances.length];
+    // The user of the application may be limited to its own keys.
+    const access = accessOf(this.cluster, entrances[writer.entrance % entrances.length]);
     const isNew = writer.client === null;
-    writer.client ??= Client.connect({ host, port }, timers, {}, { binary: true });
+    writer.client ??= connectWith(timers, access, { binary: true, protocol: 2, limitMs: TIMEOUT_MS });
     const sending = writer.client.then(async (client) => {
-      if (isNew) await client.command('HELLO', 2, 'AUTH', 'default', this.cluster.password, 'SETNAME', this.name);
+      // A read from a replica could lack the last writes, which would then count as lost.
+      if (isNew) await client.pipeline([['CLIENT', 'SETNAME', this.name], ['READWRITE']]);
       if (isNew && writer.database !== 0) await client.command('SELECT', writer.database);
       return send(client);
     });

@@ -27,6 +27,8 @@ export interface DrillReport extends ProbeReport {
   readonly hasRecovered: boolean;
   /** The longest gap, or the time to a new config leader if that is longer. */
   readonly recoveryMs: number;
+  /** The part of `recoveryMs` in which the admin's own event loop was late. Older reports lack it. */
+  readonly adminLateMs?: number;
   readonly newLeaderAfterMs: number | null;
   readonly faultEndedAfterMs: number;
   readonly wholeAfterMs: number | null;

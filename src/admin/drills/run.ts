@@ -44,6 +44,8 @@ export class DrillRun {
     failovers: [],
   };
   private beganMs = 0;
+  /** The time to a new config leader, without the time in which the admin was late. */
+  private punctualElectionMs = 0;
   private notReady = 'the prober cannot write';
   private isAborted = false;
   private isWaitCancelled = false;
@@ -89,7 +91,9 @@ export class DrillRun {
     const excusedMs = this.plan.fault === 'disk-full' ? this.findings.faultEndedAfterMs : 0;
     const gaps = probed.groups.map(({ gapMs }) => gapMs - excusedMs);
     const recoveryMs = Math.max(this.findings.newLeaderAfterMs ?? 0, ...gaps);
-    const report = { recoveryMs, ...this.findings, ...probed };
+    const punctualMs = Math.max(this.punctualElectionMs, prober.punctualGapMs - excusedMs);
+    const adminLateMs = Math.max(0, Math.floor(recoveryMs - punctualMs));
+    const report = { recoveryMs, adminLateMs, ...this.findings, ...probed };
     if (this.isAborted) return { verdict: 'aborted', reason: notWhole ?? '', report };
     if (failure !== null) return { verdict: 'inconclusive', reason: `the fault could not begin: ${failure}`, report };
     const [verdict, reason] = verdictOf(report, this.record.targetMs, notWhole);
@@ -110,6 +114,8 @@ export class DrillRun {
 
   private async holdFault(prober: Prober): Promise<void> {
     const { findings, plan, platform } = this;
+    const beganMs = prober.lateness.punctualMs();
+    const punctualMs = (): number => prober.lateness.punctualMs() - beganMs;
     const durationMs = this.record.seconds * 1000;
     const whileFaulty = (isDone: () => boolean | Promise<boolean>, everyMs?: number): Promise<boolean> =>
       this.until(durationMs - this.elapsedMs, isDone, everyMs);
@@ -120,7 +126,7 @@ export class DrillRun {
       ),
     );
     const leader = plan.targets.find(({ role }) => role === 'leader');
-    const hasLeader = leader === undefined || whileFaulty(() => this.hasNewLeader(leader), 20);
+    const hasLeader = leader === undefined || whileFaulty(() => this.hasNewLeader(leader, punctualMs), 20);
     findings.hasTakenEffect = await whileFaulty(() => this.hasTakenEffect(prober));
     const provenMs = this.nowMs;
     const steadyMs = (): number => (plan.fault === 'disk-full' ? Infinity : prober.steadyMs);
@@ -128,10 +134,12 @@ export class DrillRun {
     findings.hasRecovered = (await hasLeader) && findings.hasTakenEffect && (await whileFaulty(isSteady));
   }
 
-  private async hasNewLeader(former: NodeState): Promise<boolean> {
+  private async hasNewLeader(former: NodeState, punctualMs: () => number): Promise<boolean> {
     const { leader } = await this.spared.read<{ leader: number }>('STATUS');
-    if (leader !== 0 && leader !== former.number) this.findings.newLeaderAfterMs = this.elapsedMs;
-    return this.findings.newLeaderAfterMs !== null;
+    if (leader === 0 || leader === former.number) return false;
+    this.findings.newLeaderAfterMs = this.elapsedMs;
+    this.punctualElectionMs = punctualMs();
+    return true;
   }
 
   private async hasTakenEffect(prober: Prober): Promise<boolean> {
@@ -217,14 +225,17 @@ export async function endFaults({ agents, stopping, world }: Platform, { id, hos
 
 /** Judges a drill that has run to its end. `notWhole` is why the cluster was not whole at the end, or null */
 export function verdictOf(report: DrillReport, targetMs: number, notWhole: string | null): [Verdict, reason: string] {
-  const { groups, failovers, evictedKeys, recoveryMs } = report;
+  const { adminLateMs = 0, groups, failovers, evictedKeys, recoveryMs } = report;
   if (notWhole !== null) return ['failed', `the cluster is not whole again: ${notWhole}`];
-  if (recoveryMs > targetMs) return ['failed', `recovery took ${recoveryMs} ms, and the target is ${targetMs} ms`];
+  if (recoveryMs - adminLateMs > targetMs)
+    return ['failed', `recovery took ${recoveryMs} ms, and the target is ${targetMs} ms`];
   // Replication is asynchronous, so a failover may lose writes.
   if (groups.some(({ group, lostWrites }) => (lostWrites ?? 0) > 0 && !failovers.some((one) => one.group === group)))
     return evictedKeys === 0
       ? ['failed', 'a group has lost acknowledged writes without a failover']
       : ['inconclusive', 'acknowledged writes are missing, and may have been evicted'];
+  if (recoveryMs > targetMs)
+    return ['inconclusive', `cache-admin was too busy to measure for ${adminLateMs} ms of the ${recoveryMs} ms`];
   if (!report.hasTakenEffect) return ['inconclusive', 'there is no proof that the fault took effect'];
   if (!report.hasRecovered) return ['inconclusive', 'the fault ended before the service had recovered'];
   if (groups.some(({ lostWrites }) => lostWrites === null)) return ['inconclusive', 'the written keys cannot be read'];

@@ -1,10 +1,10 @@
 /**
- * Checklist: what should hold for a cluster but does not change from minute to minute. The API calls it `exam`. It does
- * not affect the score.
+ * Checklist: what should hold for a cluster but does not change from minute to minute. The API calls it `exam`. A
+ * failed check costs no points by itself.
  */
-import { DAY_MS, groupBy } from '../../base';
+import { DAY_MS, groupBy, HOUR_MS } from '../../base';
 import { durationText } from '../../documents';
-import { BACKUPS } from '../backups/records';
+import { backupDueAtMs, lastBackupOf } from '../backups/schedule';
 import type { ClusterRecord } from '../clusters/records';
 import { DRILLS } from '../drills/records';
 import { maxOf } from '../history/arithmetic';
@@ -15,6 +15,7 @@ import type { ExamItem } from './records';
 const DRILL_DAYS_MAX = 90;
 const AUDIT_KEPT_MS = 60_000;
 const DETAILS_MAX = 5;
+const URL_OFF = 'its user was switched off or has another password, so only other logins work; see `users list`';
 
 export class Checklist {
   /** A record is replaced by each change, which ends its entry. */
@@ -22,29 +23,66 @@ export class Checklist {
 
   constructor(private readonly platform: Platform) {}
 
-  /** `versions` has the version of each node, by its id. */
-  itemsOf(cluster: ClusterRecord, versions: ReadonlyMap<string, string>): ExamItem[] {
-    const { store, world } = this.platform;
-    const { drills, name } = cluster.spec;
-    const ageItem = (title: string, timesMs: readonly number[], ageMsMax: number, advice: string): ExamItem => {
-      // Earlier ones are of a deleted cluster with the same name.
-      const lastMs = maxOf(timesMs.filter((atMs) => atMs >= cluster.createdAtMs));
-      if (lastMs === undefined) return { title, isPassed: false, detail: `there is none; ${advice}` };
-      const ageMs = Math.max(0, world.clock.wallMs() - lastMs);
-      const isPassed = ageMs < ageMsMax;
-      return { title, isPassed, detail: `the last was ${durationText(ageMs)} ago${isPassed ? '' : `; ${advice}`}` };
-    };
-    const backups = store.all(BACKUPS).flatMap(({ createdAtMs, spec }) => (spec.name === name ? [createdAtMs] : []));
-    const passed = store
-      .all(DRILLS)
-      .flatMap((drill) => (drill.cluster === name && drill.verdict === 'passed' ? [drill.endedAtMs] : []));
-    const drillTitle = `A drill has passed in the last ${DRILL_DAYS_MAX} days`;
+  /** `versions` has the version of each node, by its id. `pause` says for which groups failover is paused. */
+  itemsOf(cluster: ClusterRecord, versions: ReadonlyMap<string, string>, pause: string | null): ExamItem[] {
+    const failover = listItem(
+      'Automatic failover is on',
+      pause === null ? [] : [pause, 'end that with `failover resume`'],
+    );
+    const rights =
+      cluster.hasAdminUser === true ? [] : ['it has all rights; replace it with `clusters rotate-password`'];
     return [
       ...this.placementItems(cluster),
-      ageItem('The last backup is younger than a day', backups, DAY_MS, 'make one with `backups create`'),
+      this.backupItem(cluster),
       versionItem(versions),
-      ...(drills ? [ageItem(drillTitle, passed, DRILL_DAYS_MAX * DAY_MS, 'run one with `drills run`')] : []),
+      ...(cluster.spec.drills ? [this.drillItem(cluster)] : []),
+      { ...failover, ...(pause !== null && { weakness: pause }) },
+      listItem('The URL for applications cannot administer the cluster', rights),
+      ...(cluster.isUrlOff === true ? [listItem('The URL for applications works', [URL_OFF])] : []),
     ];
+  }
+
+  /** The age of a cluster that has no backup; 0 if it has one, or if its owner wants none. */
+  backupMissingMs(cluster: ClusterRecord): number {
+    const { store, world } = this.platform;
+    const isMissing = wantsBackups(cluster) && lastBackupOf(store, cluster) === undefined;
+    return isMissing ? world.clock.wallMs() - cluster.createdAtMs : 0;
+  }
+
+  private backupItem(cluster: ClusterRecord): ExamItem {
+    const { store } = this.platform;
+    const lastMs = lastBackupOf(store, cluster)?.createdAtMs;
+    const dueAtMs = backupDueAtMs(store, cluster);
+    const advice = 'make one with `backups create`';
+    // A backup that is due takes some time.
+    const item =
+      dueAtMs === null
+        ? this.ageItem('The last backup is younger than a day', lastMs, DAY_MS, advice)
+        : this.ageItem(
+            'It has the backup that its schedule demands',
+            lastMs,
+            dueAtMs + HOUR_MS - (lastMs ?? 0),
+            advice,
+          );
+    if (item.isPassed || !wantsBackups(cluster)) return item;
+    return { ...item, weakness: `it has no ${lastMs === undefined ? '' : 'recent '}backup; ${advice}` };
+  }
+
+  private drillItem({ createdAtMs, spec }: ClusterRecord): ExamItem {
+    const passed = this.platform.store
+      .all(DRILLS)
+      .filter(({ cluster, verdict }) => cluster === spec.name && verdict === 'passed');
+    // Earlier ones are of a deleted cluster with the same name.
+    const lastMs = maxOf(passed.map(({ endedAtMs }) => endedAtMs).filter((atMs) => atMs >= createdAtMs));
+    const title = `A drill has passed in the last ${DRILL_DAYS_MAX} days`;
+    return this.ageItem(title, lastMs, DRILL_DAYS_MAX * DAY_MS, 'run one with `drills run`');
+  }
+
+  private ageItem(title: string, lastMs: number | undefined, ageMsMax: number, advice: string): ExamItem {
+    if (lastMs === undefined) return { title, isPassed: false, detail: `there is none; ${advice}` };
+    const ageMs = Math.max(0, this.platform.world.clock.wallMs() - lastMs);
+    const isPassed = ageMs < ageMsMax;
+    return { title, isPassed, detail: `the last was ${durationText(ageMs)} ago${isPassed ? '' : `; ${advice}`}` };
   }
 
   private placementItems(cluster: ClusterRecord): ExamItem[] {
@@ -58,10 +96,17 @@ export class Checklist {
       return titles.map((title) => listItem(title, [`unknown until the agent of ${unheard.host} has reported`]));
     const { risks, violations } = auditPlacement(this.platform, cluster.spec, cluster.nodes);
     const broken = violations.map(({ detail, rule }) => `${rule}: ${detail}`);
-    const items = [listItem(titles[0], broken), listItem(titles[1], risks)];
+    const items = [
+      listItem(titles[0], broken),
+      { ...listItem(titles[1], risks), ...(risks.length > 0 && { weakness: risks[0] }) },
+    ];
     this.audits.set(cluster, { atMs: nowMs, items });
     return items;
   }
+}
+
+function wantsBackups({ spec }: ClusterRecord): boolean {
+  return spec['backup-every'] !== 'never';
 }
 
 function listItem(title: string, faults: readonly string[]): ExamItem {

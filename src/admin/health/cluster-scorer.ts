@@ -1,10 +1,10 @@
 /**
  * ClusterScorer: measures and scores one cluster in each round, and adds the results to the history.
  */
-import { DAY_MS, HOUR_MS } from '../../base';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base';
 import type { AlertView } from '../alerts/alert-book';
 import type { Reading } from '../alerts/series';
-import type { ClusterRecord, NodeRecord } from '../clusters/records';
+import { nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import { ClusterMeter, type ClusterMeasurement } from '../history/cluster-meter';
 import type { History } from '../history/history';
 import type { HostMeasurement } from '../history/host-meter';
@@ -16,11 +16,15 @@ import { PLANS } from '../tasks/engine';
 import type { Task } from '../tasks/machine';
 import { NodeScorer } from './node-scorer';
 import { CAPS, type Cap } from './parts';
-import type { ClusterHealthDetail, NodeHealth, Score } from './records';
-import { clusterScoreOf, RiskTracker, shown, UNKNOWN } from './scoring';
+import { Probe, probedNodesOf } from './probe';
+import { ProbeTraffic } from './probe-traffic';
+import type { ClusterHealthDetail, Loss, NodeHealth, Score } from './records';
+import { clusterScoreOf, groupsText, RiskTracker, shown, UNKNOWN } from './scoring';
 import { Structure, type Changes } from './structure';
 
-export type ScoredCluster = Omit<ClusterHealthDetail, 'exam'>;
+export type ScoredCluster = Omit<ClusterHealthDetail, 'exam' | 'weaknesses'>;
+
+const FAILOVER_TOLD_MS = 5 * MINUTE_MS;
 
 /** What a round has found about one cluster. */
 export interface Findings {
@@ -39,25 +43,42 @@ export class ClusterScorer {
   latest: ScoredCluster | undefined;
   /** The version of each node that answers; '' for a release that reports none. */
   versions = new Map<string, string>();
+  /** Says for which groups automatic failover is paused; null for none. */
+  pause: string | null = null;
+  /** Whether a task is creating or deleting the cluster. */
+  isUnfinished = false;
+  readonly probe: Probe;
+  /** The nodes through which clients should be able to write now. */
+  probedNodes: readonly NodeRecord[] = [];
+  private probeTraffic = new Map<string, ProbeTraffic>();
   private readonly meter = new ClusterMeter();
   private readonly risk = new RiskTracker();
   private scorers = new Map<string, NodeScorer>();
 
   constructor(
-    private readonly platform: Pick<Platform, 'store' | 'agents'>,
+    private readonly platform: Pick<Platform, 'store' | 'agents' | 'world'>,
     private readonly history: History,
     readonly createdAtMs: number,
-  ) {}
+  ) {
+    this.probe = new Probe(platform.world);
+  }
 
   score(cluster: ClusterRecord, findings: Findings): void {
     const { scrapedOf, startMs, tasks, wallMs } = findings;
     const { name } = cluster.spec;
-    const measured = this.meter.measure(cluster, scrapedOf, startMs);
+    const measured = this.measure(cluster, findings);
     const plans = tasks.map(({ id }) => this.platform.store.get(PLANS, id)!);
     const isUnfinished = plans.some(({ kind }) => kind === 'create' || kind === 'delete');
+    const changes = changesOf(tasks, plans, wallMs);
+    const structure = new Structure(measured, changes);
+    this.isUnfinished = isUnfinished;
+    this.pause = structure.pause();
+    this.probedNodes = isUnfinished
+      ? []
+      : probedNodesOf(cluster, scrapedOf).filter(({ id }) => !changes.changing.has(id));
     const { score, scores } = isUnfinished
       ? { score: UNKNOWN, scores: measured.nodes.map(() => UNKNOWN) }
-      : this.scoresOf(measured, new Structure(measured, changesOf(tasks, plans, wallMs)), findings);
+      : this.scoresOf(measured, structure, findings);
     // A restart in turn lowers the score on purpose.
     if (tasks.length === 0 || score.band === 'critical') this.risk.step(score.score, startMs, wallMs);
 
@@ -66,13 +87,39 @@ export class ClusterScorer {
     });
     const groups = measured.groups.map(({ figures, id }) => ({ id, now: figures }));
     const now = withScore(measured.figures, score);
-    this.latest = { name, ...shown(score), riskySinceMs: this.risk.sinceMs, now, nodes, groups };
+    const lost = score.lost.map((loss) => ({ ...loss, sinceMs: this.sinceMsOf(loss) ?? wallMs }));
+    const recovery = [...this.recoveryOf(measured, structure, wallMs)];
+    this.latest = { name, ...shown({ ...score, lost }), riskySinceMs: this.risk.sinceMs, recovery, now, nodes, groups };
     this.noteVersions(measured);
 
     this.history.add({ kind: 'cluster', name }, cluster, now, startMs);
     for (const group of groups)
       this.history.add({ kind: 'group', name: `${name}/${group.id}` }, cluster, group.now, startMs);
     for (const node of nodes) this.history.add({ kind: 'node', name: node.id }, cluster, node.now, startMs);
+  }
+
+  private measure(cluster: ClusterRecord, { scrapedOf, startMs }: Findings): ClusterMeasurement {
+    const proxies = nodesOf(cluster, 'proxy');
+    this.probeTraffic = new Map(proxies.map(({ id }) => [id, this.probeTraffic.get(id) ?? new ProbeTraffic()]));
+    const ofClients = (id: string): Scraped =>
+      this.probeTraffic.get(id)?.removeFrom(scrapedOf(id), cluster) ?? scrapedOf(id);
+    return this.meter.measure(cluster, ofClients, startMs);
+  }
+
+  /** The first two words of a detail name its node or group. A loss of another one is a new loss. */
+  private sinceMsOf(loss: Loss): number | undefined {
+    const keyOf = ({ detail, title }: Loss): string => [title, ...detail.split(' ', 2)].join();
+    return this.latest?.lost.find((each) => keyOf(each) === keyOf(loss))?.sinceMs;
+  }
+
+  private *recoveryOf({ nodes }: ClusterMeasurement, structure: Structure, wallMs: number): Iterable<string> {
+    const groups = structure.failedOverSince(wallMs - FAILOVER_TOLD_MS);
+    if (groups.length > 0) yield `a failover has succeeded: ${groupsText(groups)} a new master`;
+    for (const { node, presence, scraped } of nodes.filter((each) => !structure.isAnyChanging([each]))) {
+      const isStarting = ['restarting', 'starting'].includes(this.platform.agents.stateOf(node));
+      if (scraped.sum('redis_loading_dump_file') === 1) yield `${node.id} is loading its data`;
+      else if (presence === 'down' && isStarting) yield `the agent of ${node.host} is restarting ${node.id}`;
+    }
   }
 
   private scoresOf(
@@ -98,7 +145,7 @@ export class ClusterScorer {
     });
     // Config servers and load balancers count only by the caps.
     const counted = scores.filter((_, i) => ['server', 'proxy'].includes(nodes[i].node.kind));
-    const caps = [...structure.caps(), ...capsOf(findings)];
+    const caps = [...structure.caps(), ...this.probe.caps(), ...capsOf(findings)];
     return { score: clusterScoreOf(counted, structure.redundancy(), caps), scores };
   }
 

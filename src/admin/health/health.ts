@@ -1,6 +1,6 @@
 /**
  * Health: listens to the rounds of the monitor, scores every host and cluster, and adds their figures to the history.
- * It sends no request of its own. It pauses every few milliseconds, because the same event loop serves the agents.
+ * Its only requests are those of probe.ts. It pauses every few milliseconds, because the same event loop serves the agents.
  *
  * The meters of history/ turn samples into figures. NodeScorer compares them with the good and bad values of parts.ts,
  * and ClusterScorer combines the nodes with the redundancy that structure.ts finds. A grave state limits a score
@@ -97,6 +97,17 @@ export class Health implements HealthReader, RoundListener {
     this.atMs = wallMs;
   }
 
+  /** Tries each cluster as a client. It is called after a round, so that no scrape counts its connections. */
+  async probe(): Promise<void> {
+    const { stopping, store, world } = this.platform;
+    for (const [name, { probe, probedNodes }] of this.clusters) {
+      await nextTurn(world.timers);
+      const cluster = store.get(CLUSTERS, name);
+      // A cluster that hangs must not delay the next round.
+      if (cluster !== undefined && !stopping.aborted) void probe.run(cluster, probedNodes);
+    }
+  }
+
   ofCluster(name: string): ClusterHealthDetail | undefined {
     const cluster = this.platform.store.get(CLUSTERS, name);
     return cluster && this.scorerOf(cluster)?.latest && this.detailOf(cluster);
@@ -107,6 +118,9 @@ export class Health implements HealthReader, RoundListener {
       const { name: cluster, riskySinceMs, score } = this.latestOf(record);
       if (score !== null) yield ['slotcache_admin_health_score', score, { cluster }];
       yield ['slotcache_admin_health_risky', riskySinceMs !== 0, { cluster }];
+      yield ['slotcache_admin_backup_missing_seconds', this.checklist.backupMissingMs(record) / 1000, { cluster }];
+      for (const { failure, node } of this.scorerOf(record)?.probe.results ?? [])
+        yield ['slotcache_admin_probe_success', failure === null, { cluster, node }];
     }
     for (const [host, { latest }] of this.hosts)
       if (latest.score !== null) yield ['slotcache_admin_host_health_score', latest.score, { host }];
@@ -126,7 +140,7 @@ export class Health implements HealthReader, RoundListener {
       .filter(({ spec }) => sees(spec.business))
       .map((cluster) => {
         const { groups: _groups, nodes: _nodes, ...health } = this.latestOf(cluster);
-        return health;
+        return { ...health, weaknesses: this.checksOf(cluster).weaknesses };
       });
     const hosts = store
       .all(HOSTS)
@@ -146,13 +160,29 @@ export class Health implements HealthReader, RoundListener {
       ...latest,
       nodes: latest.nodes.map(withRoundedFigures),
       groups: latest.groups.map(withRoundedFigures),
-      exam: this.checklist.itemsOf(cluster, this.scorerOf(cluster)?.versions ?? new Map()),
+      ...this.checksOf(cluster),
     };
+  }
+
+  private checksOf(cluster: ClusterRecord): Pick<ClusterHealthDetail, 'exam' | 'weaknesses'> {
+    const scorer = this.scorerOf(cluster);
+    const exam = this.checklist.itemsOf(cluster, scorer?.versions ?? new Map(), scorer?.pause ?? null);
+    return { exam, weaknesses: scorer?.isUnfinished === false ? exam.flatMap(({ weakness }) => weakness ?? []) : [] };
   }
 
   private latestOf(cluster: ClusterRecord): ScoredCluster {
     const { name } = cluster.spec;
-    return this.scorerOf(cluster)?.latest ?? { name, ...UNKNOWN, riskySinceMs: 0, now: {}, nodes: [], groups: [] };
+    return (
+      this.scorerOf(cluster)?.latest ?? {
+        name,
+        ...UNKNOWN,
+        riskySinceMs: 0,
+        recovery: [],
+        now: {},
+        nodes: [],
+        groups: [],
+      }
+    );
   }
 
   /** Ignores the scorer of a deleted cluster that had the same name. */

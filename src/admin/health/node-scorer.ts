@@ -5,7 +5,7 @@ import { percentText } from '../../documents';
 import { less, maxOf, ratioOf, times, type Measured } from '../history/arithmetic';
 import type { HostMeasurement } from '../history/host-meter';
 import { lagOf, type NodeMeasurement } from '../history/node-meter';
-import { CAPS, MEMORY_SHARE_FULL, type Cap, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from './parts';
+import { CACHE_PARTS, CAPS, MEMORY_SHARE_FULL, type Cap, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from './parts';
 import { RecentEvents, RecentMeans } from './recent';
 import type { Score } from './records';
 import { scoreOf, UNKNOWN, type Values } from './scoring';
@@ -58,7 +58,7 @@ export class NodeScorer {
     if (node.kind !== 'server')
       return scoreOf(node.id, OTHER_PARTS, { ...recent({ cpu: measured.figures.cpuShare }), restarts }, caps);
     const values = { ...recent(ofServer(measured, context)), restarts };
-    return serverScoreOf(node.id, values, caps);
+    return (isCache(measured) ? cacheScoreOf : serverScoreOf)(node.id, values, caps);
   }
 
   private countIncidents({ scraped }: NodeMeasurement, { failedOverAtMs, nowMs, wallMs }: NodeContext): number {
@@ -79,6 +79,18 @@ export function serverScoreOf(id: string, values: Values<keyof typeof SERVER_PAR
   return scoreOf(id, SERVER_PARTS, values, [...caps, ...full]);
 }
 
+/** Evictions cost nothing while the hit ratio is good, or while too little is read to know it. */
+function cacheScoreOf(id: string, values: Values<keyof typeof SERVER_PARTS>, caps: readonly Cap[]): Score {
+  const { evictions = 0, hits = 1 } = values;
+  const isTooSmall = evictions > 0 && hits < CACHE_PARTS.memory.good;
+  const judged = isTooSmall ? { memory: hits } : { memory: 1, evictions: times(values.evictions, 0) };
+  return scoreOf(id, CACHE_PARTS, { ...values, ...judged }, caps);
+}
+
+function isCache({ scraped }: NodeMeasurement): boolean {
+  return scraped.label('redis_instance_info', 'maxmemory_policy') !== 'noeviction';
+}
+
 function* capsOf({ node: { host, id }, presence, scraped }: NodeMeasurement, context: NodeContext): Iterable<Cap> {
   if (presence === 'silent') yield CAPS.hostSilent(`the agent of ${host} does not answer for ${id}`);
   if (presence === 'down') yield CAPS.nodeDown(`${id} on ${host} does not answer`);
@@ -91,7 +103,6 @@ function* capsOf({ node: { host, id }, presence, scraped }: NodeMeasurement, con
 function ofServer(measured: NodeMeasurement, context: NodeContext): Values<keyof typeof SERVER_PARTS> {
   const { figures, lookups = 0, scraped } = measured;
   const { requests = 0 } = figures;
-  const isCache = scraped.label('redis_instance_info', 'maxmemory_policy') !== 'noeviction';
   // The peak costs a read of the history, and matters only if the least capacity would lose points.
   const peak = requests > SERVER_PARTS.load.good * CAPACITY_MIN ? context.peakRequests() : 0;
   return {
@@ -102,8 +113,9 @@ function ofServer(measured: NodeMeasurement, context: NodeContext): Values<keyof
     hostMemory: ratioOf(context.host?.figures.usedBytes, context.host?.figures.limitBytes),
     lagMs: lagMsOf(measured, context.master),
     connections: ratioOf(figures.connections, scraped.sum('redis_config_maxclients')),
-    hits: isCache && lookups >= REQUESTS_MIN ? figures.hitShare : undefined,
-    evictions: figures.evictions,
+    hits: isCache(measured) && lookups >= REQUESTS_MIN ? figures.hitShare : undefined,
+    // A replica that serves reads misses what its master has evicted.
+    evictions: (isCache(measured) ? (context.master ?? measured) : measured).figures.evictions,
     slowCommands: figures.slowCommands,
     network: context.host?.networkShare,
   };

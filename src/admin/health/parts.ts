@@ -34,6 +34,8 @@ const SLOW_COMMANDS = 'Look for slow commands and big keys, and split those keys
 const MORE_PROXIES = 'Add proxies or workers with `clusters set --proxies` or `--workers`.';
 const FEWER_NODES = 'Move nodes to other hosts with `clusters move`.';
 const READ_LOG = 'Find the cause with `clusters log`.';
+const AS_CLIENT =
+  'Try the URLs of `clusters url`. If the login is refused, check `users list`; else read `clusters log`.';
 const MORE_MEMORY = 'Raise `--maxmemory` or add groups with `clusters set`, or give keys a time to live.';
 
 /** The numbers are weight, good and bad. */
@@ -72,6 +74,17 @@ export const SERVER_PARTS = {
   ),
 };
 
+/** A node that may evict is meant to be full. It lacks memory only if it evicts keys that are then missed. */
+export const CACHE_PARTS = {
+  ...SERVER_PARTS,
+  memory: share(
+    'Cache too small',
+    [20, 0.8, 0.3],
+    'evicts, and finds {} of the keys that are read',
+    'Raise `--maxmemory` or add groups with `clusters set`; `reports create` estimates the hit ratio of other sizes.',
+  ),
+};
+
 export const PROXY_PARTS = {
   cpu: share('Proxy CPU', [25, 0.6, 0.95], 'has a process that uses {} of a core', MORE_PROXIES),
   latencyMs: duration(
@@ -84,7 +97,7 @@ export const PROXY_PARTS = {
     'Errors',
     [20, 0.01, 0.1],
     'answers {} of the requests with an error',
-    'See which errors they are with `INFO errorstats` on the proxy.',
+    'See which errors they are with `clusters commands`.',
   ),
   loopLagMs: duration('Event loop lag', [10, 20, 200], 'runs up to {} late', MORE_PROXIES),
   connections: share('Proxy connections', [10, 0.6, 0.95], 'has {} of maxclients', MORE_PROXIES),
@@ -181,6 +194,8 @@ export const CAPS = {
     20,
     'Start the proxies and load balancers with `clusters restart`, or replace them with `clusters move`.',
   ),
+  clientsFail: cap('Clients cannot write', 25, AS_CLIENT),
+  someClientsFail: cap('Some clients cannot write', 55, AS_CLIENT),
   criticalAlert: cap('Critical alert', 59, 'Remove the cause of the alert; `alerts list` has all of them.'),
   noReplica: cap(
     'No replica in sync',
@@ -192,6 +207,7 @@ export const CAPS = {
     60,
     'Bring proxies and load balancers back with `clusters restart`, or add some with `clusters set --proxies`.',
   ),
+  failoverPaused: cap('Failover paused', 70, 'A master that fails is not replaced until `failover resume`.'),
   placement: cap('Placement rule broken', 70, 'Move the nodes that `clusters show` names with `clusters move`.'),
   noTolerance: cap(
     'No spare config server',

@@ -16,6 +16,8 @@ export interface Loss {
   readonly detail: string;
   /** What the operator can do about it, in one sentence. */
   readonly advice: string;
+  /** Since when a cluster has had this loss without a break. Nodes and hosts do not have it. */
+  readonly sinceMs?: number;
 }
 
 export interface Score {
@@ -32,6 +34,10 @@ export interface ClusterHealth extends Score {
   readonly name: string;
   /** Since when it is on the list of risky clusters; 0 if it is not. */
   readonly riskySinceMs: number;
+  /** What is being done without an operator, such as `the agent of c1 is restarting orders-server-1`. */
+  readonly recovery: readonly string[];
+  /** The `weakness` of each check that has one. */
+  readonly weaknesses: readonly string[];
   /** The figures of the last round. */
   readonly now: Figures;
 }
@@ -61,6 +67,8 @@ export interface ExamItem {
   readonly title: string;
   readonly isPassed: boolean;
   readonly detail: string;
+  /** What is wrong, if one fault could now cost the data or the service. */
+  readonly weakness?: string;
 }
 
 export interface ClusterHealthDetail extends ClusterHealth {

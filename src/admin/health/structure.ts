@@ -5,7 +5,7 @@
  * leader also knows of nodes whose agent does not answer. A fault counts if either reports it.
  */
 import type { NodeKind } from '../../agent';
-import { endpointOf, type NodeRecord } from '../clusters/records';
+import { endpointOf, isRetiring, type NodeRecord } from '../clusters/records';
 import type { ClusterMeasurement, GroupMeasurement } from '../history/cluster-meter';
 import type { NodeMeasurement } from '../history/node-meter';
 import { Scraped } from '../history/scraped';
@@ -53,6 +53,23 @@ export class Structure {
     return 1000 * (this.leader.sum('slotcache_config_last_failover_timestamp_seconds', { group: String(group) }) ?? 0);
   }
 
+  /** Says for which groups automatic failover is paused; null for none. */
+  pause(): string | null {
+    const ids = this.measured.groups.map(({ id }) => id);
+    const paused = ids.filter((id) => this.leader.sum('slotcache_config_failover_paused', { group: String(id) }));
+    if (paused.length === 0) return null;
+    return paused.length === ids.length
+      ? 'all groups have automatic failover paused'
+      : `${groupsText(paused)} automatic failover paused`;
+  }
+
+  /** The groups that have failed over since a wall time, and have a master now. */
+  failedOverSince(wallMs: number): number[] {
+    return this.groups
+      .filter((group) => this.failedOverAtMs(group.id) > wallMs && this.hasMaster(group))
+      .map(({ id }) => id);
+  }
+
   redundancy(): Redundancy {
     const isSpread = (group: GroupMeasurement): boolean =>
       this.hasReplica(group) && new Set(this.working(group).map(({ node }) => node.zone)).size > 1;
@@ -72,6 +89,8 @@ export class Structure {
     const alone = this.groups.filter((group) => this.hasMaster(group) && !this.hasReplica(group)).map(({ id }) => id);
     if (alone.length > 0) yield CAPS.noReplica(`${groupsText(alone)} no replica that could take over`);
     yield* this.entranceCaps();
+    const pause = this.pause();
+    if (pause !== null) yield CAPS.failoverPaused(pause);
     const tolerance = this.leader.sum('slotcache_config_failure_tolerance');
     if (
       tolerance === undefined &&
@@ -141,6 +160,6 @@ export class Structure {
   }
 
   private ofKind(kind: NodeKind): NodeMeasurement[] {
-    return this.measured.nodes.filter(({ node }) => node.kind === kind);
+    return this.measured.nodes.filter(({ node }) => node.kind === kind && !isRetiring(node));
   }
 }

@@ -21,7 +21,10 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
     description: 'the alerts that have ended, from the last one on',
     async run(context) {
       const alerts = await context.call('GET /alerts/history');
-      context.show(alerts, textOf(alerts.map((alert) => rowOf(alert, { resolvedAtMs: alert.resolvedAtMs }))));
+      context.show(
+        alerts,
+        textOf(alerts.map((alert) => rowOf(alert, { resolvedAtMs: alert.resolvedAtMs, mutedBy: alert.mutedBy }))),
+      );
     },
   },
   {

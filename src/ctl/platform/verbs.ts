@@ -12,6 +12,7 @@ import { HOST_VERBS } from './host-verbs';
 import { IMPORT_VERBS } from './import-verbs';
 import { RECOVERY_VERBS } from './recovery-verbs';
 import { KEY_VERBS } from './key-verbs';
+import { RECEIVER_VERBS } from './receiver-verbs';
 import { REPORT_VERBS } from './report-verbs';
 import { TASK_VERBS } from './task-verbs';
 import { TRAFFIC_VERBS } from './traffic-verbs';
@@ -32,6 +33,7 @@ export const PLATFORM_VERBS: readonly PlatformVerb[] = [
   ...TASK_VERBS,
   ...DRILL_VERBS,
   ...ALERT_VERBS,
+  ...RECEIVER_VERBS,
   ...REPORT_VERBS,
   ...ANALYSIS_VERBS,
   ...ACCESS_VERBS,
@@ -47,6 +49,7 @@ export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   hosts: 'platform: machines that run cache-agent',
   tasks: 'platform: changes of clusters, step by step',
   alerts: 'platform: alerts and their rules',
+  receivers: 'platform: where alerts are sent',
   silences: 'platform: times in which alerts are not sent',
   drills: 'platform: rehearsals of failures',
   reports: 'platform: capacity, usage, waste and cost',

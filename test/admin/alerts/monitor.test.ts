@@ -11,12 +11,16 @@ import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { adminSettings, type RouteName } from '../../../src/admin';
 import { HISTORY_MAX } from '../../../src/admin/alerts/alert-book';
+import { MESSAGES } from '../../../src/admin/alerts/messages';
 import { Monitor } from '../../../src/admin/alerts/monitor';
 import { ALERTS } from '../../../src/admin/alerts/records';
 import { CLUSTERS, type ClusterRecord } from '../../../src/admin/clusters/records';
 import type { Agents } from '../../../src/admin/hosts/agents';
 import { HOSTS, type HostRecord } from '../../../src/admin/hosts/records';
+import type { Plan } from '../../../src/admin/plans/plan';
 import { Store } from '../../../src/admin/store';
+import { PLANS, TASKS } from '../../../src/admin/tasks/engine';
+import type { Task } from '../../../src/admin/tasks/machine';
 import { realFiles, realTimers, realWorld } from '../../../src/base';
 import { handle } from '../handlers';
 
@@ -34,14 +38,14 @@ class Bed {
   /** What the agent answers for the node; null if it does not answer at all. */
   probe: unknown = UP;
   hasPolled = true;
-  isBusy = false;
+  readonly posts: { path: string; authorization: string | undefined; body: unknown }[] = [];
   status = 200;
   readonly log: string[] = [];
   readonly webhook: string[] = [];
   readonly alertmanager: Message[][] = [];
   nowMs = Date.UTC(2030, 0);
   store!: Store;
-  private url = '';
+  url = '';
   private monitor!: Monitor;
   private stopping = new AbortController();
   private nextRound = (): void => {};
@@ -52,8 +56,9 @@ class Bed {
     const bed = new Bed();
     const server = createServer((request, response) => {
       void json(request).then((body) => {
-        if (bed.status === 200) bed.receive(request.url!, body);
-        response.writeHead(bed.status).end();
+        const status = request.url!.startsWith('/gone') ? 404 : bed.status;
+        if (status === 200) bed.receive(request.url!, body, request.headers.authorization);
+        response.writeHead(status).end();
       });
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -71,7 +76,7 @@ class Bed {
   }
 
   /** Resolves after the first round. */
-  start(): Promise<void> {
+  start(more: object = {}): Promise<void> {
     this.stopping = new AbortController();
     this.store = new Store(realFiles, this.directory, () => {});
     const after = (delayMs: number, task: () => void): (() => void) => {
@@ -87,9 +92,14 @@ class Bed {
       reportOf: () => (this.hasPolled ? {} : null),
       send: async () => (this.probe === null ? Promise.reject(new Error('late')) : { '': '', [NODE.id]: this.probe }),
     } as unknown as Agents;
-    const settings = { ...adminSettings().values, alertmanager: this.url, 'alert-webhook': `${this.url}/secret` };
+    const settings = {
+      ...adminSettings().values,
+      alertmanager: this.url,
+      'alert-webhook': `${this.url}/secret`,
+      ...more,
+    };
     const platform = { world, agents, settings, store: this.store, stopping: this.stopping.signal };
-    this.monitor = new Monitor(platform, { samples: () => [], isBusy: () => this.isBusy });
+    this.monitor = new Monitor(platform, { samples: () => [] });
     return this.untilPause(() => this.monitor.start());
   }
 
@@ -108,7 +118,24 @@ class Bed {
   /** @param only the business of the account */
   call<Name extends RouteName>(route: Name, { id = '', input = {}, only = '' } = {}) {
     const sees = (business: string): boolean => only === '' || only === business;
-    return handle(this.monitor.handlers(), route, input, { by: 'ann', params: { id }, sees });
+    return handle(this.monitor.handlers(), route, input, { by: 'ann', params: { id, name: id }, sees });
+  }
+
+  setTask(state: Task['state'], kind: Plan['kind'] = 'change', error = 'it broke'): void {
+    const task = { id: 't', cluster: 'shop', state, errors: [error], endedAtMs: this.nowMs } as unknown as Task;
+    this.store.commit(PLANS.put('t', { kind } as Plan), TASKS.put('t', task));
+  }
+
+  setReceiver(id: string, input: object = {}) {
+    return this.call('PUT /receivers/{name}', { id, input: { url: `${this.url}/to/${id}`, ...input } });
+  }
+
+  /** The paths of the posts since the last call. */
+  paths(): string[] {
+    return this.posts
+      .splice(0)
+      .map(({ path }) => path)
+      .sort();
   }
 
   states(): string[] {
@@ -122,7 +149,8 @@ class Bed {
     });
   }
 
-  private receive(path: string, body: unknown): void {
+  private receive(path: string, body: unknown, authorization: string | undefined): void {
+    if (path.startsWith('/to/')) return void this.posts.push({ path, authorization, body });
     if (path === '/api/v2/alerts') return void this.alertmanager.push(body as Message[]);
     const { alerts } = body as { alerts: Message[] };
     this.webhook.push(...alerts.map(({ labels, status }) => `${nameOf(labels)} ${status}`));
@@ -174,15 +202,17 @@ test('a host that is down inhibits the alerts of its nodes', async () => {
   bed.probe = UP;
   await bed.rounds(1);
   expect(bed.webhook).toEqual(['HostDown firing', 'HostDown resolved']);
+  expect(bed.call('GET /alerts/history').map(({ mutedBy }) => mutedBy)).toEqual(['', 'host h1 down']);
 });
 
 test('a task inhibits what a deployment causes, and only until it ends', async () => {
   const bed = await Bed.open();
-  [bed.isBusy, bed.probe] = [true, `${DOWN}redis_aof_last_write_status 0\n`];
+  bed.setTask('running');
+  bed.probe = `${DOWN}redis_aof_last_write_status 0\n`;
   await bed.rounds(7);
   expect(bed.states()).toEqual(['ServerDown firing running task', 'PersistenceFailing firing']);
   expect(bed.webhook).toEqual(['PersistenceFailing firing']);
-  bed.isBusy = false;
+  bed.setTask('succeeded');
   await bed.rounds(1);
   expect(bed.webhook).toEqual(['PersistenceFailing firing', 'ServerDown firing']);
 });
@@ -236,7 +266,7 @@ test('a failing delivery is an alert, and is repeated', async () => {
   [bed.status, bed.probe] = [503, DOWN];
   await bed.rounds(7);
   expect(bed.states()).toEqual(['ServerDown firing', 'DeliveryFailing firing', 'DeliveryFailing firing']);
-  expect(bed.log.join()).toContain('to the webhook: status 503');
+  expect(bed.log.join()).toContain('to the receiver webhook: status 503');
   expect(bed.log.join()).not.toContain('secret');
   bed.status = 200;
   await bed.rounds(2);
@@ -274,3 +304,101 @@ test('the history is bounded', async () => {
   const history = bed.call('GET /alerts/history');
   expect([history.length, history.at(-1)!.id, bed.states()]).toEqual([HISTORY_MAX, '5', ['ServerDown firing']]);
 });
+
+test.each([
+  ['running', 'backup', '', []],
+  ['failed', 'change', 'it broke', ['TaskFailed firing']],
+  ['rolled-back', 'backup', 'it broke', ['TaskRolledBack firing']],
+  ['rolled-back', 'change', 'cancelled by ann', []],
+] as const)('a %s %s (%s) mutes nothing, and raises %j', async (state, kind, error, own) => {
+  const bed = await Bed.open();
+  bed.setTask(state, kind, error);
+  bed.probe = DOWN;
+  await bed.rounds(3);
+  expect(bed.webhook).toEqual([...own, 'ServerDown firing']);
+});
+
+test('each receiver gets the alerts of its business and severity once, whatever the others do', async () => {
+  const bed = await bedWithDeadNode();
+  bed.setReceiver('sales', { business: 'sales', severity: 'critical' });
+  bed.setReceiver('games', { business: 'games' });
+  bed.setReceiver('all', { url: `${bed.url}/gone` });
+  await bed.rounds(2);
+  expect(bed.paths()).toEqual(['/to/sales']);
+  bed.setReceiver('all');
+  bed.setTask('failed');
+  await bed.rounds(1);
+  expect(bed.paths()).toEqual(['/to/all']);
+  bed.stop();
+  await bed.start();
+  expect(bed.paths()).toEqual([]);
+  bed.call('DELETE /receivers/{name}', { id: 'all' });
+  bed.probe = UP;
+  bed.setTask('succeeded');
+  await bed.rounds(1);
+  bed.setReceiver('late');
+  await bed.rounds(1);
+  expect(bed.paths()).toEqual(['/to/sales']);
+});
+
+test('the settings name several Alertmanagers, their header and the console; one member is enough', async () => {
+  const bed = await bedWithDeadNode();
+  bed.stop();
+  await bed.start({
+    alertmanager: `${bed.url}/to/a, ${bed.url}/gone,${bed.url}/to/b/`,
+    'alertmanager-authorization': 'Bearer x',
+    'console-url': 'https://ops.example/cache/',
+  });
+  const generatorURL = 'https://ops.example/cache/#/clusters/shop';
+  expect(bed.posts[0]).toMatchObject({ authorization: 'Bearer x', body: [{ generatorURL }] });
+  expect(bed.paths()).toEqual(['/to/a/api/v2/alerts', '/to/b/api/v2/alerts']);
+  await bed.rounds(2);
+  expect(bed.states()).toEqual(['ServerDown firing']);
+  expect(bed.call('GET /receivers')[0].lastAttempt!.failures).toEqual([`${bed.url}: status 404`]);
+});
+
+test('a receiver is tested by its own business, and shows no secret', async () => {
+  const bed = await Bed.open();
+  bed.setReceiver('chat', { format: 'slack', business: 'sales', auth: 'Basic', credentials: 'ann:secret' });
+  const send = async (id: string, only: string) => bed.call('POST /receivers/{name}/test', { id, only });
+  await send('chat', 'sales');
+  const body = { text: expect.stringContaining('ann tests the receiver chat') };
+  expect(bed.posts).toEqual([{ path: '/to/chat', authorization: 'Basic YW5uOnNlY3JldA==', body }]);
+  expect(JSON.stringify(bed.call('GET /receivers'))).not.toMatch(/secret|YW5u|\/to/);
+  expect(bed.call('GET /receivers', { only: 'games' }).map(({ origins }) => origins)).toEqual([[], []]);
+  for (const id of ['chat', 'webhook']) await expect(send(id, 'games')).rejects.toThrow('there is no receiver');
+  bed.status = 403;
+  await expect(send('chat', '')).rejects.toThrow('not accepted: status 403');
+});
+
+test('a wrong receiver is refused without its secret', async () => {
+  const bed = await Bed.open();
+  for (const input of [
+    { url: 'secret' },
+    { url: bed.url.replace('//', '//ann:secret@') },
+    { url: `${bed.url}/secret,${bed.url}` },
+    { credentials: 'secret' },
+    { auth: 'Bearer secret' },
+    { auth: 'Bearer', credentials: 'secret\r\na: b' },
+  ])
+    expect(() => bed.setReceiver('a', input)).toThrow(/^(url|auth|credentials)(?!.*secret)/s);
+  expect(() => bed.setReceiver('A b')).toThrow('small letters');
+  expect(() => bed.setReceiver('webhook')).toThrow("the setting 'alert-webhook'");
+  expect(() => bed.call('DELETE /receivers/{name}', { id: 'webhook' })).toThrow('the setting');
+});
+
+test.each(['slack', 'webhook'] as const)(
+  'the text for %s is bounded, has the worst first, and no markup of keys',
+  (format) => {
+    const alert = {
+      labels: { severity: 'critical', host: 'h1' },
+      summary: '<!channel>\n&',
+      firedAtMs: 1,
+      resolvedAtMs: 0,
+    };
+    const ended = Array.from({ length: 30 }, () => ({ ...alert, resolvedAtMs: 2 }));
+    const lines = (MESSAGES[format]([...ended, alert], 'http://c', 3) as { text: string }).text.split('\n');
+    expect(lines[0]).toBe('*CRITICAL* &lt;!channel&gt;?&amp; <http://c/#/hosts/h1|Open>');
+    expect(lines.slice(19)).toEqual([expect.stringContaining('*RESOLVED*'), '<http://c/#/alerts|and 11 more>']);
+  },
+);

@@ -36,7 +36,7 @@ test.each([
   '-a',
   'a >= 1',
   'a > bool 1',
-  'a unless b',
+  'a unless 1',
   'a and 1',
   'a[5m]',
   'a offset 5m',

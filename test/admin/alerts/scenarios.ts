@@ -42,6 +42,10 @@ const down = (component: string): Line[] => [
   ['up', steps.map((step) => (step >= 140 && step < 160 ? 0 : 1)), { component }],
 ];
 const [first, second] = [{ instance: 'first' }, { instance: 'second' }];
+const loading = { pod: 'loading' };
+const expiry = (certificate: string, days: number): Line[] => [
+  ['slotcache_admin_certificate_expiry_timestamp_seconds', age(-days * 86_400, 1 - days * 86_400), { certificate }],
+];
 
 export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
   HostCpuHigh: [
@@ -84,7 +88,14 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['redis_memory_max_bytes', gauge(100), { pod: policy }],
     ['redis_instance_info', gauge(1), { pod: policy, maxmemory_policy: policy }],
   ]),
-  ServerEvicting: [['redis_evicted_keys_total', counter(95, 150)]],
+  ServerEvicting: [
+    ['redis_evicted_keys_total', counter(95, 150)],
+    ['redis_keyspace_hits_total', counter(79)],
+    ['redis_keyspace_misses_total', counter(21)],
+    ['redis_evicted_keys_total', counter(5000), { group: '2' }],
+    ['redis_keyspace_hits_total', counter(81), { group: '2' }],
+    ['redis_keyspace_misses_total', counter(19), { group: '2' }],
+  ],
   ServerCpuHigh: [
     ['redis_cpu_user_seconds_total', counter(0.5)],
     ['redis_cpu_sys_seconds_total', counter(0.3, 0.4)],
@@ -125,7 +136,13 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['slotcache_proxy_errors_total', counter(0.4, 0.8), { err: 'UNKNOWNOUTCOME' }],
     ['slotcache_proxy_errors_total', counter(50), { err: 'WRONGTYPE' }],
   ],
+  ProbeFailing: [
+    ['slotcache_admin_probe_success', gauge(1, 0), { node: 'a' }],
+    ['slotcache_admin_probe_success', gauge(1), { node: 'b' }],
+  ],
   GroupTwoMasters: [
+    ['redis_loading_dump_file', gauge(1), loading],
+    ['redis_instance_info', gauge(1), { ...loading, role: 'master' }],
     ['redis_instance_info', gauge(1), { ...first, role: 'master' }],
     ['redis_instance_info', gauge(1, null), { ...second, role: 'slave' }],
     ['redis_instance_info', gauge(null, 1), { ...second, role: 'master' }],
@@ -136,13 +153,17 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['slotcache_config_group_replicas_in_sync', gauge(0), { group: '2' }],
     ['slotcache_config_group_members', gauge(1), { group: '2' }],
   ],
-  ReplicaLinkDown: [['redis_master_link_up', gauge(1, 0)]],
+  ReplicaLinkDown: [
+    ['redis_master_link_up', gauge(1, 0)],
+    ['redis_master_link_up', gauge(0), loading],
+  ],
   ReplicaLagging: [
     ['redis_master_repl_offset', gauge(100e6)],
     ['redis_connected_slave_offset_bytes', gauge(100e6), { slave_port: '1' }],
     ['redis_connected_slave_offset_bytes', gauge(51e6, 49e6), { slave_port: '2' }],
   ],
   ReplicaKeysDiffer: [
+    ['redis_db_keys', gauge(5), { ...loading, db: 'db0' }],
     ['redis_db_keys', gauge(10_000), { ...first, db: 'db0' }],
     ['redis_db_keys', gauge(9600, 9400), { ...second, db: 'db0' }],
   ],
@@ -155,6 +176,8 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['haproxy_server_status', gauge(0, 1), { server: 'a', state: 'DOWN' }],
     ['haproxy_server_status', gauge(1, 0), { server: 'a', state: 'UP' }],
   ],
+  BalancerRetiring: [['slotcache_admin_balancer_retiring_seconds', gauge(3600, 3601), { node: 'a' }]],
+  AddressHookFailing: [['slotcache_admin_address_hook_pending_seconds', gauge(120, 121)]],
   TrafficDrop: [['haproxy_backend_bytes_in_total', counter(50_000, 10_000)]],
   TrafficSurge: [['haproxy_backend_bytes_in_total', counter(9000, 200_000)]],
   BalancerUneven: [
@@ -172,7 +195,20 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['slotcache_config_raft_peers', gauge(1), { cluster: 'single' }],
   ],
   ConfigElections: [['slotcache_config_raft_term', counter(0.003, 0.02).map((term) => Math.floor(term!))]],
-  Failover: [['slotcache_config_last_failover_timestamp_seconds', age(301, 299)]],
+  // The leader changes, and for three steps there is none.
+  Failover: [
+    [
+      'slotcache_config_last_failover_timestamp_seconds',
+      steps.map((step) => (step < 100 ? -300 : step < 108 ? 1300 : null)),
+      first,
+    ],
+    ['slotcache_config_last_failover_timestamp_seconds', steps.map((step) => (step < 111 ? null : 1300)), second],
+  ],
+  FailoverPaused: [
+    ['slotcache_config_failover_paused', gauge(0, 1), first],
+    ['slotcache_config_failover_paused', gauge(0, 1), second],
+    ['slotcache_config_failover_paused', gauge(1, 0), { instance: 'cut off' }],
+  ],
   SlotsUnassigned: [
     ['slotcache_config_slots', gauge(0, 1), { state: 'unassigned' }],
     ['slotcache_config_slots', gauge(1024, 1023), { state: 'assigned' }],
@@ -182,10 +218,33 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['slotcache_config_moves_keys', counter(1, 0)],
   ],
   ProxyViewStale: [['slotcache_proxy_route_stale_seconds', gauge(29, 31)]],
+  MirrorDown: down('mirror'),
+  ImportStalled: [['slotcache_proxy_dualwrite_stalled', gauge(0, 1)]],
+  ImportLagging: [
+    ['slotcache_proxy_dualwrite_lag_seconds', gauge(500, 11)],
+    ['slotcache_proxy_dualwrite_following', gauge(0, 1)],
+  ],
+  MirrorIdle: [['slotcache_proxy_dualwrite_mode', gauge(null, 1), { mode: 'off' }]],
+  AdminDown: [['up', gauge(1, 0), { job: 'slotcache-admin' }]],
+  ClusterUnmanaged: [['slotcache_admin_orphan_nodes', gauge(null, 9)]],
   AdminUnreachable: [['slotcache_agent_heartbeat_age_seconds', gauge(29, 31)]],
   PlacementViolated: [['slotcache_admin_placement_violations', gauge(0, 1), { rule: 'zones' }]],
   TaskStuck: [['slotcache_admin_task_running_seconds', gauge(3599, 3601), { task: '7' }]],
+  TaskFailed: [['slotcache_admin_task_failed', gauge(0, 1), { task: '8' }]],
+  TaskRolledBack: [['slotcache_admin_task_rolled_back_timestamp_seconds', age(3601, 3599), { task: '9' }]],
+  BackupMissing: [['slotcache_admin_backup_missing_seconds', gauge(86_400, 86_401)]],
+  // This cluster has a weekly schedule, so an old or missing backup alone is no alert.
+  BackupOverdue: [
+    ['slotcache_admin_backup_overdue_seconds', gauge(3600, 3601)],
+    ['slotcache_admin_backup_last_success_timestamp_seconds', age(600_000)],
+    ['slotcache_admin_backup_missing_seconds', gauge(600_000)],
+  ],
+  BackupDestinationDown: [['slotcache_admin_backup_destination_up', gauge(1, 0)]],
+  StateBackupFailing: [['slotcache_admin_state_backup_failing', gauge(0, 1)]],
   BackupOld: [['slotcache_admin_backup_last_success_timestamp_seconds', age(172_000, 173_000)]],
+  CertificateExpiring: expiry('nodes', 30),
+  AuthorityExpiring: expiry('authority', 180),
+  AdminCertificateExpiring: expiry('admin', 14),
   DrillOverrun: [
     ['slotcache_admin_drill_started_timestamp_seconds', age(5000), { drill: 'zone' }],
     ['slotcache_admin_drill_active', gauge(0, 1), { drill: 'zone' }],

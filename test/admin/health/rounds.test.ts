@@ -244,7 +244,7 @@ test('the exam notices an old backup and different versions', async () => {
   const results = (): [boolean, string][] =>
     fleet
       .of('shop')
-      .exam.slice(2)
+      .exam.filter(({ title }) => /backup|version|drill/.test(title))
       .map(({ detail, isPassed }) => [isPassed, detail]);
   fleet.store.commit(BACKUPS.put('b', { spec: shop.spec, createdAtMs: fleet.wallMs } as Backup));
   expect(results()).toEqual([
@@ -278,4 +278,69 @@ test('the sum over clusters has the worst score, and an account sees only its bu
   expect(fleet.get('GET /health').clusters.map(({ name }) => name)).toEqual(['bank', 'shop']);
   expect(fleet.get('GET /health', {}, 'money')).toMatchObject({ clusters: [{ name: 'bank' }], hosts: [] });
   expect(() => fleet.get('GET /hosts/{host}/series', { metrics: 'score' }, 'money')).toThrow('there is no host');
+});
+
+test.each([
+  [10, 5000, []],
+  [210, 0, ['Hit ratio']],
+  [210, 5000, ['Cache too small', 'Hit ratio', 'Evictions']],
+])('a full cache with 90 hits, %i misses and %i evictions a second loses %j', async (misses, evictions, lost) => {
+  fleet.edits.set('shop-server-1', (rows) => {
+    const own: Row[] = [
+      ['redis_instance_info', 1, { role: 'master', maxmemory_policy: 'allkeys-lru' }],
+      ['redis_memory_used_dataset_bytes', 1e8],
+      ['redis_keyspace_misses_total', (misses * fleet.monotonicMs) / 1000],
+      ['redis_evicted_keys_total', (evictions * fleet.monotonicMs) / 1000],
+    ];
+    return [...rows.filter(([name]) => !own.some(([each]) => each === name)), ...own];
+  });
+  await fleet.rounds(34);
+  expect([titles(), fleet.of('shop').riskySinceMs]).toEqual([lost, 0]);
+});
+
+test('a paused failover costs points, and fails a check', async () => {
+  fleet.edits.set('shop-config-1', (rows) => [...rows, ['slotcache_config_failover_paused', 1, { group: '2' }]]);
+  await fleet.rounds();
+  const detail = 'group 2 has automatic failover paused';
+  expect(fleet.get('GET /health').clusters).toMatchObject([
+    { score: 70, lost: [{ detail }], weaknesses: [expect.stringContaining('no backup'), detail] },
+  ]);
+  expect([...fleet.health.samples()]).toContainEqual([
+    'slotcache_admin_backup_missing_seconds',
+    30,
+    { cluster: 'shop' },
+  ]);
+});
+
+test('a loss has its own age, and the health says what mends itself', async () => {
+  fleet.stop('shop-server-4');
+  await fleet.rounds(3);
+  fleet.edits.set('shop-server-4', (rows) => [...rows, ['redis_loading_dump_file', 1]]);
+  fleet.stop('shop-server-2');
+  fleet.platform.agents.stateOf = () => 'restarting';
+  fleet.set('shop-config-1', 'slotcache_config_last_failover_timestamp_seconds', fleet.wallMs / 1000);
+  await fleet.rounds(2);
+  expect(fleet.of('shop').lost[0]).toMatchObject({ title: 'Node down', sinceMs: fleet.wallMs - 10_000 });
+  expect(fleet.of('shop').recovery).toEqual([
+    'a failover has succeeded: groups 1, 2 have a new master',
+    'the agent of h1 is restarting shop-server-2',
+    'shop-server-4 is loading its data',
+  ]);
+});
+
+test.each([
+  [4, 0, undefined],
+  [1004, 200, 1],
+])('of %i SETRANGE in a round, those of the probe are no requests', async (calls, requests, tp100Ms) => {
+  fleet.store.commit(CLUSTERS.put('shop', { ...shop, spec: { ...shop.spec, groups: 2 } }));
+  const countOf = (perRound: number): number => (perRound * fleet.monotonicMs) / 10_000;
+  for (const id of ['shop-proxy-1', 'shop-proxy-2'])
+    fleet.edits.set(id, (rows) => [
+      ...rows.filter(([name]) => !name.includes('proxy_commands')),
+      ['slotcache_proxy_commands_total', countOf(2), { cmd: 'hello', result: 'ok' }],
+      ['slotcache_proxy_commands_total', countOf(calls), { cmd: 'setrange', result: 'ok' }],
+      ['slotcache_proxy_commands_by_duration_total', countOf(calls), { seconds: '0.001' }],
+    ]);
+  await fleet.rounds(3);
+  expect([fleet.of('shop').now.requests, fleet.of('shop').now.tp100Ms]).toEqual([requests, tp100Ms]);
 });
