@@ -101,7 +101,7 @@ const adminPassword = (): string => adminLoginOf(context.cluster, { kind: 'proxy
 
 test('an old URL keeps its rights, but sees no secret and cannot lock the admin out', async () => {
   expect(await ask(OLD.password, 'CONFIG SET timeout 0')).toBe('OK');
-  expect(await ask(OLD.password, 'CONFIG GET * server-password')).toMatch(/^(?!.*old-).*maxclients/);
+  expect(await ask(OLD.password, 'CONFIG GET * server-password')).toMatch(/^(?!.*,old-).*maxclients/);
   for (const rules of ['resetpass >new', 'off', '-config'])
     await expect(set('default', rules)).rejects.toThrow('lock it out');
 });

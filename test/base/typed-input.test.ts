@@ -7,7 +7,7 @@ import { parseAclFile } from '../../src/acl/acl-file';
 import { adminSettings } from '../../src/admin/settings';
 import { decodeText, loadSettings, parseCommandLine, type Settings } from '../../src/base';
 import { configSettings } from '../../src/config/settings';
-import { passwordFrom } from '../../src/ctl/terminal';
+import { passwordFrom, passwordReader } from '../../src/ctl/terminal';
 import { proxySettings } from '../../src/proxy/settings';
 import { serverSettings } from '../../src/server';
 
@@ -95,3 +95,9 @@ test.each(['utf8', 'utf16le'] as const)('a password may arrive in %s, byte by by
 
 test('a password in an unknown code page is refused', () =>
   expect(passwordFrom(Readable.from([Buffer.from('grün', 'latin1')]))).rejects.toThrow('save its file as UTF-8'));
+
+test('each password is the next line of a pipe', async () => {
+  const input = Readable.from(['one\r\ntwo\nth', 'ree'].map((text) => Buffer.from(text)));
+  const read = passwordReader(() => input.iterator({ destroyOnReturn: false }));
+  expect([await read(), await read(), await read()]).toEqual(['one', 'two', 'three']);
+});

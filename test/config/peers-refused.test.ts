@@ -93,6 +93,7 @@ describe('clients that are not peers', () => {
 
   test.each([
     ['with another secret', { secret: 'guessed' }, 1, 'the proof is wrong'],
+    ['with an empty secret', { secret: '' }, 1, 'the proof is wrong'],
     ['of another cluster', { clusterName: 'south' }, 1, 'the proof is wrong'],
     ['with an unknown number', { id: 5, incarnation: 'disk-5' }, 1, 'node 5 is not known here'],
     ['that claims to be this node', { id: 1 }, 1, 'node 1 is this node itself'],
@@ -164,4 +165,18 @@ describe('clients that are not peers', () => {
     cluster.run(2000);
     expect(cluster.network.open.size).toBe(0);
   });
+});
+
+test.each([
+  [['old', ''], ['old', 'new'], true],
+  [['old', 'new'], ['new', 'old'], true],
+  [['new', 'old'], ['new', ''], true],
+  [['old', ''], ['new', ''], false],
+])('peers with the secrets %j and %j connect: %s', (one, other, connect) => {
+  const cluster = new Cluster(1);
+  for (const [i, [secret, alternate]] of [one, other].entries()) cluster.start(i + 1).useSecrets(secret, alternate);
+  for (const id of [1, 2]) cluster.mesh(id).follow(peers([1, 2]));
+  cluster.run(2000);
+  expect(cluster.linesWith('the proof is wrong').length === 0).toBe(connect);
+  if (connect) cluster.expectWhole();
 });

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readRecords, RecordLog } from '../../src/admin/record-log';
 import { realFiles } from '../../src/base';
+import { loginAt } from './rotation-case';
 import { eventually, Testbed } from './testbed';
 
 const PASSWORD = 'correct hörse battery';
@@ -47,6 +48,11 @@ test.each([
   ['viewer', '--cluster shop users', 'needs the role operator'],
   ['viewer', '--cluster shop failover pause', 'needs the role operator'],
   ['viewer', 'clusters url shop', 'needs the role operator'],
+  ['viewer', 'clusters rotate-password shop --yes', 'needs the role operator'],
+  ['pay', 'clusters retire-password shop', "there is no cluster 'shop'"],
+  ['pay', 'clusters user shop default --access off', "there is no cluster 'shop'"],
+  ['operator', '--cluster shop users delete default', 'cannot be deleted'],
+  ['operator', '--cluster shop raw CONFIG SET requirepass a', 'not passed on'],
   ['viewer', 'audit', 'needs the role auditor'],
   ['viewer', 'tokens create mine --account admin', 'needs the role admin'],
   ['auditor', 'audit verify', ''],
@@ -91,7 +97,14 @@ test('login, a new password, revocation, and the last admin', async () => {
   await testbed.attempt('accounts password viewer', { password: PASSWORD });
   tokens['login'] = (await testbed.attempt('login viewer', { password: PASSWORD.normalize('NFD') })).out.trim();
   expect((await as('login', 'hosts')).exitCode).toBe(0);
-  await testbed.attempt('accounts password viewer', { password: `${PASSWORD}!` });
+  expect((await as('viewer', 'hosts')).err).toContain('revoked');
+  tokens['viewer'] = (await as('login', 'tokens create test')).out.trim();
+  const headers = { authorization: `Bearer ${tokens['login']}` };
+  for (const oldPassword of [undefined, 'wrong', PASSWORD]) {
+    const body = JSON.stringify({ oldPassword, password: `${PASSWORD}!` });
+    const { status } = await http('/api/v1/accounts/viewer/password', { method: 'PUT', headers, body });
+    expect(status).toBe(oldPassword === PASSWORD ? 200 : 403);
+  }
   expect((await as('login', 'hosts')).err).toContain('revoked');
   const [{ id }] = JSON.parse((await as('viewer', 'tokens --json')).out) as { id: string }[];
   await testbed.cachectl(`tokens revoke ${id}`);
@@ -110,14 +123,23 @@ test('no file has a token or a password of an account, and only the owner can re
 test('the password of an external server is in no file and no error', async () => {
   const url = 'redis://app:S3CRET@127.0.0.1:1';
   const { err } = await as('operator', `--cluster shop dualwrite start --from ${url}`);
-  expect(err).toMatch(/no cache-mirror is running.*--servers/);
+  expect(err).toMatch(/cannot connect|ECONNREFUSED/);
   const typo = await as('operator', `--cluster shop raw DUALWRITE ${url}`);
   const headers = { authorization: `Bearer ${testbed.token}` };
   for (const input of [url, { words: url }])
     await http('/api/v1/clusters/shop/control', { method: 'POST', headers, body: JSON.stringify(input) });
   const files = ['state.log', 'audit.log'].map((name) => readFileSync(join(folder, name), 'utf8'));
-  expect(files[1]).toContain('"FROM","127.0.0.1:1"');
+  expect(files[1]).toContain('"address":"127.0.0.1:1"');
   expect([err, typo.err, testbed.logOf('admin'), ...files].join()).not.toContain('S3CRET');
+});
+
+test('an old password of a cluster ends by itself, also after a restart of the admin', async () => {
+  const before = await testbed.cachectl('clusters url shop');
+  await testbed.cachectl('clusters rotate-password shop --grace 2s --yes');
+  await testbed.kill('admin');
+  testbed.launch('admin');
+  await eventually('the old password has ended', async () => (await loginAt(before)) === 'WRONGPASS');
+  expect(await loginAt(await testbed.cachectl('clusters url shop'))).toBe('OK');
 });
 
 test('bad requests get an answer', async () => {

@@ -8,6 +8,7 @@ import { alertsChapter } from './production/alerts';
 import { adoptionChapter } from './production/adoption';
 import { addressChapter } from './production/address';
 import { creatingChapter } from './production/creating';
+import { credentialsChapter } from './production/credentials';
 import { keysChapter } from './production/keys';
 import { importChapter } from './production/import';
 import { Stage } from './production/stage';
@@ -32,6 +33,7 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
   describe('keys', () => keysChapter(stage));
   describe('alerts', () => alertsChapter(stage));
   describe('import', () => importChapter(stage));
+  describe('credentials', () => credentialsChapter(stage));
   describe('address', () => addressChapter(stage));
   describe('adoption', () => adoptionChapter(stage));
 });

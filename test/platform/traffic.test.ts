@@ -53,7 +53,7 @@ function migrationWhen(what: string, isSo: (migration: Admin.Migration) => boole
 }
 
 test('hot keys and busy slots are those of all workers', async () => {
-  await clients[0].config('SET', 'hot-key-rate', '100', 'local-cache', 'bounded');
+  await testbed.cachectl('clusters set shop --yes --proxy-setting hot-key-rate=100 local-cache=bounded');
   const stopping = new AbortController();
   const load = (async () => {
     while (!stopping.signal.aborted) {
