@@ -105,6 +105,12 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.go('clusters/orders/keys');
     await visitor.sees(MARKUP);
     await visitor.inspect('keys');
+    // A click could hit another row, because they change their order.
+    await visitor.page
+      .getByRole('group', { name: 'hot keys' })
+      .getByRole('link', { name: MARKUP })
+      .dispatchEvent('click');
+    await visitor.sees('x'.repeat(2000));
 
     await visitor.go('clusters/orders/slots?show=requests');
     await visitor.sees('Requests/s of a slot');
@@ -151,6 +157,9 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.sees('session:');
     await visitor.sees(MARKUP);
     await visitor.inspect('analysis');
+    expect(await visitor.page.getByRole('link', { name: FORMULA }).getAttribute('href')).toBe(
+      `#/clusters/orders/keys/${encodeURIComponent(FORMULA)}?database=0`,
+    );
     expect(await visitor.download('Save as CSV: largest keys')).toContain(`\r\n"'${FORMULA}",`);
     const html = await visitor.download('Save HTML');
     expect(html).toContain('onerror');
