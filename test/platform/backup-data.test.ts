@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { snapshotOf, type Source } from '../../src/admin/backups/fetch-rdb';
 import { loadRdb } from '../../src/admin/backups/load-rdb';
-import { realTimers, realWorld, replaceFileLater, type World } from '../../src/base';
+import { CacheError, realTimers, realWorld, replaceFileLater, type World } from '../../src/base';
 import { connectTo } from '../bin/daemon';
 import { startPeers, startProxy, type Settings } from '../proxy/over-tcp';
 import { follow, until, type OwnPeer } from '../server/replicas';
@@ -151,10 +151,59 @@ test('large values go in parts, and a load that was interrupted within one can b
   expect(await target.command('LLEN', 'list')).toSatisfy((length: number) => length > 0 && length < 3000);
 
   expect(await loadRdb(world, file, target, never, () => {})).toEqual({ keys: 5 });
-  expect(sent()).toEqual(expect.arrayContaining(['SADD', 'HMSET', 'ZADD']));
+  expect(sent()).toEqual(expect.arrayContaining(['SADD', 'HMSET', 'ZADD', 'XADD']));
   expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
   const pending = ['XPENDING', 'stream', 'readers'];
   expect(await target.command(...pending)).toEqual(await source.say(...pending));
+});
+
+test.each([
+  ['an unknown outcome', 'whole'],
+  ['a lost connection', 'whole'],
+  ['a part that runs twice', 'whole'],
+  ['an eviction', 'gone'],
+])('after %s within a large list, it is %s', async (fault, result) => {
+  const [source] = await startPeers(1);
+  await say(source, 'SET a 0', 'SELECT 5', 'SET a 5');
+  await source.say('RPUSH', 'list', ...Array.from({ length: 3000 }, (_, i) => String(i).padEnd(1000, '.')));
+  const file = await backUp(source);
+  const groups = await startPeers(2);
+  const { port } = await startProxy(groups);
+  let batches = 0;
+  const connect = async () => {
+    const client = await connectTo(port);
+    const send = client.pipeline.bind(client);
+    client.pipeline = async (commands) => {
+      const replies = await send(commands);
+      if (String(commands[0][0]) !== 'RPUSH' || ++batches !== 3) return replies;
+      if (fault === 'an unknown outcome') replies[0] = new CacheError('REPLY', 'UNKNOWNOUTCOME the server was lost');
+      else if (fault === 'a lost connection') await client.close();
+      else await send(fault === 'an eviction' ? [['DEL', 'list']] : commands);
+      return replies;
+    };
+    return client;
+  };
+  expect(await loadRdb(world, file, connect, never, () => {})).toEqual({ keys: 3 });
+  expect(batches).toBeGreaterThan(3);
+  if (result === 'gone') await source.say('DEL', 'list');
+  expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
+});
+
+test('a value of few but long elements goes in parts too, as do its neighbours', async () => {
+  const [source] = await startPeers(1);
+  const long = 'x'.repeat(100);
+  await say(
+    source,
+    `ZADD sorted -0 ${long} 1 b`,
+    'SADD numbers 1 2 3',
+    'JSON.SET json $ {"a":[1,2]}',
+    'BF.ADD filter a',
+  );
+  await say(source, `HSET fields a ${long} b 2`, 'HPEXPIREAT fields 9000000000000 FIELDS 1 a', 'SELECT 5');
+  for (let i = 0; i < 20; i++) await source.say('HSET', 'hash', String(i), randomBytes(500_000));
+  const { groups, target } = await newCluster({}, { 'proto-max-bulk-len': '1mb' });
+  await loadRdb(world, await backUp(source), target, never, () => {});
+  expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
 });
 
 test('keys and fields that have expired since the backup stay away', async () => {

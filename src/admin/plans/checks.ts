@@ -3,7 +3,7 @@
  */
 import { shortageOf } from '../../config';
 import { chargeOf } from '../clusters/node-spec';
-import { evicts, type ClusterSpec, type NodeRecord } from '../clusters/records';
+import { databaseCountOf, evicts, type ClusterSpec, type NodeRecord } from '../clusters/records';
 import type { Host } from '../hosts/inventory';
 import { Problem } from '../problem';
 import type { Plan } from './plan';
@@ -12,7 +12,10 @@ const HOST_FILL_MAX = 0.9;
 const FIXED = ['business', 'configs', 'balancer'] as const;
 
 export function requireChangeable(before: ClusterSpec, spec: ClusterSpec): void {
-  const fixed = FIXED.find((name) => before[name] !== spec[name]);
+  const fixed =
+    databaseCountOf(before) === databaseCountOf(spec)
+      ? FIXED.find((name) => before[name] !== spec[name])
+      : 'database-count';
   if (fixed === undefined) return;
   const hints = ['back it up, and restore the backup as a new cluster'];
   throw new Problem('refused', `'${fixed}' of a cluster cannot be changed`, { hints });
