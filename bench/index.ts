@@ -24,6 +24,7 @@ import { benchModules } from './modules';
 import { benchMoves } from './moves';
 import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
+import { benchRestore } from './restore';
 import { benchProxy } from './proxy';
 import { benchReclaim } from './reclaim';
 import { benchReplication } from './replication';
@@ -66,6 +67,7 @@ Questions
   replication  a master's cost, a full sync, what a replica can do: cache-server and redis-server
   control      the control plane: views, changes, leases, reads, loss of the leader; its idle cost compared with redis-sentinel
   platform     cache-admin and cache-agent: creating a cluster, a killed master or proxy, the cost of an agent
+  restore      the restore of a backup: its duration, and the longest stall of cache-admin
   console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   testing      the test kit: time and memory to start servers and clusters
@@ -112,6 +114,7 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['testing', benchTestKit],
   ['control', benchControl],
   ['platform', benchPlatform],
+  ['restore', benchRestore],
   ['console', benchConsole],
   ['analysis', benchAnalysis],
   ['builds', benchBuilds],

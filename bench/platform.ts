@@ -83,7 +83,7 @@ export async function benchPlatform(options: Options): Promise<Report> {
   };
 }
 
-async function cachectl({ token, url }: SimulatedPlatform, line: string): Promise<void> {
+export async function cachectl({ token, url }: SimulatedPlatform, line: string): Promise<void> {
   let output = '';
   const print = (text: string): void => void (output += text);
   if ((await runProgram(['--admin', url, '--token', token, ...line.split(' ')], { out: print, err: print })) !== 0)

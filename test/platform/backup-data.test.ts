@@ -157,36 +157,43 @@ test('large values go in parts, and a load that was interrupted within one can b
   expect(await target.command(...pending)).toEqual(await source.say(...pending));
 });
 
-test.each([
-  ['an unknown outcome', 'whole'],
-  ['a lost connection', 'whole'],
-  ['a part that runs twice', 'whole'],
-  ['an eviction', 'gone'],
-])('after %s within a large list, it is %s', async (fault, result) => {
-  const [source] = await startPeers(1);
-  await say(source, 'SET a 0', 'SELECT 5', 'SET a 5');
-  await source.say('RPUSH', 'list', ...Array.from({ length: 3000 }, (_, i) => String(i).padEnd(1000, '.')));
-  const file = await backUp(source);
-  const groups = await startPeers(2);
-  const { port } = await startProxy(groups);
-  let batches = 0;
-  const connect = async () => {
-    const client = await connectTo(port);
-    const send = client.pipeline.bind(client);
-    client.pipeline = async (commands) => {
-      const replies = await send(commands);
-      if (String(commands[0][0]) !== 'RPUSH' || ++batches !== 3) return replies;
-      if (fault === 'an unknown outcome') replies[0] = new CacheError('REPLY', 'UNKNOWNOUTCOME the server was lost');
-      else if (fault === 'a lost connection') await client.close();
-      else await send(fault === 'an eviction' ? [['DEL', 'list']] : commands);
-      return replies;
+test.each(['an unknown outcome', 'a lost connection', 'a part that runs twice', 'an eviction'])(
+  'after %s, a large list is sent again',
+  async (fault) => {
+    const [source] = await startPeers(1);
+    await say(source, 'SET a 0', 'SELECT 5', 'SET a 5');
+    await source.say('RPUSH', 'list', ...Array.from({ length: 3000 }, (_, i) => String(i).padEnd(1000, '.')));
+    const file = await backUp(source);
+    const groups = await startPeers(2);
+    const { port } = await startProxy(groups);
+    let batches = 0;
+    const connect = async () => {
+      const client = await connectTo(port);
+      const send = client.pipeline.bind(client);
+      client.pipeline = async (commands) => {
+        const replies = await send(commands);
+        if (String(commands[0][0]) !== 'RPUSH' || ++batches !== 3) return replies;
+        if (fault === 'an unknown outcome') replies[0] = new CacheError('REPLY', 'UNKNOWNOUTCOME the server was lost');
+        else if (fault === 'a lost connection') await client.close();
+        else await send(fault === 'an eviction' ? [['DEL', 'list']] : commands);
+        return replies;
+      };
+      return client;
     };
-    return client;
-  };
-  expect(await loadRdb(world, file, connect, never, () => {})).toEqual({ keys: 3 });
-  expect(batches).toBeGreaterThan(3);
-  if (result === 'gone') await source.say('DEL', 'list');
-  expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
+    expect(await loadRdb(world, file, connect, never, () => {})).toEqual({ keys: 3 });
+    expect(batches).toBeGreaterThan(3);
+    expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
+  },
+);
+
+test('a cache that is smaller than a list does not keep a part of it', async () => {
+  const [source] = await startPeers(1);
+  await source.say('RPUSH', 'list', ...Array.from({ length: 5000 }, (_, i) => String(i).padEnd(1000, '.')));
+  const { target } = await newCluster({}, { maxmemory: '2mb', 'maxmemory-policy': 'allkeys-lru' });
+  const log = vi.fn();
+  await loadRdb({ ...world, log }, await backUp(source), target, never, () => {});
+  expect(await target.command('EXISTS', 'list')).toBe(0);
+  expect(log).toHaveBeenLastCalledWith('warning', expect.stringContaining('leaves out the key "list"'));
 });
 
 test('a value of few but long elements goes in parts too, as do its neighbours', async () => {

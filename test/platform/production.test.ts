@@ -7,6 +7,7 @@ import { CHROMIUM } from './browser';
 import { alertsChapter } from './production/alerts';
 import { adoptionChapter } from './production/adoption';
 import { addressChapter } from './production/address';
+import { backupsChapter } from './production/backups';
 import { creatingChapter } from './production/creating';
 import { credentialsChapter } from './production/credentials';
 import { keysChapter } from './production/keys';
@@ -34,6 +35,7 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
   describe('alerts', () => alertsChapter(stage));
   describe('import', () => importChapter(stage));
   describe('credentials', () => credentialsChapter(stage));
+  describe('backups', () => backupsChapter(stage));
   describe('address', () => addressChapter(stage));
   describe('adoption', () => adoptionChapter(stage));
 });

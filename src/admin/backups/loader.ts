@@ -76,6 +76,7 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
   let told = -1;
   const connect = async () => {
     const client = await connectWith(world.timers, proxies[connections++ % proxies.length], {
+      protocol: 2,
       limitMs: CONNECT_MS_MAX,
     });
     // A replica may not have all parts of a value yet when it is measured.

@@ -71,7 +71,7 @@ export async function decodeManifest(pieces: Pieces): Promise<Manifest> {
   try {
     return format === undefined ? ofDump(checked(DUMP, json.output)) : ofBackup(checked(MANIFEST, json.output));
   } catch (error) {
-    throw badInput(`has a wrong manifest: ${(error as Error).message}`);
+    throw badInput(`has a manifest that is wrong, or from a newer cache-admin: ${(error as Error).message}`);
   }
 }
 

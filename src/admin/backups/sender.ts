@@ -2,11 +2,12 @@
  * Sender: sends the commands of a restore, and repeats them after a failure that may pass. It keeps one batch on its way
  * while the next is prepared.
  *
- * A collection that was sent in parts is measured at the end. It can be too long, if a command of unknown outcome ran
- * after the repetition had begun, and is then sent again. It can be too short, if a full cache evicted it halfway, and is
- * then deleted: a cache may lack a key, but must not have half of its value.
+ * A collection that was sent in parts is measured at the end, and sent again if its length is wrong: a command of unknown
+ * outcome may have run late, or a full cache may have evicted it halfway. If a cache evicts it again, it is left out,
+ * because a cache may lack a key, but must not have half of its value.
  */
 import { backOffMs, CacheError, MINUTE_MS, pause, quote, within, type World } from '../../base';
+import { infoField } from '../../metrics';
 import type { Client } from '../../net';
 import { decodeReply, replyEnd, type CommandArgument, type Reply } from '../../resp';
 
@@ -20,6 +21,7 @@ interface SplitValue {
   elements: number;
   /** How many of its elements may have expired. */
   expiring: number;
+  hasExpiry: boolean;
 }
 
 /** For each command that adds elements: the command that counts them, and how many its arguments add. */
@@ -108,11 +110,19 @@ export class Sender {
   private count(name: string, command: readonly Buffer[]): void {
     if (name === 'DEL') {
       const key = Buffer.from(command[1]);
-      this.split.push({ database: this.database!, key, lengthCommand: null, elements: 0, expiring: 0 });
+      this.split.push({
+        database: this.database!,
+        key,
+        lengthCommand: null,
+        elements: 0,
+        expiring: 0,
+        hasExpiry: false,
+      });
     }
     const value = this.split.at(-1);
     if (value === undefined) return;
     if (name === 'HPEXPIREAT') value.expiring++;
+    if (name === 'PEXPIREAT' && value.key.equals(command[1])) value.hasExpiry = true;
     if (!Object.hasOwn(PARTS, name)) return;
     const [lengthCommand, added] = PARTS[name];
     value.lengthCommand = lengthCommand;
@@ -120,14 +130,19 @@ export class Sender {
   }
 
   private async measure(value: SplitValue, isRepeated: boolean): Promise<void> {
-    const { database, elements, expiring, key, lengthCommand } = value;
+    const { database, elements, expiring, hasExpiry, key, lengthCommand } = value;
     if (lengthCommand === null) return;
     await this.select(database);
     const length = Number(await this.command(keyText(key), lengthCommand, key));
-    if (length === 0 || (length <= elements && length >= elements - expiring)) return;
-    if (isRepeated || length > elements)
+    if ((length === 0 && hasExpiry) || (length <= elements && length >= elements - expiring)) return;
+    if (!isRepeated || length > elements || !(await this.hasEvicted()))
       throw new CacheError('UNKNOWN_OUTCOME', `${keyText(key)} has ${length} elements instead of ${elements}`);
     await this.command(keyText(key), 'DEL', key);
+    this.world.log('warning', `A restore leaves out ${keyText(key)}, because the cluster has evicted it`);
+  }
+
+  private async hasEvicted(): Promise<boolean> {
+    return Number(infoField(String(await this.command('INFO', 'INFO', 'stats')), 'evicted_keys')) > 0;
   }
 
   /** The reply is awaited, because after a refused SELECT the keys would replace those of another database. */
