@@ -30,7 +30,7 @@ export class Announcer {
   constructor(
     private readonly platform: Platform,
     private readonly taskOf: (cluster: string) => string | null,
-    private readonly isSettled: (cluster: string) => Promise<boolean>,
+    readonly isSettled: (cluster: string) => Promise<boolean>,
   ) {
     this.hasHook = platform.settings['address-hook'] !== '';
     this.hookHash = hashOf(platform.settings['address-hook']);

@@ -45,7 +45,8 @@ export class Retirement {
     );
     this.observations = new Map(await Promise.all(observing));
     for (const { cluster, node } of this.retiring()) {
-      if (stopping.aborted || this.leftMsOf(node) > 0) continue;
+      if (this.leftMsOf(node) > 0 || !(await this.announcer.isSettled(cluster))) continue;
+      if (stopping.aborted || !store.get(CLUSTERS, cluster)?.nodes.includes(node)) continue;
       const input = { cluster, node: node.id };
       this.audit.record({ by: 'cache-admin', from: '', request: 'release', input, outcome: 'requested' });
       world.log('notice', `The load balancer ${node.id} is removed, because its clients have left`);

@@ -4,10 +4,11 @@
  */
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import { HOUR_MS, MINUTE_MS, pause } from '../../base';
+import { HOUR_MS, MINUTE_MS } from '../../base';
 import type { Sample } from '../../prometheus';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Planner } from '../plans/planner';
+import { startRounds } from '../rounds';
 import { PLANS, TASKS, type TaskEngine } from '../tasks/engine';
 import { isOpen } from '../tasks/machine';
 import { destinationOf } from './destinations/settings';
@@ -53,8 +54,10 @@ export class BackupKeeper {
   }
 
   start(): void {
-    void this.repeat(START_EVERY_MS, () => this.startDue());
-    void this.repeat(MINUTE_MS, () => this.tidy());
+    const startNow = startRounds(this.storage, START_EVERY_MS, 'start backups', () => this.startDue());
+    const tidyNow = startRounds(this.storage, MINUTE_MS, 'tidy the backups', () => this.tidy());
+    startNow();
+    tidyNow();
   }
 
   /** The id of the open task that makes or restores a backup, or null. */
@@ -144,20 +147,6 @@ export class BackupKeeper {
         world.log('notice', `Backup ${id} of ${successor.spec.name} has expired`);
         await deleteBackup(storage, store.get(BACKUPS, id)!);
       }
-    }
-  }
-
-  /** Goes on until the admin stops. A failure that repeats itself is logged once. */
-  private async repeat(everyMs: number, work: () => Promise<void>): Promise<void> {
-    const { stopping, world } = this.storage;
-    for (let last = null; !stopping.aborted;) {
-      const failure = await work().then(
-        () => null,
-        (error: Error) => error.message,
-      );
-      if (failure !== null && failure !== last && !stopping.aborted) world.log('warning', `Backups: ${failure}`);
-      last = failure;
-      await pause(world.timers, everyMs, stopping).catch(() => undefined);
     }
   }
 }

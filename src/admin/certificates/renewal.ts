@@ -11,6 +11,7 @@ import type { Sample } from '../../prometheus';
 import { CLUSTERS, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import type { Copies } from '../recovery/copies';
+import { startRounds } from '../rounds';
 import { hasTls, nodeTlsOf, withDueCertificates, type TlsCluster } from './issuing';
 import type { Certificate } from './records';
 import { certificateOf } from './x509';
@@ -49,8 +50,7 @@ export class Renewal {
   ) {}
 
   start(): void {
-    const stop = this.platform.world.timers.every(TICK_MS, () => this.tick());
-    this.platform.stopping.addEventListener('abort', stop);
+    startRounds(this.platform, TICK_MS, 'renew certificates', () => this.tick());
   }
 
   statesOf(cluster: TlsCluster): NodeCertificate[] {

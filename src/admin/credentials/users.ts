@@ -11,6 +11,7 @@ import { Control } from '../clusters/control';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
+import { startRounds } from '../rounds';
 import type { StepContext } from '../tasks/steps/context';
 import { APPLICATION_USER } from './logins';
 import type { Credentials } from './records';
@@ -92,7 +93,7 @@ export async function retirePasswords(platform: Platform, cluster: ClusterRecord
 export function startPasswordExpiry(platform: Platform): void {
   const { stopping, store, world } = platform;
   const running = new Set<string>();
-  const stop = world.timers.every(EXPIRE_EVERY_MS, () => {
+  startRounds(platform, EXPIRE_EVERY_MS, 'end former passwords', () => {
     for (const cluster of store.all(CLUSTERS).filter(({ spec }) => !running.has(spec.name))) {
       const { name } = cluster.spec;
       running.add(name);
@@ -104,7 +105,6 @@ export function startPasswordExpiry(platform: Platform): void {
         .finally(() => running.delete(name));
     }
   });
-  stopping.addEventListener('abort', stop);
 }
 
 /** The users for a backup, as lines of ACL LIST. Passwords that are about to end are left out. */

@@ -10,6 +10,7 @@ import { nodeSpecOf } from '../clusters/node-spec';
 import { CLUSTERS, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import type { Copies } from '../recovery/copies';
+import { startRounds } from '../rounds';
 import { Table } from '../store';
 
 export interface Deferred {
@@ -36,8 +37,7 @@ export class Deployer {
 
   /** @param isBusy whether a task runs on a cluster */
   start(isBusy: (cluster: string) => boolean): void {
-    const stop = this.platform.world.timers.every(CATCH_UP_EVERY_MS, () => this.catchUp(isBusy));
-    this.platform.stopping.addEventListener('abort', stop);
+    startRounds(this.platform, CATCH_UP_EVERY_MS, 'do deferred work', () => this.catchUp(isBusy));
   }
 
   isLost({ host }: NodeRecord): boolean {

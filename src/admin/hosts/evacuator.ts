@@ -50,6 +50,7 @@ export class Evacuator {
   constructor(
     private readonly platform: Platform,
     private readonly parts: EvacuatorParts,
+    private readonly isSettled: (cluster: string) => Promise<boolean>,
   ) {}
 
   async round(): Promise<void> {
@@ -126,6 +127,7 @@ export class Evacuator {
   }
 
   private async attempt(cluster: ClusterRecord, due: readonly NodeRecord[]): Promise<void> {
+    if (!(await this.isSettled(cluster.spec.name))) return;
     const { clock } = this.platform.world;
     const reasons = await this.objectionsTo(cluster, due).catch(
       ({ message }: Error) => new Map(due.map(({ id }) => [id, message])),

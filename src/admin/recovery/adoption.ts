@@ -12,6 +12,7 @@ import { DEFERRED, keyOf } from '../hosts/deployer';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
+import { startRounds } from '../rounds';
 import type { Change } from '../store';
 import { PLANS, TASKS, type TaskEngine } from '../tasks/engine';
 import type { Task } from '../tasks/machine';
@@ -41,8 +42,7 @@ export class Adoption {
   ) {}
 
   start(): void {
-    const stop = this.platform.world.timers.every(CHECK_EVERY_MS, () => this.adoptAwaited());
-    this.platform.stopping.addEventListener('abort', stop);
+    startRounds(this.platform, CHECK_EVERY_MS, 'adopt clusters', () => this.adoptAwaited());
   }
 
   *samples(): Iterable<Sample> {

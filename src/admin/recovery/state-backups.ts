@@ -29,6 +29,7 @@ import { HOSTS, type HostRecord } from '../hosts/records';
 import type { Platform } from '../platform';
 import { notFound, Problem } from '../problem';
 import { REPORTS } from '../reports/records';
+import { startRounds } from '../rounds';
 import { STATE_FORMAT, Table, type Change, type Store } from '../store';
 import { PLANS, TASKS } from '../tasks/engine';
 import { isOpen } from '../tasks/machine';
@@ -96,15 +97,11 @@ export class StateBackups {
   }
 
   start(): void {
-    const { stopping, store, world } = this.platform;
-    const stop = world.timers.every(CHECK_EVERY_MS, () => {
+    const { store, world } = this.platform;
+    startRounds(this.platform, CHECK_EVERY_MS, 'back up the state', async () => {
       if (!store.get(INSTALLATION, '')!.isDue || world.clock.monotonicMs() < this.notBeforeMs) return;
-      this.notBeforeMs = Infinity;
-      this.create()
-        .catch((error: Error) => stopping.aborted || world.log('warning', `Cannot back up the state: ${error.message}`))
-        .finally(() => (this.notBeforeMs = world.clock.monotonicMs() + MINUTE_MS));
+      await this.create().finally(() => (this.notBeforeMs = world.clock.monotonicMs() + MINUTE_MS));
     });
-    stopping.addEventListener('abort', stop);
   }
 
   *samples(): Iterable<Sample> {
