@@ -9,7 +9,15 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Redis } from 'ioredis';
-import { copyState, fingerprintOf, loseAdmin, rejoin, setUp, untilManaged } from '../platform/admin-loss';
+import {
+  copyState,
+  DESTINATION_ARGS,
+  fingerprintOf,
+  loseAdmin,
+  rejoin,
+  setUp,
+  untilManaged,
+} from '../platform/admin-loss';
 import { Testbed } from '../platform/testbed';
 import { milliseconds, quantile, type Report } from './report';
 
@@ -43,7 +51,7 @@ export const RECOVERIES: Readonly<Record<string, (testbed: Testbed) => Promise<(
 
 /** @param first the programs that deploy the cluster, which may be older than those that adopt it */
 export async function drillAdmin(first: string, programs: string, recovery: string, rounds: number): Promise<Report> {
-  const adminArgs = recovery === 'restore' ? ['--backup-destination', '../destination'] : [];
+  const adminArgs = recovery === 'restore' ? DESTINATION_ARGS : [];
   const testbed = new Testbed({ programs, adminArgs });
   try {
     mkdirSync(join(testbed.directory, 'destination'));

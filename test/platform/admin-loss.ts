@@ -1,16 +1,21 @@
 /**
  * The loss of the admin's directory in a testbed, and what an operator does afterwards.
  */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostIdentity } from '../../src/agent';
 import { eventually, type Testbed } from './testbed';
+
+/** It is beside the admin's directory. */
+export const DESTINATION_ARGS = ['--backup-destination', '../destination'];
 
 /** Kills the admin, and starts one with an empty directory. Resolves with its setup token. */
 export async function loseAdmin(testbed: Testbed): Promise<string> {
   await testbed.kill('admin');
   rmSync(join(testbed.directory, 'admin'), { recursive: true, maxRetries: 3 });
-  testbed.launch('admin');
+  mkdirSync(join(testbed.directory, 'destination'), { recursive: true });
+  const { adminArgs = [] } = testbed.options;
+  testbed.launch('admin', ['cache-admin.js', '--port', new URL(testbed.url).port, ...adminArgs, ...DESTINATION_ARGS]);
   await testbed.call('GET /setup');
   return readFileSync(join(testbed.directory, 'admin', 'setup-token'), 'utf8').trim();
 }

@@ -76,6 +76,19 @@ describeOnLinux('the link to the admin', () => {
     expect(await host.admin.send({ does: 'busy-ports', ports: [6398] })).toEqual([6398]);
   });
 
+  test('outlives a wrong token for a new admin, and joins it with the right one and another key', async () => {
+    await host.start();
+    await host.agent.kill('SIGKILL');
+    const former = admin.key;
+    Object.assign(admin, { key: 'lost', token: 'new' });
+    const refused = host.launch('--join-token', 'wrong');
+    await refused.says(/refuses the join-token/);
+    expect((await refused.kill('SIGTERM')).code).toBe(0);
+    host.launch('--join-token', 'new');
+    await admin.send({ does: 'busy-ports', ports: [] });
+    expect(admin.key).not.toBe(former);
+  });
+
   test('refuses commands of a lower epoch, also after its restart', async () => {
     admin.epoch = 5;
     await host.start();

@@ -4,18 +4,22 @@
  * An application writes all the time. It must get no error and lose no key, no process may start more often than planned,
  * and nothing may be left over.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Plan } from '../../src/admin';
 import { copyState, untilAllPoll } from './admin-loss';
-import { Application, clientOf, expectKeys, expectNothingLeftOver, installRelease } from './application';
+import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
 import { importCase } from './import-case';
+import { expectSecretRotated, loginAt } from './rotation-case';
 import { eventually, Testbed } from './testbed';
 
 /** The kills of the admin take most of the time, so only `npm run test:crashes` has them. */
-const VICTIMS = process.env['MODE'] === 'crashes' ? ['admin', 'agents', 'state'] : ['agents'];
+const IS_FULL = process.env['MODE'] === 'crashes';
+const VICTIMS = IS_FULL ? ['admin', 'agents', 'state'] : ['agents'];
+/** Other runs kill only the agents of one zone in each step of these tasks, and that of the mirror. */
+const BRIEF_KINDS = /import|rotate/;
 
 describe.each(VICTIMS)('with crashes of the %s', (victim) => {
   let testbed: Testbed;
@@ -49,9 +53,13 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     await testbed.stop();
   });
 
-  async function killAgents(): Promise<void> {
+  async function killAgents({ kind }: Plan): Promise<void> {
     await setTimeout(crashes++ % 3 === 0 ? 0 : 150 * (crashes % 3));
-    const hosts = [...testbed.children.keys()].filter((name) => name !== 'admin');
+    const hasMirror = (host: string): boolean =>
+      readdirSync(join(testbed.directory, host, 'nodes')).some((id) => id.includes('mirror'));
+    const hosts = [...testbed.children.keys()]
+      .filter((name) => name !== 'admin')
+      .filter((host) => IS_FULL || !BRIEF_KINDS.test(kind) || host.startsWith('abc'[crashes % 3]) || hasMirror(host));
     await Promise.all(hosts.map((host) => testbed.kill(host)));
     for (const host of hosts) testbed.launch(host);
   }
@@ -71,6 +79,11 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
       if (kind === 'delete') await testbed.call('POST /tasks/{id}/retry', { id });
   }
 
+  /** Repeats a command that is no task, because the admin may crash before it answers. */
+  async function insist(line: string): Promise<void> {
+    await eventually(line, async () => (await testbed.attempt(line)).exitCode === 0);
+  }
+
   async function planOf(line: string): Promise<Plan> {
     return JSON.parse(await testbed.cachectl(`${line} --dry-run --json`)) as Plan;
   }
@@ -86,7 +99,7 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
       const isCancelled = task.state === 'running' && cancelAt !== '';
       if (isCancelled && plan.steps[step]?.does === cancelAt && task.progress.includes('%'))
         await testbed.attempt(`tasks cancel ${plan.id} --no-wait`);
-      else if (victim === 'agents' && isNew) await killAgents();
+      else if (victim === 'agents' && isNew) await killAgents(plan);
       else if (victim === 'state' && isNew && hasEffect && !isCancelled) await loseState();
       await setTimeout(20);
       // So can the record of a task that has just ended. The checks that follow show what it has done.
@@ -152,20 +165,30 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
   test('back up', () => run('backups create shop'));
 
   test('remove a group and memory, with an adoption while the slots wait', async () => {
-    // The admin may crash before it passes the command on.
-    const steer = (verb: string) =>
-      eventually(verb, async () => (await testbed.attempt(`--cluster shop moves ${verb}`)).exitCode === 0);
-    await steer('pause');
+    await insist('--cluster shop moves pause');
     const plan = await planOf('clusters set shop --groups 1 --maxmemory 64mb');
     await testbed.call('POST /tasks', { plan: plan.id });
     await eventually('slots wait', async () =>
       (await testbed.call('GET /tasks/{id}', { id: plan.id })).progress.includes('%'),
     );
     await loseState();
-    await steer('resume');
+    await insist('--cluster shop moves resume');
     await follow(plan, '');
     await check();
     expect(await slotCounts()).toEqual([1024]);
+  });
+
+  test('rotate the secret', () => expectSecretRotated(testbed, 'shop', () => run('clusters rotate-secret shop')));
+
+  test('rotate the password', async () => {
+    const former = url;
+    await run('clusters rotate-password shop');
+    url = await testbed.cachectl('clusters url shop');
+    expect([await loginAt(former), await loginAt(url)]).toEqual(['OK', 'OK']);
+    await application!.stop();
+    application = new Application(url, application!.written);
+    await insist('clusters retire-password shop');
+    await eventually('the former password ends', async () => (await loginAt(former)) === 'WRONGPASS');
   });
 
   test('move a master, a config server and a proxy', async () => {
@@ -181,27 +204,6 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
       pause: () => application!.stop().then(() => application!.written),
       resume: () => void (application = new Application(url, application!.written)),
     }));
-
-  test('rotate the secret and the password', async () => {
-    await run('clusters rotate-secret shop');
-    await run('clusters rotate-password shop');
-    const former = url;
-    url = await testbed.cachectl('clusters url shop');
-    await application!.stop();
-    await check();
-    application = new Application(url, application!.written);
-    // The admin may crash before it answers.
-    await eventually('retired', async () => (await testbed.attempt('clusters retire-password shop')).exitCode === 0);
-    await eventually('the former password is refused', async () => {
-      const client = clientOf(former).on('error', () => undefined);
-      return /WRONGPASS/.test(
-        await client
-          .ping()
-          .catch(String)
-          .finally(() => client.disconnect()),
-      );
-    });
-  });
 
   test('upgrade', async () => {
     await run('clusters set shop --release next');

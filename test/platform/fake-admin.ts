@@ -24,7 +24,8 @@ export class FakeAdmin {
   url = '';
   epoch = 1;
   poll: PollRequest | null = null;
-  private key = '';
+  token = TOKEN;
+  key = '';
   private wake = (): void => {};
   private readonly pending = new Map<string, { command: AgentCommand; settle(outcome: CommandOutcome): void }>();
   private readonly server;
@@ -69,7 +70,8 @@ export class FakeAdmin {
   private async answer(request: IncomingMessage): Promise<[status: number, body: object]> {
     const body = await json(request);
     if (request.url === AGENT_PATHS.join) {
-      if ((body as JoinRequest).token !== TOKEN) return [401, { code: 'unauthorized', detail: 'the token is unknown' }];
+      if ((body as JoinRequest).token !== this.token)
+        return [401, { code: 'unauthorized', detail: 'the token is unknown' }];
       this.key = (body as JoinRequest).key;
       return [200, HOST];
     }
