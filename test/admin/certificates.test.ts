@@ -23,6 +23,7 @@ import type { Certificate } from '../../src/admin/certificates/records';
 import { Renewal } from '../../src/admin/certificates/renewal';
 import { certifying, droppedNames, requireSameTls } from '../../src/admin/certificates/spec';
 import { certificateOf } from '../../src/admin/certificates/x509';
+import { accessOf, applicationAccessOf, connectWith } from '../../src/admin/clusters/access';
 import { CLUSTERS, type ClusterRecord, type ClusterSpec } from '../../src/admin/clusters/records';
 import { DEFAULT_SPEC, differencesOf, SPEC, specOf } from '../../src/admin/clusters/spec';
 import type { Host } from '../../src/admin/hosts/inventory';
@@ -101,6 +102,15 @@ describe('a client', () => {
     });
     expect(stderr + stdout).toBe(`${chain}: OK\n`);
   });
+});
+
+test('the admin refuses another cluster, and as an application also an address that is not named', async () => {
+  const full = clusterAt(NOW_MS);
+  const cluster = withDueCertificates({ ...full, nodes: [] }, NOW_MS) as TlsCluster;
+  const node = { ...full.nodes[0], port: (await serve(cluster)).address.port };
+  const { timers } = new VirtualTime();
+  await expect(connectWith(timers, accessOf(clusterAt(NOW_MS), node))).rejects.toThrow('unable to verify');
+  await expect(connectWith(timers, applicationAccessOf(cluster, node))).rejects.toThrow('does not match');
 });
 
 test('a proxy does not offer its certificate to the Redis of an import, which would refuse it', async () => {

@@ -28,11 +28,7 @@ export function Tls({ cluster: { spec }, name }: TabProps) {
   const fixed = { cluster: name };
   const certificates = useResource(spec.tls ? api('GET /clusters/{cluster}/certificates', fixed) : null, OFTEN_MS);
   if (!spec.tls)
-    return (
-      <Empty action={<a href="#/backups">Open backups</a>}>
-        This cluster has no TLS. To get it, restore a backup as a new cluster with TLS.
-      </Empty>
-    );
+    return <Empty>This cluster has no TLS. To get it, create a cluster with TLS, and import this one into it.</Empty>;
   return (
     <Loaded of={certificates}>
       {({ authority, certificate, former, nodes }) => (

@@ -45,7 +45,11 @@ export function requireSameTls(before: ClusterSpec, { tls = false }: ClusterSpec
 }
 
 export function switchingHints(tls: boolean): string[] {
-  return [`use \`backups create\`, and \`backups restore\` with --tls ${tls ? 'yes' : 'no'}, to make a new cluster`];
+  const option = `--tls ${tls ? 'yes' : 'no'}`;
+  return [
+    `use \`clusters create\` with ${option}, and \`import\` from the URL of this cluster while it serves`,
+    `or use \`backups restore\` with ${option}, which lacks the writes since the backup`,
+  ];
 }
 
 /** The names that the operator wants in the certificate. */
