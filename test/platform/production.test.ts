@@ -13,6 +13,7 @@ import { credentialsChapter } from './production/credentials';
 import { keysChapter } from './production/keys';
 import { importChapter } from './production/import';
 import { Stage } from './production/stage';
+import { tlsChapter } from './production/tls';
 
 describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
   const stage = new Stage();
@@ -35,6 +36,7 @@ describe.skipIf(CHROMIUM === '')('in production (needs chromium)', () => {
   describe('alerts', () => alertsChapter(stage));
   describe('import', () => importChapter(stage));
   describe('credentials', () => credentialsChapter(stage));
+  describe('tls', () => tlsChapter(stage));
   describe('backups', () => backupsChapter(stage));
   describe('address', () => addressChapter(stage));
   describe('adoption', () => adoptionChapter(stage));

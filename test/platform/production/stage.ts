@@ -1,8 +1,8 @@
 /**
- * What the chapters of production.test.ts share: six hosts, a browser that is logged in, and the cluster `shop` with a writer.
+ * What the chapters of production.test.ts share: six hosts, a browser that is logged in, and the cluster `shop` with TLS and a writer.
  */
 import { expect } from 'vitest';
-import { Application, expectKeys } from '../application';
+import { Application, expectKeys, trust } from '../application';
 import { Visitor } from '../browser';
 import { Testbed } from '../testbed';
 import { AddressHook } from './address-hook';
@@ -57,7 +57,8 @@ export class Stage {
   }
 
   private async createShop(): Promise<void> {
-    await this.testbed.cachectl('clusters create shop --maxmemory 64mb --yes');
+    await this.testbed.cachectl('clusters create shop --maxmemory 64mb --tls yes --yes');
+    await trust(this.testbed, 'shop');
     // Twenty processes and a browser share this machine. Only the tests may cause a failover.
     await this.testbed.cachectl('--cluster shop settings set down-after-ms 5000');
     this.application = new Application(await this.url());
