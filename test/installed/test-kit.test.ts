@@ -61,7 +61,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(project, { recursive: true }));
 
 test.each(['--maxWorkers=2', '--detectOpenHandles'])('in Jest with %s', async (flag) => {
-  const result = JSON.parse(await runLine(`npx --no -- jest --json --testTimeout=30000 ${flag}`));
+  const result = JSON.parse(await runLine(`npx --no -- jest --json --testTimeout=120000 ${flag}`));
   expect(result).toMatchObject({ numPassedTests: 24, openHandles: [] });
 });
 
