@@ -57,7 +57,7 @@ function pagesOf(cluster: string, node: string): (readonly [verb: string, text: 
     ['clusters clients', 'Clients', tab('performance?show=clients')],
     ['clusters timeline', 'Timeline', tab('timeline')],
     ['clusters show', 'Topology', tab('topology')],
-    ['clusters address', 'Address', tab('address')],
+    ['users list', 'Users', tab('users')],
     ['failover reports', 'Failovers', tab('failovers')],
     ['clusters address', 'Address', tab('address')],
     ['certificates show', 'TLS', tab('tls')],
