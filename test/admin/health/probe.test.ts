@@ -6,7 +6,7 @@ import type { ClusterRecord } from '../../../src/admin/clusters/records';
 import { Probe } from '../../../src/admin/health/probe';
 import { realTimers, realWorld } from '../../../src/base';
 import { Client } from '../../../src/net';
-import { startServer } from '../../../src/server';
+import { startServer } from '../../../src/server/start-server';
 
 async function start() {
   const server = await startServer({ port: 0, requirepass: 'right' });
