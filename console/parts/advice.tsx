@@ -62,6 +62,7 @@ function pagesOf(cluster: string, node: string): (readonly [verb: string, text: 
     ['clusters address', 'Address', tab('address')],
     ['certificates show', 'TLS', tab('tls')],
     ['imports show', 'Import', tab('import')],
+    ['clusters health', 'Summary', tab('')],
     ['alerts list', 'Alerts', '#/alerts'],
     ['tasks list', 'Tasks', '#/tasks'],
     ['tasks show', 'Tasks', '#/tasks'],

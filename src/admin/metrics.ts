@@ -3,7 +3,7 @@
  */
 import { groupBy } from '../base';
 import type { Sample } from '../prometheus';
-import { BACKUPS } from './backups/records';
+import { lastBackupOf } from './backups/schedule';
 import { CLUSTERS } from './clusters/records';
 import { auditPlacement } from './plans/host-assignment';
 import type { Platform } from './platform';
@@ -20,11 +20,12 @@ export function* adminSamples(platform: Platform): Iterable<Sample> {
   }
   for (const { cluster, createdAtMs, id: task } of tasks.filter(isOpen))
     yield ['slotcache_admin_task_running_seconds', (world.clock.wallMs() - createdAtMs) / 1000, { task, cluster }];
-  const lastBackups = new Map(store.all(BACKUPS).map(({ createdAtMs, spec }) => [spec.name, createdAtMs / 1000]));
-  for (const { nodes, spec } of store.all(CLUSTERS)) {
+  for (const record of store.all(CLUSTERS)) {
+    const { nodes, spec } = record;
     const cluster = spec.name;
-    const backedUp = lastBackups.get(cluster);
-    if (backedUp !== undefined) yield ['slotcache_admin_backup_last_success_timestamp_seconds', backedUp, { cluster }];
+    const backup = lastBackupOf(store, record);
+    if (backup !== undefined)
+      yield ['slotcache_admin_backup_last_success_timestamp_seconds', backup.createdAtMs / 1000, { cluster }];
     for (const [rule, { length }] of groupBy(auditPlacement(platform, spec, nodes).violations, (each) => each.rule))
       yield ['slotcache_admin_placement_violations', length, { cluster, rule }];
   }

@@ -20,6 +20,8 @@ const [PROMETHEUS_CONFIG, INHIBIT_RULES] = Array.from(
 );
 /** A full or overloaded machine rightly causes these. */
 const OF_THE_MACHINE = /DiskAlmostFull|LatencyHigh|CpuHigh|HotKey|Elections|Failover/;
+/** This cluster has no import, TLS, address hook or replaced load balancer, and is known to its admin. */
+const OF_OTHER_CLUSTERS = /Mirror|Import|Expiring|AddressHook|Retiring|Unmanaged/;
 const POLL = { timeout: 90_000, interval: 500 };
 
 async function get<Answer>(url: string, query: Labels = {}): Promise<Answer> {
@@ -74,7 +76,8 @@ async function unmatched(prometheus: string, sinceMs: number): Promise<string[]>
   // No server has been unfit.
   const states = data.filter((labels) => labels['__name__'] === 'slotcache_config_node_state' && 'state' in labels);
   series.push(...states.map((labels) => ({ ...labels, state: 'no-lease' })));
-  const missing = RULES.flatMap(({ expr }) => parsePromql(expr).selectors)
+  const missing = RULES.filter(({ name }) => !OF_OTHER_CLUSTERS.test(name))
+    .flatMap(({ expr }) => parsePromql(expr).selectors)
     .filter(({ name, matches }) => !series.some((labels) => labels['__name__'] === name && matches(labels)))
     .map(({ name }) => name)
     .filter((name) => !onlyOfRealHosts.includes(name));
@@ -161,7 +164,11 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
   expect(await testbed.attempt('silences add pod --reason x')).toMatchObject({
     err: expect.stringContaining('label=value'),
   });
+  await testbed.attempt('receivers set both --format alertmanager --business other', { password: receivers.join() });
+  await testbed.cachectl('receivers test both');
+  for (const url of receivers) await expect.poll(() => received(url, 'alertname=SlotcacheTest'), POLL).toHaveLength(1);
   await testbed.kill('admin');
+  await expect.poll(() => instant('ALERTS{alertname="SlotcacheAdminDown"}'), POLL).toHaveLength(1);
   testbed.launch('admin');
   await expect
     .poll(() => testbed.cachectl('alerts list'), POLL)

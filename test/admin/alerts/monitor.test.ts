@@ -382,7 +382,7 @@ test('a wrong receiver is refused without its secret', async () => {
     { auth: 'Bearer', credentials: 'secret\r\na: b' },
   ])
     expect(() => bed.setReceiver('a', input)).toThrow(/^(url|auth|credentials)(?!.*secret)/s);
-  expect(() => bed.setReceiver('A b')).toThrow('small letters');
+  expect(() => bed.setReceiver('A_b')).toThrow('small letters');
   expect(() => bed.setReceiver('webhook')).toThrow("the setting 'alert-webhook'");
   expect(() => bed.call('DELETE /receivers/{name}', { id: 'webhook' })).toThrow('the setting');
 });

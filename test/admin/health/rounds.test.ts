@@ -50,6 +50,7 @@ describe('figures', () => {
     expect(nodes.slice(0, 2).map((node) => node.now.lagBytes)).toEqual([undefined, 70]);
     expect(fleet.get('GET /health').hosts[0].now).toEqual({
       cpuShare: 0.25,
+      diskShare: 0.5,
       usedBytes: 1e9,
       limitBytes: 4e9,
       score: 100,

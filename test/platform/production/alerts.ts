@@ -58,8 +58,7 @@ async function playReceiver({ testbed, visitor }: Stage): Promise<void> {
   await visitor.sees('Automatic failover is paused in shop');
   await visitor.sees('Accepted');
   await visitor.inspect('alerts');
-  await visitor.go('overview');
-  await visitor.sees(/all groups have automatic failover paused/i);
+  await seeConcern(visitor, 'all groups have automatic failover paused');
   await visitor.inspect('overview-paused');
   await testbed.cachectl('--cluster shop failover resume');
   await chat.lineWith(/RESOLVED.*paused in shop/);
@@ -67,14 +66,14 @@ async function playReceiver({ testbed, visitor }: Stage): Promise<void> {
   const shown = [await testbed.cachectl('receivers list'), await testbed.call('GET /audit'), testbed.logOf('admin')];
   expect(JSON.stringify(shown)).not.toContain('hush-');
   await testbed.cachectl('receivers delete chat');
-  await untilProbed({ testbed }, 'shop', 4);
+  await untilProbed(testbed, 'shop', 4);
 }
 
 async function playProbe(stage: Stage): Promise<void> {
   const { testbed, visitor } = stage;
   await testbed.cachectl(`clusters create pages ${SMALL} --setting maxmemory-policy=volatile-lru --yes`);
   const health = () => testbed.call('GET /clusters/{cluster}/health', { cluster: 'pages' });
-  await untilProbed(stage, 'pages', 1);
+  await untilProbed(testbed, 'pages', 1);
   await eventually('no requests', async () => (await health()).now.requests === 0);
   const client = clientOf(await stage.url('pages'));
   onTestFinished(() => client.disconnect());
@@ -91,8 +90,7 @@ async function playProbe(stage: Stage): Promise<void> {
     for (let i = 0; i < 10; i++) await client.set(`lasting:${count++}`, value).catch(() => undefined);
     return (await health()).lost.some(({ detail }) => detail.includes('OOM'));
   });
-  await visitor.go('overview');
-  await visitor.sees('pages is not prepared for a failure');
+  await seeConcern(visitor, 'pages is not prepared for a failure');
   await visitor.go('clusters/pages');
   await visitor.sees(/client cannot write through pages-proxy-1: OOM/);
   await visitor.go('health');
@@ -101,7 +99,17 @@ async function playProbe(stage: Stage): Promise<void> {
   await testbed.cachectl('clusters delete pages --no-backup --yes');
 }
 
-async function untilProbed({ testbed }: Pick<Stage, 'testbed'>, cluster: string, nodeCount: number): Promise<void> {
+/** On a busy or full machine, alerts of the hosts may fill the first rows. */
+async function seeConcern(visitor: Stage['visitor'], text: string): Promise<void> {
+  await visitor.go('overview');
+  await eventually(text, async () => {
+    const more = visitor.page.getByRole('button', { name: /^Show all/ });
+    await more.evaluateAll((buttons) => buttons.forEach((button) => button.click()));
+    return (await visitor.page.locator('.attention').getByText(text).count()) > 0;
+  });
+}
+
+async function untilProbed(testbed: Stage['testbed'], cluster: string, nodeCount: number): Promise<void> {
   const success = new RegExp(`^slotcache_admin_probe_success\\{cluster="${cluster}".* 1$`, 'gm');
   await eventually('the probe', async () => (await testbed.call('GET /metrics')).match(success)?.length === nodeCount);
 }
