@@ -10,12 +10,12 @@ groups:
         annotations:
           summary: "{{ $labels.pod }} uses more than 90 % of maxmemory, and will refuse writes at 100 %."
       - alert: SlotcacheServerEvicting
-        expr: rate(redis_evicted_keys_total{cluster="$CLUSTER"}[5m]) > 100
+        expr: rate(redis_evicted_keys_total{cluster="$CLUSTER"}[5m]) > 100 and on (cluster, group) sum by (cluster, group) (rate(redis_keyspace_hits_total{cluster="$CLUSTER"}[5m])) < 4 * sum by (cluster, group) (rate(redis_keyspace_misses_total{cluster="$CLUSTER"}[5m]))
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} evicts over 100 keys per second."
+          summary: "{{ $labels.pod }} evicts over 100 keys per second, and its group finds less than 80 % of the keys that are read."
       - alert: SlotcacheServerCpuHigh
         expr: rate(redis_cpu_user_seconds_total{cluster="$CLUSTER"}[2m]) + rate(redis_cpu_sys_seconds_total{cluster="$CLUSTER"}[2m]) > 0.85
         for: 5m
@@ -119,7 +119,7 @@ groups:
   - name: slotcache-replication
     rules:
       - alert: SlotcacheGroupTwoMasters
-        expr: count by (cluster, group) (redis_instance_info{cluster="$CLUSTER", role="master"}) > 1
+        expr: count by (cluster, group) (redis_instance_info{cluster="$CLUSTER", role="master"} unless on (pod) redis_loading_dump_file{cluster="$CLUSTER"} == 1) > 1
         for: 30s
         labels:
           severity: critical
@@ -133,7 +133,7 @@ groups:
         annotations:
           summary: No replica of group {{ $labels.group }} of {{ $labels.cluster }} is in sync.
       - alert: SlotcacheReplicaLinkDown
-        expr: redis_master_link_up{cluster="$CLUSTER"} == 0
+        expr: redis_master_link_up{cluster="$CLUSTER"} == 0 unless on (pod) redis_loading_dump_file{cluster="$CLUSTER"} == 1
         for: 2m
         labels:
           severity: critical
@@ -147,7 +147,7 @@ groups:
         annotations:
           summary: A replica of {{ $labels.pod }} is more than 50 MB behind.
       - alert: SlotcacheReplicaKeysDiffer
-        expr: 1 - min by (cluster, group) (redis_db_keys{cluster="$CLUSTER", db="db0"}) / (max by (cluster, group) (redis_db_keys{cluster="$CLUSTER", db="db0"}) > 1000) > 0.05
+        expr: 1 - min by (cluster, group) (redis_db_keys{cluster="$CLUSTER", db="db0"} unless on (pod) redis_loading_dump_file{cluster="$CLUSTER"} == 1) / (max by (cluster, group) (redis_db_keys{cluster="$CLUSTER", db="db0"} unless on (pod) redis_loading_dump_file{cluster="$CLUSTER"} == 1) > 1000) > 0.05
         for: 10m
         labels:
           severity: warning
@@ -184,12 +184,19 @@ groups:
         annotations:
           summary: The config servers of {{ $labels.cluster }} have held more than three elections in 10 minutes.
       - alert: SlotcacheFailover
-        expr: time() - max by (cluster, group) (slotcache_config_last_failover_timestamp_seconds{cluster="$CLUSTER"}) < 300
+        expr: time() - max by (cluster, group) (max_over_time(slotcache_config_last_failover_timestamp_seconds{cluster="$CLUSTER"}[5m])) < 300
         for: 0s
         labels:
           severity: info
         annotations:
           summary: Group {{ $labels.group }} of {{ $labels.cluster }} has failed over in the last 5 minutes.
+      - alert: SlotcacheFailoverPaused
+        expr: count by (cluster) (avg by (cluster, group) (slotcache_config_failover_paused{cluster="$CLUSTER"}) > 0.5)
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: Automatic failover is paused in {{ $labels.cluster }}, so a master that fails is not replaced.
       - alert: SlotcacheSlotsUnassigned
         expr: max by (cluster) (slotcache_config_slots{cluster="$CLUSTER", state="unassigned"}) > 0
         for: 15s
