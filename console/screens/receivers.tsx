@@ -4,7 +4,7 @@
 import type { ReceiverView } from '../../src/admin';
 import { api } from '../../src/api';
 import { deleteReceiver, setReceiver, testReceiver } from '../actions/receivers';
-import { useClusters } from '../core/fleet';
+import { useClusters, useRole } from '../core/fleet';
 import { SELDOM_MS, useResource } from '../core/resources';
 import { distinct } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
@@ -57,6 +57,8 @@ const COLUMNS: readonly Column<ReceiverView>[] = [
 
 export function Receivers() {
   const businesses = distinct((useClusters().data ?? []).map(({ spec }) => spec.business));
+  // Only a receiver for all businesses gets the alerts that belong to none.
+  if (useRole('admin')) businesses.push('the platform itself');
   return (
     <Block title="Receivers" tools={<ActionButton action={setReceiver} />}>
       <Loaded of={useResource(api('GET /receivers'), SELDOM_MS)}>

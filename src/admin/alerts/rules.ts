@@ -248,7 +248,7 @@ const BALANCER = {
   SlotcacheBalancerRetiring: warning(
     '0s',
     'max by (cluster, node) (slotcache_admin_balancer_retiring_seconds) > 3600',
-    '{node} was replaced over an hour ago, and still waits. Point its clients to `clusters url`, or use `clusters release`.',
+    '{node} was replaced over an hour ago, and still waits. Give its clients the new address, or end it with `clusters release`.',
   ),
   SlotcacheAddressHookFailing: warning(
     '0s',

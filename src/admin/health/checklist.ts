@@ -59,7 +59,7 @@ export class Checklist {
       dueAtMs === null
         ? this.ageItem('The last backup is younger than a day', lastMs, DAY_MS, advice)
         : this.ageItem(
-            'It has the backup that its schedule demands',
+            'It has a backup, and the next is not overdue',
             lastMs,
             dueAtMs + HOUR_MS - (lastMs ?? 0),
             advice,

@@ -34,8 +34,6 @@ const SLOW_COMMANDS = 'Look for slow commands and big keys, and split those keys
 const MORE_PROXIES = 'Add proxies or workers with `clusters set --proxies` or `--workers`.';
 const FEWER_NODES = 'Move nodes to other hosts with `clusters move`.';
 const READ_LOG = 'Find the cause with `clusters log`.';
-const AS_CLIENT =
-  'Try the URLs of `clusters url`. If the login is refused, check `users list`; else read `clusters log`.';
 const MORE_MEMORY = 'Raise `--maxmemory` or add groups with `clusters set`, or give keys a time to live.';
 
 /** The numbers are weight, good and bad. */
@@ -194,8 +192,8 @@ export const CAPS = {
     20,
     'Start the proxies and load balancers with `clusters restart`, or replace them with `clusters move`.',
   ),
-  clientsFail: cap('Clients cannot write', 25, AS_CLIENT),
-  someClientsFail: cap('Some clients cannot write', 55, AS_CLIENT),
+  clientsFail: cap('Clients cannot write', 25, READ_LOG),
+  someClientsFail: cap('Some clients cannot write', 55, READ_LOG),
   criticalAlert: cap('Critical alert', 59, 'Remove the cause of the alert; `alerts list` has all of them.'),
   noReplica: cap(
     'No replica in sync',
@@ -207,7 +205,11 @@ export const CAPS = {
     60,
     'Bring proxies and load balancers back with `clusters restart`, or add some with `clusters set --proxies`.',
   ),
-  failoverPaused: cap('Failover paused', 70, 'A master that fails is not replaced until `failover resume`.'),
+  failoverPaused: cap(
+    'Failover paused',
+    70,
+    'A master that fails is not replaced. End the pause with `failover resume`.',
+  ),
   placement: cap('Placement rule broken', 70, 'Move the nodes that `clusters show` names with `clusters move`.'),
   noTolerance: cap(
     'No spare config server',

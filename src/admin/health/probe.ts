@@ -20,8 +20,14 @@ const ANSWER_MS_MAX = 4000;
 const VIEW_KEPT_MS = MINUTE_MS;
 /** Fewer failures in a row may be a failover or a restart. */
 const FAILURES_MIN = 3;
+/** The advice for an error, if the log of the node is not the place to look. */
+const ADVICE = [
+  [/^OOM/, CAPS.memoryFull('').advice],
+  [/^WRONGPASS/, 'Check the user default in `users list`, or make a new URL with `clusters rotate-password`.'],
+  [/certificate/, 'Check the certificates in `certificates show`.'],
+] as const;
 
-export interface ProbeResult {
+interface ProbeResult {
   readonly node: string;
   /** Why the last attempt has failed, or null. */
   readonly failure: string | null;
@@ -57,7 +63,10 @@ export class Probe {
   caps(): Cap[] {
     const failing = this.results.filter(({ failuresInRow }) => failuresInRow >= FAILURES_MIN);
     const cap = failing.length === this.results.length ? CAPS.clientsFail : CAPS.someClientsFail;
-    return failing.map(({ failure, node }) => cap(`a client cannot write through ${node}: ${failure}`));
+    return failing.map(({ failure, node }) => {
+      const general = cap(`a client cannot write through ${node}: ${failure}`);
+      return { ...general, advice: ADVICE.find(([error]) => error.test(failure!))?.[1] ?? general.advice };
+    });
   }
 
   private async commandsFor(cluster: ClusterRecord): Promise<CommandArgument[][]> {

@@ -78,6 +78,7 @@ function detailText(health: ClusterHealthDetail): string {
     ...summaryOf(health),
     coverage: cellText(coverage, 'share'),
     'risky since': riskySinceMs === 0 ? null : cellText(riskySinceMs, 'time'),
+    ...(health.recovery?.length > 0 && { recovery: health.recovery.join('; ') }),
     'points lost': lost.flatMap(({ advice, detail, points, title }) => [
       [points.toFixed(1).padStart(5), `${title}: ${detail}`],
       [' ', advice],

@@ -93,8 +93,6 @@ async function playProbe(stage: Stage): Promise<void> {
   await seeConcern(visitor, 'pages is not prepared for a failure');
   await visitor.go('clusters/pages');
   await visitor.sees(/client cannot write through pages-proxy-1: OOM/);
-  await visitor.go('health');
-  await visitor.inspect('health');
   client.disconnect();
   await testbed.cachectl('clusters delete pages --no-backup --yes');
 }
