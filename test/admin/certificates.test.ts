@@ -51,7 +51,10 @@ function clusterAt(nowMs: number): TlsCluster {
     host: `a${i + 1}`,
     address: `127.0.0.${i + 1}`,
   }));
-  return withDueCertificates({ spec: TLS_SPEC, nodes } as unknown as ClusterRecord, nowMs) as TlsCluster;
+  return withDueCertificates(
+    { spec: TLS_SPEC, nodes, createdAtMs: nowMs } as unknown as ClusterRecord,
+    nowMs,
+  ) as TlsCluster;
 }
 
 async function serve({ certificates }: TlsCluster) {
@@ -140,6 +143,13 @@ test('over the years, also beyond 2049, nothing comes near its end but a former 
     if (former.length > 0) daysWithFormer.push(day);
   }
   expect([daysWithFormer[0], daysWithFormer.at(-1)]).toEqual([3290, 3645]);
+});
+
+test('a clock in the past changes nothing, and what a clock in the future has issued is replaced', () => {
+  const cluster = clusterAt(NOW_MS);
+  expect(withDueCertificates(cluster, 0)).toBe(cluster);
+  const early = withDueCertificates(cluster, NOW_MS + 400 * DAY_MS);
+  expect(withDueCertificates(early, NOW_MS).certificates?.issuedAtMs).toBe(NOW_MS);
 });
 
 /** An admin whose agents give a certificate to their nodes at once, unless their host is lost. */

@@ -81,8 +81,12 @@ export function Tls({ cluster: { spec }, name }: TabProps) {
               rows={nodes}
               columns={[
                 { title: 'Node', value: ({ id }) => id },
-                { title: 'Host', show: ({ host }) => <HostLink name={host} /> },
-                { title: 'Certificate', show: ({ state }) => <Status tone={TONES[state]}>{state}</Status> },
+                { title: 'Host', value: ({ host }) => host, show: ({ host }) => <HostLink name={host} /> },
+                {
+                  title: 'Certificate',
+                  value: ({ state }) => state,
+                  show: ({ state }) => <Status tone={TONES[state]}>{state}</Status>,
+                },
                 { title: 'Expires', value: ({ expiresAtMs }) => day(expiresAtMs) },
               ]}
             />

@@ -34,6 +34,8 @@ export function withDueCertificates(cluster: ClusterRecord, nowMs: number): Clus
   if (cluster.spec.tls !== true) return cluster;
   if (!hasTls(cluster)) return issue(cluster, { authority: newAuthority(cluster, nowMs), former: [] }, nowMs);
   const { authority, former, issuedAtMs, names } = cluster.certificates;
+  // A machine can start with its clock far in the past. A certificate of that time would have expired already.
+  if (nowMs < cluster.createdAtMs - BACKDATING_MS) return cluster;
   if (authority.expiresAtMs - nowMs < LIFE_MS) return withNewAuthority(cluster, nowMs);
   const isDue =
     nowMs >= issuedAtMs + RENEW_AFTER_MS ||

@@ -8,6 +8,7 @@
  * The engine asks the machine for the next step, commits that it has begun, runs its handler with a StepContext, and
  * commits the outcome. After a crash it runs that step again, so every handler must be repeatable.
  */
+import { setMaxListeners } from 'node:events';
 import { pause } from '../../base';
 import { newSecret } from '../access/secrets';
 import { withDueCertificates } from '../certificates/issuing';
@@ -126,6 +127,8 @@ export class TaskEngine {
     const run = { control: new AbortController(), progress: '' };
     this.runs.set(task.id, run);
     const { signal } = run.control;
+    // A step may wait for all nodes at once.
+    setMaxListeners(0, signal);
     const step = plan.steps[index];
     const handler = handlerOf(step);
     const id = `${task.id}/${index}/${task.retries}${task.isBackwards ? '/undo' : ''}`;

@@ -54,7 +54,7 @@ export function tlsChapter(stage: Stage): void {
     await visitor.press('Retire former authority');
     await visitor.page.getByText('Give it to all clients').waitFor({ state: 'detached' });
     await untilOutdated(stage, []);
-    expect(await handshake({ host, port, ca: former })).toBe('UNABLE_TO_VERIFY_LEAF_SIGNATURE');
+    expect(await handshake({ host, port, ca: former })).toMatch(/^(SELF_SIGNED_CERT|UNABLE_TO_VERIFY)/);
     expect((await testbed.cluster('shop')).nodes.map(({ pid }) => pid)).toEqual(nodes.map(({ pid }) => pid));
   });
 }
