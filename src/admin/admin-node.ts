@@ -185,7 +185,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     deployer.start(isBusy);
     renewal.start();
     engine.start();
-    startPasswordExpiry(platform);
+    startPasswordExpiry(platform, deployer.copies);
     for (const part of [adoption, stateBackups, drills, backups, upkeep]) part.start();
     this.opened.push(history.start());
     monitor.start();

@@ -88,7 +88,10 @@ function UserList({ cluster }: { cluster: string }) {
               { title: 'User', value: ({ name }) => name },
               {
                 title: 'Access',
-                value: ({ access, rules }) => (access === 'custom' ? rules.replace(/^.*? (?=[+-]@all)/, '') : access),
+                value: ({ access, rules }) =>
+                  access === 'custom'
+                    ? rules.replace(/^.*? (?=[+-]@all)/, '')
+                    : access.replace('full', 'full, but no administering'),
               },
               { title: 'Keys', unit: 'code', value: ({ keys }) => keys },
               { title: 'Channels', unit: 'code', value: ({ channels }) => channels, isOptional: true },

@@ -118,7 +118,7 @@ async function requirePassword(attempts: Attempts, { name, passwordHash }: Accou
   const succeeded = attempts.begin(name);
   if (await matchesPassword(given, passwordHash)) return succeeded();
   const reason = given === '' ? 'changing your own password needs the old one' : 'the old password is wrong';
-  throw new Problem('forbidden', reason, { hints: ['another admin can reset it'] });
+  throw new Problem('forbidden', reason, { hints: ['another account with the role admin can reset it'] });
 }
 
 function isAdmin(store: Store, { by }: Requester): boolean {

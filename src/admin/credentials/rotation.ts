@@ -8,7 +8,9 @@ import type { Plan, Step } from '../plans/plan';
 import { CHECK, RESTRICT } from '../plans/sequence';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
+import { APPLICATION_USER } from './logins';
 import { findOutdated } from './steps';
+import { findUser } from './users';
 
 export type Rotation = Pick<Plan, 'kind' | 'steps' | 'warnings'>;
 
@@ -55,6 +57,8 @@ async function requireRotatable({ agents, world }: Platform, cluster: ClusterRec
   // The password of the other Redis is encrypted with the secret.
   if (view.dualWrite !== null || nodesOf(cluster, 'mirror').length > 0)
     refuse('an import or a dual write is open', `end it first: cachectl imports finish ${name}`);
+  if (!cluster.hasAdminUser && (await findUser(control, APPLICATION_USER))?.accepts(cluster.password) === false)
+    refuse('the user default locks the admin out', `cachectl --cluster ${name} users delete default`);
   const followers = [...nodesOf(cluster, 'server'), ...nodesOf(cluster, 'proxy')];
   const outdated = view.cluster === '' ? 'a config server' : (await findOutdated(control, followers))?.id;
   if (outdated !== undefined)

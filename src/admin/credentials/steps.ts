@@ -9,7 +9,7 @@ import { pause } from '../../base';
 import type { ProxyListRow } from '../../config';
 import { hashOf, newSecret } from '../access/secrets';
 import type { Control } from '../clusters/control';
-import { nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
+import { nodesOf, type NodeRecord } from '../clusters/records';
 import { Problem } from '../problem';
 import type { StepContext, StepHandlers } from '../tasks/steps/context';
 import { APPLICATION_USER, loginDirectivesOf } from './logins';
@@ -72,8 +72,10 @@ async function restrict(context: StepContext): Promise<void> {
   if (user === null) await changeDefault(firstRulesOf(cluster), context);
   await untilProxiesHaveUsers(context);
   await context.forAll(proxies, (node) => deployer.ensure({ ...context.cluster, hasAdminUser: true }, node, signal));
-  if (user?.isUnrestricted ?? true)
-    await changeDefault(['clearselectors', '~*', '&*', ...commandRulesOf('full', true)], context);
+  // What an operator has taken from the user stays away.
+  const limits = commandRulesOf('full', true).filter((rule) => rule !== '+@all');
+  await changeDefault(limits, context);
+  await untilProxiesHaveUsers(context);
   context.save({ hasAdminUser: true });
 }
 
@@ -125,7 +127,7 @@ async function withdraw(field: 'nextSecret' | 'formerSecret', context: StepConte
 }
 
 /** Gives the nodes the secrets of the record. A lost host is an error, because its nodes would be shut out later. */
-function distribute(context: StepContext, nodes: ClusterRecord['nodes'] = context.cluster.nodes): Promise<void> {
+function distribute(context: StepContext, nodes = context.cluster.nodes): Promise<void> {
   const { cluster, control, deployer, signal } = context;
   return context.forAll(
     nodes.filter(({ kind }) => kind !== 'balancer'),

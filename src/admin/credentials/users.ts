@@ -12,12 +12,14 @@ import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { startRounds } from '../rounds';
+import type { Copies } from '../recovery/copies';
+import { startRounds } from '../rounds';
 import type { StepContext } from '../tasks/steps/context';
 import { APPLICATION_USER } from './logins';
 import type { Credentials } from './records';
 import { commandRulesOf } from './rights';
 
-const EXPIRE_EVERY_MS = 5000;
+const EXPIRE_EVERY_MS = 2000;
 
 export async function findUser(control: Control, name: string): Promise<User | null> {
   const line = (await control.read<string[]>('USER', 'LIST')).find((each) => each.split(' ')[1] === name);
@@ -90,20 +92,16 @@ export async function retirePasswords(platform: Platform, cluster: ClusterRecord
   return due.length;
 }
 
-export function startPasswordExpiry(platform: Platform): void {
+export function startPasswordExpiry(platform: Platform, copies: Pick<Copies, 'untilSettled'>): void {
   const { stopping, store, world } = platform;
-  const running = new Set<string>();
-  startRounds(platform, EXPIRE_EVERY_MS, 'end former passwords', () => {
-    for (const cluster of store.all(CLUSTERS).filter(({ spec }) => !running.has(spec.name))) {
-      const { name } = cluster.spec;
-      running.add(name);
-      retirePasswords(platform, cluster, world.clock.wallMs())
-        .catch(
-          (error: Error) =>
-            stopping.aborted || world.log('warning', `A former password of ${name} cannot end: ${error.message}`),
-        )
-        .finally(() => running.delete(name));
-    }
+  const expire = async ({ formerPasswords = [], spec: { name } }: ClusterRecord): Promise<void> => {
+    if (formerPasswords.every(({ endsAtMs }) => endsAtMs > world.clock.wallMs())) return;
+    await copies.untilSettled(name, stopping);
+    const cluster = store.get(CLUSTERS, name);
+    if (cluster !== undefined) await retirePasswords(platform, cluster, world.clock.wallMs());
+  };
+  startRounds(platform, EXPIRE_EVERY_MS, 'end a former password', async () => {
+    await Promise.all(store.all(CLUSTERS).map(expire));
   });
 }
 
