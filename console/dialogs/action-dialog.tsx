@@ -42,7 +42,7 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
     refreshResources();
     if (action.result !== undefined) return setResult(action.result(answer));
     const next = (action.next ?? review?.next)?.(answer, values);
-    if (next === undefined) announce(`${action.title}: done`);
+    if (next === undefined) announce(`${action.title}: ${action.isTransfer && !file ? 'started' : 'done'}`);
     else go(next);
     close();
   };

@@ -150,12 +150,16 @@ test('only scheduled backups expire, and neither the last one nor one that is be
   expect(await tidyOn(100)).toEqual(['asked', 'day-3', 'imported']);
 });
 
-test.each(['missing', 'damaged'])('the last good backup stays if a file of the newest is %s', async (fault) => {
+test.each([
+  ['group-1.rdb', 'missing'],
+  ['group-1.rdb', 'damaged'],
+  ['manifest.json', 'damaged'],
+])('the last good backup stays if %s of the newest is %s', async (file, fault) => {
   const { add, fileOf, store, tidyOn } = newAdmin();
   for (const day of [1, 2, 3]) add(`day-${day}`, day);
   await tidyOn(3);
-  if (fault === 'missing') rmSync(fileOf('day-3', 'group-1.rdb'));
-  else writeFileSync(fileOf('day-3', 'group-1.rdb'), DATA.toUpperCase());
+  if (fault === 'missing') rmSync(fileOf('day-3', file));
+  else writeFileSync(fileOf('day-3', file), DATA.toUpperCase());
   await tidyOn(100).catch(() => undefined);
   expect(store.all(BACKUPS).map((each) => each.fault)).toEqual([undefined, undefined, fault]);
   expect(await tidyOn(100)).toEqual(['day-2']);

@@ -37,7 +37,7 @@ async function say(peer: OwnPeer, ...lines: string[]): Promise<void> {
 
 async function backUp(peer: OwnPeer): Promise<{ path: string; sha256: string }> {
   const path = newPath();
-  return { path, ...(await fetchRdb(world, at(peer.port), path, never)) };
+  return { path, ...(await fetchRdb(world, at(peer.port), path, new AbortController().signal)) };
 }
 
 async function backupOf(...lines: string[]): Promise<{ path: string; sha256: string }> {

@@ -110,7 +110,7 @@ describe.skipIf(!hasMinio)('the destination (needs minio)', () => {
   });
 });
 
-describe.runIf(hasMinio && isLong)('the platform (needs minio)', () => {
+describe.skipIf(!hasMinio)('the platform (needs minio)', () => {
   test('a new admin finds the backup of a full cache, restores it and shrinks it', async () => {
     const lost = await startPlatform();
     await lost.cachectl(`clusters create full --when-full evict --maxmemory 16mb ${SMALL}`);
@@ -135,7 +135,7 @@ describe.runIf(hasMinio && isLong)('the platform (needs minio)', () => {
     expect(testbed.logOf('admin')).not.toContain(minio.settings['backup-s3-secret-key']);
   });
 
-  test('an imported backup is restored although a proxy, a master and the admin are killed', async () => {
+  test.runIf(isLong)('an imported backup is restored although a proxy, a master and the admin are killed', async () => {
     const testbed = await startPlatform();
     await testbed.cachectl(`clusters create lists --groups 1 ${SMALL}`);
     const writer = await connect(testbed, 'lists');
@@ -166,7 +166,6 @@ describe.runIf(hasMinio && isLong)('the platform (needs minio)', () => {
         );
     }
     await testbed.cachectl(`tasks wait ${id}`);
-    console.log(testbed.logOf('admin'), await testbed.cachectl('backups'), await testbed.cachectl('backups status'));
     const reader = await connect(testbed, 'copy');
     for (const name of names) expect(String(await reader.lrange(name, 0, -1)) === String(numbers), name).toBe(true);
   });

@@ -2,8 +2,6 @@
  * BackupKeeper: starts the backups that are due, deletes those that have expired, and compares the state with the
  * destination. Starting has a loop of its own, so that a slow destination delays no backup.
  */
-import { Readable } from 'node:stream';
-import { finished } from 'node:stream/promises';
 import { HOUR_MS, MINUTE_MS } from '../../base';
 import type { Sample } from '../../prometheus';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
@@ -14,16 +12,7 @@ import { isOpen } from '../tasks/machine';
 import { destinationOf } from './destinations/settings';
 import { BACKUPS } from './records';
 import { backupDueAtMs, expiriesOf, periodMs, SCHEDULER } from './schedule';
-import {
-  checkFiles,
-  deleteBackup,
-  finishRemoval,
-  readChecked,
-  REMOVALS,
-  scan,
-  type Scan,
-  type Storage,
-} from './storage';
+import { checkFiles, deleteBackup, finishRemoval, REMOVALS, scan, verify, type Scan, type Storage } from './storage';
 import { Transfers } from './transfers';
 
 interface Tasks {
@@ -137,8 +126,7 @@ export class BackupKeeper {
       const isAlone = expiries.every(
         ([id, expiry]) => expiry.successor !== successor || expiry.atMs <= nowMs || store.get(BACKUPS, id)?.fault,
       );
-      for (const file of isAlone ? successor.files : [])
-        await finished(Readable.from(readChecked(storage, successor, file)).resume());
+      if (isAlone) await verify(storage, successor);
       for (const [id] of expired.filter(([, expiry]) => expiry.successor === successor)) {
         // An operator may have deleted the successor, or changed the spec, meanwhile.
         const expiry = expiriesOf(store).get(id);

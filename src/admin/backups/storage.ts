@@ -6,6 +6,8 @@
  * nothing that it does not know, and a removal goes on after a crash or an outage of the destination.
  */
 import { createHash } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { NAME_PATTERN } from '../../agent';
 import { CacheError } from '../../base';
 import type { Platform } from '../platform';
@@ -78,6 +80,15 @@ export async function* readChecked(
   if (hash.digest('hex') === file.sha256) return;
   setFault(storage, backup, 'damaged');
   throw new CacheError('BAD_RDB', `${file.name} of backup ${backup.id} is damaged`);
+}
+
+/** Reads the manifest and all files. Rejects if one is damaged, and marks the backup. */
+export async function verify(storage: Storage, backup: Backup): Promise<void> {
+  await readManifest(storage, backup).catch((error) => {
+    if (error instanceof Problem) setFault(storage, backup, 'damaged');
+    throw error;
+  });
+  for (const file of backup.files) await finished(Readable.from(readChecked(storage, backup, file)).resume());
 }
 
 /** Succeeds also if the destination does not answer. The files are then removed later. */
