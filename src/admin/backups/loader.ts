@@ -61,8 +61,7 @@ export async function loadInProcess(
     signal.removeEventListener('abort', kill);
     await rm(job.scratch, { recursive: true, force: true });
   }
-  if (outcomes.length === 0)
-    throw new Error(`the loading process has ended with ${child.signalCode ?? child.exitCode}`);
+  if (outcomes.length === 0) throw new Error(`the loader has ended with ${child.signalCode ?? child.exitCode}`);
   const [{ failure, isLasting }] = outcomes;
   if (failure !== null) throw isLasting ? new Problem('refused', failure) : new Error(failure);
 }
