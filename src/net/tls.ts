@@ -9,7 +9,7 @@
  * With the native transport, the gate passes its sockets on to native/tls-acceptor.ts.
  */
 import * as net from 'node:net';
-import tls from 'node:tls';
+import tls, { type ConnectionOptions } from 'node:tls';
 import { asBuffer } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
 import { NativeTlsAcceptor } from './native/tls-acceptor';
@@ -160,7 +160,7 @@ export async function listenForTls(
 }
 
 /** The options of `tls.connect` that check the certificate of the peer. */
-export function peerCheckOf(context: TlsContext, address: Address): tls.ConnectionOptions {
+export function peerCheckOf(context: TlsContext, address: Address): ConnectionOptions {
   return {
     secureContext: context.secureContext,
     rejectUnauthorized: true,
@@ -177,7 +177,7 @@ export function connectUnderTls(
   context: TlsContext,
 ): void {
   // `onread` is in Node's documentation of tls.connect, but not in its types.
-  const options: tls.ConnectionOptions & Pick<net.TcpSocketConnectOpts, 'onread'> = {
+  const options: ConnectionOptions & Pick<net.TcpSocketConnectOpts, 'onread'> = {
     ...toNodeAddress(address),
     lookup: lookupOf(address),
     ...peerCheckOf(context, address),
