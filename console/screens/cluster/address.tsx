@@ -47,11 +47,20 @@ export function Address({ cluster: { spec }, name: cluster }: TabProps) {
               rows={entrances}
               empty="There is none."
               columns={[
-                { title: 'Node', show: ({ node }) => <NodeLink cluster={cluster} id={node} /> },
-                { title: 'Host', show: ({ host }) => <HostLink name={host} />, isOptional: true },
+                {
+                  title: 'Node',
+                  value: ({ node }) => node,
+                  show: ({ node }) => <NodeLink cluster={cluster} id={node} />,
+                },
+                {
+                  title: 'Host',
+                  value: ({ host }) => host,
+                  show: ({ host }) => <HostLink name={host} />,
+                  isOptional: true,
+                },
                 { title: 'Address', unit: 'code', value: ({ address }) => address },
+                { title: 'State', value: ({ state }) => state, show: (row) => <NodeState {...row} /> },
                 { title: 'Connections', unit: 'count', value: ({ connections }) => connections },
-                { title: 'State', show: (row) => <NodeState {...row} /> },
                 {
                   title: 'Actions',
                   show: ({ node, state }) => (
@@ -93,7 +102,7 @@ function Hook({ hook }: Pick<AddressDescription, 'hook'>) {
         State: isConfirmed ? <Status tone="good">Confirmed</Status> : <State of={error ? 'failed' : 'pending'} />,
         Since: sinceMs && <Time atMs={sinceMs} />,
         Addresses: <code>{addresses.join(', ')}</code>,
-        [`Try ${failures}`]: error,
+        Error: error && `${error}, at try ${failures}; it is repeated`,
       }}
     />
   );

@@ -51,9 +51,7 @@ export function addressChapter(stage: Stage): void {
   test('the URL gets a DNS name, and an operator releases a load balancer that still has a client', async () => {
     const { addressHook: hook, testbed, visitor } = stage;
     const [kept, old] = await entrances();
-    const straggler = clientOf((await testbed.call('GET /clusters/{cluster}/urls', SHOP))[1], {
-      retryStrategy: () => null,
-    });
+    const straggler = clientOf((await testbed.call('GET /clusters/{cluster}/urls', SHOP))[1]);
     onTestFinished(() => straggler.disconnect());
     await straggler.on('error', () => undefined).ping();
     await visitor.go('clusters/shop/address');
