@@ -77,18 +77,18 @@ export class Visitor {
     await this.page.goto(`${this.url}#/${address}`);
   }
 
-  /** The open dialog, or else the screen. */
-  private async scope(): Promise<Locator> {
-    return this.page.locator((await this.page.locator('dialog[open]').count()) > 0 ? 'dialog[open]' : 'main');
+  /** The open dialog, or else the screen. A dialog may open or close while an action waits. */
+  private get scope(): Locator {
+    return this.page.locator('dialog[open], body:not(:has(dialog[open])) main');
   }
 
   async press(name: string | RegExp): Promise<void> {
-    await (await this.scope()).getByRole('button', { name, exact: true }).first().click();
+    await this.scope.getByRole('button', { name, exact: true }).first().click();
   }
 
   async fill(values: Readonly<Record<string, string>>): Promise<void> {
     for (const [label, value] of Object.entries(values)) {
-      const input = (await this.scope()).getByLabel(new RegExp(`^${label}`)).first();
+      const input = this.scope.getByLabel(new RegExp(`^${label}`)).first();
       await ((await input.evaluate((element) => element.tagName)) === 'SELECT'
         ? input.selectOption(value)
         : input.fill(value));
