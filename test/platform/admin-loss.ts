@@ -67,5 +67,7 @@ export async function untilManaged(testbed: Testbed, name: string): Promise<void
 export async function fingerprintOf(testbed: Testbed, cluster: string) {
   const { nodes, spec } = await testbed.cluster(cluster);
   const urls = await testbed.call('GET /clusters/{cluster}/urls', { cluster });
-  return { spec, urls, processes: nodes.map(({ id, pid }) => `${id} ${pid}`).sort() };
+  // A replaced load balancer may go at any time.
+  const staying = nodes.filter(({ retiredAtMs }) => retiredAtMs === undefined);
+  return { spec, urls, processes: staying.map(({ id, pid }) => `${id} ${pid}`).sort() };
 }

@@ -32,7 +32,7 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
   const starts = new Map<string, number>();
 
   beforeAll(async () => {
-    testbed = await Testbed.start({ hostsPerZone: 3 });
+    testbed = await Testbed.start({ hostsPerZone: 3, adminArgs: ['--balancer-idle-seconds', '86400'] });
     await installRelease(testbed, 'next');
     forgetClusters = copyState(testbed);
     if (victim !== 'admin') return;
@@ -198,6 +198,8 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     await run('clusters move shop shop-proxy-1');
     expect(await control<{ kind: string }[]>('failover reports')).toMatchObject([{ kind: 'planned' }]);
   });
+
+  test.runIf(IS_FULL)('move a load balancer', () => run('clusters move shop shop-balancer-2'));
 
   test('import, and cancel a move out', () =>
     importCase(testbed, run, {

@@ -79,6 +79,7 @@ export class Adoption {
     if (task !== null) throw new Problem('conflict', `task ${task} has not ended on ${name}`);
     const found = await survey(this.platform, orphans[0], by);
     if (store.get(CLUSTERS, name) !== before) throw new Problem('conflict', `${name} was changed meanwhile`);
+    this.requireSameHosts(found);
     return found;
   }
 
@@ -117,6 +118,16 @@ export class Adoption {
   }
 
   /** @throws Problem refused */
+  private requireSameHosts({ cluster: { nodes, spec }, deferred }: Contents): void {
+    for (const { address, host: name, zone } of [...nodes, ...deferred.map(({ node }) => node)]) {
+      const host = this.platform.store.get(HOSTS, name);
+      if (host === undefined) continue;
+      if (host.zone === zone && host.business === spec.business && [address, ''].includes(host.address)) continue;
+      const wanted = `the address ${address}, the zone ${zone} and the business ${spec.business}`;
+      throw new Problem('refused', `${spec.name} needs its host ${name} with ${wanted}`);
+    }
+  }
+
   private hostChangesOf({ cluster, deferred }: Contents): Change[] {
     const { store } = this.platform;
     const { business } = cluster.spec;
@@ -131,10 +142,6 @@ export class Adoption {
     for (const [name, { address, zone }] of new Map(nodes.map((node) => [node.host, node]))) {
       const unjoined = { isCordoned: false, tokenHash: '', keyHash: '', tokenExpiresAtMs: 0 };
       const host = store.get(HOSTS, name) ?? { name, zone, business, address: '', ...unjoined };
-      if (host.zone !== zone || host.business !== business || ![address, ''].includes(host.address)) {
-        const wanted = `the address ${address}, the zone ${zone} and the business ${business}`;
-        throw new Problem('refused', `${cluster.spec.name} needs its host ${name} with ${wanted}`);
-      }
       if (host.address === '') changes.push(HOSTS.put(name, { ...host, address, port }));
     }
     return changes;

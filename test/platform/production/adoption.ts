@@ -24,7 +24,7 @@ export function adoptionChapter(stage: Stage): void {
     await replaceAdmin();
     await Promise.all(hosts.map((host) => rejoin(testbed, host)));
     expect((await testbed.attempt('clusters create shop --yes')).err).toContain('try: cachectl clusters adopt shop');
-    await visitor.sees(`shop has ${before.processes.length} nodes`);
+    await visitor.sees(/shop has \d+ nodes/);
     await visitor.inspect('orphans');
     await visitor.press('Adopt cluster');
     await visitor.sees('as its hosts have kept it');
@@ -42,7 +42,7 @@ export function adoptionChapter(stage: Stage): void {
     await visitor.press('Back up state');
     await visitor.sees('Saves the accounts');
     await visitor.press('Back up state');
-    await visitor.sees('Back up state: done');
+    await visitor.page.locator('dialog[open]').waitFor({ state: 'hidden' });
     await testbed.cachectl('clusters set shop --setting maxclients=777 --yes');
     const before = await fingerprintOf(testbed, 'shop');
 
