@@ -9,6 +9,7 @@ import { createSecureContext } from 'node:tls';
 import { CacheError, decodeText, readSettingsBytes, systemReason, type Timers } from '../../base';
 import { reloadCertificate } from '../../net';
 import type { Sample } from '../../prometheus';
+import { certificateOf } from '../certificates/x509';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
 import { RawAnswer } from './answers';
@@ -64,7 +65,7 @@ export async function serveHttp({ settings, world }: Platform, service: Service)
 export function certificateSamplesOf(server: Server | null): Sample[] {
   const pem = server === null ? undefined : certificates.get(server);
   if (pem === undefined) return [];
-  const seconds = Date.parse(new X509Certificate(pem).validTo) / 1000;
+  const seconds = certificateOf(new X509Certificate(pem)).expiresAtMs / 1000;
   return [['slotcache_admin_certificate_expiry_timestamp_seconds', seconds, { certificate: 'admin' }]];
 }
 
