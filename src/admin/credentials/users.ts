@@ -11,7 +11,6 @@ import { Control } from '../clusters/control';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import { Problem } from '../problem';
-import { startRounds } from '../rounds';
 import type { Copies } from '../recovery/copies';
 import { startRounds } from '../rounds';
 import type { StepContext } from '../tasks/steps/context';
