@@ -166,7 +166,7 @@ test('all config servers can be replaced without a restart of the other nodes', 
 test('a drain leaves the load balancer of the application running, until it is released', async () => {
   const entrances = async () => (await testbed.call('GET /clusters/{cluster}/address', { cluster: 'shop' })).entrances;
   const [{ host, node }] = await entrances();
-  expect(await testbed.cachectl(`hosts drain ${host} --yes`)).toContain(`cachectl clusters release shop ${node}`);
+  expect((await testbed.attempt(`hosts drain ${host} --yes`)).err).toContain(`cachectl clusters release shop ${node}`);
   await expect
     .poll(async () => (await entrances())[2])
     .toMatchObject({ node, connections: 1, note: 'it still has clients' });
