@@ -57,7 +57,8 @@ test('a known load gives its requests, keys and memory', async () => {
     await setTimeout(20);
   }
   const { groups, now } = await until('all keys', (each) => each.now.keys === KEYS && each.now.requests === 0);
-  expect(now.connections).toBe(clients.length);
+  // On a busy machine, a scrape may meet a connection of the probe.
+  await until('the connections', (each) => each.now.connections === clients.length);
   expect(groups[0].now.keys! + groups[1].now.keys!).toBe(KEYS);
   expect(now.usedBytes! / (KEYS * VALUE_BYTES)).toSatisfy((ratio: number) => ratio > 1 && ratio < 2);
 
