@@ -18,7 +18,7 @@ import { accountHandlers, loginHandlers, tokenHandlers } from './access/account-
 import { Accounts } from './access/accounts';
 import { Audit } from './access/audit';
 import { auditHandlers } from './access/audit-handlers';
-import { Monitor } from './alerts/monitor';
+import { Monitor, type RoundListener } from './alerts/monitor';
 import { Analyses } from './analyses/analyses';
 import { analysisHandlers } from './analyses/handlers';
 import { certificateSamplesOf, serveHttp } from './api/http-server';
@@ -146,14 +146,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     const monitor = new Monitor(platform, { samples });
     const reports = new Reports(platform, { history, health });
     const events = new Events(platform);
-    monitor.listen({
-      wants: (name) => health.wants(name),
-      onRound: (round) =>
-        health
-          .onRound(round)
-          .then(() => events.announce('metrics'))
-          .then(() => health.probe()),
-    });
+    monitor.listen(listenerOf(health, events));
     const analyses = new Analyses(platform);
     analyses.start();
     const router = new Router(platform, accounts, audit, {
@@ -191,6 +184,17 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     monitor.start();
     reports.start();
   }
+}
+
+function listenerOf(health: Health, events: Events): RoundListener {
+  return {
+    wants: (name) => health.wants(name),
+    async onRound(round) {
+      await health.onRound(round);
+      events.announce('metrics');
+      await health.probe();
+    },
+  };
 }
 
 function serve(platform: Platform, router: Router, transfers: Transfers, agentService: AgentService): Promise<Server> {
