@@ -16,9 +16,11 @@ import { Store } from '../../src/admin/store';
 import { handlerOf } from '../../src/admin/tasks/steps';
 import { StepContext } from '../../src/admin/tasks/steps/context';
 import { DAY_MS, realWorld } from '../../src/base';
+import { commands, FLAG_ADMIN, FLAG_NOSCRIPT } from '../../src/commands';
 import { ConfigNode, configSettings } from '../../src/config';
 import { Client, type Address } from '../../src/net';
 import { ProxyNode, proxySettings } from '../../src/proxy';
+import { TextClient } from '../net/text-client';
 import { startPeers, startProxy } from '../proxy/over-tcp';
 
 const OLD = { password: 'old-password', secret: 'old-secret' };
@@ -207,4 +209,37 @@ test('a proxy with an admin user asks no data node for a secret, whatever server
   for (const name of ['masterauth', 'PRIMARYAUTH', 'master*', '*'])
     expect(await say(`CONFIG GET ${name}`)).not.toContain('hidden');
   expect(await say('CONFIG GET appendfsync')).toContain('everysec');
+});
+
+test.each(['server', 'proxy'] as const)('a rotation leaves no secret in SLOWLOG or MONITOR of a %s', async (kind) => {
+  const logsAll = { 'slowlog-log-slower-than': '0' };
+  const peers = await startPeers(1, logsAll);
+  const { port } = kind === 'server' ? peers[0] : await startProxy(peers, logsAll);
+  const monitor = new TextClient(port);
+  await monitor.ask('MONITOR', 'OK');
+  await askAt({ ...ANY_PORT, port }, 'GET marker');
+  const directives = loginDirectivesOf({ ...OLD, nextSecret: 'next-secret', hasAdminUser: true }, kind);
+  const lines = [
+    `CONFIG SET ${Object.entries(directives).flat().join(' ')}`,
+    `AUTH ${directives['requirepass']}`,
+    `HELLO 2 AUTH default ${directives['requirepass-alternate']}`,
+    'ECHO last',
+  ];
+  expect(await askAt({ ...ANY_PORT, port }, ...lines)).toBe('last');
+  const slowLog = await askAt({ ...ANY_PORT, port }, lines[1], 'SLOWLOG GET 100');
+  for (const shown of [slowLog, await monitor.until('"last"')]) {
+    expect(shown).toContain('marker');
+    expect(shown).not.toMatch(/-secret|\w{64}/);
+  }
+});
+
+test('a script, which has the rights of the proxy, can call only these commands of @admin', () => {
+  const callable = commands.all.filter(({ flags }) => (flags & (FLAG_ADMIN | FLAG_NOSCRIPT)) === FLAG_ADMIN);
+  expect(callable.map(({ name }) => name).sort()).toEqual([
+    'PFDEBUG',
+    'PFSELFTEST',
+    'SLOWLOG GET',
+    'SLOWLOG LEN',
+    'SLOWLOG RESET',
+  ]);
 });
