@@ -68,7 +68,8 @@ export function addressChapter(stage: Stage): void {
     expect((await testbed.attempt(`clusters release shop ${kept.node}`)).err).toContain('is not a retiring');
 
     await visitor.go('clusters/shop/address');
-    await visitor.press('Release');
+    // For a moment the table may still have the load balancer that has retired before.
+    await visitor.page.locator('tr', { hasText: old.address }).getByRole('button', { name: 'Release' }).click();
     await visitor.fill({ Type: 'shop' });
     await visitor.press('Release load balancer');
     await untilRemoved(old);
