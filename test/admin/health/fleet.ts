@@ -177,6 +177,7 @@ export function nodeRows(node: NodeRecord, all: readonly NodeRecord[], seconds: 
     proxy: proxyRows,
     config: configRows,
     balancer: (): Row[] => [['haproxy_backend_active_servers', 2]],
+    mirror: (): Row[] => [],
   };
   return [
     ['up', 1],

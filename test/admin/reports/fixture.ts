@@ -14,7 +14,7 @@ export const START_MS = Date.UTC(2030, 0, 1);
 export type Script = (day: number, group: number) => Figures;
 
 export function clusterOf(name: string, more: Partial<ClusterSpec> = {}, host = 'a1'): ClusterRecord {
-  const spec = { ...DEFAULT_SPEC, name, ...more };
+  const spec = { ...DEFAULT_SPEC, name, balancers: 1, ...more };
   const lastNumbers = { config: 0, server: 0, proxy: 0, balancer: 0 };
   const { wanted } = shapeOf({ nodes: [], lastNumbers }, spec, { masters: [], moving: [], down: [] });
   const nodes = wanted.map((node) => ({ ...node, host, zone: host[0], address: '127.0.0.1', port: 0 }));
