@@ -27,7 +27,7 @@ export function host(name: string, zone: string, more: Partial<PlacementHost> = 
 }
 
 export function ports(count: number): PlacementHost['freePorts'] {
-  return { config: count, server: count, proxy: count, balancer: count };
+  return { config: count, server: count, proxy: count, balancer: count, mirror: count };
 }
 
 /** a1, b1, c1, a2 … */

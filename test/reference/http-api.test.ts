@@ -52,7 +52,14 @@ const SPEC: Record<keyof typeof SPEC_FIELDS, string> = {
   'auto-replace': 'whether its nodes on a lost host are replaced without a person',
   release: 'an installed version; empty for that of each agent',
   drills: 'whether drills may cause failures',
+  'when-full': 'whether a full group evicts keys or refuses writes',
+  'backup-every': 'the time between scheduled backups',
+  'backup-keep': 'how long a scheduled backup is kept',
+  tls: 'whether clients and all links between the nodes use TLS',
+  'tls-names': 'further DNS names and addresses for its certificate',
   settings: 'settings of the data nodes',
+  'proxy-settings': 'settings of the proxies',
+  'database-count': 'the number of databases',
   databases: 'modes by the number of the database; others keep theirs',
 };
 
