@@ -26,7 +26,7 @@ export function adoptionChapter(stage: Stage): void {
     expect((await testbed.attempt('clusters create shop --yes')).err).toContain('try: cachectl clusters adopt shop');
     await visitor.sees(/shop has \d+ nodes/);
     await visitor.inspect('orphans');
-    await visitor.press('Adopt cluster');
+    await visitor.page.locator('.notice', { hasText: 'shop has' }).getByRole('button').click();
     await visitor.sees('as its hosts have kept it');
     await visitor.inspect('adoption');
     await visitor.press('Adopt shop');

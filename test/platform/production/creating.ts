@@ -1,5 +1,6 @@
 import { Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { parseSlots, slotOf } from '../../../src/slots';
 import type { Stage } from './stage';
 
 export function creatingChapter(stage: Stage) {
@@ -30,12 +31,11 @@ export function creatingChapter(stage: Stage) {
     await visitor.sees('Succeeded');
 
     const client = new Redis(await stage.url('pages'));
-    try {
-      for (let i = 0; i < 300; i++) await client.set(`page:${i}`, Buffer.alloc(100_000));
-      expect(await client.dbsize()).toBeLessThan(170);
-    } finally {
-      client.disconnect();
-    }
+    onTestFinished(() => client.disconnect());
+    for (let i = 0; i < 300; i++) await client.set(`page:${i}`, Buffer.alloc(100_000));
+    const keys = await client.keys('*');
+    client.disconnect();
+    expect(keys.length).toBeLessThan(170);
     await visitor.go('clusters/pages');
     await visitor.sees('evicts keys when full');
     await visitor.sees(/^1\d\d keys$/);
@@ -49,8 +49,9 @@ export function creatingChapter(stage: Stage) {
     await visitor.press('Close');
 
     // Half of the slots move. The only config server is a risk, but not one that this plan causes.
-    const { moved, warnings } = await testbed.call('POST /plans/set', { name: 'pages', groups: 2 });
-    expect(moved!.keys).toSatisfy((keys: number) => keys > 40 && keys < 120);
+    const { moved, steps, warnings } = await testbed.call('POST /plans/set', { name: 'pages', groups: 2 });
+    const slots = steps.flatMap((step) => (step.does === 'move-slots' ? parseSlots(step.transfers[0].slots) : []));
+    expect(moved!.keys).toBeCloseTo(keys.filter((key) => slots.includes(slotOf(key))).length, -1);
     expect(moved!.bytes / moved!.keys).toSatisfy((bytes: number) => bytes > 80_000 && bytes < 150_000);
     expect(warnings.filter((warning) => !/groups? (1, )?2/.test(warning))).toEqual([]);
     await visitor.go('clusters');
