@@ -98,7 +98,7 @@ export async function benchConsole(options: Options): Promise<Report> {
       name: 'console',
       title: `The console with ${fleet.clusters.length} clusters and ${figure(fleet.nodes.length)} nodes`,
       method: [
-        `cache-admin is real and has its default settings. The agents of ${fleet.hosts.length} hosts are simulated: every 10 s they send ${figure(scrapeBytes / 1e6)} MB of metrics, which are those of a real cluster with changing values. There is an hour of history, and ${firing.length} alerts fire.`,
+        `cache-admin is real and has its default settings. The agents of ${fleet.hosts.length} hosts are simulated: every 10 s they send ${figure(scrapeBytes / 1e6)} MB of metrics, which are those of a real cluster with changing values. There is an hour of history, and ${firing.length} alerts fire, most of them because simulated nodes refuse the admin's probe.`,
         `Chromium ${browser.version()} runs without a window and without a GPU, at 1280 × 720. First paint is the time from the navigation until the overview shows its hosts and clusters, with an empty cache.`,
         `CPU is measured for ${openSeconds} s with the overview open, and for ${closedSeconds} s with an empty page. A stall is the time of an answer to \`GET /live\`, which is sent every ${LIVE_EVERY_MS} ms.`,
         ...(await circumstances([program], options)),
