@@ -173,7 +173,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     settings.onChange('client-output-limit', (bytes) => (this.outputBytesMax = bytes));
     this.common = commonStoreOf(this, dialConfig);
     this.users = new Users(this);
-    if (this.isFollower) Settings.hideSecrets(settings);
+    Settings.hideSecrets(settings, () => this.hasAdminUser);
     settings.guard('admin-user', (isOn) => (isOn || !this.hasAdminUser ? null : 'turning it off needs a restart'));
     settings.onChange('admin-user', () => this.users.applyPasswords());
     this.hotKeys = new HotKeys(this);

@@ -101,9 +101,8 @@ async function runTwice(step: Step): Promise<void> {
 const set = (name: string, rules: string) => setUser(platform, context.cluster, name, rules.split(' '));
 const adminPassword = (): string => adminLoginOf(context.cluster, { kind: 'proxy' }).password;
 
-test('an old URL keeps its rights, but sees no secret and cannot lock the admin out', async () => {
+test('an old URL keeps its rights, but cannot lock the admin out', async () => {
   expect(await ask(OLD.password, 'CONFIG SET timeout 0')).toBe('OK');
-  expect(await ask(OLD.password, 'CONFIG GET * server-password')).toMatch(/^(?!.*,old-).*maxclients/);
   for (const rules of ['resetpass >new', 'off', '-config'])
     await expect(set('default', rules)).rejects.toThrow('lock it out');
 });
@@ -121,8 +120,10 @@ test('at the config servers, the first change of default keeps its rights and dr
   expect(await ask(OLD.password)).toBe('OK');
 });
 
-test('after the conversion, the same URL may not administer', async () => {
+test('after the conversion, the same URL may not administer, and nobody sees a secret', async () => {
   await runTwice({ does: 'restrict', text: '' });
+  for (const password of [OLD.password, adminPassword()])
+    expect(await ask(password, 'CONFIG GET * server-password')).toMatch(/^(?!.*,old-).*maxclients/);
   for (const line of ['CONFIG SET timeout 1', 'CONFIG REWRITE', 'ACL LIST', 'MONITOR', 'PROXY DRAIN', 'CLIENT PAUSE 1'])
     expect(await ask(OLD.password, line), line).toMatch(/^NOPERM/);
   await ask(OLD.password, 'MULTI', 'CONFIG SET timeout 1', 'EXEC');

@@ -66,7 +66,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
   private readonly unlisted = new Map<string, Entry>();
   /** For each secret that has been read from a file, the value of its `-file` setting. */
   private readonly readFiles = new Map<string, unknown>();
-  private hidesSecrets = false;
+  private hidesSecrets = (): boolean => false;
 
   constructor(readonly table: Table) {
     for (const [name, setting] of Object.entries(table)) {
@@ -257,7 +257,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     const found = new Map<string, [string, string]>();
     const take = (name: string, entry: Entry): void => {
       const key = name.toLowerCase();
-      if (this.hidesSecrets && entry.setting.traits.sensitive === true && this.store[entry.name] !== '') return;
+      if (this.hidesSecrets() && entry.setting.traits.sensitive === true && this.store[entry.name] !== '') return;
       if (!found.has(key) && entry.setting.traits.hidden !== true && !this.readFiles.has(entry.name))
         found.set(key, [name, entry.setting.format(this.store[entry.name])]);
     };
@@ -274,9 +274,9 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     return [...found.values()];
   }
 
-  /** Lets `match` leave out every secret that is set. @internal */
-  static hideSecrets<Table extends SettingsTable>(settings: Settings<Table>): void {
-    settings.hidesSecrets = true;
+  /** Lets `match` leave out every secret that is set, while `isHiding` is true. @internal */
+  static hideSecrets<Table extends SettingsTable>(settings: Settings<Table>, isHiding: () => boolean): void {
+    settings.hidesSecrets = isHiding;
   }
 
   /** Calls `listener` after each change of the value. Returns a function that removes the listener. */
