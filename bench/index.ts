@@ -39,7 +39,7 @@ import { benchTestKit } from './test-kit';
 import { benchTurns } from './turns';
 import { benchWide } from './wide';
 
-const PAGE = 'docs/BENCHMARKS.md';
+const PAGE = 'docs/reference/benchmark-tables.md';
 
 const USAGE = `npm run bench -- [question] [options]
 

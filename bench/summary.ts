@@ -1,5 +1,5 @@
 /**
- * The first table of docs/BENCHMARKS.md.
+ * The first table of docs/reference/benchmark-tables.md.
  *
  * A report has headline rows, and `--write` replaces the rows with the same first cell. All other rows stay, so
  * benches can run one at a time, and the row on failover, which comes from a drill, is kept.

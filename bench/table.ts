@@ -3,7 +3,7 @@
  *
  * Each bench returns a report: what was compared and how, then the rows of a Markdown table. A figure with a
  * target is marked with the result, and a figure that misses its target is printed like any other. `--write`
- * puts the report into docs/BENCHMARKS.md between two markers with the bench's name. The text around the
+ * puts the report into docs/reference/benchmark-tables.md between two markers with the bench's name. The text around the
  * markers stays, so the page can explain the figures.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
  * HELP of all commands with subcommands (OBJECT HELP, CLIENT HELP …), generated from their declarations. It
- * therefore always agrees with COMMAND DOCS and docs/COMMANDS.md.
+ * therefore always agrees with COMMAND DOCS and docs/reference/commands.md.
  *
  * The form is Redis': a line for each subcommand that this node supports, its description below it, and HELP itself
  * last.

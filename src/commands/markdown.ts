@@ -1,5 +1,5 @@
 /**
- * Generates docs/COMMANDS.md from the command table. Do not edit that file by hand.
+ * Generates docs/reference/commands.md from the command table. Do not edit that file by hand.
  *
  * A test compares the file with this text; `npm run generate` writes it.
  */

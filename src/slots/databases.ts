@@ -1,5 +1,5 @@
 /**
- * DatabaseModes: how the keys of each database are placed. docs/APPLICATIONS.md describes the modes for users.
+ * DatabaseModes: how the keys of each database are placed. docs/guides/applications.md describes the modes for users.
  *
  *     spread   Each key has its own slot, and a transaction stays in one slot.
  *     split    Each key has its own slot, and a proxy divides a transaction among the groups.

@@ -1,5 +1,5 @@
 /**
- * The drill `admin`: cache-admin loses its directory, under a writer, and is recovered as docs/RECOVERY.md says.
+ * The drill `admin`: cache-admin loses its directory, under a writer, and is recovered as docs/guides/platform/recovery.md says.
  *
  * It measures the time from the kill until the cluster is managed again. The cluster must have the same spec, URLs and
  * processes, the writer must see no error and lose no key, and the new admin must be able to scale the cluster.

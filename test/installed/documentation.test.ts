@@ -1,6 +1,6 @@
 /**
- * The commands and programs of README.md and docs/ run as they are printed, with the installed package. PRODUCTION.md has
- * a test of its own, and so has `npm start`. The drill `kubernetes` plays the operations of KUBERNETES.md.
+ * The commands and programs of README.md and docs/ run as they are printed, with the installed package. docs/guides/production.md has
+ * a test of its own, and so has `npm start`. The drill `kubernetes` plays the operations of docs/guides/kubernetes.md.
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,13 +14,13 @@ import { emptyProject, install, pack, run } from './project';
 /** The pages with shell commands, and the last line that these must print. */
 const LAST_LINES: Readonly<Record<string, RegExp>> = {
   'README.md': /^OK$/,
-  'docs/APPLICATIONS.md': /^job$/,
-  'docs/CONTROL.md': /^OK$/,
-  'docs/REPLICATION.md': /^master$/,
-  'docs/MOVING-IN-AND-OUT.md': /^The way back/,
-  'docs/MOVING.md': /^9 +0 +- +idle/,
-  'docs/PLATFORM.md': /^OK$/,
-  'docs/TLS.md': /^OK$/,
+  'docs/guides/applications.md': /^job$/,
+  'docs/internals/control-plane.md': /^OK$/,
+  'docs/internals/replication.md': /^master$/,
+  'docs/guides/moving-in.md': /^The way back/,
+  'docs/guides/scaling.md': /^9 +0 +- +idle/,
+  'docs/guides/platform/README.md': /^OK$/,
+  'docs/guides/platform/tls.md': /^OK$/,
   'docs/reference/cachectl.md': /--help/,
   'docs/reference/http-api.md': /"name":"orders"/,
 };
@@ -40,7 +40,7 @@ afterAll(() => rmSync(project, { recursive: true }));
 test('no block of commands is left out', () => {
   const withCommands = PAGES.filter((page) => blocksOf(textOf(page), 'sh').length > 0);
   // The block of CONTRIBUTING.md installs Kubernetes and starts its drill, as .ci/run does.
-  const others = ['CONTRIBUTING.md', 'docs/KUBERNETES.md', 'docs/PRODUCTION.md'];
+  const others = ['CONTRIBUTING.md', 'docs/guides/kubernetes.md', 'docs/guides/production.md'];
   expect(withCommands.sort()).toEqual([...Object.keys(LAST_LINES), ...others].sort());
   const unmarked = PAGES.flatMap((page) => blocksOf(textOf(page), ''));
   expect(unmarked.filter((block) => /^(npx|cache|redis-)/m.test(block))).toEqual([]);
@@ -76,22 +76,25 @@ describe.skipIf(!hasMachines)('on a machine', () => {
     expect(output.split('\n').at(-1)).toMatch(LAST_LINES[page]);
   }
 
-  test('the commands of docs/PLATFORM.md, and then those of the HTTP API and of TLS', async () => {
-    const machine = await follow('docs/PLATFORM.md');
-    for (const page of ['docs/reference/http-api.md', 'docs/TLS.md']) await runPage(machine, page);
+  test('the commands of docs/guides/platform/README.md, and then those of the HTTP API and of TLS', async () => {
+    const machine = await follow('docs/guides/platform/README.md');
+    for (const page of ['docs/reference/http-api.md', 'docs/guides/platform/tls.md']) await runPage(machine, page);
   });
 
-  test('the commands of docs/APPLICATIONS.md', async () => {
-    await runPage(await follow('docs/CONTROL.md'), 'docs/APPLICATIONS.md');
+  test('the commands of docs/guides/applications.md', async () => {
+    await runPage(await follow('docs/internals/control-plane.md'), 'docs/guides/applications.md');
   });
 
-  test.each(['README.md', 'docs/REPLICATION.md'])('the commands of %s', async (page) => void (await follow(page)));
+  test.each(['README.md', 'docs/internals/replication.md'])(
+    'the commands of %s',
+    async (page) => void (await follow(page)),
+  );
 
-  test('the commands of docs/CONTROL.md, MOVING-IN-AND-OUT.md and MOVING.md, and then every cachectl in the text of a page', async () => {
-    const machine = await follow('docs/CONTROL.md');
+  test('the commands of docs/internals/control-plane.md, docs/guides/moving-in.md and docs/guides/scaling.md, and then every cachectl in the text of a page', async () => {
+    const machine = await follow('docs/internals/control-plane.md');
     await machine.run('redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes');
-    for (const page of ['MOVING-IN-AND-OUT.md', 'MOVING.md', 'reference/cachectl.md'])
-      await runPage(machine, `docs/${page}`);
+    for (const page of ['docs/guides/moving-in.md', 'docs/guides/scaling.md', 'docs/reference/cachectl.md'])
+      await runPage(machine, page);
     expect(await machine.run('redis-cli -p 6380 GET moved')).toBe('yes');
     const lines = inlineCode(/^cachectl /);
     expect(lines.length).toBeGreaterThan(10);

@@ -1,5 +1,5 @@
 /**
- * The recipes of docs/TESTING.md with the installed package: in Jest and Vitest, with both versions of ioredis, and under
+ * The recipes of docs/guides/testing.md with the installed package: in Jest and Vitest, with both versions of ioredis, and under
  * Bun and Deno. A run that leaves something open does not end.
  */
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -105,7 +105,7 @@ beforeAll(async () => {
     cpSync(join(project, 'node_modules', name), join(older, 'node_modules', name.replace('5', '')), {
       recursive: true,
     });
-  const recipes = blocksOf(textOf('docs/TESTING.md'), 'js').map((code) => [/^\/\/ (\S+)/.exec(code)![1], code]);
+  const recipes = blocksOf(textOf('docs/guides/testing.md'), 'js').map((code) => [/^\/\/ (\S+)/.exec(code)![1], code]);
   for (const folder of [project, older]) {
     for (const [name, text] of [...recipes, ...Object.entries(FILES)]) writeFileSync(join(folder, name), text);
     writeFileSync(join(folder, 'types.mts'), FILES['types.cts']);
@@ -145,7 +145,7 @@ test.each(['node', ...(hasRuntimes ? Object.values(RUNTIMES) : [])])(
 );
 
 describe.skipIf(!hasRuntimes).each(Object.entries(RUNTIMES))('under %s', (_, runtime) => {
-  const programs = ['README.md', 'docs/TESTING.md'].flatMap((page) =>
+  const programs = ['README.md', 'docs/guides/testing.md'].flatMap((page) =>
     blocksOf(textOf(page), 'ts').map((code) => [page, code]),
   );
   const overTcp = `

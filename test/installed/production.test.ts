@@ -1,5 +1,5 @@
 /**
- * Follows docs/PRODUCTION.md on three machines, with the commands as they are printed. SLOTCACHE_UPGRADE_FROM may name the
+ * Follows docs/guides/production.md on three machines, with the commands as they are printed. SLOTCACHE_UPGRADE_FROM may name the
  * tarball of an earlier version: then the cluster begins with that one.
  */
 import { rmSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { hasMachines, Machine } from './machine';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack } from './project';
 
-const PAGE = textOf('docs/PRODUCTION.md');
+const PAGE = textOf('docs/guides/production.md');
 const NAMES = ['a', 'b', 'c'];
 const [, PASSWORD] = /^PASSWORD=(.*)/m.exec(PAGE)!;
 const EARLIER = process.env['SLOTCACHE_UPGRADE_FROM'];

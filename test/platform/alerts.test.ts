@@ -1,5 +1,5 @@
 /**
- * Alerts on a running platform, beside a real Prometheus and real Alertmanagers that are set up as docs/ALERTS.md says.
+ * Alerts on a running platform, beside a real Prometheus and real Alertmanagers that are set up as docs/guides/platform/alerts.md says.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { serve } from './prometheus-programs';
 import { eventually, Testbed } from './testbed';
 
 const [PROMETHEUS_CONFIG, INHIBIT_RULES] = Array.from(
-  readFileSync('docs/ALERTS.md', 'utf8').matchAll(/```yaml\n(.*?)```/gs),
+  readFileSync('docs/guides/platform/alerts.md', 'utf8').matchAll(/```yaml\n(.*?)```/gs),
   ([, text]) => text,
 );
 /** A full or overloaded machine rightly causes these. */

@@ -2,4 +2,4 @@ import { test } from 'vitest';
 import { commandsMarkdown } from '../../src/public/commands';
 import { expectCurrent } from '../generated';
 
-test('the reference of commands is current', () => expectCurrent('docs/COMMANDS.md', commandsMarkdown()));
+test('the reference of commands is current', () => expectCurrent('docs/reference/commands.md', commandsMarkdown()));

@@ -106,7 +106,7 @@ function routeText(name: RouteName): string {
   const rows = Object.entries(entries).flatMap((field) => (hasSpec && field[0] in SPEC ? [] : fieldRow(...field)));
   return [
     `### ${code(name)}`,
-    `${description} ${role === 'anyone' ? 'It needs no token.' : role.endsWith('-keys') ? `It needs [the right](../KEYS.md#the-right) to ${role.replace('-', ' ')}.` : `Role: ${role}.`}`,
+    `${description} ${role === 'anyone' ? 'It needs no token.' : role.endsWith('-keys') ? `It needs [the right](../guides/platform/keys.md#the-right) to ${role.replace('-', ' ')}.` : `Role: ${role}.`}`,
     ...(hasSpec ? [`It takes [the fields of a cluster](#fields-of-a-cluster)${rows.length > 0 ? ', and:' : '.'}`] : []),
     ...(rows.length > 0 ? [table(['field', 'values', 'default'], rows)] : []),
   ].join('\n\n');

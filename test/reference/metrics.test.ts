@@ -109,7 +109,7 @@ What each built-in alert means, and the exact condition under which it fires. \`
 
 cache-admin evaluates these rules over the [metrics](metrics.md), and \`cachectl alerts rules\` prints them for Prometheus. An
 alert fires when its condition has held for the given time. A deployment causes some alerts, so cache-admin mutes those while
-a task runs on the cluster. \`<pod>\` is the id of a node. [Metrics and alerts](../ALERTS.md) explains silences and delivery.
+a task runs on the cluster. \`<pod>\` is the id of a node. [Metrics and alerts](../guides/platform/alerts.md) explains silences and delivery.
 
 ${sections.join('\n')}`;
   expectCurrent('docs/reference/alerts.md', page);

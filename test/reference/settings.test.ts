@@ -129,13 +129,13 @@ ${clusterTable()}
   expectCurrent('docs/reference/settings.md', page);
 });
 
-test('docs/CONTROL.md has the table of the cluster settings', async () => {
-  const text = readFileSync(new URL('../../docs/CONTROL.md', import.meta.url), 'utf8');
+test('docs/internals/control-plane.md has the table of the cluster settings', async () => {
+  const text = readFileSync(new URL('../../docs/internals/control-plane.md', import.meta.url), 'utf8');
   const table = await format(clusterTable(), { parser: 'markdown' });
   const place = /^\| setting +\| default .*\n(?:\|.*\n)+/m;
   expect(text).toMatch(place);
   expectCurrent(
-    'docs/CONTROL.md',
+    'docs/internals/control-plane.md',
     text.replace(place, () => table),
   );
 });

@@ -1,5 +1,5 @@
 /**
- * What docs/TESTING.md shows, as tests for any runner. examples.test.ts runs them in vitest, and
+ * What docs/guides/testing.md shows, as tests for any runner. examples.test.ts runs them in vitest, and
  * ../installed/test-kit.test.ts with the installed package in the others.
  */
 import assert from 'node:assert/strict';

@@ -2,7 +2,7 @@
  * Checks the structure of the code base: which module may import which, and what a file may not do by itself.
  *
  * A module is a folder of src/, and its index.ts is its only entry point for other modules. A module imports
- * only modules of lower layers of the table below, which is also in docs/ARCHITECTURE.md. Time, randomness and
+ * only modules of lower layers of the table below, which is also in docs/internals/architecture.md. Time, randomness and
  * the process are reached through World.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';

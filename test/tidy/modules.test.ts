@@ -12,8 +12,8 @@ const root = resolve(import.meta.dirname, '../..');
 const modules = readdirSync(join(root, 'src/public'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.ts') && name !== 'index.ts')
   .map((name) => name.slice(0, -'.ts'.length));
-const page = readFileSync(join(root, 'docs/MODULES.md'), 'utf8');
-const architecture = readFileSync(join(root, 'docs/ARCHITECTURE.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/reference/library/README.md'), 'utf8');
+const architecture = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
 
 test('every entry point is published and documented', () => {
   expect(modules.flatMap(gapsOf)).toEqual([]);
@@ -35,9 +35,9 @@ function gapsOf(module: string): string[] {
     gaps.push(`package.json: add to "exports" "./${module}": ${JSON.stringify(entry)}`);
   }
   if (!page.includes(`| \`slotcache/${module}\` `))
-    gaps.push(`docs/MODULES.md: add \`slotcache/${module}\` to the table of modules`);
+    gaps.push(`docs/reference/library/README.md: add \`slotcache/${module}\` to the table of modules`);
   if (!new RegExp(`^ +\\d .*\\b${module.split('/')[0]}\\b`, 'm').test(architecture)) {
-    gaps.push(`docs/ARCHITECTURE.md: add ${module} to its layer in the table of modules`);
+    gaps.push(`docs/internals/architecture.md: add ${module} to its layer in the table of modules`);
   }
   return gaps;
 }

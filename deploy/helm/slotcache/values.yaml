@@ -1,4 +1,4 @@
-# The guide is docs/KUBERNETES.md. An upgrade that changes a value marked "fixed" is refused, with the remedy.
+# The guide is docs/guides/kubernetes.md. An upgrade that changes a value marked "fixed" is refused, with the remedy.
 
 # One data node and nothing else. Groups, replicas, proxies and modes of databases then do not apply. Fixed.
 standalone: false
@@ -9,7 +9,7 @@ proxies: 2
 
 # The data of each data node, such as 512mb. `auto` follows its memory limit, or else its request.
 maxmemory: auto
-# Modes of databases (docs/APPLICATIONS.md), such as `1: whole`. A database that is not named keeps its mode.
+# Modes of databases (docs/guides/applications.md), such as `1: whole`. A database that is not named keeps its mode.
 databases: {}
 # Settings of the data nodes (docs/reference/settings.md), such as `maxmemory-policy: allkeys-s3fifo`.
 # A list gives a setting several times. With volumes, `appendonly` is yes by default, and fixed.

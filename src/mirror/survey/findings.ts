@@ -202,7 +202,7 @@ function* judgeCommands(move: Move): Iterable<Judgement> {
   if (used.length === 0 || lacking === null)
     yield unknown(
       lacking === null ? 'the target does not tell its commands' : 'the source does not tell which commands are in use',
-      'compare those of your applications with docs/COMMANDS.md',
+      'compare those of your applications with docs/reference/commands.md',
     );
   else if (lacking.length === 0) yield ok(`${targetName} has all that were used`);
   else
@@ -229,7 +229,7 @@ function* judgeSlots({ external, ours, theirs, topology, view }: Move): Iterable
   if (divided.length > 0 && joining.length > 0)
     yield unknown(
       `whether calls of ${listed(joining).toUpperCase()} have keys of several slots, which a divided database refuses`,
-      `if so, run 'cachectl databases set ${divided[0]} whole' before the import (docs/APPLICATIONS.md)`,
+      `if so, run 'cachectl databases set ${divided[0]} whole' before the import (docs/guides/applications.md)`,
     );
 }
 

@@ -53,7 +53,7 @@ config.persistence.storageClass: {{ quote .config.persistence.storageClass }}
 {{- $flags := include "slotcache.selectorFlags" .root -}}
 {{- $startEmpty := printf "To start empty, uninstall the release and run: kubectl delete pvc %s" $flags -}}
 {{- $rules := list (list
-  (print "the pods would start without their present data. Keep the value, or install a second release and copy the data with cachectl dump and restore (docs/KUBERNETES.md). " $startEmpty)
+  (print "the pods would start without their present data. Keep the value, or install a second release and copy the data with cachectl dump and restore (docs/guides/kubernetes.md). " $startEmpty)
   "standalone" "fullnameOverride" "persistence.enabled" "settings.appendonly") -}}
 {{- if .root.Release.IsUpgrade -}}
 {{- $rules = append $rules (list
