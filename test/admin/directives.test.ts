@@ -11,7 +11,7 @@ import { shapeOf } from '../../src/admin/plans/shape';
 import { proxySettings } from '../../src/proxy';
 import { clusterOf } from './reports/fixture';
 
-const shop = clusterOf('shop', { groups: 1, 'proxy-settings': { 'cluster-protocol': 'yes' } });
+const shop = clusterOf('shop', { groups: 1, balancers: 2, 'proxy-settings': { 'cluster-protocol': 'yes' } });
 
 function stepsOf(given: Partial<ClusterSpec>): string[] {
   const spec = specOf(shop.spec, { name: 'shop', ...given }, true);
