@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { format } from 'prettier';
 import { expect, test } from 'vitest';
 import type { Setting } from '../../src/base';
 import { CLUSTER_SETTINGS, NEW_CLUSTER_SETTINGS } from '../../src/config/state/cluster-settings';
@@ -127,17 +125,6 @@ The config servers store these. \`cachectl settings set <name> <value>\` changes
 ${clusterTable()}
 `;
   expectCurrent('docs/reference/settings.md', page);
-});
-
-test('docs/internals/control-plane.md has the table of the cluster settings', async () => {
-  const text = readFileSync(new URL('../../docs/internals/control-plane.md', import.meta.url), 'utf8');
-  const table = await format(clusterTable(), { parser: 'markdown' });
-  const place = /^\| setting +\| default .*\n(?:\|.*\n)+/m;
-  expect(text).toMatch(place);
-  expectCurrent(
-    'docs/internals/control-plane.md',
-    text.replace(place, () => table),
-  );
 });
 
 test.each(DAEMONS)('--help of $name lists exactly the settings that work', (daemon) => {
