@@ -7,7 +7,7 @@
  * So the master connects to the port of the replica and sends one command of each release and module, without arguments.
  * None of them runs.
  */
-import { asBuffer, VERSION, type Timers } from '../base';
+import { asBuffer, type Timers } from '../base';
 import { connect, type Address, type Connection, type ConnectionHandler, type TlsContext } from '../net';
 
 /** Whether a server can be sent the commands of a type, only its whole values, or nothing of it (module-types.ts). */
@@ -76,8 +76,11 @@ const PROBES: readonly (readonly [string, Release])[] = [
 /** valkey-bloom lacks BF.LOADCHUNK, and valkey-json lacks JSON.NUMPOWBY. */
 const QUESTIONS = [...PROBES.map(([command]) => command), 'BF.LOADCHUNK', 'JSON.SET', 'JSON.NUMPOWBY'];
 
-/** A capability that our replicas send. Without STREAM_LEVEL it stands for EARLIER_SLOTCACHE. */
-export const SAME_VERSION = `slotcache-${VERSION}`;
+/**
+ * A capability that our replicas send. Without STREAM_LEVEL it stands for EARLIER_SLOTCACHE. It does not follow the
+ * version of the package, because nodes of different versions recognise each other by this text during an upgrade.
+ */
+export const SAME_VERSION = 'slotcache-0.1.0';
 /** A further capability, which says that a replica has JSON, Bloom filters and the commands of Redis 8.10. */
 export const STREAM_LEVEL = 'slotcache-stream-2';
 /** What our replicas send as REPLCONF VERSION. Valkey 9 sends no fields with expiries to an older version. */

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { commandFrom } from '../../src/proxy/external/cluster/jobs';
-import { GUESSED_RELEASE, SAME_VERSION } from '../../src/replication';
+import { GUESSED_RELEASE } from '../../src/replication';
 import { encodeCommand } from '../../src/resp';
 import { isKnownTo } from '../../src/server/replication/known-commands';
 import { infoOf, OwnPeer, stopAll, stopLater, until } from './replicas';
@@ -160,7 +160,7 @@ test('a replica that gives no answer is sent only the modules that were in its s
 });
 
 test('an earlier slotcache is made to stop with an error, also when it returns', async () => {
-  const options = `capa ${SAME_VERSION} version 9.0.0`;
+  const options = 'capa slotcache-0.1.0 version 9.0.0';
   const first = await FakeReplica.begin(0, undefined, options);
   const [, id, offset] = await first.gets(/FULLRESYNC (\w+) (\d+)/);
   await first.goOnline();
