@@ -1,7 +1,7 @@
 # Replaces the programs that a Machine (machine.ts) cannot run: it has no registry, no sshd and no systemd.
 
 npm() {
-  test "$*" = 'install --global slotcache'
+  test "${*:1:2} ${3##*/}" = "install --global $(cd /project && ls slotcache-*.tgz)"
   command npm install --global --offline --ignore-scripts --no-audit /project/node_modules/slotcache
 }
 
