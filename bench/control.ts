@@ -37,7 +37,7 @@ const PUSH_MS_MAX = 10_000;
 /** The run id of the proxy that requests leases. */
 const RUN_ID = 'b'.repeat(40);
 
-const REDIS_SENTINEL: Program = {
+export const REDIS_SENTINEL: Program = {
   name: 'redis-sentinel',
   command: 'redis-server',
   serve(port) {

@@ -17,11 +17,15 @@ import { benchConsole } from './console';
 import { benchControl } from './control';
 import { benchDualWrite } from './dual-write';
 import { benchExpiry } from './expiry';
+import { benchAvailability, benchFailover, benchKubernetes, benchOutages, benchStock } from './faults';
 import { benchLarge } from './large';
 import { benchMemory } from './memory';
 import { benchMisses } from './misses';
 import { benchModules } from './modules';
 import { benchMoves } from './moves';
+import { unmetNeeds } from './needs';
+import { Pages } from './pages';
+import { TABLES_PAGE } from './pages/sections';
 import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
 import { benchRestore } from './restore';
@@ -31,15 +35,13 @@ import { benchReplication } from './replication';
 import { benchFeatures } from './features';
 import { benchGateway } from './gateway';
 import { benchScripts } from './scripts';
+import { benchSentinel } from './sentinel';
 import { benchServer } from './server';
 import { benchSnapshot } from './snapshot';
-import { renderSummary, writeHeadlines } from './summary';
-import { type Options, renderReport, type Report, writeSection } from './table';
+import { type Options, renderReport, type Report } from './table';
 import { benchTestKit } from './test-kit';
 import { benchTurns } from './turns';
 import { benchWide } from './wide';
-
-const PAGE = 'docs/reference/benchmark-tables.md';
 
 const USAGE = `npm run bench -- [question] [options]
 
@@ -71,25 +73,50 @@ Questions
   console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   testing      the test kit: time and memory to start servers and clusters
+  sentinel     the time of a failover with Redis Sentinel
+  failover     the times of failovers and switches in three zones (root)
+  stock        the same with redis-server as the data node (root)
+  outages      how long writers wait for a lost master, with default settings
+  availability what writers notice of faults that need no failover
+  kubernetes   restarts, scaling and lost pods of the Helm chart (root on Debian)
   builds       CPU per operation of managed servers and of the proxy, and idle memory: this build and that of --against
-  all          all of them except builds (default)
+  all          all of them except builds; the default with --renew
+
+Otherwise the default leaves out the benches from failover on, which run drills.
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
   --only TEXT  for basket: the workloads whose name contains TEXT; may be repeated
   --against D  for builds: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
-  --write      put the tables into ${PAGE}; without --quick also their rows of its summary
+  --write      put the tables into ${TABLES_PAGE}, and renew the summary, the charts and README
+  --renew      the same, but skip each bench whose tables are already from this source, Node and type of machine;
+               so it continues after an interruption. All benches take hours, and need a quiet machine
+  --dry-run    print which benches would run and what they lack, and measure nothing
   --help       this text
+
+Programs
+  Debian's redis-server, nutcracker, lua5.1, haproxy, chromium, openssl and iproute2
+  for kubernetes, on the PATH: conda-forge's kubernetes-server, kubernetes-client, kubernetes-helm and etcd
 
 Environment
   SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
-                   basket, server, memory and expiry measure the newest of each
+                   the benches measure the newest of each
   SLOTCACHE_JSON_MODULE, SLOTCACHE_BLOOM_MODULE  for modules: the shared libraries of valkey-json and RedisBloom
   SLOTCACHE_TEST_DATA  for misses: a directory with traces/*.trace.gz
 `;
 
-const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = new Map([
+type Bench = (options: Options) => Promise<Report>;
+
+const DRILLS: ReadonlyMap<string, Bench> = new Map([
+  ['failover', benchFailover],
+  ['stock', benchStock],
+  ['outages', benchOutages],
+  ['availability', benchAvailability],
+  ['kubernetes', benchKubernetes],
+]);
+
+const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['basket', benchBasket],
   ['server', benchServer],
   ['proxy', benchProxy],
@@ -117,6 +144,8 @@ const QUESTIONS: ReadonlyMap<string, (options: Options) => Promise<Report>> = ne
   ['restore', benchRestore],
   ['console', benchConsole],
   ['analysis', benchAnalysis],
+  ['sentinel', benchSentinel],
+  ...DRILLS,
   ['builds', benchBuilds],
 ]);
 
@@ -130,6 +159,8 @@ function readArguments() {
         against: { type: 'string' },
         only: { type: 'string', multiple: true },
         write: { type: 'boolean', default: false },
+        renew: { type: 'boolean', default: false },
+        'dry-run': { type: 'boolean', default: false },
         help: { type: 'boolean', default: false },
       },
     });
@@ -145,37 +176,45 @@ async function main(): Promise<void> {
     return;
   }
   if (process.platform !== 'linux') throw new BenchError('the benches read /proc: they run on Linux only');
-  if (values.write && values.calibrate)
-    throw new BenchError('--calibrate measures the peer; there is nothing to write');
-  if (values.write && values.only) throw new BenchError('--write needs all workloads; leave out --only');
-  const all = [...QUESTIONS.keys()].filter((name) => name !== 'builds');
-  const asked = positionals.length === 0 || positionals.includes('all') ? all : positionals;
-  for (const name of asked) {
-    if (!QUESTIONS.has(name)) throw new BenchError(`there is no bench "${name}"\n\n${USAGE}`);
+  const asked = benchesOf(positionals, values.renew);
+  const writes = values.write || values.renew;
+  if (writes && (values.quick || values.calibrate || values.only || asked.includes('builds')))
+    throw new BenchError('the pages take only full measurements: leave out --quick, --calibrate, --only and builds');
+  const pages = new Pages('.');
+  const runId = pages.runId();
+  const isDue = (name: string): boolean => !values.renew || pages.measurements().section(name).runId !== runId;
+  const due = asked.filter(isDue);
+  const possible = writes || values['dry-run'] ? due.filter(checkNeeds) : due;
+  console.error(`To measure: ${possible.join(', ') || 'nothing'}.`);
+  if (values['dry-run']) return;
+  for (const [i, name] of possible.entries()) {
+    console.error(`${new Date().toISOString().slice(11, 19)} ${name} (${i + 1} of ${possible.length})`);
+    try {
+      const report = await QUESTIONS.get(name)!(values);
+      process.stdout.write(`${renderReport(report)}\n`);
+      if (writes) pages.write(report, runId);
+    } catch (error) {
+      printError(error);
+      // Its remaining processes would disturb the next bench, and keep this process alive.
+      stopAll();
+    }
   }
-  const headlines = [];
-  for (const name of asked) headlines.push(...(await answer(name, values, values.write)));
-  if (headlines.length > 0 && !values.calibrate) process.stdout.write(`### Summary\n\n${renderSummary(headlines)}`);
+  if (values.renew) console.error(`Still to measure: ${asked.filter(isDue).join(', ') || 'nothing'}.`);
 }
 
-/** Runs a bench and prints its report. Returns its rows of the summary. */
-async function answer(name: string, options: Options, write: boolean): Promise<Report['rows']> {
-  try {
-    const report = await QUESTIONS.get(name)?.(options);
-    if (report === undefined) return [];
-    const { headlines = [] } = report;
-    const text = renderReport(report);
-    process.stdout.write(`${text}\n`);
-    if (write) writeSection(PAGE, report.name, text);
-    // The summary has no line that could mark its figures as coarse.
-    if (write && !options.quick && headlines.length > 0) writeHeadlines(PAGE, headlines);
-    return headlines;
-  } catch (error) {
-    printError(error);
-    // Its remaining processes would disturb the next bench, and keep this process alive.
-    stopAll();
-    return [];
-  }
+function benchesOf(words: readonly string[], renews: boolean): readonly string[] {
+  const unknown = words.find((word) => word !== 'all' && !QUESTIONS.has(word));
+  if (unknown !== undefined) throw new BenchError(`there is no bench "${unknown}"\n\n${USAGE}`);
+  const all = [...QUESTIONS.keys()].filter((name) => name !== 'builds');
+  if (words.length === 0) return all.filter((name) => renews || !DRILLS.has(name));
+  return words.includes('all') ? all : words;
+}
+
+/** Returns whether a bench has all that it needs. Otherwise it prints what is missing. */
+function checkNeeds(name: string): boolean {
+  const unmet = unmetNeeds(name);
+  if (unmet.length > 0) printError(new BenchError(`${name} is left out: it needs ${unmet.join(', ')}; see --help`));
+  return unmet.length === 0;
 }
 
 /**

@@ -13,7 +13,6 @@ import { CONNECTIONS, load, NUMBERS_MAX, PIPELINE, Template } from './loader';
 import { newestPeers } from './peers';
 import { BenchError, type Program, ServerProcess } from './processes';
 import { again, CACHE_SERVER, REDIS_SERVER, startIfPossible, withSettings } from './programs';
-import { headline } from './summary';
 import { circumstances, figure, judge, labelOf, type Options, type Report, type Target } from './table';
 
 const CHECKPOINTS = [1_000_000, NUMBERS_MAX];
@@ -56,11 +55,6 @@ export async function benchMemory(options: Options): Promise<Report> {
   for (const program of programs) peers.push(await fill(program, checkpoints));
   if (ours === null && peers.every((peer) => peer === null)) throw new BenchError('nothing to measure');
   const last = checkpoints.length - 1;
-  const headlineOf = (name: string, unit: string, of: Metric['of']): string[] =>
-    headline(`${name}, ${figure(checkpoints[last])} keys`, unit, 1, {
-      ours: ours === null ? null : of(ours[last]),
-      peers: peers.map((peer, i) => [labels[i], peer === null ? null : of(peer[last])]),
-    });
   const rows = checkpoints.flatMap((keys, i) => {
     const isJudged = keys === NUMBERS_MAX && !options.calibrate;
     return METRICS.map(({ name, unit, digits, target, of }) => {
@@ -84,10 +78,6 @@ export async function benchMemory(options: Options): Promise<Report> {
     ],
     columns: ['', oursProgram.name, ...labels, 'must', 'aim', ''],
     rows,
-    headlines: [
-      headlineOf('Memory: resident per key', ' B', (c) => c.residentBytesPerKey),
-      headlineOf('Pauses: longest silence while loading', ' ms', (c) => c.longestSilenceMs),
-    ],
   };
 }
 

@@ -9,7 +9,6 @@ import type { Program, ServerProcess } from './processes';
 import { bothTransports, withServers } from './programs';
 import { CLIENTS, type Load, redisBenchmark } from './redis-benchmark';
 import { type Cost, inRounds, pacedLoad, type Series, slicedRounds } from './rounds';
-import { headline } from './summary';
 import { figure, judge, labelOf, type Options, type Report, type Table, type Target } from './table';
 
 const VALUE_BYTES = 32;
@@ -27,8 +26,6 @@ export interface Bar {
 }
 
 export interface Field {
-  /** The first word of the rows in the summary. */
-  readonly topic: string;
   readonly ours: Program;
   readonly bars: readonly Bar[];
   /** Is called for each contender before it gets its keys. */
@@ -78,9 +75,6 @@ export async function comparePipelines(field: Field, options: Options): Promise<
       tableOf('µs/op', all, results, (cost) => figure(cost?.cpuMicros ?? null, 2)),
       tableOf('op/s', all, results, (cost) => figure(cost?.operationsPerSecond ?? null)),
     ],
-    headlines: results.map((of, i) =>
-      headlineOf(`${field.topic}: CPU per SET or GET, pipeline ${PIPELINES[i]}`, of(native), of(node), peers.map(of)),
-    ),
   };
 }
 
@@ -135,14 +129,4 @@ function tableOf(
       ...results.flatMap((of) => of(program).commands.map((costs) => cell(middleOf(costs)))),
     ]),
   };
-}
-
-function headlineOf(name: string, native: Result, node: Result, peers: readonly Result[]): string[] {
-  const micros = ({ mean }: Result): number | null => middleOf(mean)?.cpuMicros ?? null;
-  return headline(name, ' µs', 2, {
-    ours: micros(native),
-    node: micros(node),
-    peers: peers.map((peer) => [peer.label, micros(peer)]),
-    ratio: ratioOf(native.mean, fastest(native, peers).mean),
-  });
 }

@@ -188,7 +188,7 @@ export class HelperProcess {
 export async function versionOf(program: Program): Promise<{ version: string; allocator: string | null }> {
   const said = await run(program.command, [...scriptOf(program), program.versionFlag], program.remedy);
   return {
-    version: /\d+\.\d+\.\d+\S*/.exec(said)?.[0] ?? 'of unknown version',
+    version: /\d+\.\d+\.\d+[\w.+-]*/.exec(said)?.[0] ?? 'of unknown version',
     allocator: /malloc=(\S+)/.exec(said)?.[1] ?? null,
   };
 }

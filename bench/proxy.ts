@@ -38,7 +38,7 @@ export async function benchProxy(options: Options): Promise<Report> {
   };
   try {
     const bars = [{ peers: [peer], targets: TARGETS }];
-    const report = await comparePipelines({ topic: 'Proxy', ours, bars, prepare }, options);
+    const report = await comparePipelines({ ours, bars, prepare }, options);
     return {
       ...report,
       name: 'proxy',

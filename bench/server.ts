@@ -28,7 +28,7 @@ export async function benchServer(options: Options): Promise<Report> {
     { peers: newest, targets: NEWEST },
     { peers: [REDIS_SERVER], targets: INSTALLED },
   ].filter(({ peers }) => peers.length > 0);
-  const report = await comparePipelines({ topic: 'Server', ours: CACHE_SERVER, bars }, options);
+  const report = await comparePipelines({ ours: CACHE_SERVER, bars }, options);
   return {
     ...report,
     name: 'server',

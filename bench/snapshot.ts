@@ -27,8 +27,7 @@ import {
   TRAFFIC_CONNECTIONS,
   measureSave,
 } from './snapshot-watch';
-import { headline } from './summary';
-import { circumstances, figure, judge, labelOf, median, NONE, type Options, type Report, type Target } from './table';
+import { circumstances, figure, judge, median, NONE, type Options, type Report, type Target } from './table';
 
 const PERIODS: Periods = { warmUpMs: 3_000, beforeMs: 20_000, restMs: 5_000 };
 const QUICK_PERIODS: Periods = { warmUpMs: 1_000, beforeMs: 3_000, restMs: 500 };
@@ -89,7 +88,7 @@ const METRICS: readonly Metric[] = [
     of: (measurement) => measurement.pauseDuringMs,
   },
   {
-    name: 'TP99.9, during ÷ before',
+    name: 'p99.9, during ÷ before',
     unit: '',
     digits: 2,
     target: SLOWDOWN,
@@ -112,7 +111,6 @@ export async function benchSnapshot(options: Options): Promise<Report> {
   const keys = manyKeys(options.quick);
   const keptDirectory = newDirectory();
   const rows: string[][] = [];
-  const headlines: string[][] = [];
 
   for (const dataset of [keys, largeCollections(options.quick)]) {
     for (const save of [SNAPSHOT, REWRITE]) {
@@ -122,7 +120,6 @@ export async function benchSnapshot(options: Options): Promise<Report> {
         peer: await measureIn(isKept ? keptDirectory : newDirectory(), peer, dataset, save, options, isKept),
       };
       rows.push(...rowsOfSave(`${save.command}, ${dataset.name}`, measurements, save, target));
-      if (isKept) headlines.push(headlineOf(dataset, measurements, await labelOf(peer)));
     }
   }
 
@@ -141,7 +138,7 @@ export async function benchSnapshot(options: Options): Promise<Report> {
     title: `${ours.name} and ${peer.name}: saving under load, loading, and the append-only file`,
     method: [
       `Keys: 11 bytes, with values of 64, half of which compresses. Elements, values, members: 18 bytes; fields and members of the large collections, and one small key.`,
-      `Traffic from a second process: ${figure(OPERATIONS_PER_SECOND)} operations/s, half reads and half writes of random keys or elements over ${TRAFFIC_CONNECTIONS} connections, on a fixed schedule; latency counts from the scheduled time. Late: TP99.9 of how late the process itself was to send.`,
+      `Traffic from a second process: ${figure(OPERATIONS_PER_SECOND)} operations/s, half reads and half writes of random keys or elements over ${TRAFFIC_CONNECTIONS} connections, on a fixed schedule; latency counts from the scheduled time. Late: p99.9 of how late the process itself was to send.`,
       `Before: ${periodsOf(options).beforeMs / 1000} s. During: from the command until INFO says that it is over, asked every 100 ms. Pause: the longest turn of the event loop, as the server measures it. Time to begin: latest_fork_usec.`,
       'Extra memory: the highest growth of resident memory meanwhile, and for a child process the pages no longer shared (rdb_last_cow_size, aof_last_cow_size).',
       `Loading: both the file of ${figure(statSync(file).size / MIB)} MiB that redis-server wrote; by the servers' logs, median of ${roundsOf(options)}.`,
@@ -150,13 +147,7 @@ export async function benchSnapshot(options: Options): Promise<Report> {
     ],
     columns: ['', ours.name, peer.name, 'ratio', 'must', 'aim', ''],
     rows,
-    headlines,
   };
-}
-
-function headlineOf({ name }: Dataset, measurements: Pair<Measurement>, peerLabel: string): string[] {
-  const { ours, peer } = mapPair(measurements, ({ during }) => during.latencies.longest / 1000);
-  return headline(`Pauses: longest wait during BGSAVE, ${name}`, ' ms', 1, { ours, peers: [[peerLabel, peer]] });
 }
 
 function periodsOf({ quick }: Options): Periods {
@@ -275,7 +266,7 @@ function rowOfLatencies(name: string, quantiles: Pair<Quantiles>): string[] {
       ? NONE
       : [of.p50, of.p99, of.p999, of.p9999, of.longest].map((micros) => figure(micros / 1000, 2)).join(' · ');
   return [
-    `${name}, ms: TP50 · 99 · 99.9 · 99.99 · longest`,
+    `${name}, ms: p50 · 99 · 99.9 · 99.99 · longest`,
     cell(quantiles.ours),
     cell(quantiles.peer),
     NONE,

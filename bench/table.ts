@@ -2,11 +2,9 @@
  * Prints the results of benches.
  *
  * Each bench returns a report: what was compared and how, then the rows of a Markdown table. A figure with a
- * target is marked with the result, and a figure that misses its target is printed like any other. `--write`
- * puts the report into docs/reference/benchmark-tables.md between two markers with the bench's name. The text around the
- * markers stays, so the page can explain the figures.
+ * target is marked with the result, and a figure that misses its target is printed like any other. The pages of the
+ * documentation get the report without its targets; see pages/sections.ts.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
 import { sum } from '../src/base';
 import { type Program, versionOf } from './processes';
@@ -25,8 +23,6 @@ export interface Report extends Table {
   readonly method: readonly string[];
   /** Further tables, below the first. */
   readonly details?: readonly Table[];
-  /** Its rows in the summary of all benches; see summary.ts. */
-  readonly headlines?: Table['rows'];
 }
 
 /** Options of a bench. */
@@ -74,6 +70,12 @@ export function figure(value: number | null, digits = 0, unit = ''): string {
   return value.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits }) + unit;
 }
 
+/** Formats the lowest and the highest value, or one figure if they look the same. */
+export function spanOf(values: readonly number[], digits: number, unit = ''): string {
+  const ends = [Math.min(...values), Math.max(...values)].map((value) => figure(value, digits));
+  return [...new Set(ends)].join(' to ') + unit;
+}
+
 /** Returns the middle value, or the mean of the two middle values. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
@@ -88,19 +90,20 @@ export function geometricMean(values: readonly (number | null)[]): number | null
 
 export function renderReport(report: Report): string {
   const method = report.method.map((sentence) => `- ${sentence}`);
-  const tables = [report, ...(report.details ?? [])].map(renderTable);
+  const tables = [report, ...(report.details ?? [])].map((table) => renderTable(table));
   return `${[`### ${report.title}`, method.join('\n'), ...tables].join('\n\n')}\n`;
 }
 
 /**
- * Aligns the first column to the left and all others to the right. The padding makes the table readable as
+ * Aligns the first column to the left and all others to `side`. The padding makes the table readable as
  * plain text.
  */
-export function renderTable({ columns, rows }: Table): string {
+export function renderTable({ columns, rows }: Table, side: 'left' | 'right' = 'right'): string {
+  const isLeft = (column: number): boolean => column === 0 || side === 'left';
   const widths = columns.map((column, i) => Math.max(column.length, 3, ...rows.map((row) => row[i].length)));
   const line = (cells: readonly string[]): string =>
-    `| ${cells.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]) : cell.padStart(widths[i]))).join(' | ')} |`;
-  const rule = widths.map((width, i) => (i === 0 ? '-'.repeat(width) : '-'.repeat(width - 1) + ':'));
+    `| ${cells.map((cell, i) => (isLeft(i) ? cell.padEnd(widths[i]) : cell.padStart(widths[i]))).join(' | ')} |`;
+  const rule = widths.map((width, i) => (isLeft(i) ? '-'.repeat(width) : '-'.repeat(width - 1) + ':'));
   return [line(columns), line(rule), ...rows.map(line)].join('\n');
 }
 
@@ -122,13 +125,8 @@ export async function circumstances(programs: readonly Program[], options: Optio
       ),
     ),
   );
-  const processors = cpus();
-  const memoryGiB = Math.round(totalmem() / 2 ** 30);
   const date = new Date().toISOString().slice(0, 10);
-  const sentences = [
-    `${versions.join(', ')}; Node ${process.versions.node}.`,
-    `${date}, ${processors.length} × ${processors[0].model.trim()}, ${memoryGiB} GiB, Linux ${release().split('.', 2).join('.')}.`,
-  ];
+  const sentences = [`${versions.join(', ')}; Node ${process.versions.node}.`, `${date}, ${machine()}.`];
   if (options.calibrate)
     sentences.push('Calibration (`--calibrate`): the peer against itself; the ratios show the noise.');
   if (options.quick)
@@ -136,28 +134,10 @@ export async function circumstances(programs: readonly Program[], options: Optio
   return sentences;
 }
 
-/** Returns the text between the markers of `name` in a Markdown file. It is empty if they are missing. */
-export function readSection(file: string, name: string): string {
-  const page = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  return new RegExp(`<!-- bench:${name} -->(.*?)<!-- /bench:${name} -->`, 's').exec(page)?.[1] ?? '';
-}
-
-/**
- * Writes `text` between the markers of `name` in a Markdown file. Creates the file or the markers if they are
- * missing.
- */
-export function writeSection(file: string, name: string, text: string): void {
-  const page = existsSync(file) ? readFileSync(file, 'utf8') : '# Benchmarks\n';
-  const open = `<!-- bench:${name} -->`;
-  const close = `<!-- /bench:${name} -->`;
-  const section = `${open}\n\n${text}\n${close}`;
-  const start = page.indexOf(open);
-  const end = page.indexOf(close, start);
-  const isMarked = start !== -1 && end !== -1;
-  const written = isMarked
-    ? page.slice(0, start) + section + page.slice(end + close.length)
-    : `${page.trimEnd()}\n\n${section}\n`;
-  writeFileSync(file, written);
+export function machine(): string {
+  const processors = cpus();
+  const memoryGiB = Math.round(totalmem() / 2 ** 30);
+  return `${processors.length} × ${processors[0].model.trim()}, ${memoryGiB} GiB, Linux ${release().split('.', 2).join('.')}`;
 }
 
 /** A row under the headings case, result, must, aim. */

@@ -46,8 +46,8 @@ export async function benchTurns(options: Options): Promise<Report> {
     name: 'turns',
     title: 'cache-server: CPU time of the main thread in one turn',
     method: [
-      `Two managed groups with ${figure(keys / 2)} keys of 100 B each. ${CLIENTS} clients overwrite them through a proxy, at full speed and without pipelining. The move takes a quarter of the slots of one group.`,
-      'The first run of each task counts too, although V8 still compiles its code. The limits apply to p99.9.',
+      `Two groups with ${figure(keys / 2)} keys of 100 B each. ${CLIENTS} clients overwrite them through a proxy, at full speed and without pipelining. The move takes a quarter of the slots of one group.`,
+      'The first run of each task counts too, although V8 still compiles its code.',
       ...(await circumstances([CACHE_SERVER], options)),
     ],
     columns: ['ms', 'turns', 'p50', 'p99', 'p99.9', 'longest', 'must', 'aim', ''],

@@ -10,7 +10,6 @@ import { BenchError, type Program } from '../processes';
 import { again, CACHE_SERVER, withSettings } from '../programs';
 import { CLIENTS } from '../redis-benchmark';
 import { type Schedule, type Series, slicedRounds } from '../rounds';
-import { headline } from '../summary';
 import { circumstances, figure, geometricMean, judge, labelOf, type Options, type Report } from '../table';
 import { FULL_MEMORY } from './datasets';
 import { measureWorkloads } from './measure';
@@ -62,7 +61,7 @@ export async function benchBasket(options: Options): Promise<Report> {
       ...(await circumstances(programs, options)),
     ],
     columns: ['CPU', '÷ best peer', 'must', 'aim', ''],
-    ...summarize(results, labels),
+    rows: summarize(results),
     details: [table, ...proxied],
   };
 }
@@ -94,28 +93,17 @@ function figuresOf([ours, ...peers]: readonly Series[]): Figures {
   };
 }
 
-function summarize(results: readonly Result[], labels: readonly string[]): Pick<Report, 'rows' | 'headlines'> {
-  if (results.length === 0) return { rows: [] };
-  const mean = {
-    micros: labels.map((_, i) => geometricMean(results.map(({ micros }) => micros[i]))),
-    ratio: geometricMean(results.map(({ ratio }) => ratio)),
-  };
+function summarize(results: readonly Result[]): Report['rows'] {
+  if (results.length === 0) return [];
+  const mean = geometricMean(results.map(({ ratio }) => ratio));
   const worst = results.reduce((a, b) => ((b.ratio ?? 0) > (a.ratio ?? 0) ? b : a));
   const wins = results.filter(({ ratio }) => ratio !== null && ratio < 1).length;
-  const headlineOf = (name: string, { micros: [ours, ...peers], ratio }: Figures): string[] =>
-    headline(name, ' µs', 2, { ours, peers: peers.map((micros, i) => [labels[i + 1], micros]), ratio });
-  return {
-    rows: [
-      [
-        `geometric mean of ${results.length} workloads, ${wins} of them below 1`,
-        figure(mean.ratio, 2),
-        ...judge(mean.ratio, MEAN_TARGET),
-      ],
-      [`worst: ${worst.name}`, figure(worst.ratio, 2), ...judge(worst.ratio, WORST_TARGET)],
+  return [
+    [
+      `geometric mean of ${results.length} workloads, ${wins} of them below 1`,
+      figure(mean, 2),
+      ...judge(mean, MEAN_TARGET),
     ],
-    headlines: [
-      headlineOf('Server: CPU in the basket, geometric mean', mean),
-      headlineOf('Server: CPU in the basket, worst workload', worst),
-    ],
-  };
+    [`worst: ${worst.name}`, figure(worst.ratio, 2), ...judge(worst.ratio, WORST_TARGET)],
+  ];
 }

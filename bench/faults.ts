@@ -1,0 +1,196 @@
+/**
+ * What do clients notice of faults? These benches run `npm run drill`, and make tables of the figures that it prints.
+ *
+ * A drill is a process of its own, because it starts itself again in other network namespaces. A drill that fails, or
+ * that does not print a figure, ends the bench without a table.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { DOWN_AFTER_MS } from '../test/drill/control/formation';
+import { BenchError } from './processes';
+import { CACHE_SERVER, REDIS_SERVER } from './programs';
+import { circumstances, figure, type Options, type Report } from './table';
+
+/** Runs a drill with these arguments, and resolves with its output. */
+export type Drill = (...args: string[]) => Promise<string>;
+
+const NEXT_WRITE = 'time until writes succeed';
+const TIME_COLUMNS = ['rounds', 'median', 'longest'];
+
+/** The label of a row, the variant of the drill `control`, and its measurement. */
+const FAILOVERS = [
+  ['master killed (`kill -9`): until the next write', 'kill', NEXT_WRITE],
+  ['master frozen (SIGSTOP): until the next write', 'freeze', NEXT_WRITE],
+  ['config leader and master killed together: until the next write', 'both', NEXT_WRITE],
+  ['config leader killed: until the next change of the cluster', 'leader', 'time until the next change'],
+  ['planned switch at 10,000 writes a second: longest wait', 'switch', 'longest stall'],
+  ['master cut off with a client: until its last acknowledgement', 'cut', 'last acknowledgement in the isolated zone'],
+] as const;
+
+/** The labels of rows, by the scenario of the drill `availability`. */
+const DISTURBANCES = {
+  'configs-down': 'all config servers are down for 10 minutes',
+  'long-command': 'one command takes over 10 s (wait in other groups)',
+  paused: 'all processes are paused for 5 s, 20 times (wait after a pause)',
+  starved: '10 minutes beside 16 busy loops, with a rebalance',
+  sigterm: 'SIGTERM of each master and of the config leader, 20 times',
+};
+
+/** By the scenario of the drill `availability`: the labels of rows, by their measurement. */
+const OUTAGES = {
+  crash: { 'from kill -9 to the next write': '`kill -9` of a master' },
+  'crash-attested': { 'from kill -9 to the next write': 'the same, and its end is reported as by an agent' },
+  silent: {
+    'one silent master: until the next write': 'a silent master',
+    'two at once: until the next write': 'two silent masters at once',
+    'again after 10 s: until the next write': 'the successor is silent 10 s later',
+  },
+};
+
+/** By the scenario of the drill `kubernetes`: the labels of rows, by their step. */
+const KUBERNETES_STEPS = {
+  restart: { 'rollout restart': '`rollout restart` of everything', 'new image': 'a new image' },
+  evict: { 'eviction of each pod': 'eviction of each pod, without volumes' },
+  lifecycle: { '2 groups to 3': '2 groups to 3', '3 groups to 2': '3 groups to 2' },
+  failover: {
+    'master deleted by force, first time': 'a master is deleted by force, and still gets SIGTERM',
+    'master deleted by force, second time': 'the same again, within a minute',
+    'master silenced, killed and deleted, first time': 'a master is cut off, killed and deleted',
+    'master silenced, killed and deleted, second time': 'the same again, within a minute',
+  },
+  'lost-pods': { 'all pods deleted': 'all pods are deleted' },
+  standalone: { 'rollout restart': '`rollout restart` of a standalone node' },
+};
+
+export async function benchFailover(options: Options): Promise<Report> {
+  return {
+    name: 'failover',
+    title: 'cache-server as the data node',
+    method: [`\`down-after-ms\` is ${DOWN_AFTER_MS}, the default.`, ...(await circumstances([CACHE_SERVER], options))],
+    columns: ['ms', ...TIME_COLUMNS],
+    rows: await failoverRows(runDrill, '', options.quick ? 1 : 50),
+  };
+}
+
+export async function benchStock(options: Options): Promise<Report> {
+  return {
+    name: 'stock',
+    title: 'redis-server as the data node',
+    method: [
+      `\`down-after-ms\` is ${DOWN_AFTER_MS}, the default.`,
+      ...(await circumstances([CACHE_SERVER, REDIS_SERVER], options)),
+    ],
+    columns: ['ms', ...TIME_COLUMNS],
+    rows: await failoverRows(runDrill, '-redis', options.quick ? 1 : 20),
+  };
+}
+
+export async function benchAvailability(options: Options): Promise<Report> {
+  const sizes = options.quick ? ['--rounds', '2', '--seconds', '10', '--loops', '1'] : [];
+  return {
+    name: 'availability',
+    title: 'Faults that need no failover',
+    method: await circumstances([CACHE_SERVER], options),
+    columns: ['fault', 'failovers', 'errors', 'lost writes or jobs', 'longest wait of a writer'],
+    rows: await disturbanceRows((...args) => runDrill(...args, ...sizes)),
+  };
+}
+
+export async function benchOutages(options: Options): Promise<Report> {
+  return {
+    name: 'outages',
+    title: 'Lost masters',
+    method: await circumstances([CACHE_SERVER], options),
+    columns: ['until all writers of the group succeed again, ms', ...TIME_COLUMNS],
+    rows: await outageRows((...args) => runDrill(...args, ...(options.quick ? ['--rounds', '2'] : []))),
+  };
+}
+
+export async function benchKubernetes(options: Options): Promise<Report> {
+  const output = await runDrill('kubernetes', 'install', ...Object.keys(KUBERNETES_STEPS));
+  const [seconds] = numbersIn(output, 'from helm install to the first write: # s');
+  const tools = [
+    { ...REDIS_SERVER, name: 'Kubernetes', command: 'kubelet' },
+    { ...REDIS_SERVER, name: 'Helm', command: 'helm', versionFlag: 'version' },
+  ];
+  return {
+    name: 'kubernetes',
+    title: 'The Helm chart under writes',
+    method: [
+      `From \`helm install --wait\` to the first write it took ${seconds} s.`,
+      ...(await circumstances([CACHE_SERVER, ...tools], options)),
+    ],
+    columns: ['step', 'until all is ready', 'writes', 'lost', 'errors', 'longest time without a write'],
+    rows: kubernetesRows(output),
+  };
+}
+
+export async function failoverRows(drill: Drill, suffix: string, rounds: number): Promise<string[][]> {
+  const rows = [];
+  for (const [label, variant, measurement] of FAILOVERS) {
+    const output = await drill('control', '--policy', variant + suffix, '--rounds', String(rounds));
+    const [median, , longest] = numbersIn(output, `${measurement}: median #, p99 #, max #`);
+    rows.push([label, figure(rounds), figure(median), figure(longest)]);
+  }
+  return rows;
+}
+
+/** Here and in `outageRows`, the drill's p99 is the longest time, because there are fewer than 100 rounds. */
+export async function disturbanceRows(drill: Drill): Promise<string[][]> {
+  const rows = [];
+  for (const [scenario, label] of Object.entries(DISTURBANCES)) {
+    const output = await drill('availability', scenario);
+    const [failovers] = numbersIn(output, '# failovers');
+    const [errors, writes, , jobs] = numbersIn(output, '# errors, # lost writes, # doubled writes, # lost jobs');
+    const [waitMs] = numbersIn(output, 'longest wait of a writer.* # ms$');
+    rows.push([label, figure(failovers), figure(errors), figure(writes + jobs), figure(waitMs, 0, ' ms')]);
+  }
+  return rows;
+}
+
+export async function outageRows(drill: Drill): Promise<string[][]> {
+  const rows = [];
+  for (const [scenario, labels] of Object.entries(OUTAGES)) {
+    const output = await drill('availability', scenario);
+    for (const [measurement, label] of Object.entries(labels))
+      rows.push([
+        label,
+        ...numbersIn(output, `${measurement}: median of # # ms, p99 # ms`).map((each) => figure(each)),
+      ]);
+  }
+  return rows;
+}
+
+export function kubernetesRows(output: string): string[][] {
+  const reports = output.split(/^kubernetes /m);
+  return Object.entries(KUBERNETES_STEPS).flatMap(([scenario, labels]) => {
+    const report = reports.find((each) => each.startsWith(`${scenario},`)) ?? '';
+    return Object.entries(labels).map(([step, label]) => {
+      const line = `${step}: # s, # writes, longest pause # ms, # lost, # errors`;
+      const pattern = scenario === 'failover' ? `${line}\\s+its group took no write for # ms` : line;
+      const [seconds, writes, anyPauseMs, lost, errors, ...ofGroup] = numbersIn(report, pattern);
+      const pauseMs = ofGroup.at(0) ?? anyPauseMs;
+      return [label, `${seconds} s`, figure(writes), figure(lost), figure(errors), figure(pauseMs, 0, ' ms')];
+    });
+  });
+}
+
+/** `pattern` is a regular expression in which # stands for a number. */
+function numbersIn(output: string, pattern: string): number[] {
+  const match = new RegExp(pattern.replaceAll('#', '(\\d+)'), 'm').exec(output);
+  if (match === null) throw new BenchError(`the drill has not printed "${pattern}"`);
+  return match.slice(1).map(Number);
+}
+
+async function runDrill(...args: string[]): Promise<string> {
+  const child = spawn(process.execPath, ['build/drill.js', ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+  // After the SIGKILL of `stopAll`, the drill would leave its servers and namespaces behind.
+  const stop = (): void => void child.kill('SIGTERM');
+  process.once('exit', stop);
+  const [output] = await Promise.all([text(child.stdout), once(child, 'close')]);
+  process.off('exit', stop);
+  process.stderr.write(output);
+  if (child.exitCode !== 0) throw new BenchError(`npm run drill -- ${args.join(' ')} has failed`);
+  return output;
+}

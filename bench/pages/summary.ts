@@ -1,0 +1,76 @@
+/** The headline figures, and the sentences that say with what, when and where they were measured. */
+import { groupBy } from '../../src/base';
+import { figure, renderTable, spanOf } from '../table';
+import type { Measurements, Section } from './sections';
+
+/** If more benches than this lie outside the main run, they are not listed. */
+const EXCEPTIONS_MAX = 3;
+const LIST = new Intl.ListFormat('en-GB');
+
+export function headlines(measured: Measurements): string {
+  const of = measured.figures.bind(measured);
+  const each = (ratios: number[]): string => ratios.map((ratio) => figure(ratio, 2)).join(', ');
+  const basket = (row: RegExp): string => each(of('basket', row, /best peer/));
+  const bytes = (column: RegExp): string =>
+    figure(Math.min(...of('memory', /^RSS per key, 10 M/, column)), 0, ' bytes');
+  const [waits, peerWaits] = [/^cache-server/, /^redis-server/].map((column) => of('snapshot', /: during, ms/, column));
+  const longer = waits.filter((ms, i) => ms > peerWaits[i]).length;
+  const killed = (name: string): string => spanOf(of(name, /^master killed/, /median|result/), 0, ' ms');
+  const rows = [
+    [
+      `server CPU in ${measured.section('basket').tables[1].rows.length} application workloads`,
+      `geometric mean ${basket(/^geometric/)}; worst ${basket(/^worst/)}`,
+      '1',
+    ],
+    [
+      'server CPU per small SET or GET, pipelines of 1, 16 and 64',
+      each(of('server', /÷ (Redis|Valkey)/, /^mean$/)),
+      '1',
+    ],
+    ['proxy CPU for the same commands', each(of('proxy', /÷/, /^mean$/)), '1 (twemproxy)'],
+    [
+      'memory per small key',
+      `${bytes(/^cache-server/)}; ${spanOf(of('memory', /s3fifo/, /^cache-server/), 0)} if full with S3-FIFO`,
+      bytes(/^(Redis|Valkey)/),
+    ],
+    ['misses of a full cache with equal memory', `${each(of('misses', /with LRU/, /result/))} (S3-FIFO)`, '1 (LRU)'],
+    [
+      'longest wait while 10 million keys or elements are saved',
+      `${spanOf(waits, 0, ' ms')}; worse in ${longer} of ${waits.length} cases`,
+      `${spanOf(peerWaits, 0, ' ms')} (Redis ${measured.version('snapshot', 'redis-server')})`,
+    ],
+    [
+      'from `kill -9` of a master to the next write, median',
+      `${killed('failover')}; ${killed('platform')} on the platform`,
+      `${killed('sentinel')} (Sentinel)`,
+    ],
+  ];
+  const peers = ['Redis', 'Valkey'].map((name) => `${name} ${measured.version('basket', name)}`);
+  const together = spanOf(of('basket', /P=/, /^ratio$/), 2);
+  return `${renderTable({ columns: ['less is better', 'slotcache', 'peer'], rows }, 'left')}
+
+Unless it is named, the peer is the better of ${LIST.format(peers)}. Proxy and server together need ${together} times the CPU of Valkey alone.
+${origin(measured)}`;
+}
+
+/** Says whether all figures are from one run. */
+export function origin({ sections }: Measurements): string {
+  const runs = [...groupBy(sections, ({ runId }) => runId ?? undefined).values()];
+  const main = runs.sort((a, b) => b.length - a.length).at(0) ?? [];
+  const others = sections.filter((section) => !main.includes(section));
+  if (others.length === 0) return `All figures are from one run of one build ${whenAndWhere(main)}.`;
+  if (others.length <= EXCEPTIONS_MAX) {
+    const names = LIST.format(others.map(({ name }) => `\`${name}\``));
+    return `The figures are from one run of one build ${whenAndWhere(main)}, except those of the ${others.length > 1 ? 'benchmarks' : 'benchmark'} ${names} ${whenAndWhere(others)}.`;
+  }
+  const differs = (key: 'date' | 'processors'): boolean => sections.some((each) => each[key] !== sections[0][key]);
+  const several = ['runs', ...(differs('date') ? ['dates'] : []), ...(differs('processors') ? ['machines'] : [])];
+  return `The figures are from several ${LIST.format(several)}, and not from one build ${whenAndWhere(sections)}.`;
+}
+
+function whenAndWhere(sections: readonly Section[]): string {
+  const dates = sections.map(({ date }) => date).sort();
+  const period = [...new Set([dates[0], dates.at(-1)])].join(' to ');
+  const machines = new Set(sections.map(({ processors }) => processors.replace(' × ', ' cores of ')));
+  return `(${period}; ${LIST.format(machines)})`;
+}
