@@ -1,5 +1,5 @@
 /**
- * HeldSlots: the proxy's part in the hand-over of moving slots (docs/guides/scaling.md).
+ * HeldSlots: the proxy's part in the hand-over of moving slots (docs/internals/control-plane.md).
  *
  * While the view holds slots, `Backends` has a stand-in for their master that is never ready. So their commands are
  * parked like those for a master that changes, and other slots of the same server are not affected. The view is in force

@@ -1,5 +1,5 @@
 /**
- * The parts of a view that describe slots on their way from one group to another. docs/guides/scaling.md has the steps.
+ * The parts of a view that describe slots on their way from one group to another. docs/internals/control-plane.md has the steps.
  *
  * Attempts and holds are named by the version of the view in which they began. So a node can compare them with its own
  * view: if that is at least as new and does not have them, they are over.

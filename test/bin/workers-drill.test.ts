@@ -5,7 +5,7 @@ import { afterEach, beforeAll, expect, test } from 'vitest';
 import { TextClient } from '../net/text-client';
 import { build, connectTo, Daemon, endAll, freePort, startServer } from './daemon';
 
-/** With the rules of docs/guides/one-server.md. */
+/** With the rules of docs/guides/security.md. */
 const USERS = [
   'config on >pw +ping +info +replicaof +client +config|rewrite +slotcache',
   'proxy on >pw ~* &* +@all -@admin +slotcache|epoch +client|unblock',

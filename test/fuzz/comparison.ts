@@ -1,6 +1,6 @@
 /**
  * Lists the replies in which two servers may differ, and the commands that are not compared, each with the reason.
- * docs/reference/compatibility.md has the same list. Every new exception needs a reason.
+ * Every new exception needs a reason.
  */
 import { tipsOf, type CommandSpec } from '../../src/public/commands';
 import { sortReply } from '../transcripts/reply';

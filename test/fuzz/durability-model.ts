@@ -1,5 +1,5 @@
 /**
- * DurabilityModel: which writes a restart must find, according to the promises in docs/internals/persistence.md.
+ * DurabilityModel: which writes a restart must find, according to the promises in docs/reference/guarantees.md.
  *
  * Acknowledged units survive a crash of the process under every policy. They survive a power loss if the policy was
  * "always" when the reply was sent. Under "everysec" they survive if they are at least two seconds old. "no" promises

@@ -1,5 +1,5 @@
 /**
- * Our nodes with each installed version of Redis and Valkey (installed.ts): the table of versions in docs/internals/replication.md.
+ * Our nodes with each installed version of Redis and Valkey (installed.ts): the table of versions in docs/reference/compatibility.md.
  */
 import { execFile } from 'node:child_process';
 import { cpSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * SlotMoves: the part of a managed data node in moving slots. docs/guides/scaling.md has the steps.
+ * SlotMoves: the part of a managed data node in moving slots. docs/internals/control-plane.md has the steps.
  *
  * The node acts by its view alone: it exports or imports the attempts that name its run id, hides what is arriving or
  * has left, and removes its leftovers. So a new master, a restarted process and a new leader all find what to do. The

@@ -1,5 +1,5 @@
 /**
- * The faults of masters, and the promises of docs/internals/control-plane.md about them.
+ * The faults of masters, and the promises of docs/reference/guarantees.md about them.
  *
  * Each data node has a direct client that increments a counter, also while slots move. Its acknowledgements are checked
  * at the moment when the node sends them, because the network may delay them. When the masters begin to fail, each proxy

@@ -1,6 +1,6 @@
 /**
  * The stage `moves`: one fault at a time, aimed at a step of a move, under clients that send enough to hit a gap of a few
- * milliseconds. It checks the promises M1 to M8 of docs/guides/scaling.md. Then masters fail (failovers.ts).
+ * milliseconds. It checks the promises M1 to M8 of docs/reference/guarantees.md. Then masters fail (failovers.ts).
  */
 import { Random } from '../../../../src/base';
 import { Violation } from '../../../../src/public/sim';

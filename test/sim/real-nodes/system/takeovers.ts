@@ -3,7 +3,7 @@
  *
  * In a takeover, another process becomes the master of a group, by a promotion or after a restart. The memory of the two
  * processes is compared at that moment, and each value that the new one lacks is judged on its own. Its loss is excused
- * if every copy was destroyed in a way that docs/internals/persistence.md allows, or if it is a recent write that the best
+ * if every copy was destroyed in a way that docs/reference/guarantees.md allows, or if it is a recent write that the best
  * reachable replica did not have. Otherwise it breaks one of these rules:
  *
  * - durability: the new master had it, and had to keep it across its restart.
