@@ -1,6 +1,6 @@
 /**
- * Follows docs/guides/production.md on three machines, with the commands as they are printed. SLOTCACHE_UPGRADE_FROM may name the
- * tarball of an earlier version: then the cluster begins with that one.
+ * Follows the guides to production, backups and upgrades on three machines, with the commands as they are printed.
+ * SLOTCACHE_UPGRADE_FROM may name the tarball of an earlier version: then the cluster begins with that one.
  */
 import { rmSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
@@ -11,9 +11,9 @@ import { hasMachines, Machine } from './machine';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack } from './project';
 
-const PAGE = textOf('docs/guides/production.md');
+const GUIDES = ['production', 'backups', 'upgrades'].map((name) => textOf(`docs/guides/${name}.md`)).join('\n');
 const NAMES = ['a', 'b', 'c'];
-const [, PASSWORD] = /^PASSWORD=(.*)/m.exec(PAGE)!;
+const [, PASSWORD] = /^PASSWORD=(.*)/m.exec(GUIDES)!;
 const EARLIER = process.env['SLOTCACHE_UPGRADE_FROM'];
 /** A cluster of an earlier version does not form by itself. */
 const DROP_NEW_SETTINGS = "sed -i -E '/^(groups?|replicas|announce-host|zone) /d' /etc/slotcache/*.conf";
@@ -23,7 +23,7 @@ cachectl slots spread 1`;
 
 function section(title: string): string[] {
   return blocksOf(
-    PAGE.split('\n## ').find((text) => text.startsWith(title))!,
+    GUIDES.split('\n## ').find((text) => text.startsWith(title))!,
     'sh',
   );
 }
@@ -45,7 +45,7 @@ test.skipIf(!hasMachines)(
     const [a, , c] = machines;
     const hosts = [...NAMES.map((name, i) => `${zones.all[i].host} ${name}`), `${zones.all[2].host} old`];
     for (const machine of machines) await machine.run(`echo '${hosts.join('\n')}' >/etc/hosts`);
-    const untried = new Set(blocksOf(PAGE, 'sh'));
+    const untried = new Set(blocksOf(GUIDES, 'sh'));
     const follow = async (blocks: readonly string[]): Promise<void> => {
       for (const block of blocks) {
         for (const machine of block.startsWith('# on each machine') ? machines : [a])
@@ -72,19 +72,22 @@ test.skipIf(!hasMachines)(
     await follow(section('Back up'));
 
     await install(project, tarball);
-    const [configs, servers, proxies] = section('Upgrade');
+    const [configs, servers, proxies, level] = section('A cluster');
     await writeDuring(zones.all[1].host, () => follow([configs, servers]));
-    await follow([proxies]);
+    await follow([proxies, level]);
+    await follow(section('Dump and restore'));
 
     await a.run('redis-cli -p 6380 SET greeting mistake');
     await expectEverywhere('mistake');
-    await follow(section('Restore'));
+    const [copy, stop, start, promote, fetchFromRedis] = section('Restore');
+    const restore = [copy, stop, start, promote];
+    await follow(restore);
     await expectEverywhere('hello');
 
     await c.run(
       'redis-server --requirepass $PASSWORD --daemonize yes\nuntil redis-cli SET greeting moved; do sleep 1; done',
     );
-    await follow([...section('Move an application'), ...section('Restore')]);
+    await follow([fetchFromRedis, ...restore]);
     await expectEverywhere('moved');
     expect([...untried]).toEqual([]);
   },
