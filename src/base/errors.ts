@@ -1,5 +1,5 @@
 /**
- * CacheError: the error that users of the library receive.
+ * The error that users of the library receive.
  *
  * `code` is stable, for programs to check. `message` is for people and, if possible, says what to do. Mistakes
  * of a *client* of a server never raise an exception: the client receives an error reply from a table.

@@ -99,7 +99,10 @@ export const realFiles: Files = new RealFiles({
 
 export const silentLog: Log = () => {};
 
-/** The real world; `overrides` replaces parts of it. It logs nothing unless `overrides` has a log. */
+/**
+ * Returns the clock, timers, random numbers and files of this machine. `overrides` replaces some of them. Nodes log
+ * nothing unless you pass a log, such as `{ log: (level, message) => console.log(message) }`.
+ */
 export function realWorld(overrides: Partial<World> = {}): World {
   return {
     clock: realClock,

@@ -47,7 +47,7 @@ export interface ConfigNodeEvents {
   ready: (addresses: readonly Address[]) => void;
   /** The state has changed. `events` has the changes in order; it is empty if the whole state was replaced. */
   view: (view: ClusterView, events: readonly ConfigEvent[]) => void;
-  /** The server cannot continue (promise C6) and has stopped serving. Its process should end. */
+  /** The server cannot continue, for example because its disk has failed, and has stopped serving. Its process should end. */
   failed: (error: Error) => void;
   /** `prepareToStop` has finished. */
   shutdown?: () => void;
@@ -67,6 +67,7 @@ const ALONE = { electionTimeoutMs: 20, heartbeatMs: 19 };
 const REQUEST_BYTES_MAX = 1024 * 1024;
 const REQUEST_WORDS_MAX = 2048;
 
+/** A config server, as cache-config runs it. With the default settings it is the only one, and elects itself. */
 export class ConfigNode extends DeprecatedConfigNode {
   /** @internal */ readonly turn: Turn;
   /** @internal */ readonly limits: ProtocolLimits = {
@@ -78,6 +79,7 @@ export class ConfigNode extends DeprecatedConfigNode {
   /** @internal */ readonly sessions = new Set<ConfigSession>();
   /** @internal */ readonly refusals: RefusalLog;
   /** @internal */ isShuttingDown = false;
+  /** The control plane. `plane.state.view` is the newest view that this server knows. */
   plane!: ControlPlane;
   private mesh: PeerMesh | null = null;
   /** Its plane becomes `plane` when it has started. */
@@ -128,6 +130,7 @@ export class ConfigNode extends DeprecatedConfigNode {
     return this.serverSockets.add(address);
   }
 
+  /** The addresses on which the server listens for clients. */
   get addresses(): readonly Address[] {
     return this.serverSockets.addresses;
   }

@@ -84,6 +84,7 @@ const table = withSecretFiles({
 
 export type ConfigSettings = Settings<typeof table>;
 
+/** Returns the settings of a config server with their defaults. */
 export function configSettings(): ConfigSettings {
   return new Settings(table);
 }

@@ -26,6 +26,7 @@ import { isFailpointOn } from '../base';
 import { isRecorded, type ReplicationHistory } from './replication-history';
 import { OFFSET_OF_NOTHING } from './report';
 
+/** A replica that might become the master. */
 export interface Candidate {
   readonly memberId: string;
   readonly isHealthy: boolean;
@@ -33,10 +34,13 @@ export interface Candidate {
   readonly isImpaired?: boolean;
   /** It has not been connected to a master since its start. */
   readonly isRestarted?: boolean;
+  /** Its `replica-priority`. The lowest is preferred, and 0 is never chosen. */
   readonly priority: number;
+  /** The replication id of the data that it has. */
   readonly stream: string;
-  /** Bytes of the stream. */
+  /** How many bytes of that stream it has applied. */
   readonly offset: number;
+  /** Its `run_id`, which decides between equal candidates. */
   readonly runId: string;
   /** It was still connected to the former master when that master was last seen, or later. */
   readonly isFollower: boolean;
@@ -57,7 +61,10 @@ export interface ChoiceRules {
   readonly isForced: boolean;
 }
 
-/** Returns the candidate to promote; null if none can be. */
+/**
+ * Returns the replica to promote, or null if none is fit. It must be healthy and have data of the former master's
+ * stream. The lowest priority wins, and then the highest offset.
+ */
 export function chooseReplica(candidates: readonly Candidate[], rules: ChoiceRules): Candidate | null {
   const eligible = candidates.filter(({ isHealthy, priority }) => isHealthy && priority > 0);
   const isStreamPresent = candidates.some(({ stream }) => stream === rules.stream);

@@ -64,6 +64,10 @@ interface ReceivedOpinions {
 /** The most that the grace period of a new master adds to `downAfterMs`, so that its loss is noticed in time too. */
 const GRACE_MS_MAX = 1000;
 
+/**
+ * Decides which nodes are down. Each observer has one detector, and passes its `opinions` to `heard` of the others. A
+ * node is subjectively down if it is silent or refuses connections, and objectively down if a majority says so.
+ */
 export class Detector {
   private readonly nodes = new Map<string, Observation>();
   private readonly received = new Map<number, ReceivedOpinions>();
@@ -87,6 +91,7 @@ export class Detector {
     this.nodes.set(memberId, { answeredMs: nowMs, isRefused: false, graceUntilMs: -Infinity, promotedMs: -Infinity });
   }
 
+  /** Stops observing a node. */
   forget(memberId: string): void {
     this.nodes.delete(memberId);
   }

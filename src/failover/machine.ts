@@ -44,6 +44,7 @@ import {
 } from './report';
 import { holdsData, mayReturn } from './returning';
 
+/** What is known about a change of master when it begins. */
 export interface FailoverPlan {
   readonly kind: 'automatic' | 'forced' | 'planned';
   readonly engine: 'slotcache' | 'redis';
@@ -58,6 +59,7 @@ export interface FailoverPlan {
   readonly lineage: ReplicationHistory;
   /** A member below this position lacks keys that were moved to the group. */
   readonly floor?: Position | null;
+  /** A replica that is known to lack more bytes is not chosen; 0 for no limit. */
   readonly lagLimitBytes: number;
   /** A planned change that takes longer is abandoned. */
   readonly switchTimeoutMs: number;
@@ -65,6 +67,7 @@ export interface FailoverPlan {
   readonly holdMs: number;
 }
 
+/** The current status, for `FailoverMachine.next`. */
 export interface FailoverInput {
   readonly nowMs: number;
   /** When the lease of the former master has certainly expired. */
@@ -116,6 +119,10 @@ const PROMOTION_TIMEOUT_MS = 2000;
 const TARGET_TIMEOUT_MS = 2000;
 const STUCK_AFTER_MS = 3000;
 
+/**
+ * The steps of one change of master. Call `next` repeatedly with the current status, and do the work that it returns,
+ * until that is 'end' or 'abandon'. It promotes no replica while the former master may still acknowledge writes.
+ */
 export class FailoverMachine {
   phase: FailoverPhase = 'fencing';
   /** The finished phases and how long each took, ms. */
@@ -151,7 +158,7 @@ export class FailoverMachine {
     this.heldPosition ??= { ...position, atMs: nowMs };
   }
 
-  /** The second decision was not accepted, or its outcome is unknown: `next` will return it again. */
+  /** Call this if 'end' or 'abandon' could not be recorded, or may not have been. `next` will return it again. */
   retryEnd(): void {
     this.requestedAtMs.clear();
   }

@@ -18,7 +18,7 @@ export interface HistoryEntry {
   readonly since: number;
 }
 
-/** Each stream is in it once. The last one is that of the present master, if it was recorded. */
+/** The streams that a group has had. Each stream is in it once. The last one is that of the present master, if it was recorded. */
 export type ReplicationHistory = readonly HistoryEntry[];
 
 /** Older entries are removed. A member that is still in such a stream counts as one in an unknown stream. */

@@ -4,7 +4,7 @@
  * The proxy renews a *lease* ten times a second; lease-fence.ts says which servers rely on it. Shortly before the lease
  * ends, new commands for those are parked, so that the ones in flight can still be answered. The clock is checked at
  * the beginning of each turn and again before anything is sent. So a process that was stopped in between acknowledges
- * nothing that it must not. (Promises F1 and F2 of docs/internals/control-plane.md.)
+ * nothing that it must not. (Promises F1 and F2 of docs/reference/guarantees.md.)
  *
  * A view is *in force* when no command is in flight any more to a server that the view replaces or is going to
  * replace, and the replies that had come have been sent. The proxy reports this to the config servers. Stock Redis

@@ -81,6 +81,7 @@ const BATCH_MAX = 16;
 /** How long `start` waits for the first view before it opens the listeners. */
 const FIRST_VIEW_TIMEOUT_MS = 2000;
 
+/** A proxy, as cache-proxy runs it. It sends each command to the group that owns the slot of its keys. */
 export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly statistics = new ProxyStatistics(commands.all.length);
   /** @internal */ readonly processGauge = new ProcessGauge();
@@ -250,6 +251,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     return this.serverSockets.add(address);
   }
 
+  /** The addresses on which the proxy listens. */
   get addresses(): readonly Address[] {
     return this.serverSockets.addresses;
   }

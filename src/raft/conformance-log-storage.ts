@@ -34,7 +34,7 @@ export interface LogStorageUnderTest {
   readonly settle?: () => void;
 }
 
-/** Declares the tests. `make` creates a new storage for each of them. */
+/** Declares the tests that a `LogStorage` must pass. `make` creates a new storage for each of them. */
 export function logStorageConformance(tools: ConformanceTools, make: () => LogStorageUnderTest): void {
   testEntries(tools, make);
   testSnapshotsAndSequences(tools, make);

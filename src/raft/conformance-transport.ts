@@ -27,7 +27,7 @@ const NODES: readonly NodeId[] = [1, 2, 4_294_967_295];
 /** Attempts before a message counts as one that never arrives. */
 const TRIES = 100;
 
-/** Declares the tests. `make` creates new transports for each of them, for the given nodes. */
+/** Declares the tests that a `Transport` must pass. `make` creates new transports for each of them, for the given nodes. */
 export function transportConformance(
   { test, assert }: ConformanceTools,
   make: (nodes: readonly NodeId[]) => Promise<TransportsUnderTest>,

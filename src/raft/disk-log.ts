@@ -34,9 +34,9 @@ import type { Entry, HardState, NodeId, Snapshot } from './types';
 export interface DiskLogOptions {
   /** The node that owns the log. A directory that another node has used is refused. */
   readonly id: NodeId;
-  /** Draws the incarnation of a new directory. */
+  /** Gives a new directory its random identity. Pass `realWorld().random`. */
   readonly random: Random;
-  /** A segment of this size is followed by a new one; default 16 MiB. One `append` is never split. */
+  /** When a file of the log has this size, the next one begins; default 16 MiB. One `append` is never split. */
   readonly segmentBytesMax?: number;
 }
 
@@ -46,6 +46,10 @@ type Operation = (done: Done) => void;
 const SEGMENT_BYTES_MAX = 16 * 1024 * 1024;
 const EMPTY = new Uint8Array(0);
 
+/**
+ * A `LogStorage` in a directory, with checksums. Each write is synced before it is acknowledged. Every node needs a
+ * directory of its own, and calls the methods itself.
+ */
 export class DiskLog implements LogStorage {
   private readonly segmentBytesMax: number;
   private contents = new LogContents();
@@ -62,7 +66,7 @@ export class DiskLog implements LogStorage {
   private isBusy = false;
   private isClosed = false;
 
-  /** Does not touch the disk: `load` creates and locks the directory. */
+  /** Pass `realWorld().files`. `load` creates and locks the directory when the node starts. Its parent must exist. */
   constructor(
     private readonly files: Files,
     private readonly directory: string,

@@ -43,10 +43,14 @@ const SETTLING_TIMEOUTS = 2;
 /** Least time between two rounds of heartbeats for reads, if a quorum must be asked. */
 const READ_GAP_MS = 1;
 
+/**
+ * One member of a Raft cluster. It holds elections, saves and replicates the log, and applies committed commands to the
+ * state machine. Set `onFailed`, then call `start`.
+ */
 export class RaftNode {
   /** Called when role, leader or term have changed. `leader` is 0 if unknown. */
   onLeader: (leader: NodeId, term: number) => void = () => {};
-  /** The storage has failed, or a snapshot cannot be read. The node has stopped, and its process must end. */
+  /** Called if the storage has failed, or a snapshot cannot be read. The node has stopped, and its process must end. */
   onFailed: (error: Error) => void = () => {};
 
   private readonly options: Required<RaftNodeOptions>;
@@ -69,6 +73,7 @@ export class RaftNode {
   private announced = { role: '', leader: NOBODY, term: -1 };
   private transfer: { readonly to: NodeId; readonly finish: (isDone: boolean) => void } | null = null;
 
+  /** Pass `realWorld()` as the world. The node does nothing before `start`. */
   constructor(
     private readonly world: Pick<World, 'clock' | 'timers' | 'random' | 'log'>,
     private readonly ports: RaftPorts,
@@ -82,10 +87,12 @@ export class RaftNode {
     return this.options.id;
   }
 
+  /** 'follower', 'pre-candidate', 'candidate' or 'leader'. */
   get role(): Role {
     return this.core.role;
   }
 
+  /** Whether this node believes that it leads. A node that is cut off or stopped may be wrong: `read` makes sure. */
   get isLeader(): boolean {
     return this.startedCore !== null && this.startedCore.role === 'leader';
   }
@@ -99,6 +106,7 @@ export class RaftNode {
     return this.core.term;
   }
 
+  /** The index of the last entry that this node knows to be committed. */
   get commit(): number {
     return this.core.commit;
   }
@@ -107,7 +115,7 @@ export class RaftNode {
     return this.core.lastIndex;
   }
 
-  /** The last entry that the state machine has applied. */
+  /** The index of the last entry that this node has applied. */
   get applied(): number {
     return this.appliedIndex;
   }
@@ -133,7 +141,10 @@ export class RaftNode {
     this.wake();
   }
 
-  /** Leaves the cluster and closes the storage. Waiting proposals are reported as lost, waiting reads fail. */
+  /**
+   * Stops the node and closes its storage, but not its transport. Waiting proposals are reported as lost, and waiting
+   * reads fail. It remains a member of the cluster. To start it again, make a new node with a new storage object.
+   */
   stop(): void {
     if (!this.isRunning) return;
     this.isRunning = false;
@@ -153,8 +164,8 @@ export class RaftNode {
   }
 
   /**
-   * Changes voters and learners, in one entry or in two (joint consensus). `done` is called when
-   * the first one is applied.
+   * Changes voters and learners. Several steps take two entries (joint consensus), and `done` is called when the first
+   * is applied. The outcome is also 'not-leader' while another change runs, or if no voter would be left.
    */
   changeMembership(steps: readonly MembershipStep[], done: (outcome: Outcome) => void): void {
     this.proposeBy((core) => core.proposeMembership(steps, this.now()), done);

@@ -18,7 +18,7 @@ export interface SavedLog {
 
 /**
  * Stores the log. Operations run one at a time: the next may begin when the last has called `done`. After a failed
- * operation no other may begin: the content of the disk is unknown, and the node must end (promise C6).
+ * operation no other may begin: the content of the disk is unknown, and the node must end.
  */
 export interface LogStorage {
   /**
@@ -47,15 +47,22 @@ export interface Transport {
   send(message: Message): void;
   /** Set by the node; the transport calls it for each received message. */
   onMessage: (message: Message) => void;
-  /** The peer's process is gone: its machine refuses connections. This is a hint and may be wrong. */
+  /**
+   * Set by the node. The transport may call it when a peer's machine refuses connections, so that an election begins
+   * sooner. It is only a hint and may be wrong.
+   */
   onGone: (node: NodeId) => void;
 }
 
 /** The state machine that the log is replicated for. It must be deterministic: the same entries give the same state. */
 export interface StateMachine {
-  /** Carries out one command. If the command was proposed on this node, the proposer receives the return value. */
+  /**
+   * Carries out one command, synchronously. If the command was proposed on this node, the proposer receives the return
+   * value. It must not throw: to refuse a command, return a value that says so.
+   */
   apply(entry: Entry): unknown;
-  /** The whole state, in a format that `restore` understands. */
+  /** Returns the whole state, in a format that `restore` understands. */
   snapshot(): Uint8Array;
+  /** Replaces the whole state with a snapshot, at a start or when this node is far behind the leader. */
   restore(data: Uint8Array): void;
 }

@@ -6,7 +6,7 @@
  * types are plain data and never change after creation, so a message may be kept, sent twice, or inspected by a test.
  */
 
-/** A config server: 1 … 2^32 − 1. A server that has lost its disk must return under a new number. */
+/** The number of a node, from 1 to 2^32 − 1. A node that has lost its disk must return under a new number. */
 export type NodeId = number;
 
 /** No node: stands for an unknown leader and for a vote that was not given. */
@@ -34,8 +34,9 @@ export interface MembershipStep {
 
 export type EntryKind = 'empty' | 'command' | 'membership';
 
+/** One entry of the log. A state machine gets only those of the kind 'command'. */
 export interface Entry {
-  /** 1, 2, 3 … */
+  /** The position in the log, counted from 1. */
   readonly index: number;
   readonly term: number;
   readonly kind: EntryKind;

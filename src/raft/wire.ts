@@ -143,7 +143,10 @@ export function encodeSnapshot(snapshot: Snapshot): Uint8Array {
   return writer.finish();
 }
 
-/** @throws CacheError BAD_MESSAGE */
+/**
+ * Decodes the result of `encodeSnapshot`.
+ * @throws CacheError BAD_MESSAGE
+ */
 export function decodeSnapshot(bytes: Uint8Array): Snapshot {
   const reader = new WireReader(bytes);
   const snapshot = readSnapshot(reader);

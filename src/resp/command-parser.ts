@@ -57,6 +57,7 @@ export class CommandParser extends MessageAssembler {
 
   // Valid after `next()` has returned COMMAND, until the next call of `next()` or `feed()`:
   buffer: Uint8Array = EMPTY_BUFFER;
+  /** The number of arguments of the current command, including its name. */
   argc = 0;
   /**
    * Argument i is `buffer[starts[i], ends[i])`. The arrays are replaced when a command needs larger

@@ -41,6 +41,7 @@ export class PushReply {
   constructor(readonly values: readonly Reply[]) {}
 }
 
+/** A decoded reply. An error reply is a value too, and is not thrown. */
 export type Reply =
   | null
   | string

@@ -17,7 +17,7 @@ const STAR = 42;
 /** Most bytes of a type byte, a count or length, and CR LF. */
 export const HEAD_BYTES_MAX = 24;
 
-/** The command as one message in its own memory. Numbers must be safe integers or finite. */
+/** Encodes a command, such as `['SET', 'visits', 1]`, into a new Buffer. Numbers must be safe integers or finite. */
 export function encodeCommand(args: readonly CommandArgument[]): Buffer {
   let bytes = headLength(args.length);
   for (const arg of args) {

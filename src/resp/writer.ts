@@ -38,7 +38,12 @@ const CACHED_LINE_LENGTH_MAX = 256;
 /** Longer simple strings, such as the lines of MONITOR, are seldom repeated. */
 const WORD_LENGTH_MAX = 16;
 
+/**
+ * Writes replies into an `Output` of `slotcache/base`. Each method names the meaning of a value, and the writer encodes
+ * it for the protocol. `out.take()` returns the bytes.
+ */
 export class ReplyWriter {
+  /** The version of RESP to write. It is 2 at first. */
   protocol: 2 | 3 = 2;
   /** Error replies written so far. */
   errors = 0;

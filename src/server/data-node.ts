@@ -79,6 +79,7 @@ export interface DataNodeEvents {
 const EVICTION_MS_MAX = 0.5;
 const KEY_BYTES_MIN = 16;
 
+/** A Redis-compatible server, as cache-server runs it. `startServer` makes and starts one in a single call. */
 export class DataNode extends DeprecatedDataNode {
   readonly keyspace: Keyspace;
   readonly strings: Strings;
@@ -253,6 +254,7 @@ export class DataNode extends DeprecatedDataNode {
     return this.replication.isReplica ? 'S' : 'M';
   }
 
+  /** The addresses on which the node listens. */
   get addresses(): readonly Address[] {
     return this.serverSockets.addresses;
   }

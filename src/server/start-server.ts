@@ -18,8 +18,9 @@ export interface RunningServer {
 
 /**
  * Starts a data node in this process. By default it listens on 127.0.0.1 and a free port, and stores
- * nothing on disk. The settings are those of cache-server (and redis.conf) by name, e.g. `{ port:
- * 6379, dir: 'data', appendonly: 'yes' }`. The one of `slotcache/testing` adds data, time and faults.
+ * nothing on disk. The settings are those of cache-server (and redis.conf) by name, for example
+ * `{ port: 6379, dir: 'data', appendonly: 'yes' }`. For tests, `slotcache/testing` has a `startServer` that can also
+ * seed data, advance time and inject faults.
  * @throws CacheError LISTEN_FAILED, BAD_SETTING, FILE_FAILED, BAD_RDB, BAD_AOF (rejects)
  */
 export async function startServer(

@@ -32,6 +32,7 @@ export type Engine = 'slotcache' | 'redis';
  */
 export type GroupState = 'serving' | 'switching' | 'failing-over';
 
+/** What describes a member when it is added to a view. */
 export interface MemberParts {
   /** Name or IP address. */
   readonly host: string;
@@ -47,6 +48,7 @@ export interface MemberParts {
   readonly node?: string | undefined;
 }
 
+/** A server of a group. */
 export interface Member extends MemberParts {
   /** `host:port`; unique in a view. */
   readonly id: string;
@@ -62,6 +64,7 @@ export interface GroupParts {
   readonly members: readonly MemberParts[];
 }
 
+/** A master with its replicas. */
 export interface Group extends GroupParts {
   readonly id: GroupId;
   readonly epoch: Epoch;

@@ -27,7 +27,11 @@ const OPENING_BRACE = 123;
 const CLOSING_BRACE = 125;
 const EACH_BYTE = 0x01010101;
 
-/** The slot of a key; a string is encoded as UTF-8. On the hot path, use {@link slotOfBytes}. */
+/**
+ * Returns the slot of a key: `crc32(key) % 1024`. If the key has a hash tag, as `{user:1}:basket` has, only the tag is
+ * hashed. A string is encoded as UTF-8. `ClusterView.slotOf` also applies the slot rules and database modes of a
+ * cluster.
+ */
 export function slotOf(key: string | Uint8Array): SlotId {
   const bytes = typeof key === 'string' ? Buffer.from(key) : key;
   const opening = bytes.indexOf(OPENING_BRACE);

@@ -50,6 +50,10 @@ import {
 /** Used instead of a group number for slots without an owner. */
 export const GROUP_NONE = -1;
 
+/**
+ * The groups of a cluster, their members, and the owner of each slot. A view never changes: the `with…` methods return
+ * a new one with the next version. They throw a `CacheError` BAD_VIEW if it would be inconsistent.
+ */
 export class ClusterView {
   /** The initial view: version 0, no groups, no owners. */
   static readonly empty = new ClusterView({ version: 0, groups: [], slots: [] });
@@ -205,7 +209,7 @@ export class ClusterView {
     return slots;
   }
 
-  /** The log allows one hold at a time. */
+  /** The move whose slots are being handed over, or null. There is at most one. */
   get heldMove(): SlotMove | null {
     return this.moves.find(({ hold }) => hold !== 0) ?? null;
   }

@@ -23,6 +23,10 @@ import type { KeyedCommand } from './tables/lookahead';
 /** No lookup has this number. */
 const NO_LOOKUP = -1;
 
+/**
+ * The base class of hashes, lists, sets, sorted sets and streams. Such an object is a cursor: `open` points it at one
+ * key after another. A missing key is an empty collection, and the first element creates the key.
+ */
 export abstract class Collection {
   protected readonly arena: Arena;
   protected readonly records: Records;

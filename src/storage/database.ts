@@ -26,6 +26,7 @@ const EXPIRED_DRAWS_MAX = 100;
  */
 export const INTERNAL_DATABASE = -1;
 
+/** One numbered set of keys. Get it from `keyspace.database(index)`. */
 export class Database {
   /** The number of keys, including expired ones that are not removed yet (as DBSIZE). */
   size = 0;

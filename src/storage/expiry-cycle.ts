@@ -33,6 +33,7 @@ interface Position {
   tableSoonest: number;
 }
 
+/** Removes the expired keys and hash fields that nobody looks up. */
 export class ExpiryCycle {
   private databaseIndex = 0;
   private readonly positions = new WeakMap<KeyIndex, Position>();

@@ -79,6 +79,7 @@ const ACCESS_CLOCK_MASK = 0xffffff;
 
 export class Keyspace {
   readonly arena = new Arena();
+  /** Reads the key, type, value and expiry of a record. */
   readonly records = new Records(this.arena);
   readonly hash: KeyHash;
   readonly slots: KeySlots = new KeySlots(this);

@@ -17,6 +17,7 @@ export const KEEP_EXPIRY = -1;
 /** Maximum length of an "embstr": in Redis, it fits into 64 bytes together with its header. */
 const EMBSTR_LENGTH_MAX = 44;
 
+/** Writes string values. To read one, pass its record to `keyspace.records.value`. */
 export class Strings {
   private readonly value = new Bytes();
 

@@ -6,7 +6,7 @@ import { demand, isPlainObject } from './mistakes';
 
 type Scalar = string | number | Uint8Array;
 
-/** A scalar is a string, an object or a Map a hash, an array a list, and a Set a set. */
+/** Text, a number or bytes become a string. An object or a Map becomes a hash, an array a list, and a Set a set. */
 export type DataValue =
   | Scalar
   | readonly Scalar[]
@@ -14,6 +14,7 @@ export type DataValue =
   | ReadonlyMap<Scalar, Scalar>
   | { readonly [field: string]: Scalar }
   | DescribedValue;
+/** Keys with their values, such as `{ visits: 1, user: { name: 'Ada' } }`. */
 export type Data = Readonly<Record<string, DataValue>>;
 
 /** The result of `sortedSet` and `expiring`. */

@@ -17,6 +17,7 @@ import {
 import type { Interceptor } from '../server';
 import { checkOptions, demand } from './mistakes';
 
+/** Which commands `fail` affects, and what their clients get. */
 export interface Fault {
   /**
    * A name such as `GET`, `CONFIG` or `CONFIG SET`, or a list of names. By default only commands on data fail, so that

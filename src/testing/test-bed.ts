@@ -62,11 +62,7 @@ export abstract class TestBed {
     return this.stopped !== null;
   }
 
-  /**
-   * Stores keys, in place of those with the same names.
-   * @example
-   * server.seed({ greeting: 'hello', user: { name: 'Ada' }, queue: ['a', 'b'], tags: new Set(['x']) });
-   */
+  /** Stores keys, in place of those with the same names. The option `database` is 0 by default. */
   seed(data: Data, options: KeyOptions = {}): void {
     this.checkRunning();
     const database = databaseOf(options);

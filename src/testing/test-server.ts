@@ -17,7 +17,10 @@ import { acceptIn } from './runtime/test-network';
 import { TestProcess } from './runtime/test-process';
 import { TestBed, type CommonOptions } from './test-bed';
 
-/** The options include all settings of cache-server, by their names. `port: 0` opens no port. */
+/**
+ * All settings of cache-server by their names, and `data`, `followFakeTimers` and `log` as in `ClusterOptions`. `port:
+ * 0` opens no port.
+ */
 export type ServerOptions = CommonOptions & SettingsInput<ServerSettings['table']>;
 
 /** All keys and functions at one moment. Any server can restore it, any number of times. */
@@ -64,6 +67,7 @@ export class TestServer extends TestBed {
     this.client = new LocalClient(this.node);
   }
 
+  /** @internal */
   static async start(options: ServerOptions): Promise<TestServer & AsyncDisposable> {
     demand(isPlainObject(options), 'startServer() takes an object of options, such as { port: 6379 }');
     const server = new TestServer(options);
@@ -121,7 +125,7 @@ export class TestServer extends TestBed {
   }
 
   /**
-   * Connects ioredis in memory.
+   * Returns the `Connector` option with which ioredis connects in memory.
    * @example
    * const redis = new Redis({ Connector: server.connector() });
    */

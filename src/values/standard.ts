@@ -12,12 +12,8 @@ export const TYPE_NAMES = VALUE_TYPES.map(({ name }) => name) as unknown as Name
 type NamesOf<Types extends readonly ValueType[]> = { readonly [Tag in keyof Types]: Types[Tag]['name'] };
 
 /**
- * The `Keyspace` of the package. Programs that need the storage without a network start here:
- *
- *   const keyspace = new Keyspace({ random: new Random(1) });
- *   keyspace.setTime(Date.now());
- *   const strings = new Strings(keyspace);
- *   strings.set(keyspace.database(0), Bytes.of('greeting'), Bytes.of('hello'), NO_EXPIRY);
+ * The numbered databases of one node, with all value types. Programs that need the storage without a network start
+ * here.
  */
 export class StandardKeyspace extends Keyspace {
   constructor(options: KeyspaceOptions) {

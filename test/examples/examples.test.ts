@@ -1,25 +1,15 @@
 /**
- * Every file of examples/ runs and prints what its last comment says it prints.
+ * Every file of examples/ prints what its last comment says. Here they run against the source, and in
+ * installed/test-kit.test.ts against the package.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { format } from 'node:util';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { exampleOf, EXAMPLES, EXAMPLES_FOLDER } from './example';
 
-const folder = new URL('../../examples/', import.meta.url);
-
-interface Example {
-  run(log: (line: string) => void): Promise<void> | void;
-}
-
-test.each(readdirSync(folder))('examples/%s prints what it says', async (file) => {
-  const source = readFileSync(new URL(file, folder), 'utf8');
-  const [, expected] = source.split('\n// prints:\n');
-  const printed: string[] = [];
-  const example = (await import(new URL(file, folder).href)) as Example;
-  await example.run((line) => printed.push(line));
-  expect(printed).toEqual(
-    expected
-      .trimEnd()
-      .split('\n')
-      .map((line) => line.replace(/^\/\/ ?/, '')),
-  );
+test.each(EXAMPLES)('examples/%s prints what it says', async (file) => {
+  let printed = '';
+  const log = vi.spyOn(console, 'log').mockImplementation((...values) => void (printed += `${format(...values)}\n`));
+  onTestFinished(() => log.mockRestore());
+  await import(new URL(file, EXAMPLES_FOLDER).href);
+  expect(printed).toBe(exampleOf(file).output);
 });

@@ -1,6 +1,6 @@
 /**
  * The test kit and `npx slotcache` of the installed package, in each test runner and module system. A run that leaves
- * something open does not end.
+ * something open does not end. The programs of examples/ share this installation.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,6 +10,7 @@ import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import manifest from '../../package.json';
 import { connectTo, freePort, hasProgram, ROOT } from '../bin/daemon';
+import { exampleOf, EXAMPLES } from '../examples/example';
 import { emptyProject, install, pack, run } from './project';
 
 const project = emptyProject();
@@ -59,6 +60,10 @@ beforeAll(async () => {
   });
 });
 afterAll(() => rmSync(project, { recursive: true }));
+
+test.each(EXAMPLES)('examples/%s prints what it says, and ends', async (file) => {
+  expect(await runLine(`node node_modules/slotcache/examples/${file}`)).toBe(exampleOf(file).output);
+});
 
 test.each(['--maxWorkers=2', '--detectOpenHandles'])('in Jest with %s', async (flag) => {
   const result = JSON.parse(await runLine(`npx --no -- jest --json --testTimeout=120000 ${flag}`));

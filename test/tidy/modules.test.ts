@@ -34,7 +34,7 @@ function gapsOf(module: string): string[] {
   if (JSON.stringify(listed) !== JSON.stringify(entry)) {
     gaps.push(`package.json: add to "exports" "./${module}": ${JSON.stringify(entry)}`);
   }
-  if (!page.includes(`| \`slotcache/${module}\` `))
+  if (!page.includes(`\`slotcache/${module}\``))
     gaps.push(`docs/reference/library/README.md: add \`slotcache/${module}\` to the table of modules`);
   if (!new RegExp(`^ +\\d .*\\b${module.split('/')[0]}\\b`, 'm').test(architecture)) {
     gaps.push(`docs/internals/architecture.md: add ${module} to its layer in the table of modules`);

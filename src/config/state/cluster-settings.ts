@@ -2,7 +2,7 @@
  * The settings of the cluster, which operators change with `cachectl settings set`: one table with default, limits and
  * description.
  *
- * The type, the checks and the table in docs/internals/control-plane.md are derived from it. A new setting is one more entry here.
+ * The type, the checks and the table in docs/reference/settings.md are derived from it. A new setting is one more entry here.
  * Snapshots of the state that were written before it existed get its default.
  */
 import { CacheError } from '../../base';

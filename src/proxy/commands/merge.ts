@@ -17,7 +17,10 @@ const heads: AggregateHead[] = [];
 /** One complete reply per part, by number of part. */
 export type PartReplies = readonly Uint8Array[];
 
-/** @param owners for 'in order': which part each element of the result comes from */
+/**
+ * Writes one reply from the replies to the parts of a divided command.
+ * @param owners for 'in order': which part each element of the result comes from
+ */
 export function mergeReplies(merge: Merge, parts: PartReplies, owners: Int16Array, reply: ReplyWriter): void {
   for (const part of parts) {
     if (!isError(part)) continue;

@@ -16,7 +16,7 @@ const HOT_KEYS_SHOWN = 20;
 /** The bounds of the buckets go from 64 µs to 4 s. */
 const BUCKET_MICROSECONDS = Array.from({ length: 17 }, (_, i) => 64 * 2 ** i);
 
-/** Must be called before the node starts: only then does it time commands. */
+/** Makes the metrics of a proxy. Must be called before the node starts: only then does it time commands. */
 export function proxyMetrics(node: ProxyNode): MetricsSource {
   const durations = (node.statistics.durations ??= new Map<number, readonly Durations[]>());
   const all = (): ProxySample[] => [

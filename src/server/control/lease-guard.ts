@@ -14,7 +14,7 @@
  * A timer alone cannot end a lease: a process that was paused (SIGSTOP, a virtual machine that moved) does not notice
  * it. So the clock is compared with the end of the lease before the commands of a read run (`checkLease`), and again
  * when replies are about to leave (`mayAcknowledge`). Without the second check, a pause between the two would
- * acknowledge writes that a new master does not have (promises F1 and F2 in docs/internals/control-plane.md). Replies may have waited
+ * acknowledge writes that a new master does not have (promises F1 and F2 in docs/reference/guarantees.md). Replies may have waited
  * for a disk sync or for replicas; the check comes after each such wait.
  *
  * If a client knows a newer epoch than this node, the lease is *suspended*: it counts as lapsed until a renewal that

@@ -91,6 +91,7 @@ const TWO_TO_32 = 4294967296;
 /** Length of a value that is the address of a root. */
 export const ROOT_BYTES = 4;
 
+/** Reads and writes the parts of a record. Use the one of your keyspace, `keyspace.records`. */
 export class Records {
   private readonly scratch = new Bytes();
 
@@ -140,6 +141,7 @@ export class Records {
     );
   }
 
+  /** The type of the value, such as `TYPE_STRING` or `TYPE_HASH`. */
   type(record: Address): number {
     const header = this.header(record);
     return (header & TYPE_MASK) < MODULE_IN_RECORD ? header & TYPE_MASK : moduleType(header);

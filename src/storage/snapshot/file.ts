@@ -28,6 +28,10 @@ export interface SnapshotOptions extends RdbFormatOptions {
   readonly checksum: boolean;
 }
 
+/**
+ * Writes the keyspace to a file as it is at the call of the constructor. The keyspace may change between the calls of
+ * `run`. Write to a temporary name, and rename the file when it is complete.
+ */
 export class SnapshotFile implements Snapshot {
   /** Whether the walk is still running. After it, the rest of the file is still to be written. */
   isWalking = true;

@@ -25,8 +25,9 @@ export class ClusterNode<Node extends AnyNode = AnyNode> {
   node!: Node;
   runner: TestProcess;
 
-  /** @param name `config 1`, `server 1.2` (group and number) or `proxy 1` */
+  /** @internal */
   constructor(
+    /** `config 1`, `server 1.2` (group and number) or `proxy 1`. */
     readonly name: string,
     readonly port: number,
     private readonly context: NodeContext,

@@ -27,7 +27,9 @@ export interface ClusterOptions extends CommonOptions {
   readonly databases?: Readonly<Record<number, DatabaseMode>>;
   /** The settings of the whole cluster (`cachectl settings`), such as `down-after-ms`. */
   readonly settings?: Partial<ClusterSettings>;
+  /** The settings of every data node. */
   readonly serverSettings?: SettingsInput<ServerSettings['table']>;
+  /** The settings of every proxy. */
   readonly proxySettings?: SettingsInput<ProxySettings['table']>;
 }
 

@@ -39,6 +39,7 @@ export class TestCluster extends TestBed {
     );
   }
 
+  /** @internal */
   static async start(options: ClusterOptions): Promise<TestCluster & AsyncDisposable> {
     checkOptions('a cluster', options, OPTIONS);
     const cluster = new TestCluster(options);

@@ -21,6 +21,7 @@ export type VisibleFields = 'live' | 'all';
 /** How many random fields are drawn until one has not expired. */
 const DRAWS_MAX = 32;
 
+/** A cursor for hashes, whose fields may expire. */
 export class Hash extends HashFields {
   /**
    * The current field of the walk: a position in the listpack, or the address of a block. Can be saved and

@@ -54,6 +54,7 @@ export const ADDED = 4;
 /** The most that a listpack needs for a member besides its name: the score, and two heads and backlens. */
 const PAIR_EXTRA_BYTES_MAX = DOUBLE_TEXT_MAX + 12;
 
+/** A cursor for sorted sets. Members are ordered by score, and then by their bytes. */
 export class SortedSet extends Collection {
   /** The current member: a position in the listpack, or a block. Can be saved and restored until the next write. */
   position = 0;
