@@ -1,7 +1,7 @@
 /**
  * The Lua that runs a random program and describes what it did. The same text runs in all engines.
  *
- * It hides the listed differences (docs/reference/scripting.md): keys are sorted, NaN has no sign, and addresses are not shown.
+ * It hides the listed differences (docs/reference/compatibility.md): keys are sorted, NaN has no sign, and addresses are not shown.
  */
 export const HARNESS = String.raw`
 local function show(value, depth)
