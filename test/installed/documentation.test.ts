@@ -1,29 +1,92 @@
 /**
- * The commands and programs of README.md and docs/ run as they are printed, with the installed package. docs/guides/production.md has
- * a test of its own, and so has `npm start`. The drill `kubernetes` plays the operations of docs/guides/kubernetes.md.
+ * The commands and programs of README.md and docs/ run as they are printed, with the installed package.
+ *
+ * A page with `sh` blocks needs a row in TOURS. Add it to a tour whose daemons it can use, because a new cluster takes
+ * many seconds.
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import manifest from '../../package.json';
 import { ROOT } from '../bin/daemon';
 import { hasMachines, Machine } from './machine';
 import { blocksOf, inlineCode, PAGES, textOf } from './pages';
 import { emptyProject, install, pack, run } from './project';
 
-/** The pages with shell commands, and the last line that these must print. */
-const LAST_LINES: Readonly<Record<string, RegExp>> = {
-  'README.md': /^OK$/,
-  'docs/guides/applications.md': /^job$/,
-  'docs/internals/control-plane.md': /^OK$/,
-  'docs/internals/replication.md': /^master$/,
-  'docs/guides/moving-in.md': /^The way back/,
-  'docs/guides/scaling.md': /^9 +0 +- +idle/,
-  'docs/guides/platform/README.md': /^OK$/,
-  'docs/guides/platform/tls.md': /^OK$/,
-  'docs/reference/cachectl.md': /--help/,
-  'docs/reference/http-api.md': /"name":"orders"/,
+interface Step {
+  readonly page: string;
+  /** Commands that provide what the page expects its reader to have. */
+  readonly before?: string;
+  /** The last line that the commands of the page must print. */
+  readonly lastLine: RegExp;
+  /** Commands that must succeed afterwards, each on its own. */
+  readonly after?: readonly string[];
+}
+
+const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$(mktemp -d)"`;
+const INLINE_CACHECTL = inlineCode(/^cachectl /);
+
+/** The pages of a tour run one after the other, in one shell on a new machine. */
+const TOURS: Readonly<Record<string, readonly Step[]>> = {
+  'the first steps': [
+    { page: 'README.md', lastLine: /^OK$/ },
+    {
+      page: 'docs/start.md',
+      // On an overloaded machine, the failover may take longer than the proxy holds the read.
+      lastLine: /^hello$|^CLUSTERDOWN/,
+      after: [
+        'until redis-cli -p 6380 GET greeting | grep hello; do sleep 1; done',
+        'test $(redis-cli -p 7005 DBSIZE) = 3331',
+      ],
+    },
+  ],
+  'one server': [
+    { page: 'docs/guides/one-server.md', before: INSTALL, lastLine: /^hello$/ },
+    { page: 'docs/guides/memory.md', lastLine: /^OK$/ },
+    { page: 'docs/guides/monitoring.md', lastLine: /^200$/ },
+    { page: 'docs/guides/security.md', lastLine: /^PONG$/ },
+  ],
+  'a cluster': [
+    { page: 'docs/guides/cluster.md', before: INSTALL, lastLine: /^OK$/ },
+    {
+      page: 'docs/guides/moving-in.md',
+      before: 'redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes',
+      lastLine: /^The way back/,
+    },
+    { page: 'docs/guides/applications.md', lastLine: /^job$/ },
+    {
+      page: 'docs/guides/scaling.md',
+      lastLine: /^1 +0 +- +idle/,
+      after: ['test $(redis-cli -p 6380 GET moved) = yes'],
+    },
+    { page: 'docs/reference/cachectl.md', lastLine: /--help/, after: INLINE_CACHECTL.map(unattended) },
+  ],
+  'the platform': [
+    { page: 'docs/guides/platform/README.md', before: INSTALL, lastLine: /^OK$/ },
+    { page: 'docs/guides/platform/clusters.md', lastLine: /^3 +slotcache/ },
+    { page: 'docs/guides/platform/hosts.md', lastLine: /^c2 / },
+    { page: 'docs/guides/platform/addresses.md', lastLine: /orders-balancer-2/ },
+    { page: 'docs/guides/platform/access.md', lastLine: /reports +read/ },
+    { page: 'docs/guides/platform/keys.md', lastLine: /\d+ %$/ },
+    { page: 'docs/guides/platform/health.md', lastLine: /^Report \w+ is stored/ },
+    { page: 'docs/guides/platform/alerts.md', lastLine: /^done$/ },
+    { page: 'docs/guides/platform/backups.md', lastLine: /^saved .* in orders.backup$/ },
+    { page: 'docs/guides/platform/recovery.md', lastLine: /this admin$/ },
+    { page: 'docs/guides/platform/drills.md', lastLine: /^target/ },
+    { page: 'docs/guides/platform/tls.md', lastLine: /^OK$/ },
+    { page: 'docs/reference/http-api.md', lastLine: /"name":"orders"/ },
+  ],
 };
+
+const RUN_ELSEWHERE = [
+  // production.test.ts follows these on three machines.
+  'docs/guides/production.md',
+  'docs/guides/backups.md',
+  'docs/guides/upgrades.md',
+  // .ci/run installs Kubernetes and starts its drill, which plays the operations of the guide.
+  'CONTRIBUTING.md',
+  'docs/guides/kubernetes.md',
+];
 
 const project = emptyProject();
 
@@ -39,9 +102,9 @@ afterAll(() => rmSync(project, { recursive: true }));
 
 test('no block of commands is left out', () => {
   const withCommands = PAGES.filter((page) => blocksOf(textOf(page), 'sh').length > 0);
-  // The block of CONTRIBUTING.md installs Kubernetes and starts its drill, as .ci/run does.
-  const others = ['CONTRIBUTING.md', 'docs/guides/kubernetes.md', 'docs/guides/production.md'];
-  expect(withCommands.sort()).toEqual([...Object.keys(LAST_LINES), ...others].sort());
+  const toured = Object.values(TOURS).flatMap((steps) => steps.map(({ page }) => page));
+  expect(withCommands.sort()).toEqual([...toured, ...RUN_ELSEWHERE].sort());
+  expect(INLINE_CACHECTL.length).toBeGreaterThan(10);
   const unmarked = PAGES.flatMap((page) => blocksOf(textOf(page), ''));
   expect(unmarked.filter((block) => /^(npx|cache|redis-)/m.test(block))).toEqual([]);
 });
@@ -61,47 +124,28 @@ test.each(inlineCode(/^npm (run \w+|start) -- /))('%s has only arguments that it
   for (const word of args.match(/[a-z-]+/g)!) expect(usage).toContain(word);
 });
 
-describe.skipIf(!hasMachines)('on a machine', () => {
-  async function follow(page: string): Promise<Machine> {
-    const machine = new Machine('local', project);
-    onTestFinished(() => machine.stop());
-    // The README uses npx in a project. The other pages assume a global installation.
-    if (page !== 'README.md') await machine.run('npm install --global slotcache\ncd "$(mktemp -d)"');
-    await runPage(machine, page);
-    return machine;
+test.skipIf(!hasMachines).each(Object.entries(TOURS))('the commands for %s', async (_, steps) => {
+  const machine = new Machine('local', project);
+  onTestFinished(() => machine.stop());
+  for (const { page, before, lastLine, after = [] } of steps) {
+    if (before !== undefined) await machine.run(before);
+    const output = await machine.run(blocksOf(textOf(page), 'sh').map(inOneTerminal).join(''));
+    // redis-cli ends with code 0 after an error reply.
+    expect(output).not.toMatch(/^(ERR|CROSSSLOT|NOAUTH|NOPERM|WRONGTYPE) /m);
+    expect(output.split('\n').at(-1), `${page}\n${output}`).toMatch(lastLine);
+    for (const command of after) await machine.run(command);
   }
-
-  async function runPage(machine: Machine, page: string): Promise<void> {
-    const output = await machine.run(blocksOf(textOf(page), 'sh').join(''));
-    expect(output.split('\n').at(-1)).toMatch(LAST_LINES[page]);
-  }
-
-  test('the commands of docs/guides/platform/README.md, and then those of the HTTP API and of TLS', async () => {
-    const machine = await follow('docs/guides/platform/README.md');
-    for (const page of ['docs/reference/http-api.md', 'docs/guides/platform/tls.md']) await runPage(machine, page);
-  });
-
-  test('the commands of docs/guides/applications.md', async () => {
-    await runPage(await follow('docs/internals/control-plane.md'), 'docs/guides/applications.md');
-  });
-
-  test.each(['README.md', 'docs/internals/replication.md'])(
-    'the commands of %s',
-    async (page) => void (await follow(page)),
-  );
-
-  test('the commands of docs/internals/control-plane.md, docs/guides/moving-in.md and docs/guides/scaling.md, and then every cachectl in the text of a page', async () => {
-    const machine = await follow('docs/internals/control-plane.md');
-    await machine.run('redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes');
-    for (const page of ['docs/guides/moving-in.md', 'docs/guides/scaling.md', 'docs/reference/cachectl.md'])
-      await runPage(machine, page);
-    expect(await machine.run('redis-cli -p 6380 GET moved')).toBe('yes');
-    const lines = inlineCode(/^cachectl /);
-    expect(lines.length).toBeGreaterThan(10);
-    for (const line of lines) {
-      // A change of master is refused until the replica is in sync. Exit code 2 would be a wrong usage.
-      if (/groups (switch|failover)/.test(line)) await machine.run(`until ${line}; do test $? = 1; sleep 1; done`);
-      else await machine.run(line.includes('--follow') ? `timeout 2 ${line} || test $? = 124` : line);
-    }
-  });
 });
+
+/** A reader leaves `slotcache` running and opens a second terminal. Here it runs in the background. */
+function inOneTerminal(block: string): string {
+  if (block !== 'slotcache\n') return block;
+  return 'slotcache >cluster.log &\nuntil grep -qs Ctrl-C cluster.log; do kill -0 $!; sleep 0.1; done\n';
+}
+
+/** Repeats or interrupts a command where a reader would. */
+function unattended(line: string): string {
+  // A change of master is refused until the replica is in sync. Exit code 2 would be a wrong usage.
+  if (/groups (switch|failover)/.test(line)) return `until ${line}; do test $? = 1; sleep 1; done`;
+  return line.includes('--follow') ? `timeout 2 ${line} || test $? = 124` : line;
+}

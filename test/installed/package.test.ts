@@ -2,11 +2,12 @@
  * The package as users get it from the last commit: packed in a fresh clone, or installed from git. It must work with
  * their compiler settings and their test runner.
  */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import manifest from '../../package.json';
 import { ROOT } from '../bin/daemon';
+import { PAGES } from './pages';
 import { emptyProject, install, pack, run } from './project';
 
 const MODULES = Object.keys(manifest.exports)
@@ -50,6 +51,11 @@ describe('packed in a fresh clone', () => {
     await expectWorking(fromTarball);
     const { packages } = JSON.parse(readFileSync(join(fromTarball, 'package-lock.json'), 'utf8'));
     expect(packages['node_modules/slotcache']).not.toHaveProperty('hasInstallScript');
+  });
+
+  test('it has the pages for users, and not those for contributors', () => {
+    const packed = PAGES.filter((page) => existsSync(join(fromTarball, 'node_modules/slotcache', page)));
+    expect(packed).toEqual(PAGES.filter((page) => !/^(CONTRIBUTING|docs\/internals)/.test(page)));
   });
 
   test.each([

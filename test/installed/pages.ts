@@ -7,6 +7,8 @@ import { ROOT } from '../bin/daemon';
 
 export const PAGES = [
   'README.md',
+  'CHANGELOG.md',
+  'SECURITY.md',
   'CONTRIBUTING.md',
   ...readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))

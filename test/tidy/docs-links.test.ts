@@ -1,6 +1,7 @@
 /**
  * Checks that the documentation names only things that exist: the targets of links, files of this repository, and
- * classes. Comments in the code must name only source files that exist.
+ * classes. Comments in the code must name only source files that exist. The pages in the package must link only to
+ * what the package has, and must be near the README.
  *
  * A file may be named by the end of its path, for example `turn.ts` or `net/turn.ts`, also inside a code block. Links
  * to other sites are not followed.
@@ -8,6 +9,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import manifest from '../../package.json';
 
 const root = resolve(import.meta.dirname, '../..');
 const FOLDERS = ['bench', 'bin', 'console', 'docs', 'examples', 'scripts', 'src', 'test'];
@@ -21,21 +23,44 @@ const files = [
 const pages = files.filter((path) => path.endsWith('.md'));
 const code = files
   .filter((path) => /^\/(src|bin)\/.*\.ts$/.test(path))
-  .map((path) => readFileSync(join(root, path), 'utf8'))
+  .map(textOf)
   .join('\n');
 
 test('pages name only what exists', () => {
-  const faults = pages.flatMap((page) =>
-    faultsOf(page, readFileSync(join(root, page), 'utf8')).map((fault) => `${page}: ${fault}`),
+  const faults = pages.flatMap((page) => faultsOf(page, textOf(page)).map((fault) => `${page}: ${fault}`));
+  expect(faults).toEqual([]);
+});
+
+test('the pages in the package link only to files in the package', () => {
+  const faults = pages.filter(isPacked).flatMap((page) =>
+    linkedFiles(page)
+      .filter((file) => !isPacked(file))
+      .map((file) => `${page}: ${file}`),
   );
   expect(faults).toEqual([]);
+});
+
+test.each([
+  ['/README.md', pages.filter(isPacked)],
+  ['/CONTRIBUTING.md', pages.filter((page) => page.startsWith('/docs/internals/'))],
+])('each page for the readers of %s is at most two links from it', (start, wanted) => {
+  const near = linkedFiles(start).filter((file) => pages.includes(file));
+  const reached = new Set([start, ...near, ...near.flatMap(linkedFiles)]);
+  expect(wanted.filter((page) => !reached.has(page))).toEqual([]);
+});
+
+test('pages name the tarball and the image of the present version', () => {
+  const versions = pages.flatMap(
+    (page) => textOf(page).match(/(?<=slotcache-)[\d.]+(?=\.tgz)|(?<=\/slotcache:)\d+\.\d+\.\d+/g) ?? [],
+  );
+  expect(new Set(versions)).toEqual(new Set([manifest.version]));
 });
 
 test('comments name only source files that exist', () => {
   const faults = files
     .filter((path) => path.endsWith('.ts'))
     .flatMap((path) => {
-      const comments = readFileSync(join(root, path), 'utf8').match(/(?<!\S)\/\*[\s\S]*?\*\/|\/\/.*/g) ?? [];
+      const comments = textOf(path).match(/(?<!\S)\/\*[\s\S]*?\*\/|\/\/.*/g) ?? [];
       return missingFiles(comments.join('\n'), /[\w./-]+\.ts\b/g).map((name) => `${path}: ${name}`);
     });
   expect(faults).toEqual([]);
@@ -52,13 +77,40 @@ test('the checks detect faults', () => {
   expect(faults('`ndex.ts`, `base/gone.ts`, `src/gone/`')).toEqual(['ndex.ts', 'base/gone.ts', 'src/gone/']);
   expect(faults('```\nserver/gone.ts  does something\n```')).toEqual(['server/gone.ts']);
   expect(faults('`DataNode`, `GoneNode`, `GoneNode.start`')).toEqual(['GoneNode', 'GoneNode.start']);
+  expect(['/docs/start.md', '/docs/internals/testing.md', '/src', '/CONTRIBUTING.md'].filter(isPacked)).toEqual([
+    '/docs/start.md',
+  ]);
 });
+
+function textOf(file: string): string {
+  return readFileSync(join(root, file), 'utf8');
+}
+
+/** Whether npm packs a file, by the entries of `files` that are plain paths. package.test.ts looks at the real tarball. */
+function isPacked(file: string): boolean {
+  const entries = ['README.md', 'LICENSE', 'package.json', ...manifest.files];
+  const matching = entries.filter((entry) => `${file}/`.startsWith(`/${entry.replace('!', '')}/`));
+  return matching.length > 0 && !matching.some((entry) => entry.startsWith('!'));
+}
+
+/** The targets of the links in a text, except those to other sites. */
+function linksOf(text: string): string[] {
+  return [...text.matchAll(/\]\(([^)\s]+)\)/g)].map((match) => match[1]).filter((target) => !/^\w+:/.test(target));
+}
+
+function linkedFiles(page: string): string[] {
+  return linksOf(textOf(page)).map((target) => fileOf(page, target));
+}
+
+function fileOf(page: string, target: string): string {
+  const [path] = target.split('#');
+  return path === '' ? page : join(dirname(page), path);
+}
 
 /** Returns the names and links on a page to which nothing corresponds. */
 function faultsOf(page: string, text: string): string[] {
-  const links = [...text.matchAll(/\]\(([^)\s]+)\)/g)]
-    .map((match) => match[1])
-    .filter((target) => !/^\w+:/.test(target) && !isLinkValid(page, target))
+  const links = linksOf(text)
+    .filter((target) => !isLinkValid(page, target))
     .map((target) => `link to ${target}`);
   const prose = text.replace(/\]\([^)\s]+\)/g, ']');
   // A block that begins with the name of its file belongs to the project of the reader.
@@ -83,10 +135,10 @@ function missingFiles(text: string, pattern: RegExp): string[] {
 }
 
 function isLinkValid(page: string, target: string): boolean {
-  const [path, anchor] = target.split('#');
-  const file = path === '' ? page : join(dirname(page), path);
+  const [, anchor] = target.split('#');
+  const file = fileOf(page, target);
   if (!existsSync(join(root, file))) return false;
-  return anchor === undefined || anchorsOf(readFileSync(join(root, file), 'utf8')).includes(anchor);
+  return anchor === undefined || anchorsOf(textOf(file)).includes(anchor);
 }
 
 /** The anchors that GitHub makes of headings. */
