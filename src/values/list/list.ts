@@ -102,7 +102,7 @@ export class List extends Collection {
 
   // ── adding ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Announces that `elements` elements with `bytes` bytes of text in total will be pushed. */
+  /** Call this before pushing `elements` elements with `bytes` bytes of text in total. It chooses the encoding. */
   expect(bytes: number, elements: number): void {
     if (this.root !== 0) return;
     let listpackBytes = LISTPACK_EMPTY_BYTES;
