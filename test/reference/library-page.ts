@@ -90,7 +90,8 @@ export function currentPage(page: LibraryPage, committed: string): string {
   const names = page.entries
     .flatMap((entry) => PUBLIC_NAMES.filter((each) => each.entry === entry))
     .filter(
-      ({ symbol }, i, all) => !hasTag(symbol, 'internal') && all.findIndex((each) => each.symbol === symbol) === i,
+      ({ symbol }, i, all) =>
+        isOurs(symbol) && isForUsers(symbol) && all.findIndex((each) => each.symbol === symbol) === i,
     );
   const main = pick(page.main, names);
   const others = names.filter((each) => !main.includes(each));
@@ -188,7 +189,6 @@ function signatureOf(name: string, { typeParameters, parameters, type }: TypeScr
 /** A name without a comment gets the first paragraph of its file, if that begins with the name and a colon. */
 function commentOf(symbol: TypeScript.Symbol): string {
   const file = declarationOf(symbol).getSourceFile();
-  if (file.fileName.includes('/node_modules/')) return '';
   const [, subject, first, rest] = /^\/\*\*\n \* (\w+): (.)(.*?)\n \*[\n/]/s.exec(file.text) ?? [];
   const text = textOf(symbol) || (subject === symbol.name ? first.toUpperCase() + rest.replaceAll('\n * ', '\n') : '');
   // Source files are not in the package, so remarks that point to them are left out.
@@ -220,6 +220,8 @@ function tagsOf(commented: Commented, tag: string): string[] {
 
 const hasTag = (commented: Commented, tag: string) => tagsOf(commented, tag).length > 0;
 const declarationOf = (symbol: TypeScript.Symbol) => symbol.declarations![0];
+const isOurs = (symbol: TypeScript.Symbol) =>
+  !declarationOf(symbol).getSourceFile().fileName.includes('/node_modules/');
 const owns = (owner: TypeScript.Symbol, member: TypeScript.Symbol) =>
   ts.findAncestor(declarationOf(member), (node) => node === declarationOf(owner)) !== undefined;
 const isRestricted = (declaration: TypeScript.Declaration) =>
