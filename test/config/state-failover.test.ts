@@ -94,6 +94,15 @@ describe('a change of master', () => {
     expect(left.lineages.size).toBe(0);
   });
 
+  test.each([
+    ['nothing if the former master kept running', 'run1', 0],
+    ['an unknown amount if the former master has restarted', 'restarted', -1],
+  ])('that is abandoned has lost %s', (_, runId, bytesLostAtMost) => {
+    const begun = play(group, begin(epochOf(group)));
+    const left = play(begun, { does: 'abandon-failover', group: 1, epoch: epochOf(begun), reason: 'back', runId });
+    expect(left.reports).toMatchObject([{ bytesLostAtLeast: 0, bytesLostAtMost }]);
+  });
+
   test('blocks other changes of the group until it ends', () => {
     const begun = play(group, begin(epochOf(group)));
     for (const command of [

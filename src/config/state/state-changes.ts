@@ -335,6 +335,8 @@ function abandonFailover(state: StateParts, command: Command<'abandon-failover'>
   const { group, epoch, reason, runId } = command;
   const running = requireRunning(state, group, epoch);
   const { formerMaster } = running;
+  // A master that has restarted has only what was in its files, and nobody knows how much more it had.
+  const hasRestarted = runId !== (state.members.get(formerMaster)?.runId ?? '');
   const ended: FailoverReport = {
     ...running,
     reason: `${running.reason}; given up: ${reason}`,
@@ -342,7 +344,7 @@ function abandonFailover(state: StateParts, command: Command<'abandon-failover'>
     phases: [],
     offsets: [],
     bytesLostAtLeast: 0,
-    bytesLostAtMost: 0,
+    bytesLostAtMost: hasRestarted ? -1 : 0,
     outcome: 'abandoned',
     endedAtMs: atMs,
   };
