@@ -47,7 +47,7 @@ const TOURS: Readonly<Record<string, readonly Step[]>> = {
     { page: 'docs/guides/security.md', lastLine: /^PONG$/ },
   ],
   'a cluster': [
-    { page: 'docs/guides/cluster.md', before: INSTALL, lastLine: /^OK$/ },
+    { page: 'docs/guides/cluster.md', before: INSTALL, lastLine: /^OK$/, after: ['ls {1,7001,proxy}/{log,pid}'] },
     {
       page: 'docs/guides/moving-in.md',
       before: 'redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes',
