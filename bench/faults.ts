@@ -2,7 +2,8 @@
  * What do clients notice of faults? These benches run `npm run drill`, and make tables of the figures that it prints.
  *
  * A drill is a process of its own, because it starts itself again in other network namespaces. A drill that fails, or
- * that does not print a figure, ends the bench without a table.
+ * that does not print a figure, ends the bench without a table. A slow round is no failure here, because otherwise only
+ * the fast runs would be published.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -184,7 +185,9 @@ function numbersIn(output: string, pattern: string): number[] {
 }
 
 async function runDrill(...args: string[]): Promise<string> {
-  const child = spawn(process.execPath, ['build/drill.js', ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, ['build/drill.js', ...args, '--no-limits'], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   // After the SIGKILL of `stopAll`, the drill would leave its servers and namespaces behind.
   const stop = (): void => void child.kill('SIGTERM');
   process.once('exit', stop);

@@ -69,6 +69,7 @@ Options
   --new-image      kubernetes: build the image of that sandbox again
   --seed S         the first seed (1)
   --policy P,…     only these policies
+  --no-limits      control, availability, kubernetes: a figure above its limit is no failure; errors and lost writes still are
   --peer           the same with redis-server, only to measure it
   --server SCRIPT  the cache-server to drill (dist/bin/cache-server.js)
   --help           this text`;
@@ -85,12 +86,14 @@ const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loop
     'new-image': { type: 'boolean', default: false },
     seed: { type: 'string', default: '1' },
     policy: { type: 'string', multiple: true },
+    'no-limits': { type: 'boolean', default: false },
     peer: { type: 'boolean', default: false },
     server: { type: 'string', default: 'dist/bin/cache-server.js' },
   },
 });
 
 const programs = resolve(dirname(values.server));
+const checksTimes = !values['no-limits'];
 const kubernetes = new KubernetesDrill(process.cwd(), {
   pid: numberOf(values.sandbox) ?? null,
   loadsImage: values['new-image'],
@@ -143,7 +146,7 @@ const DRILLS: Readonly<Record<string, Drill>> = {
   control: {
     rounds: 50,
     variants: CONTROL_VARIANTS,
-    run: (_target, kind, rounds, seed) => drillControl(programs, kind, { rounds, seed }),
+    run: (_target, kind, rounds, seed) => drillControl(programs, kind, { rounds, seed, checksTimes }),
   },
   moves: {
     rounds: 50,
@@ -183,7 +186,7 @@ const DRILLS: Readonly<Record<string, Drill>> = {
     run: (_target, scenario, _rounds, seed) =>
       drillAvailability(programs, scenario, {
         seed,
-        checksTimes: true,
+        checksTimes,
         rounds: numberOf(values.rounds),
         seconds: numberOf(values.seconds),
         loops: numberOf(values.loops),
@@ -192,7 +195,7 @@ const DRILLS: Readonly<Record<string, Drill>> = {
   kubernetes: {
     rounds: 1,
     variants: Object.keys(KUBERNETES_SCENARIOS),
-    run: (_target, scenario) => kubernetes.play(scenario),
+    run: (_target, scenario) => kubernetes.play(scenario, checksTimes),
   },
 };
 

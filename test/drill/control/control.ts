@@ -72,7 +72,7 @@ const FAILURES_MAX = 5;
 export async function drillControl(
   dist: string,
   variant: string,
-  { rounds: count, seed }: RoundOptions,
+  { rounds: count, seed, checksTimes }: RoundOptions & { readonly checksTimes: boolean },
 ): Promise<Report> {
   const reason = Zones.reasonAgainst();
   if (reason !== null) return skipped(reason);
@@ -98,7 +98,7 @@ export async function drillControl(
       const figures = Object.entries(result.measured).map(([name, value]) => `${name} ${value.toFixed(0)}`);
       console.error(`control ${variant}: round ${number} of ${count}, ${tookMs.toFixed(0)} ms: ${figures.join(', ')}`);
     }
-    failures.push(...judge(results, bounds));
+    failures.push(...judge(results, checksTimes ? bounds : { ...bounds, measured: {} }));
     isPassed = failures.length === 0;
   } finally {
     await formation?.stop();

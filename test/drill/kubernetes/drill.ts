@@ -21,11 +21,11 @@ export class KubernetesDrill {
     private readonly choice: SandboxChoice,
   ) {}
 
-  async play(scenario: string): Promise<Report> {
+  async play(scenario: string, checksTimes: boolean): Promise<Report> {
     const obstacle = whyNoSandbox();
     if (obstacle !== null) return skipped(obstacle);
     this.sandbox ??= this.open();
-    return (await this.sandbox).play(scenario, { checksTimes: true });
+    return (await this.sandbox).play(scenario, { checksTimes });
   }
 
   /** Runs a line of the shell in the sandbox. Resolves with whether it succeeds. */
