@@ -16,6 +16,10 @@ import { circumstances, figure, type Options, type Report } from './table';
 /** Runs a drill with these arguments, and resolves with its output. */
 export type Drill = (...args: string[]) => Promise<string>;
 
+/** The drills' own defaults are larger, because they search for rare faults. With them, a run would take an hour longer. */
+const ROUNDS = { failover: 20, stock: 10, outages: 20, disturbances: 10 };
+const DISTURBANCE_MINUTES = 2;
+
 const NEXT_WRITE = 'time until writes succeed';
 const TIME_COLUMNS = ['rounds', 'median', 'longest'];
 
@@ -29,14 +33,17 @@ const FAILOVERS = [
   ['master cut off with a client: until its last acknowledgement', 'cut', 'last acknowledgement in the isolated zone'],
 ] as const;
 
-/** The labels of rows, by the scenario of the drill `availability`. */
-const DISTURBANCES = {
-  'configs-down': 'all config servers are down for 10 minutes',
-  'long-command': 'one command takes over 10 s (wait in other groups)',
-  paused: 'all processes are paused for 5 s, 20 times (wait after a pause)',
-  starved: '10 minutes beside 16 busy loops, with a rebalance',
-  sigterm: 'SIGTERM of each master and of the config leader, 20 times',
-};
+const LASTING = ['--seconds', String(60 * DISTURBANCE_MINUTES)];
+const REPEATED = ['--rounds', String(ROUNDS.disturbances)];
+
+/** The label of a row, and the arguments of the drill `availability`. */
+const DISTURBANCES = [
+  [`all config servers are down for ${DISTURBANCE_MINUTES} minutes`, 'configs-down', ...LASTING],
+  ['one command takes over 10 s (wait in other groups)', 'long-command'],
+  [`all processes are paused for 5 s, ${ROUNDS.disturbances} times (wait after a pause)`, 'paused', ...REPEATED],
+  [`${DISTURBANCE_MINUTES} minutes beside 16 busy loops, with a rebalance`, 'starved', ...LASTING],
+  [`SIGTERM of each master and of the config leader, ${ROUNDS.disturbances} times`, 'sigterm', ...REPEATED],
+];
 
 /** By the scenario of the drill `availability`: the labels of rows, by their measurement. */
 const OUTAGES = {
@@ -70,7 +77,7 @@ export async function benchFailover(options: Options): Promise<Report> {
     title: 'cache-server as the data node',
     method: [`\`down-after-ms\` is ${DOWN_AFTER_MS}, the default.`, ...(await circumstances([CACHE_SERVER], options))],
     columns: ['ms', ...TIME_COLUMNS],
-    rows: await failoverRows(runDrill, '', options.quick ? 1 : 50),
+    rows: await failoverRows(runDrill, '', options.quick ? 1 : ROUNDS.failover),
   };
 }
 
@@ -83,7 +90,7 @@ export async function benchStock(options: Options): Promise<Report> {
       ...(await circumstances([CACHE_SERVER, REDIS_SERVER], options)),
     ],
     columns: ['ms', ...TIME_COLUMNS],
-    rows: await failoverRows(runDrill, '-redis', options.quick ? 1 : 20),
+    rows: await failoverRows(runDrill, '-redis', options.quick ? 1 : ROUNDS.stock),
   };
 }
 
@@ -140,8 +147,8 @@ export async function failoverRows(drill: Drill, suffix: string, rounds: number)
 /** Here and in `outageRows`, the drill's p99 is the longest time, because there are fewer than 100 rounds. */
 export async function disturbanceRows(drill: Drill): Promise<string[][]> {
   const rows = [];
-  for (const [scenario, label] of Object.entries(DISTURBANCES)) {
-    const output = await drill('availability', scenario);
+  for (const [label, ...args] of DISTURBANCES) {
+    const output = await drill('availability', ...args);
     const [failovers] = numbersIn(output, '# failovers');
     const [errors, writes, , jobs] = numbersIn(output, '# errors, # lost writes, # doubled writes, # lost jobs');
     const [waitMs] = numbersIn(output, 'longest wait of a writer.* # ms$');
@@ -153,7 +160,9 @@ export async function disturbanceRows(drill: Drill): Promise<string[][]> {
 export async function outageRows(drill: Drill): Promise<string[][]> {
   const rows = [];
   for (const [scenario, labels] of Object.entries(OUTAGES)) {
-    const output = await drill('availability', scenario);
+    // A round of `silent` has three faults and long waits, so it keeps its few rounds.
+    const rounds = scenario === 'silent' ? [] : ['--rounds', String(ROUNDS.outages)];
+    const output = await drill('availability', scenario, ...rounds);
     for (const [measurement, label] of Object.entries(labels))
       rows.push([
         label,
