@@ -2,7 +2,7 @@
  * FailoverDriver: replaces masters. It works on the leader only.
  *
  * How a failover goes:
- * - The leader finds that the master is objectively down (monitor.ts), or that its process was restarted and lacks data
+ * - The leader finds that the master is objectively down (monitor.ts), or that it was restarted and must not go on
  *   (restarted-master.ts). The policy must allow a failover now (failover/policy.ts). An operator can also request one.
  *   A master that answers but cannot write is replaced too (unwritable-masters.ts).
  * - The driver stops leases for the group (lease-manager.ts) and proposes `begin-failover`, the first decision in the
@@ -42,7 +42,7 @@ import { CandidateNotes } from './failover-candidates';
 import { FailoverRequests } from './failover-requests';
 import { isConfirmed, isGroupFenced } from './group-fence';
 import type { Monitor } from './monitor';
-import { isReplaced } from './restarted-master';
+import { whyReplaced } from './restarted-master';
 import { UnwritableMasters, type Replacement } from './unwritable-masters';
 
 /** Checks of all masters per `down-after-ms`. */
@@ -232,11 +232,8 @@ export class FailoverDriver implements FailoverDriverPart {
   private checkMaster(group: Group): void {
     const { master, members, state, id } = group;
     if (master === null || state !== 'serving' || this.proposed.has(id)) return;
-    const why = isReplaced(this.host.state, this.monitor, group)
-      ? 'restarted'
-      : this.monitor.isObjectivelyDown(master.id)
-        ? 'down'
-        : null;
+    const restart = whyReplaced(this.host.state, this.monitor, group);
+    const why = restart !== null ? 'restarted' : this.monitor.isObjectivelyDown(master.id) ? 'down' : null;
     const replacement = this.unwritable.check(group);
     if (why === null) {
       if (replacement === null) this.lastLogged.delete(id);
@@ -257,8 +254,7 @@ export class FailoverDriver implements FailoverDriverPart {
       this.logOnce(id, `${master.id} is ${why}, and no failover begins: ${obstacle}`);
       return;
     }
-    const reason = why === 'restarted' ? `${master.id} was restarted and lacks data` : `${master.id} is down`;
-    this.begin(group, 'automatic', '', reason, 'failover');
+    this.begin(group, 'automatic', '', `${master.id} ${restart ?? 'is down'}`, 'failover');
   }
 
   private replaceUnwritable(group: Group, replacement: Replacement): void {

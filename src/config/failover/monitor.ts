@@ -12,6 +12,7 @@
  *
  * The monitor decides nothing and stores nothing: other parts ask it, and its data ends with the process.
  */
+import { isIP } from 'node:net';
 import { isFailpointOn } from '../../base';
 import {
   Detector,
@@ -86,11 +87,15 @@ export class Monitor implements MonitorPart {
 
   stateChanged(): void {
     this.setPingInterval();
-    const { view } = this.host.state;
+    const { members: records, view } = this.host.state;
     const ids = new Set<string>();
     for (const { id: group, members, master } of view.groups) {
       for (const { id, host, port } of members) {
         ids.add(id);
+        // Only the leader hears a new process ask to join. The others learn of it here.
+        const seenRunId = this.info(id)?.report.runId;
+        if (seenRunId !== undefined && seenRunId !== records.get(id)?.runId && isIP(host) === 0)
+          this.addressClaimed(id);
         if (this.connections.has(id)) continue;
         this.detector.watch(id, this.nowMs);
         this.connect(id, { host, port });

@@ -1,7 +1,7 @@
 /**
  * Reconciler: gives data nodes the roles that the state has for them. It works on the leader only.
  *
- * Our own nodes learn their role from the answer to each lease renewal. For them, the reconciler only records run ids.
+ * Our own nodes learn their role from the answer to each lease renewal. For them, the reconciler records run ids.
  * Stock servers are sent commands, until INFO shows that they have the right role. A member that follows no master or
  * the wrong one gets REPLICAOF, and CONFIG REWRITE, so that it is still a replica after a restart. The clients of a
  * former master are disconnected, so that a client that wrote to it directly and not through a proxy notices the
@@ -29,7 +29,7 @@ import type { Group, Member } from '../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from './monitor';
 import { STREAM_CHARS_MAX } from '../state/records';
-import { haveReportedSince, isReplaced, isRestarted } from './restarted-master';
+import { haveReportedSince, isReplaced, isRestarted, strandedReplicas } from './restarted-master';
 
 /** Time between two commands to one member, and between two checks of all members. */
 const ORDER_AGAIN_MS = 1000;
@@ -101,7 +101,10 @@ export class Reconciler implements ControlPart {
   private checkMember(group: Group, member: Member): void {
     const { report, isReachable } = this.monitor.status(member.id);
     if (report === null || !isReachable) return;
-    if (group.master?.id === member.id) this.noteStream(group, report);
+    if (group.master?.id === member.id) {
+      this.noteStream(group, report);
+      this.closeStaleLinks(group);
+    }
     if (!this.isDue(member.id)) return;
     if (this.identify(group, member, report)) return;
     if (group.engine === 'redis' && this.ordersFor(group, member, report) !== null) {
@@ -152,6 +155,18 @@ export class Reconciler implements ControlPart {
     if (node === undefined || isIP(host) !== 0) return false;
     const unheardMs = Math.min(this.monitor.unheardMs(id), this.nowMs - this.host.leaderSinceMs);
     return unheardMs < this.host.state.settings['lease-ms'] * CLOCK_RATE_MARGIN;
+  }
+
+  /**
+   * If the restarted master stays, its replicas would wait at its former address until `repl-timeout`. Their links are
+   * left alone while they are the evidence that begins a failover.
+   */
+  private closeStaleLinks(group: Group): void {
+    const { state } = this.host;
+    if (group.state === 'serving' && !state.isPaused(group.id)) return;
+    if (!isRestarted(state, this.monitor, group) || this.mayStillServe(group.master!)) return;
+    for (const id of strandedReplicas(this.monitor, group))
+      this.monitor.command(id, ['CLIENT', 'KILL', 'TYPE', 'master'], () => this.monitor.ask(id));
   }
 
   /** Proposes to record the master's replication stream if it differs from the last recorded one. */

@@ -5,7 +5,11 @@
  * ones with the data, and they would discard it as soon as they synchronize with this master. Therefore it remains
  * master only if it lacks nothing that any replica is known to have. Stock Redis reports the necessary positions from
  * its RDB file: the former replication stream and the offset where it left it, as a promoted replica does.
+ *
+ * A master that is known by a name can also return at another IP address, as a pod does. If its old address has gone
+ * silent, nothing resets the connections that proxies and replicas have there. A failover makes them all connect again.
  */
+import { isIP } from 'node:net';
 import { isFailpointOn } from '../../base';
 import { isBelowFloor, mayReturn, positionOf } from '../../failover';
 import type { Group } from '../../slots';
@@ -21,11 +25,25 @@ export function isRestarted(state: ConfigState, monitor: Monitor, { master }: Gr
   return info !== null && known !== '' && info.report.runId !== known && !info.report.isLoading;
 }
 
-/**
- * Whether the master was restarted and lacks data that a replica has. Then it is treated as down, although it answers.
- */
+/** Whether the master was restarted and must not simply go on. Then it is treated as down, although it answers. */
 export function isReplaced(state: ConfigState, monitor: Monitor, group: Group): boolean {
-  return group.members.length > 1 && isRestarted(state, monitor, group) && !hasAllData(state, monitor, group);
+  return whyReplaced(state, monitor, group) !== null;
+}
+
+/** The reason for {@link isReplaced}, as the words after the master's name; null if it is not replaced. */
+export function whyReplaced(state: ConfigState, monitor: Monitor, group: Group): string | null {
+  if (group.members.length < 2 || !isRestarted(state, monitor, group)) return null;
+  if (!hasAllData(state, monitor, group)) return 'was restarted and lacks data';
+  if (state.isPaused(group.id)) return null;
+  const sinceMs = monitor.runSinceMs(group.master!.id);
+  const isUnnoticed = strandedReplicas(monitor, group).some((id) => monitor.status(id).askedMs >= sinceMs);
+  return isUnnoticed ? 'was restarted, and a replica is still connected to the former process' : null;
+}
+
+/** The replicas whose last reports show a link to a former process of the master. A pending master accepts no link. */
+export function strandedReplicas(monitor: Monitor, { master, members }: Group): string[] {
+  if (master === null || isIP(master.host) !== 0 || monitor.info(master.id)?.report.isPending !== true) return [];
+  return members.map(({ id }) => id).filter((id) => id !== master.id && monitor.info(id)?.report.isLinkUp === true);
 }
 
 /**
