@@ -81,6 +81,7 @@ const LOSSES: readonly Loss[] = [
     ratio(/^ZINCRBY/),
     'Equal scores are ordered by their names, which lie elsewhere in memory.',
   ],
+  ['A short transaction; LPUSH with LTRIM or BRPOP', 'basket', ratio(/^(MULTI|LPUSH),/), UNEXPLAINED],
   ['ZUNIONSTORE', 'basket', ratio(/^ZUNIONSTORE/), 'Its profile shows no single cause.'],
   ['ZUNION of a million keys', 'wide', ratio(/^CPU/), UNEXPLAINED],
   [

@@ -36,7 +36,7 @@ export function headlines(measured: Measurements): string {
     ['misses of a full cache with equal memory', `${each(of('misses', /with LRU/, /result/))} (S3-FIFO)`, '1 (LRU)'],
     [
       'longest wait while 10 million keys or elements are saved',
-      `${spanOf(waits, 0, ' ms')}; worse in ${longer} of ${waits.length} cases`,
+      spanOf(waits, 0, ' ms') + (longer > 0 ? `; worse in ${longer} of ${waits.length} cases` : ''),
       `${spanOf(peerWaits, 0, ' ms')} (Redis ${measured.version('snapshot', 'redis-server')})`,
     ],
     [
