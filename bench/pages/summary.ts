@@ -61,7 +61,8 @@ export function origin({ sections }: Measurements): string {
   if (others.length === 0) return `All figures are from one run of one build ${whenAndWhere(main)}.`;
   if (others.length <= EXCEPTIONS_MAX) {
     const names = LIST.format(others.map(({ name }) => `\`${name}\``));
-    return `The figures are from one run of one build ${whenAndWhere(main)}, except those of the ${others.length > 1 ? 'benchmarks' : 'benchmark'} ${names} ${whenAndWhere(others)}.`;
+    const difference = whenAndWhere(others) === whenAndWhere(main) ? '(another build)' : whenAndWhere(others);
+    return `The figures are from one run of one build ${whenAndWhere(main)}, except those of the ${others.length > 1 ? 'benchmarks' : 'benchmark'} ${names} ${difference}.`;
   }
   const differs = (key: 'date' | 'processors'): boolean => sections.some((each) => each[key] !== sections[0][key]);
   const several = ['runs', ...(differs('date') ? ['dates'] : []), ...(differs('processors') ? ['machines'] : [])];

@@ -75,7 +75,7 @@ test('the pages claim one run only if there was one', () => {
   };
   const all = committed.measurements().sections.map(({ name }) => name);
   expect(after(all, 'first')).toBe('All figures are from one run of one build (2030-01-02; 4 cores of Chip).');
-  expect(after(['modules'], 'second')).toContain('except those of the benchmark `modules`');
+  expect(after(['modules'], 'second')).toContain('except those of the benchmark `modules` (another build).');
   expect(after(all.slice(0, 9), 'third', '2030-02-03, 2 × Other.')).toContain(
     'several runs, dates and machines, and not from one build (2030-01-02 to 2030-02-03;',
   );
