@@ -8,7 +8,7 @@
  * That is enough, because a proxy gets no lease until it has each view for which the config servers did not wait.
  */
 import { isFailpointOn } from '../base';
-import type { ClusterView, Group } from '../slots';
+import { serverCan, type ClusterView, type Group } from '../slots';
 import type { Session } from './clients/session';
 import { lapsedBeforeAnswer, NO_LEASE } from './error-replies';
 import type { ProxyNode } from './proxy-node';
@@ -47,7 +47,7 @@ export class LeaseFence {
   /** Must be called before the connections follow the view. */
   follow({ dualWrite, groups }: ClusterView): void {
     const members = dualWrite === null ? groups.flatMap((group) => group.members) : [];
-    this.selfFencing = new Set(members.filter(({ node }) => node !== undefined).map(({ id }) => id));
+    this.selfFencing = new Set(members.filter((member) => serverCan(member, 'group-lease')).map(({ id }) => id));
   }
 
   lapse(): void {

@@ -1,3 +1,11 @@
+export {
+  CAPABILITY_LEVELS,
+  clusterCan,
+  FOLLOWER_CAPABILITIES,
+  followerCan,
+  SERVER_CAPABILITIES,
+  serverCan,
+} from './capabilities';
 export { crc32 } from './crc32';
 export { SLOT_COUNT, slotOf, slotOfBytes, type SlotId } from './slot-of';
 export {

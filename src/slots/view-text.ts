@@ -33,6 +33,8 @@ export interface ViewParts {
   readonly version: number;
   /** See `ClusterView.cluster`. */
   readonly cluster?: string;
+  /** See `ClusterView.level`. */
+  readonly level?: number;
   readonly settings?: ViewSettings;
   readonly groups: readonly GroupParts[];
   readonly slots: readonly SlotRange[];
@@ -68,6 +70,7 @@ export function readViewParts(source: unknown): ViewParts {
   return {
     version: number(view['version'], 'version'),
     cluster: text(view['cluster'] ?? '', 'cluster'),
+    level: number(view['level'] ?? 0, 'level'),
     settings: readSettings(record(view['settings'] ?? {}, 'settings')),
     groups: list(view['groups'], 'groups', GROUPS_MAX).map(readGroup),
     slots: list(view['slots'], 'slots', SLOT_COUNT).map(readRange),

@@ -18,6 +18,7 @@
  *
  * If a change would violate these rules, it is refused with a CacheError BAD_VIEW that gives the reason.
  */
+import { impliedLevel } from './capabilities';
 import type { CommonEntry } from './common';
 import { DatabaseModes } from './databases';
 import { externalGroupOf, type DualWrite } from './dual-write';
@@ -65,6 +66,8 @@ export class ClusterView {
    * servers check identities and respect the leases of groups, so nodes rely on both only if it is set.
    */
   readonly cluster: string;
+  /** Says which capabilities all config servers have. It grows when the last of them is upgraded. */
+  readonly level: number;
   /** The settings of the cluster. They are empty while `cluster` is. */
   readonly settings: ViewSettings;
   readonly groups: readonly Group[];
@@ -105,6 +108,7 @@ export class ClusterView {
       refuse(`a view describes at most ${DATABASE_ENTRIES_MAX} databases`);
     this.version = version;
     this.cluster = parts.cluster ?? '';
+    this.level = Math.max(parts.level ?? 0, impliedLevel(this.cluster));
     this.settings = parts.settings ?? {};
     this.rules = new SlotRules(rules?.map((rule) => (parts.braceRules?.includes(rule) ? coveringBraces(rule) : rule)));
     this.databases = new DatabaseModes(parts.databases);
@@ -158,6 +162,7 @@ export class ClusterView {
     return {
       version: this.version,
       ...(this.cluster !== '' && { cluster: this.cluster, settings: this.settings }),
+      ...(this.level > impliedLevel(this.cluster) && { level: this.level }),
       groups: this.groups.map(({ id, epoch, engine, state, members }) => ({
         id,
         epoch,

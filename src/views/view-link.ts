@@ -26,7 +26,7 @@
 import { backOffMs, isFailpointOn, jitterMs, type World } from '../base';
 import { addressText, rememberNames, type Address, type ReplyHandler } from '../net';
 import type { PushReply, Reply } from '../resp';
-import { ClusterView } from '../slots';
+import { clusterCan, ClusterView, FOLLOWER_CAPABILITIES } from '../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
 import { clusterIn } from './lease-answer';
 
@@ -48,9 +48,6 @@ const PAUSE_MAX_MS = 250;
 
 /** Stands for the id of a cluster whose config servers are too old to tell it. */
 const UNNAMED = 'unnamed';
-
-/** The word of a renewal that says that the follower knows whole databases. Older config servers refuse it. */
-const KNOWS_HOMES = 'HOMES';
 
 /** Why a config server has failed is told in at most so many characters. */
 const REASON_LENGTH_MAX = 300;
@@ -105,9 +102,9 @@ export class ViewLink {
   private isConnected = false;
   private isRegistered = false;
   private isStopped = false;
-  /** Whether a view has named its cluster, which shows that all config servers are new. */
-  private hasNamedView = false;
-  /** The connection on which a config server did not understand {@link KNOWS_HOMES}. */
+  /** The level in the last view, which says what the config servers understand. */
+  private viewLevel = 0;
+  /** The connection on which a config server did not understand the capabilities of a renewal. */
   private oldConnection: ConfigConnection | null = null;
   private inForce = -1;
   private ticks = 0;
@@ -340,9 +337,9 @@ export class ViewLink {
     const report = follower.report?.() ?? null;
     const ownCluster = follower.knownCluster?.() ?? '';
     const words = ['LEASE', 'RENEW', follower.kind, follower.runId, this.foreignCluster === '' ? this.inForce : -1];
-    const isUnderstood = (this.hasNamedView || ownCluster !== '') && connection !== this.oldConnection;
     if (report !== null) words.push('REPORT', report);
-    if (isUnderstood && follower.kind !== 'SERVER') words.push(KNOWS_HOMES);
+    if (follower.kind !== 'SERVER' && connection !== this.oldConnection)
+      words.push(...this.capabilityWords(ownCluster));
     connection.send(words, (answer) => {
       if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
@@ -354,6 +351,13 @@ export class ViewLink {
       this.compareClusters(clusterIn(answer, follower.kind) ?? (mustBeNamed ? UNNAMED : ''));
       if (this.foreignCluster === '') follower.renewed(sentMs, clock.monotonicMs(), answer);
     });
+  }
+
+  /** Says what this follower can do, in words that the config servers understand. */
+  private capabilityWords(ownCluster: string): string[] {
+    const cluster = { level: this.viewLevel };
+    if (clusterCan(cluster, 'lists')) return ['CAPA', FOLLOWER_CAPABILITIES.join(' ')];
+    return clusterCan(cluster, 'homes') || ownCluster !== '' ? ['HOMES'] : [];
   }
 
   /** @param cluster that of the config servers; '' if it is not known */
@@ -396,8 +400,8 @@ export class ViewLink {
       const identified = view.groups.flatMap(({ members }) => members.filter(({ node }) => node !== undefined));
       rememberNames([...this.servers, ...identified]);
       const own = this.follower.knownCluster?.() ?? '';
-      this.hasNamedView = view.cluster !== '';
-      if (this.hasNamedView) {
+      this.viewLevel = view.level;
+      if (view.cluster !== '') {
         this.oldConnection = null;
         this.compareClusters(view.cluster);
       }

@@ -313,7 +313,7 @@ describe('the commands', () => {
         "PROXY REGISTER run-id host:port [ZONE zone]",
         "PROXY DEREGISTER host:port",
         "PROXY LIST",
-        "LEASE RENEW PROXY|SERVER|MIRROR run-id version [REPORT text] [HOMES]",
+        "LEASE RENEW PROXY|SERVER|MIRROR run-id version [REPORT text] [HOMES] [CAPA names]",
         "FAILOVER PAUSE [group]",
         "FAILOVER RESUME [group]",
         "FAILOVER LIST",

@@ -5,7 +5,7 @@ import { CacheError, within, type Timers } from '../../base';
 import { infoField } from '../../metrics';
 import type { Client } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
-import { ClusterView, SLOT_COUNT, slotsText } from '../../slots';
+import { clusterCan, ClusterView, SLOT_COUNT, slotsText } from '../../slots';
 import { accessOf, connectWith, type ConnectOptions } from './access';
 import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from './records';
 
@@ -79,7 +79,7 @@ export class Control {
 
   /** The settings that clients have set for all data nodes. Older config servers keep none. */
   async commonSettings(): Promise<Record<string, string>> {
-    if ((await this.view()).cluster === '') return {};
+    if (!clusterCan(await this.view(), 'common')) return {};
     const rows = await this.read<{ kind: string; name: string; value: string }[]>('COMMON', 'LIST');
     return Object.fromEntries(rows.filter(({ kind }) => kind === 'setting').map(({ name, value }) => [name, value]));
   }

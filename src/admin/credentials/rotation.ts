@@ -2,6 +2,7 @@
  * The steps and warnings of the plans that rotate the password or the secret, and what refuses them.
  */
 import { durationText } from '../../documents';
+import { clusterCan } from '../../slots';
 import { Control } from '../clusters/control';
 import { nodesOf, type ClusterRecord } from '../clusters/records';
 import type { Plan, Step } from '../plans/plan';
@@ -60,7 +61,7 @@ async function requireRotatable({ agents, world }: Platform, cluster: ClusterRec
   if (!cluster.hasAdminUser && (await findUser(control, APPLICATION_USER))?.accepts(cluster.password) === false)
     refuse('the user default locks the admin out', `cachectl --cluster ${name} users delete default`);
   const followers = [...nodesOf(cluster, 'server'), ...nodesOf(cluster, 'proxy')];
-  const outdated = view.cluster === '' ? 'a config server' : (await findOutdated(control, followers))?.id;
+  const outdated = clusterCan(view, 'identity') ? (await findOutdated(control, followers))?.id : 'a config server';
   if (outdated !== undefined)
     refuse(
       `${outdated} is of an older release`,

@@ -4,6 +4,7 @@
  * Each kind offers sets of nodes. The first one that is safe and needs no warning is taken.
  */
 import type { Fault, NodeKind } from '../../agent';
+import { clusterCan } from '../../slots';
 import { Problem } from '../problem';
 import { whyNotWhole, type NodeState, type ClusterState } from './cluster-state';
 
@@ -124,7 +125,7 @@ function warningsOf(state: ClusterState, fault: Fault['kind'], targets: readonly
     const last = failovers.find((one) => one.group === group && one.kind === 'automatic' && one.outcome === 'promoted');
     const leftMs = (last?.endedAtMs ?? -Infinity) + failoverIntervalMs - nowMs;
     // The interval does not apply if the process of the master is gone, or from level 1 on if it is silent.
-    if (fault === 'kill' || state.view.cluster !== '' || leftMs <= 0) return [];
+    if (fault === 'kill' || clusterCan(state.view, 'group-lease') || leftMs <= 0) return [];
     return [
       `Group ${group} has just failed over, and will not again for ${Math.ceil(leftMs / 1000)} s (failover-interval-ms).`,
     ];

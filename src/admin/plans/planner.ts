@@ -10,6 +10,7 @@
 import { MINUTE_MS, sum } from '../../base';
 import {
   batchesOf,
+  clusterCan,
   ClusterView,
   groupId,
   planAroundHomes,
@@ -129,7 +130,7 @@ export class Planner {
     const measures = shape.newGroups.length + shape.goneGroups.length > 0 ? await control.measureSlots(view) : null;
     const transfers = await transfersOf(control, view, shape, measures);
     const modes = modeChangesOf(view, options.databases);
-    if (modes.length > 0 && view.cluster === '' && (spec.release === before.release || transfers.length > 0)) {
+    if (modes.length > 0 && !clusterCan(view, 'homes') && (spec.release === before.release || transfers.length > 0)) {
       const hints = [`upgrade it first: cachectl clusters set ${spec.name} --release <name>`];
       throw new Problem('refused', `the release of ${spec.name} has no modes of databases`, { hints });
     }

@@ -201,8 +201,8 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ state, status }) => value(describeProxies(state, status)),
   },
   'LEASE RENEW': {
-    usage: 'PROXY|SERVER|MIRROR run-id version [REPORT text] [HOMES]',
-    does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role. HOMES: the sender knows whole databases.',
+    usage: 'PROXY|SERVER|MIRROR run-id version [REPORT text] [HOMES] [CAPA names]',
+    does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role. HOMES: the sender knows whole databases. CAPA: all its capabilities.',
     isRead: true,
     patienceMs: LEASE_PATIENCE_MS,
     run: renewLease,
@@ -431,6 +431,7 @@ function renewLease({ args: [kind, runId, versionText], options }: Call): Config
       version,
       ...(report !== undefined && { report }),
       ...(options.has('HOMES') && { knowsHomes: true }),
+      ...(options.has('CAPA') && { capabilities: options.get('CAPA')!.split(' ') }),
     }),
   );
 }

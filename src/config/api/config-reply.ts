@@ -47,6 +47,7 @@ export type Operation =
       readonly version: number;
       readonly report?: string;
       readonly knowsHomes?: true;
+      readonly capabilities?: readonly string[];
     }
   | { readonly does: 'join'; readonly applicant: Applicant }
   | { readonly does: 'list-databases' }

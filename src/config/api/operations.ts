@@ -7,6 +7,7 @@
  */
 import type { World } from '../../base';
 import { membersOf, votersOf, type NodeId, type RaftNode } from '../../raft';
+import { clusterCan, followerCan } from '../../slots';
 import { refusalText, type Operation } from './config-reply';
 import type { Applied } from '../state/config-machine';
 import type { ControlParts, LeaseAnswer, ServerDialer } from '../control-host';
@@ -163,7 +164,7 @@ export class Operations {
     if (holder === 'MIRROR') return dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
     this.host.proxyWatch.renewing(runId, version);
     const answer = dualWrite?.renewProxy(runId, version, report ?? null) ?? leases.renewProxy(runId, version);
-    if ('values' in answer) moves?.proxyRenewed(runId, report ?? null);
+    if ('values' in answer) moves?.proxyRenewed(runId, followerCan(renewal, 'holds-slots'));
     return answer;
   }
 
@@ -318,7 +319,8 @@ export class Operations {
     const { modes } = host.parts;
     if (modes === undefined) return answered(NO_MODES);
     // Without the level, the proposal is refused with a better reason.
-    const blocker = (): string => (host.state.level > 0 ? modes.startBlocker(command.database, command.mode) : '');
+    const blocker = (): string =>
+      clusterCan(host.state, 'homes') ? modes.startBlocker(command.database, command.mode) : '';
     levelKeeper.request();
     // A server that was added a moment ago is not identified yet, and a move that has just ended has leftovers.
     this.waitUntil(

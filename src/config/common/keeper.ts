@@ -13,7 +13,7 @@
  *
  * A cluster without entries and libraries has no rounds.
  */
-import { routesOutside } from '../../slots';
+import { clusterCan, routesOutside } from '../../slots';
 import { commonEntryOf, commonKeyOf, entryValueOf, type CommonName, type CommonValue } from '../../views';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from '../failover/monitor';
@@ -56,7 +56,7 @@ export class CommonKeeper implements ControlPart {
 
   stateChanged(): void {
     const { host, monitor, suppliers: before } = this;
-    if (!host.isLeader || host.state.level === 0) return;
+    if (!host.isLeader || !clusterCan(host.state, 'common')) return;
     this.cancelRounds ??= host.world.timers.every(ROUND_EVERY_MS, () => this.beginRound());
     this.suppliers = new Map();
     for (const group of host.state.view.groups) {

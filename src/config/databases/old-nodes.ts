@@ -4,7 +4,7 @@
  * No database becomes whole while such a node is there. One that comes later takes no part: a proxy or mirror gets no
  * lease, and a cache-server is a wrong node (failover/wrong-node.ts), which gets no role and is never promoted.
  */
-import type { Group } from '../../slots';
+import { followerCan, serverCan, type Group } from '../../slots';
 import { writeProxyAnswer } from '../../views';
 import type { Operation } from '../api/config-reply';
 import type { ControlHost, LeaseAnswer } from '../control-host';
@@ -15,7 +15,7 @@ export const TOO_OLD_FOR_HOMES = 'is too old for a cluster with whole databases;
 /** Names a cache-server of these groups that is not known to be new; else ''. */
 export function oldServerBlocker(groups: readonly Group[]): string {
   const members = groups.flatMap((group) => (group.engine === 'slotcache' ? group.members : []));
-  const old = members.find(({ node }) => node === undefined);
+  const old = members.find((member) => !serverCan(member, 'homes'));
   return old ? `the cache-server ${old.id} has an older version, or has not answered yet; upgrade or remove it` : '';
 }
 
@@ -27,11 +27,12 @@ export class OldFollowers {
   constructor(private readonly host: ControlHost) {}
 
   /** Must be called for each renewal of a proxy or mirror. Returns the answer if it gets no lease, and else null. */
-  renewing({ holder, knowsHomes, runId, version }: Extract<Operation, { does: 'renew' }>): LeaseAnswer | null {
+  renewing(renewal: Extract<Operation, { does: 'renew' }>): LeaseAnswer | null {
+    const { holder, runId, version } = renewal;
     const { state, world } = this.host;
     const { cluster, databases } = state.view;
     this.seen.delete(runId);
-    if (knowsHomes === true) return null;
+    if (followerCan(renewal, 'homes')) return null;
     this.forgetSilent();
     // A new follower says nothing either until it has a view.
     const isOld = version >= 0 && cluster !== '';

@@ -5,7 +5,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { CacheError, type Random } from '../../base';
 import { openAccess, sealAccess } from '../../external';
 import { addressOf, addressText } from '../../net';
-import { DUAL_WRITE_MODES, GROUP_NONE, isExternalPrimary, type DualWrite, type DualWriteMode } from '../../slots';
+import {
+  clusterCan,
+  DUAL_WRITE_MODES,
+  GROUP_NONE,
+  isExternalPrimary,
+  type DualWrite,
+  type DualWriteMode,
+} from '../../slots';
 import type { Declaration } from '../api/commands';
 import { error, operate, printable, value, type ConfigReply } from '../api/config-reply';
 import { needsNewNodes } from '../state/levels';
@@ -155,7 +162,7 @@ function planStart(wanted: Extract<DualWriteRequest, { verb: 'START' }>, context
       version: 0,
       ...fields,
       ...(access && { access: sealAccess(access, configPassword) }),
-      ...(state.level > 0 && { checksName: true }),
+      ...(clusterCan(state, 'dual-write-options') && { checksName: true }),
     }
   );
 }

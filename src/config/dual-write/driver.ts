@@ -14,7 +14,7 @@
  */
 import { LeaseTable } from '../../failover';
 import { addressText } from '../../net';
-import { holdsCommands, routesOutside, type DualWrite } from '../../slots';
+import { clusterCan, followerCan, holdsCommands, routesOutside, serverCan, type DualWrite } from '../../slots';
 import { EXTERNAL_REACHABLE, reachableReport, writeProxyAnswer, type MirrorReport } from '../../views';
 import { printable, type Operation } from '../api/config-reply';
 import type { ControlHost, ControlPart, LeaseAnswer } from '../control-host';
@@ -90,12 +90,14 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
 
   /**
    * Must be called for each renewal of a proxy or mirror. Returns the answer for one that would ignore fields of this dual
-   * write, and else null. The versions that know whole databases know these fields too. @internal
+   * write, and else null. @internal
    */
-  refuseOld({ holder, knowsHomes, runId, version }: Extract<Operation, { does: 'renew' }>): LeaseAnswer | null {
+  refuseOld(renewal: Extract<Operation, { does: 'renew' }>): LeaseAnswer | null {
+    const { holder, runId, version } = renewal;
+    const knowsOptions = followerCan(renewal, 'dual-write-options');
     const { present } = this;
-    if (knowsHomes && holder === 'MIRROR') this.newMirrorMs = this.nowMs;
-    if (knowsHomes || present === null || !needsNewNodes(present)) return null;
+    if (knowsOptions && holder === 'MIRROR') this.newMirrorMs = this.nowMs;
+    if (knowsOptions || present === null || !needsNewNodes(present)) return null;
     if (holder === 'PROXY') {
       if (reachableReport(present) === EXTERNAL_REACHABLE) return null;
       return this.renewProxy(runId, version, null);
@@ -230,7 +232,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   }
 
   private adoptTopology(present: DualWrite, topology: NonNullable<MirrorReport['topology']>): void {
-    if (this.host.state.level === 0)
+    if (!clusterCan(this.host.state, 'dual-write-options'))
       return this.propose(
         null,
         `ABANDON (${addressText(present)} is a ${topology.kind}; upgrade all config servers first)`,
@@ -257,7 +259,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private fenceBlocker({ version }: DualWrite): string {
     const { members, view } = this.host.state;
     for (const { id, master } of view.groups) {
-      if (master?.node === undefined || view.slotsOf(id).length === 0) continue;
+      if (master === null || !serverCan(master, 'routed-views') || view.slotsOf(id).length === 0) continue;
       if (Number(this.proxies.describe(members.get(master.id)?.runId ?? '')['version']) < version)
         return `${master.id} has not confirmed the view`;
     }

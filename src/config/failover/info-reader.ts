@@ -16,6 +16,8 @@ export interface NodeInfo {
   readonly report: MemberReport;
   /** The id of the node; '' if it has none. */
   readonly node: string;
+  /** It is missing if the node lists none. */
+  readonly capabilities?: readonly string[] | undefined;
   /** The cluster and the group to which its data belong; '' and −1 if it does not say. */
   readonly cluster: string;
   readonly dataGroup: number;
@@ -74,6 +76,7 @@ export function readInfo(text: string): NodeInfo | null {
   return {
     report,
     node: word('slotcache_node'),
+    capabilities: infoField(text, 'slotcache_capabilities')?.split(' '),
     cluster: word('slotcache_cluster'),
     dataGroup: number('slotcache_data_group', -1),
     identityError: word('slotcache_identity_error'),

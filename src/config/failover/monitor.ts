@@ -23,6 +23,7 @@ import {
   type LastSeenPosition,
 } from '../../failover';
 import type { NodeId } from '../../raft';
+import { clusterCan } from '../../slots';
 import { isDeathConfirmed } from './attestation';
 import { MemberConnection } from './member-connection';
 import { MemberIndex, type IndexedMember } from '../leases/member-index';
@@ -336,7 +337,7 @@ export class Monitor implements MonitorPart {
   private whyWrong(connection: MemberConnection, info: NodeInfo): string | null {
     const { state } = this.host;
     const member = this.memberIndex.at(state, connection.memberId);
-    if (state.level === 0 || member === null || isFailpointOn('identity-ignored')) return null;
+    if (!clusterCan(state, 'identity') || member === null || isFailpointOn('identity-ignored')) return null;
     const twin = this.twinOf(member, info);
     // The stale name may be that of the other member.
     if (twin !== null) this.connections.get(twin)?.doubtAddress();

@@ -10,7 +10,7 @@
  */
 import { OFFSET_OF_NOTHING } from '../../failover';
 import { parseInfo } from '../../metrics';
-import type { Engine } from '../../slots';
+import { serverCan, type Engine } from '../../slots';
 import { askServer, type ServerAsker } from '../ask-server';
 import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import { STREAM_CHARS_MAX } from '../state/records';
@@ -76,7 +76,8 @@ function judge(info: Info, candidate: NewMember, state: StateParts): Finding {
   if (runId === '') return unfit('REFUSED', 'has no run id, so it cannot be a member');
   if (info.get('cluster_enabled') === '1') return unfit('REFUSED', 'is a node of a Redis Cluster');
   if (info.get('loading') === '1') return unfit('REFUSED', 'is loading its data; try again when it has');
-  if (info.get('slotcache_managed') === '1' && !info.get('slotcache_node') && state.view.databases.needsHomes)
+  const knowsHomes = serverCan({ node: info.get('slotcache_node') }, 'homes');
+  if (info.get('slotcache_managed') === '1' && !knowsHomes && state.view.databases.needsHomes)
     return unfit('REFUSED', TOO_OLD_FOR_HOMES);
   const { master, isForced } = candidate;
   const twin = [...state.members.values()].find((other) => other.runId === runId && other.id !== id);

@@ -25,7 +25,7 @@
 import { isIP } from 'node:net';
 import { isFailpointOn } from '../../base';
 import { CLOCK_RATE_MARGIN, isRecorded, type MemberReport } from '../../failover';
-import type { Group, Member } from '../../slots';
+import { clusterCan, type Group, type Member } from '../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from './monitor';
 import { STREAM_CHARS_MAX } from '../state/records';
@@ -118,7 +118,7 @@ export class Reconciler implements ControlPart {
   /** Proposes to record a new run id if the process is accepted, or the first sync of an added replica. Returns whether it did. */
   private identify(group: Group, { id, node: knownNode }: Member, report: MemberReport): boolean {
     const known = this.host.state.members.get(id)?.runId;
-    const node = (this.host.state.level > 0 && this.monitor.info(id)?.node) || undefined;
+    const node = (clusterCan(this.host.state, 'identity') && this.monitor.info(id)?.node) || undefined;
     const { members, lineages } = this.host.state;
     const isSynchronized =
       members.get(id)?.priorStream !== undefined &&

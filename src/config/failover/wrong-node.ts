@@ -7,7 +7,7 @@
  * A node that belongs to nobody may take any role, and so may one with the disk of another member of the same group.
  */
 import { isComplete, isRecorded, OFFSET_OF_NOTHING, positionOf, type MemberReport } from '../../failover';
-import type { Group } from '../../slots';
+import { serverCan, type Group } from '../../slots';
 import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import type { IndexedMember } from '../leases/member-index';
 import type { ConfigState } from '../state/state';
@@ -34,7 +34,7 @@ function reasonOf(state: ConfigState, member: IndexedMember, found: FoundNode): 
   if (cluster !== '' && cluster !== state.clusterId) return `belongs to another cluster, ${cluster}`;
   if ((report.hasKeys || report.isLoading) && dataGroup >= 0 && dataGroup !== group.id)
     return `has the data of group ${dataGroup}, not of group ${group.id}`;
-  if (duty !== '' && node === '' && state.view.databases.needsHomes) return TOO_OLD_FOR_HOMES;
+  if (duty !== '' && !serverCan(found.info, 'homes') && state.view.databases.needsHomes) return TOO_OLD_FOR_HOMES;
   if (found.twin !== null) return `also answers as the member ${found.twin}`;
   const hasNode = ({ members }: Group): boolean => members.some((each) => each.node === node);
   const home = node === '' || hasNode(group) ? undefined : state.view.groups.find(hasNode);

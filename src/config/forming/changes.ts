@@ -4,7 +4,7 @@
  * The leader has checked a node before it proposes it. The shape and the removals are checked here again, so of a join and
  * a scale-in, the first in the log wins.
  */
-import { GROUP_MEMBERS_MAX, GROUPS_MAX, type ClusterView } from '../../slots';
+import { clusterCan, GROUP_MEMBERS_MAX, GROUPS_MAX, type ClusterView } from '../../slots';
 import { decideChange } from '../databases/decision';
 import { withSettings } from '../state/cluster-settings';
 import type { ConfigCommand } from '../state/records';
@@ -77,7 +77,7 @@ export function joinBlocker(state: StateParts, id: string, group: number, ahead 
 
 /** Records the cache-servers that a command has removed, and forgets those that it has added. */
 export function withFormerMembers(before: StateParts, after: StateParts): Partial<StateParts> {
-  if ((before.level ?? 0) === 0 || before.members.size === after.members.size) return {};
+  if (!clusterCan(before, 'forming') || before.members.size === after.members.size) return {};
   const removed = before.view.groups
     .filter(({ engine }) => engine === 'slotcache')
     .flatMap(({ id: group, members }) =>

@@ -5,6 +5,7 @@
  * last round. In each round the leader asks these nodes for INFO at the addresses that they have named, decides
  * (join-plan.ts), and proposes one command. The requests are kept in memory only, because the next leader gets them too.
  */
+import { clusterCan } from '../../slots';
 import { JOIN_INTERVAL_MS, type JoinAnswer } from '../../views';
 import type { OperationsHost } from '../api/operations';
 import type { ShapeReply } from '../api/reply-types';
@@ -99,17 +100,18 @@ export class FormingDriver implements ControlPart {
       const remedy = `'cachectl groups remove ${member.group.id} ${member.id}' lets it change groups`;
       return waitFor(`it stays a member of group ${member.group.id}; ${remedy}`);
     }
-    if (state.level === 0) return waitFor(this.levelKeeper.obstacles.join(', '));
+    if (!clusterCan(state, 'forming')) return waitFor(this.levelKeeper.obstacles.join(', '));
     const blocker = isFormed(state.view) ? joinBlocker(state, id, group) : null;
     return blocker === null ? null : waitFor(blocker);
   }
 
   private round(): void {
     const { applications, nowMs } = this;
-    const { level, view } = this.host.state;
+    const { view } = this.host.state;
+    const canForm = clusterCan(this.host.state, 'forming');
     for (const [runId, { askedMs }] of applications) if (nowMs - askedMs > FORGET_MS) applications.delete(runId);
-    if (level === 0 && applications.size > 0) this.levelKeeper.request();
-    if (level === 0 || this.isBusy) return;
+    if (!canForm && applications.size > 0) this.levelKeeper.request();
+    if (!canForm || this.isBusy) return;
     const update = this.dueUpdate();
     if (update !== null) return this.propose(update);
     const { outsiders } = this;

@@ -13,7 +13,7 @@
 import { backOffMs, isFailpointOn } from '../../base';
 import type { Position } from '../../failover';
 import { infoField, parseInfo } from '../../metrics';
-import { holdMsMax, parseSlots, type Group, type SlotMove } from '../../slots';
+import { clusterCan, holdMsMax, parseSlots, type Group, type SlotMove } from '../../slots';
 import type { ExportReport } from '../../views';
 import { readInfo } from '../failover/info-reader';
 import { runIdOf } from './changes';
@@ -145,7 +145,7 @@ export class Attempt {
     this.why = '';
     const isSettled = context.leases.proxiesBehind(hold) === 0 || isFailpointOn('give-before-proxies-settled');
     const isSealed = isSettled && (this.sealedHold === hold || isFailpointOn('give-without-seal'));
-    const needsFloor = context.host.state.level > 0 && this.target.members.length > 1;
+    const needsFloor = clusterCan(context.host.state, 'durable-moves') && this.target.members.length > 1;
     if (isSealed && (!needsFloor || this.floor?.hold === hold)) return this.give(hold);
     const limitMs = this.holdLimitMs * (isSettled ? 1 : PROXIES_SHARE);
     if (this.heldMs >= limitMs) {

@@ -10,6 +10,7 @@ import { createHash } from 'node:crypto';
 import { isFailpointOn } from '../../base';
 import {
   parseSlots,
+  serverCan,
   slotsText,
   whyDivided,
   type ClusterView,
@@ -160,7 +161,8 @@ export function withoutStaleAttempts(before: StateParts, after: StateParts): Par
 function keepsDepartures(before: ClusterView, after: ClusterView, group: number): boolean {
   const formerMembers = before.group(group)?.members;
   if (formerMembers === undefined) return true;
-  const hadNode = (id: string): boolean => formerMembers.some((each) => each.id === id && each.node !== undefined);
+  const hadNode = (id: string): boolean =>
+    formerMembers.some((each) => each.id === id && serverCan(each, 'durable-moves'));
   return (
     String(before.rules.texts) === String(after.rules.texts) &&
     after
@@ -222,7 +224,7 @@ function beginMove(state: StateParts, { exporter, id, importer }: Command<'begin
     attempt,
     hold: 0,
     // An older cache-server does not look whether it has keys in the slots.
-    mayCopy: to.engine === 'slotcache' && to.master!.node === undefined,
+    mayCopy: to.engine === 'slotcache' && !serverCan(to.master!, 'durable-moves'),
     slots,
     source,
     target,
@@ -242,7 +244,7 @@ function giveSlots(
   const move = holdOf(view, hold);
   const given = withoutAttempt(view, move).withRanges(parseSlots(move.slots).map((slot) => [slot, slot, move.target]));
   // Other targets have not saved the keys, so a copy that reappears at the source may be the only one.
-  const isSaved = view.group(move.target)!.master!.node !== undefined;
+  const isSaved = serverCan(view.group(move.target)!.master!, 'durable-moves');
   const floors = floor && [
     ...(moves.floors ?? []).filter(({ group }) => group !== move.target),
     { group: move.target, stream: floor.stream, offset: floor.offset },

@@ -3,8 +3,7 @@
  * and a Removal for each group with leftovers. All of it is derived from the state, so any later leader continues.
  */
 import { MIB } from '../../base';
-import { parseSlots, type ClusterView, type Group } from '../../slots';
-import { HOLDS_SLOTS } from '../../views';
+import { parseSlots, serverCan, type ClusterView, type Group } from '../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import { oldServerBlocker, TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import type { Monitor } from '../failover/monitor';
@@ -69,8 +68,8 @@ export class MoveDriver implements ControlPart {
   }
 
   /** Must be called after each renewal of a proxy's lease. */
-  proxyRenewed(runId: string, report: string | null): void {
-    if (report === HOLDS_SLOTS && this.cancelTick !== null) this.context.capableProxies.add(runId);
+  proxyRenewed(runId: string, holdsSlots: boolean): void {
+    if (holdsSlots && this.cancelTick !== null) this.context.capableProxies.add(runId);
     for (const attempt of this.attempts.values()) attempt.advance();
   }
 
@@ -238,7 +237,11 @@ function relayBlocker(context: MoveContext, via: string): string {
   if (via === '') return '';
   const duty = context.relayInfo(via)?.duty;
   if (duty === undefined) return `the relay ${via} does not answer`;
-  if (duty === 'stranger' && context.relayInfo(via)!.node === '' && context.host.state.view.databases.needsHomes)
+  if (
+    duty === 'stranger' &&
+    !serverCan(context.relayInfo(via)!, 'homes') &&
+    context.host.state.view.databases.needsHomes
+  )
     return `the relay ${via} ${TOO_OLD_FOR_HOMES}`;
   return duty === 'stranger' ? '' : `the relay ${via} must be a cache-server with config-servers that is in no group`;
 }

@@ -6,6 +6,7 @@
  */
 import { CacheError } from '../../base';
 import type { NodeId } from '../../raft';
+import { clusterCan } from '../../slots';
 import { refusalText } from '../api/config-reply';
 import type { Verdict } from '../api/request-forwarder';
 import type { ConfigCommand } from '../state/records';
@@ -86,7 +87,7 @@ function askForStrays(context: MoveContext, keep: string | null, ports: MoveRequ
 
 function checkPeers({ host }: MoveContext, ports: MoveRequestPorts, done: (obstacle: string) => void): void {
   const others =
-    host.state.moves === undefined && host.state.level === 0
+    host.state.moves === undefined && !clusterCan(host.state, 'durable-moves')
       ? host.state.configs.filter(({ id }) => id !== host.id)
       : [];
   const obstacles: string[] = [];

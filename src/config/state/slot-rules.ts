@@ -2,7 +2,14 @@
  * Which slot rules cover keys with braces (slots/rules.ts). A rule that may have placed keys keeps its meaning, so that
  * they are still found. Any other one covers braces, unless a node of an older version would place them differently.
  */
-import { coveringBraces, JOB_QUEUE_RULES, NEW_CLUSTER_RULES, plainRule, type ClusterView } from '../../slots';
+import {
+  clusterCan,
+  coveringBraces,
+  JOB_QUEUE_RULES,
+  NEW_CLUSTER_RULES,
+  plainRule,
+  type ClusterView,
+} from '../../slots';
 import { oldServerBlocker } from '../databases/old-nodes';
 import type { ConfigCommand } from './records';
 import { refuse, type StateParts } from './state-parts';
@@ -14,11 +21,12 @@ export function rulesSetBy(
 ): readonly string[] {
   // Before slots are assigned, the servers may have been added too recently to be identified.
   const oldServer = view.ranges().length === 0 ? '' : oldServerBlocker(view.groups);
-  const mayCover = added === 'covering' && level > 0 && oldServer === '';
+  const mayCover = added === 'covering' && clusterCan({ level }, 'homes') && oldServer === '';
   return rules.map((rule) => {
     if (rule !== plainRule(rule)) {
       // An older leader puts any rule into the log, and then refuses it with these words.
-      if (level === 0) refuse('a slot rule is a prefix, a star and one more character, such as bull:*:');
+      if (!clusterCan({ level }, 'homes'))
+        refuse('a slot rule is a prefix, a star and one more character, such as bull:*:');
       return oldServer === '' || view.rules.texts.includes(rule) ? rule : refuse(oldServer);
     }
     if (added === undefined) return rule;

@@ -11,7 +11,7 @@
  */
 import { isFailpointOn } from '../../base';
 import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../../failover';
-import { ClusterView, spread } from '../../slots';
+import { clusterCan, ClusterView, spread } from '../../slots';
 import { checkAgainstModeChanges, viewChangedBy } from '../databases/changes';
 import { isDatabaseCommand, type DatabaseCommand } from '../databases/records';
 import { setCommon } from '../common/changes';
@@ -188,12 +188,12 @@ function addMember(state: StateParts, { group, member, engine, runId, priorStrea
   const id = `${member.host}:${member.port}`;
   const twin = runId === '' ? undefined : [...state.members.values()].find((other) => other.runId === runId);
   if (twin !== undefined) refuse(`${id} is the server that is a member as ${twin.id}`);
-  const isUnconfirmed = !isFirst && engine === 'slotcache' && (state.level ?? 0) > 0;
+  const isUnconfirmed = !isFirst && engine === 'slotcache' && clusterCan(state, 'group-lease');
   const record = {
     id,
     runId,
     ...(isUnconfirmed && { unconfirmedSince: state.view.version + 1 }),
-    ...(priorStream !== undefined && (state.level ?? 0) > 0 && { priorStream }),
+    ...(priorStream !== undefined && clusterCan(state, 'identity') && { priorStream }),
   };
   return { view, members: new Map([...state.members, [id, record]]) };
 }
@@ -215,7 +215,7 @@ function confirmedMembers(state: StateParts, group: number, version: number): St
  */
 function membersWith(state: StateParts, group: number, record: MemberRecord): StateParts['members'] {
   const members = new Map(state.members).set(record.id, record);
-  if ((state.level ?? 0) === 0 || record.runId === '' || isFailpointOn('identity-ignored')) return members;
+  if (!clusterCan(state, 'identity') || record.runId === '' || isFailpointOn('identity-ignored')) return members;
   for (const twin of state.members.values()) {
     if (twin.id === record.id || twin.runId !== record.runId) continue;
     const role = requireGroup(state.view, group).members.find(({ id }) => id === twin.id)?.role;
@@ -241,7 +241,7 @@ function identifyMember(state: StateParts, command: Command<'identify-member'>):
   if (isSynchronized) delete record.priorStream;
   return {
     members: membersWith(state, group, record),
-    ...((state.level ?? 0) > 0 && { view: state.view.withNode(group, memberId, node) }),
+    ...(clusterCan(state, 'identity') && { view: state.view.withNode(group, memberId, node) }),
   };
 }
 

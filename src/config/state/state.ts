@@ -16,7 +16,7 @@
  * of the state in snapshots.
  */
 import { CacheError, isFailpointOn } from '../../base';
-import { ClusterView, SLOT_COUNT, type SlotId } from '../../slots';
+import { clusterCan, ClusterView, SLOT_COUNT, type SlotId } from '../../slots';
 import type { ConfigCommand } from './records';
 import { changedBy } from './state-changes';
 import { readState, stateJson } from './state-json';
@@ -124,7 +124,7 @@ export class ConfigState implements StateParts {
     const routing = changes.view ?? this.view;
     const version = Math.max(this.view.version + 1, command.does === 'recover' ? routing.version : 0);
     const { clusterId: cluster, level, settings } = this.with(changes);
-    const view = routing.with({ version, ...(level > 0 && { cluster, settings }) });
+    const view = routing.with({ version, ...(clusterCan({ level }, 'identity') && { cluster, level, settings }) });
     const stranded = changes.view === undefined || command.does === 'give-slots' ? [] : strandedSlots(this.view, view);
     if (stranded.length > 0 && !('force' in command && command.force)) {
       const whole = view.databases.at(...stranded);

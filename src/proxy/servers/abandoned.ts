@@ -7,7 +7,7 @@
  */
 import { isFailpointOn } from '../../base';
 import type { CommandArgument } from '../../resp';
-import type { ClusterView, Member } from '../../slots';
+import { serverCan, type ClusterView, type Member } from '../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { UNSUPPORTED, type ClientIdentity } from './link';
 import { errorTextOf } from './replies';
@@ -33,10 +33,9 @@ export class AbandonedConnections {
   closeOver(carrier: Carrier): void {
     for (const [client, server] of this.servers) {
       if (server !== carrier.member.id) continue;
-      const words =
-        carrier.member.node === undefined
-          ? ['CLIENT', 'KILL', 'ID', client.id, 'ADDR', client.address]
-          : ['SLOTCACHE', 'ABANDON', client.id, client.address];
+      const words = !serverCan(carrier.member, 'numbered-commands')
+        ? ['CLIENT', 'KILL', 'ID', client.id, 'ADDR', client.address]
+        : ['SLOTCACHE', 'ABANDON', client.id, client.address];
       carrier.request(words, (reply) => this.answered(client, errorTextOf(reply)));
     }
   }

@@ -19,7 +19,7 @@ import {
   type TlsContext,
 } from '../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
-import type { Group, Member } from '../../slots';
+import { serverCan, type Group, type Member } from '../../slots';
 import { credentialsOf, expectationOf } from '../../views';
 import type { ProxyNode } from '../proxy-node';
 import { contentOf } from './replies';
@@ -142,7 +142,7 @@ export function nameIn(reply: Uint8Array): string | null {
 }
 
 export function numberingOf({ node, role }: Member): Greeting {
-  return node !== undefined && role === 'master' ? [NUMBER] : [];
+  return serverCan({ node }, 'numbered-commands') && role === 'master' ? [NUMBER] : [];
 }
 
 /** The first commands on each connection to a server. */
@@ -162,7 +162,7 @@ export function greetingOf(node: ProxyNode, protocol: 2 | 3, group: Group, serve
 
 /** Tells a server that fences itself by which view the next commands are routed. */
 export function routedOf({ knownVersion }: ProxyNode, server: Member): Greeting {
-  return server.node === undefined ? [] : [['SLOTCACHE', 'ROUTED', knownVersion]];
+  return serverCan(server, 'routed-views') ? [['SLOTCACHE', 'ROUTED', knownVersion]] : [];
 }
 
 /** Tells a cache-server the epoch by which commands are sent to it. It answers STALEEPOCH if it knows a higher one. */

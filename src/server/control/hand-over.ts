@@ -15,6 +15,7 @@
  * that is stopping reports the priority 0, so two such nodes do not pass the role back and forth.
  */
 import { AwakeClock } from '../../base';
+import { clusterCan } from '../../slots';
 import type { DataNode } from '../data-node';
 import type { ControlPlaneClient } from './control-plane-client';
 
@@ -103,7 +104,7 @@ export class HandOver {
     const { epoch, group, newestView } = this.plane;
     const words = ['ONCE', `stop-${this.node.runId}-${epoch}`, 'GROUP', 'SWITCH', group, 'FORCE'];
     this.isAsking = true;
-    this.plane.ask(newestView!.cluster === '' ? words : [...words, 'EPOCH', epoch], (answer) => {
+    this.plane.ask(clusterCan(newestView!, 'identity') ? [...words, 'EPOCH', epoch] : words, (answer) => {
       const nowMs = this.clock.nowMs();
       this.isAsking = false;
       this.askAtMs = nowMs + ASK_AFTER_MS;

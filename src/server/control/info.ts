@@ -3,6 +3,7 @@
  * and operators read them.
  */
 import type { Fields } from '../../metrics';
+import { SERVER_CAPABILITIES } from '../../slots';
 import { dutyWord } from '../../views';
 import type { DataNode } from '../data-node';
 
@@ -14,6 +15,7 @@ export function controlPlaneFields({ controlPlane, settings: { values }, states,
   const nowMs = world.clock.monotonicMs();
   return {
     slotcache_managed: 1,
+    slotcache_capabilities: SERVER_CAPABILITIES.join(' '),
     slotcache_node: identity.node,
     slotcache_cluster: controlPlane.knownCluster(),
     slotcache_data_group: identity.group,

@@ -6,7 +6,7 @@
  * whether its view is the newest before it refuses a slot.
  */
 import { AwakeClock, isFailpointOn } from '../../base';
-import { ClusterView, GROUP_NONE, holdMsMax, parseSlots, SLOT_COUNT, type SlotId } from '../../slots';
+import { clusterCan, ClusterView, GROUP_NONE, holdMsMax, parseSlots, SLOT_COUNT, type SlotId } from '../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 import { AWAY, CLOSED, DEPARTED, FOREIGN, OPEN, SlotGate, UNOWNED, type Patience } from './slot-gate';
@@ -152,7 +152,7 @@ export class GateKeeper implements Patience {
   /** Under older config servers, the leases of the proxies are the fence. A node in no group is free for direct clients. */
   private statesByOwner(view: ClusterView, group: number): Uint8Array {
     const states = new Uint8Array(SLOT_COUNT);
-    if (view.cluster === '' || isFailpointOn('foreign-slots-served')) return states;
+    if (!clusterCan(view, 'durable-moves') || isFailpointOn('foreign-slots-served')) return states;
     states.fill(UNOWNED);
     if (group === GROUP_NONE) return states;
     for (const [from, to, owner] of view.ranges()) states.fill(owner === group ? OPEN : FOREIGN, from, to + 1);
