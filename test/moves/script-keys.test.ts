@@ -102,3 +102,14 @@ slowTest('a script does not begin while a slot of its group is closed', () =>
     expect(reply).toBe('OK');
   }),
 );
+
+test('a script that was refused in one database does not keep another from moving', () =>
+  play({ settings: { 'strict-scripts': 1 } }, async (stage) => {
+    await stage.move(SLOT, 2);
+    await stage.ask('DATABASES', 'SET', 1, 'whole', 'GROUP', 1);
+    expect(String(await stage.viaProxy(`${CALL} 1 t GET a`))).toContain(NON_LOCAL);
+    await stage.runFor(100);
+    await stage.ask('DATABASES', 'MOVE', 1, 2);
+    await stage.awaitMoves();
+    expect(stage.view.slotsOf(2)).toContain(stage.view.databases.homeOf(1));
+  }));

@@ -94,11 +94,14 @@ export class ScriptKeys implements SlotTest {
     if (slot !== ALL_SLOTS && this.declaredBy[slot] === this.number) return false;
     if (isFailpointOn('script-keys-unchecked')) return false;
     const divided = this.isDivided(database) ? database : this.firstDatabase;
-    if (this.isDivided(divided) && this.uses.isNew(divided, 'script'))
+    const isForeign = slot === ALL_SLOTS ? this.isAnyForeign : this.foreign[slot] === 1;
+    // No move can break a use that is refused already, so such a use must not prevent one.
+    const isRefused = isForeign && this.slots.view.settings['strict-scripts'] === 1;
+    if (!isRefused && this.isDivided(divided) && this.uses.isNew(divided, 'script'))
       this.uses.note(divided, 'script', this.example(at));
     this.found.database = divided;
     this.found.at = at;
-    return slot === ALL_SLOTS ? this.isAnyForeign : this.foreign[slot] === 1;
+    return isForeign;
   }
 
   private declare(slot: number): false {
