@@ -65,3 +65,9 @@ export function tooManyPinned(server: string): string {
 export const TOO_MANY_NEW_CLIENTS = 'ERR too many new connections; see the setting accept-rate-max';
 
 export const SLOT_MOVING = 'CLUSTERDOWN the slot is moving to another group; the command was not sent';
+
+/** For a command that some servers have run, while another has given this error. */
+export function ranInPart(error: string): string {
+  const reason = error.replace('Nothing was written', 'That part was not written');
+  return `UNKNOWNOUTCOME only a part of the command was carried out: ${reason}`;
+}

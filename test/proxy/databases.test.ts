@@ -83,8 +83,9 @@ test.each([
 test('a split transaction is aborted only if no part has run', async () => {
   const client = await start(['0 split']);
   const full = expect.objectContaining({ message: expect.stringMatching(/^OOM /) });
+  const inPart = expect.objectContaining({ message: expect.stringMatching(/^UNKNOWNOUTCOME only a part .*: OOM /) });
   await atServer(1, 'CONFIG SET maxmemory 1 maxmemory-policy noeviction');
-  expect(await exec(client, `INCR ${A}; INCR ${B}; MSET ${A} 1 ${B} 1`)).toEqual([1, full, full]);
+  expect(await exec(client, `INCR ${A}; INCR ${B}; MSET ${A} 1 ${B} 1`)).toEqual([1, full, inPart]);
   await atServer(0, 'CONFIG SET maxmemory 1 maxmemory-policy noeviction');
   expect(await exec(client, `INCR ${A}; INCR ${B}`)).toMatch(/^-EXECABORT .* OOM /);
   cluster.servers[1].isHeld = true;

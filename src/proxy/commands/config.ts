@@ -15,6 +15,7 @@ import type { ProxyNode } from '../proxy-node';
 import { elementsOf, errorLine, errorTextOf, isError } from '../servers/replies';
 import { toAnyGroup } from './fan-out';
 import type { LocalCommand } from './local-call';
+import { failureOf } from './merge';
 
 /** Job queues and redis-benchmark check these. */
 const ALWAYS_READABLE = ['appendonly', 'maxmemory', 'maxmemory-policy', 'save'];
@@ -91,7 +92,7 @@ async function setAtMembers(
   node: ProxyNode,
   message: Uint8Array,
   needsAll: boolean,
-): Promise<{ holders: Member[]; reply: Buffer }> {
+): Promise<{ holders: Member[]; reply: Uint8Array }> {
   const members = node.router.view.groups.flatMap((group) => group.members);
   const holders: Member[] = [];
   const replies: Buffer[] = [];
@@ -107,7 +108,7 @@ async function setAtMembers(
     }
   });
   const counted = replies.filter((reply) => needsAll || !isAway(reply));
-  return { holders: [...holders], reply: counted.find(isError) ?? counted.at(0) ?? replies[0] };
+  return { holders: [...holders], reply: failureOf(counted, 'other') ?? counted.at(0) ?? replies[0] };
 }
 
 function isAway(reply: Buffer): boolean {

@@ -12,7 +12,7 @@ import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { isError } from '../servers/replies';
 import type { LocalCall, LocalCommand } from './local-call';
-import { Division, Split, type Merger } from './split';
+import { Division, NO_OWNERS, Split, type Merger } from './split';
 
 /** Divides the session's command among the owners of its keys. */
 export function divide(session: Session, { hotKeys, noOwner, replicas, route }: ProxyNode): void {
@@ -26,7 +26,7 @@ export function divide(session: Session, { hotKeys, noOwner, replicas, route }: 
   if (!admitsAll(session, backends, route.spec)) return;
   if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, 0);
   if (backends.length === 1) return session.forward(backends[0], session.command);
-  new Split(session.openParent(), route.spec.merge!, backends.length, owners).expectFrom(backends);
+  new Split(session.openParent(), route.spec.merge!, backends.length, owners, route.spec.isWrite).expectFrom(backends);
   division.write(route, session.command);
 }
 
@@ -43,7 +43,8 @@ export function ask(
   message = reencode(session.command),
 ): void {
   if (!admitsAll(session, servers, session.lastSpec!)) return;
-  new Split(session.openParent(servers.length === 1 ? servers[0] : null), merge, servers.length).expectFrom(servers);
+  const parent = session.openParent(servers.length === 1 ? servers[0] : null);
+  new Split(parent, merge, servers.length, NO_OWNERS, session.lastSpec!.isWrite).expectFrom(servers);
   for (const { out } of servers) out.constant(message);
 }
 

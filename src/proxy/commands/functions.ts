@@ -14,6 +14,7 @@ import type { Backend } from '../servers/backend';
 import { contentOf, errorTextOf, isError } from '../servers/replies';
 import { admitsAll } from './fan-out';
 import type { LocalCall, LocalCommands } from './local-call';
+import { failureOf } from './merge';
 import { Split } from './split';
 
 /** A master that gives one of these errors, while another one succeeds, gets the change from the config servers. */
@@ -116,9 +117,11 @@ class LibraryChange extends Split {
     const isFailure = (part: Uint8Array): boolean => isError(part) && !(isMended && MENDABLE.test(errorTextOf(part)));
     const success = replies.find((part) => !isError(part));
     const failure = replies.find(isFailure);
-    if (success === undefined || failure === undefined) return reply.raw(success ?? replies[0]);
+    if (success === undefined || failure === undefined) return reply.raw(success ?? failureOf(replies, 'other')!);
     const failed = masters.filter((_, i) => isFailure(replies[i])).map(({ group }) => group.id);
-    reply.error(`${errorTextOf(failure)} (in groups ${failed.join(', ')}; the others have succeeded)`);
+    reply.error(
+      `${errorTextOf(failureOf([success, failure], 'other')!)} (in groups ${failed.join(', ')}; the others have succeeded)`,
+    );
   }
 }
 

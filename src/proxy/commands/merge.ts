@@ -2,15 +2,16 @@
  * Merges the replies to the parts of a divided command into one reply.
  *
  * The parts are not decoded: elements of arrays are copied as ranges of bytes. If any part is an error, the whole
- * reply is that error, because a client must never get a shorter array or a smaller sum as the result. A part without
+ * reply is an error, because a client must never get a shorter array or a smaller sum as the result. A part without
  * the expected shape is an error too.
  */
 import type { Merge } from '../../commands';
 import { AggregateHead, replyEnd, replyTypes, type ReplyWriter } from '../../resp';
-import { BAD_PART } from '../error-replies';
-import { integerOf, isError } from '../servers/replies';
+import { BAD_PART, ranInPart } from '../error-replies';
+import { errorLine, errorTextOf, integerOf, isError } from '../servers/replies';
 
 const ZERO = 48;
+const MAY_HAVE_RUN = /^(?:UNKNOWNOUTCOME|NOREPLICAS Done) /;
 /** The array headers of the parts that are being merged. */
 const heads: AggregateHead[] = [];
 
@@ -20,13 +21,17 @@ export type PartReplies = readonly Uint8Array[];
 /**
  * Writes one reply from the replies to the parts of a divided command.
  * @param owners for 'in order': which part each element of the result comes from
+ * @param isWrite whether the command changes data
  */
-export function mergeReplies(merge: Merge, parts: PartReplies, owners: Int16Array, reply: ReplyWriter): void {
-  for (const part of parts) {
-    if (!isError(part)) continue;
-    reply.raw(part);
-    return;
-  }
+export function mergeReplies(
+  merge: Merge,
+  parts: PartReplies,
+  owners: Int16Array,
+  reply: ReplyWriter,
+  isWrite = false,
+): void {
+  const failure = failureOf(parts, isWrite ? 'data' : merge === 'all ok' ? 'other' : 'nothing');
+  if (failure !== null) return reply.raw(failure);
   const isMerged =
     merge === 'in order'
       ? mergeInOrder(parts, owners, reply)
@@ -36,6 +41,19 @@ export function mergeReplies(merge: Merge, parts: PartReplies, owners: Int16Arra
           ? mergeAllOk(parts, reply)
           : concatenate(parts, reply);
   if (!isMerged) reply.error(BAD_PART);
+}
+
+/**
+ * The error for a command with these replies to its parts; null if none has failed. A command that has run in part is no
+ * refusal. Clients take any usual error of a write for one. Of other changes, only the errors that say so are replaced.
+ */
+export function failureOf(parts: PartReplies, changes: 'data' | 'other' | 'nothing'): Uint8Array | null {
+  const failure = parts.find(isError) ?? null;
+  if (failure === null || changes === 'nothing') return failure;
+  const unknown = parts.find((part) => MAY_HAVE_RUN.test(errorTextOf(part)));
+  if (unknown !== undefined || parts.every(isError)) return unknown ?? failure;
+  const text = errorTextOf(failure);
+  return changes === 'data' || /^CLUSTERDOWN\b/.test(text) ? errorLine(ranInPart(text)) : failure;
 }
 
 function mergeSum(parts: PartReplies, reply: ReplyWriter): boolean {

@@ -47,6 +47,7 @@ export class Split implements ReplyReceiver {
     private readonly merge: Merge | Merger,
     partCount: number,
     private readonly owners: Int16Array = NO_OWNERS,
+    private readonly isWrite = false,
   ) {
     this.waiting = partCount;
   }
@@ -75,7 +76,7 @@ export class Split implements ReplyReceiver {
   /** Writes the merged reply after the last part was answered. */
   writeReply(reply: ReplyWriter): void {
     if (typeof this.merge === 'function') this.merge(this.replies, reply);
-    else mergeReplies(this.merge, this.replies, this.owners, reply);
+    else mergeReplies(this.merge, this.replies, this.owners, reply, this.isWrite);
   }
 
   protected partEnded(): void {

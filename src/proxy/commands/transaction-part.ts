@@ -21,7 +21,7 @@ import type { PinnedLink } from '../servers/pinned-pool';
 import { elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { NOT_RUN } from '../servers/retries';
 import { eachElement } from './elements';
-import { mergeReplies } from './merge';
+import { failureOf, mergeReplies } from './merge';
 import { withUncounted } from './pubsub';
 import { ownKeysMerger, pageRequestOf } from './scan';
 import { digestIn } from './script-cache';
@@ -203,7 +203,7 @@ export class TransactionPart {
         const places = placesOf(this.node.route.rules, step.database, spec, args);
         appendTo(shares, servers[i], { ...step, args, message: args.buffer, places });
       }
-      return { servers, merge: (parts, reply) => mergeReplies(spec.merge!, parts, owners, reply) };
+      return { servers, merge: (parts, reply) => mergeReplies(spec.merge!, parts, owners, reply, spec.isWrite) };
     }
     if (spec.fanout === 'by key' || own.length <= 1) {
       const server = own.at(0) ?? all[0];
@@ -213,7 +213,10 @@ export class TransactionPart {
     for (const server of own) appendTo(shares, server, own === all ? step : { ...step, group: server.group.id });
     if (own === all) return { servers: own, merge: firstSuccess };
     if (spec.name === 'RANDOMKEY') return { servers: own, merge: (keys, reply) => reply.raw(this.anyOf(keys)) };
-    return { servers: own, merge: (parts, reply) => mergeReplies(spec.merge ?? 'all ok', parts, NO_OWNERS, reply) };
+    return {
+      servers: own,
+      merge: (parts, reply) => mergeReplies(spec.merge ?? 'all ok', parts, NO_OWNERS, reply, spec.isWrite),
+    };
   }
 
   private anyOf(replies: readonly Uint8Array[]): Uint8Array {
@@ -224,7 +227,7 @@ export class TransactionPart {
   private merge(sources: readonly Source[], results: ReadonlyMap<Backend, Uint8Array>): Uint8Array {
     const all = [...results.values()];
     const unknown = all.find((result) => errorTextOf(result).startsWith('UNKNOWNOUTCOME'));
-    if (all.every(isError)) return unknown ?? all[0];
+    if (all.every(isError)) return unknown ?? failureOf(all, 'data')!;
     // As the whole reply, this error closes the connection.
     if (unknown !== undefined && this.session.closesOnLoss(this.steps[0].database)) return unknown;
     const readers = new Map([...results].map(([server, result]) => [server, elementReader(result)]));

@@ -30,6 +30,7 @@ const OUTAGE_MS = 3000;
 const REQUEST_MS_MAX = 2000;
 const SUPPLY_MS_MAX = 1000;
 const RETRY_MS = 200;
+const NOT_KEPT = 'UNKNOWNOUTCOME the config servers do not answer; the change may be undone, so repeat it';
 const UNAVAILABLE = 'CLUSTERDOWN the config servers, which keep settings and libraries, do not answer';
 
 export class ClusterStore implements CommonStore {
@@ -75,7 +76,7 @@ export class ClusterStore implements CommonStore {
       if (error === null) return null;
       if (error !== UNAVAILABLE) return `ERR the servers have the change, but it will not last: ${error}`;
       if (!this.contradictsView(values)) break;
-      if (this.nowMs >= untilMs || this.isStopped) return `${UNAVAILABLE}; the change may be undone, so repeat it`;
+      if (this.nowMs >= untilMs || this.isStopped) return NOT_KEPT;
       await this.pause();
     }
     const found = await Promise.all(holders.map((holder) => inventoryOf(this.node, holder, [])));

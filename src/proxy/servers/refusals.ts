@@ -244,7 +244,7 @@ class Repetition {
       replies[part] = Buffer.from(buffer.subarray(start, end));
       if (--missing > 0) return;
       const writer = new ReplyWriter(new Output());
-      mergeReplies(spec.merge!, replies, owners, writer);
+      mergeReplies(spec.merge!, replies, owners, writer, spec.isWrite);
       attempt.reply = writer.out.take();
       // A refused part has had a Repetition of its own, and the other parts must not run twice.
       attempt.isDivided = true;

@@ -8,11 +8,12 @@ import { infoText } from '../../../metrics';
 import { WAIT_KEY } from '../../../views';
 import { reencode } from '../../clients/well-formed';
 import { eachElement, elementCount } from '../../commands/elements';
+import { failureOf } from '../../commands/merge';
 import { NO_LEASE, SLOT_NOT_SERVED, unreachable } from '../../error-replies';
 import { SERVER_SECTIONS, ServerTotals } from '../../reports/server-totals';
 import { bulkOf, contentOf, errorLine, errorTextOf, integerOf, isError, isNull } from '../../servers/replies';
 import { NOT_RUN } from '../../servers/retries';
-import { collector, failureOf, merged, wordOf, type Command, type Done } from './jobs';
+import { collector, merged, wordOf, type Command, type Done } from './jobs';
 import { withoutRedirection } from './lanes';
 import type { MasterLink } from './master-link';
 import type { Masters } from './masters';
@@ -52,7 +53,7 @@ function toAll(combine: Merge | Combine): Handler {
     if (refusal !== null) return done(refusal);
     ask(masters, links, command, (replies) =>
       done(
-        failureOf(command.spec, replies) ??
+        failureOf(replies, command.spec.isWrite ? 'data' : 'nothing') ??
           (typeof combine === 'string' ? merged(combine, replies) : combine(replies, masters)),
       ),
     );

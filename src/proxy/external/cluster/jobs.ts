@@ -17,8 +17,6 @@ import { commandOf } from '../../clients/well-formed';
 import { mergeReplies } from '../../commands/merge';
 import { blockTimeoutAt } from '../../routing/argument-checks';
 import { sharedArgumentCount } from '../../routing/command-facts';
-import { errorLine, errorTextOf, isError } from '../../servers/replies';
-import { NOT_RUN } from '../../servers/retries';
 import type { MasterLink } from './master-link';
 
 const HAS_SHARD_CHANNEL = /^S(?:PUBLISH|SUBSCRIBE)$/;
@@ -101,18 +99,15 @@ export function collector(
   };
 }
 
-export function merged(merge: Merge, replies: readonly Uint8Array[], owners = new Int16Array()): Buffer {
+export function merged(
+  merge: Merge,
+  replies: readonly Uint8Array[],
+  owners = new Int16Array(),
+  isWrite = false,
+): Buffer {
   const writer = new ReplyWriter(new Output());
-  mergeReplies(merge, replies, owners, writer);
+  mergeReplies(merge, replies, owners, writer, isWrite);
   return writer.out.take();
-}
-
-/** Returns the error for a command with these replies to its parts, or null. A write that has run in part is no refusal. */
-export function failureOf({ isWrite }: CommandSpec, replies: readonly Uint8Array[]): Uint8Array | null {
-  const failure = replies.find(isError);
-  const isRefusal = (reply: Uint8Array): boolean => NOT_RUN.test(errorTextOf(reply));
-  if (failure === undefined || !isWrite || !isRefusal(failure) || replies.every(isRefusal)) return failure ?? null;
-  return errorLine(`UNKNOWNOUTCOME only a part of the command was carried out: ${errorTextOf(failure)}`);
 }
 
 /**
@@ -138,7 +133,7 @@ export function partsOf(job: Job, labels: Int16Array, slotOf: (label: number) =>
     each.words[each.count--] = at;
   }
   const owners = labels.map((label) => parts.get(label)!.part);
-  const take = collector(parts.size, (all) => job.done(failureOf(spec, all) ?? merged(spec.merge!, all, owners)));
+  const take = collector(parts.size, (all) => job.done(merged(spec.merge!, all, owners, spec.isWrite)));
   return Array.from(parts, ([label, { part, words }]) => {
     const done: Done = (reply) => take(part, reply);
     return {
